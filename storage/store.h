@@ -155,7 +155,7 @@ class View {
   // Rows at or after `start`, in byte order, until `visit` returns false.
   using VisitElement = std::function<bool(std::string_view key, std::string_view value)>;
   virtual void for_each_element(std::string_view start, const VisitElement& visit) = 0;
-  // Rows before `end` in descending order.
+  // Rows before `end`, which is not empty, in descending order.
   virtual void for_each_element_back(std::string_view end, const VisitElement& visit) = 0;
 
   virtual const AppliedState& applied_state() = 0;

@@ -90,11 +90,11 @@ class StoreReader final : public Reader, public View, private ViewOwner {
   }
   void for_each_element(std::string_view start, const VisitElement& visit) override {
     touched_ = true;
-    handles_->reads.for_each_element(start, visit);
+    handles_->reads.for_each_element(StoreReads::Step::kForward, start, visit);
   }
   void for_each_element_back(std::string_view end, const VisitElement& visit) override {
     touched_ = true;
-    handles_->reads.for_each_element_back(end, visit);
+    handles_->reads.for_each_element(StoreReads::Step::kBackward, end, visit);
   }
   const AppliedState& applied_state() override {
     touched_ = true;

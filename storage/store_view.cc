@@ -59,8 +59,8 @@ void StoreReads::walk(const char* uri, Step step, std::string_view start, const 
   std::string from(start);
   bool met = false;
   do {
-    WtWalk walk(session_, uri);
-    WT_CURSOR* cursor = walk.get();
+    const WtSpareCursors::Loan loan(spare_, session_, uri);
+    WT_CURSOR* cursor = loan.get();
     int code = first(cursor, step, from);
     while (code == 0) {
       std::string_view key = key_of(cursor);
@@ -201,15 +201,10 @@ std::optional<std::string_view> StoreReads::element(std::string_view key) {
   return std::nullopt;
 }
 
-void StoreReads::for_each_element(std::string_view start, const View::VisitElement& visit) {
+void StoreReads::for_each_element(Step step, std::string_view bound,
+                                  const View::VisitElement& visit) {
   if (elements_cursor() == nullptr) return;
-  walk(kElementsUri, Step::kForward, start,
-       [&](std::string_view key, WT_CURSOR* cursor) { return visit(key, value_of(cursor)); });
-}
-
-void StoreReads::for_each_element_back(std::string_view end, const View::VisitElement& visit) {
-  if (elements_cursor() == nullptr) return;
-  walk(kElementsUri, Step::kBackward, end,
+  walk(kElementsUri, step, bound,
        [&](std::string_view key, WT_CURSOR* cursor) { return visit(key, value_of(cursor)); });
 }
 

@@ -27,6 +27,8 @@ class ViewOwner {
 
 class StoreReads {
  public:
+  enum class Step : uint8_t { kForward, kBackward };
+
   StoreReads(WtSession& session, ViewOwner& owner);
 
   // If the key exists, the keys cursor stays on it.
@@ -48,14 +50,11 @@ class StoreReads {
   // The cursor on the table of element rows; nullptr while there is no such table.
   WT_CURSOR* elements_cursor();
   std::optional<std::string_view> element(std::string_view key);
-  void for_each_element(std::string_view start, const View::VisitElement& visit);
-  void for_each_element_back(std::string_view end, const View::VisitElement& visit);
+  void for_each_element(Step step, std::string_view bound, const View::VisitElement& visit);
 
   const AppliedState& applied_state();
 
  private:
-  enum class Step : uint8_t { kForward, kBackward };
-
   // Calls `each(key, cursor)` for one key after the other until it returns false. kForward starts
   // at the first key at or after `start`. kBackward starts at the last key before `start`, or at
   // the last key of all if `start` is empty. If the view is lost, the walk continues after the last
@@ -72,6 +71,7 @@ class StoreReads {
   WT_CURSOR* const keys_;
   WT_CURSOR* const meta_;
   WT_CURSOR* elements_ = nullptr;
+  WtSpareCursors spare_;
   std::string key_buffer_;
 
   AppliedState state_;

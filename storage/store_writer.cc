@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "storage/store_tables.h"
 
 namespace kvorum::storage {
 namespace {
@@ -40,6 +39,7 @@ void StoreTransaction::load_state() {
     handles_->session.rollback();
   } while (failed_);
   committed_ = state_;
+  known_.clear();
   finish();
 }
 
@@ -128,45 +128,6 @@ void StoreTransaction::for_each_history(EventId after, const VisitHistory& visit
 
 void StoreTransaction::for_each_history_back(EventId before, const VisitHistory& visit) {
   if (!failed_) handles_->reads.for_each_history_back(state_.history.oldest, before, visit);
-}
-
-std::optional<std::string_view> StoreTransaction::element(std::string_view key) {
-  if (failed_) return std::nullopt;
-  return handles_->reads.element(key);
-}
-
-void StoreTransaction::for_each_element(std::string_view start, const VisitElement& visit) {
-  if (!failed_) handles_->reads.for_each_element(start, visit);
-}
-
-void StoreTransaction::for_each_element_back(std::string_view end, const VisitElement& visit) {
-  if (!failed_) handles_->reads.for_each_element_back(end, visit);
-}
-
-WT_CURSOR* StoreTransaction::elements_cursor() {
-  if (WT_CURSOR* elements = handles_->reads.elements_cursor()) return elements;
-  // A session can't create a table within its transaction.
-  create_elements_table(handles_->connection);
-  WT_CURSOR* elements = handles_->reads.elements_cursor();
-  CHECK(elements != nullptr);
-  return elements;
-}
-
-void StoreTransaction::put_element(std::string_view key, std::string_view value) {
-  if (failed_) return;
-  WT_CURSOR* elements = elements_cursor();
-  set_key(elements, key);
-  set_value(elements, value);
-  done(elements->insert(elements), "write an element");
-}
-
-void StoreTransaction::erase_element(std::string_view key) {
-  if (failed_) return;
-  WT_CURSOR* elements = elements_cursor();
-  set_key(elements, key);
-  const int code = elements->remove(elements);
-  CHECK(code != WT_NOTFOUND, "only an element row that exists is removed");
-  done(code, "remove an element");
 }
 
 void StoreTransaction::compose_row(const KeyHeader& header, std::string_view value) {
@@ -295,6 +256,8 @@ void StoreTransaction::erase_all() {
   if (failed_) return;
   located_ = unsaved_ = false;
   rows_.clear();
+  known_.clear();
+  element_key_.clear();
   changes_.change_all();
   WT_SESSION* session = handles_->session.get();
   for (const char* uri : {kKeysUri, kCreatedUri, kDeadlinesUri}) {
@@ -380,6 +343,7 @@ void StoreTransaction::save_applied() {
 bool StoreTransaction::commit() {
   CHECK(active_);
   save_rows();
+  save_elements();
   save_configuration();
   save_applied();
   if (failed_) {
@@ -393,6 +357,7 @@ bool StoreTransaction::commit() {
   // large, everyone who reads the page first tries to evict it, and waits.
   WT_CURSOR* keys = handles_->reads.keys_cursor();
   keys->reset(keys);
+  if (WT_CURSOR* elements = handles_->reads.elements_cursor()) elements->reset(elements);
   active_ = false;
   if (committed) changes_.committed();
   handles_.leave();
@@ -400,6 +365,7 @@ bool StoreTransaction::commit() {
     committed_ = state_;
   } else {
     state_ = committed_;
+    known_.clear();
   }
   finish();
   return committed;
@@ -411,12 +377,14 @@ void StoreTransaction::rollback() {
   active_ = false;
   handles_.leave();
   state_ = committed_;
+  known_.clear();
   finish();
 }
 
 void StoreTransaction::finish() {
   located_ = unsaved_ = false;
   rows_.clear();
+  element_key_.clear();
   if (row_.capacity() > kRowBytesKept) row_ = std::string();
   if (next_row_.capacity() > kRowBytesKept) next_row_ = std::string();
 }

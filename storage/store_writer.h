@@ -11,6 +11,7 @@
 #include <unordered_map>
 
 #include "base/string_hash.h"
+#include "storage/known_rows.h"
 #include "storage/store.h"
 #include "storage/store_engine.h"
 #include "storage/store_view.h"
@@ -59,6 +60,8 @@ class StoreTransaction final : public Transaction, private ViewOwner {
   void rollback() override;
 
  private:
+  using Step = StoreReads::Step;
+
   bool rolled_back() override {
     failed_ = true;
     return false;
@@ -82,6 +85,13 @@ class StoreTransaction final : public Transaction, private ViewOwner {
   WT_CURSOR* history_cursor();
   // Creates the table if this is the first element row of all.
   WT_CURSOR* elements_cursor();
+  bool leave_element(std::string_view key);
+  void write_element(std::string_view key, std::string_view value);
+  void save_elements();
+  void limit_known_rows();
+  void walk_elements(Step step, std::string_view bound, const VisitElement& visit);
+  void read_ahead(Step step, const std::string& bound);
+  void walk_table(Step step, const std::string& bound, size_t noted, const VisitElement& visit);
   void save_applied();
   void save_configuration();
   // Reads the state that a new engine holds.
@@ -121,6 +131,12 @@ class StoreTransaction final : public Transaction, private ViewOwner {
 
   // Other rows that changed repeatedly. The table has older ones.
   std::unordered_map<std::string, std::string, StringHash, std::equal_to<>> rows_;
+
+  KnownRows known_;  // element rows; kept from one commit to the next
+  // The element row that was last looked up; empty: none. If it exists, the cursor is on it.
+  std::string element_key_;
+  std::optional<std::string_view> element_;
+  int element_walks_ = 0;  // in progress
 
   std::string next_row_;
   std::string escape_buffer_;

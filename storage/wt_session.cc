@@ -103,4 +103,21 @@ WT_CURSOR* WtSession::open_cursor(const char* uri, const char* options) {
   return cursor;
 }
 
+WtSpareCursors::Loan::Loan(WtSpareCursors& spare, WtSession& session, const char* uri)
+    : spare_(spare), uri_(uri) {
+  for (auto& entry : spare.cursors_) {
+    if (entry.first != uri) continue;
+    cursor_ = entry.second;
+    entry = spare.cursors_.back();
+    spare.cursors_.pop_back();
+    return;
+  }
+  cursor_ = session.open_cursor(uri);
+}
+
+WtSpareCursors::Loan::~Loan() {
+  cursor_->reset(cursor_);
+  spare_.cursors_.emplace_back(uri_, cursor_);
+}
+
 }  // namespace kvorum::storage

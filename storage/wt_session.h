@@ -9,6 +9,8 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
+#include <vector>
 
 #include "base/result.h"
 #include "storage/store.h"
@@ -156,6 +158,29 @@ class WtWalk {
 
  private:
   WT_CURSOR* const cursor_;
+};
+
+// Cursors of one session that are used for one walk after the other. Opening a cursor takes longer
+// than a short walk. The session closes them.
+class WtSpareCursors {
+ public:
+  class Loan {
+   public:
+    Loan(WtSpareCursors& spare, WtSession& session, const char* uri);
+    ~Loan();
+    Loan(const Loan&) = delete;
+    Loan& operator=(const Loan&) = delete;
+
+    WT_CURSOR* get() const { return cursor_; }
+
+   private:
+    WtSpareCursors& spare_;
+    const char* const uri_;
+    WT_CURSOR* cursor_ = nullptr;
+  };
+
+ private:
+  std::vector<std::pair<const char*, WT_CURSOR*>> cursors_;  // by one of the constants above
 };
 
 }  // namespace kvorum::storage

@@ -73,7 +73,8 @@ void zpop(Keyspace& keys, Args args, ReplyWriter& reply) {
 }
 
 std::optional<HandledValue> handled_by_zpop(Args args) {
-  const int64_t count = args.size() == 3 ? parse_integer(args[2]).value_or(0) : 1;
+  if (args.size() != 3) return std::nullopt;
+  const int64_t count = parse_integer(args[2]).value_or(0);
   return HandledValue{.key = args[1],
                       .elements_max = static_cast<uint64_t>(std::max<int64_t>(0, count))};
 }
