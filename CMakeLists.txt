@@ -19,7 +19,9 @@ set(KVORUM_TEST_PREFIX "" CACHE STRING "Begins every test's name, to tell the bu
 
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
+  # With relative paths, all clones on a machine share what was compiled.
+  set(CMAKE_CXX_COMPILER_LAUNCHER
+    env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE_PROGRAM})
 endif()
 
 find_package(PkgConfig REQUIRED)
@@ -37,7 +39,7 @@ pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 add_library(kvorum_options INTERFACE)
 target_include_directories(kvorum_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/src)
 target_compile_options(kvorum_options INTERFACE -Wall -Wextra -Wpedantic -Wconversion
-  -fno-omit-frame-pointer $<$<BOOL:${KVORUM_WERROR}>:-Werror>)
+  -fno-omit-frame-pointer -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/= $<$<BOOL:${KVORUM_WERROR}>:-Werror>)
 target_compile_definitions(kvorum_options INTERFACE KVORUM_VERSION="${PROJECT_VERSION}")
 if(KVORUM_SANITIZE)
   # GCC sees uninitialized reads in what it instrumented itself.
