@@ -13,7 +13,8 @@ REMOVES = {"LPOP": "LPUSH", "RPOP": "RPUSH", "SPOP": "SADD", "ZPOPMIN": "ZADD"}
 class Side:
     """One of the two servers, and what was measured of it: samples by cell name."""
 
-    def __init__(self, name, server):
+    def __init__(self, name, server, keys=KEYS):
+        self.keys = keys
         self.name = name
         self.server = server
         self.requests = {}
@@ -22,13 +23,13 @@ class Side:
     def fill(self, size):
         """All keys that redis-benchmark chooses from, so that every GET finds a value."""
         value = b"x" * size
-        common.load(self.server.port, ((f"key:{i:012d}", value) for i in range(KEYS)))
+        common.load(self.server.port, ((f"key:{i:012d}", value) for i in range(self.keys)))
 
     def shape(self, cell):
         return {
             "clients": cell.clients,
             "pipeline": cell.pipeline,
-            "keys": KEYS,
+            "keys": self.keys,
             "size": cell.size,
         }
 

@@ -87,6 +87,7 @@ struct Config {
     uint64_t cache_bytes = 0;  // 0: see cache_bytes_of()
     uint64_t max_key_bytes = 64 << 10;
     uint64_t max_value_bytes = 8 << 20;
+    uint64_t max_bulk_rows = 24'000;
     uint64_t checkpoint_interval_s = 60;
     uint64_t checkpoint_log_bytes = 64 << 20;
     uint64_t wal_segment_bytes = 64 << 20;

@@ -191,6 +191,12 @@ storage:
   # Maximum size of a value. A transaction (MULTI) may write four times as much.
   #max_value_bytes: 8MiB
 
+  # How many elements a write such as SUNIONSTORE or COPY may change that are not among its
+  # arguments. A member of a sorted set counts as 3. All other writes wait meanwhile, about a
+  # microsecond for each.
+  # CONFIG SET storage.max_bulk_rows
+  #max_bulk_rows: 24000
+
   # Seconds between checkpoints of the data, if there were writes.
   # CONFIG SET storage.checkpoint_interval_s
   #checkpoint_interval_s: 60

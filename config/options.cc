@@ -207,6 +207,11 @@ void add_storage(Rows& rows) {
   rows.push_back({"storage.max_value_bytes", "storage.max_value_bytes", "", kAtStart,
                   bytes(FIELD(storage.max_value_bytes), 1, kGiB / 2),
                   "Maximum size of a value. A transaction (MULTI) may write four times as much."});
+  rows.push_back({"storage.max_bulk_rows", "storage.max_bulk_rows", "", kAtRunTime,
+                  number(FIELD(storage.max_bulk_rows), 1 << 14, 1 << 18),
+                  "How many elements a write such as SUNIONSTORE or COPY may change that are not "
+                  "among its arguments. A member of a sorted set counts as 3. All other writes "
+                  "wait meanwhile, one or two microseconds for each."});
   rows.push_back({"storage.checkpoint_interval_s", "storage.checkpoint_interval_s", "", kAtRunTime,
                   number(FIELD(storage.checkpoint_interval_s), 1, kSecondsMax),
                   "Seconds between checkpoints of the data, if there were writes."});

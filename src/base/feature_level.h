@@ -1,22 +1,23 @@
 // Feature levels: what the replicated state of a cluster may depend on. The leader raises the level
 // once every member supports it. Until then the cluster does nothing that an older member could not
 // read or would execute differently, so an upgrade can be rolled back.
-//   0  everything before levels were introduced
-//   1  INCRBYFLOAT gives the same result on every processor
-//   2  members prove that they know the peer secret instead of sending it (src/peer/README.md)
-//   3  a granted read carries the leader's time
-//   4  all data types of Redis
 #pragma once
 
 #include <cstdint>
 
 namespace kvorum {
 
+//   0  everything before levels were introduced
+//   1  INCRBYFLOAT gives the same result on every processor
+//   2  members prove that they know the peer secret instead of sending it (src/peer/README.md)
+//   3  a granted read carries the leader's time
+//   4  all data types of Redis
+//   5  batches contain limits for the work of their writes
 inline constexpr uint32_t kReadsCarryTime = 3;
-
 inline constexpr uint32_t kDataTypes = 4;
+inline constexpr uint32_t kWorkLimits = 5;
 
 // The highest level that this version supports.
-inline constexpr uint32_t kFeatureLevelMax = 4;
+inline constexpr uint32_t kFeatureLevelMax = 5;
 
 }  // namespace kvorum

@@ -1,5 +1,6 @@
 #include "command/batch.h"
 
+#include <array>
 #include <limits>
 
 #include "base/check.h"
@@ -14,6 +15,9 @@ constexpr uint8_t kKindExpireDue = 2;
 constexpr uint8_t kKindNothing = 3;
 constexpr uint8_t kKindHistoryPolicy = 4;
 constexpr uint8_t kKindCheck = 5;
+constexpr uint8_t kWorkMark = 6;
+
+constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max};
 
 template <class Strings>
 void write_args(ByteWriter& writer, const Strings& args) {
@@ -101,10 +105,15 @@ std::optional<BatchCheck> check_of(std::string_view data) {
 
 std::string BatchBuilder::take() {
   std::string data;
-  data.reserve(body_.size() + 20 + kIdentityBytes);
+  data.reserve(body_.size() + 64 + kIdentityBytes);
   ByteWriter writer(data);
   writer.varint(value_bytes_max_ * 2);
   writer.varint(items_);
+  if (items_ > 0 && work_limits_ != WorkLimits{}) {
+    writer.u8(kWorkMark);
+    writer.varint(kWorkFields.size());
+    for (const auto field : kWorkFields) writer.varint(work_limits_.*field);
+  }
   writer.raw(body_);
   body_.clear();
   items_ = 0;
@@ -117,7 +126,16 @@ BatchReader::BatchReader(std::string_view data) : reader_(data) {
   identified_ = (limit & 1) != 0;
   items_ = reader_.varint();
   left_ = items_;
-  ok_ = reader_.ok();
+  ok_ = read_work_limits() && reader_.ok();
+}
+
+bool BatchReader::read_work_limits() {
+  if (items_ == 0 || !reader_.rest().starts_with(static_cast<char>(kWorkMark))) return true;
+  reader_.u8();
+  const uint64_t count = reader_.varint();
+  if (count > kWorkFields.size()) return false;
+  for (size_t i = 0; i < count; ++i) work_limits_.*kWorkFields[i] = reader_.varint();
+  return true;
 }
 
 bool BatchReader::next(BatchItem& item) {

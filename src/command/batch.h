@@ -15,12 +15,15 @@
 #include "base/bytes.h"
 #include "base/event_id.h"
 #include "command/spec.h"
+#include "command/work_limits.h"
 #include "raft/types.h"
 
 namespace kvorum::command {
 
-//   batch       = limit:varint count:varint item* identity?
+//   batch       = limit:varint count:varint work? item* identity?
 //   limit       = value_bytes_max * 2, plus 1 if an identity follows the items
+//   work        = 6:u8 count:varint varint*   the first members of WorkLimits; only before an item,
+//                                             since feature level 5
 //   identity    = node:u64 incarnation:u64 sequence:u64, little-endian
 //   item        = kind:u8 body
 //   kind 0      command:         argc:varint (length:varint bytes)*
@@ -74,6 +77,8 @@ class BatchBuilder {
       : value_bytes_max_(value_bytes_max) {}
 
   void set_value_bytes_max(uint64_t value_bytes_max) { value_bytes_max_ = value_bytes_max; }
+  // Only once the feature level allows it.
+  void set_work_limits(const WorkLimits& limits) { work_limits_ = limits; }
   void add(Args args);
   void add_transaction(std::span<const Watched> watches,
                        std::span<const std::vector<std::string>> commands);
@@ -91,6 +96,7 @@ class BatchBuilder {
 
  private:
   uint64_t value_bytes_max_;
+  WorkLimits work_limits_;
   std::string body_;
   size_t items_ = 0;
 };
@@ -126,18 +132,21 @@ class BatchReader {
  public:
   explicit BatchReader(std::string_view data);
   uint64_t value_bytes_max() const { return value_bytes_max_; }
+  const WorkLimits& work_limits() const { return work_limits_; }
   uint64_t items() const { return items_; }
   // False at the end, and if the data is malformed: ok() tells which.
   bool next(BatchItem& item);
   bool ok() const { return ok_; }
 
  private:
+  bool read_work_limits();
   bool read_args(std::vector<std::string_view>& args);
   bool read_transaction(BatchTransaction& transaction);
   bool fits(uint64_t count) const { return count <= reader_.rest().size(); }
 
   ByteReader reader_;
   uint64_t value_bytes_max_ = 0;
+  WorkLimits work_limits_;
   bool identified_ = false;
   uint64_t items_ = 0;
   uint64_t left_ = 0;

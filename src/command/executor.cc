@@ -137,6 +137,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   history_.begin(transaction, entry.stamp);
   Keyspace keys(transaction, entry.stamp, entry.id.index.value() + items_done,
                 reader.value_bytes_max(), events, history_);
+  keys.set_work_limits(reader.work_limits());
   if (replies == nullptr) keys.ignore_misses();
   ReplyBuffer& out = replies != nullptr ? *replies : discarded_;
   if (items_done == 0) out.clear();

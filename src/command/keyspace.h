@@ -17,6 +17,7 @@
 #include "command/event.h"
 #include "command/history_recorder.h"
 #include "command/key_store.h"
+#include "command/work_limits.h"
 #include "storage/store.h"
 
 namespace kvorum::command {
@@ -41,6 +42,8 @@ class Keyspace {
 
   UnixMillis now() const { return now_; }
   uint64_t value_bytes_max() const { return value_bytes_max_; }
+  const WorkLimits& work_limits() const { return work_limits_; }
+  void set_work_limits(const WorkLimits& limits) { work_limits_ = limits; }
   // The feature level of the replicated state (base/feature_level.h).
   uint32_t feature_level() const { return view_.applied_state().configuration->level; }
   uint64_t next_random();
@@ -189,6 +192,7 @@ class Keyspace {
   uint64_t random_;  // for reads
   std::optional<uint64_t> write_random_;
   const uint64_t value_bytes_max_;
+  WorkLimits work_limits_;
   EventBatch* const events_;
   HistoryRecorder* const history_;  // null for reads
   uint64_t revision_ = 0;

@@ -69,6 +69,19 @@ TEST(Batch, CarriesTheIdentityItIsGiven) {
   EXPECT_FALSE(cut.ok());
 }
 
+TEST(Batch, ContainsTheLimitsOfItsProposer) {
+  BatchBuilder builder;
+  builder.set_work_limits({.bulk_rows_max = 77});
+  builder.add_expire_due(1);
+  const std::string data = builder.take();
+  BatchReader reader(data);
+  EXPECT_EQ(reader.work_limits().bulk_rows_max, 77U);
+  BatchItem item;
+  EXPECT_TRUE(reader.next(item));
+  EXPECT_FALSE(reader.next(item));
+  EXPECT_TRUE(reader.ok());
+}
+
 TEST(Batch, AnEmptyBatchHasNoItems) {
   BatchBuilder builder;
   const std::string data = builder.take();

@@ -326,6 +326,18 @@ void min_free(Running& node) {
 }
 
 // Keys that are due at the same time are removed by one entry, or by an entry for each key.
+void bulk_rows(Running& node) {
+  const auto double_list = [&] {
+    node.client.run("SORT", "list", "BY", "nosort", "GET", "#", "GET", "#", "STORE", "list");
+    return node.client.run("LLEN", "list").integer;
+  };
+  node.client.run("RPUSH", "list", "1");
+  for (int i = 0; i < 14; ++i) double_list();
+  EXPECT_EQ(double_list(), 1 << 14);
+  node.set("storage.max_bulk_rows", "200000");
+  EXPECT_EQ(double_list(), 1 << 15);
+}
+
 void expiry_batch(Running& node) {
   node.set("expiry.max_batch", "1");
   constexpr int kKeys = 30;
@@ -479,6 +491,7 @@ const std::map<std::string, Show>& effects() {
       {"storage.checkpoint_interval_s", checkpoint_interval},
       {"storage.checkpoint_log_bytes", checkpoint_log},
       {"storage.min_free_bytes", min_free},
+      {"storage.max_bulk_rows", bulk_rows},
       {"expiry.max_batch", expiry_batch},
       {"notify-keyspace-events", notifications},
       {"watch.progress_interval_ms", progress_interval},

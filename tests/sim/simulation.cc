@@ -121,8 +121,8 @@ void Simulation::first_nodes() {
   raft::Configuration configuration;
   // At level 0, a member that has not reported its clock is assumed never to do so.
   if (wrong_clock_ != raft::kNoNode) {
-    // Often it rises to the next one while commands arrive.
-    configuration.level = kFeatureLevelMax - (world_.chance(30) ? 1 : 0);
+    // Often it rises while commands arrive.
+    configuration.level = world_.chance(30) ? kReadsCarryTime : kFeatureLevelMax;
   }
   for (uint64_t id = 1; id <= voters; ++id) {
     configuration.voters.emplace_back(id);

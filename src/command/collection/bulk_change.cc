@@ -9,20 +9,21 @@
 namespace kvorum::command {
 namespace {
 
-// Each takes a tenth to a third of a second if the data are in memory.
-constexpr uint64_t kElementsReadMax = 1 << 19;
-constexpr uint64_t kRowsChangedMax = 1 << 17;
+// Changing a row takes at least as long as reading so many elements.
+constexpr uint64_t kReadsPerRow = 4;
 
 }  // namespace
 
 BulkChange::BulkChange(const Keyspace& keys, uint64_t rows_each, size_t event_bytes)
     : bytes_max_(transaction_reply_bytes_max(keys.value_bytes_max())),
+      rows_max_(keys.work_limits().bulk_rows_max),
+      elements_read_max_(kReadsPerRow * rows_max_),
       rows_each_(rows_each),
       event_bytes_(event_bytes) {}
 
 bool BulkChange::read(uint64_t elements) {
-  elements_read_ += std::min(elements, kElementsReadMax + 1);
-  return elements_read_ <= kElementsReadMax;
+  elements_read_ += std::min(elements, elements_read_max_ + 1);
+  return elements_read_ <= elements_read_max_;
 }
 
 bool BulkChange::count(size_t bytes) {
@@ -38,7 +39,7 @@ bool BulkChange::add(std::string_view member) {
 }
 
 bool BulkChange::within_limits() const {
-  return elements_read_ <= kElementsReadMax && rows_ <= kRowsChangedMax && bytes_ <= bytes_max_;
+  return elements_read_ <= elements_read_max_ && rows_ <= rows_max_ && bytes_ <= bytes_max_;
 }
 
 bool BulkChange::allowed(resp::ReplyWriter& reply) const {
@@ -46,8 +47,8 @@ bool BulkChange::allowed(resp::ReplyWriter& reply) const {
   reply.error(fmt::format(
       "ERR all other writes would wait too long for this one, so nothing was done: it may read {} "
       "elements, and change {} elements or {} bytes. Change less at once, or read the elements "
-      "(SUNION, SSCAN, ZRANGE, ...) and write them in portions",
-      kElementsReadMax, kRowsChangedMax / rows_each_, bytes_max_));
+      "(SUNION, SSCAN, ZRANGE, ...) and write them in portions, or raise storage.max_bulk_rows",
+      elements_read_max_, rows_max_ / rows_each_, bytes_max_));
   return false;
 }
 

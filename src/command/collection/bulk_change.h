@@ -39,6 +39,8 @@ class BulkChange {
   bool within_limits() const;
 
   const uint64_t bytes_max_;
+  const uint64_t rows_max_;
+  const uint64_t elements_read_max_;
   const uint64_t rows_each_;
   const size_t event_bytes_;
   uint64_t bytes_ = 0;

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/check.h"
+#include "base/feature_level.h"
 #include "base/splitmix64.h"
 #include "command/executable.h"
 #include "command/handled_value.h"
@@ -107,6 +108,13 @@ Dispatcher::Dispatcher(ClientLoop& loop, LoopContext& context)
 command::ArgumentLimits Dispatcher::limits() const {
   const Config::Storage& storage = context_.config().storage;
   return {storage.max_key_bytes, storage.max_value_bytes};
+}
+
+void Dispatcher::begin_commands() {
+  lap_ = Monotonic(0);
+  if (node_.state.feature_level.load(std::memory_order_relaxed) >= kWorkLimits) {
+    writes_.set_work_limits({.bulk_rows_max = context_.config().storage.max_bulk_rows});
+  }
 }
 
 uint64_t Dispatcher::next_random() {

@@ -47,7 +47,7 @@ class Dispatcher {
   void long_read_done(Session& session, LongRead& read);
 
   // Call this before running commands that arrived together.
-  void begin_commands() { lap_ = Monotonic(0); }
+  void begin_commands();
   // Whether reads have taken so long that other connections should be served first.
   bool has_read_enough() const { return read_budget_.empty(); }
   void finish_turn();

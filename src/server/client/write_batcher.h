@@ -71,6 +71,7 @@ class WriteBatcher {
   }
   bool idle() const { return sent_.empty() && building_.empty(); }
 
+  void set_work_limits(const command::WorkLimits& limits) { building_.set_work_limits(limits); }
   void add(const WriteTarget& target, resp::Protocol protocol, command::Args args,
            uint64_t handled_bytes = 0);
   // `protocols` has the protocol of each command's reply. If it is empty, all of them use
