@@ -25,6 +25,10 @@ class Side:
         value = b"x" * size
         common.load(self.server.port, ((f"key:{i:012d}", value) for i in range(self.keys)))
 
+    def command(self, cell):
+        """What redis-benchmark is told to send."""
+        return cell.command
+
     def shape(self, cell):
         return {
             "clients": cell.clients,
@@ -38,13 +42,13 @@ class Side:
         port = self.server.port
         added = dataclasses.replace(cell, command=REMOVES.get(cell.command, "")).name()
         self.requests[cell.name()] = self.requests.get(added) or common.requests_for(
-            seconds, port, cell.command, **self.shape(cell)
+            seconds, port, self.command(cell), **self.shape(cell)
         )
 
     def measure(self, cell):
         requests = self.requests[cell.name()]
         port = self.server.port
-        sample = common.redis_benchmark(port, cell.command, requests, **self.shape(cell))
+        sample = common.redis_benchmark(port, self.command(cell), requests, **self.shape(cell))
         self.samples.setdefault(cell.name(), []).append(sample)
 
 

@@ -94,6 +94,11 @@ struct Config {
     uint64_t min_free_bytes = 64 << 20;
   } storage;
 
+  struct Scripts {
+    uint64_t max_steps = 20'000'000;
+    uint64_t max_memory_bytes = 64 << 20;
+  } scripts;
+
   struct Expiry {
     uint64_t max_batch = 1000;
   } expiry;

@@ -192,8 +192,8 @@ storage:
   #max_value_bytes: 8MiB
 
   # How many elements a write such as SUNIONSTORE or COPY may change that are not among its
-  # arguments. A member of a sorted set counts as 3. All other writes wait meanwhile, about a
-  # microsecond for each.
+  # arguments. A member of a sorted set counts as 3. All other writes wait meanwhile, one or two
+  # microseconds for each.
   # CONFIG SET storage.max_bulk_rows
   #max_bulk_rows: 24000
 
@@ -217,6 +217,16 @@ expiry:
   # Maximum number of expired keys that one log entry removes.
   # CONFIG SET expiry.max_batch
   #max_batch: 1000
+
+scripts:
+  # Work after which a Lua script is stopped and rolled back. An instruction is one step, a command
+  # a few hundred. All other writes wait for a script that writes, about 10 ms for a million steps.
+  # CONFIG SET scripts.max_steps
+  #max_steps: 20000000
+
+  # Memory after which a Lua script is stopped and rolled back.
+  # CONFIG SET scripts.max_memory_bytes
+  #max_memory_bytes: 64MiB
 
 watch:
   # Whether to serve __watch__ subscriptions.

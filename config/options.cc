@@ -232,6 +232,17 @@ void add_storage(Rows& rows) {
                   "Maximum number of expired keys that one log entry removes."});
 }
 
+void add_scripts(Rows& rows) {
+  rows.push_back({"scripts.max_steps", "scripts.max_steps", "", kAtRunTime,
+                  number(FIELD(scripts.max_steps), 10'000, 1'000'000'000),
+                  "Work after which a Lua script is stopped and rolled back. An instruction is one "
+                  "step, a command a few hundred. All other writes wait for a script that writes, "
+                  "about 10 ms for a million steps."});
+  rows.push_back({"scripts.max_memory_bytes", "scripts.max_memory_bytes", "", kAtRunTime,
+                  bytes(FIELD(scripts.max_memory_bytes), kMiB, 256 * kMiB),
+                  "Memory after which a Lua script is stopped and rolled back."});
+}
+
 void add_watch(Rows& rows) {
   rows.push_back({"watch.enabled", "watch.enabled", "", kAtStart, yes_no(FIELD(watch.enabled)),
                   "Whether to serve __watch__ subscriptions."});
@@ -341,6 +352,7 @@ Rows make_rows() {
   add_clients(rows);
   add_consensus(rows);
   add_storage(rows);
+  add_scripts(rows);
   add_watch(rows);
   add_tracking(rows);
   add_diagnostics(rows);

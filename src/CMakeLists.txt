@@ -1,5 +1,6 @@
 add_subdirectory(net)
 add_subdirectory(command)
+add_subdirectory(script)
 add_subdirectory(peer)
 add_subdirectory(replica)
 add_subdirectory(server)

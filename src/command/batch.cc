@@ -17,7 +17,8 @@ constexpr uint8_t kKindHistoryPolicy = 4;
 constexpr uint8_t kKindCheck = 5;
 constexpr uint8_t kWorkMark = 6;
 
-constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max};
+constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max, &WorkLimits::script_steps_max,
+                                    &WorkLimits::script_bytes_max, &WorkLimits::key_bytes_max};
 
 template <class Strings>
 void write_args(ByteWriter& writer, const Strings& args) {

@@ -33,7 +33,12 @@ Args QualifiedCommand::set(const CommandSpec& spec, Args args, uint32_t database
   const bool on_data =
       std::holds_alternative<Read>(spec.handler) || std::holds_alternative<Write>(spec.handler);
   if (!on_data && spec.name != "watch") return args;
-  const std::vector<std::string_view> keys = keys_of(spec, args);
+  // Keys are found by their place, because other arguments may have the same text.
+  const auto place = [](std::string_view arg) {
+    return std::pair(reinterpret_cast<uintptr_t>(arg.data()), arg.size());
+  };
+  std::vector<std::string_view> keys = keys_of(spec, args);
+  std::ranges::sort(keys, {}, place);
   args_.assign(args.begin(), args.end());
   changed_.clear();
   changed_.reserve(keys.size() + 1);
@@ -41,12 +46,8 @@ Args QualifiedCommand::set(const CommandSpec& spec, Args args, uint32_t database
     arg = changed_.emplace_back(qualify(database, arg));
   };
   if (database != 0 && on_data) change(args_[0]);
-  // Keys are found by their place, because other arguments may have the same text.
   for (size_t i = 1; i < args.size(); ++i) {
-    const bool is_key = std::ranges::any_of(keys, [&](std::string_view key) {
-      return key.data() == args[i].data() && key.size() == args[i].size();
-    });
-    if (is_key) change(args_[i]);
+    if (std::ranges::binary_search(keys, place(args[i]), {}, place)) change(args_[i]);
   }
   return args_;
 }

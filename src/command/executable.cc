@@ -5,6 +5,7 @@
 #include <optional>
 #include <variant>
 
+#include "base/check.h"
 #include "command/batch.h"
 #include "command/database.h"
 #include "command/keyspace.h"
@@ -30,6 +31,12 @@ const CommandSpec* find_loggable(const CommandTable& table, Args args) {
   const bool loggable = spec != nullptr && (std::holds_alternative<Read>(spec->handler) ||
                                             std::holds_alternative<Write>(spec->handler));
   return loggable && table.refusal(spec, args).empty() ? spec : nullptr;
+}
+
+Read read_of(const CommandSpec& spec) {
+  if (const auto* read = std::get_if<Read>(&spec.handler)) return *read;
+  CHECK(runs_script(spec), "{} does not run on a view", spec.name);
+  return {std::get<Write>(spec.handler).run};
 }
 
 void run_read(const Read& read, Keyspace& keys, Args args, resp::ReplyWriter& reply) {

@@ -18,4 +18,7 @@ void run_read(const Read& read, Keyspace& keys, Args args, resp::ReplyWriter& re
 
 bool is_executable(const CommandTable& table, std::string_view data);
 
+// The handler of a read, or of a script that is tried on a view.
+Read read_of(const CommandSpec& spec);
+
 }  // namespace kvorum::command

@@ -61,12 +61,20 @@ void replace_reply(std::string& bytes, size_t begin, resp::Protocol protocol) {
       .error("UNCERTAIN it was executed, but its reply takes too much and is left out");
 }
 
-void refuse_too_heavy(const Keyspace& keys, resp::ReplyWriter& reply) {
-  reply.error(
-      fmt::format("ERR the transaction would write more than {} bytes, {} times "
-                  "storage.max_value_bytes, so nothing was done: write less at once",
-                  transaction_weight_max(keys), kTransactionValuesMax));
+std::string too_heavy(const Keyspace& keys) {
+  return fmt::format(
+      "ERR the transaction would write more than {} bytes, {} times "
+      "storage.max_value_bytes, so nothing was done: write less at once",
+      transaction_weight_max(keys), kTransactionValuesMax);
 }
+
+// For the scripts of a transaction, and for those of a part of an entry.
+uint64_t steps_of_scripts_max(const Keyspace& keys) {
+  return 2 * std::max(keys.work_limits().script_steps_max, WorkLimits{}.script_steps_max);
+}
+
+// Each abandoned item makes everything before it run again.
+constexpr uint32_t kAbandonedInPartMax = 3;
 
 }  // namespace
 
@@ -77,6 +85,7 @@ void ReplyBuffer::clear() {
   element_ends.clear();
   element_changes.clear();
   reached.clear();
+  scripts.clear();
 }
 
 std::string_view ReplyBuffer::reply(size_t item) const {
@@ -96,10 +105,11 @@ void ReplyBuffer::cut(const Mark& mark) {
   element_ends.resize(mark.elements);
   element_changes.resize(mark.elements);
   reached.resize(mark.reached);
+  std::erase_if(scripts, [&mark](const auto& script) { return script.first >= mark.items; });
 }
 
 uint64_t Executor::committed() {
-  too_heavy_.clear();
+  abandoned_.clear();
   return std::exchange(expired_, 0);
 }
 
@@ -138,6 +148,9 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   Keyspace keys(transaction, entry.stamp, entry.id.index.value() + items_done,
                 reader.value_bytes_max(), events, history_);
   keys.set_work_limits(reader.work_limits());
+  refused_in_part_ = 0;
+  keys.script().messages = &messages_;
+  keys.script().trace = replies != nullptr ? &trace_ : nullptr;
   if (replies == nullptr) keys.ignore_misses();
   ReplyBuffer& out = replies != nullptr ? *replies : discarded_;
   if (items_done == 0) out.clear();
@@ -189,15 +202,11 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
 // False: the store's transaction cannot be committed.
 bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
                         ReplyBuffer* replies) {
-  if (auto* command = std::get_if<BatchCommand>(&item_)) {
-    run_command(keys, command->args, reply, replies != nullptr);
-  } else if (auto* several = std::get_if<BatchTransaction>(&item_)) {
-    if (too_heavy_.contains(id)) {
-      refuse_too_heavy(keys, reply);
-    } else if (!run_transaction(id.second, keys, *several, reply, replies)) {
-      too_heavy_.insert(id);
-      return false;
-    }
+  if (std::holds_alternative<BatchCommand>(item_) ||
+      std::holds_alternative<BatchTransaction>(item_)) {
+    trace_.begin(replies != nullptr && replies->script_arguments);
+    if (!run_commands(id, keys, reply, replies)) return false;
+    if (replies != nullptr && trace_.steps > 0) replies->scripts.emplace_back(id.second, trace_);
   } else if (auto* due = std::get_if<BatchExpireDue>(&item_)) {
     expire_due(keys, due->most);
     history_.trim_more(due->most);
@@ -205,6 +214,39 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
     history_.set_policy(policy->max_bytes, policy->max_age_ms);
   }
   return !keys.failed();
+}
+
+// False: the item was abandoned halfway.
+bool Executor::run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
+                            ReplyBuffer* replies) {
+  if (const auto abandoned = abandoned_.find(id); abandoned != abandoned_.end()) {
+    ++refused_in_part_;
+    trace_.steps = keys.work_limits().script_steps_max;
+    reply.error(abandoned->second);
+    return true;
+  }
+  const bool exhausted =
+      refused_in_part_ >= kAbandonedInPartMax || keys.script().steps > steps_of_scripts_max(keys);
+  if (exhausted && has_script()) {
+    reply.error("TRYAGAIN other scripts have just taken too long, so nothing was done");
+    return true;
+  }
+  std::string error;
+  if (const auto* command = std::get_if<BatchCommand>(&item_)) {
+    run_command(keys, command->args, reply, replies != nullptr);
+    error.swap(keys.script().stop_error);
+  } else {
+    error = run_transaction(id.second, keys, std::get<BatchTransaction>(item_), reply, replies);
+  }
+  // Once the store has failed, commands no longer see what they see on other nodes.
+  if (!error.empty() && !keys.failed()) abandoned_.emplace(id, error);
+  return error.empty();
+}
+
+bool Executor::has_script() const {
+  const auto is_script = [this](Args args) { return runs_script(row_of(args)); };
+  if (const auto* command = std::get_if<BatchCommand>(&item_)) return is_script(command->args);
+  return std::ranges::any_of(std::get<BatchTransaction>(item_).commands, is_script);
 }
 
 // Without `reads`, commands that only read are skipped. The state does not depend on them.
@@ -222,17 +264,19 @@ void Executor::run_command(Keyspace& keys, Args args, resp::ReplyWriter& reply, 
   }
 }
 
-// As in Redis, a command that fails does not stop the ones after it. False: the transaction is too
-// heavy and was abandoned halfway.
-bool Executor::run_transaction(size_t item, Keyspace& keys, const BatchTransaction& transaction,
-                               resp::ReplyWriter& reply, ReplyBuffer* replies) {
+// As in Redis, a command that fails does not stop the ones after it. Returns an error if the
+// transaction has exceeded a limit, and was abandoned halfway.
+std::string Executor::run_transaction(size_t item, Keyspace& keys,
+                                      const BatchTransaction& transaction, resp::ReplyWriter& reply,
+                                      ReplyBuffer* replies) {
   if (!holds(keys, transaction)) {
     reply.null_array();
-    return true;
+    return {};
   }
   note_keys_of(keys, transaction);
   reply.array(transaction.commands.size());
   const uint64_t weight_max = keys.weight() + transaction_weight_max(keys);
+  const uint64_t steps_max = keys.script().steps + steps_of_scripts_max(keys);
   const uint64_t returned_before = keys.returned_bytes();
   keys.allow(kTransactionStepsMax);
   // After a reply that did not fit, further reads are skipped.
@@ -244,7 +288,12 @@ bool Executor::run_transaction(size_t item, Keyspace& keys, const BatchTransacti
     const size_t returned = replies == nullptr ? 0 : keys.returned_bytes() - returned_before;
     resp::ReplyWriter own_reply(reply.buffer(), protocol, reply.buffer_bytes_max() + returned);
     run_command(keys, transaction.commands[i], own_reply, reads);
-    if (keys.weight() > weight_max) return false;
+    if (!keys.script().stop_error.empty()) return keys.script().stop_error;
+    if (keys.weight() > weight_max) return too_heavy(keys);
+    if (keys.script().steps > steps_max) {
+      return "ERR the scripts of the transaction take too long, so nothing was done: do less at "
+             "once, or raise scripts.max_steps";
+    }
     if (replies == nullptr) continue;
     if (own_reply.incomplete()) {
       replace_reply(reply.buffer(), begin, protocol);
@@ -253,7 +302,7 @@ bool Executor::run_transaction(size_t item, Keyspace& keys, const BatchTransacti
     replies->element_ends.push_back(replies->bytes.size());
     replies->element_changes.push_back(keys.changes());
   }
-  return true;
+  return {};
 }
 
 // Needed only if one of the commands removes all keys at once.

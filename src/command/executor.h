@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -66,10 +65,12 @@ struct ReplyBuffer {
   std::vector<size_t> element_ends;
   std::vector<uint64_t> element_changes;  // changes of its transaction, up to each element
   std::vector<ReachedRevision> reached;   // one per item, if events are collected too
+  std::vector<std::pair<size_t, ScriptTrace>> scripts;  // by item, for those that ran any
 
   // Set by the caller; clear() keeps it. By item: the protocol of each command's reply, for
   // transactions in which HELLO changes the protocol.
   CommandProtocols command_protocols;
+  bool script_arguments = false;  // the same; see ScriptTrace::with_arguments
 
   void clear();
   // The current size. cut() removes everything that was added after it.
@@ -111,7 +112,12 @@ class Executor {
   // Call one of these after every transaction. committed() returns the number of keys that the
   // transaction removed because they were due.
   uint64_t committed();
-  void rolled_back() { expired_ = 0; }
+  void rolled_back() {
+    expired_ = 0;
+    messages_.clear();
+  }
+  // What scripts have published. Call this after every commit.
+  std::vector<ScriptMessage> take_messages() { return std::exchange(messages_, {}); }
 
  private:
   // The index of the entry, and the item's position in it.
@@ -121,9 +127,12 @@ class Executor {
                      EventBatch* events, std::span<const resp::Protocol> protocols,
                      ReplyBuffer* replies);
   bool run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply, ReplyBuffer* replies);
+  bool run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
+                    ReplyBuffer* replies);
+  bool has_script() const;
   void run_command(Keyspace& keys, Args args, resp::ReplyWriter& reply, bool reads);
-  bool run_transaction(size_t item, Keyspace& keys, const BatchTransaction& transaction,
-                       resp::ReplyWriter& reply, ReplyBuffer* replies);
+  std::string run_transaction(size_t item, Keyspace& keys, const BatchTransaction& transaction,
+                              resp::ReplyWriter& reply, ReplyBuffer* replies);
   void note_keys_of(Keyspace& keys, const BatchTransaction& transaction);
   const CommandSpec& row_of(Args args) const;
 
@@ -132,9 +141,12 @@ class Executor {
   HistoryRecorder history_;
   uint64_t expired_ = 0;  // since the last commit
   uint64_t weight_ = 0;
-  // Transactions that turned out to be too heavy and are not committed yet. They are refused when
-  // their entry is executed again.
-  std::set<ItemId> too_heavy_;
+  // Items that exceeded a limit halfway and are not committed yet, with their errors. They are
+  // refused when their entry is executed again.
+  std::map<ItemId, std::string> abandoned_;
+  uint32_t refused_in_part_ = 0;  // how many of them the current part has passed
+  std::vector<ScriptMessage> messages_;
+  ScriptTrace trace_;      // of the current item
   BatchItem item_;         // a member so that its vectors keep their memory
   ReplyBuffer discarded_;  // receives the replies that nobody waits for
 };

@@ -37,6 +37,8 @@ class KeyStore {
   void for_each_created_before(uint32_t database, std::optional<EventId> before,
                                const VisitCreated& visit);
   std::optional<std::string> random_key(uint32_t database, uint64_t random);
+  // One of the first thousand keys. Unlike random_key(), this is the same on every node.
+  std::optional<std::string> early_key(uint32_t database, uint64_t random);
 
   // Valid until the next call.
   std::string_view stored_name(std::string_view key);

@@ -135,6 +135,11 @@ EventId Keyspace::tell(const EventKind& event, std::string_view key,
   return id;
 }
 
+void Keyspace::publish(ScriptMessage message) {
+  weigh(message.channel.size() + message.text.size());
+  script_.messages->push_back(std::move(message));
+}
+
 void Keyspace::put_element(std::string_view row, std::string_view value) {
   CHECK(transaction_ != nullptr);
   transaction_->put_element(row, value);

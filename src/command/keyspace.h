@@ -17,6 +17,7 @@
 #include "command/event.h"
 #include "command/history_recorder.h"
 #include "command/key_store.h"
+#include "command/script_context.h"
 #include "command/work_limits.h"
 #include "storage/store.h"
 
@@ -44,6 +45,9 @@ class Keyspace {
   uint64_t value_bytes_max() const { return value_bytes_max_; }
   const WorkLimits& work_limits() const { return work_limits_; }
   void set_work_limits(const WorkLimits& limits) { work_limits_ = limits; }
+  ScriptContext& script() { return script_; }
+  // For a script that is executed from the log. The message counts as weight.
+  void publish(ScriptMessage message);
   // The feature level of the replicated state (base/feature_level.h).
   uint32_t feature_level() const { return view_.applied_state().configuration->level; }
   uint64_t next_random();
@@ -142,6 +146,7 @@ class Keyspace {
   // Begins a revision: the next changes are numbered <revision>-0, <revision>-1, …
   // `atomic`: they come from several commands, but others see them as one change (EXEC).
   void begin(uint64_t revision, bool atomic);
+  void make_atomic() { atomic_ = true; }
   // Call this after the last change of a transaction.
   void finish() { keys_.save(); }
   bool changed() const { return changes_ > 0; }
@@ -161,6 +166,7 @@ class Keyspace {
   // must not depend on the reads before it, because only nodes with a waiting client execute those.
   void begin_write() { write_random_ = revision_ + (changes_ << 32); }
   void end_write() { write_random_.reset(); }
+  bool in_write() const { return write_random_.has_value(); }
   // Removes a key that is due.
   void expire(std::string_view key);
   void expire_stored(const std::string& stored_name);
@@ -193,6 +199,7 @@ class Keyspace {
   std::optional<uint64_t> write_random_;
   const uint64_t value_bytes_max_;
   WorkLimits work_limits_;
+  ScriptContext script_;
   EventBatch* const events_;
   HistoryRecorder* const history_;  // null for reads
   uint64_t revision_ = 0;

@@ -107,6 +107,9 @@ enum Flag : uint32_t {
   kFlagMovableKeys = 1 << 12,
   kFlagSkipMonitor = 1 << 13,
   kFlagNoSlowlog = 1 << 14,
+  // Runs a script. If it is a write, its handler also runs on a view, up to the script's first
+  // write.
+  kFlagScript = 1 << 15,
 };
 
 // The positions of the keys among the arguments, as COMMAND reports them. last < 0 counts from the
@@ -161,5 +164,9 @@ struct CommandSpec {
   // By how much an argument may exceed the maximum size of a value.
   uint32_t value_frame_bytes = 0;
 };
+
+constexpr bool runs_script(const CommandSpec& spec) {
+  return (spec.flags & kFlagScript) != 0;
+}
 
 }  // namespace kvorum::command

@@ -185,7 +185,7 @@ std::string key_too_long(const ArgumentLimits& limits) {
 
 bool within_limits(const CommandSpec& spec, Args args, const ArgumentLimits& limits,
                    resp::ReplyWriter& reply) {
-  if ((spec.flags & kFlagWrite) == 0) return true;
+  if ((spec.flags & kFlagWrite) == 0 && !std::holds_alternative<Write>(spec.handler)) return true;
   if (args.size() > kWriteArgumentsMax) {
     reply.error(fmt::format(
         "ERR a write may have at most {} arguments, because all other writes wait for it: write in "

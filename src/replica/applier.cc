@@ -178,6 +178,9 @@ size_t Applier::apply_some(Chunk entries) {
       continue;
     }
     publish(executed_);
+    for (command::ScriptMessage& message : executor_.take_messages()) {
+      clients_.published(std::move(message.channel), std::move(message.text), message.shard);
+    }
     done += attempted->entries;
     part = attempted->part;
     if (weight_ > kLiveBytesMax) live.events.clear();
@@ -260,6 +263,7 @@ command::Executed Applier::execute(const CommittedEntry& committed,
     if (!committed.origin) return executor_.execute(entry, transaction, events, {}, nullptr);
     begun_.batch = committed.origin->batch;
     begun_.replies.command_protocols = committed.origin->command_protocols;
+    begun_.replies.script_arguments = committed.origin->script_arguments;
     return executor_.execute(entry, transaction, events, committed.origin->protocols,
                              &begun_.replies);
   }

@@ -28,6 +28,7 @@ struct BatchOrigin {
   // The protocol of each item's connection; empty when all speak RESP2.
   std::vector<resp::Protocol> protocols;
   command::CommandProtocols command_protocols = {};
+  bool script_arguments = false;  // see ScriptTrace::with_arguments
 };
 
 // A slow command in a batch, and the item that it was or belonged to.
@@ -80,7 +81,7 @@ class ClientGateway {
   virtual void read_granted(uint32_t loop, uint64_t context, bool granted, raft::Index index) = 0;
   // Some changes will not arrive as events, for example because a snapshot contained them.
   virtual void events_skipped() = 0;
-  // PUBLISH was called on another node.
+  // PUBLISH was called on another node, or by a script.
   virtual void published(std::string channel, std::string message, bool shard) = 0;
   // applied_index has moved, so loops check whether granted reads can now run.
   virtual void applied_moved(raft::Index index) = 0;

@@ -32,6 +32,7 @@ kvorum_process_test(clients.tracking_differential SCRIPT tracking_differential_t
   LABELS clients)
 kvorum_process_test(clients.notifications_differential SCRIPT notifications_differential_test.py
   LABELS clients)
+kvorum_process_test(clients.script_differential SCRIPT script_differential_test.py LABELS clients)
 # Whether these understand the replies does not depend on a sanitizer, and redis_py sends the server
 # through the same code.
 if(NOT KVORUM_SANITIZE)

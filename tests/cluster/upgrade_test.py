@@ -179,6 +179,20 @@ class Level3(UpgradeCase):
             self.assertEqual(client.call("LPOP", "list"), b"element")
             self.check(client, self.KEYS)
 
+    def test_scripts_wait_for_level_5(self):
+        write = ("EVAL", "return redis.call('incr', 'counter')", 0)
+        library = "#!lua name=library\nredis.register_function('f', function() end)"
+        loads = [("SCRIPT", "LOAD", "return 1"), ("FUNCTION", "LOAD", library)]
+        with self.open("level3", *HOLD).client() as client:
+            harness.wait_until(
+                lambda: "about to rise" not in refusal(client, *write), "the level is held back"
+            )
+            for command in (write, ("EVAL", "return 1", 0), *loads):
+                self.assertIn("needs feature level 5", refusal(client, *command))
+            client.call("CONFIG", "SET", "raft.hold_feature_level", "no")
+            wait_level(client, LEVEL)
+            self.assertEqual(client.call(*write), 1)
+
     def test_new_types_wait_for_the_last_member(self):
         """A member that holds the level back acts as one that is not upgraded yet."""
         with Cluster(0, [*SMALL, *OPTIONS, *HOLD], proxied=False) as cluster:

@@ -1,6 +1,6 @@
 add_library(command_testing STATIC command_fixture.cc memory_store.cc
   random_commands.cc)
-target_link_libraries(command_testing PUBLIC kvorum_options kvorum_command GTest::gtest)
+target_link_libraries(command_testing PUBLIC kvorum_options kvorum_script GTest::gtest)
 # Commands have no threads, so there is nothing to test here. Other tests use the library.
 if(KVORUM_SANITIZE MATCHES thread)
   return()

@@ -12,6 +12,7 @@
 #include "command/families.h"
 #include "memory_store.h"
 #include "resp/reply_parser.h"
+#include "script/commands.h"
 
 namespace kvorum::command::testing {
 
@@ -19,6 +20,7 @@ const CommandTable& test_table() {
   static const CommandTable* table = [] {
     auto* made = new CommandTable;
     add_families(*made);
+    script::add_script_commands(*made);
     return made;
   }();
   return *table;

@@ -13,8 +13,8 @@ function(program_test name)
     ARGUMENTS --server redis ${ARG_ARGUMENTS} LABELS programs long)
 endfunction()
 
-foreach(script celery_test.py django_redis_test.py kombu_test.py redis_exporter_test.py
-    requests_cache_test.py rq_test.py sidekiq_test.py)
+foreach(script celery_cluster_test.py celery_test.py django_redis_test.py kombu_test.py
+    redis_exporter_test.py requests_cache_test.py rq_test.py sidekiq_test.py)
   string(REPLACE _test.py "" name ${script})
   program_test(${name} SCRIPT ${script})
 endforeach()
@@ -30,6 +30,9 @@ node_program_test(express_session_test.js connect-redis)
 node_program_test(hydra_test.js hydra)
 node_program_test(socket_io_test.js socket.io)
 
-kvorum_process_test(programs.celery_cluster SCRIPT celery_cluster_test.py TIMEOUT 300
-  LABELS programs long)
-set_tests_properties(${KVORUM_TEST_PREFIX}programs.celery_cluster PROPERTIES RUN_SERIAL TRUE)
+foreach(library bee-queue bottleneck bull bullmq rate-limiter-flexible redis-py-lock redlock4
+    redlock5)
+  string(REPLACE - _ name ${library})
+  program_test(${name} SCRIPT libraries_test.py ARGUMENTS ${library})
+endforeach()
+program_test(symfony_lock SCRIPT libraries_test.py ARGUMENTS symfony-lock LABELS long)

@@ -8,15 +8,15 @@ import sys
 import threading
 
 import celery_test
+import failover
 import programs
 from programs import harness
 
 redis = programs.require("redis", "python3-redis")
-sys.path.insert(0, str(programs.FOLDER.parent / "cluster"))
-import nodes  # noqa: E402
 
 TASKS_BEFORE = 100
 TASKS_AFTER = 100
+PAUSE_SECONDS = 0.005  # between two tasks
 
 
 class Sender(threading.Thread):
@@ -31,7 +31,7 @@ class Sender(threading.Thread):
 
     def run(self):
         number = 0
-        while not self.stopped.is_set():
+        while not self.stopped.wait(PAUSE_SECONDS):
             number += 1
             try:
                 self.task.delay(number)
@@ -48,18 +48,17 @@ def recorded(client):
     return collections.Counter(int(number) for number in client.call("LRANGE", "recorded", 0, -1))
 
 
-def test(checks, cluster, processes):
-    leader = cluster.wait_leader()
-    ours, workers = (node for node in cluster.nodes if node is not leader)
+def test(checks, servers, processes):
+    ours, workers = servers.survivors
     worker, tasks = celery_test.start(workers, processes, client=ours)
+    celery_test.result(tasks.add.delay(1, 1))  # so that no backlog grows while the worker starts
     sender = Sender(tasks.record)
     sender.start()
     try:
         with ours.client() as client:
             client.call("SELECT", 1)
             harness.wait_until(lambda: len(recorded(client)) >= TASKS_BEFORE, "executed tasks")
-            leader.kill()
-            cluster.wait_leader()
+            servers.kill_leader()
             sender.wait_accepted(TASKS_AFTER)
             sender.stopped.set()
             sender.join()
@@ -70,22 +69,10 @@ def test(checks, cluster, processes):
     finally:
         sender.stopped.set()
     checks.equal("no task was executed twice", repeated, {})
+    celery_test.delays(checks, tasks)
+    celery_test.restored(checks, tasks)
     celery_test.stop(checks, worker)
 
 
-def main():
-    checks = harness.Checks()
-    with nodes.Cluster(proxied=False) as cluster, programs.Processes() as processes:
-        try:
-            test(checks, cluster, processes)
-        except BaseException:  # Cluster prints the logs of its nodes
-            processes.show()
-            raise
-        if checks.failed:
-            processes.show()
-            cluster.show_logs()
-    return checks.finish()
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(failover.main(test, __doc__))

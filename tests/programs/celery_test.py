@@ -7,6 +7,7 @@ import sys
 import time
 
 import programs
+from programs import harness
 
 celery = programs.require("celery", "python3-celery")
 COUNTDOWN_SECONDS = 1
@@ -50,17 +51,31 @@ def control(checks, tasks):
     checks.raises("a revoked task", celery.exceptions.TaskRevokedError, lambda: result(revoked))
 
 
+def restored(checks, tasks):
+    """The task of a lost worker returns to its queue. kombu restores it under a mutex, which each
+    worker also takes when it starts. A mutex that is not released stays for minutes."""
+    sent = tasks.add.apply_async((20, 22), queue="lost")
+    with tasks.app.connection() as lost, tasks.app.connection() as connection:
+        message = lost.default_channel.basic_get("lost")
+        channel = connection.default_channel
+        channel.client.zadd("unacked_index", {message.delivery_tag: 1})  # delivered long ago
+
+        def is_back():
+            channel.qos.restore_visible(interval=1)
+            return channel.client.llen("lost") == 1
+
+        harness.wait_until(is_back, "the task is restored", pause=0.02)
+        harness.wait_until(lambda: not channel.client.exists("unacked_mutex"), "a released mutex")
+        channel.client.rpoplpush("lost", "celery")
+    checks.equal("the task of a lost worker", result(sent), 42)
+
+
 def start(server, processes, client=None):
     """Starts a worker. Returns its process, and the tasks as `client` sends them: the same server,
     or another node of its cluster."""
     os.environ.update(environment(client or server))
     import celery_tasks
 
-    if not programs.has_scripts(server):
-        # A worker starts by restoring the messages of lost workers. It releases the lock for that
-        # with a script, and ends if there is none. If another one has the lock, it just starts.
-        with server.client() as connection:
-            connection.call("SET", "unacked_mutex", "another worker")
     command = [sys.executable, "-m", "celery", "-A", "celery_tasks", "worker", "--concurrency", "2"]
     return processes.start("worker", command, **environment(server)), celery_tasks
 
@@ -81,6 +96,7 @@ def test(checks, server, processes):
     delays(checks, tasks)
     canvas(checks, tasks)
     control(checks, tasks)
+    restored(checks, tasks)
     stop(checks, worker)
 
 

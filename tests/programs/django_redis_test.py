@@ -36,7 +36,6 @@ def values(checks, cache):
     checks.equal("add", (cache.add("b", 1), cache.add("b", 2), cache.get("b")), (True, False, 1))
     cache.set_many({"c": 1, "d": "2"})
     checks.equal("get_many", cache.get_many(["c", "d", "none"]), {"c": 1, "d": "2"})
-    # Without scripts, this client reads the value and writes the new one.
     checks.equal(
         "incr and decr", (cache.incr("c"), cache.incr("c", 9), cache.decr("c")), (2, 11, 10)
     )
@@ -87,11 +86,10 @@ def test(checks, server, _):
         cache.clear()
         checks.equal("clear", cache.keys("*"), [])
         checks.equal("it leaves database 0 alone", client.call("GET", "precious"), b"1")
-    if programs.has_scripts(server):
-        checks.raises("incr of nothing", ValueError, lambda: cache.incr("none"), "not found")
-        with cache.lock("lock", timeout=100):
-            checks.that("a lock", not cache.lock("lock").acquire(blocking=False))
-        checks.that("it is released", cache.lock("lock").acquire(blocking=False))
+    checks.raises("incr of nothing", ValueError, lambda: cache.incr("none"), "not found")
+    with cache.lock("lock", timeout=100):
+        checks.that("a lock", not cache.lock("lock").acquire(blocking=False))
+    checks.that("it is released", cache.lock("lock").acquire(blocking=False))
 
 
 if __name__ == "__main__":

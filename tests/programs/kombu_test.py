@@ -95,9 +95,8 @@ def unacknowledged(checks, server):
         checks.equal("it is delivered once", task(leaving).get(), None)
     with connect(server) as hanging, connect(server, visibility_timeout=0) as connection:
         checks.equal("a consumer leaves: restored", task(hanging).get().payload, 1)
-        if programs.has_scripts(server):
-            connection.default_channel.qos.restore_visible()
-            checks.equal("a consumer hangs: restored", receive(connection, task, 1), [1])
+        connection.default_channel.qos.restore_visible()
+        checks.equal("a consumer hangs: restored", receive(connection, task, 1), [1])
 
 
 def test(checks, server, _):

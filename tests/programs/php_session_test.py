@@ -42,7 +42,7 @@ class Site:
 
 def test(checks, server, processes):
     # A session is locked during a request if that is switched on. It is unlocked with a script.
-    locking = f"redis.session.locking_enabled={int(programs.has_scripts(server))}"
+    locking = "redis.session.locking_enabled=1"
     one, other = (Site(name, server, processes, locking) for name in ("one", "other"))
     other.first_visit()
     text, cookie = one.first_visit()

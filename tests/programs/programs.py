@@ -32,12 +32,6 @@ def url(server, database=0):
     return f"redis://127.0.0.1:{server.port}/{database}"
 
 
-def has_scripts(server):
-    """Whether the server has EVAL. What needs it is tested as soon as it does."""
-    with server.client() as client:
-        return client.call("COMMAND", "INFO", "EVAL") != [None]
-
-
 class Processes:
     """The processes that a test starts, in this folder. They end with the test at the latest, and
     their output is printed if it fails."""

@@ -56,9 +56,8 @@ def test(checks, server, processes):
     worker = ["/usr/bin/rq", "worker", "--url", programs.url(server)]
     burst(checks, queue, worker, processes)
     scheduled(checks, queue, worker, processes)
-    if programs.has_scripts(server):
-        queue.enqueue(rq_jobs.add, 1, 1)
-        checks.equal("an emptied queue", (queue.empty(), queue.count), (1, 0))
+    queue.enqueue(rq_jobs.add, 1, 1)
+    checks.equal("an emptied queue", (queue.empty(), queue.count), (1, 0))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 # What sidekiq_test.py does through Sidekiq's own interface: push <class> <arguments as JSON>...,
-# with a job for each list of arguments, in <class> <seconds> <arguments as JSON>, or stats.
+# with a job for each list of arguments, schedule, whose jobs are due one by one, or stats.
 
 require "json"
 require "sidekiq/api"
@@ -10,8 +10,10 @@ command, name, *rest = ARGV
 case command
 when "push"
   Sidekiq::Client.push_bulk("class" => name, "args" => rest.map { |job| JSON.parse(job) })
-when "in"
-  Object.const_get(name).perform_in(rest[0].to_f, *JSON.parse(rest[1]))
+when "schedule"
+  rest.each.with_index(1) do |job, number|
+    Object.const_get(name).perform_in(0.02 * number, *JSON.parse(job))
+  end
 when "stats"
   stats = Sidekiq::Stats.new
   puts JSON.generate(

@@ -7,6 +7,15 @@ Redis.silence_deprecations = true
 # How often, in seconds, the worker looks for scheduled jobs and retries.
 Sidekiq.options[:poll_interval_average] = 0.2
 
+# Sidekiq would delay its first poll and each retry by several random seconds.
+if Sidekiq.server?
+  require "sidekiq/job_retry"
+  require "sidekiq/scheduled"
+  [Sidekiq::JobRetry, Sidekiq::Scheduled::Poller].each do |part|
+    part.define_method(:rand) { |*| 0 }
+  end
+end
+
 class Append
   include Sidekiq::Worker
 

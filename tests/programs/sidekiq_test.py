@@ -1,11 +1,16 @@
 #!/usr/bin/python3
-"""Sidekiq: a process executes jobs, retries those that fail, and returns what it cannot finish."""
+"""Sidekiq: a process executes jobs, retries those that fail, and returns what it cannot finish.
+
+The leader is killed while scheduled jobs become due."""
 
 import json
 import sys
 
+import failover
 import programs
 from programs import harness
+
+SCHEDULED = 50
 
 
 class Sidekiq:
@@ -33,9 +38,10 @@ class Sidekiq:
         return self.processes.start("sidekiq", command, **self.environment)
 
 
-def test(checks, server, processes):
-    sidekiq = Sidekiq(server, processes)
-    client = server.client()
+def test(checks, servers, processes):
+    ours, workers = servers.survivors
+    sidekiq = Sidekiq(workers, processes)
+    client = ours.client()
     client.call("SELECT", 2)
 
     def results(name, count):
@@ -48,30 +54,27 @@ def test(checks, server, processes):
     sidekiq.push("Append", *[["numbers", i] for i in range(100, 200)])
     process = sidekiq.start()
     checks.equal("all jobs", results("numbers", 100), [b"%d" % i for i in range(100, 200)])
+    # The worker takes what is due from the sets `retry` and `schedule` with a script.
     sidekiq.push("Retried", ["retried"])
-    sidekiq.call("in", "Append", "0.1", '["later", 1]')
-    # The worker takes what is due from the sets `retry` and `schedule` with a script. Without
-    # scripts, such jobs stay there.
-    scripts = programs.has_scripts(server)
-    if scripts:
-        checks.equal("a failed job is retried", results("retried", 1), [b"retried"])
-        checks.equal("a scheduled job", results("later", 1), [b"1"])
-    else:
-        harness.wait_until(lambda: client.call("ZCARD", "retry") == 1, "a job failed")
+    sidekiq.call("schedule", "Append", *[json.dumps(["later", i]) for i in range(SCHEDULED)])
+    results("later", 1)
+    servers.kill_leader()
+    checks.equal("a failed job is retried", results("retried", 1), [b"retried"])
+    later = sorted(map(int, results("later", SCHEDULED)))
+    checks.equal("each scheduled job runs once", later, list(range(SCHEDULED)))
     sidekiq.push("Endless", ["endless"])
     checks.equal("an endless job", results("endless", 1), [b"begun"])
     process.terminate()
     checks.equal("the exit code after a signal", process.wait(programs.WAIT_SECONDS), 0)
-    waiting = 0 if scripts else 1
     checks.equal(
         "the statistics",
         sidekiq.stats(),
         {
-            "processed": 104 if scripts else 102,
+            "processed": 103 + SCHEDULED,
             "failed": 2,  # the first attempt, and the endless job
             "queues": {"default": 1},  # the endless job
-            "retries": waiting,
-            "scheduled": waiting,
+            "retries": 0,
+            "scheduled": 0,
             "processes": 0,
         },
     )
@@ -79,4 +82,4 @@ def test(checks, server, processes):
 
 if __name__ == "__main__":
     harness.require_program("sidekiq")
-    sys.exit(programs.main(test, __doc__))
+    sys.exit(failover.main(test, __doc__))

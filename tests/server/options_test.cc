@@ -338,6 +338,16 @@ void bulk_rows(Running& node) {
   EXPECT_EQ(double_list(), 1 << 15);
 }
 
+void script_limit(Running& node, const std::string& option, const std::string& value) {
+  const std::string reads = "return #string.rep('x', 1500000)";
+  const std::string writes = "redis.call('set', 'k', 'v') " + reads;
+  EXPECT_FALSE(node.client.run("EVAL", writes, "0").is_error());
+  node.set(option, value);
+  for (const std::string& script : {reads, writes}) {
+    EXPECT_NE(node.client.run("EVAL", script, "0").text.find(option), std::string::npos);
+  }
+}
+
 void expiry_batch(Running& node) {
   node.set("expiry.max_batch", "1");
   constexpr int kKeys = 30;
@@ -492,6 +502,10 @@ const std::map<std::string, Show>& effects() {
       {"storage.checkpoint_log_bytes", checkpoint_log},
       {"storage.min_free_bytes", min_free},
       {"storage.max_bulk_rows", bulk_rows},
+      {"scripts.max_steps",
+       [](Running& node) { script_limit(node, "scripts.max_steps", "10000"); }},
+      {"scripts.max_memory_bytes",
+       [](Running& node) { script_limit(node, "scripts.max_memory_bytes", "1mb"); }},
       {"expiry.max_batch", expiry_batch},
       {"notify-keyspace-events", notifications},
       {"watch.progress_interval_ms", progress_interval},

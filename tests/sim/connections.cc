@@ -183,6 +183,9 @@ bool Connections::run_write(Connection& connection, Request& request) {
     return true;
   }
   begin(request);
+  if (simulation_.hazards().scripts && node_.state().feature_level.load() >= kWorkLimits) {
+    writes_.set_work_limits(work_limits_at(node_.id()));
+  }
   const server::WriteTarget target{session.slot, session.id, false, commands.size() > 1, nullptr};
   connection.writes.push_back(request);
   ++session.writes_in_flight;

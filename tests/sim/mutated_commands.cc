@@ -1,6 +1,7 @@
 #include "tests/sim/mutated_commands.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "command/batch.h"
@@ -59,6 +60,19 @@ void set_for_ever(Keyspace& keys, Args args, ReplyWriter& reply) {
   run_original("hset", keys, words, reply);
 }
 
+// Only the node that has the client traces a script.
+void eval_with_local_seed(Keyspace& keys, Args args, ReplyWriter& reply) {
+  if (keys.script().trace != nullptr) keys.next_random();
+  run_original("eval", keys, args, reply);
+}
+
+// All nodes do this, so their states stay equal.
+void eval_without_rollback(Keyspace& keys, Args args, ReplyWriter& reply) {
+  run_original("eval", keys, args, reply);
+  const std::string error = std::exchange(keys.script().stop_error, {});
+  if (!error.empty()) reply.error(error);
+}
+
 struct MutatedRow {
   Mutation mutation;
   CommandSpec row;
@@ -77,7 +91,9 @@ void add_commands(command::CommandTable& table, Mutation mutation) {
       mutated_row(Mutation::kPopTwice, "lpop", pop_twice),
       mutated_row(Mutation::kRemoveRenamedRows, "rename", rename_and_remove_rows),
       mutated_row(Mutation::kForgetPending, "xreadgroup", read_without_pending),
-      mutated_row(Mutation::kForgetFieldDeadlines, "hsetex", set_for_ever)};
+      mutated_row(Mutation::kForgetFieldDeadlines, "hsetex", set_for_ever),
+      mutated_row(Mutation::kSeedScriptsLocally, "eval", eval_with_local_seed),
+      mutated_row(Mutation::kKeepStoppedScript, "eval", eval_without_rollback)};
   const auto add = [&](const CommandSpec& row) {
     const auto found = std::ranges::find_if(mutated, [&](const MutatedRow& other) {
       return other.mutation == mutation && other.row.name == row.name;

@@ -39,6 +39,8 @@ enum class Mutation : uint8_t {
   kRemoveRenamedRows,     // the rows of a collection are removed after it was renamed
   kForgetPending,         // entries that a consumer group delivers do not become pending
   kForgetFieldDeadlines,  // HSETEX sets fields that do not expire
+  kSeedScriptsLocally,    // a script gets other random numbers on the node that has its client
+  kKeepStoppedScript,     // the writes of a script that was stopped are not rolled back
 };
 
 struct MutationName {
@@ -46,6 +48,8 @@ struct MutationName {
   std::string_view name;
   // True if it only breaks timing guarantees.
   bool delays = false;
+  // True if only scripts can reveal it.
+  bool needs_scripts = false;
 };
 
 inline constexpr std::array kMutations = {
@@ -78,6 +82,12 @@ inline constexpr std::array kMutations = {
     MutationName{Mutation::kRemoveRenamedRows, "remove_renamed_rows"},
     MutationName{Mutation::kForgetPending, "forget_pending"},
     MutationName{Mutation::kForgetFieldDeadlines, "forget_field_deadlines"},
+    MutationName{.mutation = Mutation::kSeedScriptsLocally,
+                 .name = "seed_scripts_locally",
+                 .needs_scripts = true},
+    MutationName{.mutation = Mutation::kKeepStoppedScript,
+                 .name = "keep_stopped_script",
+                 .needs_scripts = true},
 };
 
 }  // namespace kvorum::sim

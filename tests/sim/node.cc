@@ -485,6 +485,10 @@ void Node::events_skipped() {
   watches().missed();
 }
 
+void Node::published(std::string, std::string message, bool) {
+  simulation_.writes().scripts().published(id_, incarnation_, message);
+}
+
 void Node::read_granted(uint32_t, uint64_t context, bool granted, raft::Index index) {
   stages_->connections->read_granted(context, granted, index);
 }

@@ -19,6 +19,7 @@ TEST_P(Bites, WithinABoundedNumberOfSeeds) {
   options.mutation = GetParam().mutation;
   // For the other mutations, a slow request proves nothing.
   options.liveness = GetParam().delays;
+  options.hazards.scripts = GetParam().needs_scripts;
   SimulationReport sum;
   for (options.seed = 1; options.seed <= kSeedsMax; ++options.seed) {
     if (const std::optional<std::string> failure = failure_of(options, sum)) {

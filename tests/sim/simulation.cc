@@ -124,6 +124,7 @@ void Simulation::first_nodes() {
     // Often it rises while commands arrive.
     configuration.level = world_.chance(30) ? kReadsCarryTime : kFeatureLevelMax;
   }
+  first_level_ = configuration.level;
   for (uint64_t id = 1; id <= voters; ++id) {
     configuration.voters.emplace_back(id);
     configuration.members.push_back(member(NodeId(id)));
@@ -141,7 +142,11 @@ void Simulation::first_nodes() {
 Node* Simulation::add_node() {
   if (nodes_.size() >= kNodesMax) return nullptr;
   const NodeId id(nodes_.size() + 1);
-  nodes_.push_back(std::make_unique<Node>(*this, id, raft::Configuration()));
+  // What a script may call depends on the level. A real node learns it from its first snapshot, but
+  // here a cluster may begin with several members, which keep the log from its first entry.
+  raft::Configuration first;
+  if (options_.hazards.scripts) first.level = first_level_;
+  nodes_.push_back(std::make_unique<Node>(*this, id, first));
   Node& node = *nodes_.back();
   world_.trace("n{} comes", id);
   node.start();

@@ -32,6 +32,7 @@ struct Hazards {
   bool low_disks = true;     // no room for writes or checkpoints
   bool old_folders = true;   // a data folder is replaced with an old copy
   bool wrong_states = true;  // the state of a member becomes wrong
+  bool scripts = true;       // clients run scripts, and some exceed their limits
   // A member restarts with another election timeout. Off until nodes remember their promises.
   bool changed_timeouts = false;
 };
@@ -118,6 +119,7 @@ class Simulation {
   uint64_t drift_ppm_ = 0;
   bool unequal_ = false;
   raft::NodeId wrong_clock_;
+  uint32_t first_level_ = 0;
   uint64_t segment_bytes_ = 0;
   bool faulty_ = true;
   bool loaded_ = true;

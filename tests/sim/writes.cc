@@ -64,7 +64,8 @@ uint64_t number_at(storage::View& view, std::string_view key) {
 Writes::Writes(Simulation& simulation)
     : simulation_(simulation),
       world_(simulation.world()),
-      lifetimes_(world_, simulation.drift_ppm()) {
+      lifetimes_(world_, simulation.drift_ppm()),
+      scripts_(world_) {
   workloads_.push_back(std::make_unique<RandomWrites>(world_));
   workloads_.push_back(std::make_unique<Queues>(world_));
   workloads_.push_back(std::make_unique<Members>(world_));
@@ -75,6 +76,11 @@ Write Writes::draw(const Node& node) {
   using Kind = Write::Kind;
   Write write;
   write.must_succeed = calm_ && simulation_.is_healthy_member(node);
+  if (simulation_.hazards().scripts && world_.one_in(10)) {
+    write.kind = Kind::kTask;
+    write.task = std::make_shared<const Task>(scripts_.draw(node.id()));
+    return write;
+  }
   if (world_.chance(50)) {
     write.kind = Kind::kTask;
     write.task = std::make_shared<const Task>(workloads_[world_.random(workloads_.size())]->draw());
@@ -151,7 +157,7 @@ void Writes::answered(const Node& node, const Write& write, std::string_view rep
   const std::string_view error = reply.starts_with('-') ? reply.substr(1) : std::string_view();
   const bool executed = error.empty() || (write.kind == Write::Kind::kTask && !is_refusal(error) &&
                                           !error.starts_with(kUncertain));
-  if (!executed) return failed(node, write, error);
+  if (!executed && !error.starts_with(kCrowdedOut)) return failed(node, write, error);
   ++acknowledged_;
   settle(write, reply);
 }
@@ -266,10 +272,9 @@ void Writes::check_final_state(Node& node) {
     check_list(list, text_at(list_key(list)));
   }
   lifetimes_.check_final_state(node.id(), view);
-  for (const auto& workload : workloads_) {
-    workload->check_final_state(
-        [&](const Words& command) { return answer(simulation_.table(), view, command); });
-  }
+  const auto ask = [&](const Words& command) { return answer(simulation_.table(), view, command); };
+  for (const auto& workload : workloads_) workload->check_final_state(ask);
+  scripts_.check_final_state(ask);
   reader->end();
 }
 

@@ -15,6 +15,7 @@
 
 #include "raft/types.h"
 #include "tests/sim/lifetimes.h"
+#include "tests/sim/scripts.h"
 #include "tests/sim/workload.h"
 #include "tests/sim/world.h"
 
@@ -70,6 +71,7 @@ class Writes {
   // The acknowledged value of a counter.
   uint64_t counter_floor(size_t number) const { return counters_[number].floor(); }
   Lifetimes& lifetimes() { return lifetimes_; }
+  Scripts& scripts() { return scripts_; }
   // For a mutation: treats the writes of an entry as executed.
   void believe_done(std::string_view batch);
   // Checks the final state of `node` against all answers.
@@ -103,6 +105,7 @@ class Writes {
   Simulation& simulation_;
   World& world_;
   Lifetimes lifetimes_;
+  Scripts scripts_;
   bool calm_ = false;
   uint64_t last_token_ = 0;
   std::array<Counter, kCounters> counters_;

@@ -20,6 +20,7 @@ MODULES = {
     "storage": ["src/base", "raft/types.h"],
     "src/net": ["src/base"],
     "src/command": ["src/base", "resp", "storage", "raft/types.h"],
+    "src/script": ["src/base", "resp", "src/command"],
     "src/peer": ["src/base", "raft", "storage", "src/net"],
     "src/replica": ["src/base", "config", "raft", "storage", "src/command", "src/peer"],
     "src/server": [
@@ -30,6 +31,7 @@ MODULES = {
         "storage",
         "src/net",
         "src/command",
+        "src/script",
         "src/peer",
         "src/replica",
     ],
@@ -52,6 +54,7 @@ LIBRARIES = [
     ),
     ("WiredTiger", re.compile(r"<wiredtiger|\bWT_\w+|\bwiredtiger_\w+"), "storage"),
     ("hiredis", re.compile(r"<hiredis/|\bredis(Reader|Context|Format)\w*"), "src/peer"),
+    ("Lua", re.compile(r"<lua|\bluaL?_\w+\("), "src/script"),
     ("yaml-cpp", re.compile(r"<yaml-cpp/|\bYAML::"), "config"),
 ]
 
@@ -66,7 +69,7 @@ MUTEX_HOLDERS = {  # path: why it may
 }
 
 # Replicas must compute the same from the same log: no clock, no randomness of their own.
-DETERMINISTIC = ("raft/", "src/command/")
+DETERMINISTIC = ("raft/", "src/command/", "src/script/")
 CHANCE = re.compile(
     r"\bstd::s?rand\b|(?<![\w.>:])s?rand\(|(?<![\w.>])(std::|::)?time\((?!\))"
     r"|\b(system_clock|steady_clock|high_resolution_clock|random_device)\b"

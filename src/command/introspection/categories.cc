@@ -34,17 +34,19 @@ constexpr Category kCategories[] = {
     {"@dangerous", kFlagAdmin},
     {"@connection"},
     {"@transaction"},
-    {"@scripting"},
+    {"@scripting", 0, "scripting"},
 };
 
 }  // namespace
 
 std::vector<std::string_view> categories_of(const CommandSpec& spec) {
   const std::vector<std::string_view> named = split_words(spec.categories);
+  // A user who may read must not get scripts along with that.
+  const uint32_t flags = runs_script(spec) ? spec.flags & ~kFlagReadOnly : spec.flags;
   std::vector<std::string_view> categories;
   for (const Category& category : kCategories) {
-    const bool by_flag = (spec.flags & category.flag) != 0 ||
-                         (category.name == "@slow" && (spec.flags & kFlagFast) == 0);
+    const bool by_flag =
+        (flags & category.flag) != 0 || (category.name == "@slow" && (spec.flags & kFlagFast) == 0);
     const bool by_group = named.empty() && !category.group.empty() && spec.group == category.group;
     if (by_flag || by_group || std::ranges::find(named, category.name) != named.end()) {
       categories.push_back(category.name);

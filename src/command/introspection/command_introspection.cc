@@ -35,6 +35,7 @@ constexpr FlagName kFlagNames[] = {
     {kFlagNoSlowlog, "skip_slowlog"},
     {kFlagFast, "fast"},
     {kFlagNoAuth, "no_auth"},
+    {kFlagScript, "no_mandatory_keys"},
     {kFlagNoMulti, "no_multi"},
     {kFlagMovableKeys, "movablekeys"},
 };
@@ -189,7 +190,8 @@ void command_getkeys(const CommandTable& table, Args args, ReplyWriter& reply) {
   const CommandSpec* spec = called(table, call, reply);
   if (spec == nullptr) return;
   const std::vector<std::string_view> keys = keys_of(*spec, call);
-  if (keys.empty()) return reply.error("ERR Invalid arguments specified for command");
+  if (keys.empty() && !runs_script(*spec))
+    return reply.error("ERR Invalid arguments specified for command");
   reply.array(keys.size());
   for (std::string_view key : keys) reply.bulk(key);
 }
@@ -199,7 +201,8 @@ void command_getkeysandflags(const CommandTable& table, Args args, ReplyWriter& 
   const CommandSpec* spec = called(table, call, reply);
   if (spec == nullptr) return;
   const std::vector<std::string_view> keys = keys_of(*spec, call);
-  if (keys.empty()) return reply.error("ERR Invalid arguments specified for command");
+  if (keys.empty() && !runs_script(*spec))
+    return reply.error("ERR Invalid arguments specified for command");
   reply.array(keys.size());
   const std::vector<KeySpec> specs = key_specs_of(*spec);
   for (size_t i = 0; i < keys.size(); ++i) {

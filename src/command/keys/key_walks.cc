@@ -140,8 +140,12 @@ void scan(Keyspace& keys, Args args, ReplyWriter& reply) {
 
 void randomkey(Keyspace& keys, Args, ReplyWriter& reply) {
   for (int draw = 0; draw < kRandomDraws; ++draw) {
+    // A script may write what it has drawn.
+    constexpr uint64_t kStepsOfEarlyKey = 10'000;
+    if (keys.in_write() && !keys.spend(kStepsOfEarlyKey)) return reply.leave_out();
+    const auto choose = keys.in_write() ? &KeyStore::early_key : &KeyStore::random_key;
     const std::optional<std::string> key =
-        keys.keys().random_key(keys.database(), keys.next_random());
+        (keys.keys().*choose)(keys.database(), keys.next_random());
     if (!key) return reply.null();
     const std::string name = qualify(keys.database(), *key);
     if (keys.find_header(name, Keyspace::Miss::kQuiet)) return reply.bulk(*key);

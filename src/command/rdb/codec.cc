@@ -12,6 +12,7 @@ constexpr size_t kVersionBytes = 2;
 constexpr size_t kFooterBytes = kVersionBytes + sizeof(uint64_t);
 constexpr uint8_t kWrittenVersion = 10;  // Redis 7.0
 constexpr uint8_t kNewestVersion = 12;   // Redis 7.4
+constexpr uint8_t kLibraryType = 245;
 
 // An empty string is a value, but an empty collection is not.
 template <class Collection>
@@ -60,6 +61,19 @@ std::optional<Value> read_value(Type type, Reader& reader) {
   return std::nullopt;
 }
 
+bool has_footer(std::string_view payload) {
+  if (payload.size() < kFooterBytes) return false;
+  const std::string_view checked = payload.substr(0, payload.size() - sizeof(uint64_t));
+  ByteReader version(checked.substr(checked.size() - kVersionBytes));
+  return static_cast<uint16_t>(read_signed(version, kVersionBytes)) <= kNewestVersion &&
+         get_u64_le(payload.data() + checked.size()) == crc64(checked);
+}
+
+void write_footer(std::string& payload) {
+  write_signed(kWrittenVersion, kVersionBytes, payload);
+  ByteWriter(payload).u64_le(crc64(payload));
+}
+
 }  // namespace
 
 void write(const String& string, std::string& out) {
@@ -68,11 +82,7 @@ void write(const String& string, std::string& out) {
 }
 
 bool is_intact(std::string_view payload) {
-  if (payload.size() <= kFooterBytes) return false;
-  const std::string_view checked = payload.substr(0, payload.size() - sizeof(uint64_t));
-  ByteReader version(checked.substr(checked.size() - kVersionBytes));
-  return static_cast<uint16_t>(read_signed(version, kVersionBytes)) <= kNewestVersion &&
-         get_u64_le(payload.data() + checked.size()) == crc64(checked);
+  return payload.size() > kFooterBytes && has_footer(payload);
 }
 
 std::optional<Value> decode(std::string_view payload) {
@@ -87,9 +97,31 @@ std::optional<Value> decode(std::string_view payload) {
 std::string encode(const Value& value) {
   std::string payload;
   std::visit([&payload](const auto& typed) { write(typed, payload); }, value);
-  write_signed(kWrittenVersion, kVersionBytes, payload);
-  ByteWriter(payload).u64_le(crc64(payload));
+  write_footer(payload);
   return payload;
+}
+
+std::string encode_libraries(const std::vector<std::string>& sources) {
+  std::string payload;
+  for (const std::string& source : sources) {
+    payload.push_back(static_cast<char>(kLibraryType));
+    write_string(source, payload);
+  }
+  write_footer(payload);
+  return payload;
+}
+
+Result<std::vector<std::string>> decode_libraries(std::string_view payload) {
+  if (!has_footer(payload)) return fail("ERR DUMP payload version or checksum are wrong");
+  payload.remove_suffix(kFooterBytes);
+  Reader reader(payload, memory_bytes_max(payload.size()));
+  std::vector<std::string> sources;
+  while (!reader.done()) {
+    if (reader.u8() != kLibraryType) return fail("ERR given type is not a function");
+    sources.push_back(reader.string());
+    if (!reader.claim(kElementBytes)) return fail("ERR Failed loading library payload");
+  }
+  return sources;
 }
 
 }  // namespace kvorum::command::rdb

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/result.h"
 #include "command/rdb/value.h"
 
 namespace kvorum::command::rdb {
@@ -35,5 +36,10 @@ std::optional<Value> decode(std::string_view payload);
 // A hash with deadlines can only be read by Redis 7.4 and later. A consumer's `active_ms` is lost.
 // Only a stream may be empty.
 std::string encode(const Value& value);
+
+// The payloads of FUNCTION DUMP and FUNCTION RESTORE, which contain the source of each library.
+std::string encode_libraries(const std::vector<std::string>& sources);
+// The error is a reply of Redis.
+Result<std::vector<std::string>> decode_libraries(std::string_view payload);
 
 }  // namespace kvorum::command::rdb

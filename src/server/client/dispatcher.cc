@@ -20,6 +20,7 @@
 #include "server/client/select.h"
 #include "server/client/slow_notes.h"
 #include "server/client/text.h"
+#include "server/client/transaction_reads.h"
 #include "server/client_memory.h"
 #include "server/session/authentication.h"
 #include "server/watch/watch_channel.h"
@@ -113,7 +114,7 @@ command::ArgumentLimits Dispatcher::limits() const {
 void Dispatcher::begin_commands() {
   lap_ = Monotonic(0);
   if (node_.state.feature_level.load(std::memory_order_relaxed) >= kWorkLimits) {
-    writes_.set_work_limits({.bulk_rows_max = context_.config().storage.max_bulk_rows});
+    writes_.set_work_limits(work_limits_of(context_.config()));
   }
 }
 
@@ -145,7 +146,8 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   // Replies keep the order of requests. While a write is in flight, only another write may follow
   // it.
   bool pipelines = error.empty() && is_write(*row.spec) && !is_blocking(*row.spec, args) &&
-                   !session.transaction.open && !session.running;
+                   !session.transaction.open && !session.running &&
+                   !(session.tracking != nullptr && session.tracking->caching);
   if (session.writes_in_flight > 0 && !pipelines) return Verdict::kWait;
   if (!error.empty()) {
     if (row.spec == exec_) error = abort_transaction(session, error);
@@ -191,6 +193,10 @@ void Dispatcher::after_command(Session& session, const Row& row) {
   ++stats_.commands;
   ++session.commands;
   session.last_command = row.spec->name;
+  if (trace_.steps > 0) {
+    report_scripts(session, trace_, {reader_.revision()});
+    trace_.begin(false);
+  }
   // While an EXEC or a long read is running, its reply is still to come.
   if (!session.running && !session.long_read) session.end_skipping();
   if (session.tracking != nullptr) end_caching(session, row.spec);
@@ -200,6 +206,8 @@ void Dispatcher::after_command(Session& session, const Row& row) {
 void Dispatcher::end_caching(Session& session, const CommandSpec* spec) {
   if (session.transaction.open || session.running || session.long_read) return;
   if (spec != nullptr && spec->name.starts_with("client|")) return;
+  // A script in the log reports its reads later.
+  if (spec != nullptr && runs_script(*spec) && session.writes_in_flight > 0) return;
   session.tracking->caching = false;
 }
 
@@ -217,8 +225,8 @@ std::string Dispatcher::refusal(const Session& session, const Row& row) const {
   }
   if (std::string early = replica::too_early(spec, row.args, node_.state); !early.empty())
     return early;
-  if (is_write(spec) && node_.state.refuses_writes()) {
-    return "NOSPACE the disk is full: reads work, writes are refused until there is room again";
+  if (is_write(spec) && !runs_script(spec) && node_.state.refuses_writes()) {
+    return std::string(kNoSpace);
   }
   if (session.protocol == resp::Protocol::kResp2 && session.subscribed() &&
       !allowed_while_subscribed(spec.name)) {
@@ -280,6 +288,7 @@ Verdict Dispatcher::queue(Session& session, const Row& row) {
 }
 
 Verdict Dispatcher::run_row(Session& session, const Row& row) {
+  if (runs_script(*row.spec)) return run_script(session, row);
   if (is_write(*row.spec)) return run_write(session, row);
   if (is_local(*row.spec)) return run_local(session, row);
   return run_read(session, row);
@@ -308,10 +317,18 @@ Verdict Dispatcher::run_write(Session& session, const Row& row) {
     return Verdict::kWait;
   }
   if (is_blocking(*row.spec, row.args)) return run_blocking(session, row, handled);
-  ++session.writes_in_flight;
-  writes_.add({session.slot, session.id, session.silent(), false, row.spec}, session.protocol,
-              row.args, handled);
+  send_write(session, row, handled);
   return Verdict::kDone;
+}
+
+void Dispatcher::send_write(Session& session, const Row& row, uint64_t handled) {
+  WriteTarget target{session.slot, session.id, session.silent(), false, row.spec};
+  if (runs_script(*row.spec)) {
+    target.script = WritingScripts::id_of(row.args);
+    if (wants_script_arguments(session)) writes_.want_script_arguments();
+  }
+  ++session.writes_in_flight;
+  writes_.add(target, session.protocol, row.args, handled);
 }
 
 // The client waits until there is something for it.
@@ -328,6 +345,7 @@ Verdict Dispatcher::run_blocking(Session& session, const Row& row, uint64_t hand
 
 // Looks nothing up if the write handles no value besides its arguments.
 uint64_t Dispatcher::handled_bytes(const Row& row) {
+  if (runs_script(*row.spec)) return writing_scripts_.handled_bytes(row.args);
   const auto& write = std::get<command::Write>(row.spec->handler);
   if (write.handles == nullptr || !write.handles(row.args)) return 0;
   command::Keyspace keys(reader_.view(), 0, 0, nullptr, &reader_.databases());

@@ -16,6 +16,7 @@
 #include "server/client/local_reader.h"
 #include "server/client/long_reads.h"
 #include "server/client/write_batcher.h"
+#include "server/client/writing_scripts.h"
 #include "server/loop_stats.h"
 #include "server/node_services.h"
 #include "server/session/loop_context.h"
@@ -27,6 +28,9 @@ namespace kvorum::server {
 // kWait: nothing happened. The command stays in the input and is tried again when the session is
 // resumed.
 enum class Verdict : uint8_t { kDone, kWait };
+
+inline constexpr std::string_view kNoSpace =
+    "NOSPACE the disk is full: reads work, writes are refused until there is room again";
 
 class Dispatcher {
  public:
@@ -62,6 +66,8 @@ class Dispatcher {
     command::Args args;
   };
   enum class Looked : uint8_t { kWhole, kViewLost, kTooLong };
+  // What must go through the log for a script that was tried on a view: its source, or its call.
+  enum class ScriptNeed : uint8_t { kNothing, kStore, kSend };
 
   // Why the session's current state forbids the command; empty if it may run.
   std::string refusal(const Session& session, const Row& row) const;
@@ -81,8 +87,19 @@ class Dispatcher {
   void long_command_done(Session& session, LongRead& read);
   void long_transaction_done(Session& session, LongRead& read);
   Verdict run_write(Session& session, const Row& row);
+  void send_write(Session& session, const Row& row, uint64_t handled);
   Verdict run_blocking(Session& session, const Row& row, uint64_t handled);
   Verdict run_local(Session& session, const Row& row);
+
+  Verdict run_script(Session& session, const Row& row);
+  bool script_wants_to_write(const Row& row);
+  ScriptNeed need_of_script(const Session& session, const Row& row) const;
+  Verdict store_script(Session& session, const Row& row);
+  Verdict send_script(Session& session, const Row& row);
+  void send_long_script(Session& session, const Row& row);
+  bool wants_script_arguments(const Session& session) const;
+  void report_scripts(Session& session, const command::ScriptTrace& trace,
+                      const command::ReachedRevision& reached);
 
   command::ArgumentLimits limits() const;
   // Whether EXEC would only report that the transaction is discarded.
@@ -121,6 +138,8 @@ class Dispatcher {
   WriteBatcher writes_;
   MissNotices misses_;
   ReadBudget read_budget_;
+  WritingScripts writing_scripts_;
+  command::ScriptTrace trace_;  // of the script that ran last on the loop's view
   uint64_t random_;
   // When the previous command ended, which is also when the current one began. So many small
   // commands need only one clock reading each. 0 if unknown.

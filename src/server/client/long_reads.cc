@@ -76,6 +76,7 @@ void LongReads::run(LongRead& read) {
     read.revision = view.applied_state().revision;
     command::Keyspace keys(view, reader_.now(began), splitmix64(random_), misses_.begin(),
                            &reader_.databases());
+    keys.set_work_limits(work_limits_of(config));
     unchanged = read_unless_changed(keys, read.watched, limits, read.commands, read.protocol,
                                     reply_bytes_max(config), read.protocols);
     read.hits = keys.hits();

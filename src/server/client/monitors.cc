@@ -17,12 +17,17 @@ void Monitors::set(Session& session, bool on) {
 
 void Monitors::show(const Session& session, const command::CommandSpec& spec, command::Args args) {
   // Redis shows no administrative commands either: they may hold what not everyone should see.
-  if ((spec.flags & (command::kFlagSkipMonitor | command::kFlagAdmin)) != 0) return;
+  if ((spec.flags & (command::kFlagSkipMonitor | command::kFlagAdmin)) != 0 && !runs_script(spec))
+    return;
   std::string from = session.address;
   // Redis shows "unix:<path>" here, and "<path>:0" in CLIENT LIST.
   if (from.ends_with(":0")) from = "unix:" + from.substr(0, from.size() - 2);
+  show(session.database, from, args);
+}
+
+void Monitors::show(uint32_t database, std::string_view from, command::Args args) {
   auto line = std::make_shared<const std::string>(
-      monitor_line(loop_.node.clock.wall_us(), session.database, from, args));
+      monitor_line(loop_.node.clock.wall_us(), database, from, args));
   if (loop_.node.loops.size() == 1) return send(*line);
   loop_.node.loops.post_all([line](ClientLoop& loop) { loop.monitors().send(*line); });
 }

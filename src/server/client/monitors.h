@@ -18,6 +18,7 @@ class Monitors {
   void set(Session& session, bool on);
   // Shows a command to the monitors of all loops.
   void show(const Session& session, const command::CommandSpec& spec, command::Args args);
+  void show(uint32_t database, std::string_view from, command::Args args);
 
  private:
   void send(const std::string& line);

@@ -38,6 +38,7 @@ Dispatcher::Looked Dispatcher::read_here(const Read& read) {
   bool too_long = false;
   const bool whole = reader_.look([&](storage::View& view) {
     command::Keyspace keys = keys_of(view);
+    keys.set_work_limits(work_limits_of(context_.config()));
     read_budget_.limit(keys);
     read(keys);
     read_budget_.count(keys);
@@ -58,13 +59,22 @@ Verdict Dispatcher::run_read(Session& session, const Row& row) {
     uint64_t misses = 0;
     const Looked looked = read_here([&](command::Keyspace& keys) {
       out.resize(before);
-      command::run_read(std::get<command::Read>(row.spec->handler), keys, row.args, reply);
+      if (runs_script(*row.spec)) {
+        trace_.begin(wants_script_arguments(session));
+        keys.script().trace = &trace_;
+      }
+      command::run_read(command::read_of(*row.spec), keys, row.args, reply);
       hits = keys.hits();
       misses = keys.misses();
     });
-    if (looked != Looked::kWhole || reply.incomplete()) {
+    const ScriptNeed need =
+        runs_script(*row.spec) ? need_of_script(session, row) : ScriptNeed::kNothing;
+    if (looked != Looked::kWhole || reply.incomplete() || need != ScriptNeed::kNothing) {
       out.resize(before);
       misses_.forget();
+      trace_.begin(false);
+      if (need == ScriptNeed::kSend) return send_script(session, row);
+      if (need == ScriptNeed::kStore) return store_script(session, row);
       if (looked != Looked::kViewLost) return run_long_read(session, row);
       reply.error(kViewLost);
     }
@@ -80,10 +90,23 @@ Verdict Dispatcher::run_read(Session& session, const Row& row) {
   return Verdict::kDone;
 }
 
+// Tries the script on this node's data, however old they are. Its reply is dropped.
+bool Dispatcher::script_wants_to_write(const Row& row) {
+  command::ScriptTrace trace;
+  scratch_.clear();
+  resp::ReplyWriter dropped(scratch_, resp::Protocol::kResp2, 0);
+  read_here([&](command::Keyspace& keys) {
+    keys.script().trace = &trace;
+    command::run_read(command::read_of(*row.spec), keys, row.args, dropped);
+  });
+  misses_.forget();
+  return trace.wants_to_write;
+}
+
 // The read has found nothing. If it may wait for something, its reply, which begins at `reply_at`,
 // is taken back. False: it does not wait.
 bool Dispatcher::wait_for_more(Session& session, const Row& row, size_t reply_at) {
-  const command::WaitingRead* waiting = std::get<command::Read>(row.spec->handler).waiting;
+  const command::WaitingRead* waiting = command::read_of(*row.spec).waiting;
   if (waiting == nullptr || session.input_ended) return false;
   const std::optional<uint64_t> timeout_ms = waiting->timeout_ms(row.args);
   if (!timeout_ms) return false;
@@ -132,6 +155,7 @@ void Dispatcher::read_transaction(ClientContext& client, RunningTransaction runn
 bool Dispatcher::answer_transaction(Session& session, RunningTransaction running,
                                     uint64_t revision) {
   running.data_seen.assign(running.data_replies.size(), last_change_of(revision));
+  running.reached = {revision};
   session.running = std::move(running);
   return continue_transaction(session);
 }
@@ -147,6 +171,7 @@ size_t Dispatcher::reply_bytes_here() const {
 Verdict Dispatcher::run_long_read(Session& session, const Row& row) {
   auto read = std::make_unique<LongRead>();
   read->commands.commands.push_back({row.spec, {row.args.begin(), row.args.end()}});
+  read->commands.scripts.with_arguments = wants_script_arguments(session);
   if (pass_on(session, std::move(read))) return Verdict::kDone;
   return refuse(session, row, kTooManyLongReads);
 }
@@ -176,6 +201,7 @@ void Dispatcher::long_command_done(Session& session, LongRead& read) {
   const QueuedCommand& command = read.commands.commands.front();
   const std::vector<std::string_view> args(command.args.begin(), command.args.end());
   const Row row{command.spec, args};
+  if (read.commands.scripts.wants_to_write) return send_long_script(session, row);
   std::string text;
   if (const std::string_view refusal = refusal_of(read); !refusal.empty()) {
     resp::ReplyWriter(text, session.protocol).error(refusal);
@@ -187,6 +213,7 @@ void Dispatcher::long_command_done(Session& session, LongRead& read) {
   account(session, row, text, read.elapsed);
   const bool waits = is_null_reply(text) && wait_for_more(session, row, output(session).size());
   if (!waits && !session.silent()) session.connection->send(std::move(text));
+  report_scripts(session, read.commands.scripts, {read.revision});
   if (session.tracking != nullptr) {
     loop_.tracking().note_read(session, *row.spec, row.args, last_change_of(read.revision));
     end_caching(session, row.spec);

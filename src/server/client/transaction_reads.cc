@@ -1,6 +1,7 @@
 #include "server/client/transaction_reads.h"
 
 #include <algorithm>
+#include <limits>
 #include <optional>
 #include <string>
 #include <utility>
@@ -39,6 +40,20 @@ HandledByTransaction handled_by(command::Keyspace& keys, std::span<const QueuedC
   return {written + answered, false};
 }
 
+EventId seen_after(const command::ReachedRevision& reached, uint64_t changes) {
+  if (!reached.changed) return last_change_of(reached.revision);
+  if (changes == 0) return last_change_of(reached.revision - 1);
+  constexpr uint64_t kChangeMax = std::numeric_limits<uint32_t>::max();
+  return {reached.revision, static_cast<uint32_t>(std::min(changes - 1, kChangeMax))};
+}
+
+command::WorkLimits work_limits_of(const Config& config) {
+  return {.bulk_rows_max = config.storage.max_bulk_rows,
+          .script_steps_max = config.scripts.max_steps,
+          .script_bytes_max = config.scripts.max_memory_bytes,
+          .key_bytes_max = config.storage.max_key_bytes};
+}
+
 bool on_data(const QueuedCommand& command) {
   return !std::holds_alternative<command::Local>(command.spec->handler);
 }
@@ -71,6 +86,8 @@ bool read_unless_changed(command::Keyspace& keys, std::span<const command::Watch
                          std::span<const resp::Protocol> protocols) {
   running.data_replies.clear();
   running.cut = false;
+  running.scripts.begin(running.scripts.with_arguments);
+  keys.script().trace = &running.scripts;
   const bool unchanged = std::ranges::all_of(watched, [&](const command::Watched& each) {
     return last_change(keys, each.key) == each.modified;
   });
@@ -84,7 +101,7 @@ bool read_unless_changed(command::Keyspace& keys, std::span<const command::Watch
     if (bytes_max == 0) {
       reply.leave_out();
     } else if (command::admissible(*queued.spec, args, limits, reply)) {
-      command::run_read(std::get<command::Read>(queued.spec->handler), keys, args, reply);
+      command::run_read(command::read_of(*queued.spec), keys, args, reply);
     }
     if (reply.incomplete()) {
       running.cut = true;

@@ -20,6 +20,11 @@ namespace kvorum::server {
 HandledByTransaction handled_by(command::Keyspace& keys, std::span<const QueuedCommand> commands,
                                 uint64_t value_bytes_max);
 
+// The last change that was visible after a transaction had made `changes` changes.
+EventId seen_after(const command::ReachedRevision& reached, uint64_t changes);
+
+command::WorkLimits work_limits_of(const Config& config);
+
 // Whether the command reads or changes keys. All others are run by the connection's loop alone.
 bool on_data(const QueuedCommand& command);
 

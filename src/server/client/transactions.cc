@@ -1,7 +1,6 @@
 // The part of Dispatcher that implements MULTI, EXEC and WATCH.
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 #include <variant>
 
@@ -19,14 +18,6 @@ namespace {
 
 bool changes_data(const QueuedCommand& command) {
   return std::holds_alternative<command::Write>(command.spec->handler);
-}
-
-// The last change that was visible after a transaction had made `changes` changes.
-EventId seen_after(const command::ReachedRevision& reached, uint64_t changes) {
-  if (!reached.changed) return last_change_of(reached.revision);
-  if (changes == 0) return last_change_of(reached.revision - 1);
-  constexpr uint64_t kChangeMax = std::numeric_limits<uint32_t>::max();
-  return {reached.revision, static_cast<uint32_t>(std::min(changes - 1, kChangeMax))};
 }
 
 std::vector<std::vector<std::string>> data_commands(const std::vector<QueuedCommand>& commands) {
@@ -130,6 +121,7 @@ void Dispatcher::execute_transaction(ClientContext& client) {
   QueuedTransaction transaction = std::exchange(session.transaction, {});
   RunningTransaction running;
   running.commands = std::move(transaction.commands);
+  running.scripts.with_arguments = wants_script_arguments(session);
   for (const QueuedCommand& queued : running.commands) {
     ++stats_.by_command[queued.spec].calls;  // EXEC's duration includes theirs
   }
@@ -141,6 +133,7 @@ void Dispatcher::send_transaction(Session& session, RunningTransaction running,
                                   uint64_t handled_bytes) {
   ++session.writes_in_flight;
   std::vector<std::vector<std::string>> commands = data_commands(running.commands);
+  if (running.scripts.with_arguments) writes_.want_script_arguments();
   writes_.add_transaction(
       {session.slot, session.id, session.silent(), true, exec_}, session.protocol,
       session.watched.take(), commands,
@@ -155,6 +148,9 @@ void Dispatcher::send_transaction(Session& session, RunningTransaction running,
 void Dispatcher::write_done(Session& session, const WriteTarget& target, const WriteReply& reply) {
   CHECK(session.writes_in_flight > 0, "a reply for a session that waits for none");
   --session.writes_in_flight;
+  if (target.script != 0 && reply.scripts != nullptr) {
+    writing_scripts_.note(target.script, *reply.scripts, reply.bytes);
+  }
   if (!target.transaction) {
     CommandStats& stats = stats_.by_command[target.spec];
     stats.note_call(reply.elapsed);
@@ -168,10 +164,15 @@ void Dispatcher::write_done(Session& session, const WriteTarget& target, const W
     }
     if (!target.silent) session.connection->out().append(reply.bytes);
     if (reply.bytes.starts_with('-')) stats_.note_error(reply.bytes);
-    if (session.tracking != nullptr) loop_.tracking().note_answered(session, reply.write);
+    if (reply.scripts != nullptr) report_scripts(session, *reply.scripts, reply.reached);
+    if (session.tracking == nullptr) return;
+    loop_.tracking().note_answered(session, reply.write);
+    if (target.script != 0) end_caching(session, target.spec);
     return;
   }
   session.running->write = reply.write;
+  session.running->reached = reply.reached;
+  if (reply.scripts != nullptr) session.running->scripts = *reply.scripts;
   size_t begin = reply.bytes.find('\n') + 1;
   for (size_t end : reply.element_ends) {
     session.running->data_replies.emplace_back(reply.bytes.substr(begin, end - begin));
@@ -210,6 +211,7 @@ bool Dispatcher::continue_transaction(Session& session) {
     if (session.deferred) return false;
   }
   session.connection->send(std::move(running.reply));
+  report_scripts(session, running.scripts, running.reached);
   const WriteReference write = running.write;
   session.running.reset();
   if (session.tracking == nullptr) return true;

@@ -61,6 +61,7 @@ void WriteBatcher::flush() {
   if (building_.empty()) return;
   replica::BatchOrigin origin{
       loop_, first_sent_ + sent_.size(), {}, std::exchange(command_protocols_, {})};
+  origin.script_arguments = std::exchange(script_arguments_, false);
   if (any_resp3_) origin.protocols = protocols_;
   std::string data = building_.take();
   in_flight_bytes_ += data.size();
@@ -115,6 +116,7 @@ void WriteBatcher::deliver_all(const SentBatch& batch, const Deliver& deliver) {
   Monotonic share = outcome.elapsed / std::max<size_t>(batch.targets.size(), 1);
   size_t begin = 0;
   size_t element = 0;
+  auto script = replies.scripts.begin();
   for (size_t i = 0; i < batch.targets.size(); ++i) {
     size_t end = replies.ends[i];
     WriteReply reply;
@@ -122,6 +124,7 @@ void WriteBatcher::deliver_all(const SentBatch& batch, const Deliver& deliver) {
     reply.elapsed = share;
     reply.write = {outcome.batch, i};
     if (!replies.reached.empty()) reply.reached = replies.reached[i];
+    if (script != replies.scripts.end() && script->first == i) reply.scripts = &script++->second;
     for (; element < replies.element_ends.size() && replies.element_ends[element] <= end;
          ++element) {
       reply.element_ends.push_back(replies.element_ends[element] - begin);

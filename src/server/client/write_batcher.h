@@ -37,6 +37,7 @@ struct WriteTarget {
   const command::CommandSpec* spec = nullptr;
   uint64_t blocked = 0;    // not 0: a try of a write that waits (BlockedWrites)
   uint64_t migration = 0;  // not 0: the removal of a key by MIGRATE (Migrations)
+  uint64_t script = 0;     // not 0: the script that it runs (WritingScripts)
 };
 
 struct WriteReply {
@@ -50,7 +51,8 @@ struct WriteReply {
   std::vector<uint64_t> element_changes;
   Monotonic elapsed{0};  // this item's share of the time that the batch took to execute
   WriteReference write;
-  command::ReachedRevision reached;  // revision 0 if unknown
+  command::ReachedRevision reached;               // revision 0 if unknown
+  const command::ScriptTrace* scripts = nullptr;  // null if it ran none
 };
 
 class WriteBatcher {
@@ -72,6 +74,8 @@ class WriteBatcher {
   bool idle() const { return sent_.empty() && building_.empty(); }
 
   void set_work_limits(const command::WorkLimits& limits) { building_.set_work_limits(limits); }
+  // For the next write: see ScriptTrace::with_arguments.
+  void want_script_arguments() { script_arguments_ = true; }
   void add(const WriteTarget& target, resp::Protocol protocol, command::Args args,
            uint64_t handled_bytes = 0);
   // `protocols` has the protocol of each command's reply. If it is empty, all of them use
@@ -121,6 +125,7 @@ class WriteBatcher {
   std::vector<resp::Protocol> protocols_;
   command::CommandProtocols command_protocols_;
   bool any_resp3_ = false;
+  bool script_arguments_ = false;
   uint64_t handled_building_ = 0;
   // The size of the batch when finish_turn() last kept it, and for how many turns it has done so.
   size_t kept_writes_ = 0;

@@ -1,11 +1,13 @@
 #include "server/commands/command_rows.h"
 
 #include "command/families.h"
+#include "script/commands.h"
 
 namespace kvorum::server {
 
 void add_all_rows(command::CommandTable& table) {
   command::add_families(table);
+  script::add_script_commands(table);
   table.add(connection_commands());
   table.add(client_commands());
   table.add(tracking_commands());

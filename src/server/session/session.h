@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "command/batch.h"
+#include "command/executor.h"
 #include "config/config.h"
 #include "resp/protocol.h"
 #include "resp/request_parser.h"
@@ -64,6 +65,8 @@ struct RunningTransaction {
   std::vector<EventId> data_seen;  // the last change that each of them saw
   std::string reply;
   WriteReference write;  // the transaction's own write; 0 if it only reads
+  command::ScriptTrace scripts;
+  command::ReachedRevision reached;
 };
 
 // Positions in a connection's input, in bytes since it was opened.
@@ -147,6 +150,7 @@ struct Session {
   bool blocked = false;
   InputPositions input;
   ReadPoint read_point;
+  uint64_t script_stored_at = 0;  // the end of the last command whose script was sent to the log
   // Whether the client is still to be answered. One that left during a CLIENT PAUSE is not kept
   // until the pause ends, as in Redis.
   bool owes_reply() const {

@@ -78,7 +78,8 @@ void ClientTracking::stop(Session& session) {
 
 void ClientTracking::note_read(Session& session, const command::CommandSpec& spec,
                                command::Args args, EventId seen) {
-  if ((spec.flags & command::kFlagReadOnly) == 0) return;
+  // What counts for a script is what it reads, not which keys it declares.
+  if ((spec.flags & command::kFlagReadOnly) == 0 || runs_script(spec)) return;
   const TrackingState& state = *session.tracking;
   const TrackingOptions& options = state.options;
   if ((options.opt_in && !state.caching) || (options.opt_out && state.caching)) return;

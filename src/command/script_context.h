@@ -1,0 +1,64 @@
+// What a script (src/script) and the code that runs its command tell each other, besides the
+// arguments and the reply.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "command/spec.h"
+
+namespace kvorum::command {
+
+// What scripts did, for the node that serves their client. It never affects the state.
+struct ScriptTrace {
+  struct Call {
+    const CommandSpec* spec = nullptr;
+    bool failed = false;
+    uint32_t database = 0;
+    uint64_t changes = 0;           // of the revision, up to and including this call
+    std::vector<std::string> args;  // qualified; only `with_arguments`
+  };
+  struct LogLine {
+    enum class Level : uint8_t { kDebug, kVerbose, kNotice, kWarning };
+    Level level = Level::kNotice;
+    std::string text;
+  };
+
+  bool with_arguments = false;  // set by the caller
+  std::vector<Call> calls;
+  std::vector<LogLine> log;
+  uint64_t steps = 0;
+
+  // Only for a script that was tried on a view.
+  bool wants_to_write = false;  // it ended there, without a reply
+  bool not_stored = false;      // it came with its source, and the replicated state lacks it
+  bool not_found = false;       // the same, but it came without
+
+  void begin(bool arguments) {
+    with_arguments = arguments;
+    calls.clear();
+    log.clear();
+    steps = 0;
+    wants_to_write = not_stored = not_found = false;
+  }
+};
+
+// PUBLISH in a script. Each node delivers it to its own clients once the entry is applied.
+struct ScriptMessage {
+  std::string channel;
+  std::string text;
+  bool shard = false;
+};
+
+struct ScriptContext {
+  ScriptTrace* trace = nullptr;  // null if nobody wants it
+
+  // The rest is for scripts that are executed from the log.
+  std::vector<ScriptMessage>* messages = nullptr;
+  uint64_t steps = 0;  // of all that have run in this part of the entry
+  // Set by a script that was stopped: its item must be rolled back, and gets this reply.
+  std::string stop_error;
+};
+
+}  // namespace kvorum::command

@@ -1,0 +1,98 @@
+#include "script/callable.h"
+
+#include <algorithm>
+#include <string>
+
+#include "command/database.h"
+#include "command/families.h"
+
+namespace kvorum::script {
+namespace {
+
+using command::Args;
+using command::Keyspace;
+using resp::ReplyWriter;
+
+void call_ping(Keyspace&, Args args, ReplyWriter& reply) {
+  if (args.size() > 2) return command::write_wrong_arity("ping", reply);
+  args.size() == 2 ? reply.bulk(args[1]) : reply.simple("PONG");
+}
+
+void call_echo(Keyspace&, Args args, ReplyWriter& reply) {
+  reply.bulk(args[1]);
+}
+
+void call_time(Keyspace& keys, Args, ReplyWriter& reply) {
+  reply.array(2);
+  reply.bulk(std::to_string(keys.now() / 1000));
+  reply.bulk(std::to_string(keys.now() % 1000 * 1000));
+}
+
+// Scripts ask for the version, to choose their commands.
+void call_info(Keyspace&, Args, ReplyWriter& reply) {
+  reply.verbatim("txt", "# Server\r\nredis_version:7.2.0\r\n");
+}
+
+void call_select(Keyspace& keys, Args args, ReplyWriter& reply) {
+  const std::optional<int32_t> number = command::parse_int(args[1], reply);
+  if (!number) return;
+  const auto database = static_cast<uint32_t>(*number);
+  if (database >= command::kDatabases) return reply.error(command::errors::kNoDatabase);
+  keys.select(database);
+  reply.ok();
+}
+
+// Each node has other subscribers, so the script cannot learn their number.
+template <bool kShard>
+void call_publish(Keyspace& keys, Args args, ReplyWriter& reply) {
+  if (args[1].starts_with("__watch__:") || args[1].starts_with("__watch__@")) {
+    return reply.error(
+        "ERR channels that begin with __watch__: or __watch__@ carry changes of keys alone");
+  }
+  if (args[1].size() > keys.work_limits().key_bytes_max) {
+    return reply.error("ERR the channel's name is too long (storage.max_key_bytes)");
+  }
+  keys.publish({std::string(args[1]), std::string(args[2]), kShard});
+  reply.integer(0);
+}
+
+constexpr command::CommandSpec kOwnRows[] = {
+    {.name = "ping", .arity = -1, .handler = command::Read{call_ping}},
+    {.name = "echo", .arity = 2, .handler = command::Read{call_echo}},
+    {.name = "time", .arity = 1, .handler = command::Read{call_time}},
+    {.name = "info", .arity = -1, .handler = command::Read{call_info}},
+    {.name = "select", .arity = 2, .handler = command::Read{call_select}},
+    {.name = "publish", .arity = 3, .handler = command::Write{call_publish<false>}},
+    {.name = "spublish", .arity = 3, .handler = command::Write{call_publish<true>}},
+};
+
+// Not taken from the server's table, which grows without a new feature level.
+constexpr std::string_view kForbiddenNames[] = {
+    "acl",      "auth",      "bgrewriteaof", "bgsave",    "client",       "cluster",  "command",
+    "config",   "debug",     "discard",      "eval",      "eval_ro",      "evalsha",  "evalsha_ro",
+    "exec",     "failover",  "fcall",        "fcall_ro",  "function",     "hello",    "lastsave",
+    "latency",  "lolwut",    "migrate",      "module",    "monitor",      "multi",    "psubscribe",
+    "psync",    "pubsub",    "punsubscribe", "quit",      "raft",         "readonly", "readwrite",
+    "replconf", "replicaof", "reset",        "role",      "save",         "script",   "shutdown",
+    "slaveof",  "slowlog",   "ssubscribe",   "subscribe", "sunsubscribe", "sync",     "unsubscribe",
+    "unwatch",  "wait",      "watch"};
+
+}  // namespace
+
+const command::CommandTable& callable_commands() {
+  static const command::CommandTable kTable = [] {
+    command::CommandTable table;
+    command::add_families(table);
+    table.add(kOwnRows);
+    return table;
+  }();
+  return kTable;
+}
+
+bool is_forbidden(std::string_view name) {
+  return std::ranges::any_of(kForbiddenNames, [name](std::string_view forbidden) {
+    return command::is_word(name, forbidden);
+  });
+}
+
+}  // namespace kvorum::script

@@ -1,0 +1,129 @@
+#include "script/heap.h"
+
+#include <sys/mman.h>
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cerrno>
+#include <cstring>
+#include <new>
+
+#include "base/check.h"
+
+namespace kvorum::script {
+namespace {
+
+constexpr size_t kHeapAlignment = size_t{1} << 32;
+constexpr size_t kHeapBytes = size_t{1} << 30;
+constexpr size_t kHeapBytesKept = 4 << 20;
+// A free block is only used again for its own size. All blocks may take this many times the limit.
+constexpr uint64_t kWasteMax = 4;
+
+struct SizeClass {
+  size_t number;
+  size_t bytes;
+};
+
+// Multiples of 8 up to 128, then four sizes for each power of two.
+constexpr SizeClass class_of(size_t size) {
+  if (size <= 128) return {(size - 1) / 8, (size + 7) / 8 * 8};
+  const size_t shift = static_cast<size_t>(std::bit_width(size - 1)) - 3;
+  const size_t quarters = (size - 1) >> shift;
+  return {16 + (shift - 5) * 4 + (quarters - 4), (quarters + 1) << shift};
+}
+
+char* reserve_aligned() {
+  const size_t bytes = kHeapAlignment + kHeapBytes;
+  void* area = mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+  if (area != MAP_FAILED) {
+    const size_t before = -reinterpret_cast<uintptr_t>(area) % kHeapAlignment;
+    char* base = static_cast<char*>(area) + before;
+    if (before > 0) munmap(area, before);
+    munmap(base + kHeapBytes, kHeapAlignment - before);
+    if (mprotect(base, kHeapBytes, PROT_READ | PROT_WRITE) == 0) return base;
+  }
+  die("cannot reserve address space for scripts: {}. Remove the limit on virtual memory (ulimit "
+      "-v)",
+      std::strerror(errno));
+}
+
+}  // namespace
+
+// At the beginning of the heap, and so part of each image. Blocks are named by their offsets.
+struct alignas(8) Heap::Head {
+  uint32_t end = sizeof(Head);
+  uint32_t used_bytes = 0;
+  // A free block begins with the offset of the next one; 0: none.
+  std::array<uint32_t, class_of(kHeapBytes).number + 1> first_free{};
+};
+
+Heap::Heap() : base_(reserve_aligned()), used_bytes_max_(kHeapBytesKept) {
+  new (base_) Head;
+}
+
+Heap::~Heap() {
+  munmap(base_, kHeapBytes);
+}
+
+Heap::Head& Heap::head() const {
+  return *reinterpret_cast<Head*>(base_);
+}
+
+uint64_t Heap::used_bytes() const {
+  return head().used_bytes;
+}
+
+std::string Heap::image() const {
+  return {base_, head().end};
+}
+
+void Heap::restore(std::string_view image, uint64_t bytes_max) {
+  std::memcpy(base_, image.data(), image.size());
+  used_bytes_max_ = used_bytes() + std::min(bytes_max, kHeapBytes / kWasteMax);
+}
+
+void Heap::trim() {
+  if (head().end <= kHeapBytesKept) return;
+  madvise(base_ + kHeapBytesKept, head().end - kHeapBytesKept, MADV_DONTNEED);
+}
+
+void* Heap::allocate(size_t size) {
+  Head& state = head();
+  const auto [number, bytes] = class_of(size);
+  if (state.used_bytes + bytes > used_bytes_max_) return nullptr;
+  uint32_t offset = state.first_free[number];
+  if (offset != 0) {
+    std::memcpy(&state.first_free[number], base_ + offset, sizeof(offset));
+  } else {
+    if (state.end + bytes > std::min(kHeapBytes, kWasteMax * used_bytes_max_)) return nullptr;
+    offset = state.end;
+    state.end += static_cast<uint32_t>(bytes);
+  }
+  state.used_bytes += static_cast<uint32_t>(bytes);
+  return base_ + offset;
+}
+
+void Heap::release(void* block, size_t size) {
+  Head& state = head();
+  const auto [number, bytes] = class_of(size);
+  std::memcpy(block, &state.first_free[number], sizeof(uint32_t));
+  state.first_free[number] = static_cast<uint32_t>(static_cast<char*>(block) - base_);
+  state.used_bytes -= static_cast<uint32_t>(bytes);
+}
+
+void* Heap::resize(void* block, size_t old_size, size_t size) {
+  if (size > used_bytes_max_) return nullptr;
+  if (block == nullptr) return size == 0 ? nullptr : allocate(size);
+  void* moved = nullptr;
+  if (size > 0) {
+    if (class_of(size).number == class_of(old_size).number) return block;
+    moved = allocate(size);
+    if (moved == nullptr) return nullptr;
+    std::memcpy(moved, block, std::min(size, old_size));
+  }
+  release(block, old_size);
+  return moved;
+}
+
+}  // namespace kvorum::script

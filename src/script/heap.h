@@ -1,0 +1,41 @@
+// Heap: all memory of one Lua state. An image is a copy of it, from which the state can continue
+// any number of times. The same allocations after the same image get the same offsets, and Lua only
+// hashes the lower 32 bits of addresses, which are these offsets. Used by one thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace kvorum::script {
+
+class Heap {
+ public:
+  Heap();
+  ~Heap();
+  Heap(const Heap&) = delete;
+  Heap& operator=(const Heap&) = delete;
+
+  // Only valid for this heap.
+  std::string image() const;
+  // From here on, the blocks in use may grow by `bytes_max`.
+  void restore(std::string_view image, uint64_t bytes_max);
+  // Returns memory to the system if much was used. The next call must be restore().
+  void trim();
+
+  // Like realloc, but `block` has `old_size` bytes. Null if `size` is 0 or exceeds the limit.
+  void* resize(void* block, size_t old_size, size_t size);
+  uint64_t used_bytes() const;
+
+ private:
+  struct Head;
+  Head& head() const;
+  void* allocate(size_t size);
+  void release(void* block, size_t size);
+
+  char* base_;
+  uint64_t used_bytes_max_ = 0;
+};
+
+}  // namespace kvorum::script

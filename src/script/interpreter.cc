@@ -1,0 +1,227 @@
+#include "script/interpreter.h"
+
+#include <cstring>
+
+#include "base/check.h"
+#include "command/database.h"
+#include "script/conversion.h"
+#include "script/redis_api.h"
+#include "script/registration.h"
+#include "script/sandbox.h"
+
+namespace kvorum::script {
+namespace {
+
+// Fixed, because a program that was stored must compile again whenever it is needed.
+constexpr Interpreter::Limits kCompileLimits{.steps = 20'000'000, .bytes = 16 << 20};
+
+constexpr size_t kCachedBytesMax = 64 << 20;
+constexpr size_t kImageBytesPerStep = 128;
+// Most calls allocate less than this, and so never start the collector.
+constexpr uint64_t kUncollectedBytes = 512 << 10;
+
+// The stack of each image has this function, and nothing else.
+constexpr int kErrorHandler = 1;
+
+// Replaces the error on top of the stack with the text of its reply.
+void replace_with_error_text(lua_State* lua) {
+  if (lua_istable(lua, -1)) {
+    if (!push_field(lua, "err", LUA_TSTRING)) lua_pushstring(lua, "ERR unknown error");
+  } else if (lua_isboolean(lua, -1)) {
+    lua_pushstring(lua, lua_toboolean(lua, -1) != 0 ? "ERR true" : "ERR false");
+  } else {
+    const char* text = lua_tostring(lua, -1);
+    lua_pushfstring(lua, "ERR %s", text != nullptr ? text : luaL_typename(lua, -1));
+  }
+  lua_remove(lua, -2);
+}
+
+// Returns {err = text, place = "source:line"}.
+int locate_error(lua_State* lua) {
+  replace_with_error_text(lua);
+  push_tagged(lua, "err", string_at(lua, -1));
+  lua_Debug frame{};
+  const auto look_at = [&](int level) {
+    return lua_getstack(lua, level, &frame) != 0 && lua_getinfo(lua, "Sl", &frame) != 0;
+  };
+  if (look_at(1) && (frame.what[0] != 'C' || look_at(2))) {
+    lua_pushfstring(lua, "%s:%d", frame.source, frame.currentline);
+    lua_setfield(lua, -2, "place");
+  }
+  return 1;
+}
+
+void write_error(lua_State* lua, std::string_view name, resp::ReplyWriter& reply) {
+  const int error = lua_gettop(lua);
+  const bool located = lua_istable(lua, error) && push_field(lua, "place", LUA_TSTRING);
+  const char* place = located ? lua_tostring(lua, -1) : "";
+  lua_pushvalue(lua, error);
+  replace_with_error_text(lua);
+  const char* text = lua_tostring(lua, -1);
+  charge((std::strlen(text) + std::strlen(place)) / kReplyBytesPerStep);
+  if (!located) return reply.error(text);
+  reply.error(fmt::format("{} script: {}, on {}.", text, name, place));
+}
+
+void push_strings(lua_State* lua, command::Args strings, bool are_keys) {
+  lua_createtable(lua, static_cast<int>(strings.size()), 0);
+  int index = 0;
+  for (std::string_view text : strings) {
+    push_string(lua, are_keys ? command::shown_key(text) : text);
+    lua_rawseti(lua, -2, ++index);
+  }
+}
+
+void set_global_strings(lua_State* lua, const char* name, command::Args strings, bool are_keys) {
+  lua_pushstring(lua, name);
+  push_strings(lua, strings, are_keys);
+  lua_rawset(lua, LUA_GLOBALSINDEX);
+}
+
+// These return the error reply, which belongs to Lua, or null.
+const char* load_script(lua_State* lua, const Shebang& shebang, Program& program) {
+  if (!load_source(lua, shebang.body, "@user_script")) {
+    return lua_pushfstring(lua, "ERR Error compiling script (new function): %s",
+                           lua_tostring(lua, -1));
+  }
+  const int reference = luaL_ref(lua, LUA_REGISTRYINDEX);
+  program.functions.push_back({.flags = shebang.flags, .reference = reference});
+  // Otherwise each call would have to make room for them.
+  for (const char* name : {"KEYS", "ARGV"}) set_global_strings(lua, name, {}, false);
+  return nullptr;
+}
+
+const char* load_library(lua_State* lua, const Shebang& shebang, Program& program) {
+  if (!load_source(lua, shebang.body, "@user_function")) {
+    return lua_pushfstring(lua, "ERR Error compiling function: %s", lua_tostring(lua, -1));
+  }
+  if (!register_functions(lua, program)) {
+    replace_with_error_text(lua);
+    return lua_pushfstring(lua, "ERR Error registering functions: %s", lua_tostring(lua, -1));
+  }
+  return program.functions.empty() ? "ERR No functions registered" : nullptr;
+}
+
+// The pause, in percent of the memory in use, takes effect at the end of a collection.
+void prepare_image(lua_State* lua, const Heap& heap) {
+  const auto longer = static_cast<int>(100 * kUncollectedBytes / heap.used_bytes());
+  lua_gc(lua, LUA_GCSETPAUSE, LUAI_GCPAUSE + longer);
+  lua_gc(lua, LUA_GCCOLLECT, 0);
+  lua_gc(lua, LUA_GCSETPAUSE, LUAI_GCPAUSE);
+}
+
+}  // namespace
+
+Interpreter& Interpreter::of_this_thread() {
+  thread_local Interpreter interpreter;
+  return interpreter;
+}
+
+Interpreter::Interpreter() {
+  const Stop stopped = Meter(heap_, kCompileLimits.steps).run([this] {
+    lua_ = open_sandbox();
+    lua_pushvalue(lua_, LUA_GLOBALSINDEX);
+    push_redis_api(lua_);
+    seal_table(lua_, false);
+    name_redis_api(lua_);
+    seal_table(lua_, true);
+    lua_settop(lua_, 0);
+    lua_pushcfunction(lua_, locate_error);
+    prepare_image(lua_, heap_);
+  });
+  CHECK(stopped == Stop::kNone);
+  first_image_ = heap_.image();
+}
+
+const Program* Interpreter::find(ProgramKind kind, std::string_view digest,
+                                 std::string_view source) {
+  const auto found = by_digest_.find(digest);
+  if (found == by_digest_.end() || found->second->program.kind != kind) return nullptr;
+  // Two sources with the same SHA-1 can be made, and other nodes may have seen only one of them.
+  if (found->second->source != source) return nullptr;
+  programs_.splice(programs_.begin(), programs_, found->second);
+  return &found->second->program;
+}
+
+Result<const Program*> Interpreter::compile(ProgramKind kind, std::string_view digest,
+                                            std::string_view source) {
+  if (const Program* known = find(kind, digest, source)) return known;
+  Result<Program> program = build(kind, source);
+  heap_.trim();
+  if (!program) return tl::unexpected(program.error());
+  if (const auto twin = by_digest_.find(digest); twin != by_digest_.end()) forget(twin->second);
+  cached_bytes_ += program->image.size() + source.size();
+  while (cached_bytes_ > kCachedBytesMax && !programs_.empty()) forget(std::prev(programs_.end()));
+  programs_.push_front({std::string(digest), std::string(source), std::move(*program)});
+  by_digest_.emplace(programs_.front().digest, programs_.begin());
+  return &programs_.front().program;
+}
+
+void Interpreter::forget(std::list<Cached>::iterator cached) {
+  cached_bytes_ -= cached->program.image.size() + cached->source.size();
+  by_digest_.erase(cached->digest);
+  programs_.erase(cached);
+}
+
+Result<Program> Interpreter::build(ProgramKind kind, std::string_view source) {
+  if (source.size() > kSourceBytesMax) {
+    return fail("ERR a script or library may have at most {} bytes: pass data as arguments",
+                kSourceBytesMax);
+  }
+  const Result<Shebang> shebang = parse_shebang(kind, source);
+  if (!shebang) return tl::unexpected(shebang.error());
+  Program program;
+  program.kind = kind;
+  program.name = shebang->name;
+  heap_.restore(first_image_, kCompileLimits.bytes);
+  const char* error = nullptr;
+  Meter meter(heap_, kCompileLimits.steps);
+  const Stop stopped = meter.run([&] {
+    error = (kind == ProgramKind::kScript ? load_script : load_library)(lua_, *shebang, program);
+    if (error == nullptr) prepare_image(lua_, heap_);
+  });
+  if (stopped != Stop::kNone) {
+    return fail("ERR loading this code takes more than {} steps or {} bytes: split it up",
+                kCompileLimits.steps, kCompileLimits.bytes);
+  }
+  if (error != nullptr) return fail("{}", error);
+  program.image = heap_.image();
+  program.steps = kCompileLimits.steps - meter.steps_left();
+  return program;
+}
+
+void Interpreter::push_call(const Call& call) {
+  lua_rawgeti(lua_, LUA_REGISTRYINDEX, call.function.reference);
+  if (call.program.kind == ProgramKind::kScript) {
+    set_global_strings(lua_, "KEYS", call.keys, true);
+    set_global_strings(lua_, "ARGV", call.arguments, false);
+  } else {
+    push_strings(lua_, call.keys, true);
+    push_strings(lua_, call.arguments, false);
+  }
+}
+
+Interpreter::Outcome Interpreter::run(const Call& call, const Limits& limits, Host& host,
+                                      resp::ReplyWriter& reply) {
+  Meter meter(heap_, limits.steps);
+  uint64_t left_for_reply = 0;
+  const auto work = [&] {
+    charge(call.program.image.size() / kImageBytesPerStep);
+    heap_.restore(call.program.image, limits.bytes);
+    set_host(lua_, host);
+    push_call(call);
+    const int arguments = lua_gettop(lua_) - kErrorHandler - 1;
+    const bool returned = lua_pcall(lua_, arguments, 1, kErrorHandler) == 0;
+    // From here on nothing would catch the error of a finalizer, and a weak table must not lose
+    // elements after they were counted.
+    lua_gc(lua_, LUA_GCSTOP, 0);
+    left_for_reply = meter.steps_left();
+    returned ? write_value(lua_, host.protocol, reply) : write_error(lua_, call.name, reply);
+  };
+  const Stop stopped = meter.run(std::cref(work));
+  heap_.trim();
+  const uint64_t reply_steps = stopped == Stop::kNone ? left_for_reply - meter.steps_left() : 0;
+  return {stopped, limits.steps - meter.steps_left(), reply_steps * kReplyBytesPerStep};
+}
+
+}  // namespace kvorum::script

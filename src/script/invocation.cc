@@ -1,0 +1,261 @@
+#include "script/invocation.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "base/feature_level.h"
+#include "base/splitmix64.h"
+#include "command/database.h"
+#include "command/executable.h"
+#include "command/executor.h"
+#include "command/handled_value.h"
+#include "resp/quoting.h"
+#include "script/callable.h"
+
+namespace kvorum::script {
+namespace {
+
+using command::Args;
+using command::CommandSpec;
+using command::Keyspace;
+using command::ScriptTrace;
+using resp::ReplyWriter;
+
+constexpr uint64_t kStepsPerCall = 150;
+constexpr uint64_t kStepsPerCallArgument = 30;
+constexpr uint64_t kWrittenBytesPerStep = 4;
+constexpr size_t kLogLinesMax = 100;
+constexpr size_t kLogLineBytesMax = 1024;
+
+class CommandHost final : public Host {
+ public:
+  CommandHost(Keyspace& keys, bool read_only)
+      : keys_(keys),
+        trace_(keys.script().trace),
+        read_only_(read_only),
+        weight_before_(keys.weight()) {
+    uint64_t seed = keys.next_random() + keys.now();
+    random = splitmix64(seed);
+  }
+
+  Answer call(Args given, uint64_t steps_left) override {
+    reply_.clear();
+    ReplyWriter reply(reply_, protocol, keys_.work_limits().script_bytes_max);
+    const uint64_t steps = kStepsPerCall + given.size() * kStepsPerCallArgument;
+    const CommandSpec* spec = find_row(given);
+    if (const std::string_view error = refusal(spec, given); !error.empty()) {
+      reply.error(error);
+      return {reply_, steps};
+    }
+    if (is_write(*spec) && !keys_.in_write()) {
+      if (trace_ != nullptr) trace_->wants_to_write = true;
+      return {.stop = true};
+    }
+    const Args args = qualified(*spec, given);
+    keys_.allow(steps_left);
+    const uint64_t written = run(*spec, args, reply);
+    if (keys_.out_of_steps()) return {.steps = steps_left + 1};
+    note(*spec, args);
+    const uint64_t spent = steps_left - keys_.steps_left();
+    return {reply_, steps + spent + written / kWrittenBytesPerStep, must_stop(reply)};
+  }
+
+  Permission permission(Args args) override {
+    const bool known = find_row(args) != nullptr || is_forbidden(args[0]);
+    return known ? Permission::kGranted : Permission::kUnknownCommand;
+  }
+
+  void log(ScriptTrace::LogLine::Level level, std::string_view text) override {
+    if (trace_ == nullptr || trace_->log.size() >= kLogLinesMax) return;
+    trace_->log.push_back({level, {}});
+    resp::append_quoted(trace_->log.back().text, text.substr(0, kLogLineBytesMax));
+  }
+
+  // Why this host has stopped the script. Empty if it wants to write to a view.
+  const std::string& stop_error() const { return stop_error_; }
+
+  static std::string too_much_memory(const Keyspace& keys) {
+    return fmt::format(
+        "ERR the script needs more than {} bytes of memory, so it was stopped and has "
+        "changed nothing: do less at once, or raise scripts.max_memory_bytes",
+        keys.work_limits().script_bytes_max);
+  }
+
+ private:
+  static bool is_write(const CommandSpec& spec) {
+    return std::holds_alternative<command::Write>(spec.handler);
+  }
+
+  // An older member does not know the commands of a later level either.
+  const CommandSpec* find_row(Args args) const {
+    const CommandSpec* spec =
+        command::is_qualified(args[0]) ? nullptr : callable_commands().find(args);
+    const bool too_new =
+        spec != nullptr && spec->level > kScripts && spec->level > keys_.feature_level();
+    return too_new ? nullptr : spec;
+  }
+
+  std::string_view refusal(const CommandSpec* spec, Args args) const {
+    if (spec == nullptr) {
+      return is_forbidden(args[0]) ? "ERR This Redis command is not allowed from script"
+                                   : "ERR Unknown Redis command called from script";
+    }
+    if (!callable_commands().refusal(spec, args).empty()) {
+      return "ERR Wrong number of args calling Redis command from script";
+    }
+    if (read_only_ && is_write(*spec))
+      return "ERR Write commands are not allowed from read-only scripts.";
+    return {};
+  }
+
+  // Keys are found by their place, and in Lua equal strings have the same place.
+  Args qualified(const CommandSpec& spec, Args args) {
+    if (keys_.database() == 0 && std::ranges::none_of(args, command::is_qualified)) return args;
+    copies_.assign(args.begin(), args.end());
+    views_.assign(copies_.begin(), copies_.end());
+    return qualified_.set(spec, views_, keys_.database());
+  }
+
+  // Returns how many bytes a write has handled.
+  uint64_t run(const CommandSpec& spec, Args args, ReplyWriter& reply) {
+    const command::ArgumentLimits limits{keys_.work_limits().key_bytes_max,
+                                         keys_.value_bytes_max()};
+    if (!command::within_limits(spec, args, limits, reply)) return 0;
+    if (!is_write(spec)) {
+      command::run_read(command::read_of(spec), keys_, args, reply);
+      return 0;
+    }
+    const auto& write = std::get<command::Write>(spec.handler);
+    const uint64_t handled = command::handled_bytes(write, keys_, args);
+    const uint64_t weight = keys_.weight();
+    const uint64_t changes = keys_.changes();
+    write.run(keys_, args, reply);
+    const uint64_t of_events = (keys_.changes() - changes) * command::kChangeOverhead;
+    return std::max({handled, keys_.weight() - weight, of_events});
+  }
+
+  void note(const CommandSpec& spec, Args args) {
+    if (trace_ == nullptr) return;
+    trace_->calls.push_back(
+        {&spec, reply_.starts_with('-'), keys_.database(), keys_.changes(), {}});
+    if (trace_->with_arguments) trace_->calls.back().args.assign(args.begin(), args.end());
+  }
+
+  bool must_stop(const ReplyWriter& reply) {
+    const uint64_t weight_max = command::kTransactionValuesMax * keys_.value_bytes_max();
+    if (keys_.in_write() && keys_.failed()) {
+      stop_error_ = "TRYAGAIN the store has failed";  // the entry is executed again
+    } else if (reply.incomplete()) {
+      stop_error_ = too_much_memory(keys_);
+    } else if (std::string_view(reply_).substr(1).starts_with(command::kNotReturned)) {
+      stop_error_ = command::kNotReturned;
+    } else if (keys_.weight() - weight_before_ > weight_max) {
+      stop_error_ = fmt::format(
+          "ERR the script would write more than {} bytes, {} times storage.max_value_bytes, "
+          "so it was stopped and has changed nothing: write less at once",
+          weight_max, command::kTransactionValuesMax);
+    }
+    return !stop_error_.empty();
+  }
+
+  Keyspace& keys_;
+  ScriptTrace* const trace_;
+  const bool read_only_;
+  const uint64_t weight_before_;
+  std::string reply_;
+  std::string stop_error_;
+  std::vector<std::string> copies_;
+  std::vector<std::string_view> views_;
+  command::QualifiedCommand qualified_;
+};
+
+// The reply may be all that is left of what a script has removed. So it arrives, or the script is
+// rolled back. `counted`: what its commands have already been allowed to return.
+void make_room_for_reply(Keyspace& keys, uint64_t bytes, uint64_t counted) {
+  constexpr uint64_t kAlwaysFits = 1024;
+  std::string unused;
+  ReplyWriter refusal(unused, resp::Protocol::kResp2);
+  if (bytes > counted + kAlwaysFits && !command::may_return(keys, bytes - counted, refusal)) {
+    keys.script().stop_error = command::kNotReturned;
+  }
+}
+
+std::string stop_error_of(Keyspace& keys, Stop stopped, const CommandHost& host) {
+  if (stopped == Stop::kByHost) return host.stop_error();
+  if (stopped == Stop::kMemory) return CommandHost::too_much_memory(keys);
+  return fmt::format(
+      "ERR the script needs more than {} steps, so it was stopped and has changed nothing: "
+      "do less at once, or raise scripts.max_steps",
+      keys.work_limits().script_steps_max);
+}
+
+Interpreter::Outcome run_call(Keyspace& keys, const Interpreter::Call& call, uint64_t steps,
+                              CommandHost& host, ReplyWriter& reply) {
+  const uint64_t steps_of_reads = keys.steps_left();
+  const Interpreter::Outcome outcome = Interpreter::of_this_thread().run(
+      call, {steps, keys.work_limits().script_bytes_max}, host, reply);
+  keys.allow(steps_of_reads);
+  if (ScriptTrace* trace = keys.script().trace) trace->steps += outcome.steps;
+  return outcome;
+}
+
+void invoke_as_write(Keyspace& keys, const Interpreter::Call& call, CommandHost& host,
+                     ReplyWriter& reply) {
+  keys.make_atomic();
+  const uint64_t returned_before = keys.returned_bytes();
+  const bool wanted = reply.buffer_bytes_max() > 0;
+  ReplyWriter whole(reply.buffer(), reply.protocol(), wanted ? ReplyWriter::kUnbounded : 0);
+  const auto outcome = run_call(keys, call, keys.work_limits().script_steps_max, host, whole);
+  keys.script().steps += outcome.steps;
+  if (outcome.stop == Stop::kNone) {
+    make_room_for_reply(keys, outcome.reply_bytes, keys.returned_bytes() - returned_before);
+  } else {
+    keys.script().stop_error = stop_error_of(keys, outcome.stop, host);
+  }
+}
+
+void invoke_as_read(Keyspace& keys, const Interpreter::Call& call, CommandHost& host,
+                    ReplyWriter& reply) {
+  if (keys.out_of_steps()) return reply.leave_out();
+  const uint64_t limit = keys.work_limits().script_steps_max;
+  const size_t begin = reply.buffer().size();
+  ReplyWriter result(reply.buffer(), reply.protocol(), reply.buffer_bytes_max());
+  const auto outcome = run_call(keys, call, std::min(limit, keys.steps_left()), host, result);
+  // If the allowance for reads has ended the script, one more step tells the caller so.
+  const bool cut_short = outcome.stop == Stop::kSteps && outcome.steps < limit;
+  if (!keys.spend(outcome.steps) || (cut_short && !keys.spend(1))) return reply.leave_out();
+  if (outcome.stop != Stop::kNone) {
+    reply.buffer().resize(begin);
+    const std::string error = stop_error_of(keys, outcome.stop, host);
+    if (!error.empty()) reply.error(error);
+  } else if (result.incomplete() || reply.buffer().size() > reply.buffer_bytes_max()) {
+    reply.leave_out();
+  }
+}
+
+}  // namespace
+
+const Program* compile_for(Keyspace& keys, ProgramKind kind, std::string_view digest,
+                           std::string_view source, ReplyWriter& reply) {
+  constexpr uint64_t kStepsPerByte = 4;
+  Interpreter& interpreter = Interpreter::of_this_thread();
+  if (const Program* known = interpreter.find(kind, digest, source)) return known;
+  if (!keys.in_write() && !keys.spend(source.size() * kStepsPerByte)) {
+    reply.leave_out();
+    return nullptr;
+  }
+  const Result<const Program*> program = interpreter.compile(kind, digest, source);
+  if (!program) reply.error(program.error().message);
+  return program.value_or(nullptr);
+}
+
+void invoke(Keyspace& keys, const Interpreter::Call& call, bool read_only, ReplyWriter& reply) {
+  const bool no_writes = (call.function.flags.value_or(0) & kNoWrites) != 0;
+  if (read_only && call.function.flags && !no_writes) {
+    return reply.error("ERR Can not execute a script with write flag using *_ro command.");
+  }
+  CommandHost host(keys, read_only || no_writes);
+  (keys.in_write() ? invoke_as_write : invoke_as_read)(keys, call, host, reply);
+}
+
+}  // namespace kvorum::script

@@ -1,0 +1,142 @@
+// What Lua and cjson call instead of some functions of the C library and of Lua itself (see
+// CMakeLists.txt). One instruction can copy or compare megabytes, and a library function can loop
+// without any instruction, so that work is charged here. Results that would differ between nodes
+// are made equal.
+
+#include <algorithm>
+#include <charconv>
+#include <csetjmp>
+#include <cstdarg>
+#include <cstdio>
+#include <cstring>
+
+#include "script/lua.h"
+#include "script/meter.h"
+#include "script/numbers.h"
+
+extern "C" int fpconv_g_fmt(char* text, double number, int precision);
+
+namespace kvorum::script {
+namespace {
+
+constexpr uint64_t kStepsPerConversion = 20;
+
+// As "%.14g", but faster.
+int write_lua_number(char* text, double number) {
+  char* const limit = text + LUAI_MAXNUMBER2STR - 1;
+  const int64_t whole = to_integer(number);
+  const bool is_whole =
+      static_cast<double>(whole) == number && whole != 0 && std::abs(number) < 1e14;
+  char* const end =
+      is_whole ? std::to_chars(text, limit, whole).ptr
+               : std::to_chars(text, limit, canonical(number), std::chars_format::general, 14).ptr;
+  *end = '\0';
+  return static_cast<int>(end - text);
+}
+
+}  // namespace
+
+extern "C" {
+
+// cjson's buffers. Each block begins with its size.
+void* kvorum_lua_realloc(void* bytes, size_t size) {
+  size_t* block = bytes == nullptr ? nullptr : static_cast<size_t*>(bytes) - 1;
+  const size_t whole = std::max(size, size + sizeof(size_t));
+  block = static_cast<size_t*>(resize_block(block, block == nullptr ? 0 : *block, whole));
+  *block = whole;
+  return block + 1;
+}
+
+void* kvorum_lua_malloc(size_t size) {
+  return kvorum_lua_realloc(nullptr, size);
+}
+
+void kvorum_lua_free(void* bytes) {
+  if (bytes == nullptr) return;
+  size_t* block = static_cast<size_t*>(bytes) - 1;
+  resize_block(block, *block, 0);
+}
+
+// Small copies are free, because the compiler may or may not have turned them into calls.
+void* kvorum_lua_memcpy(void* to, const void* from, size_t size) {
+  constexpr size_t kSmallBytesMax = 512;
+  if (size > kSmallBytesMax) charge_bytes(size);
+  return size == 0 ? to : std::memcpy(to, from, size);
+}
+
+// A new string is compared with all others that have its hash.
+int kvorum_lua_memcmp(const void* first, const void* second, size_t size) {
+  charge(1);
+  charge_bytes(size);
+  return size == 0 ? 0 : std::memcmp(first, second, size);
+}
+
+int kvorum_lua_strcoll(const char* first, const char* second) {
+  size_t same = 0;
+  while (first[same] == second[same] && first[same] != '\0') ++same;
+  charge(1 + same / 4);
+  return static_cast<unsigned char>(first[same]) - static_cast<unsigned char>(second[same]);
+}
+
+// The callers go on to skip spaces.
+double kvorum_lua_strtod(const char* text, char** end) {
+  const double number = std::strtod(text, end);
+  charge(kStepsPerConversion + static_cast<size_t>(*end - text) + std::strspn(*end, " \t\n\v\f\r"));
+  if (std::isnan(number) && **end == '(') charge(std::strlen(*end));  // it has looked for the ')'
+  return canonical(number);
+}
+
+unsigned long kvorum_lua_strtoul(const char* text, char** end, int base) {
+  charge(std::strlen(text));
+  return std::strtoul(text, end, base);
+}
+
+int kvorum_lua_sprintf_chk(char* text, int, size_t size, const char* format, ...) {
+  charge(kStepsPerConversion);
+  va_list args;
+  va_start(args, format);
+  const int written = std::strcmp(format, LUA_NUMBER_FMT) == 0
+                          ? write_lua_number(text, va_arg(args, double))
+                          : std::vsnprintf(text, size, format, args);
+  va_end(args);
+  return written;
+}
+
+// Sanitizers only follow the plain function.
+void kvorum_lua_longjmp_chk(std::jmp_buf target, int value) {
+  constexpr uint64_t kStepsPerError = 50;
+  charge(kStepsPerError);
+  std::longjmp(target, value);
+}
+
+int kvorum_lua_fpconv_g_fmt(char* text, double number, int precision) {
+  charge(2 * kStepsPerConversion);
+  return fpconv_g_fmt(text, canonical(number), precision);
+}
+
+int kvorum_lua_lua_next(lua_State* lua, int table) {
+  charge(4);
+  return lua_next(lua, table);
+}
+
+void kvorum_lua_lua_rawgeti(lua_State* lua, int table, int index) {
+  charge(2);
+  lua_rawgeti(lua, table, index);
+}
+
+// What tostring() shows: the offset in the heap.
+uintptr_t kvorum_lua_lua_topointer(lua_State* lua, int index) {
+  return static_cast<uint32_t>(reinterpret_cast<uintptr_t>(lua_topointer(lua, index)));
+}
+
+lua_Integer kvorum_lua_lua_tointeger(lua_State* lua, int index) {
+  return to_integer(lua_tonumber(lua, index));
+}
+
+void kvorum_lua_luaL_addlstring(luaL_Buffer* buffer, const char* bytes, size_t size) {
+  charge(1 + size / 8);
+  luaL_addlstring(buffer, bytes, size);
+}
+
+}  // extern "C"
+}  // namespace kvorum::script

@@ -1,0 +1,136 @@
+#include <thread>
+
+#include "script/digest.h"
+#include "script_fixture.h"
+
+namespace kvorum::script {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::StartsWith;
+
+constexpr const char* kEndlessWriter = "redis.call('incr', 'n') while true do end";
+
+// Shows where Lua has put things, and what the collector has done.
+constexpr const char* kShowsTheHeap = R"(
+  local set, weak, order = {}, setmetatable({}, {__mode = 'k'}), {}
+  for i = 1, 20000 do weak[{}] = i end
+  for i = 1, 50 do set[{}] = i; set[function() return i end] = -i end
+  for _, i in pairs(set) do order[#order + 1] = i end
+  return redis.sha1hex(table.concat(order) .. tostring({}) .. collectgarbage('count') ..
+                       tostring(select(2, next(weak)))))";
+
+std::string sha_of(const std::string& source) {
+  return std::string(digest_of(source).text());
+}
+
+TEST_F(ScriptTest, AllChangesShareOneRevision) {
+  eval("redis.call('set', 'a', 1) redis.call('set', 'b', 2)");
+  EXPECT_THAT(run.events(), ElementsAre("set 1-0 a=1", "set 1-1 b=2"));
+}
+
+TEST_F(ScriptTest, AnErrorKeepsEarlierChangesAsInRedis) {
+  EXPECT_THAT(eval("redis.call('set', 'a', 1)\nerror('no')"), HasSubstr("user_script:2: no"));
+  EXPECT_EQ(run("EXISTS a"), "1");
+}
+
+TEST_F(ScriptTest, AStoppedScriptIsRolledBackAndItsNeighboursAreNot) {
+  EXPECT_THAT(apply({{"INCR", "n"}, {"EVAL", kEndlessWriter, "0"}, {"INCR", "n"}}),
+              ElementsAre("1", HasSubstr("scripts.max_steps"), "2"));
+  EXPECT_THAT(run.events(), ElementsAre("incrby 1-0 n=1", "incrby 2-0 n=2"));
+}
+
+TEST_F(ScriptTest, ATransactionIsRolledBackIfItsScriptsTakeTooLong) {
+  EXPECT_THAT(run.exec({{"INCR", "n"}, {"EVAL", kEndlessWriter, "0"}}), StartsWith("(error) ERR"));
+  const Words slow = {"EVAL", "redis.call('incr', 'n') for i = 1, 1e7 do end", "0"};
+  EXPECT_THAT(run.exec(std::vector<Words>(1000, slow)), StartsWith("(error) ERR"));
+  EXPECT_EQ(run("EXISTS n"), "0");
+}
+
+TEST_F(ScriptTest, AnEntryOfEndlessScriptsRunsOnlyAFew) {
+  std::vector<Words> commands(50, {"EVAL", kEndlessWriter, "0"});
+  commands.push_back({"INCR", "n"});
+  const Words replies = apply(commands);
+  EXPECT_THAT(replies[49], StartsWith("(error) TRYAGAIN"));
+  EXPECT_EQ(replies[50], "1");
+  EXPECT_EQ(run.retries, 3U);
+}
+
+TEST_F(ScriptTest, WhatAScriptRemovesIsReturnedOrStays) {
+  command::BatchBuilder batch;
+  for (const char* key : {"1", "2", "3", "4", "5", "6", "7", "8"}) {
+    run.run({"SET", key, std::string(7'000'000, 'v')});
+    batch.add(
+        std::vector<std::string_view>{"EVAL", "return redis.call('getdel', KEYS[1])", "1", key});
+  }
+  const auto refused = std::ranges::count_if(
+      run.apply(batch.take()), [](const std::string& reply) { return reply.starts_with('-'); });
+  EXPECT_GT(refused, 0);
+  EXPECT_EQ(run("DBSIZE"), std::to_string(refused));
+}
+
+TEST_F(ScriptTest, NothingSurvivesACall) {
+  const std::string vandal =
+      "local n = rawget(_G, 'n') or #('x'):rep(2) rawset(_G, 'n', n + 1) "
+      "getmetatable('').__index = nil return n";
+  run.run({"FUNCTION", "LOAD",
+           "#!lua name=l\nlocal n = 0 "
+           "redis.register_function('f', function() n = n + 1 return n end)"});
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_EQ(eval(vandal), "2");
+    EXPECT_EQ(run("FCALL f 0"), "1");
+  }
+}
+
+TEST_F(ScriptTest, ResultsDependNeitherOnTheThreadNorOnWhatRanBefore) {
+  eval("local t = {} for i = 1, 1000 do t[i] = {tostring(i)} end");
+  const std::string here = eval(kShowsTheHeap);
+  EXPECT_THAT(here, StartsWith("\""));
+  std::thread([&] { EXPECT_EQ(eval(kShowsTheHeap), here); }).join();
+}
+
+// Nodes of different versions execute the same log. If this fails, the change needs a feature
+// level.
+TEST_F(ScriptTest, TheHeapAndTheStepsAreThoseOfEarlierVersions) {
+  EXPECT_EQ(eval(kShowsTheHeap), "\"1760eab3ca8b7a62028160fac046817140ac2d58\"");
+  const std::string work =
+      "redis.call('set', 'k', cjson.encode({2 ^ 0.5, ('ab'):rep(900):gsub('a', "
+      "'%0%0')})) return cmsgpack.pack(redis.call('get', 'k'):upper())";
+  uint64_t too_few = 0;
+  for (uint64_t step = 1 << 18; step > 0; step /= 2) {
+    limits_.script_steps_max = too_few + step;
+    if (eval(work).starts_with("(error)")) too_few += step;
+  }
+  EXPECT_EQ(too_few, 15479U);
+}
+
+TEST_F(ScriptTest, AValueMayEqualItsKeyInAnotherDatabase) {
+  EXPECT_EQ(
+      eval("redis.call('select', 1) redis.call('set', 'a', 'a') return redis.call('get', 'a')"),
+      "\"a\"");
+  EXPECT_EQ(run("EXISTS a"), "0");
+}
+
+TEST_F(ScriptTest, OnlyScriptsOfEvalMakeRoomForNewOnes) {
+  eval("return 1");
+  eval("return 2");
+  run.run({"SCRIPT", "LOAD", "return 2"});
+  run("FLUSHALL");
+  const Words exists = {"SCRIPT", "EXISTS", sha_of("return 1"), sha_of("return 2")};
+  EXPECT_EQ(run.run(exists), "[1, 1]");
+  for (int i = 0; i < 17; ++i) eval(std::string(1 << 20, '-') + std::to_string(i));
+  EXPECT_EQ(run.run(exists), "[0, 1]");
+  run("SCRIPT FLUSH");
+  EXPECT_THAT(run.run({"EVALSHA", sha_of("return 2"), "0"}), HasSubstr("NOSCRIPT"));
+}
+
+TEST_F(ScriptTest, LoadedScriptsAreLimited) {
+  std::string reply;
+  for (int i = 0; i < 34; ++i) {
+    reply = run.run({"SCRIPT", "LOAD", std::string(2'000'000, '-') + std::to_string(i)});
+  }
+  EXPECT_THAT(reply, StartsWith("(error) OOM"));
+}
+
+}  // namespace
+}  // namespace kvorum::script
