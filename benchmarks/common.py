@@ -117,12 +117,12 @@ def disk_mib(server):
     return total * 512 >> 20
 
 
-def redis_benchmark(port, command, requests, clients, pipeline, keys, size):
+def redis_benchmark(port, command, requests, clients, pipeline, keys, size, flags=()):
     """One run of redis-benchmark: requests a second, and latencies in ms. `command` is the name of
     one of its tests, or a whole command."""
     workload = command.split() if " " in command else ["-t", command.lower()]
     done = subprocess.run(
-        ["redis-benchmark", "-p", str(port), "--csv", "-n", str(requests)]
+        ["redis-benchmark", "-p", str(port), "--csv", "-n", str(requests), *flags]
         + ["-r", str(keys), "-d", str(size), "-c", str(clients), "-P", str(pipeline)]
         + workload,
         stdin=subprocess.DEVNULL,

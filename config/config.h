@@ -23,6 +23,7 @@ struct OutputBufferLimit {
 
 enum class Consistency : uint8_t { kLease, kLinearizable, kEventual };
 enum class DebugCommand : uint8_t { kNo, kLocal, kYes };
+enum class ClientCertificates : uint8_t { kOff, kOptional, kRequired };
 enum class LogLevel : uint8_t { kTrace, kDebug, kInfo, kWarning, kError, kCritical, kOff };
 enum class LogFormat : uint8_t { kText, kJson };
 
@@ -54,6 +55,33 @@ struct Config {
     OutputBufferLimit output_buffer_normal;
     OutputBufferLimit output_buffer_pubsub = {32 << 20, 8 << 20, 60};
   } server;
+
+  struct Tls {
+    uint16_t port = 0;  // for clients; 0: none
+    std::string cert_file;
+    std::string key_file;
+    std::string ca_file;
+    ClientCertificates auth_clients = ClientCertificates::kRequired;
+    std::vector<std::string> protocols = {"TLSv1.2", "TLSv1.3"};
+    bool peers = false;
+    std::string peer_cert_file;  // empty: cert_file
+    std::string peer_key_file;   // empty: key_file
+    std::string peer_ca_file;
+  } tls;
+
+  struct Acl {
+    std::string file;
+    uint64_t log_max_entries = 128;
+  } acl;
+
+  struct Http {
+    uint16_t port = 0;  // 0: none
+    std::vector<std::string> bind = {"127.0.0.1", "-::1"};
+    std::vector<std::string> hosts;  // names under which browsers may reach it
+    bool tls = false;
+    ClientCertificates auth_clients = ClientCertificates::kOff;
+    uint32_t max_connections = 1000;
+  } http;
 
   struct Node {
     std::string data_dir = "data";

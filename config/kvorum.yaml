@@ -100,6 +100,80 @@ server:
   # CONFIG SET server.output_buffer_pubsub
   #output_buffer_pubsub: 32MiB 8MiB 60
 
+tls:
+  # TCP port for clients that use TLS. 0 disables it. To allow only TLS, also set server.port to 0.
+  #port: 0
+
+  # PEM file with this node's certificate, followed by any intermediate ones. All files of this
+  # section are reloaded when they change.
+  # CONFIG SET tls-cert-file
+  #cert_file: ""
+
+  # PEM file with the key of tls.cert_file, without a passphrase.
+  # CONFIG SET tls-key-file
+  #key_file: ""
+
+  # PEM file with the authorities that sign the certificates of clients.
+  # CONFIG SET tls-ca-cert-file
+  #ca_file: ""
+
+  # Whether clients need a certificate: yes, no or optional. With optional, a client may have none,
+  # but an invalid one is refused.
+  # CONFIG SET tls-auth-clients
+  #auth_clients: yes
+
+  # Allowed versions: TLSv1.2, TLSv1.3 or both.
+  # CONFIG SET tls-protocols
+  #protocols: ["TLSv1.2", "TLSv1.3"]
+
+  # Whether members use TLS with each other, and accept nothing else. It must be the same on all
+  # members.
+  #peers: false
+
+  # PEM file with the certificate that this node shows to other members. It must be valid for both
+  # servers and clients. Empty means tls.cert_file.
+  # CONFIG SET tls.peer_cert_file
+  #peer_cert_file: ""
+
+  # PEM file with the key of tls.peer_cert_file. Empty means tls.key_file.
+  # CONFIG SET tls.peer_key_file
+  #peer_key_file: ""
+
+  # PEM file with the authorities that sign the certificates of members. The peer port accepts every
+  # certificate that they sign, so use them for nothing else.
+  # CONFIG SET tls.peer_ca_file
+  #peer_ca_file: ""
+
+acl:
+  # File with the initial users, one per line: user <name> <rule> ... It applies if the cluster
+  # never had users, and after ACL LOAD. ACL SAVE writes it.
+  #file: ""
+
+  # Maximum number of entries in ACL LOG.
+  # CONFIG SET acllog-max-len
+  #log_max_entries: 128
+
+http:
+  # Port for metrics, health checks and the dashboard. 0 disables it.
+  #port: 0
+
+  # Addresses of the HTTP port, in the format of server.bind.
+  #bind: ["127.0.0.1", "-::1"]
+
+  # Host names under which the dashboard and its API may be used, besides localhost and IP
+  # addresses.
+  #hosts: []
+
+  # Whether the HTTP port speaks only HTTPS, with tls.cert_file and tls.key_file.
+  #tls: false
+
+  # Whether HTTPS clients need a certificate from tls.ca_file: no, optional or yes.
+  #auth_clients: no
+
+  # Maximum number of simultaneous HTTP connections. Beyond it, a new connection replaces an idle
+  # one.
+  #max_connections: 1000
+
 node:
   # Folder for the log and the data. Created if missing. Only one node can use it at a time.
   #data_dir: "data"
@@ -127,7 +201,8 @@ raft:
   # same write. Then another node takes over. 0 disables this.
   #disk_stall_ms: 2000
 
-  # TCP port for the other members. 0 means server.port + 1000.
+  # TCP port for the other members. 0 means server.port + 1000, or tls.port + 1000 if server.port is
+  # 0.
   #peer_port: 0
 
   # Peer address (host:port) of a member of the cluster that this node joins if its data folder is

@@ -6,23 +6,12 @@
 #include <filesystem>
 #include <limits>
 
+#include "config/option_rows.h"
 #include "config/text.h"
 
 namespace kvorum::config {
 
 namespace {
-
-constexpr int64_t kMiB = 1 << 20;
-constexpr int64_t kGiB = 1 << 30;
-constexpr int64_t kTiB = kGiB << 10;
-constexpr int64_t kSecondsMax = std::numeric_limits<int32_t>::max();
-constexpr int64_t kIntMax = std::numeric_limits<int64_t>::max();
-constexpr Change kAtStart = Change::kAtStart;
-constexpr Change kAtRunTime = Change::kAtRunTime;
-
-#define FIELD(member) ([](auto& config) -> decltype(auto) { return (config.member); })
-
-using Rows = std::vector<Option>;
 
 void add_listening(Rows& rows) {
   rows.push_back({"server.bind", "bind", "bind", kAtStart, list(FIELD(server.bind)),
@@ -147,7 +136,8 @@ void add_consensus(Rows& rows) {
        "stored the same write. Then another node takes over. 0 disables this."});
   rows.push_back({"raft.peer_port", "raft.peer_port", "peer-port", kAtStart,
                   number(FIELD(raft.peer_port), 0, 65535),
-                  "TCP port for the other members. 0 means server.port + 1000."});
+                  "TCP port for the other members. 0 means server.port + 1000, or tls.port + 1000 "
+                  "if server.port is 0."});
   rows.push_back({"raft.join", "raft.join", "join", kAtStart, text(FIELD(raft.join)),
                   "Peer address (host:port) of a member of the cluster that this node joins if its "
                   "data folder is empty. Empty forms a new cluster of one node."});
@@ -230,6 +220,15 @@ void add_storage(Rows& rows) {
   rows.push_back({"expiry.max_batch", "expiry.max_batch", "", kAtRunTime,
                   number(FIELD(expiry.max_batch), 1, 1'000'000),
                   "Maximum number of expired keys that one log entry removes."});
+}
+
+void add_acl(Rows& rows) {
+  rows.push_back({"acl.file", "aclfile", "", kAtStart, text(FIELD(acl.file)),
+                  "File with the initial users, one per line: user <name> <rule> ... It applies "
+                  "if the cluster never had users, and after ACL LOAD. ACL SAVE writes it."});
+  rows.push_back({"acl.log_max_entries", "acllog-max-len", "", kAtRunTime,
+                  number(FIELD(acl.log_max_entries), 0, 100'000),
+                  "Maximum number of entries in ACL LOG."});
 }
 
 void add_scripts(Rows& rows) {
@@ -344,12 +343,13 @@ void add_redis_names(Rows& rows) {
   for (auto [name, value] : kFacts) rows.push_back({"", name, "", kAtRunTime, fact(value), ""});
 }
 
-#undef FIELD
-
 Rows make_rows() {
   Rows rows;
   add_listening(rows);
   add_clients(rows);
+  add_tls(rows);
+  add_acl(rows);
+  add_http(rows);
   add_consensus(rows);
   add_storage(rows);
   add_scripts(rows);
@@ -428,7 +428,8 @@ std::vector<std::string> validate(const Config& config) {
   };
   const Config::Server& server = config.server;
   const Config::Raft& raft = config.raft;
-  require((server.port != 0 && !server.bind.empty()) || !server.unix_socket.empty(),
+  require(((server.port != 0 || config.tls.port != 0) && !server.bind.empty()) ||
+              !server.unix_socket.empty(),
           "nothing to listen on: set server.port and server.bind, or server.unix_socket");
   // sun_path in a unix socket's address has 108 bytes, including the terminating zero.
   constexpr size_t kUnixPathBytesMax = 107;
@@ -445,6 +446,7 @@ std::vector<std::string> validate(const Config& config) {
           "server.max_command_bytes ({}) must not be more than raft.max_uncommitted_bytes ({})",
           format_bytes(server.max_command_bytes), format_bytes(raft.max_uncommitted_bytes));
   check_cache(config, errors);
+  check_tls(config, errors);
   require(!is_inside(backup_folder_of(config), whole_path(config.node.data_dir)),
           "node.backup_dir ({}) must be outside node.data_dir ({})", config.node.backup_dir,
           config.node.data_dir);

@@ -1,4 +1,5 @@
 add_subdirectory(net)
+add_subdirectory(http)
 add_subdirectory(command)
 add_subdirectory(script)
 add_subdirectory(peer)

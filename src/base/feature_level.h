@@ -12,11 +12,12 @@ namespace kvorum {
 //   2  members prove that they know the peer secret instead of sending it (src/peer/README.md)
 //   3  a granted read carries the leader's time
 //   4  all data types of Redis
-//   5  batches contain limits for the work of their writes; scripts and functions
+//   5  batches contain limits for the work of their writes; scripts and functions; users
 inline constexpr uint32_t kReadsCarryTime = 3;
 inline constexpr uint32_t kDataTypes = 4;
 inline constexpr uint32_t kWorkLimits = 5;
 inline constexpr uint32_t kScripts = 5;
+inline constexpr uint32_t kUsers = 5;
 
 // The highest level that this version supports.
 inline constexpr uint32_t kFeatureLevelMax = 5;

@@ -1,5 +1,9 @@
 kvorum_module(kvorum_command
   SOURCES
+    acl/permissions.cc
+    acl/rules.cc
+    acl/stored_users.cc
+    acl/user.cc
     batch.cc
     big_natural.cc
     collection/body.cc
@@ -103,6 +107,6 @@ kvorum_module(kvorum_command
     types/zset_pop.cc
     types/zset_range.cc
     types/zset_ranges.cc
-  DEPENDS kvorum_base kvorum_resp kvorum_storage)
+  DEPENDS kvorum_base kvorum_resp kvorum_storage PkgConfig::LIBCRYPTO)
 # Some processors could round a product and a sum at once. Then scores would differ between nodes.
 target_compile_options(kvorum_command PRIVATE -ffp-contract=off)

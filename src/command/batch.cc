@@ -16,6 +16,7 @@ constexpr uint8_t kKindNothing = 3;
 constexpr uint8_t kKindHistoryPolicy = 4;
 constexpr uint8_t kKindCheck = 5;
 constexpr uint8_t kWorkMark = 6;
+constexpr uint8_t kPermissionsMark = 7;
 
 constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max, &WorkLimits::script_steps_max,
                                     &WorkLimits::script_bytes_max, &WorkLimits::key_bytes_max};
@@ -49,6 +50,13 @@ std::optional<BatchIdentity> identity_of(std::string_view data) {
   const char* bytes = data.data() + data.size() - kIdentityBytes;
   return BatchIdentity{raft::NodeId(get_u64_le(bytes)), get_u64_le(bytes + 8),
                        get_u64_le(bytes + 16)};
+}
+
+void BatchBuilder::restrict_scripts(std::string_view permissions) {
+  if (permissions.empty()) return;
+  ByteWriter writer(body_);
+  writer.u8(kPermissionsMark);
+  writer.string(permissions);
 }
 
 void BatchBuilder::add(Args args) {
@@ -146,7 +154,9 @@ bool BatchReader::next(BatchItem& item) {
     return false;
   }
   --left_;
-  switch (reader_.u8()) {
+  const uint8_t first = reader_.u8();
+  permissions_ = first == kPermissionsMark ? reader_.string() : std::string_view();
+  switch (first == kPermissionsMark ? reader_.u8() : first) {
     case kKindCommand: {
       auto* command = std::get_if<BatchCommand>(&item);
       if (command == nullptr) command = &item.emplace<BatchCommand>();

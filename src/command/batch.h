@@ -25,7 +25,8 @@ namespace kvorum::command {
 //   work        = 6:u8 count:varint varint*   the first members of WorkLimits; only before an item,
 //                                             since feature level 5
 //   identity    = node:u64 incarnation:u64 sequence:u64, little-endian
-//   item        = kind:u8 body
+//   item        = (7:u8 permissions:bytes)? kind:u8 body
+//                                those of its scripts (acl/user.h); since feature level 5
 //   kind 0      command:         argc:varint (length:varint bytes)*
 //   kind 1      transaction:     watches:varint (key revision:varint change:varint)*
 //                                commands:varint command*
@@ -79,6 +80,8 @@ class BatchBuilder {
   void set_value_bytes_max(uint64_t value_bytes_max) { value_bytes_max_ = value_bytes_max; }
   // Only once the feature level allows it.
   void set_work_limits(const WorkLimits& limits) { work_limits_ = limits; }
+  // For the next item. Empty: everything is allowed.
+  void restrict_scripts(std::string_view permissions);
   void add(Args args);
   void add_transaction(std::span<const Watched> watches,
                        std::span<const std::vector<std::string>> commands);
@@ -136,6 +139,8 @@ class BatchReader {
   uint64_t items() const { return items_; }
   // False at the end, and if the data is malformed: ok() tells which.
   bool next(BatchItem& item);
+  // Those of the last item.
+  std::string_view permissions() const { return permissions_; }
   bool ok() const { return ok_; }
 
  private:
@@ -147,6 +152,7 @@ class BatchReader {
   ByteReader reader_;
   uint64_t value_bytes_max_ = 0;
   WorkLimits work_limits_;
+  std::string_view permissions_;
   bool identified_ = false;
   uint64_t items_ = 0;
   uint64_t left_ = 0;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "command/acl/user.h"
 #include "command/collection/due_work.h"
 #include "command/database.h"
 #include "command/executable.h"
@@ -171,6 +172,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
         out.bytes, item < protocols.size() ? protocols[item] : resp::Protocol::kResp2,
         replies == nullptr ? 0 : replies_begin + reply_bytes_max(keys) - returned_before);
     keys.begin(revision + 1, std::holds_alternative<BatchTransaction>(item_));
+    keys.script().user = user_with(reader.permissions());
     if (!run_item({entry.id.index, item}, keys, reply, replies)) return Executed::kFailed;
     if (replies != nullptr && reply.incomplete()) {
       replace_reply(out.bytes, begin, reply.protocol());
@@ -243,6 +245,15 @@ bool Executor::run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter&
   return error.empty();
 }
 
+const acl::User* Executor::user_with(std::string_view permissions) {
+  if (permissions.empty()) return nullptr;
+  if (permissions != permissions_) {
+    permissions_ = permissions;
+    user_ = std::make_shared<const acl::User>(acl::decode_user(permissions));
+  }
+  return user_.get();
+}
+
 bool Executor::has_script() const {
   const auto is_script = [this](Args args) { return runs_script(row_of(args)); };
   if (const auto* command = std::get_if<BatchCommand>(&item_)) return is_script(command->args);
@@ -257,6 +268,7 @@ void Executor::run_command(Keyspace& keys, Args args, resp::ReplyWriter& reply, 
     keys.begin_write();
     write->run(keys, args, reply);
     keys.end_write();
+    users_changed_ |= (spec.flags & kFlagChangesUsers) != 0;
   } else if (reads) {
     run_read(std::get<Read>(spec.handler), keys, args, reply);
   } else {

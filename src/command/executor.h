@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -118,6 +119,8 @@ class Executor {
   }
   // What scripts have published. Call this after every commit.
   std::vector<ScriptMessage> take_messages() { return std::exchange(messages_, {}); }
+  // Whether users may have changed since the last call.
+  bool take_users_changed() { return std::exchange(users_changed_, false); }
 
  private:
   // The index of the entry, and the item's position in it.
@@ -129,6 +132,7 @@ class Executor {
   bool run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply, ReplyBuffer* replies);
   bool run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
                     ReplyBuffer* replies);
+  const acl::User* user_with(std::string_view permissions);
   bool has_script() const;
   void run_command(Keyspace& keys, Args args, resp::ReplyWriter& reply, bool reads);
   std::string run_transaction(size_t item, Keyspace& keys, const BatchTransaction& transaction,
@@ -146,6 +150,10 @@ class Executor {
   std::map<ItemId, std::string> abandoned_;
   uint32_t refused_in_part_ = 0;  // how many of them the current part has passed
   std::vector<ScriptMessage> messages_;
+  bool users_changed_ = false;
+  // The permissions that were decoded last.
+  std::string permissions_;
+  std::shared_ptr<const acl::User> user_;
   ScriptTrace trace_;      // of the current item
   BatchItem item_;         // a member so that its vectors keep their memory
   ReplyBuffer discarded_;  // receives the replies that nobody waits for

@@ -28,6 +28,12 @@ inline constexpr std::string_view kTooLong =
 
 // Ignores the case of `text`. `word` is lower-case ASCII.
 bool is_word(std::string_view text, std::string_view word);
+std::string lower_case(std::string_view text);
+
+// Whether the name of a channel is reserved for watches, so that nobody can publish there.
+inline bool is_watch_channel(std::string_view name) {
+  return name.starts_with("__watch__:") || name.starts_with("__watch__@");
+}
 
 // A decimal integer in canonical form: no spaces, plus sign, leading zeros or "-0".
 std::optional<int64_t> parse_integer(std::string_view text);

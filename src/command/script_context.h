@@ -6,9 +6,14 @@
 #include <string>
 #include <vector>
 
+#include "command/acl/denial.h"
 #include "command/spec.h"
 
 namespace kvorum::command {
+
+namespace acl {
+struct User;
+}
 
 // What scripts did, for the node that serves their client. It never affects the state.
 struct ScriptTrace {
@@ -28,6 +33,7 @@ struct ScriptTrace {
   bool with_arguments = false;  // set by the caller
   std::vector<Call> calls;
   std::vector<LogLine> log;
+  std::vector<acl::Denial> denials;
   uint64_t steps = 0;
 
   // Only for a script that was tried on a view.
@@ -39,6 +45,7 @@ struct ScriptTrace {
     with_arguments = arguments;
     calls.clear();
     log.clear();
+    denials.clear();
     steps = 0;
     wants_to_write = not_stored = not_found = false;
   }
@@ -52,7 +59,8 @@ struct ScriptMessage {
 };
 
 struct ScriptContext {
-  ScriptTrace* trace = nullptr;  // null if nobody wants it
+  ScriptTrace* trace = nullptr;     // null if nobody wants it
+  const acl::User* user = nullptr;  // null if everything is allowed
 
   // The rest is for scripts that are executed from the log.
   std::vector<ScriptMessage>* messages = nullptr;

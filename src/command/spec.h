@@ -110,6 +110,7 @@ enum Flag : uint32_t {
   // Runs a script. If it is a write, its handler also runs on a view, up to the script's first
   // write.
   kFlagScript = 1 << 15,
+  kFlagChangesUsers = 1 << 16,  // only in the log; clients neither see nor send it
 };
 
 // The positions of the keys among the arguments, as COMMAND reports them. last < 0 counts from the

@@ -97,13 +97,19 @@ const CommandSpec* CommandTable::find_name(std::string_view name) const {
   return entry == nullptr ? nullptr : entry->spec;
 }
 
-std::vector<const CommandSpec*> CommandTable::rows() const {
+std::vector<const CommandSpec*> CommandTable::all_rows() const {
   std::vector<const CommandSpec*> rows;
   for (const auto& [name, entry] : by_name_) {
-    if (entry.spec != nullptr && name.find('|') == std::string_view::npos) {
+    if (entry.spec != nullptr && (entry.spec->flags & kFlagChangesUsers) == 0)
       rows.push_back(entry.spec);
-    }
   }
+  return rows;
+}
+
+std::vector<const CommandSpec*> CommandTable::rows() const {
+  std::vector<const CommandSpec*> rows = all_rows();
+  std::erase_if(
+      rows, [](const CommandSpec* row) { return row->name.find('|') != std::string_view::npos; });
   std::ranges::sort(rows, {}, &CommandSpec::name);
   return rows;
 }
@@ -136,13 +142,12 @@ std::string CommandTable::refusal(const CommandSpec* spec, Args args) const {
 namespace {
 
 std::vector<std::string_view> keys_after(std::string_view keyword, int from, Args args) {
-  const auto same = [&](std::string_view arg) {
-    return std::ranges::equal(arg, keyword, {}, fold, fold);
-  };
-  const Args words = args.subspan(std::min(static_cast<size_t>(from), args.size()));
-  const auto found = std::ranges::find_if(words, same);
-  if (found == words.end()) return {};
-  const Args rest(found + 1, words.end());
+  size_t at = 1;
+  while (at < args.size() && !std::ranges::equal(args[at], keyword, {}, fold, fold)) {
+    at += is_word(args[at], "group") ? 3 : 1;  // a group or consumer may be named like the keyword
+  }
+  if (at >= args.size() || at < static_cast<size_t>(from)) return {};
+  const Args rest = args.subspan(at + 1);
   const Args keys = rest.first(rest.size() / 2);
   return {keys.begin(), keys.end()};
 }

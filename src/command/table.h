@@ -25,6 +25,8 @@ class CommandTable {
   // Top-level rows, sorted by name. subcommands() returns those of one container.
   std::vector<const CommandSpec*> rows() const;
   std::vector<const CommandSpec*> subcommands(const CommandSpec& container) const;
+  // Both, in no particular order.
+  std::vector<const CommandSpec*> all_rows() const;
 
   // The error, in Redis' words, if find() returned nullptr or the number of arguments is wrong
   // ("ERR unknown command …", "ERR wrong number of arguments for …"). Empty if the command may run.

@@ -48,6 +48,12 @@ Result<std::vector<SocketAddress>> resolve(const Address& address, bool numeric)
 std::string peer_text(int fd);
 std::string local_text(int fd);
 
+struct Endpoints {
+  std::string peer;
+  std::string local;
+  bool peer_is_loopback = false;
+};
+
 // TCP's simultaneous open can connect a socket to itself if its target is an unused local port in
 // the range for outgoing connections.
 bool is_connected_to_itself(int fd);

@@ -32,17 +32,17 @@ constexpr size_t kDiscardedMax = size_t{256} * 1024;
 
 }  // namespace
 
-Connection::Connection(ConnectionSet& set, Fd fd, ConnectionHandler& handler)
+Connection::Connection(ConnectionSet& set, Socket socket, ConnectionHandler& handler)
     : set_(set),
       handler_(&handler),
-      fd_(std::move(fd)),
-      read_event_(event_new(set.loop_.base(), fd_.get(), EV_READ | EV_PERSIST,
-                            &Connection::readable, this)),
-      peer_(peer_text(fd_.get())),
+      socket_(std::move(socket)),
+      read_event_(
+          event_new(set.loop_.base(), fd(), EV_READ | EV_PERSIST, &Connection::readable, this)),
+      peer_(peer_text(fd())),
       created_at_(set.loop_.now()),
       active_at_(created_at_) {
-  int flags = fcntl(fd_.get(), F_GETFL);
-  if ((flags & O_NONBLOCK) == 0) fcntl(fd_.get(), F_SETFL, flags | O_NONBLOCK);
+  int flags = fcntl(fd(), F_GETFL);
+  if ((flags & O_NONBLOCK) == 0) fcntl(fd(), F_SETFL, flags | O_NONBLOCK);
   CHECK(read_event_ != nullptr);
   listen_for_input();
 }
@@ -50,17 +50,38 @@ Connection::Connection(ConnectionSet& set, Fd fd, ConnectionHandler& handler)
 EventLoop& Connection::loop() const {
   return set_.loop_;
 }
+void Connection::stand_in_for(std::unique_ptr<const Endpoints> relayed) {
+  peer_ = relayed->peer;
+  relayed_ = std::move(relayed);
+}
 std::string Connection::local() const {
-  return closed_ ? std::string() : local_text(fd_.get());
+  if (relayed_) return relayed_->local;
+  return closed_ ? std::string() : local_text(fd());
 }
 bool Connection::peer_is_loopback() const {
-  return !closed_ && net::peer_is_loopback(fd_.get());
+  if (relayed_) return relayed_->peer_is_loopback;
+  return !closed_ && net::peer_is_loopback(fd());
+}
+
+// TLS
+
+void Connection::begin_handshake(std::chrono::milliseconds timeout) {
+  handshake_deadline_ = std::make_unique<Timer>(loop(), [this] { fail(ETIMEDOUT); });
+  handshake_deadline_->once(timeout);
+  advance_tls();
+}
+
+// Schedules a flush for what TLS itself has to send, and for output that waited for the handshake.
+void Connection::advance_tls() {
+  const bool completed = handshake_deadline_ && !socket_.handshaking();
+  if (completed) handshake_deadline_.reset();
+  if (completed || socket_.unsent_bytes() > 0) out();
 }
 
 // Input
 
 void Connection::listen_for_input() {
-  if (read_armed_ || paused_ || closed_ || input_ended_ || close_when_flushed_) return;
+  if (read_armed_ || closed_ || !reads()) return;
   read_armed_ = event_add(read_event_.get(), nullptr) == 0;
   if (!read_armed_) fail(errno);
 }
@@ -71,7 +92,7 @@ void Connection::readable(int, short, void* self) {
   for (size_t budget = kReadBytesPerTurn; budget > 0;) {
     // Checked only when the socket is readable, so that pausing and resuming within a turn costs
     // nothing.
-    if (c.paused_ || c.close_when_flushed_ || c.input_ended_) {
+    if (!c.reads()) {
       event_del(c.read_event_.get());
       c.read_armed_ = false;
       return;
@@ -80,7 +101,8 @@ void Connection::readable(int, short, void* self) {
     bool maybe_more = c.read_once(budget, got);
     c.count_held();
     if (!maybe_more || c.closed_) return;
-    budget -= std::min(got, budget);
+    // Padded TLS records fill a read but yield few bytes.
+    budget -= std::min(std::max(got, Socket::kRoomBytesMin), budget);
   }
 }
 
@@ -98,28 +120,29 @@ bool Connection::read_once(size_t budget, size_t& got) {
     if (held > 0) std::memcpy(scratch.data(), input_.view().data(), held);
     room = scratch.subspan(held);
   }
-  ssize_t n = recv(fd_.get(), room.data(), room.size(), 0);
-  if (n < 0) {
-    if (errno == EINTR) return true;
-    if (errno != EAGAIN) fail(errno);
+  const Socket::Moved received = socket_.receive(room);
+  if (received.error != 0) {
+    fail(received.error);
     return false;
   }
-  if (n == 0) {
+  if (received.ended) {
     input_ended();
     return false;
   }
-  got = static_cast<size_t>(n);
+  if (socket_.encrypted()) advance_tls();
+  if (received.bytes == 0) return false;
+  got = received.bytes;
   active_at_ = loop().now();
   ConnectionSet::count(set_.bytes_read_, got);
   if (in_place) {
     input_.commit(got);
-    if (input_.size() >= wanted_) deliver(input_.view(), false);
-  } else if (held + got >= wanted_) {
+    if (input_.size() >= wanted_ && delivers()) deliver(input_.view(), false);
+  } else if (held + got >= wanted_ && delivers()) {
     deliver({scratch.data(), held + got}, true);
   } else {
     input_.append({room.data(), got});
   }
-  return got == room.size();
+  return received.more;
 }
 
 void Connection::deliver(std::string_view input, bool is_scratch) {
@@ -134,6 +157,7 @@ void Connection::deliver(std::string_view input, bool is_scratch) {
 }
 
 void Connection::input_ended() {
+  if (socket_.handshaking()) return close(CloseReason::kPeerClosed);
   input_ended_ = true;
   event_del(read_event_.get());
   read_armed_ = false;
@@ -180,7 +204,7 @@ void Connection::send_shared(SharedBytes bytes) {
 
 void Connection::want_drained() {
   want_drained_ = true;
-  if (output_.empty()) need_attention();
+  if (output_bytes() == 0) need_attention();
 }
 
 void Connection::flush() {
@@ -192,8 +216,10 @@ void Connection::flush() {
       return output_sent();
     case Sent::kSome:
       return wait_writable();
+    case Sent::kAfterHandshake:
+      return;
     case Sent::kFailed:
-      return fail(errno);
+      return fail(error_);
   }
 }
 
@@ -206,34 +232,23 @@ bool Connection::flush_borrowed() {
 }
 
 Connection::Sent Connection::send_output() {
-  while (!output_.empty()) {
+  while (output_bytes() > 0) {
+    if (socket_.handshaking() && socket_.unsent_bytes() == 0) return Sent::kAfterHandshake;
     std::array<iovec, kPiecesMax> pieces;
-    size_t count = output_.gather(pieces);
-    size_t offered = 0;
-    for (size_t i = 0; i < count; ++i) offered += pieces[i].iov_len;
-    ssize_t n = 0;
-    if (count == 1) {
-      n = ::send(fd_.get(), pieces[0].iov_base, pieces[0].iov_len, MSG_NOSIGNAL);
-    } else {
-      msghdr message{};
-      message.msg_iov = pieces.data();
-      message.msg_iovlen = count;
-      n = sendmsg(fd_.get(), &message, MSG_NOSIGNAL);
-    }
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0 && errno != EAGAIN) return Sent::kFailed;
-    size_t sent = n < 0 ? 0 : static_cast<size_t>(n);
-    if (sent > 0) active_at_ = loop().now();
-    ConnectionSet::count(set_.bytes_written_, sent);
-    output_.consume(sent);
-    if (sent < offered) return Sent::kSome;
+    const Socket::Moved sent = socket_.send(std::span(pieces).first(output_.gather(pieces)));
+    if (sent.bytes > 0) active_at_ = loop().now();
+    ConnectionSet::count(set_.bytes_written_, sent.bytes);
+    output_.consume(sent.bytes);
+    error_ = sent.error;
+    if (error_ != 0) return Sent::kFailed;
+    if (!sent.more) return Sent::kSome;
   }
   return Sent::kAll;
 }
 
 void Connection::wait_writable() {
   if (!write_event_) {
-    write_event_.reset(event_new(loop().base(), fd_.get(), EV_WRITE, &Connection::writable, this));
+    write_event_.reset(event_new(loop().base(), fd(), EV_WRITE, &Connection::writable, this));
     CHECK(write_event_ != nullptr);
   }
   write_blocked_ = event_add(write_event_.get(), nullptr) == 0;
@@ -253,7 +268,7 @@ void Connection::output_sent() {
   if (!close_when_flushed_) return;
   std::span<char> scratch = set_.scratch();
   for (size_t discarded = 0; discarded < kDiscardedMax;) {
-    ssize_t n = recv(fd_.get(), scratch.data(), scratch.size(), 0);
+    ssize_t n = recv(fd(), scratch.data(), scratch.size(), 0);
     if (n <= 0 || static_cast<size_t>(n) < scratch.size()) break;
     discarded += static_cast<size_t>(n);
   }
@@ -268,14 +283,14 @@ void Connection::close_when_flushed() {
   out();
 }
 
-Fd Connection::release() {
+Socket Connection::release() {
   CHECK(!closed_ && output_.empty());
   // Free the events before the caller can close the descriptor.
   read_event_.reset();
   write_event_.reset();
-  Fd fd = std::move(fd_);
+  Socket socket = std::exchange(socket_, Socket());
   close(CloseReason::kClosedHere);
-  return fd;
+  return socket;
 }
 
 void Connection::fail(int error) {
@@ -289,7 +304,8 @@ void Connection::close(CloseReason reason) {
   reason_ = reason;
   read_event_.reset();
   write_event_.reset();
-  fd_.reset();
+  handshake_deadline_.reset();
+  socket_.close();
   output_.clear();
   count_held();
   need_attention();
@@ -297,7 +313,7 @@ void Connection::close(CloseReason reason) {
 
 // Input held by a closed connection is freed with it at the end of the turn.
 void Connection::count_held() {
-  const size_t held = closed_ ? 0 : input_.size() + output_.size();
+  const size_t held = closed_ ? 0 : input_.size() + output_bytes();
   set_.held_bytes_ += held - std::exchange(held_, held);
 }
 
@@ -318,7 +334,7 @@ void Connection::attend() {
     deliver(input_.view(), false);
     count_held();
   }
-  if (!closed_ && want_drained_ && output_.empty()) {
+  if (!closed_ && want_drained_ && output_bytes() == 0) {
     want_drained_ = false;
     handler_->on_drained(*this);
   }

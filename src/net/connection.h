@@ -10,10 +10,13 @@
 #include <string_view>
 
 #include "base/clock.h"
+#include "net/address.h"
 #include "net/event_loop.h"
 #include "net/fd.h"
 #include "net/input_buffer.h"
 #include "net/output_buffer.h"
+#include "net/socket.h"
+#include "net/timer.h"
 
 namespace kvorum::net {
 
@@ -48,11 +51,14 @@ class Connection {
   Connection& operator=(const Connection&) = delete;
 
   EventLoop& loop() const;
-  int fd() const { return fd_.get(); }
+  int fd() const { return socket_.fd(); }
+  bool encrypted() const { return socket_.encrypted(); }
   // Addresses in Redis' format. peer() stays valid after the socket is closed.
   const std::string& peer() const { return peer_; }
   std::string local() const;
   bool peer_is_loopback() const;
+  // For a connection that relays another one: these three report the other's endpoints.
+  void stand_in_for(std::unique_ptr<const Endpoints> relayed);
 
   void set_handler(ConnectionHandler& handler) { handler_ = &handler; }
 
@@ -64,7 +70,7 @@ class Connection {
   // Sends the same bytes to many connections without copying them for each.
   void send_shared(SharedBytes bytes);
   // Bytes not accepted by the kernel yet.
-  size_t output_bytes() const { return output_.size(); }
+  size_t output_bytes() const { return output_.size() + socket_.unsent_bytes(); }
   // Requests one on_drained call once output_bytes() is zero, soon if it already is.
   void want_drained();
 
@@ -86,14 +92,14 @@ class Connection {
   void close_when_flushed();
   // Passes the socket to the caller, non-blocking and with its unread input. on_closed follows in
   // this turn. Only while the connection is open and has no unsent output.
-  Fd release();
+  Socket release();
   // Closes the socket immediately. on_closed follows in this turn.
   void close_now() { close(CloseReason::kClosedHere); }
   // True from the request to close until on_closed.
   bool closing() const { return closed_ || close_when_flushed_; }
   bool closed() const { return closed_; }
   // The reason for kFailed.
-  std::string error_text() const { return errno_text(error_); }
+  std::string error_text() const { return socket_.error_text(error_); }
 
   Monotonic created_at() const { return created_at_; }
   // When bytes were last received or sent.
@@ -102,16 +108,21 @@ class Connection {
  private:
   friend class ConnectionSet;
 
-  Connection(ConnectionSet& set, Fd fd, ConnectionHandler& handler);
+  Connection(ConnectionSet& set, Socket socket, ConnectionHandler& handler);
 
   static void readable(int fd, short what, void* self);
   static void writable(int fd, short what, void* self);
+  void begin_handshake(std::chrono::milliseconds timeout);
+  void advance_tls();
+  bool delivers() const { return !paused_ && !close_when_flushed_; }
+  // A handshake needs input even if the handler wants none.
+  bool reads() const { return !input_ended_ && (delivers() || socket_.handshaking()); }
   bool read_once(size_t budget, size_t& got);
   void deliver(std::string_view input, bool is_scratch);
   void input_ended();
   void listen_for_input();
   void attend();
-  enum class Sent : uint8_t { kAll, kSome, kFailed };
+  enum class Sent : uint8_t { kAll, kSome, kAfterHandshake, kFailed };
   void flush();
   // See ConnectionSet::flush_borrowed.
   bool flush_borrowed();
@@ -128,13 +139,16 @@ class Connection {
   ConnectionHandler* handler_;
   // Declared before the events, so that it is closed after them: epoll must forget a descriptor
   // first.
-  Fd fd_;
+  Socket socket_;
   EventPtr read_event_;
   // Created when the kernel first accepts less than it is offered.
   EventPtr write_event_;
+  // Exists until the TLS handshake is complete.
+  std::unique_ptr<Timer> handshake_deadline_;
   InputBuffer input_;
   OutputBuffer output_;
   std::string peer_;
+  std::unique_ptr<const Endpoints> relayed_;
   size_t wanted_ = 0;
   size_t held_ = 0;  // as last reported to the set
   Monotonic created_at_;

@@ -31,11 +31,12 @@ void apply(int fd, const ConnectionOptions& options) {
 
 ConnectionSet::~ConnectionSet() = default;
 
-Connection& ConnectionSet::add(Fd fd, ConnectionHandler& handler,
+Connection& ConnectionSet::add(Socket socket, ConnectionHandler& handler,
                                const ConnectionOptions& options) {
   CHECK(loop_.in_loop_thread());
-  apply(fd.get(), options);
-  std::unique_ptr<Connection> connection(new Connection(*this, std::move(fd), handler));
+  apply(socket.fd(), options);
+  std::unique_ptr<Connection> connection(new Connection(*this, std::move(socket), handler));
+  if (connection->socket_.handshaking()) connection->begin_handshake(options.handshake_timeout);
   connection->slot_ = connections_.size();
   connections_.push_back(std::move(connection));
   return *connections_.back();

@@ -20,6 +20,8 @@ struct ConnectionOptions {
   bool no_delay = true;
   // Seconds of silence before the kernel probes a TCP peer; 0 disables probes.
   int keepalive_s = 300;
+  // The connection fails if its TLS handshake takes longer.
+  std::chrono::milliseconds handshake_timeout{10'000};
 };
 
 class ConnectionSet {
@@ -30,7 +32,7 @@ class ConnectionSet {
   ConnectionSet& operator=(const ConnectionSet&) = delete;
 
   // Adds a connected stream socket. Call it on the loop's thread, or before the loop runs.
-  Connection& add(Fd fd, ConnectionHandler& handler, const ConnectionOptions& options = {});
+  Connection& add(Socket socket, ConnectionHandler& handler, const ConnectionOptions& options = {});
   // Includes connections whose on_closed is still to come.
   size_t size() const { return connections_.size(); }
   const std::vector<std::unique_ptr<Connection>>& all() const { return connections_; }

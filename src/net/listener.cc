@@ -93,9 +93,7 @@ Result<Fd> bind_and_listen(const SocketAddress& address, const Address& asked,
 
 }  // namespace
 
-Result<std::unique_ptr<Listener>> Listener::open(EventLoop& loop, const Address& address,
-                                                 OnAccept on_accept, OnError on_error,
-                                                 const ListenOptions& options) {
+Result<Fd> listening_socket(const Address& address, const ListenOptions& options) {
   Result<std::vector<SocketAddress>> candidates = resolve(address, false);
   if (!candidates) return tl::unexpected(candidates.error());
   Result<Fd> fd = fail("host '{}' has no address", address.host);
@@ -103,6 +101,13 @@ Result<std::unique_ptr<Listener>> Listener::open(EventLoop& loop, const Address&
     fd = bind_and_listen(candidate, address, options);
     if (fd) break;
   }
+  return fd;
+}
+
+Result<std::unique_ptr<Listener>> Listener::open(EventLoop& loop, const Address& address,
+                                                 OnAccept on_accept, OnError on_error,
+                                                 const ListenOptions& options) {
+  Result<Fd> fd = listening_socket(address, options);
   if (!fd) return tl::unexpected(fd.error());
   return std::unique_ptr<Listener>(new Listener(
       loop, std::move(*fd), address.path, std::move(on_accept), std::move(on_error), options));

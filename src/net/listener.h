@@ -26,6 +26,9 @@ struct ListenOptions {
   std::chrono::milliseconds accept_backoff{100};
 };
 
+// A non-blocking socket that listens: see Listener::open.
+Result<Fd> listening_socket(const Address& address, const ListenOptions& options = {});
+
 class Listener {
  public:
   // The socket is non-blocking and close-on-exec.

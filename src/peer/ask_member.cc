@@ -1,9 +1,8 @@
 #include <hiredis/hiredis.h>
-#include <sys/socket.h>
+#include <poll.h>
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <memory>
 
 #include "base/clock.h"
@@ -23,42 +22,36 @@ timeval to_timeval(Monotonic time) {
   return {static_cast<time_t>(us / 1'000'000), static_cast<suseconds_t>(us % 1'000'000)};
 }
 
-// A hiredis connection with one deadline for everything done on it. It does not let hiredis read,
-// which would restart the timeout for each byte and allocate as much memory as a header demands.
+// A connection with one deadline for everything done on it. hiredis only connects. If it read, it
+// would restart the timeout for each byte and allocate as much memory as a header demands.
 class Caller {
  public:
   Caller(const std::string& address, std::chrono::milliseconds timeout)
       : address_(address), deadline_(clock_.monotonic() + timeout) {}
 
-  Status connect() {
+  Status connect(const net::TlsContext* tls) {
     const auto address = net::parse_address(address_);
     if (!address) return tl::unexpected(address.error());
     const timeval left = to_timeval(time_left());
-    context_.reset(address->is_unix()
-                       ? redisConnectUnixWithTimeout(address->path.c_str(), left)
-                       : redisConnectWithTimeout(address->host.c_str(), address->port, left));
-    if (context_ == nullptr) return fail("out of memory for a connection to {}", address_);
-    if (context_->err == REDIS_ERR_OTHER) {
-      return fail("can't find the host of {} ({}): correct the address", address_,
-                  context_->errstr);
+    std::unique_ptr<redisContext, FreeContext> context(
+        address->is_unix() ? redisConnectUnixWithTimeout(address->path.c_str(), left)
+                           : redisConnectWithTimeout(address->host.c_str(), address->port, left));
+    if (context == nullptr) return fail("out of memory for a connection to {}", address_);
+    if (context->err == REDIS_ERR_OTHER) {
+      return fail("can't find the host of {} ({}): correct the address", address_, context->errstr);
     }
-    if (context_->err != 0) {
+    if (context->err != 0) {
       return fail(
           "can't connect to {} ({}): check that a kvorum node is running there and that this is "
           "its peer port, by default its client port + 1000",
-          address_, context_->errstr);
+          address_, context->errstr);
     }
+    socket_ =
+        net::Socket(net::Fd(redisFreeKeepFd(context.release())), tls, net::TlsRole::kConnects);
     return ok();
   }
 
-  Result<Frame> call(const std::string& command) {
-    for (size_t sent = 0; sent < command.size();) {
-      const ssize_t n = has_time() ? send(context_->fd, command.data() + sent,
-                                          command.size() - sent, MSG_NOSIGNAL)
-                                   : -1;
-      if (n <= 0) return broken(n);
-      sent += static_cast<size_t>(n);
-    }
+  Result<Frame> call(std::string_view command) {
     while (true) {
       auto frame = reader_.next(input_);
       if (!frame) return fail("{} is not the peer port of a kvorum node", address_);
@@ -66,10 +59,7 @@ class Caller {
         input_.erase(0, reader_.frame_bytes());
         return std::move(**frame);
       }
-      std::array<char, 16384> buffer;
-      const ssize_t n = has_time() ? recv(context_->fd, buffer.data(), buffer.size(), 0) : -1;
-      if (n <= 0) return broken(n);
-      input_.append(buffer.data(), static_cast<size_t>(n));
+      if (Status s = exchange(command); !s) return tl::unexpected(s.error());
     }
   }
 
@@ -82,22 +72,30 @@ class Caller {
     // Zero would mean no timeout.
     return std::max<Monotonic>(deadline_ - clock_.monotonic(), std::chrono::milliseconds(1));
   }
-  // Limits the next wait to the remaining time. False, with errno set, if none is left.
-  bool has_time() {
-    errno = EAGAIN;
-    return clock_.monotonic() < deadline_ &&
-           redisSetTimeout(context_.get(), to_timeval(time_left())) == REDIS_OK;
-  }
-  tl::unexpected<Error> broken(ssize_t result) const {
-    if (result == 0) return fail("{} closed the connection without an answer", address_);
-    if (errno == EAGAIN) return fail("{} did not answer in time", address_);
-    return fail("the connection to {} broke: {}", address_, net::errno_text(errno));
+  // Waits once, then receives if there is input, and otherwise sends from `unsent`.
+  Status exchange(std::string_view& unsent) {
+    if (clock_.monotonic() >= deadline_) return fail("{} did not answer in time", address_);
+    pollfd entry{socket_.fd(), socket_.events(!unsent.empty()), 0};
+    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(time_left());
+    if (::poll(&entry, 1, static_cast<int>(wait.count())) <= 0) return ok();
+    net::Socket::Moved moved;
+    if (entry.revents == POLLOUT) {
+      moved = socket_.send(unsent);
+      unsent.remove_prefix(moved.bytes);
+    } else {
+      std::array<char, net::Socket::kRoomBytesMin> buffer;
+      moved = socket_.receive(buffer);
+      input_.append(buffer.data(), moved.bytes);
+    }
+    if (moved.ended) return fail("{} closed the connection without an answer", address_);
+    if (moved.error == 0) return ok();
+    return fail("the connection to {} broke: {}", address_, socket_.error_text(moved.error));
   }
 
   const std::string address_;
   const SystemClock clock_;
   const Monotonic deadline_;
-  std::unique_ptr<redisContext, FreeContext> context_;
+  net::Socket socket_;
   FrameReader reader_{kAnswerLimits};
   std::string input_;
 };
@@ -105,9 +103,9 @@ class Caller {
 Result<std::string> ask_once(const std::string& address, const std::string& secret,
                              const std::vector<std::string>& words,
                              std::chrono::milliseconds timeout, uint64_t version,
-                             bool& met_version_1) {
+                             const net::TlsContext* tls, bool& met_version_1) {
   Caller caller(address, timeout);
-  if (const auto connected = caller.connect(); !connected) {
+  if (const auto connected = caller.connect(tls); !connected) {
     return tl::unexpected(connected.error());
   }
   DiallerHandshake handshake(secret, version);
@@ -131,16 +129,17 @@ Result<std::string> ask_once(const std::string& address, const std::string& secr
 
 bool is_node_at(const std::string& address, std::chrono::milliseconds timeout) {
   Caller caller(address, timeout);
-  return caller.connect() && caller.call(DiallerHandshake("").greeting()).has_value();
+  return caller.connect(nullptr) && caller.call(DiallerHandshake("").greeting()).has_value();
 }
 
 Result<std::string> ask_member(const std::string& address, const std::string& secret,
                                const std::vector<std::string>& words,
-                               std::chrono::milliseconds timeout, uint64_t oldest_version) {
+                               std::chrono::milliseconds timeout, uint64_t oldest_version,
+                               const net::TlsContext* tls) {
   bool met_version_1 = false;
-  auto answer = ask_once(address, secret, words, timeout, kProtocolVersion, met_version_1);
+  auto answer = ask_once(address, secret, words, timeout, kProtocolVersion, tls, met_version_1);
   if (!met_version_1 || oldest_version > 1) return answer;
-  return ask_once(address, secret, words, timeout, 1, met_version_1);
+  return ask_once(address, secret, words, timeout, 1, tls, met_version_1);
 }
 
 }  // namespace kvorum::peer

@@ -16,6 +16,7 @@ constexpr size_t kMessageWordsMax = size_t{1} << 20;
 constexpr FrameLimits kQuestionLimits{.bytes_max = size_t{1} << 20, .words_max = 1024};
 // The asker has its own timeout; this one is for an asker that vanished.
 constexpr std::chrono::milliseconds kAnswerTimeout{60'000};
+constexpr std::string_view kTlsHandshakeRecord = "\x16\x03";
 
 std::string host_of(const std::string& address) {
   return address.substr(0, address.rfind(':'));
@@ -28,7 +29,8 @@ Incoming::Incoming(uint64_t id, NetworkContext& context, IncomingOwner& owner, n
       context_(context),
       owner_(owner),
       connection_(&context.loop.connections().add(
-          std::move(socket), *this, {.no_delay = true, .keepalive_s = kKeepaliveSeconds})),
+          net::Socket(std::move(socket), context.identity.tls().get(), net::TlsRole::kAccepts),
+          *this, {.no_delay = true, .keepalive_s = kKeepaliveSeconds})),
       host_(host_of(connection_->peer())),
       deadline_(context.loop, [this] { connection_->close_now(); }) {
   deadline_.once(context_.options.greeting_timeout);
@@ -43,6 +45,11 @@ Incoming::~Incoming() {
 size_t Incoming::on_input(net::Connection& connection, std::string_view input) {
   if (stage_ == Stage::kHandOver) {
     hand_over(input);
+    return input.size();
+  }
+  if (stage_ == Stage::kStranger && input.starts_with(kTlsHandshakeRecord)) {
+    warn(fmt::format("{} uses TLS: set tls.peers on all members or on none", name()));
+    end_with(handshake_.refusal({"ERR", std::string(kNotAPeer)}));
     return input.size();
   }
   size_t used = 0;
@@ -171,7 +178,10 @@ void Incoming::end_with(const std::string& line) {
   deadline_.once(context_.options.greeting_timeout);
 }
 
-void Incoming::on_closed(net::Connection&, net::CloseReason) {
+void Incoming::on_closed(net::Connection& connection, net::CloseReason reason) {
+  if (stage_ == Stage::kStranger && connection.encrypted() && reason == net::CloseReason::kFailed) {
+    warn(fmt::format("refused {}: {}", name(), connection.error_text()));
+  }
   connection_ = nullptr;
   owner_.gone(*this);
 }

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "net/fd.h"
+#include "net/socket.h"
 #include "peer/access.h"
 #include "peer/messages.h"
 #include "raft/limits.h"
@@ -24,6 +24,9 @@ namespace kvorum::peer {
 // The version of the peer protocol. Version 1 sends the secret instead of a proof.
 inline constexpr uint64_t kProtocolVersion = 2;
 
+// Returns the TLS context for a new connection, or null if peers use no TLS. Any thread.
+using TlsSource = std::function<std::shared_ptr<const net::TlsContext>()>;
+
 // The identity of this node towards others.
 struct Identity {
   raft::NodeId node;
@@ -32,6 +35,7 @@ struct Identity {
   // The cluster that this node left to form its own (kvorum force-new-cluster). Members of that
   // cluster are refused and told to stop.
   std::string former_cluster = {};
+  TlsSource tls = [] { return nullptr; };
 };
 
 struct NetworkOptions {
@@ -69,7 +73,7 @@ class Handler {
   virtual void peer_refused_us(raft::NodeId peer, std::string why) = 0;
   // A dialler wants to send a snapshot. The handshake is complete, and the handler now owns the
   // connection. `already_read` contains bytes that were read after the handshake.
-  virtual void snapshot_stream(raft::NodeId from, net::Fd socket, std::string already_read) = 0;
+  virtual void snapshot_stream(raft::NodeId from, net::Socket socket, std::string already_read) = 0;
   // A question from a node that is not a member yet (see ask_member). Call `answer` once, on any
   // thread.
   virtual void outsider_request(std::vector<std::string> words,
@@ -123,9 +127,11 @@ class Network final {
 Result<std::string> ask_member(const std::string& address, const std::string& secret,
                                const std::vector<std::string>& words,
                                std::chrono::milliseconds timeout,
-                               uint64_t oldest_version = kProtocolVersion);
+                               uint64_t oldest_version = kProtocolVersion,
+                               const net::TlsContext* tls = nullptr);
 
-// True if a node answers at `address`, even with a refusal. Blocks like ask_member().
+// True if a node answers at `address`, even with a refusal or a demand for TLS. Blocks like
+// ask_member().
 bool is_node_at(const std::string& address, std::chrono::milliseconds timeout);
 
 }  // namespace kvorum::peer

@@ -117,7 +117,8 @@ void Outgoing::connected(Result<net::Fd> socket) {
   give_up_after(socket->get(), context_.options.silence_max);
   answers_.emplace(kGreetingLimits);
   connection_ = &context_.loop.connections().add(
-      std::move(*socket), *this, {.no_delay = true, .keepalive_s = kKeepaliveSeconds});
+      net::Socket(std::move(*socket), context_.identity.tls().get(), net::TlsRole::kConnects),
+      *this, {.no_delay = true, .keepalive_s = kKeepaliveSeconds});
   // Start with the current version next time, because the peer may have been upgraded.
   handshake_.emplace(context_.identity, purpose_, peer_,
                      std::exchange(next_version_, kProtocolVersion));

@@ -48,7 +48,7 @@ class SnapshotReceiver::Impl {
   }
   ~Impl() { stop(); }
 
-  void receive(raft::NodeId from, net::Fd socket, std::string already_read) {
+  void receive(raft::NodeId from, net::Socket socket, std::string already_read) {
     arrivals_.post({from, std::move(socket), std::move(already_read)});
   }
 
@@ -62,7 +62,7 @@ class SnapshotReceiver::Impl {
  private:
   struct Arrival {
     raft::NodeId from;
-    net::Fd socket;
+    net::Socket socket;
     std::string already_read;
   };
   struct Sender {
@@ -302,7 +302,7 @@ SnapshotReceiver::SnapshotReceiver(std::string data_folder, Install install,
 
 SnapshotReceiver::~SnapshotReceiver() = default;
 
-void SnapshotReceiver::receive(raft::NodeId from, net::Fd socket, std::string already_read) {
+void SnapshotReceiver::receive(raft::NodeId from, net::Socket socket, std::string already_read) {
   impl_->receive(from, std::move(socket), std::move(already_read));
 }
 

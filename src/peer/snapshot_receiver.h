@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "net/fd.h"
+#include "net/socket.h"
 #include "raft/types.h"
 #include "storage/store.h"
 
@@ -37,7 +37,7 @@ class SnapshotReceiver {
   SnapshotReceiver& operator=(const SnapshotReceiver&) = delete;
 
   // Any thread; does not block. The handshake must be complete.
-  void receive(raft::NodeId from, net::Fd socket, std::string already_read);
+  void receive(raft::NodeId from, net::Socket socket, std::string already_read);
   // Stops promptly, but waits for a verification or installation in progress. Safe to call twice,
   // and concurrently with receive(), which then does nothing.
   void stop();

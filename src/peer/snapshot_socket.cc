@@ -1,12 +1,9 @@
 #include "peer/snapshot_socket.h"
 
-#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include <algorithm>
-#include <cerrno>
 #include <utility>
 
 namespace kvorum::peer {
@@ -27,28 +24,24 @@ void set_option(int fd, int level, int option, int value) {
 
 }  // namespace
 
-SnapshotSocket::SnapshotSocket(net::Fd socket, std::string already_read, FrameLimits limits)
-    : fd_(std::move(socket)), input_(std::move(already_read)), reader_(limits) {
-  const int flags = fcntl(fd_.get(), F_GETFL);
-  (void)fcntl(fd_.get(), F_SETFL, flags | O_NONBLOCK);
-  set_option(fd_.get(), IPPROTO_TCP, TCP_NODELAY, 1);
-  set_option(fd_.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, kSilenceMs);
-  set_option(fd_.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
-  set_option(fd_.get(), IPPROTO_TCP, TCP_KEEPIDLE, kSnapshotKeepaliveSeconds);
-  set_option(fd_.get(), IPPROTO_TCP, TCP_KEEPINTVL, kSnapshotKeepaliveSeconds);
-  set_option(fd_.get(), IPPROTO_TCP, TCP_KEEPCNT, kSnapshotKeepaliveProbes);
+SnapshotSocket::SnapshotSocket(net::Socket socket, std::string already_read, FrameLimits limits)
+    : socket_(std::move(socket)), input_(std::move(already_read)), reader_(limits) {
+  set_option(fd(), IPPROTO_TCP, TCP_NODELAY, 1);
+  set_option(fd(), IPPROTO_TCP, TCP_USER_TIMEOUT, kSilenceMs);
+  set_option(fd(), SOL_SOCKET, SO_KEEPALIVE, 1);
+  set_option(fd(), IPPROTO_TCP, TCP_KEEPIDLE, kSnapshotKeepaliveSeconds);
+  set_option(fd(), IPPROTO_TCP, TCP_KEEPINTVL, kSnapshotKeepaliveSeconds);
+  set_option(fd(), IPPROTO_TCP, TCP_KEEPCNT, kSnapshotKeepaliveProbes);
 }
 
 Result<bool> SnapshotSocket::receive() {
   const size_t before = input_.size();
   input_.resize(before + kReceiveBytes);
-  const ssize_t n = recv(fd_.get(), input_.data() + before, kReceiveBytes, 0);
-  const int error = errno;
-  input_.resize(before + static_cast<size_t>(std::max<ssize_t>(n, 0)));
-  if (n > 0) return true;
-  if (n == 0) return fail("the connection was closed");
-  if (error == EAGAIN || error == EINTR) return false;
-  return fail("the connection broke: {}", net::errno_text(error));
+  const net::Socket::Moved got = socket_.receive({input_.data() + before, kReceiveBytes});
+  input_.resize(before + got.bytes);
+  if (got.ended) return fail("the connection was closed");
+  if (got.error != 0) return fail("the connection broke: {}", socket_.error_text(got.error));
+  return got.bytes > 0;
 }
 
 Result<std::optional<Frame>> SnapshotSocket::next() {
@@ -59,12 +52,10 @@ Result<std::optional<Frame>> SnapshotSocket::next() {
 
 Status SnapshotSocket::send() {
   while (unsent()) {
-    const ssize_t n =
-        ::send(fd_.get(), out_.data() + sent_, out_.size() - sent_, MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0 && errno == EAGAIN) return ok();
-    if (n < 0) return fail("the connection broke: {}", net::errno_text(errno));
-    sent_ += static_cast<size_t>(n);
+    const net::Socket::Moved sent = socket_.send(std::string_view(out_).substr(sent_));
+    sent_ += sent.bytes;
+    if (sent.error != 0) return fail("the connection broke: {}", socket_.error_text(sent.error));
+    if (!sent.more) return ok();
   }
   out_.clear();
   sent_ = 0;
@@ -72,7 +63,7 @@ Status SnapshotSocket::send() {
 }
 
 void SnapshotSocket::finish() {
-  (void)shutdown(fd_.get(), SHUT_WR);
+  socket_.finish();
 }
 
 }  // namespace kvorum::peer

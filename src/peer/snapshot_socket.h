@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "net/fd.h"
+#include "net/socket.h"
 #include "peer/frame_reader.h"
 
 namespace kvorum::peer {
@@ -16,10 +16,10 @@ namespace kvorum::peer {
 class SnapshotSocket {
  public:
   // `already_read` precedes the unread input of the socket.
-  SnapshotSocket(net::Fd socket, std::string already_read, FrameLimits limits);
+  SnapshotSocket(net::Socket socket, std::string already_read, FrameLimits limits);
 
-  int fd() const { return fd_.get(); }
-  short events() const { return static_cast<short>(unsent() ? POLLIN | POLLOUT : POLLIN); }
+  int fd() const { return socket_.fd(); }
+  short events() const { return socket_.events(unsent()); }
 
   // Reads available input, up to a limit. True if there was some. The error says how the connection
   // ended.
@@ -32,14 +32,14 @@ class SnapshotSocket {
 
   // Append output here, then call send().
   std::string& out() { return out_; }
-  bool unsent() const { return sent_ < out_.size(); }
+  bool unsent() const { return sent_ < out_.size() || socket_.unsent_bytes() > 0; }
   // Sends as much as the kernel accepts.
   Status send();
   // Ends the output after what was sent.
   void finish();
 
  private:
-  net::Fd fd_;
+  net::Socket socket_;
   std::string input_;
   FrameReader reader_;
   std::string out_;

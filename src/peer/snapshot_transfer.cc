@@ -81,7 +81,8 @@ Status SnapshotTransfer::run() {
 SnapshotTransfer::Outcome<void> SnapshotTransfer::attempt() {
   auto socket = connect(wait_, address_, wait_.now() + options_.connect_timeout);
   if (!socket) return tl::unexpected(Broken{socket.error().message});
-  socket_.emplace(std::move(*socket), std::string(), kSnapshotAnswerLimits);
+  socket_.emplace(net::Socket(std::move(*socket), identity_.tls().get(), net::TlsRole::kConnects),
+                  std::string(), kSnapshotAnswerLimits);
   if (auto greeted = greet(); !greeted) return greeted;
   auto installed = begin();
   if (!installed) return tl::unexpected(installed.error());

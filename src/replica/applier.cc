@@ -144,6 +144,7 @@ void Applier::install(Install& request) {
   CHECK(replaced->applied == snapshot.meta.last, "the snapshot is not what it was said to be");
   Published after = published_of(*replaced, first_due());
   log_writer_->post_reset(snapshot.meta.last);
+  state_.users_version.fetch_add(1);
   publish(after);
   state_.checkpoint_index.store(after.index.value(), std::memory_order_relaxed);
   clients_.events_skipped();
@@ -177,6 +178,7 @@ size_t Applier::apply_some(Chunk entries) {
       take_back(before, live.events);
       continue;
     }
+    if (executor_.take_users_changed()) state_.users_version.fetch_add(1);
     publish(executed_);
     for (command::ScriptMessage& message : executor_.take_messages()) {
       clients_.published(std::move(message.channel), std::move(message.text), message.shard);
@@ -281,6 +283,7 @@ command::Executed Applier::execute(const CommittedEntry& committed,
 void Applier::finish(CommittedEntry& committed) {
   const Monotonic ended = clock_.monotonic();
   const Monotonic elapsed = ended - std::exchange(began_, ended);
+  state_.apply_times.note(elapsed);
   note_pace(elapsed);
   if (committed.origin && committed.entry->kind == raft::EntryKind::kCommands &&
       begun_.replies.executed) {
@@ -336,6 +339,7 @@ void Applier::publish(const Published& after) {
 
 void Applier::hand_out(LiveEvents live) {
   const bool seen = !live.events.empty();
+  if (seen) live.posted_at = clock_.monotonic();
   const bool moved = live.through > live.after && state_.interest.any();
   std::shared_ptr<const LiveEvents> events;
   if (seen || moved) events = std::make_shared<const LiveEvents>(std::move(live));

@@ -150,6 +150,7 @@ void LogWriter::account(const UnderWay& written) {
   if (elapsed >= state_.slow_event_ns.load(std::memory_order_relaxed)) {
     clients_.slow({kEventWalSync, clock_.wall_ms(), written.elapsed});
   }
+  state_.sync_times.note(written.elapsed);
   state_.wal_syncs.fetch_add(1, std::memory_order_relaxed);
   state_.wal_appended_bytes.fetch_add(written.bytes, std::memory_order_relaxed);
   publish_size();

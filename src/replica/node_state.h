@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "base/clock.h"
+#include "base/duration_histogram.h"
 #include "command/key_interest.h"
 #include "replica/loading.h"
 #include "replica/published_time.h"
@@ -24,6 +25,7 @@ struct NodeState {
   std::atomic<uint64_t> first_deadline{0};  // 0: no key has one
   std::atomic<uint64_t> expired_keys{0};
   std::atomic<uint32_t> feature_level{0};
+  std::atomic<uint64_t> users_version{0};  // grows whenever the users may have changed
 
   // Set by the node at its start. If it is not 0, this node's state differs from the majority's. It
   // serves no clients until a snapshot that reaches this index has replaced that state.
@@ -67,6 +69,16 @@ struct NodeState {
   // may need.
   std::atomic<bool> disk_low{false};
   bool refuses_writes() const { return disk_low.load() || log_blocked.load(); }
+
+  // Written by the control loop: the size of the store and the log (0: not measured), and the room.
+  std::atomic<uint64_t> disk_used_bytes{0};
+  std::atomic<uint64_t> disk_free_bytes{0};
+
+  // See src/http/METRICS.md. Noted once for a batch, never for each command.
+  DurationHistogram commit_times;
+  DurationHistogram sync_times;
+  DurationHistogram apply_times;
+  DurationHistogram delivery_times;
 
   // Written by the snapshotter.
   std::atomic<uint64_t> checkpoint_index{0};

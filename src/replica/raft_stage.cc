@@ -289,6 +289,8 @@ void RaftStage::handle(Tick&) {
   look_after_freshness();
   propose_upkeep();
   disk_handover_.advance(clock_.monotonic());
+  administration_.measured_disk({state_.disk_used_bytes.load(), state_.disk_free_bytes.load()},
+                                ticks_);
   look_after_pending_batches();
   look_after_divergence();
   if (state_.log_blocked.load(std::memory_order_relaxed)) log_writer_->post_retry();

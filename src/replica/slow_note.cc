@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "command/parse.h"
 #include "config/options.h"
 
 namespace kvorum::replica {
@@ -28,18 +29,21 @@ std::vector<std::string> shortened(command::Args args) {
   return kept;
 }
 
-namespace {
-
-// Hides secrets in CONFIG SET, with the same word as Redis.
-void redact(const command::CommandSpec& spec, std::vector<std::string>& args) {
-  if (spec.name != "config|set") return;
-  for (size_t i = 2; i + 1 < args.size(); i += 2) {
-    const config::Option* option = config::find_config_name(args[i]);
-    if (option != nullptr && option->value.is_secret) args[i + 1] = "(redacted)";
+std::vector<std::string_view> redacted(const command::CommandSpec& spec, command::Args args) {
+  const auto is_secret = [&](size_t i) {
+    if (spec.name == "migrate") {
+      return command::is_word(args[i - 1], "auth") || command::is_word(args[i - 2], "auth2");
+    }
+    if (spec.name != "config|set" || i % 2 == 0) return spec.name == "acl|setuser";
+    const config::Option* option = config::find_config_name(args[i - 1]);
+    return option != nullptr && option->value.is_secret;
+  };
+  std::vector<std::string_view> shown(args.begin(), args.end());
+  for (size_t i = 2; i < args.size(); ++i) {
+    if (is_secret(i)) shown[i] = "(redacted)";
   }
+  return shown;
 }
-
-}  // namespace
 
 SlowNote slow_command(const command::CommandSpec& spec, command::Args args, UnixMillis at,
                       Monotonic elapsed, std::string_view address, std::string_view client_name) {
@@ -47,8 +51,7 @@ SlowNote slow_command(const command::CommandSpec& spec, command::Args args, Unix
   SlowNote note{fast ? kEventFastCommand : kEventCommand, at, elapsed};
   // Such commands contain passwords, or run other commands that are recorded themselves.
   if ((spec.flags & command::kFlagNoSlowlog) != 0) return note;
-  note.args = shortened(args);
-  redact(spec, note.args);
+  note.args = shortened(redacted(spec, args));
   note.address = address;
   note.client_name = client_name;
   return note;

@@ -57,6 +57,7 @@ struct LiveEvents {
   uint64_t through = 0;
   EventId last;  // of all changes up to `through`, whether anyone listens or not
   command::EventBatch events;
+  Monotonic posted_at{0};  // only set if there are events
 };
 
 // A complete store in a folder next to the node's own, and what it contains.

@@ -45,7 +45,7 @@ void call_select(Keyspace& keys, Args args, ReplyWriter& reply) {
 // Each node has other subscribers, so the script cannot learn their number.
 template <bool kShard>
 void call_publish(Keyspace& keys, Args args, ReplyWriter& reply) {
-  if (args[1].starts_with("__watch__:") || args[1].starts_with("__watch__@")) {
+  if (command::is_watch_channel(args[1])) {
     return reply.error(
         "ERR channels that begin with __watch__: or __watch__@ carry changes of keys alone");
   }
@@ -57,13 +57,31 @@ void call_publish(Keyspace& keys, Args args, ReplyWriter& reply) {
 }
 
 constexpr command::CommandSpec kOwnRows[] = {
-    {.name = "ping", .arity = -1, .handler = command::Read{call_ping}},
-    {.name = "echo", .arity = 2, .handler = command::Read{call_echo}},
-    {.name = "time", .arity = 1, .handler = command::Read{call_time}},
-    {.name = "info", .arity = -1, .handler = command::Read{call_info}},
-    {.name = "select", .arity = 2, .handler = command::Read{call_select}},
-    {.name = "publish", .arity = 3, .handler = command::Write{call_publish<false>}},
-    {.name = "spublish", .arity = 3, .handler = command::Write{call_publish<true>}},
+    {.name = "ping",
+     .arity = -1,
+     .flags = command::kFlagFast,
+     .categories = "@connection",
+     .handler = command::Read{call_ping}},
+    {.name = "echo",
+     .arity = 2,
+     .flags = command::kFlagFast,
+     .categories = "@connection",
+     .handler = command::Read{call_echo}},
+    {.name = "time", .arity = 1, .flags = command::kFlagFast, .handler = command::Read{call_time}},
+    {.name = "info", .arity = -1, .categories = "@dangerous", .handler = command::Read{call_info}},
+    {.name = "select",
+     .arity = 2,
+     .flags = command::kFlagFast,
+     .categories = "@connection",
+     .handler = command::Read{call_select}},
+    {.name = "publish",
+     .arity = 3,
+     .flags = command::kFlagFast | command::kFlagPubSub,
+     .handler = command::Write{call_publish<false>}},
+    {.name = "spublish",
+     .arity = 3,
+     .flags = command::kFlagFast | command::kFlagPubSub,
+     .handler = command::Write{call_publish<true>}},
 };
 
 // Not taken from the server's table, which grows without a new feature level.

@@ -3,14 +3,13 @@
 #include <set>
 
 #include "base/bytes.h"
+#include "command/collection/stored.h"
 #include "script/digest.h"
 #include "script/program.h"
 
 namespace kvorum::script {
 namespace {
 
-// A body id begins with a varint, and none is this long.
-constexpr std::string_view kCatalogPrefix = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff";
 constexpr char kScriptRows = 's';
 constexpr char kOrderRows = 'o';
 constexpr char kLibraryRows = 'l';
@@ -27,8 +26,8 @@ constexpr uint64_t kLibraryBytesMax = 16 << 20;
 
 std::string catalog_row(char table, std::string_view name) {
   std::string row;
-  row.reserve(kCatalogPrefix.size() + 1 + name.size());
-  row.append(kCatalogPrefix).append(1, table).append(name);
+  row.reserve(command::kAfterBodies.size() + 1 + name.size());
+  row.append(command::kAfterBodies).append(1, table).append(name);
   return row;
 }
 

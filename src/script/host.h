@@ -25,6 +25,7 @@ class Host {
   virtual Answer call(command::Args args, uint64_t steps_left) = 0;
 
   enum class Permission : uint8_t { kGranted, kDenied, kUnknownCommand };
+  virtual uint64_t steps_to_check(command::Args args) const = 0;
   virtual Permission permission(command::Args args) = 0;
 
   virtual void log(command::ScriptTrace::LogLine::Level level, std::string_view text) = 0;

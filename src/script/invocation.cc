@@ -5,6 +5,7 @@
 
 #include "base/feature_level.h"
 #include "base/splitmix64.h"
+#include "command/acl/permissions.h"
 #include "command/database.h"
 #include "command/executable.h"
 #include "command/executor.h"
@@ -43,7 +44,7 @@ class CommandHost final : public Host {
     ReplyWriter reply(reply_, protocol, keys_.work_limits().script_bytes_max);
     const uint64_t steps = kStepsPerCall + given.size() * kStepsPerCallArgument;
     const CommandSpec* spec = find_row(given);
-    if (const std::string_view error = refusal(spec, given); !error.empty()) {
+    if (const std::string error = refusal(spec, given); !error.empty()) {
       reply.error(error);
       return {reply_, steps};
     }
@@ -60,9 +61,32 @@ class CommandHost final : public Host {
     return {reply_, steps + spent + written / kWrittenBytesPerStep, must_stop(reply)};
   }
 
+  // Only a pattern with a star before its end has to search a whole name.
+  uint64_t steps_to_check(Args args) const override {
+    if (keys_.script().user == nullptr) return 0;
+    uint64_t bytes = 0;
+    for (std::string_view arg : args) bytes += arg.size();
+    uint64_t steps = 0;
+    for (const command::acl::Selector& selector : keys_.script().user->selectors) {
+      steps += kStepsPerCallArgument + 4 * (selector.commands.size() + args.size());
+      for (const auto* patterns : {&selector.keys.some, &selector.channels.some}) {
+        for (const command::acl::Pattern& pattern : *patterns) {
+          const bool searches = pattern.text.find('*') < pattern.text.size() - 1;
+          steps += args.size() * (2 + pattern.text.size() / 4) + (searches ? bytes / 4 : 0);
+        }
+      }
+    }
+    return steps;
+  }
+
   Permission permission(Args args) override {
-    const bool known = find_row(args) != nullptr || is_forbidden(args[0]);
-    return known ? Permission::kGranted : Permission::kUnknownCommand;
+    const CommandSpec* spec = find_row(args);
+    if (spec == nullptr && is_forbidden(args[0])) {
+      return keys_.script().user == nullptr ? Permission::kGranted : Permission::kDenied;
+    }
+    if (spec == nullptr || !callable_commands().refusal(spec, args).empty())
+      return Permission::kUnknownCommand;
+    return denial_of(*spec, args) ? Permission::kDenied : Permission::kGranted;
   }
 
   void log(ScriptTrace::LogLine::Level level, std::string_view text) override {
@@ -95,13 +119,24 @@ class CommandHost final : public Host {
     return too_new ? nullptr : spec;
   }
 
-  std::string_view refusal(const CommandSpec* spec, Args args) const {
+  std::optional<command::acl::Denial> denial_of(const CommandSpec& spec, Args args) const {
+    const command::acl::User* user = keys_.script().user;
+    return user == nullptr ? std::nullopt
+                           : command::acl::check(*user, callable_commands(), spec, args);
+  }
+
+  std::string refusal(const CommandSpec* spec, Args args) const {
     if (spec == nullptr) {
       return is_forbidden(args[0]) ? "ERR This Redis command is not allowed from script"
                                    : "ERR Unknown Redis command called from script";
     }
     if (!callable_commands().refusal(spec, args).empty()) {
       return "ERR Wrong number of args calling Redis command from script";
+    }
+    if (const auto denial = denial_of(*spec, args)) {
+      if (trace_ != nullptr && trace_->denials.size() < kLogLinesMax)
+        trace_->denials.push_back(*denial);
+      return "ERR ACL failure in script: " + denial->text(keys_.script().user->name);
     }
     if (read_only_ && is_write(*spec))
       return "ERR Write commands are not allowed from read-only scripts.";

@@ -102,10 +102,4 @@ bool is_valid_name(std::string_view name) {
          std::ranges::all_of(name, is_allowed, lower_letter);
 }
 
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  std::ranges::transform(lower, lower.begin(), lower_letter);
-  return lower;
-}
-
 }  // namespace kvorum::script

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "command/parse.h"
 
 namespace kvorum::script {
 
@@ -57,6 +58,6 @@ inline constexpr std::string_view kInvalidName =
     "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least "
     "one character long";
 
-std::string lower_case(std::string_view text);
+using command::lower_case;
 
 }  // namespace kvorum::script

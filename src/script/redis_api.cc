@@ -60,6 +60,7 @@ std::optional<command::Args> command_arguments(lua_State* lua) {
 bool call_command(lua_State* lua) {
   const std::optional<command::Args> args = command_arguments(lua);
   if (!args) return false;
+  charge(current_host(lua).steps_to_check(*args));
   const Host::Answer answer = current_host(lua).call(*args, current_meter().steps_left());
   if (answer.stop) stop(Stop::kByHost);
   charge(answer.steps);
@@ -81,6 +82,7 @@ int redis_acl_check_cmd(lua_State* lua) {
   charge(kSteps);
   const std::optional<command::Args> args = command_arguments(lua);
   if (!args) return lua_error(lua);
+  charge(current_host(lua).steps_to_check(*args));
   const Host::Permission permission = current_host(lua).permission(*args);
   if (permission == Host::Permission::kUnknownCommand) {
     raise_reply(lua, "ERR Invalid command passed to redis.acl_check_cmd()");

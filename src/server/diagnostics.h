@@ -4,6 +4,7 @@
 
 #include "config/config.h"
 #include "replica/node_state.h"
+#include "server/acl_log.h"
 #include "server/latency.h"
 #include "server/slow_log.h"
 
@@ -13,10 +14,12 @@ class Diagnostics {
  public:
   void add(replica::SlowNote note, const Config& config);
   SlowLog& slow_log() { return slow_log_; }
+  AclLog& acl_log() { return acl_log_; }
   Latency& latency() { return latency_; }
 
  private:
   SlowLog slow_log_;
+  AclLog acl_log_;
   Latency latency_;
 };
 

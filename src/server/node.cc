@@ -13,6 +13,7 @@
 #include "replica/logger.h"
 #include "server/admission.h"
 #include "server/commands/command_rows.h"
+#include "server/monitoring/http_port.h"
 #include "server/process.h"
 #include "server/raft_settings.h"
 #include "server/recovered_log.h"
@@ -35,9 +36,26 @@ constexpr std::chrono::seconds kProgressPeriod{5};
 // Tells the service manager that the start takes at least another minute.
 constexpr std::string_view kMoreTime = "EXTEND_TIMEOUT_USEC=60000000";
 
+// An HTTP connection takes a socket and one end of a socket pair. The other end is a client.
+uint32_t room_for_clients(const Config& config) {
+  const uint32_t http = config.http.port == 0 ? 0 : 2 * config.http.max_connections;
+  const uint32_t room = make_room_for_clients(config.server.max_clients + http);
+  return room - std::min(room, http);
+}
+
+// If descriptors are scarce, the HTTP port gets at most half of them.
+void fit_http(Config& config) {
+  if (config.http.port == 0) return;
+  const uint32_t room = make_room_for_clients(4 * config.http.max_connections) / 4;
+  if (room >= config.http.max_connections) return;
+  log_warning("http.max_connections has been reduced to {}; increase 'ulimit -n' for more", room);
+  config.http.max_connections = room;
+}
+
 // As in Redis, the node serves fewer clients if the system's limit does not allow more.
-void fit_clients(Config::Server& server) {
-  const uint32_t room = make_room_for_clients(server.max_clients);
+void fit_clients(Config& config) {
+  Config::Server& server = config.server;
+  const uint32_t room = room_for_clients(config);
   if (room >= server.max_clients) return;
   log_warning(
       "maxclients has been reduced from {} to {} to compensate for low ulimit. If you need higher "
@@ -47,7 +65,7 @@ void fit_clients(Config::Server& server) {
 }
 
 std::string too_many_clients(const Config& config) {
-  const uint32_t room = make_room_for_clients(config.server.max_clients);
+  const uint32_t room = room_for_clients(config);
   if (room >= config.server.max_clients) return {};
   return fmt::format(
       "The operating system is not able to handle the specified number of clients, try with {}",
@@ -57,7 +75,8 @@ std::string too_many_clients(const Config& config) {
 }  // namespace
 
 Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file) {
-  fit_clients(config.server);
+  fit_http(config);
+  fit_clients(config);
   // From now on this is the size that the engine really has, because other limits depend on it.
   config.storage.cache_bytes = cache_bytes_of(config);
   // This takes a while, once per process. Meanwhile folders and sockets can be opened.
@@ -70,14 +89,24 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file)
   if (!folder) return tl::unexpected(folder.error());
   std::unique_ptr<Node> node(
       new Node(std::move(config), std::move(config_file), std::move(*folder)));
+  if (Status s = node->certificates_.configure(node->config_); !s) return tl::unexpected(s.error());
+  Result<command::acl::StoredUsers> users = read_users_file(node->config_.acl.file, node->table_);
+  if (!users) return tl::unexpected(users.error());
   const bool serves = node->folder_.divergence().empty();
   if (Status s = serves ? node->open_listeners() : ok(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_peers(); !s) return tl::unexpected(s.error());
   warm_up.join();
   if (Status s = node->open_storage(); !s) return tl::unexpected(s.error());
   node->make_loops();
+  if (Status s = node->open_http(); !s) return tl::unexpected(s.error());
+  node->services_->initial_users = std::move(*users);
   node->publish_settings(node->config_);
-  node->settings_.check_with(too_many_clients);
+  node->settings_.check_with([raw = node.get()](const Config& wanted) {
+    if (std::string why = too_many_clients(wanted); !why.empty()) return why;
+    // This must be the last check, because it takes effect if it succeeds.
+    const Status loaded = raw->certificates_.configure(wanted);
+    return loaded ? std::string() : loaded.error().message;
+  });
   node->settings_.observe([raw = node.get()](const Config& now) { raw->settings_changed(now); });
   return node;
 }
@@ -106,20 +135,22 @@ Status Node::open_listeners() {
   options.backlog = static_cast<int>(config_.server.tcp_backlog);
   options.unix_mode = static_cast<mode_t>(config_.server.unix_socket_perm);
   auto open = [&](const net::Address& address) -> Status {
+    const bool tls = !address.is_unix() && address.port == config_.tls.port;
     auto listener = net::Listener::open(
-        control_, address, [this](net::Fd socket) { accept(std::move(socket)); },
+        control_, address, [this, tls](net::Fd socket) { accept(std::move(socket), tls); },
         [](const std::string& error) { log_warning("accept: {}", error); }, options);
     if (!listener) return tl::unexpected(listener.error());
     listeners_.push_back(std::move(*listener));
     return ok();
   };
-  if (config_.server.port != 0) {
+  for (const uint16_t port : {config_.server.port, config_.tls.port}) {
+    if (port == 0) continue;
     for (std::string host : config_.server.bind) {
       bool optional = host.starts_with('-');
       if (optional) host.erase(0, 1);
       net::Address address;
       address.host = host;
-      address.port = config_.server.port;
+      address.port = port;
       Status opened = open(address);
       if (opened) continue;
       if (!optional) return opened;
@@ -137,6 +168,12 @@ Status Node::open_listeners() {
         "server.unix_socket");
   }
   return ok();
+}
+
+Status Node::open_http() {
+  if (config_.http.port == 0) return ok();
+  http_ = std::make_unique<HttpPort>(*services_, certificates_, ready_);
+  return http_->listen();
 }
 
 Status Node::open_storage() {
@@ -208,8 +245,8 @@ void Node::end_old_promises() {
 }
 
 Status Node::open_peers() {
-  Result<std::unique_ptr<Peers>> peers =
-      Peers::open(config_, folder_, state_, [this](const std::string& why) { leave(why); });
+  Result<std::unique_ptr<Peers>> peers = Peers::open(
+      config_, folder_, state_, certificates_, [this](const std::string& why) { leave(why); });
   if (!peers) return tl::unexpected(peers.error());
   peers_ = std::move(*peers);
   peers_->on_divergence(
@@ -326,12 +363,16 @@ Status Node::run(bool handle_signals) {
   tick_timer_->every(std::chrono::milliseconds(config_.raft.tick_ms));
   disk_timer_ = std::make_unique<net::Timer>(control_, [this] { look_after_disk(); });
   disk_timer_->every(kDiskPeriod);
-  look_timer_ = std::make_unique<net::Timer>(control_, [this] { peers_->post_look(); });
+  look_timer_ = std::make_unique<net::Timer>(control_, [this] {
+    peers_->post_look();
+    certificates_.look(clock_.wall_ms() / 1000);
+  });
   look_timer_->every(kLookPeriod);
   ready_timer_ = std::make_unique<net::Timer>(control_, [this] { become_ready(); });
   ready_timer_->every(kReadyPeriod);
   look_after_disk();
   raft_->post(replica::RaftStage::Tick{});
+  if (http_) http_->start();
   control_.run();
   shut_down();
   return ok();
@@ -439,14 +480,17 @@ void Node::tell_progress() {
 void Node::open_to_clients() {
   if (std::exchange(loops_started_, true)) return;
   loops_.start();
-  for (net::Fd& socket : std::exchange(early_sockets_, {})) loops_.accept(std::move(socket));
+  for (net::Socket& socket : std::exchange(early_sockets_, {})) loops_.accept(std::move(socket));
 }
 
-void Node::accept(net::Fd socket) {
+void Node::accept(net::Fd fd, bool tls) {
   if (loops_.clients().load() >= settings_.snapshot()->server.max_clients) {
     loops_.turned_away().fetch_add(1);
-    return turn_away(std::move(socket));
+    // A handshake would be too much work for a client that is not served.
+    if (!tls) turn_away(std::move(fd));
+    return;
   }
+  net::Socket socket(std::move(fd), tls ? certificates_.for_clients().get() : nullptr);
   loops_.clients().fetch_add(1);
   if (loops_started_) return loops_.accept(std::move(socket));
   early_sockets_.push_back(std::move(socket));
@@ -454,8 +498,11 @@ void Node::accept(net::Fd socket) {
 
 void Node::look_after_disk() {
   const Config::Storage options = settings_.snapshot()->storage;
-  const uint64_t needed = store_->stats().disk_bytes_needed;
-  disk_.look(std::max(options.min_free_bytes, needed),
+  const storage::StoreStats stats = store_->stats();
+  state_.disk_free_bytes.store(stats.disk_bytes_free);
+  state_.disk_used_bytes.store(stats.file_bytes + state_.wal_bytes.load());
+  if (http_) http_->look(stats);
+  disk_.look(std::max(options.min_free_bytes, stats.disk_bytes_needed),
              std::min(options.min_free_bytes, kReserveBytesMax));
   // No checkpoint while the data must be replaced, because the log has to reach back to the
   // snapshot that replaces them.
@@ -472,6 +519,7 @@ void Node::shut_down() {
   ready_timer_.reset();
   disk_timer_.reset();
   look_timer_.reset();
+  if (http_) http_->stop();
   listeners_.clear();
   early_sockets_.clear();
   loops_.stop();

@@ -29,6 +29,7 @@
 #include "replica/raft_stage.h"
 #include "replica/replay_reader.h"
 #include "replica/snapshotter.h"
+#include "server/certificates.h"
 #include "server/client/long_reads.h"
 #include "server/client/loop_group.h"
 #include "server/data_folder.h"
@@ -37,6 +38,8 @@
 #include "storage/store.h"
 
 namespace kvorum::server {
+
+class HttpPort;
 
 class Node {
  public:
@@ -70,6 +73,7 @@ class Node {
   Status open_listeners();
   Status open_peers();
   Status open_storage();
+  Status open_http();
   Status first_configuration(const storage::WalRecovery& recovery);
   Status begin_promises();
   void end_old_promises();
@@ -77,7 +81,7 @@ class Node {
   void make_loops();
   void publish_settings(const Config& config);
   void settings_changed(const Config& config);
-  void accept(net::Fd socket);
+  void accept(net::Fd fd, bool tls);
   void tick();
   void look_after_disk();
   void become_ready();
@@ -94,6 +98,7 @@ class Node {
   const Config config_;  // as it was at the start
   RuntimeSettings settings_;
   DataFolder folder_;
+  Certificates certificates_;
   SystemClock clock_;
   replica::NodeState state_;
   replica::DiskWatch disk_{folder_.path(), state_};
@@ -121,13 +126,14 @@ class Node {
   std::unique_ptr<replica::Snapshotter> snapshotter_;
   std::unique_ptr<LongReads> long_reads_;
   std::unique_ptr<NodeServices> services_;
+  std::unique_ptr<HttpPort> http_;  // null without http.port
 
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   std::unique_ptr<net::Timer> tick_timer_;
   std::unique_ptr<net::Timer> ready_timer_;
   std::unique_ptr<net::Timer> disk_timer_;
   std::unique_ptr<net::Timer> look_timer_;
-  std::vector<net::Fd> early_sockets_;  // accepted before the loops were started
+  std::vector<net::Socket> early_sockets_;  // accepted before the loops were started
   bool loops_started_ = false;
   std::unique_ptr<replica::ReplayReader> replay_reader_;  // while the node starts
   raft::Index replayed_to_;  // clients are only served once the log is executed up to here

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "command/acl/stored_users.h"
 #include "command/table.h"
 #include "config/runtime_settings.h"
 #include "raft/types.h"
@@ -57,6 +58,8 @@ struct NodeServices {
   FailedLogins failed_logins;
 
   ClientMemory client_memory{};
+  // From acl.file. Set before the loops start.
+  command::acl::StoredUsers initial_users{};
 
   // CLIENT PAUSE: until when (monotonic; 0 if not paused), and whether only writes are paused.
   std::atomic<int64_t> paused_until_ns{0};

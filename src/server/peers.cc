@@ -27,6 +27,10 @@ constexpr std::chrono::seconds kAskPatience{10};
 // Less time than it takes to elect another leader.
 constexpr std::chrono::milliseconds kConfirmedFor{100};
 
+uint16_t client_port_of(const Config& config) {
+  return config.server.port != 0 ? config.server.port : config.tls.port;
+}
+
 std::string host_of(const Config& config) {
   if (!config.server.bind.empty()) {
     const std::string& first = config.server.bind.front();
@@ -82,9 +86,9 @@ raft::Member advertised_member(const Config& config, raft::NodeId id, uint16_t p
         with_port(config.raft.advertise.empty() ? host : config.raft.advertise, peer_port);
   }
   if (!config.raft.advertise_client.empty()) {
-    member.client_address = with_port(config.raft.advertise_client, config.server.port);
-  } else if (config.server.port != 0) {
-    member.client_address = with_port(host, config.server.port);
+    member.client_address = with_port(config.raft.advertise_client, client_port_of(config));
+  } else if (client_port_of(config) != 0) {
+    member.client_address = with_port(host, client_port_of(config));
   }
   return member;
 }
@@ -95,16 +99,21 @@ peer::Access access_of(const Config& config) {
 
 Result<std::string> ask_cluster(const Config& config) {
   const std::string& address = config.raft.join;
-  const std::string& secret = config.raft.secret;
   if (access_of(config).closed()) {
     return fail("can't join the cluster at {}: {}. {}", address, kWhyClosed, kHowToOpen);
   }
+  Certificates certificates;
+  if (Status s = certificates.configure(config); !s) return tl::unexpected(s.error());
+  const auto ask = [&](const std::string& question) {
+    return peer::ask_member(address, config.raft.secret, {question}, kAskTimeout,
+                            peer::kProtocolVersion, certificates.for_peers().get());
+  };
   Error last;
   const auto until = std::chrono::steady_clock::now() + kAskPatience;
   while (std::chrono::steady_clock::now() < until) {
-    Result<std::string> cluster = peer::ask_member(address, secret, {"cluster"}, kAskTimeout);
+    Result<std::string> cluster = ask("cluster");
     if (cluster) {
-      const auto levels = peer::ask_member(address, secret, {"level"}, kAskTimeout);
+      const auto levels = ask("level");
       Status supported = replica::check_feature_level(parse_levels(levels.value_or("")).cluster,
                                                       fmt::format("the cluster at {}", address));
       if (!supported) return tl::unexpected(supported.error());
@@ -120,10 +129,11 @@ Result<std::string> ask_cluster(const Config& config) {
 }
 
 Peers::Peers(const Config& config, const DataFolder& folder, const replica::NodeState& state,
-             std::function<void(std::string)> removed)
+             const Certificates& certificates, std::function<void(std::string)> removed)
     : join_address_(config.raft.join),
       cluster_(folder.cluster()),
       state_(state),
+      certificates_(certificates),
       on_removed_(std::move(removed)),
       compared_clusters_(folder.is_new()),
       instance_(fmt::format("{} {}", folder.node(), random_hex(16))) {
@@ -138,18 +148,21 @@ Peers::~Peers() {
 
 Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolder& folder,
                                            const replica::NodeState& state,
+                                           const Certificates& certificates,
                                            std::function<void(std::string)> removed) {
-  std::unique_ptr<Peers> peers(new Peers(config, folder, state, std::move(removed)));
+  std::unique_ptr<Peers> peers(new Peers(config, folder, state, certificates, std::move(removed)));
   const peer::Identity identity{folder.node(), folder.cluster(), access_of(config),
-                                folder.former_cluster()};
+                                folder.former_cluster(),
+                                [&certificates] { return certificates.for_peers(); }};
   const auto oldest_version = [raw = peers.get()] { return raw->oldest_version(); };
   peer::NetworkOptions options;
   options.oldest_version = oldest_version;
   options.bind = config.server.bind;
   const bool asked_for = config.raft.peer_port != 0;
   options.port = config.raft.peer_port;
-  if (!asked_for && config.server.port != 0 && config.server.port <= 65535 - kPeerPortAbove) {
-    options.port = static_cast<uint16_t>(config.server.port + kPeerPortAbove);
+  if (!asked_for && client_port_of(config) != 0 &&
+      client_port_of(config) <= 65535 - kPeerPortAbove) {
+    options.port = static_cast<uint16_t>(client_port_of(config) + kPeerPortAbove);
   }
   auto network = peer::Network::open(identity, options, *peers);
   if (!network && !asked_for && config.raft.join.empty()) {
@@ -212,6 +225,18 @@ void Peers::explain_closed_port() const {
       "{}. The other {} members can't connect to this one, nor it to them; links that stand stay "
       "until they break. No data are lost, but writes need a majority. To end this, {}",
       kWhyClosed, count - 1, kHowToOpen);
+}
+
+bool Peers::trusts_strangers() const {
+  return access()->secret.empty() && !access()->closed() && certificates_.for_peers() == nullptr;
+}
+
+// The port stays open for members. Without them, nobody could change the users back.
+void Peers::set_users_required(bool required) {
+  if (users_required_.exchange(required) || !required || !trusts_strangers()) return;
+  log_warning(
+      "clients need a user, but members need no secret: no node may join, and a program that "
+      "reaches the peer port can pose as a member. Set raft.secret or tls.peers on all nodes");
 }
 
 void Peers::level_is(uint32_t level) {
@@ -283,7 +308,7 @@ void Peers::peer_refused_us(raft::NodeId, std::string why) {
   on_removed_(std::move(why));
 }
 
-void Peers::snapshot_stream(raft::NodeId from, net::Fd socket, std::string already_read) {
+void Peers::snapshot_stream(raft::NodeId from, net::Socket socket, std::string already_read) {
   receiver_->receive(from, std::move(socket), std::move(already_read));
 }
 
@@ -308,6 +333,9 @@ void Peers::outsider_request(std::vector<std::string> words,
     return answer(true, fmt::format("{} {}", state_.feature_level.load(), kFeatureLevelMax));
   }
   if ((words.size() == 4 || words.size() == 5) && words[0] == "add") {
+    if (users_required_.load() && trusts_strangers()) {
+      return answer(false, "ERR this cluster has users: set raft.secret or tls.peers on all nodes");
+    }
     return raft_->post(
         replica::RaftStage::Change{replica::decode_admin_request(words), std::move(answer)});
   }
@@ -356,14 +384,16 @@ Result<std::string> Peers::ask(const std::string& address,
                                const std::vector<std::string>& words) const {
   const auto access = this->access();
   if (access->closed()) return fail("{}. To open it, {}", kWhyClosed, kHowToOpen);
-  return peer::ask_member(address, access->secret, words, kAskTimeout);
+  return peer::ask_member(address, access->secret, words, kAskTimeout, peer::kProtocolVersion,
+                          certificates_.for_peers().get());
 }
 
 Result<std::string> Peers::ask_known_member(const std::string& address,
                                             const std::vector<std::string>& words) const {
   const auto access = this->access();
   if (access->closed()) return fail("{}", kWhyClosed);
-  return peer::ask_member(address, access->secret, words, kAskTimeout, oldest_version());
+  return peer::ask_member(address, access->secret, words, kAskTimeout, oldest_version(),
+                          certificates_.for_peers().get());
 }
 
 // The level that the node at `address` supports; 0 if it does not respond.

@@ -20,6 +20,7 @@
 #include "replica/peer_gateway.h"
 #include "replica/raft_stage.h"
 #include "replica/snapshotter.h"
+#include "server/certificates.h"
 #include "server/data_folder.h"
 
 namespace kvorum::server {
@@ -39,6 +40,7 @@ class Peers final : public replica::PeerGateway, private peer::Handler, private 
   // `removed` is called if this node is no longer a member: once, on any thread.
   static Result<std::unique_ptr<Peers>> open(const Config& config, const DataFolder& folder,
                                              const replica::NodeState& state,
+                                             const Certificates& certificates,
                                              std::function<void(std::string)> removed);
   ~Peers() override;
 
@@ -48,6 +50,8 @@ class Peers final : public replica::PeerGateway, private peer::Handler, private 
   void attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter);
   // Call this if an option has changed that decides who may connect. One thread at a time.
   void set_access(peer::Access access);
+  // Any thread: whether clients without a password may not do everything.
+  void set_users_required(bool required);
   // Sets what PeerGateway's functions of the same names do, on any thread. Call this before
   // start().
   void on_divergence(std::function<void(std::string)> diverged, std::function<void()> rebuilt) {
@@ -83,12 +87,12 @@ class Peers final : public replica::PeerGateway, private peer::Handler, private 
   using Task = std::variant<Look, Add>;
 
   Peers(const Config& config, const DataFolder& folder, const replica::NodeState& state,
-        std::function<void(std::string)> removed);
+        const Certificates& certificates, std::function<void(std::string)> removed);
 
   void peer_message(raft::NodeId from, peer::Message message) override;
   void peer_linked(raft::NodeId peer) override;
   void peer_refused_us(raft::NodeId peer, std::string why) override;
-  void snapshot_stream(raft::NodeId from, net::Fd socket, std::string already_read) override;
+  void snapshot_stream(raft::NodeId from, net::Socket socket, std::string already_read) override;
   void outsider_request(std::vector<std::string> words,
                         std::function<void(bool ok, std::string text)> answer) override;
   std::string refusal_of(raft::NodeId from) override;
@@ -121,6 +125,7 @@ class Peers final : public replica::PeerGateway, private peer::Handler, private 
   const std::string join_address_;
   const std::string cluster_;
   const replica::NodeState& state_;
+  const Certificates& certificates_;
   const std::function<void(std::string)> on_removed_;
   std::function<void(std::string)> on_diverged_;
   std::function<void()> on_rebuilt_;
@@ -138,6 +143,8 @@ class Peers final : public replica::PeerGateway, private peer::Handler, private 
   std::unique_ptr<peer::SnapshotReceiver> receiver_;
   replica::RaftStage* raft_ = nullptr;
   replica::Snapshotter* snapshotter_ = nullptr;
+  bool trusts_strangers() const;
+  std::atomic<bool> users_required_{false};
   std::atomic<bool> removed_{false};
   std::atomic<bool> sending_{false};
   // sent a message, but is not a known member; 0 if there is none

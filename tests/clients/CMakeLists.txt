@@ -26,6 +26,8 @@ endif()
 kvorum_process_test(clients.redis_benchmark SCRIPT redis_benchmark_test.py LABELS clients)
 kvorum_process_test(clients.redis_py SCRIPT redis_py_test.py LABELS clients)
 kvorum_process_test(clients.migrate SCRIPT migrate_test.py LABELS clients)
+kvorum_process_test(clients.tls SCRIPT tls_test.py ARGUMENTS Connections Options LABELS clients)
+kvorum_process_test(clients.users SCRIPT users_test.py LABELS clients)
 kvorum_process_test(clients.watch SCRIPT watch_test.py LABELS clients)
 kvorum_process_test(clients.tracking SCRIPT tracking_test.py LABELS clients)
 kvorum_process_test(clients.tracking_differential SCRIPT tracking_differential_test.py
@@ -33,10 +35,13 @@ kvorum_process_test(clients.tracking_differential SCRIPT tracking_differential_t
 kvorum_process_test(clients.notifications_differential SCRIPT notifications_differential_test.py
   LABELS clients)
 kvorum_process_test(clients.script_differential SCRIPT script_differential_test.py LABELS clients)
+kvorum_process_test(clients.acl_differential SCRIPT acl_differential_test.py TIMEOUT 300
+  LABELS clients)
 # Whether these understand the replies does not depend on a sanitizer, and redis_py sends the server
 # through the same code.
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(clients.command_table SCRIPT command_table_test.py LABELS clients)
+  kvorum_process_test(clients.tls_programs SCRIPT tls_test.py ARGUMENTS Programs LABELS clients)
   kvorum_process_test(clients.redis_cli SCRIPT redis_cli_test.py LABELS clients)
   kvorum_process_test(clients.ioredis SCRIPT node_client_test.py
     ARGUMENTS ioredis_test.js ioredis LABELS clients)

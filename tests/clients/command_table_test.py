@@ -9,8 +9,6 @@ import harness
 # A line for each family or command that does not exist here. A name that ends with | stands for all
 # subcommands. Remove the line once the command exists.
 MISSING = {
-    "acl": "there is one user",
-    "acl|": "there is one user",
     "script|debug": "a debugger would stop all writes on all nodes",
     "module": "modules are libraries for redis-server",
     "module|": "modules are libraries for redis-server",

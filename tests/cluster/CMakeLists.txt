@@ -28,6 +28,8 @@ kvorum_process_test(cluster.copies SCRIPT copies_test.py TIMEOUT 300 LABELS clus
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py TIMEOUT 300 LABELS cluster)
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(cluster.loading SCRIPT loading_test.py TIMEOUT 300 LABELS cluster)
+  kvorum_process_test(cluster.tls SCRIPT tls_test.py TIMEOUT 300 LABELS cluster)
+  kvorum_process_test(cluster.users SCRIPT users_test.py TIMEOUT 300 LABELS cluster)
   kvorum_process_test(cluster.scripts SCRIPT scripts_test.py TIMEOUT 300 LABELS cluster)
 endif()
 # Their time limits assume a fast server. Each of them runs a whole cluster, so one runs at a time.

@@ -49,4 +49,6 @@ kvorum_fuzz(request_parser_fuzz SOURCES request_parser_fuzz.cc DEPENDS kvorum_re
 kvorum_fuzz(config_fuzz SOURCES config_fuzz.cc DEPENDS kvorum_config MUTATIONS 2000)
 kvorum_fuzz(wal_fuzz SOURCES wal_fuzz.cc DEPENDS kvorum_fault_file_system MUTATIONS 5000)
 kvorum_fuzz(peer_fuzz SOURCES peer_fuzz.cc DEPENDS kvorum_peer MUTATIONS 5000)
+kvorum_fuzz(users_fuzz SOURCES users_fuzz.cc DEPENDS command_testing MUTATIONS 5000)
 kvorum_fuzz(rdb_fuzz SOURCES rdb_fuzz.cc DEPENDS command_testing MUTATIONS 5000)
+kvorum_fuzz(http_fuzz SOURCES http_fuzz.cc DEPENDS kvorum_http MUTATIONS 2000)

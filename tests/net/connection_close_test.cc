@@ -209,7 +209,7 @@ TEST_F(ConnectionClose, ByReleaseLeavesTheSocketOpenWithWhatWasNotRead) {
   connect();
   Fd released;
   handler.consume = [&](Connection& c, std::string_view input) {
-    released = c.release();
+    released = Fd(dup(c.release().fd()));
     EXPECT_EQ(handler.closed, 0);
     return input.size();
   };

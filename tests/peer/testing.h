@@ -244,9 +244,9 @@ class TestNode final : public Handler {
   void peer_refused_us(raft::NodeId peer, std::string why) override {
     change([&](Seen& seen) { seen.refusals.emplace_back(peer.value(), std::move(why)); });
   }
-  void snapshot_stream(raft::NodeId, net::Fd socket, std::string already_read) override {
+  void snapshot_stream(raft::NodeId, net::Socket socket, std::string already_read) override {
     change([&](Seen& seen) {
-      seen.stream = std::move(socket);
+      seen.stream = net::Fd(dup(socket.fd()));
       seen.stream_head = std::move(already_read);
     });
   }

@@ -85,7 +85,8 @@ TEST(Membership, TheReportOfALeaderIsReadBackAndItsAbsenceIsAdmitted) {
   EXPECT_THAT(facts_about(raft::NodeId(4), report(status)),
               ElementsAre(Pair("match_index", "4993"), Pair("lag", "7"),
                           Pair("last_contact_ticks", "0"), Pair("supports_level", "0"),
-                          Pair("equal_at_index", "0"), Pair("why_learner", HasSubstr("4"))));
+                          Pair("equal_at_index", "0"), Pair("why_learner", HasSubstr("4")),
+                          Pair("disk_used_bytes", "unknown"), Pair("disk_free_bytes", "unknown")));
   for (const auto& [name, value] : facts_about(raft::NodeId(4), "")) EXPECT_EQ(value, "unknown");
 }
 

@@ -348,6 +348,12 @@ void script_limit(Running& node, const std::string& option, const std::string& v
   }
 }
 
+void denials_kept(Running& node) {
+  node.set("acllog-max-len", "2");
+  for (const char* user : {"a", "b", "c"}) node.client.run("AUTH", user, "wrong");
+  EXPECT_EQ(node.client.run("ACL", "LOG").elements.size(), 2U);
+}
+
 void expiry_batch(Running& node) {
   node.set("expiry.max_batch", "1");
   constexpr int kKeys = 30;
@@ -506,6 +512,7 @@ const std::map<std::string, Show>& effects() {
        [](Running& node) { script_limit(node, "scripts.max_steps", "10000"); }},
       {"scripts.max_memory_bytes",
        [](Running& node) { script_limit(node, "scripts.max_memory_bytes", "1mb"); }},
+      {"acllog-max-len", denials_kept},
       {"expiry.max_batch", expiry_batch},
       {"notify-keyspace-events", notifications},
       {"watch.progress_interval_ms", progress_interval},
@@ -530,6 +537,8 @@ const std::map<std::string, Show>& effects() {
 std::vector<std::string> settable_options() {
   std::vector<std::string> names;
   for (const config::Option& option : config::options()) {
+    // These need certificates. The TLS tests in tests/clients and tests/cluster set each of them.
+    if (option.path.starts_with("tls.")) continue;
     if (option.change == config::Change::kAtRunTime) names.push_back(option.config_name);
   }
   return names;

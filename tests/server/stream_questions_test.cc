@@ -10,6 +10,7 @@
 
 #include "resp/reply_parser.h"
 #include "server/session/session.h"
+#include "tests/server/accounts.h"
 
 namespace kvorum::server {
 namespace {
@@ -19,7 +20,7 @@ constexpr size_t kUnbounded = std::numeric_limits<size_t>::max();
 
 Session& session() {
   static Session session;
-  session.authenticated = true;
+  allow_all_keys(session);
   return session;
 }
 

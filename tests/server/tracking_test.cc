@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "server/session/session.h"
+#include "tests/server/accounts.h"
 
 namespace kvorum::server {
 namespace {
@@ -28,7 +29,7 @@ class TrackingTable : public ::testing::Test {
     sessions_.push_back(std::make_unique<Session>());
     Session& session = *sessions_.back();
     session.id = id;
-    session.authenticated = true;
+    allow_all_keys(session);
     session.tracking = std::make_unique<TrackingState>();
     session.tracking->options = options;
     table_.start(session);

@@ -16,6 +16,7 @@
 #include "server/watch/watch_channel.h"
 #include "tests/command/command_fixture.h"
 #include "tests/command/memory_store.h"
+#include "tests/server/accounts.h"
 
 namespace kvorum::server {
 namespace {
@@ -59,7 +60,7 @@ class WatchFeedTest : public ::testing::Test, public WatchSink {
   void gap() override { ++gaps_; }
 
   Session& session() {
-    sessions_.emplace_back().authenticated = true;
+    allow_all_keys(sessions_.emplace_back());
     return sessions_.back();
   }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "tests/server/accounts.h"
 #include "tests/sim/simulation.h"
 
 namespace kvorum::sim {
@@ -53,7 +54,7 @@ void NodeWatches::attach(WatchingClient& client) {
   feed_.start(view);
   reader->end();
   server::Session& session = attached_.emplace_back(std::make_unique<Attached>())->session;
-  session.authenticated = true;
+  server::allow_all_keys(session);
   attached_.back()->client = &client;
   client.node = this;
   client.session = &session;

@@ -19,6 +19,7 @@ MODULES = {
     "raft": ["src/base"],
     "storage": ["src/base", "raft/types.h"],
     "src/net": ["src/base"],
+    "src/http": ["src/base", "resp", "src/net"],
     "src/command": ["src/base", "resp", "storage", "raft/types.h"],
     "src/script": ["src/base", "resp", "src/command"],
     "src/peer": ["src/base", "raft", "storage", "src/net"],
@@ -30,6 +31,7 @@ MODULES = {
         "raft",
         "storage",
         "src/net",
+        "src/http",
         "src/command",
         "src/script",
         "src/peer",
@@ -42,14 +44,14 @@ INCLUDED_AS = {folder.removeprefix("src/"): folder for folder in EVERYTHING}
 
 # The folders of src/server from the bottom: a file includes none above its own. The files beside
 # them are below all of them, but for Node, which puts everything together.
-SERVER_FOLDERS = ["session", "watch", "client", "commands"]
+SERVER_FOLDERS = ["session", "watch", "client", "commands", "monitoring"]
 SERVER_TOP = "src/server/node."
 
 # A library, how code names it, and the one module that may (its tests and benchmarks may too).
 LIBRARIES = [
     (
         "libevent",
-        re.compile(r"<event2?[./]|\b(evbuffer|bufferevent|evconnlistener|event_base)\w*"),
+        re.compile(r"<event2?[./]|\b(evbuffer|bufferevent|evconnlistener|evhttp|event_base)\w*"),
         "src/net",
     ),
     ("WiredTiger", re.compile(r"<wiredtiger|\bWT_\w+|\bwiredtiger_\w+"), "storage"),
@@ -66,6 +68,8 @@ MUTEX_HOLDERS = {  # path: why it may
     "src/base/mailbox.h": "all hand-over between threads goes through it",
     "config/runtime_settings.h": "any thread may change a setting; readers copy one pointer",
     "config/runtime_settings.cc": "any thread may change a setting; readers copy one pointer",
+    "src/server/certificates.h": "CONFIG SET reloads on any thread; readers copy pointers",
+    "src/server/certificates.cc": "CONFIG SET reloads on any thread; readers copy pointers",
 }
 
 # Replicas must compute the same from the same log: no clock, no randomness of their own.

@@ -36,4 +36,7 @@ std::string write_large(const LargeCollection& collection);
 // No body id is the beginning of another one, and none begins with a zero byte.
 void append_body_id(std::string& out, EventId body);
 
+// Element rows that belong to no key begin with this: scripts and users. No varint is so long.
+inline constexpr std::string_view kAfterBodies = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff";
+
 }  // namespace kvorum::command

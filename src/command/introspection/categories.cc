@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "command/introspection/key_specs.h"
-
 namespace kvorum::command {
 
 namespace {
@@ -37,22 +35,39 @@ constexpr Category kCategories[] = {
     {"@scripting", 0, "scripting"},
 };
 
+// No name is the beginning of another one.
+bool belongs_to(const CommandSpec& spec, const Category& category) {
+  // A user who may read must not get scripts along with that.
+  const uint32_t flags = runs_script(spec) ? spec.flags & ~kFlagReadOnly : spec.flags;
+  if ((flags & category.flag) != 0 || (category.name == "@slow" && (flags & kFlagFast) == 0))
+    return true;
+  if (spec.categories.empty()) return !category.group.empty() && spec.group == category.group;
+  return spec.categories.find(category.name) != std::string_view::npos;
+}
+
 }  // namespace
 
 std::vector<std::string_view> categories_of(const CommandSpec& spec) {
-  const std::vector<std::string_view> named = split_words(spec.categories);
-  // A user who may read must not get scripts along with that.
-  const uint32_t flags = runs_script(spec) ? spec.flags & ~kFlagReadOnly : spec.flags;
   std::vector<std::string_view> categories;
   for (const Category& category : kCategories) {
-    const bool by_flag =
-        (flags & category.flag) != 0 || (category.name == "@slow" && (spec.flags & kFlagFast) == 0);
-    const bool by_group = named.empty() && !category.group.empty() && spec.group == category.group;
-    if (by_flag || by_group || std::ranges::find(named, category.name) != named.end()) {
-      categories.push_back(category.name);
-    }
+    if (belongs_to(spec, category)) categories.push_back(category.name);
   }
   return categories;
+}
+
+bool is_category(std::string_view name) {
+  return std::ranges::find(kCategories, name, &Category::name) != std::end(kCategories);
+}
+
+bool is_in_category(const CommandSpec& spec, std::string_view name) {
+  const Category* category = std::ranges::find(kCategories, name, &Category::name);
+  return category != std::end(kCategories) && belongs_to(spec, *category);
+}
+
+std::vector<std::string_view> category_names() {
+  std::vector<std::string_view> names;
+  for (const Category& category : kCategories) names.push_back(category.name.substr(1));
+  return names;
 }
 
 }  // namespace kvorum::command

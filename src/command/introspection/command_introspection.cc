@@ -204,14 +204,10 @@ void command_getkeysandflags(const CommandTable& table, Args args, ReplyWriter& 
   if (keys.empty() && !runs_script(*spec))
     return reply.error("ERR Invalid arguments specified for command");
   reply.array(keys.size());
-  const std::vector<KeySpec> specs = key_specs_of(*spec);
-  for (size_t i = 0; i < keys.size(); ++i) {
+  for (const auto& [key, flags] : flagged_keys_of(*spec, call)) {
     reply.array(2);
-    reply.bulk(keys[i]);
-    // There is either one spec for all keys, or one for each.
-    write_words(split_words(specs.empty() ? std::string_view()
-                                          : specs[std::min(i, specs.size() - 1)].flags),
-                reply);
+    reply.bulk(key);
+    write_words(split_words(flags), reply);
   }
 }
 

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <charconv>
 
+#include "command/parse.h"
+#include "command/table.h"
+
 namespace kvorum::command {
 
 namespace {
@@ -19,6 +22,7 @@ std::vector<std::string_view> split(std::string_view text, char separator) {
 
 // For rows that do not say how they use their keys.
 std::string_view default_flags(const CommandSpec& spec) {
+  if (spec.name == "watch") return "RO";  // it reveals no value
   return (spec.flags & kFlagWrite) != 0 ? "RW access update" : "RO access";
 }
 
@@ -28,6 +32,16 @@ void extend(KeySpec& key, const CommandSpec& spec) {
   if (key.counted) return;
   key.last = spec.keys.last < 0 ? spec.keys.last : spec.keys.last - key.first;
   key.step = spec.keys.step;
+}
+
+// For SET and BITFIELD, whose options decide.
+std::string_view variable_flags(const CommandSpec& spec, Args args) {
+  const auto has = [args](size_t from, std::string_view option) {
+    return std::ranges::any_of(args.subspan(from),
+                               [option](auto arg) { return is_word(arg, option); });
+  };
+  if (spec.name == "set") return has(3, "get") || has(3, "ifeq") ? "RW access update" : "OW update";
+  return has(2, "set") || has(2, "incrby") ? "RW access update" : "RO access";
 }
 
 }  // namespace
@@ -63,6 +77,18 @@ std::vector<KeySpec> key_specs_of(const CommandSpec& spec) {
   }
   if (specs.back().keyword.empty()) extend(specs.back(), spec);
   return specs;
+}
+
+std::vector<FlaggedKey> flagged_keys_of(const CommandSpec& spec, Args args) {
+  const std::vector<KeySpec> specs = key_specs_of(spec);
+  std::vector<FlaggedKey> keys;
+  for (std::string_view key : keys_of(spec, args)) {
+    // The last spec is for all remaining keys.
+    const std::string_view flags =
+        specs.empty() ? default_flags(spec) : specs[std::min(keys.size(), specs.size() - 1)].flags;
+    keys.push_back({key, flags.ends_with("variable_flags") ? variable_flags(spec, args) : flags});
+  }
+  return keys;
 }
 
 }  // namespace kvorum::command

@@ -26,4 +26,11 @@ struct KeySpec {
 // In the order of the arguments.
 std::vector<KeySpec> key_specs_of(const CommandSpec& spec);
 
+// The keys of a call, and how it uses each of them.
+struct FlaggedKey {
+  std::string_view key;
+  std::string_view flags;
+};
+std::vector<FlaggedKey> flagged_keys_of(const CommandSpec& spec, Args args);
+
 }  // namespace kvorum::command

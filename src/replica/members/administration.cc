@@ -97,8 +97,25 @@ void Administration::linked(raft::NodeId node) {
 
 void Administration::reported(raft::NodeId from, const AdminWords& report) {
   levels_.hear(from, report, core_.configuration());
+  if (report.size() == 3 && report[0] == "disk-use") {
+    disks_[from] = {parse(report[1]), parse(report[2])};
+  }
   if (report.size() != 3 || report[0] != "checked") return;
   check_.reported(from, raft::Index(parse(report[1])), parse(report[2]));
+}
+
+void Administration::measured_disk(DiskUse disk, uint64_t tick) {
+  if (disk.used_bytes == 0 || core_.leader() == raft::kNoNode) return;
+  const bool leads = core_.role() == raft::Role::kLeader;
+  if (leads) disks_[core_.leader()] = disk;
+  if (tick < disk_told_at_ + kAskEveryTicks) return;
+  disk_told_at_ = tick;
+  std::erase_if(disks_, [&](const auto& known) {
+    return !leads || raft::find_member(core_.configuration().members, known.first) == nullptr;
+  });
+  if (leads) return;
+  ask_(core_.leader(),
+       {0, {"disk-use", std::to_string(disk.used_bytes), std::to_string(disk.free_bytes)}});
 }
 
 void Administration::committed(raft::EntryId id) {
@@ -316,7 +333,7 @@ std::optional<Administration::End> Administration::start(Change& change, const C
 
 std::optional<Administration::End> Administration::start(Change&, const DescribeMembers&,
                                                          UnixMillis) {
-  return End{true, report_on_members(core_.status(), levels_, check_, promotes_learners_)};
+  return End{true, report_on_members(core_.status(), levels_, check_, promotes_learners_, disks_)};
 }
 
 std::optional<Administration::End> Administration::start(Change&, const UnknownRequest&,

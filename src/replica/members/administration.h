@@ -14,6 +14,7 @@
 #include "raft/core.h"
 #include "replica/members/admin_request.h"
 #include "replica/members/feature_levels.h"
+#include "replica/members/membership.h"
 #include "replica/members/state_check.h"
 
 namespace kvorum::replica {
@@ -46,6 +47,9 @@ class Administration {
   // The link to this node is new. Requests and answers may have been lost with the old link.
   void linked(raft::NodeId node);
   void reported(raft::NodeId from, const AdminWords& report);
+  // Called at every tick. Now and then it tells the leader, in a note that older versions ignore:
+  //   note = "disk-use" <used bytes> <free bytes>
+  void measured_disk(DiskUse disk, uint64_t tick);
   // See StateCheck.
   void checked_here(raft::Index index, uint64_t hash, std::string next) {
     check_.reported_here(index, hash, std::move(next));
@@ -101,6 +105,8 @@ class Administration {
   std::list<Change> changes_;
   uint64_t last_request_ = 0;
   FeatureLevels levels_;
+  MemberDisks disks_;
+  uint64_t disk_told_at_ = 0;
   StateCheck check_;
   raft::NodeId level_held_back_by_;
   bool promotes_learners_ = true;

@@ -16,8 +16,9 @@ namespace {
 // promoted.
 constexpr uint64_t kReadyLagMax = 1000;
 
-constexpr std::array kFacts{"match_index",    "lag",        "last_contact_ticks", "supports_level",
-                            "equal_at_index", "why_learner"};
+constexpr std::array kFacts{
+    "match_index",    "lag",         "last_contact_ticks", "supports_level",
+    "equal_at_index", "why_learner", "disk_used_bytes",    "disk_free_bytes"};
 
 const raft::PeerStatus* find_progress(const raft::CoreStatus& leader, raft::NodeId id) {
   auto progress = std::ranges::find(leader.progress, id, &raft::PeerStatus::id);
@@ -88,20 +89,24 @@ raft::Configuration promoted(raft::Configuration configuration,
 }
 
 std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevels& levels,
-                              const StateCheck& check, bool promotes_learners) {
+                              const StateCheck& check, bool promotes_learners,
+                              const MemberDisks& disks) {
   std::string report;
   for (const raft::Member& member : leader.configuration.members) {
     const raft::PeerStatus* progress = find_progress(leader, member.id);
     const raft::Index match = member.id == leader.id ? leader.persisted
                               : progress != nullptr  ? progress->match
                                                      : raft::Index();
+    const auto disk = disks.find(member.id);
     const std::array<std::string, kFacts.size()> values{
         fmt::format("{}", match),
         std::to_string(leader.last.index.value() - match.value()),
         std::to_string(progress != nullptr ? progress->ticks_since_contact : 0),
         std::to_string(levels.supported_by(member.id, leader.configuration)),
         fmt::format("{}", check.equal_at(member.id)),
-        why_learner(leader, member.id, promotes_learners)};
+        why_learner(leader, member.id, promotes_learners),
+        disk == disks.end() ? "unknown" : std::to_string(disk->second.used_bytes),
+        disk == disks.end() ? "unknown" : std::to_string(disk->second.free_bytes)};
     report += fmt::format("{}", member.id);
     for (size_t i = 0; i < kFacts.size(); ++i)
       report += fmt::format("\t{}\t{}", kFacts[i], values[i]);

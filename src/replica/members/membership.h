@@ -6,6 +6,7 @@
 // one at a time if the number is even.
 #pragma once
 
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -28,12 +29,19 @@ std::vector<raft::NodeId> due_for_promotion(const raft::CoreStatus& leader);
 raft::Configuration promoted(raft::Configuration configuration,
                              std::span<const raft::NodeId> learners);
 
+struct DiskUse {
+  uint64_t used_bytes = 0;
+  uint64_t free_bytes = 0;
+};
+using MemberDisks = std::map<raft::NodeId, DiskUse>;
+
 // What only a leader knows of each member, for RAFT MEMBERS.
 //   report = line*
 //   line   = id {TAB name TAB value} LF
 // Other versions may add names.
 std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevels& levels,
-                              const StateCheck& check, bool promotes_learners = true);
+                              const StateCheck& check, bool promotes_learners = true,
+                              const MemberDisks& disks = {});
 using MemberFacts = std::vector<std::pair<std::string, std::string>>;
 // What the report says about `member`. Without a report (empty), every value is "unknown".
 MemberFacts facts_about(raft::NodeId member, std::string_view report);

@@ -87,20 +87,21 @@ std::string client_line(const Session& session, Monotonic now, const Asker& aske
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} watch={} qbuf={} qbuf-free=0 argv-mem={} multi-mem={} rbs=0 rbp=0 obl={} oll=0 "
-      "omem={} tot-mem={} events={} cmd={} user=default redir={} resp={} lib-name={} lib-ver={}\n",
+      "omem={} tot-mem={} events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
       session.id, session.address, session.local_address, connection.fd(), session.name,
       seconds(now - session.connected_at), asks ? 0 : seconds(now - connection.active_at()),
       flags(session, asks), session.database, session.channels.size(), session.patterns.size(),
       session.shard_channels.size(), queued_commands(session), session.watched.size(), input,
       asks ? asker.argument_bytes : 0, queued, output, output, memory, events(connection),
-      last_command(session, asker), redirect(session), static_cast<int>(session.protocol),
-      session.library_name, session.library_version);
+      last_command(session, asker), session.account->user.name, redirect(session),
+      static_cast<int>(session.protocol), session.library_name, session.library_version);
 }
 
 bool ClientFilter::matches(const Session& session, Monotonic now) const {
   return (!id || session.id == *id) && (!type || client_type(session) == *type) &&
          (!address || session.address == *address) &&
          (!local_address || session.local_address == *local_address) &&
+         (!user || session.account->user.name == *user) &&
          (!age_s_min || seconds(now - session.connected_at) >= *age_s_min);
 }
 

@@ -36,6 +36,7 @@ struct ClientFilter {
   std::optional<ClientType> type = {};
   std::optional<std::string> address = {};
   std::optional<std::string> local_address = {};
+  std::optional<std::string> user = {};
   std::optional<int64_t> age_s_min = {};
 
   bool matches(const Session& session, Monotonic now) const;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "net/connection_set.h"
+#include "replica/logger.h"
 #include "replica/raft_stage.h"
 #include "server/client/loop_group.h"
 #include "server/client/slow_notes.h"
@@ -49,7 +50,11 @@ class ClientLoop::Client final : public SessionHandler {
   }
   bool on_input_end(net::Connection&) override { return loop_.on_input_end(session); }
   void on_drained(net::Connection&) override { loop_.on_drained(session); }
-  void on_closed(net::Connection&, net::CloseReason) override { loop_.on_closed(session); }
+  void on_closed(net::Connection& connection, net::CloseReason reason) override {
+    if (reason == net::CloseReason::kFailed)
+      log_debug("client {}: {}", connection.peer(), connection.error_text());
+    loop_.on_closed(session);
+  }
 
  private:
   ClientLoop& loop_;
@@ -77,6 +82,7 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
       pending_reads_(reads_),
       waits_(context_, pending_reads_),
       dispatcher_(*this, context_),
+      users_(*this, dispatcher_),
       changes_(context_, output_limits_, subscribers_, tracking_, streams_, blocked_reads_,
                blocked_writes_),
       subscribers_(context_, dispatcher_.reader(), output_limits_, changes_),
@@ -132,6 +138,7 @@ void ClientLoop::post_events(Events events) {
 
 bool ClientLoop::drain() {
   if (!mailbox_.drain(inbox_)) return false;
+  users_.refresh();
   for (Message& message : inbox_) {
     std::visit([this](auto& content) { handle(content); }, message);
   }
@@ -141,10 +148,16 @@ bool ClientLoop::drain() {
 
 void ClientLoop::handle(replica::BatchOutcome& outcome) {
   WriteBatcher& writes = dispatcher_.writes();
+  node().state.commit_times.note(writes.age(outcome.batch));
   if (!outcome.slow.empty()) note_slow_writes(context_, writes, outcome);
   writes.complete(std::move(outcome), [this](const WriteTarget& target, const WriteReply& reply) {
     if (target.blocked != 0) return blocked_writes_.tried(target.blocked, reply);
     if (target.migration != 0) return migrations_.removed(target.migration, reply);
+    if (target.deferral != 0) {
+      DeferredReply deferred{
+          {target.slot, target.session_id}, target.deferral, std::string(reply.bytes)};
+      return handle(deferred);
+    }
     Session* session = sessions().find(target.slot, target.session_id);
     if (session == nullptr) return;
     dispatcher_.write_done(*session, target, reply);
@@ -163,6 +176,8 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
 void ClientLoop::handle(Events& events) {
   queued_events_.fetch_sub(events->events.size());
   subscribers_.feed().live(*events);
+  if (events->events.empty()) return;
+  node().state.delivery_times.note(node().clock.monotonic() - events->posted_at);
 }
 
 void ClientLoop::handle(EventsSkipped&) {
@@ -209,6 +224,7 @@ void ClientLoop::handle(Accepted& message) {
   options.keepalive_s = static_cast<int>(config().server.tcp_keepalive_s);
   net::Connection& connection =
       events().connections().add(std::move(message.socket), *client, options);
+  if (message.relayed) connection.stand_in_for(std::move(message.relayed));
   Session& session = client->session;
   sessions().add(std::move(client), message.session_id);
   session.connection = &connection;
@@ -228,7 +244,7 @@ void ClientLoop::handle(Accepted& message) {
 
 // From clients of other machines.
 bool ClientLoop::is_protected(const net::Connection& connection) const {
-  return config().server.protected_mode && config().server.requirepass.empty() &&
+  return config().server.protected_mode && users_.find(command::acl::kDefaultUser)->is_open() &&
          !connection.peer_is_loopback();
 }
 
@@ -239,13 +255,17 @@ void ClientLoop::reset(Session& session) {
   session.end_transaction();
   session.protocol = resp::Protocol::kResp2;
   session.database = 0;
-  session.authenticated = config().server.requirepass.empty();
-  session.let_in = false;
+  users_.admit(session);
   session.name.clear();
   session.choose_consistency(config().reads.default_consistency, std::nullopt);
   session.reply_mode = ReplyMode::kOn;
   session.no_evict = false;
   session.no_touch = false;
+}
+
+bool ClientLoop::unblock(uint64_t session_id, Unblock how) {
+  return streams_.unblock(session_id, how) || replica_waits_.unblock(session_id, how) ||
+         blocked_reads_.unblock(session_id, how) || blocked_writes_.unblock(session_id, how);
 }
 
 size_t ClientLoop::on_input(Session& session, std::string_view input) {
@@ -263,10 +283,9 @@ size_t ClientLoop::on_input(Session& session, std::string_view input) {
 
 // Options may have changed since the connection was made.
 void ClientLoop::apply_settings(Session& session) {
-  const Config& current = config();
-  session.let_in |= current.server.requirepass.empty();
-  session.parser.set_limits(request_limits(current));
-  session.parser.set_authenticated(!must_authenticate(session, current.server.requirepass));
+  users_.confirm(session);
+  session.parser.set_limits(request_limits(config()));
+  session.parser.set_authenticated(!must_authenticate(session));
 }
 
 size_t ClientLoop::run_commands(Session& session, std::string_view input) {
@@ -352,6 +371,7 @@ void ClientLoop::on_closed(Session& session) {
 // Regular work
 
 void ClientLoop::finish_turn() {
+  users_.refresh();
   pacing_.finish_turn();
   memory_.check();
   subscribers_.catch_up();
@@ -366,6 +386,7 @@ void ClientLoop::finish_turn() {
 
 void ClientLoop::housekeeping() {
   measure_rate();
+  users_.look_after();
   pending_reads_.look_after(now(), std::chrono::milliseconds(config().server.request_timeout_ms));
   replica_waits_.look_after();
   waits_.look_after();

@@ -26,6 +26,7 @@
 #include "server/client/memory_share.h"
 #include "server/client/migrations.h"
 #include "server/client/monitors.h"
+#include "server/client/users.h"
 #include "server/client/waiting/blocked_reads.h"
 #include "server/client/waiting/blocked_writes.h"
 #include "server/client/waiting/pending_reads.h"
@@ -52,8 +53,9 @@ class ClientLoop final : public Stage {
   using Task = std::function<void(ClientLoop&)>;
   using Events = std::shared_ptr<const replica::LiveEvents>;
   struct Accepted {
-    net::Fd socket;
+    net::Socket socket;
     uint64_t session_id = 0;
+    std::unique_ptr<const net::Endpoints> relayed = {};  // the HTTP client behind the socket
   };
   struct ReadGranted {
     uint64_t context = 0;
@@ -93,6 +95,7 @@ class ClientLoop final : public Stage {
   SessionTable& sessions() { return context_.sessions; }
   OutputLimits& output_limits() { return output_limits_; }
   MemoryShare& memory() { return memory_; }
+  Users& users() { return users_; }
   Waits& waits() { return waits_; }
   Subscribers& subscribers() { return subscribers_; }
   Monitors& monitors() { return monitors_; }
@@ -107,6 +110,8 @@ class ClientLoop final : public Stage {
   LoopStats collect_stats();
   // CONFIG RESETSTAT.
   void reset_stats();
+  // CLIENT UNBLOCK. False if the session is not blocked.
+  bool unblock(uint64_t session_id, Unblock how);
   // Returns a session to the state of a new connection (RESET).
   void reset(Session& session);
 
@@ -163,6 +168,7 @@ class ClientLoop final : public Stage {
   PendingReads pending_reads_;
   Waits waits_;
   Dispatcher dispatcher_;
+  Users users_;
   ChangeDelivery changes_;
   Subscribers subscribers_;
   ClientTracking tracking_;

@@ -124,7 +124,9 @@ uint64_t Dispatcher::next_random() {
 
 // XREAD and others read a stream, or the history of changes if its name begins with `__watch__:`.
 const CommandSpec* Dispatcher::find_row(command::Args args) const {
+  if (command::is_qualified(args[0])) return nullptr;
   const CommandSpec* spec = node_.table.find(args);
+  if (spec != nullptr && has_flag(*spec, command::kFlagChangesUsers)) return nullptr;
   if (spec == nullptr || spec->group != "stream") return spec;
   const CommandSpec* of_history = node_.history_table.find_name(spec->name);
   if (of_history == nullptr) return spec;
@@ -153,11 +155,18 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
     if (row.spec == exec_) error = abort_transaction(session, error);
     return refuse(session, row, error);
   }
+  if (const auto denial = loop_.users().check(session, *row.spec, args))
+    return deny(session, row, *denial);
+  if (needs_current_users(session, row)) {
+    return session.writes_in_flight > 0 ? Verdict::kWait : hold_read(session, row);
+  }
   row.args = qualified_.set(*row.spec, args, database_of(session));
   if (paused(*row.spec, session)) {
     loop_.waits().wait_for_unpause(session);
     return Verdict::kWait;
   }
+  if (logs_in(row) && loop_.users().are_protected() && loop_.waits().delays_login(session))
+    return Verdict::kWait;
   if (queues(session, row)) {
     queue(session, row);
     after_command(session, row);
@@ -215,8 +224,7 @@ std::string Dispatcher::refusal(const Session& session, const Row& row) const {
   std::string error = node_.table.refusal(row.spec, row.args);
   if (!error.empty()) return error;
   const CommandSpec& spec = *row.spec;
-  if (!has_flag(spec, command::kFlagNoAuth) &&
-      must_authenticate(session, context_.config().server.requirepass)) {
+  if (!has_flag(spec, command::kFlagNoAuth) && must_authenticate(session)) {
     return "NOAUTH Authentication required.";
   }
   if (node_.state.loading.active() &&
@@ -255,6 +263,32 @@ Verdict Dispatcher::refuse(Session& session, const Row& row, std::string_view er
   return Verdict::kDone;
 }
 
+Verdict Dispatcher::deny(Session& session, const Row& row, const command::acl::Denial& denial) {
+  if (session.writes_in_flight > 0) return Verdict::kWait;
+  const std::string& user = session.account->user.name;
+  loop_.users().note_denial(session, user, denial);
+  const bool of_option = denial.reason == command::acl::Denial::Reason::kSortOption;
+  const std::string error = (of_option ? "ERR " : "NOPERM ") + denial.text(user);
+  session.watch_refused |= row.spec == watch_;
+  return refuse(session, row, row.spec == exec_ ? abort_transaction(session, error) : error);
+}
+
+// Whether the command must wait for a read point, because this node's users may be outdated. A node
+// that has just started must not pass on the writes of strangers. A user that was just created on
+// another node must be able to log in.
+bool Dispatcher::needs_current_users(const Session& session, const Row& row) const {
+  if (session.input.command_end <= session.read_point.granted_to) return false;
+  if (!logs_in(row)) {
+    const bool changes = row.spec == exec_ || is_write(*row.spec) || row.spec->level >= kUsers;
+    return session.provisional && changes && !queues(session, row);
+  }
+  const size_t name_at = row.spec == auth_ ? 1 : 3;
+  const bool can_ask = node_.state.leader_id.load() != 0 && !node_.state.loading.active() &&
+                       session.input.command_end > session.read_point.refused_to;
+  return can_ask && row.args.size() > name_at + 1 && !lease_covers_view(node_.state, node_.clock) &&
+         !loop_.users().is_right(row.args[name_at], row.args[name_at + 1]);
+}
+
 bool Dispatcher::queues(const Session& session, const Row& row) const {
   return session.transaction.open &&
          std::ranges::find(never_queued_, row.spec) == never_queued_.end();
@@ -269,6 +303,10 @@ Verdict Dispatcher::queue(Session& session, const Row& row) {
   if (transaction.bytes + session.watched.bytes() + bytes >
       context_.config().server.max_command_bytes) {
     return refuse(session, row, "ERR transaction is larger than server.max_command_bytes");
+  }
+  // Failed logins could not be delayed there.
+  if (logs_in(row) && std::exchange(transaction.logs_in, true) && loop_.users().are_protected()) {
+    return refuse(session, row, "ERR a transaction can log in only once");
   }
   if (row.spec->name == "select") {
     const std::optional<int64_t> selected = command::parse_integer(row.args[1]);
@@ -325,6 +363,7 @@ void Dispatcher::send_write(Session& session, const Row& row, uint64_t handled) 
   WriteTarget target{session.slot, session.id, session.silent(), false, row.spec};
   if (runs_script(*row.spec)) {
     target.script = WritingScripts::id_of(row.args);
+    writes_.restrict_scripts(session.account->permissions);
     if (wants_script_arguments(session)) writes_.want_script_arguments();
   }
   ++session.writes_in_flight;
@@ -357,7 +396,6 @@ bool Dispatcher::logs_in(const Row& row) const {
 }
 
 Verdict Dispatcher::run_local(Session& session, const Row& row) {
-  if (logs_in(row) && loop_.waits().delays_login(session)) return Verdict::kWait;
   if (needs_read_point(session, row) && !may_read(session)) return hold_read(session, row);
   if (reads_store(*row.spec)) {
     if (std::string stale = staleness(session); !stale.empty()) return refuse(session, row, stale);

@@ -56,6 +56,8 @@ class Dispatcher {
   bool has_read_enough() const { return read_budget_.empty(); }
   void finish_turn();
 
+  // Null if clients cannot send such a command.
+  const command::CommandSpec* find_row(command::Args args) const;
   WriteBatcher& writes() { return writes_; }
   LocalReader& reader() { return reader_; }
   uint64_t next_random();
@@ -72,14 +74,14 @@ class Dispatcher {
   // Why the session's current state forbids the command; empty if it may run.
   std::string refusal(const Session& session, const Row& row) const;
   Verdict refuse(Session& session, const Row& row, std::string_view error);
+  Verdict deny(Session& session, const Row& row, const command::acl::Denial& denial);
   bool queues(const Session& session, const Row& row) const;
   Verdict queue(Session& session, const Row& row);
   Verdict run_row(Session& session, const Row& row);
   Verdict run_shown(Session& session, const Row& row);
-  const command::CommandSpec* find_row(command::Args args) const;
   Verdict run_read(Session& session, const Row& row);
   template <class Read>
-  Looked read_here(const Read& read);
+  Looked read_here(const Session& session, const Read& read);
   bool wait_for_more(Session& session, const Row& row, size_t reply_at);
   size_t reply_bytes_here() const;
   Verdict run_long_read(Session& session, const Row& row);
@@ -92,7 +94,7 @@ class Dispatcher {
   Verdict run_local(Session& session, const Row& row);
 
   Verdict run_script(Session& session, const Row& row);
-  bool script_wants_to_write(const Row& row);
+  bool script_wants_to_write(const Session& session, const Row& row);
   ScriptNeed need_of_script(const Session& session, const Row& row) const;
   Verdict store_script(Session& session, const Row& row);
   Verdict send_script(Session& session, const Row& row);
@@ -111,6 +113,7 @@ class Dispatcher {
   std::string staleness(const Session& session) const;
   bool may_read(const Session& session) const;
   Verdict hold_read(Session& session, const Row& row);
+  bool needs_current_users(const Session& session, const Row& row) const;
   bool logs_in(const Row& row) const;
   bool paused(const command::CommandSpec& spec, const Session& session) const;
   command::Keyspace keys_of(storage::View& view);

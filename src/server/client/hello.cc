@@ -59,14 +59,12 @@ Hello parse_hello(resp::Protocol current, Args args) {
 }
 
 // Why this HELLO is refused; empty if it is accepted.
-std::string_view refusal(const Session& session, std::string_view requirepass,
-                         const Hello& request) {
+std::string_view refusal(const Session& session, const Users& users, const Hello& request) {
   if (!request.error.empty()) return request.error;
   if (request.user) {
-    return is_right(requirepass, *request.user, request.password) ? std::string_view()
-                                                                  : kWrongPassword;
+    return users.is_right(*request.user, request.password) ? std::string_view() : kWrongPassword;
   }
-  return must_authenticate(session, requirepass) ? kNotAuthenticated : std::string_view();
+  return must_authenticate(session) ? kNotAuthenticated : std::string_view();
 }
 
 void describe_server(ClientContext& client) {
@@ -93,21 +91,20 @@ void describe_server(ClientContext& client) {
 
 void hello(ClientContext& client, Args args) {
   Session& session = client.session();
-  const std::string& requirepass = client.loop().config().server.requirepass;
+  Users& users = client.loop().users();
   const Hello request = parse_hello(session.protocol, args);
-  const std::string_view error = refusal(session, requirepass, request);
-  if (error == kWrongPassword) client.loop().waits().note_failed_login(session);
+  const std::string_view error = refusal(session, users, request);
+  if (request.error.empty() && request.user) users.log_in(session, *request.user, request.password);
   if (!error.empty()) return client.reply().error(error);
-  if (request.user) authenticate(session, requirepass, *request.user, request.password);
   if (request.name) session.name = *request.name;
   session.protocol = request.protocol;
   describe_server(client);
 }
 
 resp::Protocol protocol_after_hello(const Session& session, resp::Protocol current,
-                                    std::string_view requirepass, Args args) {
+                                    const Users& users, Args args) {
   const Hello request = parse_hello(current, args);
-  return refusal(session, requirepass, request).empty() ? request.protocol : current;
+  return refusal(session, users, request).empty() ? request.protocol : current;
 }
 
 }  // namespace kvorum::server

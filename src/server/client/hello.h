@@ -10,10 +10,12 @@
 
 namespace kvorum::server {
 
+class Users;
+
 void hello(ClientContext& client, command::Args args);
 
 // The protocol of the replies after a HELLO with these arguments; `current` if it is refused.
 resp::Protocol protocol_after_hello(const Session& session, resp::Protocol current,
-                                    std::string_view requirepass, command::Args args);
+                                    const Users& users, command::Args args);
 
 }  // namespace kvorum::server

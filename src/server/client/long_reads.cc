@@ -77,6 +77,7 @@ void LongReads::run(LongRead& read) {
     command::Keyspace keys(view, reader_.now(began), splitmix64(random_), misses_.begin(),
                            &reader_.databases());
     keys.set_work_limits(work_limits_of(config));
+    keys.script().user = read.account->restricted();
     unchanged = read_unless_changed(keys, read.watched, limits, read.commands, read.protocol,
                                     reply_bytes_max(config), read.protocols);
     read.hits = keys.hits();

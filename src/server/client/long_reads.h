@@ -36,6 +36,7 @@ struct LongRead {
 
   uint32_t loop = 0;
   SessionReference session;
+  std::shared_ptr<const Account> account;
   std::weak_ptr<const void> client;  // expires when the session ends
   Monotonic since{0};                // when the loop passed it on
 

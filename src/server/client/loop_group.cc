@@ -18,9 +18,15 @@ void LoopGroup::stop() {
   for (auto& loop : loops_) loop->stop();
 }
 
-void LoopGroup::accept(net::Fd socket) {
+void LoopGroup::accept(net::Socket socket) {
   uint64_t id = next_session_id_.fetch_add(1, std::memory_order_relaxed);
   loop_of(id).post(ClientLoop::Accepted{std::move(socket), id});
+}
+
+void LoopGroup::accept_relayed(net::Fd socket, const net::Endpoints& client) {
+  uint64_t id = next_session_id_.fetch_add(1, std::memory_order_relaxed);
+  loop_of(id).post(ClientLoop::Accepted{net::Socket(std::move(socket), nullptr), id,
+                                        std::make_unique<const net::Endpoints>(client)});
 }
 
 // The mailbox needs no limit, because every task belongs to a client that waits for a reply.

@@ -17,8 +17,8 @@ namespace {
 // A loop reports its share when it has changed by this much.
 constexpr size_t kReportEach = 256 << 10;
 
-Holder::Kind kind_of(const Session& session, std::string_view required) {
-  if (must_authenticate(session, required)) return Holder::Kind::kStranger;
+Holder::Kind kind_of(const Session& session) {
+  if (must_authenticate(session)) return Holder::Kind::kStranger;
   return session.no_evict ? Holder::Kind::kProtected : Holder::Kind::kClient;
 }
 
@@ -38,13 +38,12 @@ void MemoryShare::check() {
 
 std::vector<Holder> MemoryShare::holders() const {
   std::vector<Holder> holders;
-  const std::string& required = loop_.config().server.requirepass;
   loop_.sessions.for_each([&](const Session& session) {
     const net::Connection& connection = *session.connection;
     const size_t bytes =
         connection.input_bytes() + connection.output_bytes() + session.transaction.bytes;
     if (bytes == 0 || connection.closed()) return;
-    holders.push_back({session.id, session.slot, kind_of(session, required), bytes});
+    holders.push_back({session.id, session.slot, kind_of(session), bytes});
   });
   return holders;
 }

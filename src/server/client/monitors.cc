@@ -1,9 +1,11 @@
 #include "server/client/monitors.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "server/client/client_loop.h"
 #include "server/client/loop_group.h"
+#include "server/session/authentication.h"
 #include "server/watch/event_text.h"
 
 namespace kvorum::server {
@@ -22,21 +24,30 @@ void Monitors::show(const Session& session, const command::CommandSpec& spec, co
   std::string from = session.address;
   // Redis shows "unix:<path>" here, and "<path>:0" in CLIENT LIST.
   if (from.ends_with(":0")) from = "unix:" + from.substr(0, from.size() - 2);
-  show(session.database, from, args);
+  show(session.database, from, spec, args);
 }
 
-void Monitors::show(uint32_t database, std::string_view from, command::Args args) {
-  auto line = std::make_shared<const std::string>(
-      monitor_line(loop_.node.clock.wall_us(), database, from, args));
+void Monitors::show(uint32_t database, std::string_view from, const command::CommandSpec& spec,
+                    command::Args args) {
+  auto line = std::make_shared<Line>();
+  line->text =
+      monitor_line(loop_.node.clock.wall_us(), database, from, replica::redacted(spec, args));
+  if (!runs_script(spec)) {
+    for (std::string_view key : command::keys_of(spec, args)) line->keys.emplace_back(key);
+  }
   if (loop_.node.loops.size() == 1) return send(*line);
   loop_.node.loops.post_all([line](ClientLoop& loop) { loop.monitors().send(*line); });
 }
 
-void Monitors::send(const std::string& line) {
+void Monitors::send(const Line& line) {
   if (count_ == 0) return;
   loop_.sessions.for_each([&](Session& viewer) {
     if (!viewer.monitor || viewer.closing) return;
-    viewer.connection->out().append(line);
+    const auto is_visible = [&viewer](std::string_view key) { return may_see(viewer, key); };
+    if (line.keys.empty() ? !viewer.account->readable.all
+                          : !std::ranges::all_of(line.keys, is_visible))
+      return;
+    viewer.connection->out().append(line.text);
     output_.check(viewer);
   });
 }

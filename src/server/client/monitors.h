@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <string>
+#include <vector>
 
 #include "command/spec.h"
 #include "server/session/loop_context.h"
@@ -18,10 +19,15 @@ class Monitors {
   void set(Session& session, bool on);
   // Shows a command to the monitors of all loops.
   void show(const Session& session, const command::CommandSpec& spec, command::Args args);
-  void show(uint32_t database, std::string_view from, command::Args args);
+  void show(uint32_t database, std::string_view from, const command::CommandSpec& spec,
+            command::Args args);
 
  private:
-  void send(const std::string& line);
+  struct Line {
+    std::string text;
+    std::vector<std::string> keys;  // none if it may be about any key
+  };
+  void send(const Line& line);
 
   LoopContext& loop_;
   OutputLimits& output_;

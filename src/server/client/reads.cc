@@ -34,11 +34,12 @@ std::string_view refusal_of(const LongRead& read) {
 
 // Calls `read(command::Keyspace&)` on the loop's view.
 template <class Read>
-Dispatcher::Looked Dispatcher::read_here(const Read& read) {
+Dispatcher::Looked Dispatcher::read_here(const Session& session, const Read& read) {
   bool too_long = false;
   const bool whole = reader_.look([&](storage::View& view) {
     command::Keyspace keys = keys_of(view);
     keys.set_work_limits(work_limits_of(context_.config()));
+    keys.script().user = session.account->restricted();
     read_budget_.limit(keys);
     read(keys);
     read_budget_.count(keys);
@@ -57,7 +58,7 @@ Verdict Dispatcher::run_read(Session& session, const Row& row) {
   if (command::admissible(*row.spec, row.args, limits(), reply)) {
     uint64_t hits = 0;
     uint64_t misses = 0;
-    const Looked looked = read_here([&](command::Keyspace& keys) {
+    const Looked looked = read_here(session, [&](command::Keyspace& keys) {
       out.resize(before);
       if (runs_script(*row.spec)) {
         trace_.begin(wants_script_arguments(session));
@@ -91,11 +92,11 @@ Verdict Dispatcher::run_read(Session& session, const Row& row) {
 }
 
 // Tries the script on this node's data, however old they are. Its reply is dropped.
-bool Dispatcher::script_wants_to_write(const Row& row) {
+bool Dispatcher::script_wants_to_write(const Session& session, const Row& row) {
   command::ScriptTrace trace;
   scratch_.clear();
   resp::ReplyWriter dropped(scratch_, resp::Protocol::kResp2, 0);
-  read_here([&](command::Keyspace& keys) {
+  read_here(session, [&](command::Keyspace& keys) {
     keys.script().trace = &trace;
     command::run_read(command::read_of(*row.spec), keys, row.args, dropped);
   });
@@ -123,13 +124,12 @@ bool Dispatcher::wait_for_more(Session& session, const Row& row, size_t reply_at
 // Reads for an EXEC that changes nothing.
 void Dispatcher::read_transaction(ClientContext& client, RunningTransaction running) {
   Session& session = client.session();
-  std::vector<resp::Protocol> protocols =
-      data_protocols(session, context_.config().server.requirepass, running.commands);
+  std::vector<resp::Protocol> protocols = data_protocols(session, loop_.users(), running.commands);
   std::vector<command::Watched> watched = session.watched.take();
   session.unwatch();
   bool unchanged = false;
   uint64_t revision = 0;
-  const Looked looked = read_here([&](command::Keyspace& keys) {
+  const Looked looked = read_here(session, [&](command::Keyspace& keys) {
     revision = keys.view().applied_state().revision;
     unchanged = read_unless_changed(keys, watched, limits(), running, session.protocol,
                                     reply_bytes_here(), protocols);
@@ -182,6 +182,7 @@ bool Dispatcher::pass_on(Session& session, std::unique_ptr<LongRead> read) {
   read->loop = context_.number;
   read->session = session.reference();
   read->client = waits;
+  read->account = session.account;
   read->since = node_.clock.monotonic();
   read->protocol = session.protocol;
   if (!node_.long_reads.post(std::move(read))) return false;

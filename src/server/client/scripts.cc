@@ -34,7 +34,7 @@ Verdict Dispatcher::run_script(Session& session, const Row& row) {
   if (may_be_logged(*row.spec) && writing_scripts_.contains(row.args) &&
       !node_.state.refuses_writes()) {
     const bool sends = pipelined || eventual || writing_scripts_.keeps_writing(row.args) ||
-                       (!may_read(session) && script_wants_to_write(row));
+                       (!may_read(session) && script_wants_to_write(session, row));
     if (sends) return send_script(session, row);
   }
   return pipelined ? Verdict::kWait : run_read(session, row);
@@ -100,6 +100,9 @@ bool Dispatcher::wants_script_arguments(const Session& session) const {
 void Dispatcher::report_scripts(Session& session, const command::ScriptTrace& trace,
                                 const command::ReachedRevision& reached) {
   for (const command::ScriptTrace::LogLine& line : trace.log) log_script_line(line);
+  for (const command::acl::Denial& denial : trace.denials) {
+    loop_.users().note_denial(session, session.account->user.name, denial, "lua");
+  }
   for (const command::ScriptTrace::Call& call : trace.calls) {
     // Scripts have rows of their own for local commands.
     const bool is_ours = !call.spec->group.empty();
@@ -111,7 +114,7 @@ void Dispatcher::report_scripts(Session& session, const command::ScriptTrace& tr
     if (call.args.empty()) continue;
     const std::vector<std::string_view> args(call.args.begin(), call.args.end());
     if (node_.monitors.load(std::memory_order_relaxed) > 0) {
-      loop_.monitors().show(call.database, "lua", args);
+      loop_.monitors().show(call.database, "lua", *call.spec, args);
     }
     if (session.tracking != nullptr) {
       loop_.tracking().note_read(session, *call.spec, args, seen_after(reached, call.changes));

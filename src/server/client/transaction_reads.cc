@@ -63,7 +63,7 @@ EventId last_change(command::Keyspace& keys, std::string_view key) {
   return header && !keys.due(*header) ? header->modified : EventId{};
 }
 
-std::vector<resp::Protocol> data_protocols(const Session& session, std::string_view requirepass,
+std::vector<resp::Protocol> data_protocols(const Session& session, const Users& users,
                                            const std::vector<QueuedCommand>& commands) {
   auto is_hello = [](const QueuedCommand& queued) { return queued.spec->name == "hello"; };
   if (std::ranges::none_of(commands, is_hello)) return {};
@@ -74,7 +74,7 @@ std::vector<resp::Protocol> data_protocols(const Session& session, std::string_v
       protocols.push_back(protocol);
     } else if (is_hello(queued)) {
       const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-      protocol = protocol_after_hello(session, protocol, requirepass, args);
+      protocol = protocol_after_hello(session, protocol, users, args);
     }
   }
   return protocols;

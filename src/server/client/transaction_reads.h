@@ -14,6 +14,8 @@
 
 namespace kvorum::server {
 
+class Users;
+
 // How many bytes of values a transaction that writes would return or rewrite, judged by the current
 // values of its keys. Every member has to wait while it is executed, so there are limits
 // (command/executor.h).
@@ -34,7 +36,7 @@ EventId last_change(command::Keyspace& keys, std::string_view key);
 
 // The protocol of the reply to each command on data. Empty if there is no HELLO among the commands,
 // so that all have the same.
-std::vector<resp::Protocol> data_protocols(const Session& session, std::string_view requirepass,
+std::vector<resp::Protocol> data_protocols(const Session& session, const Users& users,
                                            const std::vector<QueuedCommand>& commands);
 
 // Replaces `running.data_replies` with new replies. Once they take more than `bytes_max` together,

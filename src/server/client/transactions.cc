@@ -134,11 +134,13 @@ void Dispatcher::send_transaction(Session& session, RunningTransaction running,
   ++session.writes_in_flight;
   std::vector<std::vector<std::string>> commands = data_commands(running.commands);
   if (running.scripts.with_arguments) writes_.want_script_arguments();
-  writes_.add_transaction(
-      {session.slot, session.id, session.silent(), true, exec_}, session.protocol,
-      session.watched.take(), commands,
-      data_protocols(session, context_.config().server.requirepass, running.commands),
-      handled_bytes);
+  if (std::ranges::any_of(running.commands,
+                          [](const auto& queued) { return runs_script(*queued.spec); })) {
+    writes_.restrict_scripts(session.account->permissions);
+  }
+  writes_.add_transaction({session.slot, session.id, session.silent(), true, exec_},
+                          session.protocol, session.watched.take(), commands,
+                          data_protocols(session, loop_.users(), running.commands), handled_bytes);
   session.unwatch();
   bool all_on_data = commands.size() == running.commands.size();
   // Tracking needs the commands once the reply has arrived, to note which keys were read.
@@ -206,6 +208,11 @@ bool Dispatcher::continue_transaction(Session& session) {
     std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
     std::string dropped;
     resp::ReplyWriter reply(session.silent() ? dropped : running.reply, session.protocol);
+    // The user may have changed since the command was queued.
+    if (const auto denial = loop_.users().check(session, *queued.spec, args)) {
+      reply.error("NOPERM " + denial->text(session.account->user.name));
+      continue;
+    }
     ClientContext client(session, loop_, *this, node_, reply);
     std::get<command::Local>(queued.spec->handler).run(client, args);
     if (session.deferred) return false;

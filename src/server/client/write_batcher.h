@@ -38,6 +38,7 @@ struct WriteTarget {
   uint64_t blocked = 0;    // not 0: a try of a write that waits (BlockedWrites)
   uint64_t migration = 0;  // not 0: the removal of a key by MIGRATE (Migrations)
   uint64_t script = 0;     // not 0: the script that it runs (WritingScripts)
+  uint64_t deferral = 0;   // not 0: it answers a deferred command (Users)
 };
 
 struct WriteReply {
@@ -76,6 +77,8 @@ class WriteBatcher {
   void set_work_limits(const command::WorkLimits& limits) { building_.set_work_limits(limits); }
   // For the next write: see ScriptTrace::with_arguments.
   void want_script_arguments() { script_arguments_ = true; }
+  // For the next write: see Account::permissions.
+  void restrict_scripts(std::string_view permissions) { building_.restrict_scripts(permissions); }
   void add(const WriteTarget& target, resp::Protocol protocol, command::Args args,
            uint64_t handled_bytes = 0);
   // `protocols` has the protocol of each command's reply. If it is empty, all of them use
@@ -93,6 +96,10 @@ class WriteBatcher {
 
   // The session that waits for an item of a batch in flight.
   const WriteTarget& target(uint64_t batch, size_t item) const;
+  // How long ago a batch in flight was sent.
+  Monotonic age(uint64_t batch) const {
+    return SystemClock().monotonic() - sent_.at(batch - first_sent_).sent_at;
+  }
 
   // If a connection has no writes in flight, all its writes are at or before this one.
   WriteReference answered() const { return {first_sent_ - 1, std::numeric_limits<size_t>::max()}; }
@@ -108,6 +115,7 @@ class WriteBatcher {
     uint64_t handled_bytes = 0;
     bool answered = false;
     replica::BatchOutcome outcome;
+    Monotonic sent_at = SystemClock().monotonic();
   };
 
   static constexpr uint64_t kHandledBytesMax = 8 << 20;

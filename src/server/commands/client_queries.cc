@@ -87,8 +87,9 @@ bool parse_kill_option(ClientContext& client, std::string_view word, std::string
   } else if (same_word(word, "laddr")) {
     options.filter.local_address = value;
   } else if (same_word(word, "user")) {
-    // There is only one user.
-    if (value != "default") return refuse(fmt::format("ERR No such user '{}'", value));
+    if (client.loop().users().find(value) == nullptr)
+      return refuse(fmt::format("ERR No such user '{}'", value));
+    options.filter.user = value;
   } else if (same_word(word, "skipme")) {
     if (!same_word(value, "yes") && !same_word(value, "no")) return refuse("ERR syntax error");
     options.skip_me = same_word(value, "yes");

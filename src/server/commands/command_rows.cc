@@ -1,5 +1,6 @@
 #include "server/commands/command_rows.h"
 
+#include "command/acl/stored_users.h"
 #include "command/families.h"
 #include "script/commands.h"
 
@@ -11,6 +12,8 @@ void add_all_rows(command::CommandTable& table) {
   table.add(connection_commands());
   table.add(client_commands());
   table.add(tracking_commands());
+  table.add(acl_commands());
+  table.add(command::acl::stored_user_commands());
   table.add(config_commands());
   table.add(command_commands());
   table.add(slow_log_commands());

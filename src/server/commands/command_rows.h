@@ -13,6 +13,7 @@ namespace kvorum::server {
 std::span<const command::CommandSpec> connection_commands();
 std::span<const command::CommandSpec> client_commands();
 std::span<const command::CommandSpec> tracking_commands();
+std::span<const command::CommandSpec> acl_commands();
 std::span<const command::CommandSpec> config_commands();
 std::span<const command::CommandSpec> command_commands();
 std::span<const command::CommandSpec> slow_log_commands();

@@ -40,15 +40,14 @@ void echo(ClientContext& client, Args args) {
 
 void auth(ClientContext& client, Args args) {
   if (args.size() > 3) return client.reply().error("ERR syntax error");
-  const std::string& password = client.loop().config().server.requirepass;
-  if (args.size() == 2 && password.empty()) {
+  Users& users = client.loop().users();
+  if (args.size() == 2 && users.find(command::acl::kDefaultUser)->user.any_password) {
     return client.reply().error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
   }
-  std::string_view user = args.size() == 3 ? args[1] : "default";
-  if (!authenticate(client.session(), password, user, args.back())) {
-    client.loop().waits().note_failed_login(client.session());
+  std::string_view user = args.size() == 3 ? args[1] : command::acl::kDefaultUser;
+  if (!users.log_in(client.session(), user, args.back())) {
     return client.reply().error(kWrongPassword);
   }
   client.reply().ok();

@@ -86,7 +86,8 @@ void server_section(Report& report) {
                fmt::format("{}.{}.{}", __GNUC__, __GNUC_MINOR__, __GNUC_PATCHLEVEL__));
   report.field("process_id", getpid());
   report.field("run_id", report.node.identity.run_id);
-  report.field("tcp_port", report.config.server.port);
+  report.field("tcp_port",
+               report.config.server.port != 0 ? report.config.server.port : report.config.tls.port);
   report.field("server_time_usec", report.node.clock.wall_us());
   report.field("uptime_in_seconds", uptime_s);
   report.field("uptime_in_days", uptime_s / 86400);

@@ -24,8 +24,7 @@ constexpr size_t kOptionsAt = 6;
 Args keys_of_migrate(Args args) {
   for (size_t i = kOptionsAt; i < args.size(); ++i) {
     if (same_word(args[i], "keys")) return args.subspan(i + 1);
-    if (same_word(args[i], "auth")) ++i;
-    if (same_word(args[i], "auth2")) i += 2;
+    i += same_word(args[i], "auth") ? 1 : same_word(args[i], "auth2") ? 2 : 0;
   }
   return args.subspan(kKeyAt, 1);
 }

@@ -218,8 +218,12 @@ Names merged(const std::vector<std::vector<std::string>>& answers) {
 
 template <bool kShard>
 void pubsub_channels(ClientContext& client, Args args) {
-  auto list = [pattern = std::string(args.size() > 2 ? args[2] : "")](ClientLoop& loop) {
-    return loop.subscribers().pubsub().channels(pattern, kShard);
+  // The name of a watch contains that of a key.
+  auto list = [pattern = std::string(args.size() > 2 ? args[2] : ""),
+               with_watches = client.session().account->readable.all](ClientLoop& loop) {
+    std::vector<std::string> names = loop.subscribers().pubsub().channels(pattern, kShard);
+    if (!with_watches) std::erase_if(names, is_watch_channel);
+    return names;
   };
   Deferred deferred = client.defer();
   client.node().loops.gather<std::vector<std::string>>(

@@ -16,12 +16,6 @@ namespace {
 using command::Args;
 using command::CommandSpec;
 
-bool unblock(ClientLoop& loop, uint64_t session_id, Unblock how) {
-  return loop.streams().unblock(session_id, how) || loop.replica_waits().unblock(session_id, how) ||
-         loop.blocked_reads().unblock(session_id, how) ||
-         loop.blocked_writes().unblock(session_id, how);
-}
-
 void client_unblock(ClientContext& client, Args args) {
   Unblock how = Unblock::kTimeout;
   if (args.size() > 4) {
@@ -38,10 +32,10 @@ void client_unblock(ClientContext& client, Args args) {
   const auto id = static_cast<uint64_t>(*number);
   ClientLoop& there = client.node().loops.loop_of(id);
   if (&there == &client.loop()) {
-    return client.reply().integer(unblock(there, id, how) ? 1 : 0);
+    return client.reply().integer(there.unblock(id, how) ? 1 : 0);
   }
   there.post_task([deferred = client.defer(), id, how](ClientLoop& loop) {
-    const bool unblocked = unblock(loop, id, how);
+    const bool unblocked = loop.unblock(id, how);
     deferred.reply([&](resp::ReplyWriter& reply) { reply.integer(unblocked ? 1 : 0); });
   });
 }

@@ -26,7 +26,7 @@ const OutputBufferLimit& OutputLimits::of(const Session& session) const {
 }
 
 size_t OutputLimits::unread_bytes_max(const Session& session) const {
-  if (must_authenticate(session, loop_.config().server.requirepass)) return kStrangerOutputMax;
+  if (must_authenticate(session)) return kStrangerOutputMax;
   const uint64_t hard = of(session).hard_bytes;
   return hard > 0 ? hard : std::numeric_limits<size_t>::max();
 }
@@ -44,8 +44,7 @@ void OutputLimits::check(Session& session) {
   bool over = limit.hard_bytes > 0 && unsent > limit.hard_bytes;
   over |= session.over_soft_limit_since &&
           loop_.now() - *session.over_soft_limit_since > std::chrono::seconds(limit.soft_s);
-  over |=
-      unsent > kStrangerOutputMax && must_authenticate(session, loop_.config().server.requirepass);
+  over |= unsent > kStrangerOutputMax && must_authenticate(session);
   if (!over || session.connection->closed()) return;
   log_warning("client {} {} closed: {} bytes unsent are over client-output-buffer-limit",
               session.id, session.address, unsent);

@@ -16,6 +16,7 @@
 #include "config/config.h"
 #include "resp/protocol.h"
 #include "resp/request_parser.h"
+#include "server/session/account.h"
 #include "server/session/subscription.h"
 #include "server/session/tracking_state.h"
 #include "server/session/watched_keys.h"
@@ -46,6 +47,7 @@ struct HandledByTransaction {
 struct QueuedTransaction {
   bool open = false;
   bool broken = false;  // a command was refused when it was queued, so EXEC aborts
+  bool logs_in = false;
   std::vector<QueuedCommand> commands;
   // Selected within the transaction, which comes into effect when it runs.
   std::optional<uint32_t> database = std::nullopt;
@@ -106,8 +108,11 @@ struct Session {
 
   uint32_t database = 0;
 
+  std::shared_ptr<const Account> account;  // before AUTH, that of the default user
   bool authenticated = false;
   bool let_in = false;  // it sent commands while no password was required
+  // It connected while this node did not know yet whether the cluster requires a password.
+  bool provisional = false;
   std::string name;
   std::string library_name;
   std::string library_version;

@@ -9,10 +9,6 @@ constexpr std::string_view kNow = "now";
 
 }  // namespace
 
-bool is_watch_channel(std::string_view name) {
-  return name.starts_with(kWatchPrefix) || name.starts_with(kMarkedPrefix);
-}
-
 Result<WatchChannel> parse_watch_channel(std::string_view name) {
   WatchChannel channel;
   if (name.starts_with(kWatchPrefix)) {

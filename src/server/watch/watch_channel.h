@@ -6,6 +6,7 @@
 
 #include "base/event_id.h"
 #include "base/result.h"
+#include "command/parse.h"
 
 namespace kvorum::server {
 
@@ -18,8 +19,7 @@ struct WatchChannel {
   std::optional<EventId> after;
 };
 
-// Whether `name` is reserved for watches, so that nobody can publish there.
-bool is_watch_channel(std::string_view name);
+using command::is_watch_channel;
 
 // `name` must be reserved for watches. Fails with a message if it is malformed.
 Result<WatchChannel> parse_watch_channel(std::string_view name);

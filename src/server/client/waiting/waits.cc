@@ -42,7 +42,6 @@ bool Waits::delays_login(Session& session) {
     session.login_at.reset();
     return false;
   }
-  if (loop_.config().server.requirepass.empty()) return false;
   if (!loop_.node.failed_logins.slows(session.address, loop_.now())) return false;
   session.login_at = loop_.now() + kLoginDelay;
   wait(session, logins_);

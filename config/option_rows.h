@@ -1,0 +1,28 @@
+// What the files with the rows of the options share.
+#pragma once
+
+#include <cstdint>
+#include <limits>
+#include <vector>
+
+#include "config/options.h"
+
+namespace kvorum::config {
+
+inline constexpr int64_t kMiB = 1 << 20;
+inline constexpr int64_t kGiB = 1 << 30;
+inline constexpr int64_t kTiB = kGiB << 10;
+inline constexpr int64_t kSecondsMax = std::numeric_limits<int32_t>::max();
+inline constexpr int64_t kIntMax = std::numeric_limits<int64_t>::max();
+inline constexpr Change kAtStart = Change::kAtStart;
+inline constexpr Change kAtRunTime = Change::kAtRunTime;
+
+#define FIELD(member) ([](auto& config) -> decltype(auto) { return (config.member); })
+
+using Rows = std::vector<Option>;
+
+void add_http(Rows& rows);
+void add_tls(Rows& rows);
+void check_tls(const Config& config, std::vector<std::string>& errors);
+
+}  // namespace kvorum::config

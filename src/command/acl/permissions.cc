@@ -1,0 +1,174 @@
+#include "command/acl/permissions.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "command/database.h"
+#include "command/introspection/categories.h"
+#include "command/introspection/key_specs.h"
+#include "command/parse.h"
+#include "command/types/sort_options.h"
+
+namespace kvorum::command::acl {
+namespace {
+
+using Reason = Denial::Reason;
+
+std::string_view parent_of(std::string_view name) {
+  return name.substr(0, name.find('|'));
+}
+
+bool rule_names(std::string_view name, const CommandSpec& spec, Args args) {
+  if (name.starts_with('@')) return is_in_category(spec, name);
+  if (name == spec.name || name == parent_of(spec.name)) return true;
+  return parent_of(name) == spec.name && args.size() > 1 &&
+         is_word(args[1], name.substr(spec.name.size() + 1));
+}
+
+bool allows_command(const Selector& selector, const CommandSpec& spec, Args args) {
+  if ((spec.flags & kFlagNoAuth) != 0) return true;
+  for (auto rule = selector.commands.rbegin(); rule != selector.commands.rend(); ++rule) {
+    if (rule_names(std::string_view(*rule).substr(1), spec, args)) return rule->front() == '+';
+  }
+  return selector.all_commands;
+}
+
+// 0 for a command that only learns something about the value, such as its length.
+uint8_t access_in(std::string_view key_flags) {
+  const auto has = [key_flags](std::string_view flag) {
+    return key_flags.find(flag) != std::string_view::npos;
+  };
+  const bool writes = has("insert") || has("update") || has("delete");
+  return static_cast<uint8_t>((has("access") ? kMayRead : 0) | (writes ? kMayWrite : 0));
+}
+
+std::optional<Denial> check_keys(const Patterns& allowed, const CommandSpec& spec, Args args) {
+  // These name the history of changes, which shows each user only the keys that it may read.
+  const bool reads_history = spec.group == "stream" && std::holds_alternative<Local>(spec.handler);
+  if (allowed.all || reads_history) return std::nullopt;
+  size_t position = 0;
+  for (const auto& [key, flags] : flagged_keys_of(spec, args)) {
+    if (!allowed.allow(key, access_in(flags)))
+      return Denial{Reason::kKey, std::string(key), position};
+    ++position;
+  }
+  return std::nullopt;
+}
+
+std::optional<Denial> check_channels(const Patterns& allowed, const CommandSpec& spec, Args args) {
+  if (allowed.all || (spec.flags & kFlagPubSub) == 0) return std::nullopt;
+  const bool publishes = spec.name.ends_with("publish");
+  const bool by_pattern = spec.name == "psubscribe";
+  const bool may_watch = by_pattern || spec.name == "subscribe";
+  if (!publishes && !may_watch && spec.name != "ssubscribe") return std::nullopt;
+  for (size_t i = 1; i < (publishes ? 2 : args.size()); ++i) {
+    // Watches depend on the permissions for keys instead.
+    if (may_watch && is_watch_channel(args[i])) continue;
+    if (by_pattern ? allowed.contain(args[i], kMayBoth) : allowed.allow(args[i], kMayBoth))
+      continue;
+    return Denial{Reason::kChannel, std::string(args[i]), i};
+  }
+  return std::nullopt;
+}
+
+// BY and GET can read any key.
+std::optional<Denial> check_sort_options(const Patterns& allowed, const CommandSpec& spec,
+                                         Args args) {
+  if (!spec.name.starts_with("sort") || allowed.contain("*", kMayRead)) return std::nullopt;
+  std::string unused;
+  resp::ReplyWriter error(unused, resp::Protocol::kResp2);
+  const std::optional<SortOptions> options = parse_sort(args, true, error);
+  if (options && options->by && options->by->is_variable())
+    return Denial{Reason::kSortOption, "BY"};
+  if (options && !options->get.empty()) return Denial{Reason::kSortOption, "GET"};
+  return std::nullopt;
+}
+
+std::optional<Denial> check_selector(const Selector& selector, const CommandSpec& spec, Args args) {
+  if (!allows_command(selector, spec, args))
+    return Denial{Reason::kCommand, std::string(spec.name)};
+  if (auto denial = check_keys(selector.keys, spec, args)) return denial;
+  if (auto denial = check_channels(selector.channels, spec, args)) return denial;
+  return check_sort_options(selector.keys, spec, args);
+}
+
+bool covers_selector(const Selector& now, const Selector& before, const CommandTable& table) {
+  if (!covers(now.keys, before.keys) || !covers(now.channels, before.channels)) return false;
+  const auto kept = [&](const CommandSpec& spec, Args args) {
+    return allows_command(now, spec, args) || !allows_command(before, spec, args);
+  };
+  for (const std::string& rule : before.commands) {
+    const std::string_view name = std::string_view(rule).substr(1);
+    const std::string_view call[] = {parent_of(name), name.substr(name.find('|') + 1)};
+    const CommandSpec* spec = table.find_name(call[0]);
+    if (spec != nullptr && !kept(*spec, call)) return false;
+  }
+  return std::ranges::all_of(table.all_rows(),
+                             [&](const CommandSpec* spec) { return kept(*spec, {}); });
+}
+
+}  // namespace
+
+std::string Denial::text(std::string_view user, bool detailed) const {
+  if (reason == Reason::kCommand)
+    return fmt::format("User {} has no permissions to run the '{}' command", user, object);
+  if (reason == Reason::kSortOption) {
+    return fmt::format("{} option of SORT denied due to insufficient ACL permissions.", object);
+  }
+  const char* kind = reason == Reason::kKey ? "key" : "channel";
+  if (!detailed) return fmt::format("No permissions to access a {}", kind);
+  return fmt::format("User {} has no permissions to access the '{}' {}", user, object, kind);
+}
+
+std::optional<Denial> check(const User& user, const CommandTable& table, const CommandSpec& spec,
+                            Args args) {
+  // The table may have chosen a row that only reads, but rules are about the name that was sent.
+  const CommandSpec& named =
+      spec.name.ends_with("_ro") ? *table.find_name(shown_key(args[0])) : spec;
+  std::optional<Denial> furthest;
+  for (const Selector& selector : user.selectors) {
+    std::optional<Denial> denial = check_selector(selector, named, args);
+    if (!denial) return std::nullopt;
+    if (!furthest || std::tie(denial->reason, denial->position) >
+                         std::tie(furthest->reason, furthest->position)) {
+      furthest = std::move(denial);
+    }
+  }
+  return furthest;
+}
+
+Patterns readable_keys(const User& user, const CommandTable& table) {
+  const std::vector<const CommandSpec*> rows = table.all_rows();
+  Patterns readable;
+  for (const Selector& selector : user.selectors) {
+    const auto reads_values = [&selector](const CommandSpec* spec) {
+      if (!is_in_category(*spec, "@read") || !allows_command(selector, *spec, {})) return false;
+      const std::vector<KeySpec> keys = key_specs_of(*spec);
+      return !keys.empty() && access_in(keys.front().flags) == kMayRead;
+    };
+    if (std::ranges::none_of(rows, reads_values)) continue;
+    if (selector.keys.contain("*", kMayRead)) return {true, {}};
+    for (const Pattern& pattern : selector.keys.some) {
+      if ((pattern.access & kMayRead) != 0)
+        readable.some.push_back({pattern.text, kMayRead, pattern.glob});
+    }
+  }
+  return readable;
+}
+
+bool covers(const Patterns& now, const Patterns& before) {
+  return now.all ||
+         (!before.all && std::ranges::all_of(before.some, [&now](const Pattern& pattern) {
+           return now.contain(pattern.text, pattern.access);
+         }));
+}
+
+bool covers(const User& now, const User& before, const CommandTable& table) {
+  for (size_t i = 0; i < before.selectors.size(); ++i) {
+    const Selector& counterpart = now.selectors[i < now.selectors.size() ? i : 0];
+    if (!covers_selector(counterpart, before.selectors[i], table)) return false;
+  }
+  return true;
+}
+
+}  // namespace kvorum::command::acl

@@ -1,0 +1,22 @@
+// What a user may do. check() decides this for every command, also in transactions and scripts.
+#pragma once
+
+#include <optional>
+
+#include "command/acl/denial.h"
+#include "command/acl/user.h"
+
+namespace kvorum::command::acl {
+
+// `spec` is what `table` has found for the call, whose keys are not qualified. nullopt: allowed.
+std::optional<Denial> check(const User& user, const CommandTable& table, const CommandSpec& spec,
+                            Args args);
+
+// The keys that the user can read with some command.
+Patterns readable_keys(const User& user, const CommandTable& table);
+
+// Whether everything that `before` allows is still allowed. False if that is not obvious.
+bool covers(const Patterns& now, const Patterns& before);
+bool covers(const User& now, const User& before, const CommandTable& table);
+
+}  // namespace kvorum::command::acl

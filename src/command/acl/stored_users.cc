@@ -1,0 +1,97 @@
+#include "command/acl/stored_users.h"
+
+#include "base/feature_level.h"
+#include "command/acl/user.h"
+#include "command/collection/stored.h"
+#include "command/keyspace.h"
+#include "command/parse.h"
+
+namespace kvorum::command::acl {
+namespace {
+
+// Each change makes every client loop read all of them.
+constexpr size_t kUsersMax = 10'000;
+constexpr size_t kUsersBytesMax = 4 << 20;
+
+std::string user_row(std::string_view name) {
+  return std::string(kAfterBodies).append("U").append(name);
+}
+
+// The stored user of this name, or a new one.
+User user_named(Keyspace& keys, const StoredUsers& users, std::string_view name) {
+  if (const auto stored = users.find(name); stored != users.end())
+    return decode_user(stored->second);
+  const uint64_t index = keys.view().applied_state().applied.index.next().value();
+  return {.name = std::string(name), .created = name == kDefaultUser ? 0 : index};
+}
+
+Status set_user(Keyspace& keys, StoredUsers& users, Args args) {
+  return changed_by(user_named(keys, users, args[0]), Rules(args.begin() + 1, args.end()), nullptr)
+      .map([&users](const User& user) { users[user.name] = encode(user); });
+}
+
+Status store_users(Keyspace& keys, const StoredUsers& before, const StoredUsers& users) {
+  size_t bytes = 0;
+  for (const auto& [name, user] : users) bytes += user.size();
+  if (users.size() > kUsersMax || bytes > kUsersBytesMax) {
+    return fail("OOM there may be {} users with {} bytes: remove some with ACL DELUSER", kUsersMax,
+                kUsersBytesMax);
+  }
+  for (const auto& [name, user] : before) {
+    if (!users.contains(name)) keys.erase_element(user_row(name));
+  }
+  for (const auto& [name, user] : users) {
+    const auto old = before.find(name);
+    if (old == before.end() || old->second != user) keys.put_element(user_row(name), user);
+  }
+  return ok();
+}
+
+void change_users(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
+  const std::string_view change = args[1];
+  const StoredUsers before = read_users(keys.view());
+  const bool replaces = change == "REPLACE" || (change == "INITIAL" && before.empty());
+  StoredUsers users = replaces ? StoredUsers() : before;
+  users.emplace(kDefaultUser, encode(open_user()));
+  int64_t removed = 0;
+  for (std::string_view arg : args.subspan(2)) {
+    if (replaces) {
+      User user = decode_user(arg);
+      // The initial users may have logged in already.
+      if (!before.empty()) user.created = user_named(keys, before, user.name).created;
+      users[user.name] = encode(user);
+    }
+    if (change == "REMOVE" && arg != kDefaultUser && users.erase(std::string(arg)) > 0) ++removed;
+  }
+  Status done = change == "SET" ? set_user(keys, users, args.subspan(2)) : ok();
+  if (done) done = store_users(keys, before, users);
+  if (!done) return reply.error(done.error().message);
+  change == "REMOVE" ? reply.integer(removed) : reply.ok();
+}
+
+constexpr CommandSpec kStoredUserRows[] = {
+    {.name = "users",
+     .arity = -3,
+     .flags = kFlagChangesUsers | kFlagNoSlowlog,
+     .handler = Write{change_users},
+     .level = kUsers},
+};
+
+}  // namespace
+
+StoredUsers read_users(storage::View& view) {
+  const std::string prefix = user_row({});
+  StoredUsers users;
+  view.for_each_element(prefix, [&](std::string_view row, std::string_view user) {
+    if (!row.starts_with(prefix)) return false;
+    users.emplace_hint(users.end(), row.substr(prefix.size()), user);
+    return true;
+  });
+  return users;
+}
+
+std::span<const CommandSpec> stored_user_commands() {
+  return kStoredUserRows;
+}
+
+}  // namespace kvorum::command::acl

@@ -1,0 +1,18 @@
+find_package(nlohmann_json REQUIRED)
+
+file(GLOB assets CONFIGURE_DEPENDS dashboard/*.html dashboard/*.css dashboard/*.js)
+set(embedded ${CMAKE_CURRENT_BINARY_DIR}/assets.cc)
+add_custom_command(OUTPUT ${embedded}
+  COMMAND ${CMAKE_COMMAND} "-DASSETS=${assets}" -DOUTPUT=${embedded}
+    -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
+  DEPENDS ${assets} embed.cmake
+  VERBATIM
+)
+set_source_files_properties(${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+kvorum_module(kvorum_http
+  SOURCES api.cc client.cc cross_site.cc json.cc metrics_text.cc node_link.cc request_text.cc
+    routes.cc service.cc ${embedded}
+  DEPENDS kvorum_base kvorum_resp kvorum_net
+)
+target_link_libraries(kvorum_http PRIVATE nlohmann_json::nlohmann_json)

@@ -1,0 +1,32 @@
+// Backend: what the HTTP port needs from its node. Called on the HTTP thread; no call may block.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "net/address.h"
+#include "net/fd.h"
+
+namespace kvorum::http {
+
+// The answers of the probes: see METRICS.md.
+struct Health {
+  bool alive = false;
+  bool ready = false;
+  bool leader = false;
+  bool replica = false;
+};
+
+class Backend {
+ public:
+  using Scraped = std::function<void(const std::string&)>;
+
+  virtual ~Backend() = default;
+  virtual Health health() const = 0;
+  // Calls `done` soon, on the HTTP thread, with the metrics in Prometheus' text format.
+  virtual void scrape(Scraped done) = 0;
+  // Serves RESP on `socket` as if `client` had connected directly.
+  virtual void accept(net::Fd socket, const net::Endpoints& client) = 0;
+};
+
+}  // namespace kvorum::http

@@ -1,0 +1,105 @@
+#include "http/client.h"
+
+#include <utility>
+
+#include "http/cross_site.h"
+#include "http/request_text.h"
+#include "http/routes.h"
+
+namespace kvorum::http {
+
+namespace {
+
+constexpr const char* kContentPolicy =
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+    "img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+constexpr std::pair<std::string_view, int> kStatusOfError[] = {
+    {"NOAUTH ", 401},    {"WRONGPASS ", 401}, {"NOPERM ", 403},      {"DENIED ", 403},
+    {"COMPACTED ", 410}, {"LOADING ", 503},   {"CLUSTERDOWN ", 503}, {"TRYAGAIN ", 503},
+};
+
+}  // namespace
+
+Client::Client(net::EventLoop& loop, net::HttpConnection& connection, Backend& backend,
+               std::span<const std::string> hosts)
+    : connection_(connection),
+      backend_(backend),
+      hosts_(hosts),
+      link_(loop, backend, connection.endpoints(),
+            [this](std::string_view why) { refuse(502, why); }) {}
+
+void Client::on_request(net::HttpRequest request) {
+  const Route* route = find_route(request.path);
+  if (route == nullptr) return refuse(404, "ERR no such route");
+  if (route->access != Access::kAnyHost && !is_own_host(request.header("host"), hosts_)) {
+    return refuse(403, "ERR unknown host name; add it to http.hosts, or use an IP address");
+  }
+  // The site that a link is on cannot read or operate the page that the link opens.
+  const bool follows_link =
+      route->access != Access::kLogin && request.header("sec-fetch-dest") == "document";
+  if (is_cross_site(request) && !follows_link) {
+    return refuse(403, "ERR requests from other web sites are not allowed");
+  }
+  if (std::string_view(route->methods).find(request.method) == std::string_view::npos) {
+    add_header("Allow", route->methods);
+    return refuse(405, fmt::format("ERR wrong method; use {}", route->methods));
+  }
+  if (route->access != Access::kLogin) return route->serve(*this, request);
+  const std::string authorization(request.header("authorization"));
+  log_in(authorization, [this, route, kept = std::move(request)] { route->serve(*this, kept); });
+}
+
+// Every request starts afresh, because a proxy may send those of several users on one connection.
+// Nothing is pipelined behind the login: after a wrong password it would run as the default user.
+void Client::log_in(std::string_view authorization, std::function<void()> then) {
+  Command hello{"HELLO", "3", "SETNAME", "http"};
+  if (!authorization.empty()) {
+    const std::optional<Credentials> given = parse_basic(authorization);
+    if (!given) return refuse(401, "NOAUTH malformed credentials; use HTTP Basic authentication");
+    hello.insert(hello.begin() + 2, {"AUTH", given->user, given->password});
+  }
+  link_.call({Command{"RESET"}, hello}, [this, next = std::move(then)](const resp::Value& value) {
+    if (value.text.starts_with("NOAUTH ")) return refuse(401, "NOAUTH Authentication required.");
+    if (value.is_error()) return pass_error(value, 503);
+    if (value.type == resp::Value::Type::kMap) next();
+  });
+}
+
+void Client::add_common_headers(const char* type) {
+  add_header("Content-Type", type);
+  add_header("Cache-Control", "no-store");
+  add_header("Content-Security-Policy", kContentPolicy);
+  add_header("Cross-Origin-Resource-Policy", "same-origin");
+  add_header("X-Content-Type-Options", "nosniff");
+}
+
+void Client::reply(int status, const char* type, std::string_view body) {
+  add_common_headers(type);
+  connection_.reply(status, body);
+}
+
+void Client::refuse(int status, std::string_view message) {
+  link_.close();
+  if (std::exchange(streaming_, false)) return connection_.end_stream();
+  reply(status, "application/json", json_error(message));
+}
+
+void Client::pass_error(const resp::Value& error, int status) {
+  for (const auto& [word, implied] : kStatusOfError) {
+    if (error.text.starts_with(word)) status = implied;
+  }
+  refuse(status, error.text);
+}
+
+void Client::begin_stream(const char* type) {
+  streaming_ = true;
+  add_common_headers(type);
+  connection_.begin_stream();
+}
+
+void Client::stream(std::string_view bytes) {
+  if (!connection_.stream(bytes)) link_.pause();
+}
+
+}  // namespace kvorum::http

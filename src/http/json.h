@@ -1,0 +1,24 @@
+// Commands and replies as JSON. In both directions, a string holds bytes as the code points 0-255.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "resp/reply_parser.h"
+
+namespace kvorum::http {
+
+using Command = std::vector<std::string>;
+
+// An array of non-empty arrays of strings. Integers count as their digits.
+std::optional<std::vector<Command>> parse_commands(std::string_view json);
+
+std::string json_string(std::string_view bytes);
+// {"error": message}
+std::string json_error(std::string_view message);
+// Maps become objects. Big numbers, infinities and NaN become strings.
+void append_json(std::string& out, const resp::Value& value);
+
+}  // namespace kvorum::http

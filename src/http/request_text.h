@@ -1,0 +1,28 @@
+// Parsers for the untrusted parts of a request that evhttp leaves as text.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace kvorum::http {
+
+struct Credentials {
+  std::string user;
+  std::string password;
+};
+
+// header = "Basic " base64(user ":" password). An empty user means "default".
+std::optional<Credentials> parse_basic(std::string_view header);
+
+// query = name "=" value {"&" name "=" value}, with %xx for any byte and + for a space.
+// Fails if an escape is malformed or a name is repeated.
+using Query = std::map<std::string, std::string>;
+std::optional<Query> parse_query(std::string_view text);
+
+std::string lower_case(std::string_view text);
+// Removes and returns the text before the first separator, or all of it. Drops the separator.
+std::string_view take_until(std::string_view& text, char separator);
+
+}  // namespace kvorum::http

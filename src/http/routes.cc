@@ -1,0 +1,59 @@
+#include "http/routes.h"
+
+#include "http/api.h"
+#include "http/assets.h"
+#include "http/client.h"
+
+namespace kvorum::http {
+
+namespace {
+
+template <bool Health::*Fact>
+void serve_probe(Client& client, const net::HttpRequest&) {
+  const bool holds = client.backend().health().*Fact;
+  client.reply(holds ? 200 : 503, "text/plain", holds ? "yes\n" : "no\n");
+}
+
+void serve_metrics(Client& client, const net::HttpRequest&) {
+  client.backend().scrape([weak = client.weak_from_this()](const std::string& text) {
+    if (const auto waiting = weak.lock()) {
+      waiting->reply(200, "text/plain; version=0.0.4; charset=utf-8", text);
+    }
+  });
+}
+
+void serve_page(Client& client, const net::HttpRequest&) {
+  client.reply(200, "text/html; charset=utf-8", dashboard_html());
+}
+
+void serve_style(Client& client, const net::HttpRequest&) {
+  client.reply(200, "text/css; charset=utf-8", dashboard_css());
+}
+
+void serve_script(Client& client, const net::HttpRequest&) {
+  client.reply(200, "text/javascript; charset=utf-8", dashboard_js());
+}
+
+constexpr Route kRoutes[] = {
+    {"/health", "GET, HEAD, OPTIONS", Access::kAnyHost, serve_probe<&Health::alive>},
+    {"/ready", "GET, HEAD, OPTIONS", Access::kAnyHost, serve_probe<&Health::ready>},
+    {"/leader", "GET, HEAD, OPTIONS", Access::kAnyHost, serve_probe<&Health::leader>},
+    {"/replica", "GET, HEAD, OPTIONS", Access::kAnyHost, serve_probe<&Health::replica>},
+    {"/metrics", "GET, HEAD", Access::kAnyHost, serve_metrics},
+    {"/", "GET, HEAD", Access::kOwnHost, serve_page},
+    {"/dashboard.css", "GET, HEAD", Access::kOwnHost, serve_style},
+    {"/dashboard.js", "GET, HEAD", Access::kOwnHost, serve_script},
+    {"/api/commands", "POST", Access::kLogin, serve_commands},
+    {"/api/events", "GET", Access::kLogin, serve_events},
+};
+
+}  // namespace
+
+const Route* find_route(std::string_view path) {
+  for (const Route& route : kRoutes) {
+    if (route.path == path) return &route;
+  }
+  return nullptr;
+}
+
+}  // namespace kvorum::http

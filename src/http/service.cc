@@ -1,0 +1,40 @@
+#include "http/service.h"
+
+#include <pthread.h>
+
+#include "http/client.h"
+
+namespace kvorum::http {
+
+Service::Service(Backend& backend, net::HttpOptions options, std::vector<std::string> hosts)
+    : hosts_(std::move(hosts)),
+      server_(loop_, std::move(options), [this, &backend](net::HttpConnection& connection) {
+        return std::make_shared<Client>(loop_, connection, backend, hosts_);
+      }) {
+  loop_.host(*this);
+}
+
+Service::~Service() {
+  stop();
+}
+
+void Service::start() {
+  thread_ = std::thread([this] { loop_.run(); });
+  pthread_setname_np(thread_.native_handle(), "http");
+}
+
+void Service::stop() {
+  if (!thread_.joinable()) return;
+  loop_.stop();
+  thread_.join();
+  server_.close();
+}
+
+bool Service::drain() {
+  std::vector<Task> tasks;
+  if (!mailbox_.drain(tasks)) return false;
+  for (const Task& task : tasks) task();
+  return true;
+}
+
+}  // namespace kvorum::http

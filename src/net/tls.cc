@@ -1,0 +1,120 @@
+#include "net/tls.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+#include <algorithm>
+#include <ctime>
+#include <filesystem>
+
+#include "base/check.h"
+#include "net/fd.h"
+
+namespace kvorum::net {
+
+namespace {
+
+// Forward secrecy and authenticated encryption, which all ciphers of TLS 1.3 have.
+constexpr const char* kCiphersOfVersion12 = "ECDHE+AESGCM:ECDHE+CHACHA20";
+
+int64_t expiry_of(const X509* certificate) {
+  tm time{};
+  return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &time) == 1 ? timegm(&time) : 0;
+}
+
+// Opening a pipe could block indefinitely.
+Status require_regular_file(const std::string& path) {
+  std::error_code error;
+  if (std::filesystem::is_regular_file(path, error)) return ok();
+  return fail("can't read {}: {}", path, error ? error.message() : "it is not a regular file");
+}
+
+void set_protocol(SSL_CTX* context, const TlsOptions& options) {
+  SSL_CTX_set_min_proto_version(context, options.version_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
+  SSL_CTX_set_max_proto_version(context, options.version_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
+  SSL_CTX_set_cipher_list(context, kCiphersOfVersion12);
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET);
+  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  // A resumed session would skip the check of the certificate.
+  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(context, 0);
+}
+
+Status load_pair(SSL_CTX* context, const TlsOptions& options) {
+  if (Status s = require_regular_file(options.cert_file); !s) return s;
+  if (Status s = require_regular_file(options.key_file); !s) return s;
+  // OpenSSL would otherwise ask for a passphrase on the terminal.
+  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return -1; });
+  if (SSL_CTX_use_certificate_chain_file(context, options.cert_file.c_str()) != 1) {
+    return fail("can't load the certificate {} ({}): it must be a readable PEM file",
+                options.cert_file, take_tls_error());
+  }
+  if (SSL_CTX_use_PrivateKey_file(context, options.key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
+      SSL_CTX_check_private_key(context) != 1) {
+    return fail("can't load the key {} ({}): it must belong to {} and have no passphrase",
+                options.key_file, take_tls_error(), options.cert_file);
+  }
+  return ok();
+}
+
+Status load_authorities(SSL_CTX* context, const TlsOptions& options) {
+  if (options.verify == TlsVerify::kOff) return ok();
+  if (Status s = require_regular_file(options.ca_file); !s) return s;
+  if (SSL_CTX_load_verify_locations(context, options.ca_file.c_str(), nullptr) != 1) {
+    return fail("can't load the authorities {} ({}): it must be a readable PEM file",
+                options.ca_file, take_tls_error());
+  }
+  const int required = options.verify == TlsVerify::kRequired ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER | required, nullptr);
+  return ok();
+}
+
+}  // namespace
+
+TlsContext::TlsContext() : native_(SSL_CTX_new(TLS_method())) {
+  CHECK(native_ != nullptr, "no TLS context: {}", take_tls_error());
+}
+
+TlsContext::~TlsContext() {
+  SSL_CTX_free(native_);
+}
+
+Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsOptions& options) {
+  ERR_clear_error();
+  std::shared_ptr<const TlsContext> context(new TlsContext());
+  set_protocol(context->native_, options);
+  if (Status s = load_pair(context->native_, options); !s) return tl::unexpected(s.error());
+  if (Status s = load_authorities(context->native_, options); !s) return tl::unexpected(s.error());
+  return context;
+}
+
+int64_t TlsContext::expiry_unix_s() const {
+  int64_t first = expiry_of(SSL_CTX_get0_certificate(native_));
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(native_, &chain);
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    first = std::min(first, expiry_of(sk_X509_value(chain, i)));
+  }
+  return first;
+}
+
+std::optional<int64_t> TlsContext::ca_expiry_unix_s() const {
+  std::optional<int64_t> first;
+  STACK_OF(X509)* authorities = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(native_));
+  for (int i = 0; i < sk_X509_num(authorities); ++i) {
+    const int64_t expiry = expiry_of(sk_X509_value(authorities, i));
+    first = std::min(first.value_or(expiry), expiry);
+  }
+  sk_X509_pop_free(authorities, X509_free);
+  return first;
+}
+
+std::string take_tls_error() {
+  const auto error = ERR_get_error();
+  ERR_clear_error();
+  if (ERR_SYSTEM_ERROR(error)) return errno_text(ERR_GET_REASON(error));
+  const char* reason = ERR_reason_error_string(error);
+  return reason != nullptr ? reason : "unknown error";
+}
+
+}  // namespace kvorum::net

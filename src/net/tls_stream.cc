@@ -1,0 +1,152 @@
+#include "net/tls_stream.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+#include <algorithm>
+#include <array>
+
+#include "base/check.h"
+
+namespace kvorum::net {
+
+namespace {
+
+// An idle stream keeps an output buffer up to this size.
+constexpr size_t kKeptRecordBytesMax = 512;
+// Only reached if the other end provokes alerts and does not read them.
+constexpr size_t kUnsentRecordBytesMax = size_t{1} << 20;
+constexpr size_t kRecordOverheadMax = 32;
+// Clients and peers without TLS would not understand an alert, but they show this line.
+constexpr std::string_view kAnswerToPlainText = "-ERR this port requires TLS\r\n";
+
+// SSL_get_error would blame this stream for an older error. Looking is much cheaper than clearing.
+void forget_tls_errors() {
+  if (ERR_peek_error() != 0) ERR_clear_error();
+}
+
+}  // namespace
+
+const BIO_METHOD* TlsStream::transport() {
+  static const BIO_METHOD* const kMethod = [] {
+    BIO_METHOD* method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "kvorum");
+    CHECK(method != nullptr);
+    BIO_meth_set_read_ex(method, &pull);
+    BIO_meth_set_write_ex(method, &push);
+    BIO_meth_set_ctrl(
+        method, [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
+    return method;
+  }();
+  return kMethod;
+}
+
+int TlsStream::pull(BIO* bio, char* data, size_t size, size_t* done) {
+  std::string_view& input = static_cast<TlsStream*>(BIO_get_data(bio))->input_;
+  *done = input.copy(data, size);
+  input.remove_prefix(*done);
+  BIO_clear_retry_flags(bio);
+  if (*done > 0) return 1;
+  BIO_set_retry_read(bio);
+  return 0;
+}
+
+int TlsStream::push(BIO* bio, const char* data, size_t size, size_t* done) {
+  static_cast<TlsStream*>(BIO_get_data(bio))->output_.append(data, size);
+  *done = size;
+  return 1;
+}
+
+TlsStream::TlsStream(const TlsContext& context, TlsRole role) : ssl_(SSL_new(context.native())) {
+  BIO* bio = BIO_new(transport());
+  CHECK(ssl_ != nullptr && bio != nullptr, "out of memory for a TLS connection");
+  BIO_set_data(bio, this);
+  BIO_set_init(bio, 1);
+  SSL_set_bio(ssl_, bio, bio);
+  if (role == TlsRole::kAccepts) {
+    SSL_set_accept_state(ssl_);
+    awaits_hello_ = true;
+  } else {
+    stopped(SSL_connect(ssl_));
+  }
+}
+
+TlsStream::~TlsStream() {
+  SSL_free(ssl_);
+}
+
+size_t TlsStream::decrypt(std::string_view records, std::span<char> room) {
+  CHECK(room.size() >= records.size() + kRecordBytesMax);
+  if (std::exchange(awaits_hello_, false) && !records.starts_with(char{SSL3_RT_HANDSHAKE})) {
+    output_ = kAnswerToPlainText;
+    failure_ = "the other side sent plain text";
+  }
+  forget_tls_errors();
+  size_t filled = 0;
+  for (input_ = records; !input_.empty() && !ended_ && failure_.empty();) {
+    size_t got = 0;
+    const int result = SSL_read_ex(ssl_, room.data() + filled, room.size() - filled, &got);
+    if (result == 1) {
+      filled += got;
+    } else {
+      stopped(result);
+    }
+    established_ = established_ || SSL_is_init_finished(ssl_) == 1;
+  }
+  input_ = {};
+  if (output_.size() > kUnsentRecordBytesMax) failure_ = "the other side does not read its alerts";
+  return filled;
+}
+
+void TlsStream::stopped(int result) {
+  const int why = SSL_get_error(ssl_, result);
+  if (why == SSL_ERROR_WANT_READ) return;
+  if (why == SSL_ERROR_ZERO_RETURN) {
+    ended_ = true;
+    return;
+  }
+  failure_ = take_tls_error();
+  if (const auto verdict = SSL_get_verify_result(ssl_); verdict != X509_V_OK) {
+    failure_ += fmt::format(" ({})", X509_verify_cert_error_string(verdict));
+  }
+}
+
+// Small pieces share a record, because copying them costs less than a record for each.
+void TlsStream::encrypt(std::span<const iovec> pieces, size_t size) {
+  output_.reserve(output_.size() + size + (size / kRecordBytesMax + 1) * kRecordOverheadMax);
+  std::array<char, kRecordBytesMax> record;
+  size_t filled = 0;
+  for (const iovec& piece : pieces) {
+    std::string_view bytes(static_cast<const char*>(piece.iov_base), std::min(piece.iov_len, size));
+    if (filled == 0 && bytes.size() == size) return write(bytes);
+    size -= bytes.size();
+    while (!bytes.empty()) {
+      const size_t copied = bytes.copy(record.data() + filled, record.size() - filled);
+      bytes.remove_prefix(copied);
+      filled += copied;
+      if (filled == record.size()) write({record.data(), std::exchange(filled, 0)});
+    }
+  }
+  write({record.data(), filled});
+}
+
+void TlsStream::write(std::string_view bytes) {
+  if (bytes.empty() || !failure_.empty()) return;
+  size_t written = 0;
+  if (SSL_write_ex(ssl_, bytes.data(), bytes.size(), &written) != 1) failure_ = take_tls_error();
+}
+
+void TlsStream::finish() {
+  if (!established_ || !failure_.empty()) return;
+  SSL_shutdown(ssl_);
+  forget_tls_errors();
+}
+
+void TlsStream::consume(size_t size) {
+  sent_ += size;
+  if (sent_ < output_.size()) return;
+  sent_ = 0;
+  output_.clear();
+  if (output_.capacity() > kKeptRecordBytesMax) output_.shrink_to_fit();
+}
+
+}  // namespace kvorum::net

@@ -1,0 +1,65 @@
+// Certificates: the node's current TLS contexts. It reloads them when their files or options change
+// and warns before they expire. A context is only ever replaced by one that has loaded completely.
+// Any thread may call it.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "config/config.h"
+#include "net/tls.h"
+
+namespace kvorum::server {
+
+class Certificates {
+ public:
+  struct Expiry {
+    std::string use;  // "clients", "peers" or "http"; with "_ca" for their authorities
+    int64_t unix_s = 0;
+  };
+
+  // Loads what `config` changes. After an error everything stays as it was.
+  Status configure(const Config& config);
+  // Call periodically. Reloads changed files, and warns daily of certificates that expire soon.
+  void look(int64_t now_unix_s);
+
+  // Null where TLS is off.
+  std::shared_ptr<const net::TlsContext> for_clients() const { return current()[kClients]; }
+  std::shared_ptr<const net::TlsContext> for_peers() const { return current()[kPeers]; }
+  std::shared_ptr<const net::TlsContext> for_http() const { return current()[kHttp]; }
+  std::vector<Expiry> expiries() const;
+
+ private:
+  enum Use : uint8_t { kClients, kPeers, kHttp, kUses };
+  using Contexts = std::array<std::shared_ptr<const net::TlsContext>, kUses>;
+
+  struct Source {
+    std::optional<net::TlsOptions> options;
+    // The identities, sizes and times of the files at the last attempt to load, and the last look.
+    std::string tried;
+    std::string seen;
+    std::string error;  // of the last attempt
+  };
+
+  Contexts current() const;
+  void publish(const Contexts& contexts);
+  void reload_if_changed(size_t use);
+  void warn_of_expiries(int64_t now_unix_s) const;
+
+  // Held while files are read. Protects the next two members.
+  std::mutex loading_;
+  std::array<Source, kUses> sources_;
+  int64_t next_warning_unix_s_ = 0;
+
+  // Only held to copy the pointers, so that no loop waits for a disk.
+  mutable std::mutex publishing_;
+  Contexts contexts_;
+};
+
+}  // namespace kvorum::server

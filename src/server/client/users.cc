@@ -1,0 +1,253 @@
+#include "server/client/users.h"
+
+#include <algorithm>
+
+#include "base/feature_level.h"
+#include "command/acl/permissions.h"
+#include "config/read_file.h"
+#include "server/client/client_lines.h"
+#include "server/client/client_loop.h"
+#include "server/client/loop_group.h"
+#include "server/peers.h"
+#include "server/session/authentication.h"
+#include "server/watch/watch_channel.h"
+
+namespace kvorum::server {
+
+namespace acl = command::acl;
+
+Result<acl::StoredUsers> read_users_file(const std::string& path,
+                                         const command::CommandTable& table) {
+  acl::StoredUsers stored;
+  if (path.empty()) return stored;
+  const Result<std::string> text = config::read_file(path);
+  if (!text) return fail("acl.file: {}", text.error().message);
+  if (text->size() > config::kFileBytesMax) {
+    return fail("{} has more than {} bytes: add users with ACL SETUSER", path,
+                config::kFileBytesMax);
+  }
+  const Result<std::vector<acl::User>> users = acl::parse_users(*text, table);
+  if (!users) return fail("{}:{}", path, users.error().message);
+  for (const acl::User& user : *users) stored[user.name] = acl::encode(user);
+  return stored;
+}
+
+// Following the replicated state
+
+void Users::refresh() {
+  const uint64_t version = loop_.node().state.users_version.load();
+  if (version == version_ && loop_.config().server.requirepass == requirepass_) return;
+  acl::StoredUsers stored;
+  LocalReader& reader = dispatcher_.reader();
+  do {
+    reader.finish_turn();  // the version is published before the applied index
+  } while (!reader.look([&stored](storage::View& view) { stored = acl::read_users(view); }));
+  version_ = version;
+  requirepass_ = loop_.config().server.requirepass;
+  replicated_ = !stored.empty();
+  if (!replicated_) stored = loop_.node().initial_users;
+  stored.emplace(acl::kDefaultUser, acl::encode(acl::open_user()));
+  std::erase_if(accounts_,
+                [&stored](const auto& account) { return !stored.contains(account.first); });
+  for (const auto& [name, user] : stored) {
+    if (name == acl::kDefaultUser || stored_[name] != user) accounts_[name] = make_account(user);
+  }
+  stored_ = std::move(stored);
+  const Account& stranger = *find(acl::kDefaultUser);
+  if (loop_.number() == 0)
+    loop_.node().peers.set_users_required(!stranger.is_open() || stranger.restricted() != nullptr);
+  update_sessions();
+}
+
+std::shared_ptr<const Account> Users::make_account(std::string_view stored) const {
+  auto account = std::make_shared<Account>();
+  acl::User& user = account->user = acl::decode_user(stored);
+  account->readable = acl::readable_keys(user, loop_.node().table);
+  if (!user.is_unrestricted()) {
+    account->permissions =
+        acl::encode({.name = user.name, .enabled = true, .selectors = user.selectors});
+  }
+  if (user.name == acl::kDefaultUser && !requirepass_.empty()) {
+    user.any_password = false;
+    user.password_hashes.push_back(acl::hash_password(requirepass_));
+  }
+  return account;
+}
+
+void Users::update_sessions() {
+  std::map<std::shared_ptr<const Account>, bool> has_lost;
+  loop_.sessions().for_each([&](Session& session) {
+    const std::shared_ptr<const Account> before = session.account;
+    std::shared_ptr<const Account> now = find(before->user.name);
+    if (now == before) return;
+    if (now != nullptr && now->user.created != before->user.created) now = nullptr;
+    session.account = now != nullptr ? now : std::make_shared<const Account>();
+    const auto [lost, first] = has_lost.emplace(before, true);
+    if (first && now != nullptr)
+      lost->second = !acl::covers(now->user, before->user, loop_.node().table);
+    const bool intruded = session.provisional && must_authenticate(session);
+    if (!lost->second && !intruded) return;
+    session.transaction.broken |= session.transaction.open;
+    loop_.unblock(session.id, Unblock::kError);
+    if (now != nullptr && may_keep_listening(session, *before)) return;
+    // It may be waiting for the reply to this very change.
+    session.closing = true;
+    if (!session.deferred) session.close_now();
+  });
+}
+
+bool Users::may_keep_listening(const Session& session, const Account& before) const {
+  const bool sees_less = !acl::covers(session.account->readable, before.readable);
+  const auto allowed = [&](std::string_view command, std::string_view name) {
+    const std::string_view args[] = {command, name};
+    return is_admitted(session) && !check(session, *loop_.node().table.find_name(command), args);
+  };
+  const auto all_allowed = [&](std::string_view command,
+                               const Session::Subscriptions& subscriptions) {
+    return std::ranges::all_of(subscriptions,
+                               [&](const auto& each) { return allowed(command, each.first); });
+  };
+  const bool keeps_copies =
+      session.tracking != nullptr ||
+      std::ranges::any_of(session.patterns, [](const auto& each) { return each.second.watch; });
+  return !(sees_less && keeps_copies) && (!session.monitor || allowed("monitor", {})) &&
+         all_allowed("subscribe", session.channels) &&
+         all_allowed("psubscribe", session.patterns) &&
+         all_allowed("ssubscribe", session.shard_channels);
+}
+
+// Logging in
+
+std::shared_ptr<const Account> Users::find(std::string_view name) const {
+  const auto found = accounts_.find(name);
+  return found == accounts_.end() ? nullptr : found->second;
+}
+
+bool Users::are_protected() const {
+  return accounts_.size() > 1 || !find(acl::kDefaultUser)->is_open();
+}
+
+// Whether this node has caught up with a leader since it was started.
+bool Users::knows_the_cluster() const {
+  const replica::NodeState& state = loop_.node().state;
+  return !state.loading.active() &&
+         (state.up_to_date_ns.load() != 0 || state.lease_until_ns.load() != 0);
+}
+
+void Users::admit(Session& session) {
+  session.account = find(acl::kDefaultUser);
+  session.authenticated = session.let_in = false;
+  session.provisional = true;
+  confirm(session);
+}
+
+void Users::confirm(Session& session) {
+  const bool settles = session.provisional && knows_the_cluster();
+  refresh();
+  if (settles) {
+    session.provisional = false;
+    session.authenticated |= session.account->is_open();
+  }
+  session.let_in |= !session.provisional && session.account->is_open();
+}
+
+// An unknown name takes as long as a wrong password.
+bool Users::is_right(std::string_view name, std::string_view password) const {
+  const std::shared_ptr<const Account> account = find(name);
+  return account != nullptr ? account->user.accepts(password) : acl::User().accepts(password);
+}
+
+bool Users::log_in(Session& session, std::string_view name, std::string_view password) {
+  if (!is_right(name, password)) {
+    loop_.waits().note_failed_login(session);
+    note_denial(session, name, {acl::Denial::Reason::kLogin, "AUTH"});
+    return false;
+  }
+  const std::shared_ptr<const Account> before = std::exchange(session.account, find(name));
+  // That `default` accepts any password may be outdated.
+  if (!session.account->is_open() || name != acl::kDefaultUser) session.provisional = false;
+  session.authenticated = !session.provisional;
+  session.parser.set_authenticated(true);
+  // Otherwise it would escape a revocation for the previous user.
+  if (session.subscribed() || session.monitor)
+    session.closing |= !may_keep_listening(session, *before);
+  return true;
+}
+
+// Permissions
+
+std::optional<acl::Denial> Users::check(const Session& session, const command::CommandSpec& spec,
+                                        command::Args args) const {
+  const acl::User* user = session.account->restricted();
+  if (user == nullptr) return std::nullopt;
+  std::optional<acl::Denial> denial = acl::check(*user, loop_.node().table, spec, args);
+  if (denial || spec.name != "subscribe") return denial;
+  for (std::string_view name : args.subspan(1)) {
+    if (!is_watch_channel(name)) continue;
+    const Result<WatchChannel> watch = parse_watch_channel(name);
+    if (watch && !may_see(session, command::qualify(0, watch->target))) {
+      return acl::Denial{acl::Denial::Reason::kKey, std::string(watch->target)};
+    }
+  }
+  return std::nullopt;
+}
+
+void Users::note_denial(const Session& session, std::string_view user, const acl::Denial& denial,
+                        std::string_view context) {
+  constexpr std::string_view kReasons[] = {"command", "key", "channel", "key", "auth"};
+  constexpr size_t kBytesMax = 1024;
+  constexpr size_t kQueuedMax = 10'000;
+  if (denials_queued_.load() >= kQueuedMax) return;
+  if (context.empty()) context = session.transaction.open ? "multi" : "toplevel";
+  const std::string client = client_line(session, loop_.now(), {});
+  AclLog::Entry entry{kReasons[static_cast<size_t>(denial.reason)],
+                      context,
+                      denial.object.substr(0, kBytesMax),
+                      std::string(user.substr(0, kBytesMax)),
+                      client.substr(0, std::min(kBytesMax, client.size() - 1)),
+                      loop_.node().clock.wall_ms()};
+  denials_queued_.fetch_add(1);
+  auto add = [this, entry = std::move(entry)](ClientLoop& first) {
+    denials_queued_.fetch_sub(1);
+    first.node().diagnostics.acl_log().add(entry, first.config().acl.log_max_entries);
+  };
+  loop_.number() == 0 ? add(loop_) : loop_.node().loops.loop(0).post_task(std::move(add));
+}
+
+// Changes
+
+void Users::send_initial() {
+  if (replicated_ || loop_.node().initial_users.empty()) return;
+  std::vector<std::string_view> args{"users", "INITIAL"};
+  for (const auto& [name, user] : loop_.node().initial_users) args.push_back(user);
+  dispatcher_.writes().add({}, resp::Protocol::kResp2, args);
+}
+
+void Users::look_after() {
+  refresh();
+  const replica::NodeState& state = loop_.node().state;
+  const bool may_write =
+      knows_the_cluster() && state.feature_level.load() >= kUsers && !state.refuses_writes();
+  if (may_write && loop_.now() >= next_try_) {
+    next_try_ = loop_.now() + std::chrono::seconds(1);
+    send_initial();
+  }
+}
+
+void Users::change(ClientContext& client, std::string_view kind,
+                   const std::vector<std::string>& words) {
+  if (loop_.node().state.refuses_writes()) return client.reply().error(kNoSpace);
+  std::vector<std::string_view> args{"users", kind};
+  args.insert(args.end(), words.begin(), words.end());
+  size_t bytes = 0;
+  for (const std::string& word : words) bytes += sizeof(word) + word.size();
+  if (bytes > kWriteBytesMax) return client.reply().error(kTooLongToWrite);
+  send_initial();
+  Session& session = client.session();
+  session.defer();
+  dispatcher_.writes().add(
+      {.slot = session.slot, .session_id = session.id, .deferral = session.deferral},
+      session.protocol, args);
+}
+
+}  // namespace kvorum::server

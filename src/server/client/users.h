@@ -1,0 +1,79 @@
+// Users: a client loop's copy of the replicated users. It gives each session its account, and ends
+// what a session may no longer do. Used by the loop's thread only.
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "command/acl/denial.h"
+#include "command/acl/stored_users.h"
+#include "server/client/client_context.h"
+#include "server/session/account.h"
+
+namespace kvorum::server {
+
+// The users in a file, encoded. None if `path` is empty.
+Result<command::acl::StoredUsers> read_users_file(const std::string& path,
+                                                  const command::CommandTable& table);
+
+class Users {
+ public:
+  Users(ClientLoop& loop, Dispatcher& dispatcher) : loop_(loop), dispatcher_(dispatcher) {}
+
+  // Call this before commands run or changes are delivered. Cheap if nothing has changed.
+  void refresh();
+  // Call this regularly.
+  void look_after();
+
+  using Accounts = std::map<std::string, std::shared_ptr<const Account>, std::less<>>;
+  const Accounts& all() const { return accounts_; }
+  // Without this node's server.requirepass.
+  const command::acl::StoredUsers& stored() const { return stored_; }
+  // Null if there is no such user.
+  std::shared_ptr<const Account> find(std::string_view name) const;
+  // Whether there is a password that could be guessed.
+  bool are_protected() const;
+
+  // For a new connection, and after RESET.
+  void admit(Session& session);
+  // Before its commands run.
+  void confirm(Session& session);
+  bool is_right(std::string_view name, std::string_view password) const;
+  bool log_in(Session& session, std::string_view name, std::string_view password);
+
+  // nullopt if the session may run the command. Keys are not qualified.
+  std::optional<command::acl::Denial> check(const Session& session,
+                                            const command::CommandSpec& spec,
+                                            command::Args args) const;
+  // For ACL LOG. `context` is a literal; by default it follows from the session.
+  void note_denial(const Session& session, std::string_view user,
+                   const command::acl::Denial& denial, std::string_view context = {});
+
+  // Sends a command of command/acl/stored_users.h, and replies once it is applied.
+  void change(ClientContext& client, std::string_view kind, const std::vector<std::string>& words);
+
+ private:
+  std::shared_ptr<const Account> make_account(std::string_view stored) const;
+  void update_sessions();
+  bool may_keep_listening(const Session& session, const Account& before) const;
+  bool knows_the_cluster() const;
+  void send_initial();
+
+  ClientLoop& loop_;
+  Dispatcher& dispatcher_;
+  // What the accounts were made of.
+  std::optional<uint64_t> version_;
+  std::string requirepass_;
+  command::acl::StoredUsers stored_;
+  bool replicated_ = false;  // otherwise they are the initial ones
+
+  Accounts accounts_;
+  Monotonic next_try_{0};                  // to replicate the initial users
+  std::atomic<size_t> denials_queued_{0};  // on their way to loop 0
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,161 @@
+# For `promtool test rules`. Each series is healthy for 30 minutes, and then shows one problem.
+rule_files:
+  - ../../tools/monitoring/alerts.yml
+
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="kvorum"}', values: 1x30 0x30}
+    alert_rule_test:
+      - {alertname: KvorumNodeDown, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumNodeDown", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="kvorum"}', values: 1x30 1x30}
+      - {series: 'kvorum_raft_has_leader', values: 1x30 0x30}
+    alert_rule_test:
+      - {alertname: KvorumNoLeader, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumNoLeader", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_ready', values: 1x30 0x30}
+    alert_rule_test:
+      - {alertname: KvorumNotReady, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumNotReady", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_unresponsive_parts', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: KvorumNodeStuck, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumNodeStuck", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_raft_members{kind="voter"}', values: 3x30 1x30}
+    alert_rule_test:
+      - {alertname: KvorumTooFewVoters, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumTooFewVoters", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_raft_term', values: 2x30 2+1x30}
+    alert_rule_test:
+      - {alertname: KvorumFrequentElections, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumFrequentElections", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_raft_member_lag_entries', values: 50x30 50000x30}
+    alert_rule_test:
+      - {alertname: KvorumMemberLags, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumMemberLags", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_disk_free_bytes', values: 9e9x30 4e9x30}
+      - {series: 'kvorum_disk_used_bytes', values: 4e9x30 4e9x30}
+    alert_rule_test:
+      - {alertname: KvorumDiskLow, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumDiskLow", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_writes_refused', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: KvorumWritesRefused, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumWritesRefused", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_fsync_duration_seconds_bucket{le="0.01"}', values: 0+60x30 1800x30}
+      - {series: 'kvorum_fsync_duration_seconds_bucket{le="2"}', values: 0+60x61}
+      - {series: 'kvorum_fsync_duration_seconds_bucket{le="+Inf"}', values: 0+60x61}
+    alert_rule_test:
+      - {alertname: KvorumSlowDisk, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumSlowDisk", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_commit_duration_seconds_bucket{le="0.01"}', values: 0+60x30 1800x30}
+      - {series: 'kvorum_commit_duration_seconds_bucket{le="2"}', values: 0+60x61}
+      - {series: 'kvorum_commit_duration_seconds_bucket{le="+Inf"}', values: 0+60x61}
+    alert_rule_test:
+      - {alertname: KvorumSlowCommits, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumSlowCommits", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_clients', values: 50x30 95x30}
+      - {series: 'kvorum_clients_max', values: 100x30 100x30}
+    alert_rule_test:
+      - {alertname: KvorumTooManyClients, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumTooManyClients", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_watchers_dropped_total', values: 3x30 3+1x30}
+    alert_rule_test:
+      - {alertname: KvorumWatchersDropped, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumWatchersDropped", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_errors_total{error="WRONGPASS"}', values: 0+1x30 30+60x30}
+    alert_rule_test:
+      - {alertname: KvorumFailedLogins, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumFailedLogins", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_certificate_expiry_timestamp_seconds', values: 1212000x30 1212000x30}
+    alert_rule_test:
+      - {alertname: KvorumCertificateExpires, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumCertificateExpires", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]

@@ -1,0 +1,233 @@
+// Uses the dashboard as an operator would. dashboard_test.py runs this file and owns the nodes.
+'use strict';
+
+const assert = require('node:assert/strict');
+const readline = require('node:readline');
+const Redis = require('ioredis');
+const {chromium} = require('playwright-core');
+
+const WAIT_MS = 45000;
+const SIZES = {phone: {width: 390, height: 844}, desktop: {width: 1360, height: 900}};
+const MARKUP = '<img src=x onerror=alert(1)>';
+
+const [executablePath, screenshotFolder] = process.argv.slice(2);
+const answers = readline.createInterface({input: process.stdin})[Symbol.asyncIterator]();
+const nodes = [];  // The page and the client are connected to the first one.
+let page;
+let redis;
+
+async function ask(...words) {
+  console.log(`@${words.join(' ')}`);
+  return JSON.parse((await answers.next()).value);
+}
+
+const see = (selector, hasText) => page.locator(selector, {hasText}).first().waitFor();
+const press = (selector, name) => page.locator(selector).getByRole('button', {name}).click();
+const row = (node) => `#members tr:has-text("${node.id}")`;
+
+async function screenshots(name) {
+  if (!screenshotFolder) return;
+  for (const [size, viewport] of Object.entries(SIZES)) {
+    await page.setViewportSize(viewport);
+    await page.evaluate(() => scrollTo(0, 0));
+    for (const colorScheme of ['dark', 'light']) {
+      await page.emulateMedia({colorScheme});
+      const path = `${screenshotFolder}/${name}-${size}-${colorScheme}.png`;
+      await page.screenshot({path, fullPage: true});
+    }
+  }
+}
+
+async function find(pattern, db = '0') {
+  await page.fill('#keys [name=db]', db);
+  await page.fill('#keys [name=pattern]', pattern);
+  await press('#keys', 'Find');
+}
+
+async function act(selector, label) {
+  await press(selector, label);
+  await press('#confirm', label);
+}
+
+// Repeats `write` until the promise is settled.
+async function writeUntil(promise, write) {
+  let settled = false;
+  const pause = () => new Promise((resolve) => setTimeout(resolve, 100));
+  const writing = async () => {
+    while (!settled) await write().then(pause);
+  };
+  await Promise.all([promise.finally(() => settled = true), writing()]);
+}
+
+async function showsMembersAndPlots() {
+  await see('#verdict', 'Healthy: all 3 members');
+  for (const node of nodes) await see(row(node), /B used.*B free/);
+  await see('#watchers', /Connected1/);
+  const titles = ['Log entries', 'Command', 'Commit', 'Fsync', 'Apply', 'Watch delivery'];
+  const plotted = titles.map((title) => see('figure', new RegExp(`^${title}(?!s).*peak (?!0 )`)));
+  await writeUntil(Promise.all(plotted), () => redis.incr('visits'));
+  await redis.pipeline().config('SET', 'slowlog-log-slower-than', 0).echo(MARKUP)
+      .config('SET', 'slowlog-log-slower-than', 1000000).exec();
+  await see('#slow', MARKUP);
+}
+
+async function browsesEveryType() {
+  const cases = [
+    [['SET', 'grüße', 'schön', 'EX', 9000], /expires in .*schön/],
+    [['HSET', 'services', 'error', 'none'], 'errornone'],
+    [['RPUSH', 'jobs', ...Array(150).keys()], '100 of 150 elements'],
+    [['SADD', 'regions', 'north'], 'north'],
+    [['ZADD', 'scores', 1.5, 'anna'], 'anna1.5'],
+    [['XADD', 'orders', '7-1', 'item', 'tea'], '7-1item tea'],
+    [['SET', MARKUP, MARKUP], MARKUP],
+  ];
+  for (const [command] of cases) await redis.call(...command);
+  await redis.copy('regions', 'elsewhere', 'DB', 1);
+  await find('*', '1');
+  await see('#keys', 'elsewhere');
+  await find('*');
+  for (const [[, key], shown] of cases) {
+    await press('#keys', key);
+    await see('#key > .content', shown);
+  }
+  await see('#changes', MARKUP);
+  assert.equal(await page.locator('img').count(), 0);
+}
+
+async function watchesExactlyOneBinaryKey() {
+  const key = Buffer.from('conf\xff*', 'latin1');
+  await redis.set(key, 'first');
+  await find('*');
+  await press('#keys', 'conf\\xff*');
+  await press('#key', 'Watch');
+  await see('#key-changes', 'Waiting for changes');
+  await redis.set(Buffer.from('conf\xffx', 'latin1'), 'unrelated');
+  await redis.set(key, 'second');
+  await see('#key pre', 'second');
+  await see('#key-changes', 'second');
+  assert.equal(await page.locator('#key-changes tbody tr').count(), 1);
+  await screenshots('healthy');
+  await press('#key', 'Stop watching');
+}
+
+async function boundsTheFeed() {
+  const pairs = (count) => Array.from({length: count}, (_, i) => [`bulk:${i}`, 'x'.repeat(200)]);
+  await redis.mset(pairs(300).flat());
+  await see('#changes', 'bulk:299');
+  assert.equal(await page.locator('#changes tbody tr').count(), 100);
+  await writeUntil(see('#changes', 'left out'), () => redis.mset(pairs(2000).flat()));
+  await writeUntil(see('#changes', 'calm'), () => redis.set('state', 'calm'));
+  await find('bulk:*');
+  await see('#keys', 'Next page');
+  const first = await page.locator('#keys code').first().textContent();
+  await press('#keys', 'Next page');
+  await page.locator('#keys').getByText(first, {exact: true}).waitFor({state: 'detached'});
+}
+
+async function runsActionsAfterConfirmation() {
+  await press(row(nodes[1]), 'Remove');
+  await press('#confirm', 'Cancel');
+  assert.equal(await page.textContent('#outcome'), '');
+  await act('#members', 'Back up');
+  await see('#outcome.good', 'RAFT BACKUP');
+  assert.equal(await ask('backups', 0), 1);
+  const learner = await ask('join');
+  await act(row(learner), 'Promote');
+  await see('#outcome.good', 'RAFT PROMOTE');
+  await see(`${row(learner)} .badge`, 'voter');
+  await act(row(learner), 'Remove');
+  await see('#outcome.good', 'RAFT REMOVE');
+  await page.locator(row(learner)).waitFor({state: 'detached'});
+}
+
+async function followsATransferAndAFailOver() {
+  const target = nodes[await ask('leader') === 1 ? 2 : 1];
+  await act(row(target), 'Make leader');
+  await see(`${row(target)} .badge`, 'leader');
+  await ask('kill', target.index);
+  await see(`${row(nodes[await ask('leader')])} .badge`, 'leader');
+  await see('#verdict', `${target.port} is not answering`);
+  await redis.set('state', 'failed over');
+  await see('#changes', 'failed over');
+}
+
+async function reportsOutagesAndRecovers() {
+  await ask('kill', 1);
+  await ask('kill', 2);
+  await see('#verdict', 'No leader');
+  await find('stat*');
+  await press('#keys', 'state');
+  await see('#key', /may be out of date.*failed over/s);
+  await screenshots('no-leader');
+  redis.disconnect();
+  await ask('kill', 0);
+  await see('#verdict', 'This node does not answer');
+  await see('#members.stale', nodes[1].id);
+  for (const node of nodes) await ask('start', node.index);
+  await ask('leader');
+  await redis.connect();
+  await redis.set('state', 'recovered');
+  await see('#changes', 'recovered');
+  await see('#verdict', 'Healthy');
+}
+
+async function limitsARestrictedUser() {
+  const rules = ['~app:*', '&*', '+@read', '+@pubsub', '+@connection', '+info'];
+  await redis.acl('SETUSER', 'viewer', 'on', '>sésame', ...rules);
+  await redis.acl('SETUSER', 'default', 'resetpass', '>secret');
+  await page.fill('#login [name=user]', 'viewer');
+  await page.fill('#login [name=password]', 'wrong');
+  await press('#login', 'Log in');
+  await see('#login', 'Wrong user or password');
+  await screenshots('login');
+  await page.fill('#login [name=password]', 'sésame');
+  await press('#login', 'Log in');
+  await see('#slow', 'No permission');
+  await see('#key', 'No permission');
+  await see('#changes', 'Waiting for changes');
+  await redis.mset('private', 'hidden', 'app:mode', 'visible');
+  await see('#changes', 'visible');
+  assert.doesNotMatch(await page.textContent('#changes'), /private/);
+  await act('#members', 'Back up');
+  await see('#outcome.bad', 'No permission');
+  await press('header', 'Log out');
+  await see('#login', 'Password');
+}
+
+const STEPS = [
+  showsMembersAndPlots, browsesEveryType, watchesExactlyOneBinaryKey, boundsTheFeed,
+  runsActionsAfterConfirmation, followsATransferAndAFailOver, reportsOutagesAndRecovers,
+  limitsARestrictedUser,
+];
+
+async function main() {
+  while (nodes.length < 3) nodes.push(await ask('join'));
+  redis = new Redis(nodes[0].port, '127.0.0.1');
+  const args = ['--disable-gpu', '--disable-quic', '--disable-background-networking'];
+  const browser = await chromium.launch({executablePath, args});
+  page = await browser.newPage({viewport: SIZES.desktop});
+  page.setDefaultTimeout(WAIT_MS);
+  const errors = [];
+  page.on('pageerror', (error) => errors.push(error.stack));
+  page.on('console', (message) => {
+    if (message.text().includes('Content Security Policy')) errors.push(message.text());
+  });
+  try {
+    await page.goto(`http://127.0.0.1:${nodes[0].http}/`);
+    for (const step of STEPS) {
+      await step();
+      assert.deepEqual(errors, []);
+      console.log(`ok   ${step.name}`);
+    }
+  } catch (error) {
+    console.log(`--- the page\n${await page.innerText('body')}\n--- end`, errors);
+    throw error;
+  } finally {
+    await browser.close();
+  }
+}
+
+main().then(() => process.exit(0), (error) => {
+  console.log(`FAIL ${error.stack}`);
+  process.exit(1);
+});

@@ -1,0 +1,80 @@
+#!/usr/bin/env python3
+"""Drives the dashboard of a real cluster in headless Chromium. The checks are in dashboard_test.js,
+which asks this script to add, kill and restart nodes."""
+
+import argparse
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent / "clients"), str(HERE.parent / "cluster")]
+import harness  # noqa: E402
+from nodes import Cluster  # noqa: E402
+
+# The browser competes with the nodes for the CPU, which must not cause elections.
+ARGUMENTS = ["--raft.election-timeout-ms", "1500"]
+
+
+class Requests:
+    """The browser test prints `@<method> <numbers>` and reads the result as a line of JSON."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+
+    def join(self):
+        http = harness.free_port()
+        node = self.cluster.join(arguments=[*ARGUMENTS, "--http.port", str(http)])
+        size = len(self.cluster.nodes)
+        self.cluster.wait_members(size, learners=1 - size % 2)
+        return {"index": size - 1, "id": str(node.id), "port": node.port, "http": http}
+
+    def leader(self):
+        return self.cluster.nodes.index(self.cluster.wait_leader())
+
+    def kill(self, index):
+        self.cluster.nodes[index].kill()
+
+    def start(self, index):
+        self.cluster.nodes[index].start()
+
+    def backups(self, index):
+        return len(list(self.cluster.nodes[index].folder.glob("**/backup-*Z")))
+
+
+def main():
+    arguments = argparse.ArgumentParser(description=__doc__)
+    arguments.add_argument("--screenshots", default="", help="a folder to save screenshots in")
+    options = arguments.parse_args()
+    harness.require_program("node")
+    harness.require_program("chromium")
+    modules = os.environ.get("KVORUM_NODE_MODULES", harness.ROOT / "build/clients/node_modules")
+    if not os.path.isdir(os.path.join(modules, "playwright-core")):
+        harness.missing("playwright-core")
+    with Cluster(size=0, proxied=False) as cluster:
+        requests = Requests(cluster)
+        test = subprocess.Popen(
+            ["node", HERE / "dashboard_test.js", shutil.which("chromium"), options.screenshots],
+            text=True,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            preexec_fn=harness.die_with_parent,
+            env={**os.environ, "NODE_PATH": os.path.abspath(modules)},
+        )
+        for line in test.stdout:
+            if line.startswith("@"):
+                method, *numbers = line[1:].split()
+                result = getattr(requests, method)(*map(int, numbers))
+                print(json.dumps(result), file=test.stdin, flush=True)
+            else:
+                print(line, end="", flush=True)
+        if test.wait() != 0:
+            cluster.show_logs()
+        return test.returncode
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,70 @@
+#!/usr/bin/env python3
+"""HAProxy, with the configuration in tools/monitoring, follows the leader through a fail-over and
+sends clients only to nodes that are ready."""
+
+from monitoring import WAIT_SECONDS, adapt, empty_cluster, eventually, harness, join_three, program
+
+HAPROXY = "/usr/sbin/haproxy"
+
+
+def call(port, *command):
+    with harness.Client(port, timeout=3) as client:
+        return client.call(*command)
+
+
+def reached(port):
+    """The ids of the nodes at which several new connections arrive."""
+    statuses = [call(port, "RAFT", "STATUS") for _ in range(6)]
+    return {int(status[status.index(b"node") + 1]) for status in statuses}
+
+
+def is_turned_away(port):
+    try:
+        call(port, "PING")
+    except ConnectionError:
+        return True
+    return False
+
+
+def check_routes(cluster, when, leader_port, ready_port):
+    eventually(
+        f"{when}, one port leads only to the leader",
+        lambda: reached(leader_port) == {cluster.wait_leader(seconds=WAIT_SECONDS).id},
+    )
+    running = {node.id for node in cluster.up()}
+    eventually("the other leads to all running nodes", lambda: reached(ready_port) == running)
+    eventually("a write succeeds", lambda: call(leader_port, "SET", "key", when) == "OK")
+    eventually("it can be read", lambda: call(ready_port, "GET", "key") == when.encode())
+
+
+def main():
+    harness.require_program(HAPROXY)
+    ports = leader_port, ready_port = harness.free_port(), harness.free_port()
+    with empty_cluster() as cluster:
+        replacements = {
+            "bind :6379": f"bind 127.0.0.1:{leader_port}",
+            "bind :6380": f"bind 127.0.0.1:{ready_port}",
+            "maxconn 4000": "maxconn 100",  # fits any limit on open files
+        }
+        for node, http_port in join_three(cluster).items():
+            address = f"127.0.0.1:{node.port} check port {http_port}"
+            replacements[f"10.0.0.{node.name}:6379 check port 9379"] = address
+        with program(HAPROXY, "-db", "-f", adapt("haproxy.cfg", cluster.folder, replacements)):
+            check_routes(cluster, "at the start", *ports)
+            former = cluster.wait_leader(seconds=WAIT_SECONDS)
+            former.kill()
+            check_routes(cluster, "after the leader's death", *ports)
+            former.start()
+            check_routes(cluster, "after its return", *ports)
+            survivor = cluster.wait_leader(seconds=WAIT_SECONDS)
+            for node in cluster.up():
+                if node is not survivor:
+                    node.kill()
+            eventually(
+                "a leader without a majority gets no clients",
+                lambda: all(is_turned_away(port) for port in ports * 3),
+            )
+
+
+if __name__ == "__main__":
+    main()

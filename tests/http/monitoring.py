@@ -1,0 +1,65 @@
+"""What the tests of the files in tools/monitoring share: three nodes with HTTP ports, and a
+program that runs next to them."""
+
+import contextlib
+import pathlib
+import subprocess
+import sys
+import urllib.request
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
+from nodes import Cluster, harness  # noqa: E402
+
+SHIPPED = harness.ROOT / "tools/monitoring"
+WAIT_SECONDS = 90
+
+
+def join_three(cluster, *arguments):
+    """Starts the nodes of an empty cluster and returns the HTTP port of each."""
+    ports = [harness.free_port() for _ in range(3)]
+    nodes = {cluster.join(arguments=["--http.port", str(port), *arguments]): port for port in ports}
+    cluster.wait_voters(3, WAIT_SECONDS)
+    return nodes
+
+
+def empty_cluster():
+    return Cluster(size=0, proxied=False)
+
+
+def adapt(name, folder, replacements):
+    """Copies a shipped file to `folder` with these replacements, and returns the copy's path."""
+    text = (SHIPPED / name).read_text()
+    for old, new in replacements.items():
+        if old not in text:
+            raise ValueError(f"{name} does not contain {old!r}")
+        text = text.replace(old, new)
+    (folder / name).write_text(text)
+    return folder / name
+
+
+@contextlib.contextmanager
+def program(*command):
+    with subprocess.Popen(command, preexec_fn=harness.die_with_parent) as process:
+        try:
+            yield
+        finally:
+            process.kill()
+
+
+def get(port, path):
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with opener.open(f"http://127.0.0.1:{port}{path}", timeout=WAIT_SECONDS) as response:
+        return response.read().decode()
+
+
+def eventually(what, condition):
+    """Waits for a condition. A failed connection or an error reply counts as "not yet"."""
+
+    def holds():
+        try:
+            return condition()
+        except (OSError, harness.ReplyError):
+            return False
+
+    harness.wait_until(holds, what, WAIT_SECONDS, 0.1)
+    print(f"ok   {what}", flush=True)

@@ -1,0 +1,120 @@
+# Alert rules for Prometheus. `critical` means that clients get errors now.
+# src/http/METRICS.md explains the metrics, and tools/OPERATIONS.md the remedies.
+groups:
+  - name: kvorum
+    rules:
+      - alert: KvorumNodeDown
+        expr: up{job="kvorum"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          description: Start the node. If its data is lost, replace the member.
+
+      - alert: KvorumNoLeader
+        expr: count by (cluster) (up{job="kvorum"}) unless on (cluster) kvorum_raft_has_leader == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has no leader and accepts no writes"
+          description: Start the missing nodes, or repair the network between them.
+
+      - alert: KvorumNotReady
+        expr: kvorum_ready == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs but is not ready"
+          description: It is loading, catching up, or cut off from the majority. Read its log.
+
+      - alert: KvorumNodeStuck
+        expr: kvorum_unresponsive_parts > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A thread of {{ $labels.instance }} does not respond"
+          description: Look at SLOWLOG GET, the disk and the load of the machine.
+
+      - alert: KvorumTooFewVoters
+        expr: max by (cluster) (kvorum_raft_members{kind="voter"}) < 3
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} would not survive the loss of a voter"
+          description: Add nodes. RAFT MEMBERS shows why a member does not vote yet.
+
+      - alert: KvorumFrequentElections
+        expr: max by (cluster) (changes(kvorum_raft_term[15m])) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} keeps electing leaders"
+          description: Check the network and the disks, or raise raft.election_timeout_ms.
+
+      - alert: KvorumMemberLags
+        expr: kvorum_raft_member_lag_entries > 10000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.member }} is far behind the leader"
+          description: Check its disk and its network. RAFT MEMBERS shows its address.
+
+      - alert: KvorumDiskLow
+        expr: kvorum_disk_free_bytes < kvorum_disk_used_bytes + 2^30
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has little room for a second copy of its data"
+          description: Snapshots and backups need that room. Enlarge the disk or delete data.
+
+      - alert: KvorumWritesRefused
+        expr: kvorum_writes_refused == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes because a disk is full"
+          description: Enlarge the disk or delete data.
+
+      - alert: KvorumSlowDisk
+        expr: histogram_quantile(0.99, rate(kvorum_fsync_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} needs more than 250 ms for some syncs"
+          description: Find out what else uses the disk, or move the data to a local SSD.
+
+      - alert: KvorumSlowCommits
+        expr: histogram_quantile(0.99, rate(kvorum_commit_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some writes through {{ $labels.instance }} take more than 500 ms"
+          description: Look at SLOWLOG GET, the disks and the network between the nodes.
+
+      - alert: KvorumTooManyClients
+        expr: kvorum_clients / kvorum_clients_max > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} will soon refuse connections"
+          description: Look for leaked connections in CLIENT LIST, or raise maxclients.
+
+      - alert: KvorumWatchersDropped
+        expr: increase(kvorum_watchers_dropped_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has disconnected watchers"
+          description: They read changes too slowly. Speed them up, or let them watch fewer keys.
+
+      - alert: KvorumFailedLogins
+        expr: rate(kvorum_errors_total{error="WRONGPASS"}[5m]) > 0.2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Logins at {{ $labels.instance }} keep failing"
+          description: ACL LOG on that node shows the users and their addresses.
+
+      - alert: KvorumCertificateExpires
+        expr: kvorum_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.file }} on {{ $labels.instance }} has less than 14 days left"
+          description: Renew the certificate. The node needs no restart; see tools/TLS.md.
