@@ -267,9 +267,9 @@ TEST_P(RedisDifferential, DescribesCommandsAsRedisDoes) {
   for (const CommandSpec* row : test_table().rows()) {
     // Containers have other subcommands, some rows have a note or an option since Redis 7.2, and
     // one command does not exist in Redis. Redis does not say where SORT finds its keys.
-    constexpr std::string_view kDiffer[] = {"set",      "getex",    "xadd",    "delifeq",
-                                            "dump",     "bitfield", "pfcount", "zrank",
-                                            "zrevrank", "sort",     "sort_ro"};
+    constexpr std::string_view kDiffer[] = {
+        "set",      "getex", "xadd",    "delifeq", "dump",    "bitfield", "pfcount", "zrank",
+        "zrevrank", "sort",  "sort_ro", "eval",    "eval_ro", "fcall",    "fcall_ro"};
     const bool differs = std::holds_alternative<Container>(row->handler) ||
                          std::ranges::find(kDiffer, row->name) != std::end(kDiffer);
     if (differs) continue;

@@ -364,7 +364,8 @@ TEST_P(SetCommands, RefuseToChangeTooMuchAtOnce) {
   constexpr std::string_view kTooMuch =
       "(error) ERR all other writes would wait too long for this one, so nothing was done: it may "
       "read 524288 elements, and change 131072 elements or 33554432 bytes. Change less at once, or "
-      "read the elements (SUNION, SSCAN, ZRANGE, ...) and write them in portions";
+      "read the elements (SUNION, SSCAN, ZRANGE, ...) and write them in portions, or raise "
+      "storage.max_bulk_rows";
   for (const char* member : {"a", "b", "c", "d", "e"}) {
     run.run({"SADD", "long", std::string(7 << 20, *member)});
   }

@@ -289,7 +289,8 @@ TEST_P(SortedSetCommands, LimitWhatOneCommandChanges) {
   constexpr std::string_view kTooMuch =
       "(error) ERR all other writes would wait too long for this one, so nothing was done: it may "
       "read 524288 elements, and change 43690 elements or 33554432 bytes. Change less at once, or "
-      "read the elements (SUNION, SSCAN, ZRANGE, ...) and write them in portions";
+      "read the elements (SUNION, SSCAN, ZRANGE, ...) and write them in portions, or raise "
+      "storage.max_bulk_rows";
   for (const char* member : {"a", "b", "c", "d", "e", "f"}) {
     run.run({"ZADD", "long", "1", std::string(7 << 20, *member)});
   }

@@ -128,7 +128,9 @@ TEST(Table, EveryRowIsComplete) {
     for (std::string_view text : {row.group, row.since, row.complexity, row.summary}) {
       EXPECT_FALSE(text.empty()) << row.name;
     }
-    const bool write = std::holds_alternative<Write>(row.handler);
+    // These may go through the log, but Redis does not call them writes.
+    const bool of_scripts = runs_script(row) || row.name.starts_with("script|");
+    const bool write = std::holds_alternative<Write>(row.handler) && !of_scripts;
     EXPECT_EQ((row.flags & kFlagWrite) != 0, write) << row.name;
     const Views categories = categories_of(row);
     EXPECT_EQ(std::ranges::count(categories, "@write"), write ? 1 : 0) << row.name;
