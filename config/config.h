@@ -83,6 +83,28 @@ struct Config {
     uint32_t max_connections = 1000;
   } http;
 
+  struct Dns {
+    uint16_t port = 0;  // 0: none
+    std::vector<std::string> bind = {"127.0.0.1", "-::1"};
+    std::string record_prefix = "dns.";
+    std::string domain = "service.kvorum";
+    std::vector<std::string> zones;  // besides `domain` and those with an SOA record
+    std::string nameserver = "localhost";
+    uint32_t ttl_s = 30;
+    uint32_t negative_ttl_s = 1;
+    uint64_t max_stale_ms = 10'000;
+    bool serve_stale = false;
+    uint32_t rate_limit = 1000;  // 0: none
+    std::vector<std::string> secondaries;
+    std::string user = "default";
+    std::string password;
+    uint64_t cache_bytes = 256 << 20;
+  } dns;
+
+  struct Services {
+    std::string prefix = "services/";
+  } services;
+
   struct Node {
     std::string data_dir = "data";
     std::string backup_dir;  // empty: see backup_folder_of()

@@ -174,6 +174,56 @@ http:
   # one.
   #max_connections: 1000
 
+dns:
+  # UDP and TCP port for DNS queries. 0 disables it.
+  #port: 0
+
+  # Addresses of the DNS port, in the format of server.bind.
+  #bind: ["127.0.0.1", "-::1"]
+
+  # Prefix of the keys that hold DNS records, as in dns.example.com/A.
+  #record_prefix: "dns."
+
+  # Zone in which services appear.
+  #domain: "service.kvorum"
+
+  # Zones to serve, besides dns.domain and the names that have an SOA record.
+  #zones: []
+
+  # Name of this server in generated SOA and NS records.
+  #nameserver: "localhost"
+
+  # Seconds for which resolvers may cache a record, unless its key expires earlier.
+  #ttl: 30
+
+  # Seconds for which resolvers may cache that a record does not exist.
+  #negative_ttl: 1
+
+  # Milliseconds without a leader after which the node answers SERVFAIL.
+  #max_stale: 10000
+
+  # Whether to keep answering beyond dns.max_stale.
+  #serve_stale: false
+
+  # Maximum number of UDP answers per second to one network. 0 disables the limit.
+  #rate_limit: 1000
+
+  # Servers that may transfer zones and are notified of changes, as ip or ip:port.
+  #secondaries: []
+
+  # User as whom the DNS port reads its keys.
+  #user: "default"
+
+  # Password of dns.user. If empty, the default user logs in with server.requirepass.
+  #password: ""
+
+  # Memory for DNS records. If they need more, the node answers SERVFAIL.
+  #cache_bytes: 256MiB
+
+services:
+  # Prefix of the keys that hold instances of services.
+  #prefix: "services/"
+
 node:
   # Folder for the log and the data. Created if missing. Only one node can use it at a time.
   #data_dir: "data"

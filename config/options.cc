@@ -350,6 +350,7 @@ Rows make_rows() {
   add_tls(rows);
   add_acl(rows);
   add_http(rows);
+  add_dns(rows);
   add_consensus(rows);
   add_storage(rows);
   add_scripts(rows);

@@ -1,5 +1,5 @@
 // The kvorum binary: a subcommand, with the options of a node behind it. Without a subcommand it
-// runs a node.
+// runs a node. Subcommands that are clients of a cluster have their own flags, in src/cli.
 
 #include <fmt/format.h>
 
@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/subcommands.h"
 #include "config/load.h"
 #include "config/secrets.h"
 #include "replica/logger.h"
@@ -112,10 +113,13 @@ constexpr Subcommand kSubcommands[] = {
 
 std::string usage() {
   std::string text = "\nSubcommands, in front of the flags:\n";
-  for (const Subcommand& each : kSubcommands) {
+  const auto list = [&text](const auto& each) {
     text +=
         fmt::format("  {:<37} {}\n", fmt::format("{}{}", each.name, each.operands), each.summary);
-  }
+  };
+  std::ranges::for_each(kSubcommands, list);
+  text += "\nSubcommands that connect to a cluster, each with its own --help:\n";
+  std::ranges::for_each(kvorum::cli::subcommands(), list);
   return text;
 }
 
@@ -156,6 +160,9 @@ int main(int argc, char** argv) {
     return carry_out(kSubcommands[0], std::move(arguments));
   }
   const std::string_view name = given[1];
+  if (const auto status = kvorum::cli::run_subcommand(name, {given.begin() + 2, given.end()})) {
+    return *status;
+  }
   const auto* subcommand = std::ranges::find(kSubcommands, name, &Subcommand::name);
   if (subcommand == std::end(kSubcommands)) {
     return refuse(fmt::format(

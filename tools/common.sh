@@ -48,7 +48,7 @@ apt_install() {
   as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$@" \
     </dev/null || status=$?
   if [[ $denied == yes ]]; then as_root rm -f $policy; fi
-  for service in redis-server etcd haproxy prometheus prometheus-redis-exporter; do
+  for service in redis-server etcd haproxy nsd pdns prometheus prometheus-redis-exporter; do
     package=" $service(-server)? "
     if [[ $status -eq 0 && " $* " =~ $package && -d /run/systemd/system ]]; then
       as_root systemctl disable --quiet "$service"

@@ -49,6 +49,7 @@ kvorum_module(kvorum_command
     keys/dumped_types.cc
     keys/encoding.cc
     keys/key_basic.cc
+    keys/key_discovery.cc
     keys/key_dump.cc
     keys/key_expiry.cc
     keys/key_inspection.cc

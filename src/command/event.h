@@ -208,6 +208,7 @@ struct HistoryEvent {
   std::string_view key;
   std::optional<std::string_view> value;  // the key's new value, if the change set one
   bool ends_revision = false;             // only known for events read from a row
+  uint64_t stamp = 0;                     // of its entry; the same
   bool is_notice() const { return kind->number == 0; }
 };
 

@@ -16,6 +16,7 @@ void add_families(CommandTable& table) {
   table.add(bitfield_commands());
   table.add(hyperloglog_commands());
   table.add(key_basic_commands());
+  table.add(key_discovery_commands());
   table.add(key_dump_commands());
   table.add(key_expiry_commands());
   table.add(key_inspection_commands());

@@ -47,6 +47,7 @@ std::span<const CommandSpec> bitmap_commands();
 std::span<const CommandSpec> bitfield_commands();
 std::span<const CommandSpec> hyperloglog_commands();
 std::span<const CommandSpec> key_basic_commands();
+std::span<const CommandSpec> key_discovery_commands();
 std::span<const CommandSpec> key_dump_commands();
 std::span<const CommandSpec> key_expiry_commands();
 std::span<const CommandSpec> key_inspection_commands();

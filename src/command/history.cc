@@ -90,6 +90,7 @@ bool HistoryRowReader::next(HistoryEvent& event) {
 bool HistoryRowReader::read(HistoryEvent& event) {
   const uint64_t head = reader_.varint();
   event.id = next_;
+  event.stamp = stamp_;
   event.kind = find_event_kind(head / kKindFactor);
   event.ends_revision = (head & kEndsRevision) != 0;
   event.key = reader_.string();

@@ -11,8 +11,9 @@ add_custom_command(OUTPUT ${embedded}
 set_source_files_properties(${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 kvorum_module(kvorum_http
-  SOURCES api.cc client.cc cross_site.cc json.cc metrics_text.cc node_link.cc request_text.cc
-    routes.cc service.cc ${embedded}
+  SOURCES api.cc client.cc conditions.cc cross_site.cc json.cc key_route.cc listings.cc
+    metrics_text.cc node_calls.cc node_link.cc request_text.cc routes.cc service.cc
+    watch_routes.cc ${embedded}
   DEPENDS kvorum_base kvorum_resp kvorum_net
 )
 target_link_libraries(kvorum_http PRIVATE nlohmann_json::nlohmann_json)

@@ -1,16 +1,15 @@
 #include "http/api.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 
-#include "base/event_id.h"
 #include "http/request_text.h"
 
 namespace kvorum::http {
 
 namespace {
-
-constexpr std::string_view kChangeChannel = "__watch__:";
 
 // These change the login or the protocol, or do not have exactly one reply.
 constexpr std::string_view kConnectionCommands[] = {
@@ -23,27 +22,6 @@ bool needs_connection(const Command& command) {
   const std::string name = lower_case(command[0]);
   if (name == "client") return command.size() > 1 && lower_case(command[1]) == "reply";
   return std::ranges::find(kConnectionCommands, name) != std::end(kConnectionCommands);
-}
-
-// message = event " " id [" " value]
-std::string server_sent_event(std::string_view channel, std::string_view message) {
-  const std::string_view event = take_until(message, ' ');
-  const bool has_value = message.find(' ') != std::string_view::npos;
-  const std::string_view id = take_until(message, ' ');
-  const bool has_key = channel.starts_with(kChangeChannel);
-  return fmt::format("data: {{\"id\":{},\"event\":{},\"key\":{},\"value\":{}}}\n\n",
-                     json_string(id), json_string(event),
-                     has_key ? json_string(channel.substr(kChangeChannel.size())) : "null",
-                     has_value ? json_string(message) : "null");
-}
-
-void stream_watch(Client& client, const std::string& watch) {
-  client.link().subscribe({"PSUBSCRIBE", watch}, [&client](const resp::Value& value) {
-    const std::vector<resp::Value>& parts = value.elements;
-    if (parts.size() == 4) return client.stream(server_sent_event(parts[2].text, parts[3].text));
-    if (parts.empty() || parts[0].text != "psubscribe") return client.pass_error(value, 400);
-    client.begin_stream("text/event-stream");
-  });
 }
 
 }  // namespace
@@ -71,23 +49,6 @@ void serve_commands(Client& client, const net::HttpRequest& request) {
     if (missing == 0) client.reply(200, "application/json", json);
   };
   client.link().call(*commands, collect);
-}
-
-void serve_events(Client& client, const net::HttpRequest& request) {
-  std::optional<Query> query = parse_query(request.query);
-  if (!query || (query->contains("after") && !EventId::parse(query->at("after")))) {
-    return client.refuse(400, "ERR malformed query; use pattern=<glob>&db=<number>&after=<id>");
-  }
-  query->insert({{"pattern", "*"}, {"db", "0"}, {"after", "now"}});
-  const std::string watch =
-      fmt::format("__watch__@{}:{}", query->at("after"), query->at("pattern"));
-  // A user may be allowed to watch but not to SELECT.
-  if (query->at("db") == "0") return stream_watch(client, watch);
-  client.link().call({Command{"SELECT", query->at("db")}},
-                     [&client, watch](const resp::Value& value) {
-                       if (value.is_error()) return client.pass_error(value, 400);
-                       stream_watch(client, watch);
-                     });
 }
 
 }  // namespace kvorum::http

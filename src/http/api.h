@@ -1,4 +1,4 @@
-// The routes under /api, which the dashboard uses. README.md has their formats.
+// /api/commands, which the dashboard uses. README.md has its format.
 #pragma once
 
 #include "http/client.h"
@@ -6,6 +6,5 @@
 namespace kvorum::http {
 
 void serve_commands(Client& client, const net::HttpRequest& request);
-void serve_events(Client& client, const net::HttpRequest& request);
 
 }  // namespace kvorum::http

@@ -23,6 +23,7 @@ class Backend {
 
   virtual ~Backend() = default;
   virtual Health health() const = 0;
+  virtual std::string services_prefix() const = 0;
   // Calls `done` soon, on the HTTP thread, with the metrics in Prometheus' text format.
   virtual void scrape(Scraped done) = 0;
   // Serves RESP on `socket` as if `client` had connected directly.

@@ -10,6 +10,7 @@ namespace kvorum::http {
 
 namespace {
 
+constexpr const char* kEventStream = "text/event-stream";
 constexpr const char* kContentPolicy =
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
     "img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -17,6 +18,7 @@ constexpr const char* kContentPolicy =
 constexpr std::pair<std::string_view, int> kStatusOfError[] = {
     {"NOAUTH ", 401},    {"WRONGPASS ", 401}, {"NOPERM ", 403},      {"DENIED ", 403},
     {"COMPACTED ", 410}, {"LOADING ", 503},   {"CLUSTERDOWN ", 503}, {"TRYAGAIN ", 503},
+    {"STALE ", 503},     {"EXECABORT ", 503}, {"UNCERTAIN ", 504},   {"NOSPACE ", 507},
 };
 
 }  // namespace
@@ -27,9 +29,13 @@ Client::Client(net::EventLoop& loop, net::HttpConnection& connection, Backend& b
       backend_(backend),
       hosts_(hosts),
       link_(loop, backend, connection.endpoints(),
-            [this](std::string_view why) { refuse(502, why); }) {}
+            [this](std::string_view why) { refuse(502, why); }),
+      timer_(loop, [this] { std::exchange(on_timeout_, nullptr)(); }) {}
 
 void Client::on_request(net::HttpRequest request) {
+  writes_ = request.method == "PUT" || request.method == "DELETE";
+  accepts_events_ = request.path.starts_with("/watch/") &&
+                    request.header("accept").find(kEventStream) != std::string_view::npos;
   const Route* route = find_route(request.path);
   if (route == nullptr) return refuse(404, "ERR no such route");
   if (route->access != Access::kAnyHost && !is_own_host(request.header("host"), hosts_)) {
@@ -75,27 +81,53 @@ void Client::add_common_headers(const char* type) {
 }
 
 void Client::reply(int status, const char* type, std::string_view body) {
+  cancel_timeout();
   add_common_headers(type);
   connection_.reply(status, body);
 }
 
 void Client::refuse(int status, std::string_view message) {
   link_.close();
+  cancel_timeout();
+  // An EventSource gives up after any status but 200. It reconnects after a stream has ended.
+  if (accepts_events_ && status >= 500) {
+    if (!streaming_) begin_events();
+    stream(fmt::format(": {}\n\n", json_error(message)));
+  }
   if (std::exchange(streaming_, false)) return connection_.end_stream();
-  reply(status, "application/json", json_error(message));
+  if (!writes_) return reply(status, "application/json", json_error(message));
+  reply(status, "application/json",
+        fmt::format(R"({{"error":{},"maybe_written":{}}})", json_string(message),
+                    status == 502 || status == 504));
 }
 
 void Client::pass_error(const resp::Value& error, int status) {
+  // A discarded transaction has the status of its cause.
+  constexpr std::string_view kDiscarded = "EXECABORT Transaction discarded because of: ";
+  std::string_view cause = error.text;
+  if (cause.starts_with(kDiscarded)) cause.remove_prefix(kDiscarded.size());
   for (const auto& [word, implied] : kStatusOfError) {
-    if (error.text.starts_with(word)) status = implied;
+    if (cause.starts_with(word)) status = implied;
   }
   refuse(status, error.text);
 }
 
-void Client::begin_stream(const char* type) {
+void Client::set_timeout(std::chrono::milliseconds delay, std::function<void()> then) {
+  on_timeout_ = std::move(then);
+  timer_.once(delay);
+}
+
+void Client::cancel_timeout() {
+  timer_.cancel();
+  on_timeout_ = nullptr;
+}
+
+void Client::begin_events() {
   streaming_ = true;
-  add_common_headers(type);
+  add_common_headers(kEventStream);
+  add_header("X-Accel-Buffering", "no");  // nginx would hold events back
   connection_.begin_stream();
+  stream("retry: 500\n\n");
 }
 
 void Client::stream(std::string_view bytes) {

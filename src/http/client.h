@@ -9,6 +9,7 @@
 
 #include "http/node_link.h"
 #include "net/http_connection.h"
+#include "net/timer.h"
 
 namespace kvorum::http {
 
@@ -27,7 +28,12 @@ class Client final : public net::HttpHandler, public std::enable_shared_from_thi
   // The same for an error reply of the node. `status` applies unless its first word implies one.
   void pass_error(const resp::Value& error, int status);
 
-  void begin_stream(const char* type);
+  // Calls `then` unless the request ends first. Replaces the previous timeout.
+  void set_timeout(std::chrono::milliseconds delay, std::function<void()> then);
+
+  // Whether the request asks for server-sent events, as an EventSource does.
+  bool accepts_events() const { return accepts_events_; }
+  void begin_events();
   // Pauses the link while the client is behind.
   void stream(std::string_view bytes);
 
@@ -35,12 +41,17 @@ class Client final : public net::HttpHandler, public std::enable_shared_from_thi
   void on_request(net::HttpRequest request) override;
   void on_stream_drained() override { link_.resume(); }
   void log_in(std::string_view authorization, std::function<void()> then);
+  void cancel_timeout();
   void add_common_headers(const char* type);
 
   net::HttpConnection& connection_;
   Backend& backend_;
   const std::span<const std::string> hosts_;
   NodeLink link_;
+  net::Timer timer_;
+  std::function<void()> on_timeout_;
+  bool accepts_events_ = false;
+  bool writes_ = false;
   bool streaming_ = false;
 };
 

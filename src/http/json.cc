@@ -6,6 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "http/request_text.h"
+
 namespace kvorum::http {
 
 namespace {
@@ -96,6 +98,16 @@ std::string json_string(std::string_view bytes) {
   }
   out += '"';
   return out;
+}
+
+std::string json_text(std::string_view bytes) {
+  if (is_utf8(bytes)) return nlohmann::json(std::string(bytes)).dump();
+  return fmt::format(R"({{"base64":"{}"}})", encode_base64(bytes));
+}
+
+void append_item(std::string& items, std::string_view json) {
+  if (!items.empty()) items += ',';
+  items += json;
 }
 
 std::string json_error(std::string_view message) {

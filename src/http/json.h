@@ -16,6 +16,10 @@ using Command = std::vector<std::string>;
 std::optional<std::vector<Command>> parse_commands(std::string_view json);
 
 std::string json_string(std::string_view bytes);
+// For people, unlike the rest: a string if the bytes are UTF-8, and otherwise {"base64": string}.
+std::string json_text(std::string_view bytes);
+// Adds to a comma-separated list.
+void append_item(std::string& items, std::string_view json);
 // {"error": message}
 std::string json_error(std::string_view message);
 // Maps become objects. Big numbers, infinities and NaN become strings.

@@ -20,7 +20,19 @@ std::optional<Credentials> parse_basic(std::string_view header);
 // Fails if an escape is malformed or a name is repeated.
 using Query = std::map<std::string, std::string>;
 std::optional<Query> parse_query(std::string_view text);
+std::string format_query(const Query& query);
+std::optional<std::string> parameter(const Query& query, const std::string& name);
 
+// path = "/" route "/" argument, with %xx for any byte. Fails if the argument is empty.
+std::optional<std::string> path_argument(std::string_view path);
+
+// The glob that matches everything that starts with `prefix`.
+std::string prefix_pattern(std::string_view prefix);
+bool is_host_and_port(std::string_view text);
+bool is_utf8(std::string_view bytes);
+std::string encode_base64(std::string_view bytes);
+
+std::string_view trimmed(std::string_view text);
 std::string lower_case(std::string_view text);
 // Removes and returns the text before the first separator, or all of it. Drops the separator.
 std::string_view take_until(std::string_view& text, char separator);

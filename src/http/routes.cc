@@ -3,6 +3,9 @@
 #include "http/api.h"
 #include "http/assets.h"
 #include "http/client.h"
+#include "http/key_route.h"
+#include "http/listings.h"
+#include "http/watch_routes.h"
 
 namespace kvorum::http {
 
@@ -45,13 +48,18 @@ constexpr Route kRoutes[] = {
     {"/dashboard.js", "GET, HEAD", Access::kOwnHost, serve_script},
     {"/api/commands", "POST", Access::kLogin, serve_commands},
     {"/api/events", "GET", Access::kLogin, serve_events},
+    {"/kv", "GET, HEAD", Access::kLogin, serve_key_list},
+    {"/kv/*", "GET, HEAD, PUT, DELETE", Access::kLogin, serve_key},
+    {"/watch/*", "GET", Access::kLogin, serve_watch},
+    {"/sd/prometheus", "GET, HEAD", Access::kLogin, serve_prometheus_targets},
 };
 
 }  // namespace
 
 const Route* find_route(std::string_view path) {
   for (const Route& route : kRoutes) {
-    if (route.path == path) return &route;
+    const size_t star = route.path.find('*');
+    if (route.path.substr(0, star) == path.substr(0, star)) return &route;
   }
   return nullptr;
 }

@@ -17,8 +17,8 @@ enum class Access : uint8_t {
 };
 
 struct Route {
-  std::string_view path;
-  const char* methods;  // as in an Allow header
+  std::string_view path;  // a final * stands for any text
+  const char* methods;    // as in an Allow header
   Access access;
   // The request is only valid during the call. The reply may follow later.
   void (*serve)(Client& client, const net::HttpRequest& request);

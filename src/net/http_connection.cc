@@ -137,7 +137,8 @@ void HttpConnection::add_header(const char* name, const char* value) {
 
 void HttpConnection::reply(int status, std::string_view body) {
   if (request_ == nullptr) return;
-  add_header("Content-Length", std::to_string(body.size()).c_str());
+  const bool has_length = status != HTTP_NOCONTENT && status != HTTP_NOTMODIFIED;
+  if (has_length) add_header("Content-Length", std::to_string(body.size()).c_str());
   if (evhttp_request_get_command(request_) != EVHTTP_REQ_HEAD) with_output(request_, body);
   evhttp_send_reply(finish_request(), status, nullptr, nullptr);
 }

@@ -13,6 +13,7 @@
 #include "replica/logger.h"
 #include "server/admission.h"
 #include "server/commands/command_rows.h"
+#include "server/monitoring/dns_port.h"
 #include "server/monitoring/http_port.h"
 #include "server/process.h"
 #include "server/raft_settings.h"
@@ -39,8 +40,9 @@ constexpr std::string_view kMoreTime = "EXTEND_TIMEOUT_USEC=60000000";
 // An HTTP connection takes a socket and one end of a socket pair. The other end is a client.
 uint32_t room_for_clients(const Config& config) {
   const uint32_t http = config.http.port == 0 ? 0 : 2 * config.http.max_connections;
-  const uint32_t room = make_room_for_clients(config.server.max_clients + http);
-  return room - std::min(room, http);
+  const uint32_t others = http + DnsPort::descriptors(config);
+  const uint32_t room = make_room_for_clients(config.server.max_clients + others);
+  return room - std::min(room, others);
 }
 
 // If descriptors are scarce, the HTTP port gets at most half of them.
@@ -99,6 +101,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file)
   if (Status s = node->open_storage(); !s) return tl::unexpected(s.error());
   node->make_loops();
   if (Status s = node->open_http(); !s) return tl::unexpected(s.error());
+  if (Status s = node->open_dns(); !s) return tl::unexpected(s.error());
   node->services_->initial_users = std::move(*users);
   node->publish_settings(node->config_);
   node->settings_.check_with([raw = node.get()](const Config& wanted) {
@@ -168,6 +171,12 @@ Status Node::open_listeners() {
         "server.unix_socket");
   }
   return ok();
+}
+
+Status Node::open_dns() {
+  if (config_.dns.port == 0) return ok();
+  dns_ = std::make_unique<DnsPort>(*services_);
+  return dns_->listen();
 }
 
 Status Node::open_http() {
@@ -373,6 +382,7 @@ Status Node::run(bool handle_signals) {
   look_after_disk();
   raft_->post(replica::RaftStage::Tick{});
   if (http_) http_->start();
+  if (dns_) dns_->start();
   control_.run();
   shut_down();
   return ok();
@@ -520,6 +530,7 @@ void Node::shut_down() {
   disk_timer_.reset();
   look_timer_.reset();
   if (http_) http_->stop();
+  dns_.reset();
   listeners_.clear();
   early_sockets_.clear();
   loops_.stop();

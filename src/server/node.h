@@ -39,6 +39,7 @@
 
 namespace kvorum::server {
 
+class DnsPort;
 class HttpPort;
 
 class Node {
@@ -74,6 +75,7 @@ class Node {
   Status open_peers();
   Status open_storage();
   Status open_http();
+  Status open_dns();
   Status first_configuration(const storage::WalRecovery& recovery);
   Status begin_promises();
   void end_old_promises();
@@ -127,6 +129,7 @@ class Node {
   std::unique_ptr<LongReads> long_reads_;
   std::unique_ptr<NodeServices> services_;
   std::unique_ptr<HttpPort> http_;  // null without http.port
+  std::unique_ptr<DnsPort> dns_;    // null without dns.port
 
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   std::unique_ptr<net::Timer> tick_timer_;

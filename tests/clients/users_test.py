@@ -46,6 +46,7 @@ class Users(unittest.TestCase):
         for key in ("hidden", "inbox/hidden", "mine/shown"):
             self.admin.call("SET", key, 1)
         shown = [client.message() for client in listeners]
+        shown.append(self.anna().call("FETCHALL", "*"))
         for seen in [*shown, self.anna().call("XRANGE", "__watch__:*", "-", "+")]:
             self.assertIn("mine/shown", str(seen))
             self.assertNotIn("hidden", str(seen))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Copies of values that are kept up to date from events alone (tools/watching) must equal the
+"""Copies of values that are kept up to date from events alone (watching/) must equal the
 values, while random commands of all types run and blocked clients take elements. KVORUM_SEED=n sets
 the seed."""
 
@@ -17,7 +17,6 @@ import unittest
 from nodes import Cluster, harness
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-sys.path.insert(0, str(harness.ROOT / "tools"))
 import random_commands as commands  # noqa: E402
 from watching.connection import Connection  # noqa: E402
 from watching.key_copy import KeyCopy  # noqa: E402
@@ -223,7 +222,7 @@ class Copies(unittest.TestCase):
 
 
 class Tool(unittest.TestCase):
-    """tools/watch --copy"""
+    """kvorum watch --copy"""
 
     def setUp(self):
         self.server = self.enterContext(harness.running("kvorum"))
@@ -231,11 +230,10 @@ class Tool(unittest.TestCase):
 
     def start(self, *options):
         tool = subprocess.Popen(
-            [harness.ROOT / "tools/watch", "--nodes", f"127.0.0.1:{self.server.port}"]
+            [harness.binary(), "watch", "--nodes", f"127.0.0.1:{self.server.port}"]
             + ["--copy", *options],
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
-            env={**os.environ, "PYTHONDONTWRITEBYTECODE": "1"},
             preexec_fn=harness.die_with_parent,
         )
         self.addCleanup(tool.stdout.close)
@@ -246,7 +244,7 @@ class Tool(unittest.TestCase):
     def test_prints_a_value_again_when_it_has_changed(self):
         self.client.call("SELECT", 2)
         self.client.call("HSET", "users", "anna", "10.0.0.1")
-        tool = self.start("--database", "2", "--json", "users")
+        tool = self.start("--db", "2", "--json", "users")
 
         def printed():
             line = json.loads(tool.stdout.readline())

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The examples of src/server/WATCHES.md, in a cluster whose leader fails meanwhile: a service
-registry, configuration, a cache, a lock and an election. Also tests tools/watch."""
+registry, configuration, a cache, a lock and an election. Also tests `kvorum watch`."""
 
 import json
 import os
@@ -157,7 +157,7 @@ class Journeys(unittest.TestCase):
 
         def follow():
             tool = subprocess.Popen(
-                [ROOT / "tools/watch", "--nodes", nodes, "--state", state, "--json", "w/*"],
+                [harness.binary(), "watch", "--nodes", nodes, "--state", state, "--json", "w/*"],
                 stdout=subprocess.PIPE,
                 stderr=subprocess.DEVNULL,
                 preexec_fn=harness.die_with_parent,

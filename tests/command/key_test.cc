@@ -9,6 +9,31 @@ KVORUM_COMMAND_TESTS(KeyCommands);
 
 using Events = std::vector<std::string>;
 
+TEST_P(KeyCommands, FetchGivesValuesWithTheirIds) {
+  run("MSET a/1 x b y");
+  run("HSETEX a/2 PX 50 FIELDS 1 f v");
+  run("SADD a/3 m");
+  run.run(in_database(1, words("MSET a/4 z a/5 z")));
+  EXPECT_EQ(run("FETCH b none"), R"(["4-1", [["b", "string", "1-1", -1, "y"]]])");
+  EXPECT_EQ(run("FETCHALL a/* AFTER a/1 COUNT 1"),
+            R"(["4-1", [["a/2", "hash", "2-1", -1, [["f", "v", 50]]]]])");
+  EXPECT_EQ(run("FETCHALL *[3-5]"), R"(["4-1", [["a/3", "set", "3-0", -1, ["m"]]]])");
+  EXPECT_EQ(run.run(in_database(1, words("FETCHALL * AFTER a/4"))),
+            R"(["4-1", [["a/5", "string", "4-1", -1, "z"]]])");
+  EXPECT_EQ(run("FETCHALL * COUNT 0"), "(error) ERR syntax error");
+}
+
+TEST_P(KeyCommands, RenewOnlyExtendsAndIsNoChange) {
+  run("SET k v PX 100");
+  expect_replies(run, {{"RENEW k other 900", "0"}, {"RENEW k v 500", "1"}, {"RENEW k v 200", "1"}});
+  run.now += 499;
+  run.expire_due(10);
+  EXPECT_EQ(run("PTTL k"), "1");
+  EXPECT_EQ(run.applied().revision, 1U);
+  run.now += 1;
+  EXPECT_EQ(run("RENEW k v 500"), "0");
+}
+
 TEST_P(KeyCommands, CountKeysAndRemoveThem) {
   expect_replies(run, {{"MSET a 1 b 2 c 3", "OK"},
                        {"EXISTS a b x a", "3"},

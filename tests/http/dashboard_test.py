@@ -45,7 +45,7 @@ class Requests:
         return len(list(self.cluster.nodes[index].folder.glob("**/backup-*Z")))
 
 
-def main():
+def main(script="dashboard_test.js"):
     arguments = argparse.ArgumentParser(description=__doc__)
     arguments.add_argument("--screenshots", default="", help="a folder to save screenshots in")
     options = arguments.parse_args()
@@ -57,7 +57,7 @@ def main():
     with Cluster(size=0, proxied=False) as cluster:
         requests = Requests(cluster)
         test = subprocess.Popen(
-            ["node", HERE / "dashboard_test.js", shutil.which("chromium"), options.screenshots],
+            ["node", HERE / script, shutil.which("chromium"), options.screenshots],
             text=True,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,

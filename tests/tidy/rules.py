@@ -20,6 +20,7 @@ MODULES = {
     "storage": ["src/base", "raft/types.h"],
     "src/net": ["src/base"],
     "src/http": ["src/base", "resp", "src/net"],
+    "src/dns": ["src/base", "config", "resp", "src/net"],
     "src/command": ["src/base", "resp", "storage", "raft/types.h"],
     "src/script": ["src/base", "resp", "src/command"],
     "src/peer": ["src/base", "raft", "storage", "src/net"],
@@ -32,12 +33,14 @@ MODULES = {
         "storage",
         "src/net",
         "src/http",
+        "src/dns",
         "src/command",
         "src/script",
         "src/peer",
         "src/replica",
     ],
-    "src/main.cc": ["src/base", "config", "src/replica/logger.h", "src/server"],
+    "src/cli": ["src/base", "config/read_file.h", "resp", "src/net"],
+    "src/main.cc": ["src/base", "config", "src/cli", "src/replica/logger.h", "src/server"],
 }
 EVERYTHING = [*MODULES, "tests", "benchmarks"]
 INCLUDED_AS = {folder.removeprefix("src/"): folder for folder in EVERYTHING}
@@ -56,6 +59,7 @@ LIBRARIES = [
     ),
     ("WiredTiger", re.compile(r"<wiredtiger|\bWT_\w+|\bwiredtiger_\w+"), "storage"),
     ("hiredis", re.compile(r"<hiredis/|\bredis(Reader|Context|Format)\w*"), "src/peer"),
+    ("libknot", re.compile(r"<libknot/|<libzscanner/|\bknot_\w+\("), "src/dns"),
     ("Lua", re.compile(r"<lua|\bluaL?_\w+\("), "src/script"),
     ("yaml-cpp", re.compile(r"<yaml-cpp/|\bYAML::"), "config"),
 ]

@@ -92,6 +92,14 @@ std::optional<Denial> check_selector(const Selector& selector, const CommandSpec
   return check_sort_options(selector.keys, spec, args);
 }
 
+void add_readable(const Selector& selector, Patterns& readable) {
+  readable.all |= selector.keys.contain("*", kMayRead);
+  for (const Pattern& pattern : selector.keys.some) {
+    if ((pattern.access & kMayRead) != 0)
+      readable.some.push_back({pattern.text, kMayRead, pattern.glob});
+  }
+}
+
 bool covers_selector(const Selector& now, const Selector& before, const CommandTable& table) {
   if (!covers(now.keys, before.keys) || !covers(now.channels, before.channels)) return false;
   const auto kept = [&](const CommandSpec& spec, Args args) {
@@ -146,12 +154,15 @@ Patterns readable_keys(const User& user, const CommandTable& table) {
       const std::vector<KeySpec> keys = key_specs_of(*spec);
       return !keys.empty() && access_in(keys.front().flags) == kMayRead;
     };
-    if (std::ranges::none_of(rows, reads_values)) continue;
-    if (selector.keys.contain("*", kMayRead)) return {true, {}};
-    for (const Pattern& pattern : selector.keys.some) {
-      if ((pattern.access & kMayRead) != 0)
-        readable.some.push_back({pattern.text, kMayRead, pattern.glob});
-    }
+    if (std::ranges::any_of(rows, reads_values)) add_readable(selector, readable);
+  }
+  return readable;
+}
+
+Patterns keys_readable_with(const User& user, const CommandSpec& spec) {
+  Patterns readable;
+  for (const Selector& selector : user.selectors) {
+    if (allows_command(selector, spec, {})) add_readable(selector, readable);
   }
   return readable;
 }

@@ -64,14 +64,18 @@ size_t reply_bytes_max(ClientContext& client) {
   return closed_at == 0 ? most : std::min(most, closed_at / 2);
 }
 
-// Parses the COUNT of XRANGE. Without it, `most` does not change. False if an error was written.
-bool parse_range_count(ClientContext& client, Args options, int64_t& most) {
-  for (size_t i = 0; i < options.size(); i += 2) {
+// Parses the options of XRANGE, and sets only what they name. False if an error was written.
+bool parse_range_options(ClientContext& client, Args options, int64_t& most, bool& with_times) {
+  for (size_t i = 0; i < options.size(); ++i) {
+    if (same_word(options[i], "withtimes")) {
+      with_times = true;
+      continue;
+    }
     if (!same_word(options[i], "count") || i + 1 == options.size()) {
       client.reply().error(command::errors::kSyntax);
       return false;
     }
-    const std::optional<int64_t> count = command::parse_integer(options[i + 1], client.reply());
+    const std::optional<int64_t> count = command::parse_integer(options[++i], client.reply());
     if (!count) return false;
     most = *count;
   }
@@ -85,7 +89,8 @@ void range(ClientContext& client, Args args) {
   const Result<EventId> to = parse_range_end(args[kBack ? 2 : 3]);
   if (!to) return client.reply().error(to.error().message);
   int64_t most = std::numeric_limits<int64_t>::max();
-  if (!parse_range_count(client, args.subspan(4), most)) return;
+  bool with_times = false;
+  if (!parse_range_options(client, args.subspan(4), most, with_times)) return;
   const std::optional<std::string> target = target_of(client, args[1]);
   if (!target) return;
   if (most <= 0) return client.reply().null_array();
@@ -96,7 +101,7 @@ void range(ClientContext& client, Args args) {
   client.loop().streams().start(
       client, std::move(scan),
       std::make_unique<RangeQuestion>(client.session(), *target, static_cast<uint64_t>(most),
-                                      reply_bytes_max(client)));
+                                      reply_bytes_max(client), with_times));
 }
 
 template <class Question>
@@ -248,10 +253,10 @@ constexpr CommandSpec kHistoryRows[] = {
      .handler = command::Local{xread}},
     local_row(kHistory, "xrange", -4, "5.0.0", kOfHistory,
               "Get the changes of keys in a range of ids",
-              "key start:string end:string [COUNT count]", range<false>),
+              "key start:string end:string [COUNT count] [WITHTIMES]", range<false>),
     local_row(kHistory, "xrevrange", -4, "5.0.0", kOfHistory,
               "Get the changes of keys in a range of ids, the newest first",
-              "key end:string start:string [COUNT count]", range<true>),
+              "key end:string start:string [COUNT count] [WITHTIMES]", range<true>),
     local_row(kHistory, "xlen", 2, "5.0.0", kOfHistory, "Count the changes of keys that are held",
               "key", xlen),
     local_row({"stream", "@read @stream @slow", command::kFlagReadOnly, {2, 2, 1}}, "xinfo|stream",

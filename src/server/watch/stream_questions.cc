@@ -9,15 +9,19 @@ namespace kvorum::server {
 
 namespace {
 
-void append_entry(const command::HistoryEvent& event, std::string& out) {
+void append_entry(const command::HistoryEvent& event, std::string& out, bool with_time = false) {
   resp::ReplyWriter writer(out, resp::Protocol::kResp2);  // arrays are the same in both protocols
   writer.array(2);
   writer.bulk(event.id.to_string());
-  writer.array(event.value ? 6 : 4);
+  writer.array((event.value ? 6U : 4U) + (with_time ? 2U : 0U));
   writer.bulk("event");
   writer.bulk(event.kind->name);
   writer.bulk("key");
   writer.bulk(command::shown_key(event.key));
+  if (with_time) {
+    writer.bulk("time");
+    writer.bulk(std::to_string(event.stamp));
+  }
   if (!event.value) return;
   writer.bulk("value");
   writer.bulk(*event.value);
@@ -46,7 +50,7 @@ bool RangeQuestion::take(const command::HistoryEvent& event) {
   if (!keys_.have(event.key)) return true;
   too_large_ = entries_.size() >= bytes_max_;
   if (too_large_) return false;
-  append_entry(event, entries_);
+  append_entry(event, entries_, with_times_);
   return ++found_ < most_;
 }
 

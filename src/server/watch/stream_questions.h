@@ -42,11 +42,12 @@ class StreamQuestion {
 
 // XRANGE and XREVRANGE: up to `most` entries, in the order of the scan. If they take more than
 // `bytes_max`, the reply is an error, because a client could not tell a truncated range from a
-// complete one.
+// complete one. `with_times` adds the field `time`, in Unix milliseconds, before the value.
 class RangeQuestion final : public StreamQuestion {
  public:
-  RangeQuestion(Session& session, std::string_view target, uint64_t most, size_t bytes_max)
-      : keys_(session, target), most_(most), bytes_max_(bytes_max) {}
+  RangeQuestion(Session& session, std::string_view target, uint64_t most, size_t bytes_max,
+                bool with_times = false)
+      : keys_(session, target), most_(most), bytes_max_(bytes_max), with_times_(with_times) {}
   bool take(const command::HistoryEvent& event) override;
   void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const override;
 
@@ -54,6 +55,7 @@ class RangeQuestion final : public StreamQuestion {
   NamedKeys keys_;
   uint64_t most_;
   size_t bytes_max_;
+  bool with_times_;
   size_t found_ = 0;
   bool too_large_ = false;
   std::string entries_;

@@ -13,10 +13,6 @@ class Gone(Exception):
 class ReplyError(Exception):
     """An error reply."""
 
-    @property
-    def is_temporary(self):
-        return str(self).startswith(("TRYAGAIN", "LOADING", "CLUSTERDOWN"))
-
 
 class Connection:
     def __init__(self, node):

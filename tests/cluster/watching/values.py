@@ -10,8 +10,7 @@ def pairs(flat):
 
 
 class Value:
-    """`elements` are the value in Python's own types. plain(text) converts them to what JSON can
-    hold, with text(bytes) for each string."""
+    """`elements` are the value in Python's own types."""
 
     type = b""
     read = ()  # the command that reads it, without the key
@@ -36,9 +35,6 @@ class String(Value):
     changes = dict.fromkeys(
         ("set", "append", "setrange", "incrby", "incrbyfloat", "setbit", "pfadd"), put
     )
-
-    def plain(self, text):
-        return text(self.elements)
 
 
 class Hash(Value):
@@ -65,9 +61,6 @@ class Hash(Value):
         "hexpired": expire,
         **dict.fromkeys(("hexpire", "hpersist")),
     }
-
-    def plain(self, text):
-        return {text(field): text(value) for field, value in sorted(self.elements.items())}
 
 
 class List(Value):
@@ -115,9 +108,6 @@ class List(Value):
         "ltrim": trim,
     }
 
-    def plain(self, text):
-        return [text(element) for element in self.elements]
-
 
 class Set(Value):
     type = b"set"
@@ -133,9 +123,6 @@ class Set(Value):
         self.elements.remove(detail)
 
     changes = {"sadd": add, "srem": remove, "spop": remove}
-
-    def plain(self, text):
-        return [text(member) for member in sorted(self.elements)]
 
 
 class SortedSet(Value):
@@ -170,10 +157,6 @@ class SortedSet(Value):
             remove,
         ),
     }
-
-    def plain(self, text):
-        in_order = sorted(self.elements.items(), key=lambda each: (float(each[1]), each[0]))
-        return [[text(member), text(score)] for member, score in in_order]
 
 
 def parse_id(text):
@@ -220,12 +203,6 @@ class Stream(Value):
             )
         ),
     }
-
-    def plain(self, text):
-        return [
-            [text(number), [text(word) for word in fields]]
-            for number, fields in self.elements.items()
-        ]
 
 
 TYPES = (String, Hash, List, Set, SortedSet, Stream)

@@ -1,0 +1,41 @@
+#include "config/option_rows.h"
+
+namespace kvorum::config {
+
+void add_dns(Rows& rows) {
+  rows.push_back({"dns.port", "dns.port", "dns-port", kAtStart, number(FIELD(dns.port), 0, 65535),
+                  "UDP and TCP port for DNS queries. 0 disables it."});
+  const auto add = [&rows](const char* name, Value value, const char* description) {
+    rows.push_back({name, name, "", kAtStart, std::move(value), description});
+  };
+  add("dns.bind", list(FIELD(dns.bind)),
+      "Addresses of the DNS port, in the format of server.bind.");
+  add("dns.record_prefix", text(FIELD(dns.record_prefix)),
+      "Prefix of the keys that hold DNS records, as in dns.example.com/A.");
+  add("dns.domain", text(FIELD(dns.domain)), "Zone in which services appear.");
+  add("dns.zones", list(FIELD(dns.zones)),
+      "Zones to serve, besides dns.domain and the names that have an SOA record.");
+  add("dns.nameserver", text(FIELD(dns.nameserver)),
+      "Name of this server in generated SOA and NS records.");
+  add("dns.ttl", number(FIELD(dns.ttl_s), 0, kSecondsMax),
+      "Seconds for which resolvers may cache a record, unless its key expires earlier.");
+  add("dns.negative_ttl", number(FIELD(dns.negative_ttl_s), 0, kSecondsMax),
+      "Seconds for which resolvers may cache that a record does not exist.");
+  add("dns.max_stale", number(FIELD(dns.max_stale_ms), 1, kSecondsMax),
+      "Milliseconds without a leader after which the node answers SERVFAIL.");
+  add("dns.serve_stale", yes_no(FIELD(dns.serve_stale)),
+      "Whether to keep answering beyond dns.max_stale.");
+  add("dns.rate_limit", number(FIELD(dns.rate_limit), 0, 1'000'000'000),
+      "Maximum number of UDP answers per second to one network. 0 disables the limit.");
+  add("dns.secondaries", list(FIELD(dns.secondaries)),
+      "Servers that may transfer zones and are notified of changes, as ip or ip:port.");
+  add("dns.user", text(FIELD(dns.user)), "User as whom the DNS port reads its keys.");
+  add("dns.password", secret(FIELD(dns.password)),
+      "Password of dns.user. If empty, the default user logs in with server.requirepass.");
+  add("dns.cache_bytes", bytes(FIELD(dns.cache_bytes), 1024, kTiB),
+      "Memory for DNS records. If they need more, the node answers SERVFAIL.");
+  add("services.prefix", text(FIELD(services.prefix)),
+      "Prefix of the keys that hold instances of services.");
+}
+
+}  // namespace kvorum::config

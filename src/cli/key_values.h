@@ -1,0 +1,28 @@
+// KeyValues: some keys and their values as of one change, so never halfway through a transaction.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "base/result.h"
+#include "resp/reply_parser.h"
+
+namespace kvorum::cli {
+
+struct KeyValue {
+  std::string type;                           // as TYPE names it
+  std::string text;                           // of a string
+  std::map<std::string, std::string> fields;  // of a hash
+  std::set<std::string> members;              // of a set
+};
+
+struct KeyValues {
+  // From a reply to FETCH or FETCHALL.
+  static Result<KeyValues> parse(const resp::Value& reply);
+
+  std::string id;
+  std::map<std::string, KeyValue> keys;
+};
+
+}  // namespace kvorum::cli

@@ -1,0 +1,52 @@
+// Transport: a connection to one node, plain or with TLS, whose calls block until a deadline.
+// Unlike connections between nodes, it checks the host name in the server's certificate and needs
+// no certificate of its own. One thread at a time; SIGPIPE must be ignored.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "cli/deadline.h"
+#include "net/address.h"
+#include "net/fd.h"
+
+struct ssl_ctx_st;
+struct ssl_st;
+
+namespace kvorum::cli {
+
+struct TlsFiles {
+  bool enabled = false;  // implied by any file
+  std::string ca_file;   // if empty, the system's authorities are trusted
+  std::string cert_file;
+  std::string key_file;
+};
+
+// Null for plain connections.
+using TlsClientContext = std::shared_ptr<ssl_ctx_st>;
+Result<TlsClientContext> load_tls(const TlsFiles& files);
+
+class Transport {
+ public:
+  // The deadline does not cover the lookup of a host name.
+  Status connect(const net::Address& address, const TlsClientContext& tls, Deadline deadline);
+  bool certificate_invalid() const;
+
+  Status write(std::string_view bytes, Deadline deadline);
+  // Empty if nothing arrives before the deadline. The end of the input is a failure.
+  Result<std::string> read(Deadline deadline);
+  int fd() const { return fd_.get(); }
+
+ private:
+  Status handshake(const std::string& host, const TlsClientContext& tls, Deadline deadline);
+  // After a call that returned `result` and made no progress: false if the deadline passes before
+  // it can be repeated.
+  Result<bool> wait_to_repeat(ssize_t result, bool writing, Deadline deadline);
+
+  net::Fd fd_;
+  std::shared_ptr<ssl_st> ssl_;
+};
+
+}  // namespace kvorum::cli

@@ -1,0 +1,212 @@
+// FETCH, FETCHALL and RENEW: what DNS, HTTP, templates and registrations are built on.
+
+#include <algorithm>
+#include <limits>
+
+#include "base/feature_level.h"
+#include "base/glob.h"
+#include "command/acl/permissions.h"
+#include "command/collection/hash.h"
+#include "command/database.h"
+#include "command/families.h"
+
+namespace kvorum::command {
+namespace {
+
+// Collects the entries of a reply, whose number is only known at the end.
+class FetchedKeys {
+ public:
+  FetchedKeys(Keyspace& keys, ReplyWriter& reply)
+      : keys_(keys),
+        reply_(reply),
+        entries_(
+            bytes_, reply.protocol(),
+            reply.buffer_bytes_max() - std::min(reply.buffer_bytes_max(), reply.buffer().size())) {}
+
+  uint64_t count() const { return count_; }
+
+  // False: it is too much.
+  bool add(std::string_view key, const storage::Record& record) {
+    ++count_;
+    entries_.array(5);
+    entries_.bulk(key);
+    entries_.bulk(type_name(record.header.type));
+    entries_.bulk(fmt::to_string(record.header.modified));
+    write_time_left(record.header.deadline);
+    if (record.header.type == ValueType::kString) {
+      entries_.bulk(record.value);
+    } else if (record.header.type == ValueType::kHash) {
+      write_fields(Hash(keys_, record.value));
+    } else if (record.header.type == ValueType::kSet) {
+      write_members(Elements(keys_, record.value));
+    } else {
+      entries_.null();
+    }
+    return !entries_.incomplete();
+  }
+
+  void finish() {
+    if (entries_.incomplete() || keys_.out_of_steps()) return reply_.leave_out();
+    reply_.array(2);
+    reply_.bulk(fmt::to_string(keys_.view().applied_state().history.last));
+    reply_.array(count_);
+    reply_.raw(bytes_);
+  }
+
+ private:
+  void write_time_left(UnixMillis deadline) {
+    entries_.integer(deadline == 0 ? -1 : static_cast<int64_t>(deadline - keys_.now()));
+  }
+
+  void write_fields(Hash hash) {
+    if (!spend_elements(keys_, 2 * hash.count(), entries_)) return;
+    entries_.array(hash.live_count());
+    hash.for_each([this](std::string_view name, const HashField& field) {
+      entries_.array(3);
+      entries_.bulk(name);
+      entries_.bulk(field.value);
+      write_time_left(field.deadline);
+      return !entries_.incomplete();
+    });
+  }
+
+  void write_members(Elements set) {
+    if (!spend_elements(keys_, set.count(), entries_)) return;
+    entries_.array(set.count());
+    set.for_each([this](std::string_view member, std::string_view) {
+      entries_.bulk(member);
+      return !entries_.incomplete();
+    });
+  }
+
+  Keyspace& keys_;
+  ReplyWriter& reply_;
+  std::string bytes_;
+  ReplyWriter entries_;
+  uint64_t count_ = 0;
+};
+
+void fetch(Keyspace& keys, Args args, ReplyWriter& reply) {
+  FetchedKeys fetched(keys, reply);
+  for (std::string_view key : args.subspan(1)) {
+    const std::optional<storage::Record> record = keys.find(key);
+    if (record && !fetched.add(shown_key(key), *record)) break;
+  }
+  fetched.finish();
+}
+
+struct FetchPage {
+  std::optional<std::string_view> after;
+  uint64_t count = std::numeric_limits<uint64_t>::max();
+};
+
+std::optional<FetchPage> parse_fetch_page(Args options) {
+  FetchPage page;
+  for (; options.size() >= 2; options = options.subspan(2)) {
+    const int64_t number = parse_integer(options[1]).value_or(0);
+    if (is_word(options[0], "after")) {
+      page.after = options[1];
+    } else if (is_word(options[0], "count") && number > 0) {
+      page.count = static_cast<uint64_t>(number);
+    } else {
+      break;
+    }
+  }
+  return options.empty() ? std::optional(page) : std::nullopt;
+}
+
+// The keys with this prefix. Those before `start` are mostly left out.
+void walk_prefix(Keyspace& keys, std::string_view prefix, std::string_view start,
+                 const storage::View::Visit& visit) {
+  // The keys of other databases lie among those that begin with a zero byte.
+  if (start <= prefix || start.front() == '\0')
+    return keys.keys().for_each(keys.database(), prefix, visit);
+  const std::string stored_prefix(keys.keys().stored_name(qualify(keys.database(), prefix)));
+  const std::string stored_start(keys.keys().stored_name(qualify(keys.database(), start)));
+  keys.view().for_each_from(
+      stored_start, [&](std::string_view name, const storage::Record& record) {
+        return name.starts_with(stored_prefix) && visit(shown_key(name), record);
+      });
+}
+
+void fetchall(Keyspace& keys, Args args, ReplyWriter& reply) {
+  constexpr uint64_t kStepsEach = 150;
+  const std::optional<FetchPage> page = parse_fetch_page(args.subspan(2));
+  if (!page) return reply.error(errors::kSyntax);
+  const acl::User* user = keys.script().user;
+  const CommandSpec& row = key_discovery_commands().front();
+  const acl::Patterns readable =
+      user != nullptr ? acl::keys_readable_with(*user, row) : acl::Patterns{true, {}};
+  const Glob glob(args[1]);
+  FetchedKeys fetched(keys, reply);
+  const auto visit = [&](std::string_view key, const storage::Record& record) {
+    if (!keys.spend(kStepsEach + key.size() * (1 + readable.some.size()))) return false;
+    const bool wanted = (!page->after || key > *page->after) && !keys.due(record.header) &&
+                        glob.matches(key) && readable.allow(key, acl::kMayRead);
+    return !wanted || (fetched.add(key, record) && fetched.count() < page->count);
+  };
+  walk_prefix(keys, literal_prefix(args[1]).text, page->after.value_or(""), visit);
+  fetched.finish();
+}
+
+// Nobody is told, so the deadline only moves later: what a watcher knows stays a lower bound.
+void renew(Keyspace& keys, Args args, ReplyWriter& reply) {
+  const auto deadline =
+      parse_deadline(args[3], TimeUnit::kMilliseconds, TimeBase::kNow, keys.now(), "renew", reply);
+  if (!deadline) return;
+  const std::optional<storage::Record> record = keys.open(args[1]);
+  if (!check_type(record, ValueType::kString, reply)) return;
+  if (!record || record->value != args[2]) return reply.integer(0);
+  storage::KeyHeader header = record->header;
+  if (header.deadline != 0 && header.deadline < *deadline) {
+    header.deadline = *deadline;
+    keys.keys().put_header(args[1], header);
+  }
+  reply.integer(1);
+}
+
+constexpr CommandSpec kKeyDiscoveryRows[] = {
+    // Not in transactions, because their log entries do not say which keys the user may read.
+    {.name = "fetchall",
+     .arity = -2,
+     .flags = kFlagReadOnly | kFlagNoMulti,
+     .group = "generic",
+     .categories = "@read",
+     .since = "7.2.0",
+     .complexity = "O(N) where N is the number of keys with the pattern's prefix",
+     .summary = "Gives the keys that match a pattern, with their values and ids",
+     .syntax = "pattern [AFTER name] [COUNT count]",
+     .handler = Read{fetchall},
+     .level = kScripts},
+    {.name = "fetch",
+     .arity = -2,
+     .flags = kFlagReadOnly,
+     .keys = kAllKeys,
+     .group = "generic",
+     .categories = "@read",
+     .since = "7.2.0",
+     .complexity = "O(N) where N is the number of keys and their elements",
+     .summary = "Gives keys with their values and ids",
+     .syntax = "key [key ...]",
+     .handler = Read{fetch},
+     .level = kScripts},
+    {.name = "renew",
+     .arity = 4,
+     .flags = kFlagWrite | kFlagFast,
+     .keys = kOneKey,
+     .group = "string",
+     .since = "7.2.0",
+     .complexity = "O(1)",
+     .summary = "Lets a key live longer if it holds the string given, without an event",
+     .syntax = "key value milliseconds",
+     .handler = Write{renew},
+     .level = kScripts},
+};
+
+}  // namespace
+
+std::span<const CommandSpec> key_discovery_commands() {
+  return kKeyDiscoveryRows;
+}
+
+}  // namespace kvorum::command

@@ -1,0 +1,31 @@
+// Source: the string, field or member that records come from, and what is known about its expiry.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+
+namespace kvorum::dns {
+
+struct Lifetime {
+  static constexpr Monotonic kForever = Monotonic::max();
+
+  std::string_view key;
+  const std::string* field = nullptr;  // null for the lifetime of the key itself
+  // A lower bound, because renewals have no events. Zero if it is unknown.
+  Monotonic deadline = kForever;
+  Monotonic checked_at{0};
+  bool expires = false;  // according to the events; checks do not change it
+  bool missing = false;  // according to the last check
+};
+
+struct Source {
+  bool expires() const { return own.expires || of_key->expires; }
+
+  std::string value;
+  Lifetime own;
+  const Lifetime* of_key = nullptr;
+};
+
+}  // namespace kvorum::dns

@@ -1,0 +1,42 @@
+// DnsPort: connects src/dns to this node. The control loop calls its public functions, and the DNS
+// thread calls the others. Destroying it stops that thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "base/result.h"
+#include "config/config.h"
+#include "dns/backend.h"
+
+namespace kvorum::dns {
+class Service;
+}
+
+namespace kvorum::server {
+
+struct NodeServices;
+
+class DnsPort final : private dns::Backend {
+ public:
+  // The number of file descriptors to set aside for this port.
+  static uint32_t descriptors(const Config& config);
+
+  explicit DnsPort(NodeServices& node);
+  ~DnsPort() override;
+
+  Status listen();
+  void start();
+
+ private:
+  void accept(net::Fd socket) override;
+  std::string password() const override;
+  bool fresh(Monotonic now) const override;
+  void warn(std::string_view message) override;
+
+  NodeServices& node_;
+  const Config::Dns options_;
+  std::unique_ptr<dns::Service> service_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,8 @@
+if(NOT TARGET kvorum)
+  return()
+endif()
+kvorum_process_test(cli.register SCRIPT register_test.py TIMEOUT 300 LABELS cli)
+kvorum_process_test(cli.watch SCRIPT watch_test.py TIMEOUT 300 LABELS cli)
+if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(cli.nginx SCRIPT nginx_test.py TIMEOUT 300 LABELS cli long)
+endif()

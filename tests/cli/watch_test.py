@@ -1,0 +1,232 @@
+#!/usr/bin/env python3
+"""`kvorum watch`, `kvorum log` and `kvorum rollback`. In tests/cluster, copies_test.py also tests
+--copy, and journeys_test.py tests --state."""
+
+import datetime
+import json
+import signal
+import sys
+import time
+import unittest
+
+from watch_case import WAIT_SECONDS, WatchCase, harness
+
+sys.path.insert(0, str(harness.ROOT / "tests/cluster"))
+from nodes import Cluster  # noqa: E402
+
+RECORD = ("--exec", "cat conf >> loaded")
+CHECK = ("--check", '! grep -q bad "$KVORUM_FILE"')
+
+
+class Files(WatchCase):
+    def test_templates_show_strings_prefixes_hashes_and_sets(self):
+        self.call("MSET", "conf/a.b", "<&{{x}}>", "conf/up/2", "y", "conf/up/1", "x", "other", "o")
+        self.call("HSET", "conf/db", "port", "5", "host", "h")
+        self.call("SADD", "conf/z", "n", "m")
+        lines = {
+            "{{conf/a.b}}": "<&{{x}}>",
+            "{{#conf/up/*}}{{key}},{{name}},{{value}};{{/conf/up/*}}": "conf/up/1,1,x;"
+            "conf/up/2,2,y;",
+            "{{#conf/db}}{{field}}={{value}};{{/conf/db}}": "host=h;port=5;",
+            "{{#conf/d*}}{{#value}}{{name}}{{value}};{{/value}}{{/conf/d*}}": "bh;b5;",
+            "{{conf/db[port]}}{{conf/db[none]}}": "5",
+            "{{#conf/z}}{{value}}{{/conf/z}}": "mn",
+            "{{other}}{{^conf/none}}default{{/conf/none}}": "default",
+        }
+        self.render("\n".join(lines))
+        self.assertEqual(self.wait_for("conf", "\n").split("\n"), list(lines.values()))
+
+    def test_only_whole_transactions_that_change_the_file_are_loaded(self):
+        self.call("MSET", "conf/a", 0, "conf/b", 0)
+        self.render("{{conf/a}} {{conf/b}}\n", *RECORD)
+        for number in range(1, 51):
+            if number % 10 == 1:
+                self.wait_for("loaded", f"{number - 1} {number - 1}\n")
+            self.call("SET", "conf/unused", number)
+            self.call("MSET", "conf/a", number, "conf/b", number)
+        loaded = [tuple(line.split()) for line in self.wait_for("loaded", "50 50\n").splitlines()]
+        self.assertEqual([(a, b) for a, b in loaded if a != b], [])
+        self.assertEqual(len(loaded), len(set(loaded)))
+
+    def test_a_failed_check_keeps_the_last_good_file_its_link_and_its_mode(self):
+        real = self.folder / "real"
+        real.write_text("old;")
+        real.chmod(0o640)
+        (self.folder / "conf").symlink_to(real)
+        self.call("SET", "conf/a", "bad")
+        self.render("{{conf/a}};", *CHECK, *RECORD)
+        self.wait_for("err", "stays as it was")
+        self.assertEqual(self.read("conf"), "old;")
+        self.call("SET", "conf/a", "new")
+        self.assertEqual(self.wait_for("loaded", "new;"), "new;")
+        self.assertEqual((real.read_text(), real.stat().st_mode & 0o777), ("new;", 0o640))
+
+    def test_a_check_that_takes_too_long_leaves_no_first_file(self):
+        self.render("text", "--check", "sleep 600", "--command-timeout", "50ms")
+        self.wait_for("err", "stays as it was")
+        self.assertIsNone(self.read("conf"))
+
+    def crash_during(self, flag):
+        (self.folder / "conf").write_text("old")
+        watch = self.render("new", flag, "cat conf; sleep 600")
+        self.wait_for("out", "new")
+        watch.kill()
+        watch.wait()
+
+    def test_a_crash_during_the_check_is_undone_even_without_a_node(self):
+        self.crash_during("--check")
+        self.nodes = [harness.Server("kvorum")]
+        self.addCleanup(self.nodes[0].close)
+        self.render("new")
+        self.wait_for("err", "127.0.0.1")
+        self.assertEqual(self.read("conf"), "old")
+
+    def test_exec_is_repeated_after_a_crash_and_until_it_succeeds(self):
+        self.crash_during("--exec")
+        watch = self.render("new", "--exec", "test -e tried && cat conf || ! touch tried")
+        self.wait_for("out", "new")
+        self.stop(watch)
+        self.assertIsNone(self.read(".conf.kvorum"))
+
+    def test_rendering_continues_after_a_fail_over(self):
+        with Cluster(3, proxied=False) as cluster:
+            cluster.write("conf/a", "before")
+            leader = cluster.wait_leader()
+            self.nodes = sorted(cluster.nodes, key=lambda node: node is not leader)
+            watch = self.render("{{conf/a}}")
+            self.wait_for("conf", "before")
+            leader.kill()
+            cluster.write("conf/a", "after")
+            self.wait_for("conf", "after")
+            self.stop(watch)
+
+    def test_a_dot_is_the_value_in_a_loop(self):
+        self.call("SADD", "conf/tags", "b", "a")
+        self.render("{{#conf/tags}}{{.}};{{/conf/tags}}")
+        self.wait_for("conf", "a;b;")
+
+    def test_mistakes_are_refused_at_the_start(self):
+        (self.folder / "t").write_text("{{#open}}")
+        for arguments, message in {
+            "--template t --to conf": "template is invalid",
+            "--template none --to conf": "does not exist",
+            "--template t --to ./t": "overwrite the template",
+            "--template t": "--to",
+            "--exec true": "--template",
+            "--env": "a program",
+            "--copy --state s": "only one",
+            "--after soon": "not an id",
+        }.items():
+            self.assertIn(message, self.kvorum("watch", "k", *arguments.split(), status=2))
+        self.assertIn("ERR", self.kvorum("watch", "k", "--db", "99999", status=1))
+
+
+class Programs(WatchCase):
+    def test_a_program_restarts_with_new_values_and_receives_signals(self):
+        self.call("SET", "conf/log-level", "info")
+        self.call("HSET", "conf/db", "host", "h")
+        self.call("SADD", "conf/tags", "b", "a")
+        script = (
+            "trap 'echo end; exit' TERM; trap 'exit 7' USR1; echo $LOG_LEVEL $DB_HOST $TAGS;"
+            "while :; do sleep 0.05; done"
+        )
+        watch = self.watch("conf/*", "--env", "--", "sh", "-c", script)
+        self.wait_for("out", "info")
+        self.call("SET", "conf/log-level", "info")
+        self.call("DEL", "conf/db")
+        self.assertEqual(self.wait_for("out", "info a,b\n"), "info h a,b\nend\ninfo a,b\n")
+        watch.send_signal(signal.SIGUSR1)
+        self.assertEqual(watch.wait(WAIT_SECONDS), 7)
+
+    def test_dangerous_and_oversized_variables_are_left_out(self):
+        for name in ("path", "bash-env", "ld-preload", "plain"):
+            self.call("SET", f"conf/{name}", "from-a-key")
+        self.call("SET", "conf/big", "from-a-key" * 14_000)
+        lines = self.kvorum("watch", "conf/*", "--env", "--", "env").splitlines()
+        self.assertEqual([line for line in lines if "from-a-key" in line], ["PLAIN=from-a-key"])
+
+    def test_a_program_that_ignores_sigterm_is_killed(self):
+        self.call("SET", "conf/a", "value")
+        program = ["sh", "-c", "trap '' TERM; echo $APP_A; sleep 600"]
+        watch = self.watch("conf/*", "--env", "--env-prefix=APP_", "--grace=50ms", "--", *program)
+        self.wait_for("out", "value")
+        watch.terminate()
+        self.assertEqual(watch.wait(WAIT_SECONDS), 128 + signal.SIGKILL)
+
+
+class History(WatchCase):
+    def change(self, *command):
+        """Runs a command and returns the id of its first change."""
+        self.call(*command)
+        newest = self.call("XREVRANGE", "__watch__:*", "+", "-", "COUNT", 1)[0][0]
+        return newest.decode().split("-")[0] + "-0"
+
+    def test_changes_are_printed_on_one_line_each(self):
+        start = self.change("SET", "p", "old")
+        written = self.change("SET", "p", b'a "b"\n\xff')
+        deleted = self.change("DEL", "p")
+        value = r'a "b"\n\xff'
+        watch = self.watch("p*", "--after", start)
+        lines = self.wait_for("out", "del p\n").splitlines()
+        self.assertEqual(lines, [f"{written} set p {value}", f"{deleted} del p"])
+        self.stop(watch)
+        self.watch("p*", "--after", start, "--json")
+        first = json.loads(self.wait_for("out", "\n").splitlines()[0])
+        self.assertEqual(first, {"id": written, "event": "set", "key": "p", "value": value})
+
+    def test_log_lists_the_versions_of_exactly_one_key(self):
+        before = time.time()
+        first = self.change("SET", "l*", "1")
+        self.call("SET", "lx", "other")
+        second = self.change("DEL", "l*")
+        lines = [line.split() for line in self.kvorum("log", "l*").splitlines()]
+        for line in lines:
+            stamp = datetime.datetime.fromisoformat(line.pop(1)).timestamp()
+            self.assertTrue(before - 60 < stamp < time.time() + 60, stamp)
+        self.assertEqual(lines, [[second, "del"], [first, "set", "1"]])
+        self.assertEqual(len(self.kvorum("log", "l*", "--count", "1").splitlines()), 1)
+        self.assertIn("no change", self.kvorum("log", "unknown", status=1))
+
+    def test_rollback_restores_strings_and_deletions(self):
+        versions = {
+            self.change("SET", "r", b"\0\xff"): b"\0\xff",
+            self.change("APPEND", "r", "x"): b"\0\xffx",
+            self.change("DEL", "r"): None,
+        }
+        for version, value in versions.items():
+            self.kvorum("rollback", "r", version)
+            self.assertEqual(self.call("GET", "r"), value)
+
+    def test_rollback_refuses_what_it_cannot_restore(self):
+        refusals = {
+            self.change("SET", "h", "1"): "now a collection",
+            self.change("SET", "h", "2", "EX", 1000): "time to live",
+            self.change("DEL", "h"): "now a collection",
+            self.change("HSET", "h", "f", "v"): "whole value",
+            self.change("SET", "another", "1"): "no change",
+        }
+        for version, message in refusals.items():
+            self.assertIn(message, self.kvorum("rollback", "h", version, status=1))
+        self.assertEqual(self.call("HGET", "h", "f"), b"v")
+
+
+class WithoutHistory(WatchCase):
+    def test_compacted_changes_are_reported(self):
+        self.call("CONFIG", "SET", "watch.history.max_bytes", 0)
+
+        def compacted():
+            self.call("SET", "k", "old")
+            try:
+                self.call("XRANGE", "__watch__:k", "1-0", "+")
+            except harness.ReplyError:
+                return True
+            return False
+
+        harness.wait_until(compacted, "the history to be compacted", WAIT_SECONDS, pause=0.05)
+        self.assertIn("no longer", self.kvorum("rollback", "k", "1-0", status=1))
+        self.watch("k", "--after", "1-0")
+        self.wait_for("out", "1-0 lost\n")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,8 @@
+if(NOT TARGET kvorum)
+  return()
+endif()
+kvorum_process_test(dns.answers SCRIPT dns_test.py TIMEOUT 600 LABELS dns)
+if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(dns.haproxy SCRIPT haproxy_test.py TIMEOUT 300 LABELS dns long)
+  kvorum_process_test(dns.nsd SCRIPT nsd_test.py TIMEOUT 300 LABELS dns long)
+endif()

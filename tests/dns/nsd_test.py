@@ -1,0 +1,76 @@
+#!/usr/bin/env python3
+"""NSD serves two zones as a secondary. It loads them with AXFR, and follows with NOTIFY and IXFR.
+
+Its refresh timers are set to a day, so only a NOTIFY can make it ask for a change."""
+
+import re
+import sys
+
+import lookups
+from lookups import DOMAIN, HOST, harness
+
+ZONE = """zone:
+  name: {name}
+  request-xfr: {host}@{port} NOKEY
+  allow-notify: {host} NOKEY
+  min-refresh-time: 86400
+  min-retry-time: 86400
+  min-expire-time: 864000
+"""
+HOSTS = 300
+
+
+def transfer_sizes(log):
+    pattern = r"zone example\.com\.? received update to serial .* of (\d+) bytes"
+    return [int(size) for size in re.findall(pattern, log.read_text())]
+
+
+def follow_records(checks, client, primary, secondary, log):
+    secondary.wait("host-0.example.com", "A", ["10.0.0.1"])
+    client.call("SET", "dns.host-0.example.com/A", "10.0.0.2\n10.0.0.3")
+    secondary.wait("host-0.example.com", "A", ["10.0.0.2", "10.0.0.3"])
+    client.call("DEL", "dns.host-1.example.com/A")
+    secondary.wait("host-1.example.com", "A", "NXDOMAIN")
+    client.call("SADD", "dns.*.example.com/MX", "10 host-2.example.com.")
+    secondary.wait("any.example.com", "MX", ["10 host-2.example.com."])
+    checks.equal("the serials agree", *(r.serial("example.com") for r in (secondary, primary)))
+    lookups.wait(lambda: len(transfer_sizes(log)) >= 4, "NSD logs four transfers")
+    full, *later = transfer_sizes(log)
+    checks.that("later transfers are incremental", max(later) * 5 < full, (full, later))
+
+
+def follow_services(client, secondary):
+    client.call("SET", "services/web/a", "10.0.1.1:80")
+    client.call("HSET", "services/web", "b", "10.0.1.1:81", "c", "10.0.1.2:80")
+    secondary.wait(f"web.{DOMAIN}", "A", ["10.0.1.1", "10.0.1.2"])
+    client.call("PEXPIRE", "services/web/a", 1)
+    secondary.wait(f"a.web.{DOMAIN}", "A", "NXDOMAIN")
+    # Another instance has the same address, which must stay.
+    secondary.wait(f"web.{DOMAIN}", "A", ["10.0.1.1", "10.0.1.2"])
+    client.call("HDEL", "services/web", "b")
+    secondary.wait(f"web.{DOMAIN}", "A", ["10.0.1.2"])
+
+
+def main():
+    harness.require_program(lookups.NSD)
+    checks, secondary = harness.Checks(), lookups.Resolver(lookups.free_port())
+    flags = ["--dns.zones", "example.com", "--dns.secondaries", f"{HOST}:{secondary.port}"]
+    with lookups.serving(*flags) as (server, client, primary):
+        client.pipeline([("SET", f"dns.host-{i}.example.com/A", "10.0.0.1") for i in range(HOSTS)])
+        primary.wait(f"host-{HOSTS - 1}.example.com", "A", ["10.0.0.1"])
+        zones = [ZONE.format(name=n, host=HOST, port=primary.port) for n in ("example.com", DOMAIN)]
+        log = server.folder / "nsd.log"
+        command = lookups.nsd_command(server.folder, secondary.port, "".join(zones))
+        with lookups.program(log, *command):
+            follow_records(checks, client, primary, secondary, log)
+            follow_services(client, secondary)
+            query = f"_web._tcp.{DOMAIN}", "SRV"
+            checks.equal("SRV records agree", secondary.outcome(*query), primary.outcome(*query))
+            with server.restart().client() as again:
+                again.call("SET", "dns.host-2.example.com/A", "10.0.0.9")
+            secondary.wait("host-2.example.com", "A", ["10.0.0.9"])
+    return checks.finish()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,73 @@
+// Applies events to a catalog, then answers a query over UDP and TCP. Every reply must be well
+// formed, and removing the keys must leave nothing behind.
+//
+//   input := { key " " watch message ";" } "|" query
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/check.h"
+#include "dns/responder.h"
+
+namespace kvorum::dns {
+namespace {
+
+Settings fuzzed_settings() {
+  Config config;
+  config.dns.secondaries = {"127.0.0.1"};
+  config.dns.rate_limit = 0;
+  return Settings::from(config).value();
+}
+
+std::string_view take_until(std::string_view& text, char separator) {
+  const std::string_view part = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(part.size() + 1, text.size()));
+  return part;
+}
+
+void check_reply(std::string_view query, std::string_view reply) {
+  constexpr size_t kHeaderBytes = 12;
+  static Query parsed;
+  CHECK(reply.substr(0, 2) == query.substr(0, 2));
+  CHECK(reply.size() == kHeaderBytes || parsed.parse(reply));
+}
+
+void ask(Responder& responder, Catalog& catalog, Request request) {
+  std::string out;
+  while (!responder.respond(request, &catalog, request.arrived, out)) {
+    CHECK(!catalog.take_checks().empty(), "nothing would resume this query");
+    ++request.deferrals;
+  }
+  if (!request.tcp && !out.empty()) return check_reply(request.bytes, out);
+  for (std::string_view rest = out; !rest.empty();) {
+    const size_t size = size_t{256} * static_cast<uint8_t>(rest[0]) + static_cast<uint8_t>(rest[1]);
+    check_reply(request.bytes, rest.substr(2, size));
+    rest = rest.substr(2 + size);
+  }
+}
+
+void run(std::string_view input) {
+  static const Settings settings = fuzzed_settings();
+  static Responder responder(settings);
+  Catalog catalog(settings);
+  const size_t bytes_before = catalog.tree().bytes();
+  std::vector<std::string> keys;
+  for (std::string_view events = take_until(input, '|'); !events.empty();) {
+    std::string_view event = take_until(events, ';');
+    keys.emplace_back(take_until(event, ' '));
+    catalog.apply(change_of_event(keys.back(), event));
+  }
+  for (const bool tcp : {false, true}) {
+    ask(responder, catalog, {input, settings.secondaries[0], tcp, std::chrono::seconds(1)});
+  }
+  for (const std::string& key : keys) catalog.apply(change_of_event(key, "del 100-0"));
+  CHECK(catalog.tree().bytes() == bytes_before);
+}
+
+}  // namespace
+}  // namespace kvorum::dns
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  kvorum::dns::run({reinterpret_cast<const char*>(data), size});
+  return 0;
+}

@@ -1,1 +1,0 @@
-"""Watching keys in Python: what tools/watch consists of, for use in other programs too."""
