@@ -17,8 +17,9 @@ list(TRANSFORM opened PREPEND --undefined=luaopen_)
 list(TRANSFORM redirected PREPEND --wrap= OUTPUT_VARIABLE wraps)
 list(TRANSFORM redirected REPLACE "^(_*)(.+)$" "--redefine-sym=__wrap_\\1\\2=kvorum_lua_\\2"
   OUTPUT_VARIABLE renames)
+find_program(GNU_LINKER ld.bfd REQUIRED)  # LLVM's linker refuses to link nothing but archives
 add_custom_command(OUTPUT lua.o
-  COMMAND ${CMAKE_LINKER} -r -o lua.o ${opened} ${wraps} ${archives}
+  COMMAND ${GNU_LINKER} -r -o lua.o ${opened} ${wraps} ${archives}
   COMMAND ${CMAKE_OBJCOPY} ${renames} lua.o
   DEPENDS ${archives} VERBATIM)
 
