@@ -151,15 +151,17 @@ class Walk {
 
   void unknown(const YAML::Node& key, const std::string& path, const std::string& name) {
     std::vector<std::string> names;
+    std::vector<std::string> elsewhere;  // spelled like this, but in other sections
     for (const Option& option : options()) {
       if (!option.in_file()) continue;
-      // First look for a correctly spelled option in another section, then for similar ones in this
-      // section.
       if (option.name() == key.Scalar() && option.section() != path) {
-        error(key, "unknown option '{}'; did you mean '{}'?", name, option.path);
-        return;
+        elsewhere.push_back(option.path);
       }
       names.push_back(path.empty() ? option.section() : option.path);
+    }
+    if (!elsewhere.empty()) {
+      return error(key, "unknown option '{}'; did you mean '{}'?", name,
+                   fmt::join(elsewhere, "' or '"));
     }
     error(key, "unknown {} '{}'{}", path.empty() ? "section" : "option", name,
           suggestion(name, names));

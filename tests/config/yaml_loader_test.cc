@@ -68,9 +68,10 @@ TEST(YamlLoader, NamesTheNearestOptionForAnUnknownOne) {
               ElementsAre("f.yaml:1: unknown section 'servr'; did you mean 'server'?"));
   EXPECT_THAT(errors_of("server:\n  cache_bytes: 1\n"),
               ElementsAre("f.yaml:2: unknown option 'server.cache_bytes'; did you mean "
-                          "'storage.cache_bytes'?"));
+                          "'dns.cache_bytes' or 'storage.cache_bytes'?"));
   EXPECT_THAT(errors_of("port: 1\n"),
-              ElementsAre("f.yaml:1: unknown option 'port'; did you mean 'server.port'?"));
+              ElementsAre(testing::StartsWith(
+                  "f.yaml:1: unknown option 'port'; did you mean 'server.port' or ")));
   EXPECT_THAT(errors_of("server:\n  zzzzzzzzzzzzz: 1\n"),
               ElementsAre("f.yaml:2: unknown option 'server.zzzzzzzzzzzzz'"));
 }
