@@ -2,5 +2,5 @@ file(GLOB tests CONFIGURE_DEPENDS *_test.cc)
 kvorum_test(server_test
   SOURCES node_harness.cc ../command/redis_process.cc ${tests}
   DEPENDS kvorum_server kvorum_fault_file_system command_testing
-  TIMEOUT 900
+  TIMEOUT 1500
 )

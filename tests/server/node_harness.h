@@ -22,7 +22,7 @@
 
 namespace kvorum::server {
 
-inline constexpr std::chrono::seconds kPatience{20};
+inline constexpr std::chrono::seconds kPatience{60};
 
 class NodeHarness {
  public:

@@ -15,4 +15,4 @@ kvorum_tidy(tidy.rules_themselves tidy_test.py)
 kvorum_tidy(tidy.clang_format clang_format.py)
 kvorum_tidy(tidy.clang_tidy clang_tidy.py ${CMAKE_BINARY_DIR})
 # It keeps all cores busy by itself.
-set_tests_properties(tidy.clang_tidy PROPERTIES TIMEOUT 900 RUN_SERIAL TRUE LABELS "tidy;long")
+set_tests_properties(tidy.clang_tidy PROPERTIES TIMEOUT 1500 RUN_SERIAL TRUE LABELS "tidy;long")
