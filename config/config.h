@@ -22,6 +22,7 @@ struct OutputBufferLimit {
 };
 
 enum class Consistency : uint8_t { kLease, kLinearizable, kEventual };
+enum class ServerMode : uint8_t { kStandalone, kCluster };
 enum class DebugCommand : uint8_t { kNo, kLocal, kYes };
 enum class ClientCertificates : uint8_t { kOff, kOptional, kRequired };
 enum class LogLevel : uint8_t { kTrace, kDebug, kInfo, kWarning, kError, kCritical, kOff };
@@ -33,6 +34,7 @@ struct Config {
     // `::*` every IPv6 one.
     std::vector<std::string> bind = {"127.0.0.1", "-::1"};
     uint16_t port = 6379;  // 0: no TCP
+    ServerMode mode = ServerMode::kStandalone;
     std::string unix_socket;
     uint32_t unix_socket_perm = 0;  // 0: the umask applies
     bool protected_mode = true;
@@ -73,6 +75,14 @@ struct Config {
     std::string file;
     uint64_t log_max_entries = 128;
   } acl;
+
+  struct Sentinel {
+    uint16_t port = 0;  // 0: none
+    std::string master_name = "mymaster";
+    std::string password;  // empty: no login is needed
+    bool tls = false;
+    std::vector<std::string> advertise;  // <a member's client address>=<its Sentinel address>
+  } sentinel;
 
   struct Http {
     uint16_t port = 0;  // 0: none

@@ -12,6 +12,10 @@ server:
   # TCP port for clients. 0 disables TCP.
   #port: 6379
 
+  # How the node presents itself: standalone, or cluster for clients of Redis Cluster. They see one
+  # shard that owns all slots.
+  #mode: standalone
+
   # Path of an additional unix socket to listen on. Empty disables it.
   #unix_socket: ""
 
@@ -153,6 +157,26 @@ acl:
   # CONFIG SET acllog-max-len
   #log_max_entries: 128
 
+sentinel:
+  # Port on which this node answers like a Redis Sentinel, at the addresses of server.bind. Clients
+  # usually expect 26379. 0 disables it.
+  #port: 0
+
+  # Name under which Sentinel clients ask for the leader.
+  #master_name: "mymaster"
+
+  # Password of the Sentinel port. If empty, this port needs no login, even if the data port does.
+  # It only shows the addresses and states of the members.
+  #password: ""
+
+  # Whether the Sentinel port speaks only TLS, with the settings of tls.port.
+  #tls: false
+
+  # Where clients reach the members' Sentinel ports, as host:port=host:port: a member's
+  # raft.advertise_client, then its Sentinel. Members that are not listed are assumed to have the
+  # same distance between the two ports as this node.
+  #advertise: []
+
 http:
   # Port for metrics, health checks and the dashboard. 0 disables it.
   #port: 0
@@ -263,8 +287,8 @@ raft:
   # of server.bind, or at this machine's name if that means every address.
   #advertise: ""
 
-  # host:port at which clients reach this node, shown by RAFT MEMBERS. Empty means the host of
-  # raft.advertise with server.port.
+  # host:port at which clients reach this node, as announced to Sentinel and Cluster clients and
+  # shown by RAFT MEMBERS. Empty means the host of raft.advertise with server.port.
   #advertise_client: ""
 
   # Secret shared by all members. It should be long and random. Without one, no node may connect

@@ -19,6 +19,12 @@ void add_listening(Rows& rows) {
                   "machine. * means every IPv4 address, ::* every IPv6 address."});
   rows.push_back({"server.port", "port", "port", kAtStart, number(FIELD(server.port), 0, 65535),
                   "TCP port for clients. 0 disables TCP."});
+  rows.push_back(
+      {"server.mode", "server.mode", "", kAtStart,
+       choice(FIELD(server.mode), {{"standalone", static_cast<int64_t>(ServerMode::kStandalone)},
+                                   {"cluster", static_cast<int64_t>(ServerMode::kCluster)}}),
+       "How the node presents itself: standalone, or cluster for clients of Redis Cluster. They "
+       "see one shard that owns all slots."});
   rows.push_back({"server.unix_socket", "unixsocket", "unix-socket", kAtStart,
                   text(FIELD(server.unix_socket)),
                   "Path of an additional unix socket to listen on. Empty disables it."});
@@ -147,7 +153,8 @@ void add_consensus(Rows& rows) {
        "address of server.bind, or at this machine's name if that means every address."});
   rows.push_back({"raft.advertise_client", "raft.advertise_client", "", kAtStart,
                   text(FIELD(raft.advertise_client)),
-                  "host:port at which clients reach this node, shown by RAFT MEMBERS. Empty means "
+                  "host:port at which clients reach this node, as announced to Sentinel and "
+                  "Cluster clients and shown by RAFT MEMBERS. Empty means "
                   "the host of raft.advertise with server.port."});
   rows.push_back({"raft.secret", "raft.secret", "", kAtRunTime, secret(FIELD(raft.secret)),
                   "Secret shared by all members. It should be long and random. Without one, no "
@@ -349,6 +356,7 @@ Rows make_rows() {
   add_clients(rows);
   add_tls(rows);
   add_acl(rows);
+  add_sentinel(rows);
   add_http(rows);
   add_dns(rows);
   add_consensus(rows);
@@ -448,6 +456,7 @@ std::vector<std::string> validate(const Config& config) {
           format_bytes(server.max_command_bytes), format_bytes(raft.max_uncommitted_bytes));
   check_cache(config, errors);
   check_tls(config, errors);
+  check_sentinel(config, errors);
   require(!is_inside(backup_folder_of(config), whole_path(config.node.data_dir)),
           "node.backup_dir ({}) must be outside node.data_dir ({})", config.node.backup_dir,
           config.node.data_dir);

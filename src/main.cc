@@ -15,6 +15,8 @@
 #include "cli/subcommands.h"
 #include "config/load.h"
 #include "config/secrets.h"
+#include "import/import.h"
+#include "maintenance/subcommands.h"
 #include "replica/logger.h"
 #include "server/force_new_cluster.h"
 #include "server/node.h"
@@ -118,8 +120,11 @@ std::string usage() {
         fmt::format("  {:<37} {}\n", fmt::format("{}{}", each.name, each.operands), each.summary);
   };
   std::ranges::for_each(kSubcommands, list);
+  text += "\nSubcommands for a node's files, each with its own --help:\n";
+  std::ranges::for_each(kvorum::maintenance::kSubcommands, list);
   text += "\nSubcommands that connect to a cluster, each with its own --help:\n";
   std::ranges::for_each(kvorum::cli::subcommands(), list);
+  list(kvorum::import::kSubcommand);
   return text;
 }
 
@@ -162,6 +167,12 @@ int main(int argc, char** argv) {
   const std::string_view name = given[1];
   if (const auto status = kvorum::cli::run_subcommand(name, {given.begin() + 2, given.end()})) {
     return *status;
+  }
+  if (name == kvorum::import::kSubcommand.name) {
+    return kvorum::import::run_import({given.begin() + 2, given.end()});
+  }
+  for (const auto& tool : kvorum::maintenance::kSubcommands) {
+    if (tool.name == name) return tool.run({given.begin() + 2, given.end()});
   }
   const auto* subcommand = std::ranges::find(kSubcommands, name, &Subcommand::name);
   if (subcommand == std::end(kSubcommands)) {

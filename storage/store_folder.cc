@@ -101,9 +101,6 @@ std::string parent_folder(const std::string& folder) {
 }
 
 Result<bool> examine_store_folder(const std::string& folder) {
-  if (::access(folder.c_str(), R_OK | W_OK | X_OK) != 0) {
-    return fail("no permission to use the folder {}: {}", folder, std::strerror(errno));
-  }
   auto names = names_in(folder);
   if (!names) return tl::unexpected(names.error());
   bool recorded = false;  // the engine's metadata or a backup record exists

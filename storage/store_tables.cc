@@ -1,6 +1,8 @@
 #include "storage/store_tables.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 #include <utility>
 
 #include "base/feature_level.h"
@@ -215,12 +217,20 @@ Result<std::unique_ptr<WtConnection>> open_engine(const StoreOptions& options, P
   if (presence == Presence::kMakeIfMissing) {
     if (Status made = make_folder(folder); !made) return tl::unexpected(made.error());
   }
+  if (::access(folder.c_str(), R_OK | W_OK | X_OK) != 0) {
+    return fail("no permission to use the folder {}: {}", folder, std::strerror(errno));
+  }
   Result<bool> recorded = examine_store_folder(folder);
   if (!recorded) return tl::unexpected(recorded.error());
   if (presence == Presence::kMustExist && !*recorded) {
     return fail("the folder {} holds no store", folder);
   }
   if (!*recorded) remove_incomplete_creation(folder);
+  return open_tables(options, presence);
+}
+
+Result<std::unique_ptr<WtConnection>> open_tables(const StoreOptions& options, Presence presence) {
+  const std::string& folder = options.folder;
   auto connection =
       WtConnection::open(folder, engine_options(options), options.log, options.disk_full);
   if (!connection) return connection;
@@ -239,21 +249,25 @@ Result<AppliedState> read_checkpointed_state(WtConnection& connection, const std
 Result<AppliedState> verify_store(const StoreOptions& options) {
   auto connection = open_engine(options, Presence::kMustExist);
   if (!connection) return tl::unexpected(connection.error());
+  return verify_tables(**connection, options.folder);
+}
+
+Result<AppliedState> verify_tables(WtConnection& connection, const std::string& folder) {
   {
     // This needs a session of its own: a table can only be verified while no session has it open.
-    WtSession session(**connection);
+    WtSession session(connection);
     std::vector<const char*> tables;
     for (const TableSpec& table : kTables) tables.push_back(table.uri);
     tables.push_back(kElementsUri);
     for (const char* uri : tables) {
       int code = session.get()->verify(session.get(), uri, nullptr);
-      if (code == ENOENT && uri == kElementsUri) continue;
+      if (code == ENOENT && uri == kElementsUri && !connection.has_elements()) continue;
       if (code != 0) {
-        return tl::unexpected((*connection)->opening_failed(code, options.folder));
+        return tl::unexpected(connection.opening_failed(code, folder));
       }
     }
   }
-  return read_checkpointed_state(**connection, options.folder);
+  return read_checkpointed_state(connection, folder);
 }
 
 }  // namespace kvorum::storage

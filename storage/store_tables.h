@@ -13,6 +13,8 @@ namespace kvorum::storage {
 // Whether to create the store if there is none.
 enum class Presence : uint8_t { kMakeIfMissing, kMustExist };
 Result<std::unique_ptr<WtConnection>> open_engine(const StoreOptions& options, Presence presence);
+// The same without examining the folder first.
+Result<std::unique_ptr<WtConnection>> open_tables(const StoreOptions& options, Presence presence);
 
 // The table of element rows is created when the first one is written, because older versions do not
 // open a store that has it.
@@ -26,5 +28,7 @@ Result<AppliedState> read_checkpointed_state(WtConnection& connection, const std
 
 // Reads every table of the store in `folder` completely. The store must not be open.
 Result<AppliedState> verify_store(const StoreOptions& options);
+// The same for an engine that was just opened.
+Result<AppliedState> verify_tables(WtConnection& connection, const std::string& folder);
 
 }  // namespace kvorum::storage

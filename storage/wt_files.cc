@@ -15,6 +15,8 @@
 #include <vector>
 
 #include "base/check.h"
+#include "storage/frozen_files.h"
+#include "storage/wt_memory.h"
 
 extern "C" {
 // The engine finds this function by name (see kEngineOptions), so the linker must keep it.
@@ -26,8 +28,6 @@ __attribute__((visibility("default"))) int kvorum_use_files(WT_CONNECTION* conne
 
 #ifdef __SANITIZE_THREAD__
 extern "C" {
-void AnnotateIgnoreWritesBegin(const char* file, int line);
-void AnnotateIgnoreWritesEnd(const char* file, int line);
 void __tsan_acquire(void* address);
 void __tsan_release(void* address);
 }
@@ -35,22 +35,6 @@ void __tsan_release(void* address);
 
 namespace kvorum::storage {
 namespace {
-
-// The engine passes its memory between threads in ways that ThreadSanitizer does not see. While an
-// object of this type exists, ThreadSanitizer ignores what this thread's system calls do to that
-// memory.
-struct EnginesMemory {
-#ifdef __SANITIZE_THREAD__
-  EnginesMemory() {
-    AnnotateIgnoreWritesBegin(__FILE__, __LINE__);
-  }
-  ~EnginesMemory() {
-    AnnotateIgnoreWritesEnd(__FILE__, __LINE__);
-  }
-  EnginesMemory(const EnginesMemory&) = delete;
-  EnginesMemory& operator=(const EnginesMemory&) = delete;
-#endif
-};
 
 // The kernel transfers at most 2 GiB per call.
 constexpr size_t kTransferMax = size_t{1} << 30;
@@ -299,6 +283,9 @@ WtFiles::Opening::~Opening() {
 }
 
 int WtFiles::install(WT_CONNECTION* connection) {
+  if (FrozenFiles* frozen = FrozenFiles::opening()) {
+    return connection->set_file_system(connection, frozen, nullptr);
+  }
   CHECK(opening_files != nullptr, "an engine is opened by WtConnection alone");
   opening_files->engine_ = connection->get_extension_api(connection);
   return connection->set_file_system(connection, opening_files, nullptr);

@@ -170,6 +170,18 @@ Result<DataFolder> DataFolder::make(const std::string& path) {
   return folder;
 }
 
+Result<DataFolder> DataFolder::inspect(const std::string& path) {
+  DataFolder folder(path, net::Fd());
+  const Result<std::optional<std::string>> identity = read_if_there(path + "/identity");
+  if (!identity) return tl::unexpected(identity.error());
+  if (!*identity) return fail("{}/identity is missing. {}", path, kDamageAdvice);
+  if (Status s = folder.read_identity(**identity); !s) return tl::unexpected(s.error());
+  if (folder.unfinished_) return fail("'kvorum force-new-cluster' was interrupted: run it again");
+  if (auto number = folder.last_incarnation(); !number) return tl::unexpected(number.error());
+  if (auto promised = folder.promised_ms(); !promised) return tl::unexpected(promised.error());
+  return folder;
+}
+
 Status DataFolder::read_identity(const std::string& text) {
   const std::string path = path_ + "/identity";
   const NamedValues shown = named_values(text);

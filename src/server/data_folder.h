@@ -36,6 +36,8 @@ class DataFolder {
   // For tools: a folder for a node of a new cluster. It is created if it is missing, and must be
   // empty. No node starts on it before save_identity().
   static Result<DataFolder> make(const std::string& path);
+  // For tools: reads and verifies the small files. Takes no lock and changes nothing.
+  static Result<DataFolder> inspect(const std::string& path);
 
   // Gives the node a new cluster and keeps the old one as the former cluster. Until
   // save_identity(), no node starts on the folder, so its content can be changed.

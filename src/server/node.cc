@@ -17,8 +17,10 @@
 #include "server/monitoring/http_port.h"
 #include "server/process.h"
 #include "server/raft_settings.h"
+#include "server/rdb/rdb_exporter.h"
 #include "server/recovered_log.h"
 #include "server/stored_state.h"
+#include "server/topology/topology_tracker.h"
 
 namespace kvorum::server {
 
@@ -121,6 +123,7 @@ Node::Node(Config config, std::string config_file, DataFolder folder)
   net::ignore_sigpipe();
   identity_ = {folder_.node(), folder_.cluster(), random_hex(40), clock_.wall_ms()};
   add_all_rows(table_);
+  table_.add(cluster_commands(config_.server.mode));
   history_table_.add(history_commands());
 }
 
@@ -138,15 +141,19 @@ Status Node::open_listeners() {
   options.backlog = static_cast<int>(config_.server.tcp_backlog);
   options.unix_mode = static_cast<mode_t>(config_.server.unix_socket_perm);
   auto open = [&](const net::Address& address) -> Status {
-    const bool tls = !address.is_unix() && address.port == config_.tls.port;
+    const bool sentinel = !address.is_unix() && address.port == config_.sentinel.port;
+    const bool tls =
+        sentinel ? config_.sentinel.tls : !address.is_unix() && address.port == config_.tls.port;
+    const ClientPort port = sentinel ? ClientPort::kSentinel : ClientPort::kData;
     auto listener = net::Listener::open(
-        control_, address, [this, tls](net::Fd socket) { accept(std::move(socket), tls); },
+        control_, address,
+        [this, tls, port](net::Fd socket) { accept(std::move(socket), tls, port); },
         [](const std::string& error) { log_warning("accept: {}", error); }, options);
     if (!listener) return tl::unexpected(listener.error());
     listeners_.push_back(std::move(*listener));
     return ok();
   };
-  for (const uint16_t port : {config_.server.port, config_.tls.port}) {
+  for (const uint16_t port : {config_.server.port, config_.tls.port, config_.sentinel.port}) {
     if (port == 0) continue;
     for (std::string host : config_.server.bind) {
       bool optional = host.starts_with('-');
@@ -322,6 +329,9 @@ void Node::make_loops() {
       new NodeServices{clock_, state_, table_, history_table_, settings_, *store_, *raft_,
                        *snapshotter_, *peers_, loops_, *long_reads_, identity_,
                        [this](ShutdownMode mode) { stop(mode); }, FailedLogins(random_u64())});
+  services_->sentinel_table = make_sentinel_table(table_);
+  topology_ = std::make_unique<TopologyTracker>(
+      *services_, [this](const SentinelEvent& event) { loops_.announce(event); });
   for (uint32_t number = 0; number < config_.server.io_threads; ++number) {
     loops_.add(std::make_unique<ClientLoop>(number, *services_));
   }
@@ -367,6 +377,8 @@ Status Node::run(bool handle_signals) {
   write_host_.start();
   snapshotter_thread_.start();
   long_reads_thread_.start();
+  rdb_exporter_ = std::make_unique<RdbExporter>(*store_, settings_);
+  services_->rdb_exporter = rdb_exporter_.get();
   peers_->start();
   tick_timer_ = std::make_unique<net::Timer>(control_, [this] { tick(); });
   tick_timer_->every(std::chrono::milliseconds(config_.raft.tick_ms));
@@ -374,7 +386,7 @@ Status Node::run(bool handle_signals) {
   disk_timer_->every(kDiskPeriod);
   look_timer_ = std::make_unique<net::Timer>(control_, [this] {
     peers_->post_look();
-    certificates_.look(clock_.wall_ms() / 1000);
+    certificates_.look(static_cast<int64_t>(clock_.wall_ms() / 1000));
   });
   look_timer_->every(kLookPeriod);
   ready_timer_ = std::make_unique<net::Timer>(control_, [this] { become_ready(); });
@@ -435,6 +447,7 @@ void Node::hand_over() {
 
 void Node::tick() {
   raft_->post(replica::RaftStage::Tick{});
+  topology_->look();
   hand_over();
 }
 
@@ -445,7 +458,7 @@ bool Node::caught_up() const {
   if (state_.applied_index.load() < replayed_to_.value()) return false;
   const bool alone = !state_.has_peers.load() && (!folder_.joined() || state_.leader.load());
   if (!alone) return true;
-  return state_.leader.load() && state_.lease_until_ns.load() != 0 &&
+  return services_->topology()->leads() && state_.lease_until_ns.load() != 0 &&
          state_.applied_index.load() >= state_.commit_index.load();
 }
 
@@ -454,6 +467,7 @@ void Node::become_ready() {
     ready_timer_->cancel();
     return notify_service_manager("READY=1");
   }
+  topology_->look();
   if (!caught_up()) {
     if (state_.loading.active()) return tell_progress();
     if (clock_.monotonic() - running_since_ >= kSilentStart) begin_to_load();
@@ -490,10 +504,12 @@ void Node::tell_progress() {
 void Node::open_to_clients() {
   if (std::exchange(loops_started_, true)) return;
   loops_.start();
-  for (net::Socket& socket : std::exchange(early_sockets_, {})) loops_.accept(std::move(socket));
+  for (auto& [socket, port] : std::exchange(early_sockets_, {})) {
+    loops_.accept(std::move(socket), port);
+  }
 }
 
-void Node::accept(net::Fd fd, bool tls) {
+void Node::accept(net::Fd fd, bool tls, ClientPort port) {
   if (loops_.clients().load() >= settings_.snapshot()->server.max_clients) {
     loops_.turned_away().fetch_add(1);
     // A handshake would be too much work for a client that is not served.
@@ -502,8 +518,8 @@ void Node::accept(net::Fd fd, bool tls) {
   }
   net::Socket socket(std::move(fd), tls ? certificates_.for_clients().get() : nullptr);
   loops_.clients().fetch_add(1);
-  if (loops_started_) return loops_.accept(std::move(socket));
-  early_sockets_.push_back(std::move(socket));
+  if (loops_started_) return loops_.accept(std::move(socket), port);
+  early_sockets_.emplace_back(std::move(socket), port);
 }
 
 void Node::look_after_disk() {
@@ -534,6 +550,7 @@ void Node::shut_down() {
   listeners_.clear();
   early_sockets_.clear();
   loops_.stop();
+  rdb_exporter_.reset();
   long_reads_->stop();
   long_reads_thread_.stop();
   peers_->stop();

@@ -41,6 +41,7 @@ namespace kvorum::server {
 
 class DnsPort;
 class HttpPort;
+class TopologyTracker;
 
 class Node {
  public:
@@ -83,7 +84,7 @@ class Node {
   void make_loops();
   void publish_settings(const Config& config);
   void settings_changed(const Config& config);
-  void accept(net::Fd fd, bool tls);
+  void accept(net::Fd fd, bool tls, ClientPort port);
   void tick();
   void look_after_disk();
   void become_ready();
@@ -127,7 +128,9 @@ class Node {
   std::unique_ptr<replica::Applier> applier_;
   std::unique_ptr<replica::Snapshotter> snapshotter_;
   std::unique_ptr<LongReads> long_reads_;
+  std::unique_ptr<RdbExporter> rdb_exporter_;
   std::unique_ptr<NodeServices> services_;
+  std::unique_ptr<TopologyTracker> topology_;
   std::unique_ptr<HttpPort> http_;  // null without http.port
   std::unique_ptr<DnsPort> dns_;    // null without dns.port
 
@@ -136,7 +139,8 @@ class Node {
   std::unique_ptr<net::Timer> ready_timer_;
   std::unique_ptr<net::Timer> disk_timer_;
   std::unique_ptr<net::Timer> look_timer_;
-  std::vector<net::Socket> early_sockets_;  // accepted before the loops were started
+  // Accepted before the loops were started.
+  std::vector<std::pair<net::Socket, ClientPort>> early_sockets_;
   bool loops_started_ = false;
   std::unique_ptr<replica::ReplayReader> replay_reader_;  // while the node starts
   raft::Index replayed_to_;  // clients are only served once the log is executed up to here

@@ -5,7 +5,9 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
+#include <utility>
 
 #include "base/clock.h"
 #include "command/acl/stored_users.h"
@@ -28,6 +30,8 @@ namespace kvorum::server {
 class LongReads;
 class LoopGroup;
 class Peers;
+class RdbExporter;
+struct Topology;
 
 // This node's identity.
 struct NodeIdentity {
@@ -60,6 +64,17 @@ struct NodeServices {
   ClientMemory client_memory{};
   // From acl.file. Set before the loops start.
   command::acl::StoredUsers initial_users{};
+  // Set before the loops start.
+  RdbExporter* rdb_exporter = nullptr;
+  // The commands of the Sentinel port. Set before the loops start.
+  command::CommandTable sentinel_table{};
+
+  // Any thread. Never null once the loops run.
+  std::shared_ptr<const Topology> topology() const { return std::atomic_load(&latest_topology); }
+  void publish_topology(std::shared_ptr<const Topology> now) {
+    std::atomic_store(&latest_topology, std::move(now));
+  }
+  std::shared_ptr<const Topology> latest_topology{};
 
   // CLIENT PAUSE: until when (monotonic; 0 if not paused), and whether only writes are paused.
   std::atomic<int64_t> paused_until_ns{0};

@@ -88,7 +88,8 @@ raft::Member advertised_member(const Config& config, raft::NodeId id, uint16_t p
   if (!config.raft.advertise_client.empty()) {
     member.client_address = with_port(config.raft.advertise_client, client_port_of(config));
   } else if (client_port_of(config) != 0) {
-    member.client_address = with_port(host, client_port_of(config));
+    const Result<net::Address> advertised = net::parse_address(member.peer_address);
+    member.client_address = with_port(advertised ? advertised->host : host, client_port_of(config));
   }
   return member;
 }

@@ -53,3 +53,5 @@ kvorum_fuzz(users_fuzz SOURCES users_fuzz.cc DEPENDS command_testing MUTATIONS 5
 kvorum_fuzz(rdb_fuzz SOURCES rdb_fuzz.cc DEPENDS command_testing MUTATIONS 5000)
 kvorum_fuzz(http_fuzz SOURCES http_fuzz.cc DEPENDS kvorum_http MUTATIONS 2000)
 kvorum_fuzz(dns_fuzz SOURCES dns_fuzz.cc DEPENDS kvorum_dns MUTATIONS 2000)
+kvorum_fuzz(redis_import_fuzz SOURCES redis_import_fuzz.cc DEPENDS kvorum_import MUTATIONS 2000)
+kvorum_fuzz(etcd_snapshot_fuzz SOURCES etcd_snapshot_fuzz.cc DEPENDS kvorum_import MUTATIONS 2000)

@@ -190,7 +190,8 @@ class Peers(unittest.TestCase):
         self.assertEqual(cluster.wait_removed(founder), REMOVED_STATUS)
         founder.launch()
         self.assertEqual(cluster.wait_removed(founder), REMOVED_STATUS)
-        unit = (pathlib.Path(__file__).resolve().parents[2] / "tools/kvorum.service").read_text()
+        root = pathlib.Path(__file__).resolve().parents[2]
+        unit = (root / "tools/packaging/kvorum.service.in").read_text()
         self.assertIn(f"\nRestartPreventExitStatus={REMOVED_STATUS}\n", unit)
 
 

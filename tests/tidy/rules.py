@@ -40,14 +40,34 @@ MODULES = {
         "src/replica",
     ],
     "src/cli": ["src/base", "config/read_file.h", "resp", "src/net"],
-    "src/main.cc": ["src/base", "config", "src/cli", "src/replica/logger.h", "src/server"],
+    "src/import": ["src/base", "config/read_file.h", "resp", "src/net", "src/command", "src/cli"],
+    "src/maintenance": [
+        "src/base",
+        "config",
+        "storage",
+        "src/net",
+        "src/command",
+        "src/replica/backup.h",
+        "src/server/data_folder.h",
+        "src/server/plain_file.h",
+        "src/cli",
+    ],
+    "src/main.cc": [
+        "src/base",
+        "config",
+        "src/cli",
+        "src/replica/logger.h",
+        "src/server",
+        "src/import",
+        "src/maintenance",
+    ],
 }
 EVERYTHING = [*MODULES, "tests", "benchmarks"]
 INCLUDED_AS = {folder.removeprefix("src/"): folder for folder in EVERYTHING}
 
 # The folders of src/server from the bottom: a file includes none above its own. The files beside
 # them are below all of them, but for Node, which puts everything together.
-SERVER_FOLDERS = ["session", "watch", "client", "commands", "monitoring"]
+SERVER_FOLDERS = ["topology", "session", "watch", "client", "rdb", "commands", "monitoring"]
 SERVER_TOP = "src/server/node."
 
 # A library, how code names it, and the one module that may (its tests and benchmarks may too).
@@ -69,6 +89,8 @@ MUTEX = re.compile(
 )
 MUTEX_HOLDERS = {  # path: why it may
     "storage/store.cc": "checkpoints, backups and exchanges of the engine: one at a time",
+    "storage/frozen_files.h": "the engine calls it from its own threads",
+    "storage/frozen_files.cc": "the engine calls it from its own threads",
     "src/base/mailbox.h": "all hand-over between threads goes through it",
     "config/runtime_settings.h": "any thread may change a setting; readers copy one pointer",
     "config/runtime_settings.cc": "any thread may change a setting; readers copy one pointer",

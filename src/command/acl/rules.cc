@@ -58,9 +58,8 @@ Fault add_channel_pattern(Patterns& channels, std::string_view rule) {
 
 // Users that were written for Redis often mention these.
 bool exists_only_in_redis(std::string_view name) {
-  constexpr std::string_view kNames[] = {"asking",         "failover", "module",   "pfdebug",
-                                         "pfselftest",     "psync",    "replconf", "replicaof",
-                                         "restore-asking", "slaveof",  "sync"};
+  constexpr std::string_view kNames[] = {"asking",     "failover",  "module",         "pfdebug",
+                                         "pfselftest", "replicaof", "restore-asking", "slaveof"};
   return std::ranges::find(kNames, name.substr(0, name.find('|'))) != std::end(kNames) ||
          name.starts_with("cluster|") || name == "script|debug";
 }

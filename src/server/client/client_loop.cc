@@ -31,10 +31,16 @@ constexpr std::string_view kProtected =
     "other machines set a password (requirepass), or switch protected-mode off with CONFIG SET "
     "protected-mode no from a connection on this machine, or in the configuration file.\r\n";
 
-resp::RequestLimits request_limits(const Config& config) {
+// The Sentinel port is usually open to clients without a password.
+constexpr size_t kSentinelRequestBytesMax = 16 << 10;
+
+resp::RequestLimits request_limits(const Config& config, const Session& session) {
   resp::RequestLimits limits;
   limits.bulk_bytes_max = config.server.max_bulk_bytes;
   limits.request_bytes_max = config.server.max_command_bytes;
+  if (session.on_sentinel_port()) {
+    limits.bulk_bytes_max = limits.request_bytes_max = kSentinelRequestBytesMax;
+  }
   return limits;
 }
 
@@ -228,13 +234,14 @@ void ClientLoop::handle(Accepted& message) {
   Session& session = client->session;
   sessions().add(std::move(client), message.session_id);
   session.connection = &connection;
-  session.parser = resp::RequestParser(request_limits(config()));
+  session.port = message.port;
+  session.parser = resp::RequestParser(request_limits(config(), session));
   session.address = connection.peer();
   session.local_address = connection.local();
   session.connected_at = now();
   ++context_.stats.connections_accepted;
   reset(session);
-  if (!is_protected(connection)) return;
+  if (!is_protected(session)) return;
   connection.out().append(kProtected);
   ++context_.stats.connections_rejected;
   session.close_when_flushed();
@@ -243,9 +250,9 @@ void ClientLoop::handle(Accepted& message) {
 // Sessions
 
 // From clients of other machines.
-bool ClientLoop::is_protected(const net::Connection& connection) const {
+bool ClientLoop::is_protected(const Session& session) const {
   return config().server.protected_mode && users_.find(command::acl::kDefaultUser)->is_open() &&
-         !connection.peer_is_loopback();
+         session.account->is_open() && !session.connection->peer_is_loopback();
 }
 
 void ClientLoop::reset(Session& session) {
@@ -261,6 +268,7 @@ void ClientLoop::reset(Session& session) {
   session.reply_mode = ReplyMode::kOn;
   session.no_evict = false;
   session.no_touch = false;
+  session.rdb = {};
 }
 
 bool ClientLoop::unblock(uint64_t session_id, Unblock how) {
@@ -284,7 +292,7 @@ size_t ClientLoop::on_input(Session& session, std::string_view input) {
 // Options may have changed since the connection was made.
 void ClientLoop::apply_settings(Session& session) {
   users_.confirm(session);
-  session.parser.set_limits(request_limits(config()));
+  session.parser.set_limits(request_limits(config(), session));
   session.parser.set_authenticated(!must_authenticate(session));
 }
 
@@ -353,6 +361,7 @@ bool ClientLoop::on_input_end(Session& session) {
 void ClientLoop::on_drained(Session& session) {
   subscribers_.feed().on_room(session);
   pacing_.drained(session);
+  if (session.rdb.on_drained) session.rdb.on_drained();
 }
 
 void ClientLoop::on_closed(Session& session) {

@@ -56,6 +56,7 @@ class ClientLoop final : public Stage {
     net::Socket socket;
     uint64_t session_id = 0;
     std::unique_ptr<const net::Endpoints> relayed = {};  // the HTTP client behind the socket
+    ClientPort port = ClientPort::kData;
   };
   struct ReadGranted {
     uint64_t context = 0;
@@ -149,7 +150,7 @@ class ClientLoop final : public Stage {
   void on_closed(Session& session);
   void apply_settings(Session& session);
   size_t run_commands(Session& session, std::string_view input);
-  bool is_protected(const net::Connection& connection) const;
+  bool is_protected(const Session& session) const;
 
   void finish_turn();
   void housekeeping();

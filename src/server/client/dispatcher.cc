@@ -52,6 +52,8 @@ bool migrates(const CommandSpec& spec) {
 }
 // Whether a local command reads the store, and so depends on the session's consistency level.
 bool reads_store(const CommandSpec& spec) {
+  // SYNC lacks the flag, which would allow it for everybody with +@read.
+  if (is_local(spec) && spec.name == "sync") return true;
   return migrates(spec) || (is_local(spec) && has_flag(spec, command::kFlagReadOnly));
 }
 
@@ -137,7 +139,8 @@ const CommandSpec* Dispatcher::find_row(command::Args args) const {
 }
 
 Verdict Dispatcher::run(Session& session, command::Args args) {
-  Row row{find_row(args), args};
+  const bool sentinel = session.on_sentinel_port();
+  Row row{sentinel ? node_.sentinel_table.find(args) : find_row(args), args};
   if (row.spec == nullptr && is_http(args[0])) {
     log_warning("client {} {} closed: it speaks HTTP, perhaps a cross-protocol attack", session.id,
                 session.address);
@@ -157,22 +160,23 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   }
   if (const auto denial = loop_.users().check(session, *row.spec, args))
     return deny(session, row, *denial);
-  if (needs_current_users(session, row)) {
+  if (!sentinel && needs_current_users(session, row)) {
     return session.writes_in_flight > 0 ? Verdict::kWait : hold_read(session, row);
   }
   row.args = qualified_.set(*row.spec, args, database_of(session));
-  if (paused(*row.spec, session)) {
+  if (!sentinel && paused(*row.spec, session)) {
     loop_.waits().wait_for_unpause(session);
     return Verdict::kWait;
   }
-  if (logs_in(row) && loop_.users().are_protected() && loop_.waits().delays_login(session))
+  if (logs_in(row) && loop_.users().are_protected(session) && loop_.waits().delays_login(session))
     return Verdict::kWait;
   if (queues(session, row)) {
     queue(session, row);
     after_command(session, row);
     return Verdict::kDone;
   }
-  if (node_.monitors.load(std::memory_order_relaxed) > 0) return run_shown(session, row);
+  if (!sentinel && node_.monitors.load(std::memory_order_relaxed) > 0)
+    return run_shown(session, row);
   Verdict verdict = run_row(session, row);
   if (verdict == Verdict::kDone) after_command(session, row);
   return verdict;
@@ -221,7 +225,9 @@ void Dispatcher::end_caching(Session& session, const CommandSpec* spec) {
 }
 
 std::string Dispatcher::refusal(const Session& session, const Row& row) const {
-  std::string error = node_.table.refusal(row.spec, row.args);
+  const command::CommandTable& table =
+      session.on_sentinel_port() ? node_.sentinel_table : node_.table;
+  std::string error = table.refusal(row.spec, row.args);
   if (!error.empty()) return error;
   const CommandSpec& spec = *row.spec;
   if (!has_flag(spec, command::kFlagNoAuth) && must_authenticate(session)) {
@@ -286,7 +292,7 @@ bool Dispatcher::needs_current_users(const Session& session, const Row& row) con
   const bool can_ask = node_.state.leader_id.load() != 0 && !node_.state.loading.active() &&
                        session.input.command_end > session.read_point.refused_to;
   return can_ask && row.args.size() > name_at + 1 && !lease_covers_view(node_.state, node_.clock) &&
-         !loop_.users().is_right(row.args[name_at], row.args[name_at + 1]);
+         !loop_.users().is_right(session, row.args[name_at], row.args[name_at + 1]);
 }
 
 bool Dispatcher::queues(const Session& session, const Row& row) const {
@@ -296,6 +302,11 @@ bool Dispatcher::queues(const Session& session, const Row& row) const {
 
 Verdict Dispatcher::queue(Session& session, const Row& row) {
   QueuedTransaction& transaction = session.transaction;
+  std::string excess;
+  if (resp::ReplyWriter error(excess, resp::Protocol::kResp2);
+      !command::within_limits(*row.spec, row.args, limits(), error)) {
+    return refuse(session, row, excess.substr(1, excess.find('\r') - 1));
+  }
   // As in Redis, invalid arguments are only found when the command runs, and the other commands run
   // nevertheless.
   size_t bytes = 0;
@@ -305,7 +316,8 @@ Verdict Dispatcher::queue(Session& session, const Row& row) {
     return refuse(session, row, "ERR transaction is larger than server.max_command_bytes");
   }
   // Failed logins could not be delayed there.
-  if (logs_in(row) && std::exchange(transaction.logs_in, true) && loop_.users().are_protected()) {
+  if (logs_in(row) && std::exchange(transaction.logs_in, true) &&
+      loop_.users().are_protected(session)) {
     return refuse(session, row, "ERR a transaction can log in only once");
   }
   if (row.spec->name == "select") {

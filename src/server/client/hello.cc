@@ -9,6 +9,7 @@
 #include "server/client/client_loop.h"
 #include "server/client/text.h"
 #include "server/session/authentication.h"
+#include "server/topology/topology.h"
 
 namespace kvorum::server {
 
@@ -62,7 +63,8 @@ Hello parse_hello(resp::Protocol current, Args args) {
 std::string_view refusal(const Session& session, const Users& users, const Hello& request) {
   if (!request.error.empty()) return request.error;
   if (request.user) {
-    return users.is_right(*request.user, request.password) ? std::string_view() : kWrongPassword;
+    return users.is_right(session, *request.user, request.password) ? std::string_view()
+                                                                    : kWrongPassword;
   }
   return must_authenticate(session) ? kNotAuthenticated : std::string_view();
 }
@@ -70,7 +72,8 @@ std::string_view refusal(const Session& session, const Users& users, const Hello
 void describe_server(ClientContext& client) {
   // The reply is in the protocol that HELLO has just chosen.
   resp::ReplyWriter reply(client.reply().buffer(), client.session().protocol);
-  reply.map(7);
+  const bool sentinel = client.session().on_sentinel_port();
+  reply.map(sentinel ? 6 : 7);
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
@@ -80,9 +83,14 @@ void describe_server(ClientContext& client) {
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(client.session().id));
   reply.bulk("mode");
-  reply.bulk("standalone");
-  reply.bulk("role");
-  reply.bulk(client.node().state.leader.load() ? "master" : "replica");
+  if (sentinel) {
+    reply.bulk("sentinel");
+  } else {
+    reply.bulk(client.loop().config().server.mode == ServerMode::kCluster ? "cluster"
+                                                                          : "standalone");
+    reply.bulk("role");
+    reply.bulk(client.node().topology()->leads() ? "master" : "replica");
+  }
   reply.bulk("modules");
   reply.array(0);
 }

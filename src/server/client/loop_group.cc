@@ -1,5 +1,7 @@
 #include "server/client/loop_group.h"
 
+#include "server/topology/topology.h"
+
 namespace kvorum::server {
 
 namespace {
@@ -18,9 +20,9 @@ void LoopGroup::stop() {
   for (auto& loop : loops_) loop->stop();
 }
 
-void LoopGroup::accept(net::Socket socket) {
+void LoopGroup::accept(net::Socket socket, ClientPort port) {
   uint64_t id = next_session_id_.fetch_add(1, std::memory_order_relaxed);
-  loop_of(id).post(ClientLoop::Accepted{std::move(socket), id});
+  loop_of(id).post(ClientLoop::Accepted{std::move(socket), id, nullptr, port});
 }
 
 void LoopGroup::accept_relayed(net::Fd socket, const net::Endpoints& client) {
@@ -73,6 +75,11 @@ void LoopGroup::published(std::string channel, std::string message, bool shard) 
   post_all([channel = std::move(channel), message = std::move(message), shard](ClientLoop& loop) {
     loop.subscribers().publish(channel, message, shard);
   });
+}
+
+void LoopGroup::announce(const SentinelEvent& event) {
+  post_all(
+      [event](ClientLoop& loop) { loop.subscribers().announce(event.channel, event.message); });
 }
 
 void LoopGroup::slow(replica::SlowNote note) {

@@ -16,6 +16,8 @@
 
 namespace kvorum::server {
 
+struct SentinelEvent;
+
 class LoopGroup final : public replica::ClientGateway {
  public:
   // Loops are added after construction, because the stages that they post to need the LoopGroup
@@ -32,7 +34,7 @@ class LoopGroup final : public replica::ClientGateway {
 
   // Passes a new connection to the next loop. Any thread. Connections are numbered (CLIENT ID) in
   // the order of these calls.
-  void accept(net::Socket socket);
+  void accept(net::Socket socket, ClientPort port);
   // The same for a socket that carries the commands of an HTTP client.
   void accept_relayed(net::Fd socket, const net::Endpoints& client);
 
@@ -45,6 +47,9 @@ class LoopGroup final : public replica::ClientGateway {
   // Runs `task` on every loop's thread. All loops run the tasks of several callers in the same
   // order.
   void post_all(ClientLoop::Task task) { everywhere_.post(std::move(task)); }
+
+  // Sends a message to the subscribers of the Sentinel port. Any thread.
+  void announce(const SentinelEvent& event);
 
   // Runs `ask` on every loop, then passes the answers, in the order of the loops, to `finish` on
   // the loop that asked. With a single loop, all of this happens before the call returns.

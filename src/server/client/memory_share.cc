@@ -18,7 +18,7 @@ namespace {
 constexpr size_t kReportEach = 256 << 10;
 
 Holder::Kind kind_of(const Session& session) {
-  if (must_authenticate(session)) return Holder::Kind::kStranger;
+  if (must_authenticate(session) || session.on_sentinel_port()) return Holder::Kind::kStranger;
   return session.no_evict ? Holder::Kind::kProtected : Holder::Kind::kClient;
 }
 

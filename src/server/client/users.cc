@@ -16,6 +16,19 @@ namespace kvorum::server {
 
 namespace acl = command::acl;
 
+namespace {
+
+// Its command table is what limits a Sentinel connection. It may see no key.
+std::shared_ptr<const Account> make_sentinel_account(const std::string& password) {
+  auto account = std::make_shared<Account>();
+  account->user = acl::open_user();
+  account->user.any_password = password.empty();
+  if (!password.empty()) account->user.password_hashes.push_back(acl::hash_password(password));
+  return account;
+}
+
+}  // namespace
+
 Result<acl::StoredUsers> read_users_file(const std::string& path,
                                          const command::CommandTable& table) {
   acl::StoredUsers stored;
@@ -77,6 +90,7 @@ std::shared_ptr<const Account> Users::make_account(std::string_view stored) cons
 void Users::update_sessions() {
   std::map<std::shared_ptr<const Account>, bool> has_lost;
   loop_.sessions().for_each([&](Session& session) {
+    if (session.on_sentinel_port()) return;
     const std::shared_ptr<const Account> before = session.account;
     std::shared_ptr<const Account> now = find(before->user.name);
     if (now == before) return;
@@ -123,7 +137,8 @@ std::shared_ptr<const Account> Users::find(std::string_view name) const {
   return found == accounts_.end() ? nullptr : found->second;
 }
 
-bool Users::are_protected() const {
+bool Users::are_protected(const Session& session) const {
+  if (session.on_sentinel_port()) return !session.account->is_open();
   return accounts_.size() > 1 || !find(acl::kDefaultUser)->is_open();
 }
 
@@ -135,6 +150,14 @@ bool Users::knows_the_cluster() const {
 }
 
 void Users::admit(Session& session) {
+  if (session.on_sentinel_port()) {
+    if (sentinel_account_ == nullptr) {
+      sentinel_account_ = make_sentinel_account(loop_.config().sentinel.password);
+    }
+    session.account = sentinel_account_;
+    session.authenticated = false;
+    return;
+  }
   session.account = find(acl::kDefaultUser);
   session.authenticated = session.let_in = false;
   session.provisional = true;
@@ -152,16 +175,23 @@ void Users::confirm(Session& session) {
 }
 
 // An unknown name takes as long as a wrong password.
-bool Users::is_right(std::string_view name, std::string_view password) const {
+bool Users::is_right(const Session& session, std::string_view name,
+                     std::string_view password) const {
+  if (session.on_sentinel_port()) return session.account->user.accepts(password);
   const std::shared_ptr<const Account> account = find(name);
   return account != nullptr ? account->user.accepts(password) : acl::User().accepts(password);
 }
 
 bool Users::log_in(Session& session, std::string_view name, std::string_view password) {
-  if (!is_right(name, password)) {
+  if (!is_right(session, name, password)) {
     loop_.waits().note_failed_login(session);
     note_denial(session, name, {acl::Denial::Reason::kLogin, "AUTH"});
     return false;
+  }
+  if (session.on_sentinel_port()) {
+    session.authenticated = true;
+    session.parser.set_authenticated(true);
+    return true;
   }
   const std::shared_ptr<const Account> before = std::exchange(session.account, find(name));
   // That `default` accepts any password may be outdated.
@@ -240,7 +270,7 @@ void Users::change(ClientContext& client, std::string_view kind,
   std::vector<std::string_view> args{"users", kind};
   args.insert(args.end(), words.begin(), words.end());
   size_t bytes = 0;
-  for (const std::string& word : words) bytes += sizeof(word) + word.size();
+  for (const std::string& word : words) bytes += sizeof(std::string) + word.size();
   if (bytes > kWriteBytesMax) return client.reply().error(kTooLongToWrite);
   send_initial();
   Session& session = client.session();

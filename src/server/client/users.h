@@ -35,14 +35,14 @@ class Users {
   const command::acl::StoredUsers& stored() const { return stored_; }
   // Null if there is no such user.
   std::shared_ptr<const Account> find(std::string_view name) const;
-  // Whether there is a password that could be guessed.
-  bool are_protected() const;
+  // Whether there is a password that the session could guess.
+  bool are_protected(const Session& session) const;
 
   // For a new connection, and after RESET.
   void admit(Session& session);
   // Before its commands run.
   void confirm(Session& session);
-  bool is_right(std::string_view name, std::string_view password) const;
+  bool is_right(const Session& session, std::string_view name, std::string_view password) const;
   bool log_in(Session& session, std::string_view name, std::string_view password);
 
   // nullopt if the session may run the command. Keys are not qualified.
@@ -72,8 +72,9 @@ class Users {
   bool replicated_ = false;  // otherwise they are the initial ones
 
   Accounts accounts_;
-  Monotonic next_try_{0};                  // to replicate the initial users
-  std::atomic<size_t> denials_queued_{0};  // on their way to loop 0
+  std::shared_ptr<const Account> sentinel_account_;  // null until it is needed
+  Monotonic next_try_{0};                            // to replicate the initial users
+  std::atomic<size_t> denials_queued_{0};            // on their way to loop 0
 };
 
 }  // namespace kvorum::server

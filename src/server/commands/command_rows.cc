@@ -1,5 +1,9 @@
 #include "server/commands/command_rows.h"
 
+#include <fmt/format.h>
+
+#include <cctype>
+
 #include "command/acl/stored_users.h"
 #include "command/families.h"
 #include "script/commands.h"
@@ -20,11 +24,27 @@ void add_all_rows(command::CommandTable& table) {
   table.add(latency_commands());
   table.add(monitor_commands());
   table.add(migrate_commands());
+  table.add(sync_commands());
   table.add(transaction_commands());
   table.add(pubsub_commands());
   table.add(unblock_commands());
   table.add(server_commands());
   table.add(raft_commands());
+}
+
+void write_help(std::span<const command::CommandSpec> rows, std::string_view container,
+                resp::ReplyWriter& reply) {
+  std::vector<std::string> lines{fmt::format("{} has these subcommands:", container)};
+  for (const command::CommandSpec& row : rows) {
+    const size_t bar = row.name.find('|');
+    if (bar == std::string_view::npos) continue;
+    std::string name(row.name.substr(bar + 1));
+    for (char& letter : name) letter = static_cast<char>(std::toupper(letter));
+    lines.push_back(row.syntax.empty() ? name : fmt::format("{} {}", name, row.syntax));
+    lines.push_back(fmt::format("    {}.", row.summary));
+  }
+  reply.array(lines.size());
+  for (const std::string& line : lines) reply.simple(line);
 }
 
 }  // namespace kvorum::server

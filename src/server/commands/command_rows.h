@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "command/table.h"
+#include "config/config.h"
 
 namespace kvorum::server {
 
@@ -20,13 +21,23 @@ std::span<const command::CommandSpec> slow_log_commands();
 std::span<const command::CommandSpec> latency_commands();
 std::span<const command::CommandSpec> monitor_commands();
 std::span<const command::CommandSpec> migrate_commands();
+std::span<const command::CommandSpec> sync_commands();
 std::span<const command::CommandSpec> transaction_commands();
 std::span<const command::CommandSpec> pubsub_commands();
 std::span<const command::CommandSpec> unblock_commands();
 std::span<const command::CommandSpec> server_commands();
 std::span<const command::CommandSpec> raft_commands();
 
+// All except those that depend on server.mode.
 void add_all_rows(command::CommandTable& table);
+std::span<const command::CommandSpec> cluster_commands(ServerMode mode);
+
+// For NodeServices::sentinel_table. It shares the rows about the connection with `data_table`.
+command::CommandTable make_sentinel_table(const command::CommandTable& data_table);
+
+// The reply to HELP, from the subcommands among `rows`.
+void write_help(std::span<const command::CommandSpec> rows, std::string_view container,
+                resp::ReplyWriter& reply);
 
 // For NodeServices::history_table.
 std::span<const command::CommandSpec> history_commands();

@@ -12,6 +12,7 @@
 
 #include "server/peers.h"
 #include "server/session/authentication.h"
+#include "server/topology/replication.h"
 
 namespace kvorum::server {
 
@@ -77,7 +78,8 @@ void server_section(Report& report) {
   uint64_t uptime_s = now_ms > started_at ? (now_ms - started_at) / 1000 : 0;
   report.field("redis_version", kRedisVersion);
   report.field("kvorum_version", KVORUM_VERSION);
-  report.field("redis_mode", "standalone");
+  report.field("redis_mode",
+               report.config.server.mode == ServerMode::kCluster ? "cluster" : "standalone");
   report.field("os", fmt::format("{} {} {}", system.sysname, system.release, system.machine));
   report.field("arch_bits", 64);
   report.field("monotonic_clock", "POSIX clock_gettime");
@@ -195,8 +197,7 @@ void stats_section(Report& report) {
 
 void replication_section(Report& report) {
   const replica::NodeState& state = report.node.state;
-  report.field("role", state.leader.load() ? "master" : "slave");
-  report.field("connected_slaves", 0);
+  report.text += replication_lines(*report.node.topology(), state.applied_index.load());
   report.field("master_failover_state", "no-failover");
   report.field("master_replid", report.node.identity.cluster + "00000000");
   report.field("master_replid2", std::string(40, '0'));
@@ -251,7 +252,7 @@ void errorstats_section(Report& report) {
 }
 
 void cluster_section(Report& report) {
-  report.field("cluster_enabled", 0);
+  report.field("cluster_enabled", report.config.server.mode == ServerMode::kCluster ? 1 : 0);
 }
 
 void keyspace_section(Report& report) {

@@ -118,6 +118,10 @@ std::string_view refusal(ClientContext& client, const std::vector<Subscription>&
     bytes += cost_of(subscription.name);
     compared += is_compared(subscription) ? 1 : 0;
   }
+  constexpr size_t kSentinelBytesMax = 32 << 10;
+  if (session.on_sentinel_port() && bytes > kSentinelBytesMax) {
+    return "ERR too many subscriptions for a connection of the Sentinel port";
+  }
   // What was allowed before remains allowed after the limits were lowered.
   const Config::Server& limits = client.loop().config().server;
   if (bytes > std::max<size_t>(limits.max_subscription_bytes, session.subscription_bytes)) {
@@ -143,7 +147,8 @@ void subscribe(ClientContext& client, Args args) {
     subscription.kind = kKind;
     subscription.name = arg;
     // If one name is refused, the whole command is.
-    const bool watch = kKind != SubscriptionKind::kShardChannel && is_watch_channel(arg);
+    const bool watch = kKind != SubscriptionKind::kShardChannel && is_watch_channel(arg) &&
+                       !session.on_sentinel_port();
     if (watch && !fill_watch(client, subscription)) return;
   }
   const std::string_view refused = refusal(client, wanted);

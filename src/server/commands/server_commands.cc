@@ -1,4 +1,4 @@
-// INFO, TIME, ROLE, WAIT, LASTSAVE, SAVE, BGSAVE, SHUTDOWN, DEBUG, LOLWUT, CLUSTER.
+// INFO, TIME, ROLE, WAIT, LASTSAVE, SAVE, BGSAVE, SHUTDOWN, DEBUG, LOLWUT.
 
 #include <chrono>
 #include <optional>
@@ -18,6 +18,7 @@
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/info.h"
+#include "server/topology/replication.h"
 
 namespace kvorum::server {
 
@@ -54,12 +55,8 @@ void time(ClientContext& client, Args) {
   client.reply().bulk(std::to_string(now_us % 1'000'000));
 }
 
-// Every node replies like a Redis master without replicas.
 void role(ClientContext& client, Args) {
-  client.reply().array(3);
-  client.reply().bulk("master");
-  client.reply().integer(static_cast<int64_t>(client.node().state.applied_index.load()));
-  client.reply().array(0);
+  write_role(*client.node().topology(), client.node().state.applied_index.load(), client.reply());
 }
 
 // Replies with the number of other members that have every write of this connection. All these
@@ -183,10 +180,6 @@ void lolwut(ClientContext& client, Args) {
                           "kvorum ver. " KVORUM_VERSION "\n");
 }
 
-void cluster(ClientContext& client, Args) {
-  client.reply().error("ERR This instance has cluster support disabled");
-}
-
 constexpr LocalFamily kFastAdmin{"server", "@admin @fast @dangerous",
                                  kLoadingStale | command::kFlagFast};
 
@@ -219,8 +212,6 @@ constexpr CommandSpec kServerRows[] = {
     local_row({"server", "@read @fast", command::kFlagReadOnly | command::kFlagFast}, "lolwut", -1,
               "5.0.0", "O(1)", "Display some computer art and the version", "[VERSION version]",
               lolwut),
-    local_row({"cluster", "@slow", kLoadingStale}, "cluster", -2, "3.0.0", "O(1)",
-              "Redis Cluster is not what kvorum is: see RAFT", "subcommand", cluster),
     container_row(kServerAdmin.with(kLoadingStale), "debug", "1.0.0",
                   "A container for debugging commands"),
     local_row(kServerAdmin, "debug|sleep", 3, "1.0.0", "O(1)",

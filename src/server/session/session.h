@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -30,6 +31,9 @@ namespace kvorum::server {
 
 // CLIENT REPLY. kSkipNext becomes kSkip for one command.
 enum class ReplyMode : uint8_t { kOn, kOff, kSkipNext, kSkip };
+
+// Connections of the Sentinel port have their own commands, password and channels.
+enum class ClientPort : uint8_t { kData, kSentinel };
 
 struct QueuedCommand {
   const command::CommandSpec* spec = nullptr;
@@ -92,6 +96,13 @@ struct ReadPoint {
   std::string_view refusal;
 };
 
+// REPLCONF and SYNC.
+struct RdbRequest {
+  bool wanted = false;
+  bool functions_only = false;
+  std::function<void()> on_drained;  // set by SYNC; owns the download
+};
+
 // Refers to a session that may end in the meantime.
 struct SessionReference {
   uint32_t slot = 0;
@@ -105,6 +116,8 @@ struct Session {
   net::Connection* connection = nullptr;
   resp::RequestParser parser;
   resp::Protocol protocol = resp::Protocol::kResp2;
+  ClientPort port = ClientPort::kData;
+  bool on_sentinel_port() const { return port == ClientPort::kSentinel; }
 
   uint32_t database = 0;
 
@@ -199,6 +212,7 @@ struct Session {
   size_t subscription_bytes = 0;  // of all subscriptions, approximately
   size_t compared_patterns = 0;   // see PatternIndex
   Watcher watcher;
+  RdbRequest rdb;
   std::unique_ptr<TrackingState> tracking;  // null while CLIENT TRACKING is off
   size_t subscriptions() const { return channels.size() + patterns.size(); }
   // Call this at the end of every command. CLIENT REPLY SKIP only applies to one command.

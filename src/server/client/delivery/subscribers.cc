@@ -19,6 +19,7 @@ void Subscribers::subscribe(Subscription& subscription) {
   Session& session = *subscription.session;
   session.subscription_bytes += cost_of(subscription.name);
   session.compared_patterns += is_compared(subscription) ? 1 : 0;
+  if (session.on_sentinel_port()) return sentinel_.subscribe(subscription);
   if (subscription.watch) {
     // First, so that whatever is not in the view comes live, or leaves a gap that is noticed.
     feed_.watch(subscription);
@@ -36,6 +37,7 @@ void Subscribers::unsubscribe(Subscription& subscription) {
   Session& session = *subscription.session;
   session.subscription_bytes -= cost_of(subscription.name);
   session.compared_patterns -= is_compared(subscription) ? 1 : 0;
+  if (session.on_sentinel_port()) return sentinel_.unsubscribe(subscription);
   if (subscription.watch) {
     feed_.unwatch(subscription);
   } else {
@@ -102,6 +104,10 @@ size_t Subscribers::publish(std::string_view channel, std::string_view message, 
     send(subscription, channel, message);
   };
   return shard ? pubsub().publish_shard(channel, deliver) : pubsub().publish(channel, deliver);
+}
+
+void Subscribers::announce(std::string_view channel, std::string_view message) {
+  sentinel_.publish(channel, [&](Subscription& each) { send(each, channel, message); });
 }
 
 void Subscribers::send(const Subscription& subscription, std::string_view channel,

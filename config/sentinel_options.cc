@@ -1,0 +1,64 @@
+#include <algorithm>
+#include <string>
+
+#include "config/option_rows.h"
+
+namespace kvorum::config {
+
+namespace {
+
+bool is_host_and_port(std::string_view address) {
+  const size_t colon = address.rfind(':');
+  if (colon == 0 || colon == std::string_view::npos) return false;
+  const int64_t port = parse_integer(address.substr(colon + 1)).value_or(0);
+  return port > 0 && port <= 65535;
+}
+
+bool is_address_pair(std::string_view pair) {
+  const size_t equals = pair.find('=');
+  return equals != std::string_view::npos && is_host_and_port(pair.substr(0, equals)) &&
+         is_host_and_port(pair.substr(equals + 1));
+}
+
+}  // namespace
+
+void add_sentinel(Rows& rows) {
+  rows.push_back({"sentinel.port", "sentinel.port", "sentinel-port", kAtStart,
+                  number(FIELD(sentinel.port), 0, 65535),
+                  "Port on which this node answers like a Redis Sentinel, at the addresses of "
+                  "server.bind. Clients usually expect 26379. 0 disables it."});
+  rows.push_back({"sentinel.master_name", "sentinel.master_name", "", kAtStart,
+                  text(FIELD(sentinel.master_name)),
+                  "Name under which Sentinel clients ask for the leader."});
+  rows.push_back({"sentinel.password", "sentinel.password", "", kAtStart,
+                  secret(FIELD(sentinel.password)),
+                  "Password of the Sentinel port. If empty, this port needs no login, even if the "
+                  "data port does. It only shows the addresses and states of the members."});
+  rows.push_back({"sentinel.tls", "sentinel.tls", "", kAtStart, yes_no(FIELD(sentinel.tls)),
+                  "Whether the Sentinel port speaks only TLS, with the settings of tls.port."});
+  rows.push_back({"sentinel.advertise", "sentinel.advertise", "", kAtStart,
+                  list(FIELD(sentinel.advertise)),
+                  "Where clients reach the members' Sentinel ports, as host:port=host:port: a "
+                  "member's raft.advertise_client, then its Sentinel. Members that are not listed "
+                  "are assumed to have the same distance between the two ports as this node."});
+}
+
+void check_sentinel(const Config& config, std::vector<std::string>& errors) {
+  const Config::Sentinel& sentinel = config.sentinel;
+  if (sentinel.port == 0) return;
+  const auto require = [&](bool fine, const char* sentence) {
+    if (!fine) errors.emplace_back(sentence);
+  };
+  require(config.server.port != 0 || config.tls.port != 0,
+          "sentinel.port needs a port to send clients to: set server.port or tls.port");
+  require(sentinel.port != config.server.port && sentinel.port != config.tls.port,
+          "sentinel.port must differ from server.port and tls.port");
+  require(!sentinel.tls || config.tls.port != 0, "sentinel.tls needs tls.port");
+  require(!sentinel.master_name.empty() &&
+              sentinel.master_name.find_first_of(" \t\r\n,") == std::string::npos,
+          "sentinel.master_name must be one word without commas");
+  require(std::ranges::all_of(sentinel.advertise, is_address_pair),
+          "each entry of sentinel.advertise must be host:port=host:port");
+}
+
+}  // namespace kvorum::config

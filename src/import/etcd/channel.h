@@ -1,0 +1,65 @@
+// Channel: a gRPC connection to one etcd member, whose calls block until a deadline. After a
+// failure, the channel must be destroyed. One thread at a time.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "cli/transport.h"
+
+struct nghttp2_session;
+
+namespace kvorum::import::etcd {
+
+// Like cli::load_tls, and the context offers HTTP/2.
+Result<cli::TlsClientContext> load_grpc_tls(const cli::TlsFiles& files);
+
+class Channel {
+ public:
+  using CallId = int32_t;
+  enum class Kind : uint8_t { kUnary, kStreaming };
+
+  Channel();
+  ~Channel();
+  Channel(const Channel&) = delete;
+  Channel& operator=(const Channel&) = delete;
+
+  Status connect(const net::Address& address, const cli::TlsClientContext& tls,
+                 cli::Deadline deadline);
+  // Authenticates all later calls.
+  void set_token(std::string_view token) { token_ = token; }
+
+  // Queues a call, such as "KV/Range". The next receive() sends it, or reports why it cannot.
+  CallId start(std::string_view method, std::string_view request, Kind kind);
+  // The next response, or nothing if none arrives before the deadline. The failure of a call
+  // contains etcd's message.
+  Result<std::optional<std::string>> receive(CallId id, cli::Deadline deadline);
+
+ private:
+  struct Callbacks;
+  struct Call {
+    Kind kind = Kind::kUnary;
+    std::string output;
+    std::string input;
+    std::string error;
+    size_t unacknowledged_bytes = 0;
+    bool ended = false;
+  };
+
+  // Sends what is queued, and reads once. False if nothing arrives before the deadline.
+  Result<bool> exchange(cli::Deadline deadline);
+
+  cli::Transport transport_;
+  nghttp2_session* session_ = nullptr;
+  std::string scheme_;
+  std::string authority_;
+  std::string token_;
+  std::map<CallId, Call> calls_;
+};
+
+}  // namespace kvorum::import::etcd

@@ -1,0 +1,13 @@
+// The subcommand `kvorum import`. Main thread only.
+#pragma once
+
+#include "cli/subcommands.h"
+
+namespace kvorum::import {
+
+int run_import(const cli::Arguments& arguments);
+
+inline constexpr cli::Subcommand kSubcommand = {
+    "import", " <source>", "Copy the data of Redis or etcd, and follow their changes", run_import};
+
+}  // namespace kvorum::import

@@ -1,0 +1,33 @@
+// Progress: tells the operator how far an import is, and notices SIGINT and SIGTERM.
+// Main thread only. A second signal ends the process at once, which leaves the import resumable.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "cli/deadline.h"
+
+namespace kvorum::import {
+
+class Progress {
+ public:
+  Progress();
+
+  // Prints "<phase>: <details>" if the phase is new, and otherwise at most once a second.
+  void show(std::string_view phase, std::string_view details);
+  void copying(uint64_t keys);
+  // `unit` is what the lag is measured in, such as "bytes" or "revisions".
+  void following(uint64_t changes, uint64_t lag, std::string_view unit);
+  void verifying(uint64_t keys);
+
+  // Does not wait. Sources ask several times a second.
+  bool stop_requested();
+
+ private:
+  std::string phase_;
+  cli::Deadline next_line_{};
+  bool stop_requested_ = false;
+};
+
+}  // namespace kvorum::import

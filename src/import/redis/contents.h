@@ -1,0 +1,34 @@
+// Contents: the value and deadline of a key on either side, and how two of them are compared.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "command/rdb/value.h"
+
+namespace kvorum::import::redis {
+
+namespace rdb = command::rdb;
+
+struct Contents {
+  std::optional<rdb::Value> value{};  // nothing if the key is missing or unreadable
+  uint64_t deadline = 0;              // in Unix milliseconds; 0: none
+  std::string problem{};              // why it is unreadable
+};
+
+uint64_t unix_millis();
+// How messages name a key.
+std::string key_label(uint64_t db, std::string_view key);
+
+// Decodes a type and a value.
+std::optional<rdb::Value> decode_body(std::string body);
+// Ignores the payload's version: newer servers still use the known encodings for most values.
+std::optional<rdb::Value> decode_dump(std::string_view payload);
+
+// Describes how they differ; empty if they do not. Keys and fields that expire by `now` count as
+// missing, and the deadlines of the keys may be `tolerance_ms` apart.
+std::string difference(Contents source, Contents target, uint64_t now, uint64_t tolerance_ms);
+
+}  // namespace kvorum::import::redis

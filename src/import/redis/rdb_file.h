@@ -1,0 +1,64 @@
+// RdbFile: splits an RDB file into its keys while it arrives. Main thread only.
+// It only finds the end of each value, and leaves decoding to command/rdb. Memory use follows the
+// bytes received for one key. It never reads beyond the end of the file.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+namespace kvorum::import::redis {
+
+struct RdbItem {
+  enum class Kind : uint8_t { kKey, kLibrary, kModuleData, kEnd };
+
+  Kind kind = Kind::kEnd;
+  uint64_t db = 0;        // of the key; at the end, the one in which the replication stream starts
+  std::string name{};     // of the key or module
+  std::string body{};     // a key's type and value as in DUMP, or a library's code
+  uint64_t deadline = 0;  // in Unix milliseconds; 0: none
+};
+
+class RdbFile {
+ public:
+  // Returns at most `bytes_max` bytes, and none only at the end of the input.
+  using Read = std::function<Result<std::string_view>(size_t bytes_max)>;
+  explicit RdbFile(Read read) : read_(std::move(read)) {}
+
+  Result<RdbItem> next();
+
+ private:
+  // After a failure, these return zero or an empty string.
+  std::string_view take(uint64_t size);
+  uint64_t little_endian(size_t size);
+  uint64_t length();
+  uint64_t length_after(uint64_t first);
+  std::string string();
+  void skip_string();
+  void skip(std::string_view layout);
+  void skip_counted(std::string_view layout);
+  void skip_stream(uint64_t type);
+  void drop_producers();
+  void convert_valkey_hash();
+  void skip_module_fields();
+  bool skip_value(uint64_t type);
+  void read_auxiliary();
+  void read_key(uint64_t type, RdbItem& item);
+  // True if the item is complete.
+  bool read_record(RdbItem& item);
+  void reject(const std::string& reason);
+
+  Read read_;
+  std::string taken_;
+  std::optional<Error> error_;
+  bool started_ = false;
+  bool valkey_ = false;
+  uint64_t db_ = 0;
+  uint64_t stream_db_ = 0;
+};
+
+}  // namespace kvorum::import::redis

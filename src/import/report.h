@@ -1,0 +1,29 @@
+// Report: what an import could not copy, and what verification found. Each finding is printed at
+// once, with the name of its key, and makes the import exit with status 1. Main thread only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace kvorum::import {
+
+class Report {
+ public:
+  // Names may contain any bytes.
+  void not_copied(std::string_view name, std::string_view reason);
+  void differs(std::string_view name, std::string_view how);
+  // Counts keys that were compared, whether they are equal or not.
+  void add_compared(uint64_t keys) { compared_ += keys; }
+
+  uint64_t compared() const { return compared_; }
+  bool clean() const { return not_copied_ == 0 && differences_ == 0; }
+  std::string summary() const;
+
+ private:
+  uint64_t compared_ = 0;
+  uint64_t not_copied_ = 0;
+  uint64_t differences_ = 0;
+};
+
+}  // namespace kvorum::import

@@ -1,0 +1,102 @@
+// Target: the kvorum cluster that an import writes to. Main thread only.
+// Each write is a transaction that also replaces the state key, which holds the position in the
+// source, and that commits only if the state key is unchanged. So a write takes effect exactly once
+// across fail-overs and restarts, and an importer stops as soon as another one takes over.
+// Calls retry while the cluster is unavailable. A failure is final and should end the import.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "cli/client.h"
+
+namespace kvorum::import {
+
+using cli::Request;
+using Requests = std::vector<Request>;
+using Replies = std::vector<resp::Value>;
+
+// Lives in the database given by --db until the import is finished.
+inline constexpr std::string_view kStateKey = "__kvorum_import__";
+
+// A source should write when it has collected this much.
+inline constexpr size_t kBatchRequestsMax = 1000;
+inline constexpr size_t kBatchBytesMax = size_t{1} << 20;
+
+size_t request_bytes(const Request& request);
+
+struct Refusal {
+  size_t index;  // of the request
+  std::string error;
+};
+
+// What a new import does if the target is not empty. kDelete also discards an unfinished import.
+enum class ExistingData : uint8_t { kRefuse, kDelete, kKeep };
+
+class Target {
+ public:
+  // `patience` is how long the cluster may be unavailable.
+  Target(cli::Client client, uint64_t db, cli::Millis patience);
+
+  // Takes over an unfinished import of `source`, or starts a new one.
+  Status claim(const std::string& source, bool all_databases, ExistingData existing);
+  // Removes the state key.
+  Status release();
+
+  // What the last write() stored, in this process or an earlier one. Empty in a new import.
+  const std::string& position() const { return position_; }
+
+  // Executes the requests and stores the position, atomically. They start in the database given by
+  // --db and may contain SELECT. Requests that kvorum refuses are returned, and the others take
+  // effect. If the reply is lost in a fail-over, only verification reveals errors of execution.
+  Result<std::vector<Refusal>> write(const Requests& requests, const std::string& position);
+  // The same, but if the transaction as a whole is too large, it changes and returns nothing.
+  Result<std::optional<std::vector<Refusal>>> try_write(const Requests& requests,
+                                                        const std::string& position);
+  // Deletes everything that was imported, and stores an empty position.
+  Status clear();
+
+  // Sends read-only requests as a pipeline, starting in the database given by --db.
+  Result<Replies> read(const Requests& requests);
+  // Visits all keys of a database except the state key, in portions. `visit` may read and write.
+  using VisitKeys = std::function<Status(const std::vector<std::string>& keys)>;
+  Status scan(uint64_t db, const VisitKeys& visit);
+  uint64_t db() const { return db_; }
+  Result<uint64_t> database_count();
+
+ private:
+  // The value of the state key; empty if there is none.
+  using State = std::string;
+
+  Status try_claim(ExistingData existing);
+  Result<bool> is_empty();
+  Requests clearing_requests() const;
+  State next_state(const std::string& position);
+  Result<Replies> exchange(const Requests& requests);
+  Status pause_after(const Error& error, cli::Deadline deadline) const;
+  // Opens a transaction that depends on the state key, and returns the key's value.
+  Result<State> begin();
+  // The replies to the requests, then the reply to EXEC; none if it committed but they were lost.
+  Result<Replies> commit(const Requests& requests, const State& next);
+  Status commit_without_errors(const Requests& requests, const State& next);
+
+  cli::Client client_;
+  uint64_t db_;
+  cli::Millis patience_;
+  uint64_t database_count_ = 0;  // 0: not known yet
+  uint64_t request_bytes_max_ = uint64_t{64} << 20;
+  bool all_databases_ = false;
+  bool overtaken_ = false;  // the last commit found an unexpected state
+  std::string owner_;       // random, for this process
+  uint64_t sequence_ = 0;
+  std::string source_;
+  std::string position_;
+  State state_;
+};
+
+}  // namespace kvorum::import

@@ -1,0 +1,22 @@
+// Prints logs and stores for people, on standard output. Main thread only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "storage/store.h"
+
+namespace kvorum::maintenance {
+
+// Such as 2030-01-31T12:00:00Z.
+std::string utc_text(UnixMillis time);
+
+// The records in the order in which they were written, including entries that were overwritten
+// later. Each segment is printed up to its first damage. If `first` is not 0, only entries from
+// this index on are printed.
+void print_log(const std::string& folder, uint64_t first);
+
+// One line for each key, including those that are due.
+void print_keys(storage::View& view);
+
+}  // namespace kvorum::maintenance

@@ -1,0 +1,19 @@
+// Verifies stores and backups without changing them. Errors describe the damage. Main thread only.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "replica/backup.h"
+#include "storage/frozen_store.h"
+
+namespace kvorum::maintenance {
+
+using VerifiedStore = Result<std::unique_ptr<storage::FrozenStore>>;
+
+VerifiedStore verify_store(const std::string& folder);
+// Compares the files with the manifest, and then verifies the store that they form. Checksums alone
+// would accept a faithful copy of a damaged store.
+VerifiedStore verify_backup(const replica::Backup& backup);
+
+}  // namespace kvorum::maintenance

@@ -1,0 +1,132 @@
+#include "server/rdb/rdb_exporter.h"
+
+#include <poll.h>
+#include <sys/eventfd.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "command/rdb/crc64.h"
+#include "replica/logger.h"
+#include "server/rdb/rdb_file.h"
+#include "storage/frozen_store.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr uint32_t kExportsMax = 16;
+constexpr size_t kExportPartBytes = 64 << 10;
+// Besides room for the largest values.
+constexpr uint64_t kExportCacheBytes = 32 << 20;
+// An export gives up this long before the node would refuse writes.
+constexpr uint64_t kExportDiskMarginBytes = 64 << 20;
+constexpr int kExportPatienceMs = 60'000;
+constexpr int kExportPollMs = 100;
+
+// Starting a CRC from `before` is the same as starting from zero with `before` added to the first
+// eight bytes. There must be that many.
+uint64_t continue_crc64(uint64_t before, std::string bytes) {
+  put_u64_le(bytes.data(), get_u64_le(bytes.data()) ^ before);
+  return command::rdb::crc64(bytes);
+}
+
+}  // namespace
+
+RdbExporter::RdbExporter(storage::Store& store, RuntimeSettings& settings)
+    : store_(store), settings_(settings) {
+  thread_.host(*this);
+  thread_.start();
+}
+
+RdbExporter::~RdbExporter() {
+  stopping_.store(true);
+  thread_.stop();
+}
+
+bool RdbExporter::post(std::shared_ptr<RdbExport> job) {
+  if (jobs_.fetch_add(1) >= kExportsMax) {
+    jobs_.fetch_sub(1);
+    return false;
+  }
+  mailbox_.post(std::move(job));
+  return true;
+}
+
+bool RdbExporter::drain() {
+  std::vector<std::shared_ptr<RdbExport>> inbox;
+  if (!mailbox_.drain(inbox)) return false;
+  for (const auto& job : inbox) {
+    if (is_wanted(*job)) run(*job);
+    jobs_.fetch_sub(1);
+  }
+  return true;
+}
+
+void RdbExporter::run(const RdbExport& job) {
+  Spool spool(settings_.snapshot()->node.data_dir,
+              [&](uint64_t bytes) { return may_grow(job, bytes); });
+  const Status converted = convert(job, spool);
+  const Status sent = converted ? send(job, spool) : converted;
+  if (sent) return log_info("sent an RDB file of {} bytes", spool.size() + sizeof(uint64_t));
+  log_warning("an RDB file was not sent: {}", sent.error().message);
+  job.deliver(converted ? RdbExport::Part::kBroken : RdbExport::Part::kError,
+              "ERR " + sent.error().message);
+}
+
+Status RdbExporter::may_grow(const RdbExport& job, uint64_t bytes) {
+  if (!is_wanted(job)) return fail("the connection was closed");
+  const storage::StoreStats stats = store_.stats();
+  const uint64_t reserved =
+      std::max(settings_.snapshot()->storage.min_free_bytes, stats.disk_bytes_needed);
+  if (stats.disk_bytes_free >= reserved + kExportDiskMarginBytes + bytes) return ok();
+  return fail("the node's disk has no room for the RDB file: free some space, or ask another node");
+}
+
+Status RdbExporter::convert(const RdbExport& job, Spool& spool) {
+  if (auto taken = store_.checkpoint(); !taken) return tl::unexpected(taken.error());
+  const auto source = store_.open_backup();
+  if (!source) return fail("{}: try again later, or ask another node", source.error().message);
+  const auto config = settings_.snapshot();
+  const auto frozen =
+      storage::FrozenStore::open(**source, config->node.data_dir + "/store (checkpoint)",
+                                 kExportCacheBytes + uint64_t{4} * config->storage.max_value_bytes);
+  if (!frozen) return tl::unexpected(frozen.error());
+  command::Keyspace keys((*frozen)->view(), std::max(job.now, (*source)->applied_state().stamp), 0);
+  if (write_rdb_file(keys, job.functions_only, spool) == RdbVersion::kRedis74) {
+    log_warning("the RDB file needs Redis 7.4 or later, because hash fields have times to live");
+  }
+  return spool.flush();
+}
+
+Status RdbExporter::send(const RdbExport& job, const Spool& spool) const {
+  uint64_t crc = 0;
+  job.deliver(RdbExport::Part::kMore, fmt::format("${}\r\n", spool.size() + sizeof(crc)));
+  for (uint64_t offset = 0; offset < spool.size();) {
+    const uint64_t left = spool.size() - offset;
+    auto part = spool.read(offset, left < kExportPartBytes + sizeof(crc) ? left : kExportPartBytes);
+    if (!part) return tl::unexpected(part.error());
+    offset += part->size();
+    crc = continue_crc64(crc, *part);
+    if (Status drained = wait_until_drained(job); !drained) return drained;
+    job.deliver(RdbExport::Part::kMore, std::move(*part));
+  }
+  if (Status drained = wait_until_drained(job); !drained) return drained;
+  std::string checksum;
+  ByteWriter(checksum).u64_le(crc);
+  job.deliver(RdbExport::Part::kLast, std::move(checksum));
+  return ok();
+}
+
+Status RdbExporter::wait_until_drained(const RdbExport& job) const {
+  for (int waited_ms = 0; waited_ms < kExportPatienceMs; waited_ms += kExportPollMs) {
+    if (!is_wanted(job)) return fail("the connection was closed");
+    pollfd event{job.drained.get(), POLLIN, 0};
+    eventfd_t count = 0;
+    if (::poll(&event, 1, kExportPollMs) > 0 && ::eventfd_read(event.fd, &count) == 0) return ok();
+  }
+  return fail("the client has stopped reading for {} s", kExportPatienceMs / 1000);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,63 @@
+// RdbExporter: the thread that produces RDB files, one at a time. It takes a checkpoint, converts
+// it to a temporary file, releases it, and only then sends the file. So the store never waits for a
+// client. post() is for any thread; the destructor abandons all exports.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/mailbox.h"
+#include "base/stage_thread.h"
+#include "config/runtime_settings.h"
+#include "net/fd.h"
+#include "storage/store.h"
+
+namespace kvorum::server {
+
+class Spool;
+
+// Shared by the exporter and a client's loop.
+struct RdbExport {
+  enum class Part : uint8_t {
+    kMore,
+    kLast,
+    kError,   // instead of the file; the bytes are the text of an error reply
+    kBroken,  // the rest of the file will not come
+  };
+
+  bool functions_only = false;
+  UnixMillis now = 0;
+  // Called on the exporter's thread. After kMore, it waits for `drained`.
+  std::function<void(Part part, std::string bytes)> deliver;
+  net::Fd drained;  // an eventfd
+  std::atomic<bool> cancelled{false};
+};
+
+class RdbExporter final : public Stage {
+ public:
+  RdbExporter(storage::Store& store, RuntimeSettings& settings);
+  ~RdbExporter() override;
+
+  // False if too many exports are waiting.
+  [[nodiscard]] bool post(std::shared_ptr<RdbExport> job);
+  bool drain() override;
+
+ private:
+  bool is_wanted(const RdbExport& job) const { return !stopping_.load() && !job.cancelled.load(); }
+  void run(const RdbExport& job);
+  Status may_grow(const RdbExport& job, uint64_t bytes);
+  Status convert(const RdbExport& job, Spool& spool);
+  Status send(const RdbExport& job, const Spool& spool) const;
+  Status wait_until_drained(const RdbExport& job) const;
+
+  storage::Store& store_;
+  RuntimeSettings& settings_;
+  std::atomic<bool> stopping_{false};
+  std::atomic<uint32_t> jobs_{0};
+  StageThread thread_{"rdb-export"};
+  Mailbox<std::shared_ptr<RdbExport>> mailbox_{kUnboundedMailbox, thread_.waker()};
+};
+
+}  // namespace kvorum::server

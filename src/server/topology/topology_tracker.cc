@@ -1,0 +1,138 @@
+#include "server/topology/topology_tracker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/parse_number.h"
+#include "raft/configuration.h"
+#include "replica/members/membership.h"
+#include "replica/raft_stage.h"
+
+namespace kvorum::server {
+
+namespace {
+
+constexpr std::chrono::milliseconds kTopologyPeriod{100};
+constexpr uint64_t kElectionTimeoutsUntilDown = 3;
+
+}  // namespace
+
+TopologyTracker::TopologyTracker(NodeServices& node, Announce announce)
+    : node_(node),
+      announce_(std::move(announce)),
+      config_(node.settings.snapshot()),
+      asks_leader_(config_->sentinel.port != 0 || config_->server.mode == ServerMode::kCluster),
+      down_after_(std::max(std::chrono::milliseconds(1000),
+                           std::chrono::milliseconds(kElectionTimeoutsUntilDown *
+                                                     config_->raft.election_timeout_ms))) {
+  auto first = std::make_shared<Topology>();
+  first->self = node.identity.node;
+  node.publish_topology(std::move(first));
+}
+
+void TopologyTracker::look() {
+  const uint64_t leader = node_.state.leader_id.load();
+  const Monotonic now = node_.clock.monotonic();
+  if (std::exchange(seen_leader_, leader) == leader && now < next_look_) return;
+  next_look_ = now + kTopologyPeriod;
+  node_.raft.post(
+      replica::RaftStage::Inspect{[this](const raft::CoreStatus& status) { update(status); }});
+  if (asks_leader_ && leader != 0 && !node_.state.leader.load()) ask_leader();
+}
+
+void TopologyTracker::ask_leader() {
+  if (asking_.exchange(true)) return;
+  const auto answered = [this](bool described, const std::string& report) {
+    if (described) {
+      report_ = report;
+      heard_at_ = node_.clock.monotonic();
+    }
+    asking_.store(false);
+  };
+  node_.raft.post(replica::RaftStage::Change{replica::DescribeMembers{}, answered});
+}
+
+void TopologyTracker::update(const raft::CoreStatus& status) {
+  const std::shared_ptr<const Topology> before = node_.topology();
+  auto now = std::make_shared<Topology>();
+  now->self = status.id;
+  now->leader = heard_leader(status);
+  now->term = status.hard_state.term.value();
+  now->quorum = status.configuration.voters.size() / 2 + 1;
+  for (const raft::Member& configured : status.configuration.members) {
+    const Result<net::Address> client = net::parse_address(configured.client_address);
+    if (!client || client->is_unix()) continue;
+    Topology::Member& member = now->members.emplace_back();
+    member.id = configured.id;
+    member.name = member_name(node_.identity.cluster, member.id);
+    member.client = *client;
+    member.sentinel = sentinel_address(*config_, *client);
+    member.voter = raft::is_voter(status.configuration, member.id);
+    set_health(member, status, *before, now->leader);
+  }
+  // First, so that a client that reacts to a message finds the new state.
+  node_.publish_topology(now);
+  if (config_->sentinel.port == 0) return;
+  for (const SentinelEvent& event :
+       sentinel_events(*before, *now, last_master_, config_->sentinel.master_name)) {
+    announce_(event);
+  }
+  if (const Topology::Member* master = now->master()) last_master_ = master->client;
+}
+
+// A learner starts no election, so its core may remember a leader that is long gone.
+raft::NodeId TopologyTracker::heard_leader(const raft::CoreStatus& status) {
+  const Monotonic now = node_.clock.monotonic();
+  if (std::exchange(followed_, status.leader) != status.leader) {
+    heard_at_ = now;
+    report_.clear();
+  }
+  if (!asks_leader_ || raft::is_voter(status.configuration, status.id)) return status.leader;
+  heard_at_ = std::max(heard_at_, Monotonic(node_.state.up_to_date_ns.load()));
+  return now - heard_at_ > down_after_ ? raft::kNoNode : status.leader;
+}
+
+std::optional<raft::PeerStatus> TopologyTracker::progress_of(raft::NodeId id,
+                                                             const raft::CoreStatus& status) const {
+  const auto own = std::ranges::find(status.progress, id, &raft::PeerStatus::id);
+  if (own != status.progress.end()) return *own;
+  std::optional<uint64_t> match;
+  std::optional<uint32_t> ticks;
+  for (const auto& [name, value] : replica::facts_about(id, report_)) {
+    if (name == "match_index") match = parse_number<uint64_t>(value);
+    if (name == "last_contact_ticks") ticks = parse_number<uint32_t>(value);
+  }
+  if (!match || !ticks) return std::nullopt;
+  raft::PeerStatus reported;
+  reported.match = raft::Index(*match);
+  reported.ticks_since_contact = *ticks;
+  return reported;
+}
+
+// A member keeps its state until there is news. A new leader has heard from nobody yet.
+void TopologyTracker::set_health(Topology::Member& member, const raft::CoreStatus& status,
+                                 const Topology& before, raft::NodeId leader) const {
+  if (member.id == status.id) {
+    member.offset = status.applied.value();
+    return;
+  }
+  if (member.id == leader) {
+    member.offset = status.hard_state.commit.value();
+    return;
+  }
+  if (const Topology::Member* was = before.find(member.id)) {
+    member.down = was->down || (member.id == before.leader && leader == raft::kNoNode);
+    member.offset = was->offset;
+  }
+  const std::optional<raft::PeerStatus> progress = progress_of(member.id, status);
+  if (!progress || leader == raft::kNoNode) return;
+  member.silent_ms = progress->ticks_since_contact * config_->raft.tick_ms;
+  if (std::chrono::milliseconds(member.silent_ms) > down_after_) {
+    member.down = true;
+  } else if (progress->match != raft::Index()) {
+    member.down = false;
+    member.offset = progress->match.value();
+  }
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,55 @@
+// TopologyTracker: publishes this node's Topology, and sends the Sentinel messages about its
+// changes. The control thread decides when to look. The work is done in callbacks of the raft
+// stage, which run one at a time.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "raft/core.h"
+#include "server/node_services.h"
+#include "server/topology/topology.h"
+
+namespace kvorum::server {
+
+class TopologyTracker {
+ public:
+  using Announce = std::function<void(const SentinelEvent&)>;
+  TopologyTracker(NodeServices& node, Announce announce);
+
+  // Call this at every tick, on the control thread.
+  void look();
+
+ private:
+  void ask_leader();
+  void update(const raft::CoreStatus& status);
+  raft::NodeId heard_leader(const raft::CoreStatus& status);
+  std::optional<raft::PeerStatus> progress_of(raft::NodeId id,
+                                              const raft::CoreStatus& status) const;
+  void set_health(Topology::Member& member, const raft::CoreStatus& status, const Topology& before,
+                  raft::NodeId leader) const;
+
+  NodeServices& node_;
+  const Announce announce_;
+  const std::shared_ptr<const Config> config_;
+  // Only Sentinel and Cluster clients ask a follower about the health of other members.
+  const bool asks_leader_;
+  const std::chrono::milliseconds down_after_;
+  std::atomic<bool> asking_{false};
+
+  // Used by the control thread.
+  uint64_t seen_leader_ = 0;
+  Monotonic next_look_{0};
+
+  // Used by the raft stage.
+  raft::NodeId followed_;
+  Monotonic heard_at_{0};
+  std::string report_;  // from `followed_`, see report_on_members()
+  std::optional<net::Address> last_master_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,38 @@
+// FrozenFiles: a file system for an engine that must not change its files. The engine writes even
+// if it is only opened and closed. These few writes stay in memory, on top of the original bytes.
+// Used by the engine's threads. It must outlive the engine.
+#pragma once
+
+#include <wiredtiger.h>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <string>
+
+namespace kvorum::storage {
+
+class FrozenFiles : public WT_FILE_SYSTEM {
+ public:
+  FrozenFiles();
+
+  // Fills all of `into` with the original bytes, or returns false.
+  using Read = std::function<bool(uint64_t offset, std::span<char> into)>;
+  // Before the engine is opened.
+  void add(const std::string& name, uint64_t bytes, Read read);
+
+  // The files that wiredtiger_open() uses on this thread. Null: the usual ones.
+  static FrozenFiles*& opening();
+
+ private:
+  struct Content;
+  struct Handle;
+  struct Calls;
+
+  std::mutex mutex_;
+  std::map<std::string, std::shared_ptr<Content>> files_;  // by name, without the folder
+};
+
+}  // namespace kvorum::storage

@@ -1,0 +1,29 @@
+// Keeps ThreadSanitizer from reporting races in memory that the engine synchronizes.
+#pragma once
+
+#ifdef __SANITIZE_THREAD__
+extern "C" {
+void AnnotateIgnoreWritesBegin(const char* file, int line);
+void AnnotateIgnoreWritesEnd(const char* file, int line);
+}
+#endif
+
+namespace kvorum::storage {
+
+// The engine passes its memory between threads in ways that ThreadSanitizer does not see. While an
+// object of this type exists, ThreadSanitizer ignores what this thread does to that
+// memory.
+struct EnginesMemory {
+#ifdef __SANITIZE_THREAD__
+  EnginesMemory() {
+    AnnotateIgnoreWritesBegin(__FILE__, __LINE__);
+  }
+  ~EnginesMemory() {
+    AnnotateIgnoreWritesEnd(__FILE__, __LINE__);
+  }
+  EnginesMemory(const EnginesMemory&) = delete;
+  EnginesMemory& operator=(const EnginesMemory&) = delete;
+#endif
+};
+
+}  // namespace kvorum::storage

@@ -1,0 +1,6 @@
+if(NOT TARGET kvorum)
+  return()
+endif()
+kvorum_process_test(maintenance.check SCRIPT check_test.py TIMEOUT 300 LABELS cli)
+kvorum_process_test(maintenance.backup SCRIPT backup_test.py TIMEOUT 300 LABELS cli)
+kvorum_process_test(maintenance.rdb SCRIPT rdb_test.py TIMEOUT 300 LABELS cli)

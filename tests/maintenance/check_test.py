@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+"""`kvorum check`. Every run is also checked for changes to the files."""
+
+import unittest
+
+from node_case import NodeCase, flip, harness
+
+SECTOR_BYTES = 512
+
+
+class Check(NodeCase):
+    def setUp(self):
+        super().setUp()
+        self.call("SET", "greeting", "checkpointed", "EX", 100000)
+        self.call("XADD", "events", "*", "field", "checkpointed")
+        self.call("RAFT", "BACKUP", "copy")
+        with self.connect() as client:
+            client.call("SELECT", 3)
+            client.call("SET", "last", "x" * 2000)
+        self.segment = next(self.data.glob("wal/*.wal"))
+
+    def crash(self):
+        self.node.kill()
+        self.node.ended = True
+
+    def files(self):
+        return {
+            path: (path.stat().st_mtime_ns, path.is_file() and path.read_bytes())
+            for path in self.node.folder.rglob("*")
+            if "reserve" not in path.name
+        }
+
+    def check(self, *arguments, status=0):
+        before = self.files()
+        output = self.program(harness.binary(), "check", *arguments, status=status)
+        self.assertTrue(self.files() == before, "files were changed")
+        return output
+
+    def test_it_refuses_a_running_node_and_prints_a_crashed_one(self):
+        for folder in (self.data, self.data / "wal", self.data / "store"):
+            self.assertIn("in use", self.program(harness.binary(), "check", folder, status=2))
+        self.crash()
+        output = self.check(self.data, "--entries", "--keys")
+        self.assertIn("db 0 string greeting = checkpointed, expires 2", output)
+        self.assertRegex(output, r"db 3: SET last x+\.\.\. \(2000 bytes\)")
+        self.assertNotIn("SET", self.check(self.data / "wal", "--from", 1000))
+        for folder in (self.data / "store", self.backups / "copy", self.backups / "copy/store"):
+            self.assertIn("db 0 stream events", self.check(folder, "--keys"))
+        self.check(self.backups, status=2)
+
+    def test_it_finds_a_flipped_bit_in_each_kind_of_file(self):
+        self.crash()
+        backup = self.backups / "copy"
+        for folder, name, text in [
+            (self.data, "identity", b"node"),
+            (self.data, "run", b"number"),
+            (self.data, "session", b" "),
+            (self.data, "promise", b"ms"),
+            (self.data, self.segment, b"kvorumWL"),
+            (self.data, self.segment, b"last"),
+            (self.data, "store/keys.wt", b"checkpointed"),
+            (self.data, "store/elements.wt", b"checkpointed"),
+            (self.data, "store/WiredTiger.wt", b"keys.wt"),
+            (self.data, "store/WiredTiger.turtle", b"file:WiredTiger.wt"),
+            (backup, "manifest", b"revision"),
+            (backup, "store/WiredTiger.backup", b"keys.wt"),
+            (backup / "store", "history.wt", b"checkpointed"),
+        ]:
+            with self.subTest(name=name, text=text):
+                path = folder / name
+                original = path.read_bytes()
+                # Everywhere, because some copies may be in pages that are no longer used.
+                path.write_bytes(original.replace(text, bytes([text[0] ^ 1]) + text[1:]))
+                try:
+                    self.assertIn("DAMAGED", self.check(folder, status=1))
+                finally:
+                    path.write_bytes(original)
+
+    def test_a_torn_tail_is_not_damage_but_missing_files_are(self):
+        self.crash()
+        log = self.segment.read_bytes()
+        torn_at = log.rindex(b"xxxxxxxx") // SECTOR_BYTES * SECTOR_BYTES
+        self.segment.write_bytes(log[:torn_at].ljust(len(log), b"\0"))
+        self.assertIn("torn tail", self.check(self.data))
+        flip(self.segment, log.index(b"events"))
+        self.assertIn("SET greeting", self.check(self.data, "--entries", status=1))
+        self.segment.unlink()
+        (self.data / "store/elements.wt").unlink()
+        output = self.check(self.data, status=1)
+        self.assertIn("log: DAMAGED", output)
+        self.assertIn("store: DAMAGED", output)
+        (self.backups / "copy/manifest").unlink()
+        self.assertIn("incomplete", self.check(self.backups / "copy", status=1))
+
+
+if __name__ == "__main__":
+    unittest.main()

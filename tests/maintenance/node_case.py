@@ -1,0 +1,47 @@
+"""What the tests in this folder share."""
+
+import os
+import pathlib
+import subprocess
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
+import harness  # noqa: E402
+
+WAIT_SECONDS = 60
+SMALL_LOG = ("--storage.wal-segment-bytes", "1048576")
+
+
+def flip(path, offset):
+    with open(path, "r+b") as file:
+        byte = os.pread(file.fileno(), 1, offset)[0]
+        os.pwrite(file.fileno(), bytes([byte ^ 1]), offset)
+
+
+class NodeCase(unittest.TestCase):
+    def setUp(self):
+        self.node = self.enterContext(harness.running("kvorum", *SMALL_LOG))
+        self.data = self.node.folder / "data"
+        self.backups = self.node.folder / "data-backups"
+
+    def connect(self):
+        return harness.Client(self.node.port, timeout=WAIT_SECONDS)
+
+    def call(self, *command):
+        with self.connect() as client:
+            return client.call(*command)
+
+    def program(self, *command, status=0):
+        """Returns all output. The engine leaks memory when it finds damage."""
+        environment = {"LSAN_OPTIONS": "detect_leaks=0"} if status == 1 else {}
+        done = subprocess.run(
+            [str(word) for word in command],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            errors="replace",
+            timeout=WAIT_SECONDS,
+            env=os.environ | environment,
+        )
+        self.assertEqual(done.returncode, status, done.stdout)
+        return done.stdout

@@ -1,0 +1,6 @@
+if(NOT TARGET kvorum OR KVORUM_SANITIZE)
+  return()
+endif()
+kvorum_process_test(packaging.install SCRIPT install_test.py LABELS packaging)
+kvorum_process_test(packaging.compose SCRIPT compose_test.py LABELS packaging)
+kvorum_process_test(packaging.debian SCRIPT debian_test.py TIMEOUT 900 LABELS packaging long)

@@ -1,0 +1,55 @@
+#!/usr/bin/python3
+"""Runs the compose file's services as local processes, with free ports and temporary folders."""
+
+import contextlib
+import sys
+import tempfile
+
+from service import WAIT_SECONDS, harness, node
+
+try:
+    import yaml
+except ImportError:
+    harness.missing("python3-yaml")
+
+PASSWORD = "the value of every variable"
+
+
+def start(name, service, peer_ports, folder):
+    words = service["command"].split()
+    port, peer_port = harness.free_port(), words[words.index("--peer-port") + 1]
+    local = {f"{host}:{peer_port}": f"localhost:{free}" for host, free in peer_ports.items()}
+    local["0.0.0.0"] = "127.0.0.1"
+    # Each of these must be on the command line, or the container's port or volume would be unused.
+    for inside, outside in (
+        (peer_port, peer_ports[name]),
+        (service["ports"][0].split(":")[-1], port),
+        (service["volumes"][0].split(":")[-1], f"{folder}/{name}"),
+    ):
+        words[words.index(inside)] = str(outside)
+    command = [harness.binary(), *(local.get(word, word) for word in words)]
+    environment = dict.fromkeys(service["environment"], PASSWORD)
+    return node(command + harness.cache_arguments, port, PASSWORD, environment)
+
+
+def sees_three_voters(client):
+    with contextlib.suppress(harness.ReplyError):
+        return sum(b"voter" in member for member in client.call("RAFT", "MEMBERS")) == 3
+
+
+def main():
+    compose = yaml.safe_load((harness.ROOT / "tools/packaging/compose.yaml").read_text())
+    peer_ports = {name: harness.free_port() for name in compose["services"]}
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-test-"))
+        clients = [
+            stack.enter_context(start(name, service, peer_ports, folder))
+            for name, service in compose["services"].items()
+        ]
+        harness.wait_until(
+            lambda: all(map(sees_three_voters, clients)), "three voters", WAIT_SECONDS, 0.05
+        )
+
+
+if __name__ == "__main__":
+    sys.exit(main())

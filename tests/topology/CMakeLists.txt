@@ -1,0 +1,8 @@
+if(NOT TARGET kvorum)
+  return()
+endif()
+kvorum_process_test(topology.protocols SCRIPT protocols_test.py LABELS cluster)
+if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(topology.libraries SCRIPT libraries_test.py TIMEOUT 300 LABELS cluster long)
+  set_tests_properties(${KVORUM_TEST_PREFIX}topology.libraries PROPERTIES RUN_SERIAL TRUE)
+endif()

@@ -1,0 +1,24 @@
+# At the top of the repository: docker build -f tools/packaging/Dockerfile -t kvorum .
+
+FROM debian:12-slim AS build
+WORKDIR /source
+COPY tools/packages tools/
+RUN apt-get update && \
+    apt-get install -y --no-install-recommends $(awk '$1 == "build" { print $2 }' tools/packages)
+COPY . .
+RUN cmake --preset release -DKVORUM_TESTS=OFF -DKVORUM_BENCHMARKS=OFF && \
+    cmake --build --preset release --target package -j "$(nproc)"
+
+FROM debian:12-slim
+# The user has a fixed id, so that later images can read existing volumes.
+RUN --mount=from=build,source=/source/build/release,target=/build \
+    groupadd --system --gid 999 kvorum && \
+    useradd --system --uid 999 --gid 999 --home-dir /var/lib/kvorum kvorum && \
+    apt-get update && \
+    apt-get install -y --no-install-recommends /build/kvorum_*.deb && \
+    rm -rf /var/lib/apt/lists/*
+USER 999:999
+VOLUME /var/lib/kvorum /var/lib/kvorum-backups
+EXPOSE 6379 7379
+ENTRYPOINT ["kvorum"]
+CMD ["--bind", "0.0.0.0", "--data-dir", "/var/lib/kvorum"]
