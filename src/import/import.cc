@@ -1,5 +1,7 @@
 #include "import/import.h"
 
+#include <unistd.h>
+
 #include <charconv>
 #include <csignal>
 #include <cstdlib>
@@ -66,7 +68,12 @@ Status read_credentials(const std::string& password_file, SourceOptions& source)
   }
   const size_t scheme_end = source.location.find("://");
   const size_t at = source.location.rfind('@', source.location.find("?prefix="));
-  if (at == std::string::npos || at < scheme_end) return ok();
+  if (at == std::string::npos) return ok();
+  if (at < scheme_end || source.location.find(':') != scheme_end) {
+    const std::string path = source.location.substr(0, source.location.find("?prefix="));
+    if (::access(path.c_str(), F_OK) == 0) return ok();
+    return fail("the source is neither a file nor a URL; begin it with redis[s]:// or etcd[s]://");
+  }
   const size_t start = scheme_end + 3;
   const std::string credentials = source.location.substr(start, at - start);
   source.location.erase(start, at + 1 - start);
@@ -89,12 +96,24 @@ Status check_combination(const ImportOptions& options) {
   return ok();
 }
 
+// An import from Redis postpones deadlines in all databases, so it cannot be replaced in just one.
+Status check_no_redis_import(Target& target) {
+  const auto source = target.unfinished_source(0);
+  if (!source) return tl::unexpected(source.error());
+  if (!is_redis_url(*source)) return ok();
+  return fail("an import of {} is unfinished; finish it, or empty the target with FLUSHALL",
+              *source);
+}
+
 Status import_into(Target& target, const ImportOptions& options, Report& report) {
   const std::string& location = options.source.location;
   const auto opened = is_redis_url(location) ? open_redis_source(options.source, options.redis)
                                              : open_etcd_source(options.source);
   if (!opened) return tl::unexpected(opened.error());
   Source& source = **opened;
+  if (!source.fills_all_databases()) {
+    if (Status checked = check_no_redis_import(target); !checked) return checked;
+  }
   ExistingData existing = options.replace ? ExistingData::kDelete : ExistingData::kRefuse;
   if (options.repair) existing = ExistingData::kKeep;
   if (Status claimed = target.claim(location, source.fills_all_databases(), existing); !claimed) {

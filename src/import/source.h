@@ -31,6 +31,7 @@ class Source {
   // Copies the data, or resumes at target.position() if that is not empty, and follows changes.
   // Once progress.stop_requested() or `once` is true, it applies what the source has at that moment
   // and returns. Reconnects to the source when necessary. A failure leaves the import resumable.
+  // Must call target.clear_if_replacing().
   virtual Status transfer(Target& target, Progress& progress, Report& report) = 0;
 
   // Compares both sides key by key, in both directions. Differences go to the report.

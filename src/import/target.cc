@@ -30,6 +30,11 @@ Status expect_no_error(const Replies& replies) {
   return ok();
 }
 
+std::string source_in(const std::string& state) {
+  const size_t start = state.find('\n') + 1;
+  return state.substr(start, state.find('\n', start) - start);
+}
+
 }  // namespace
 
 size_t request_bytes(const Request& request) {
@@ -54,6 +59,23 @@ Status Target::claim(const std::string& source, bool all_databases, ExistingData
   if (const Replies& pair = limit->front().elements; pair.size() == 2) {
     request_bytes_max_ = parse_number<uint64_t>(pair[1].text).value_or(request_bytes_max_);
   }
+  claim_deferred_ = existing == ExistingData::kDelete;
+  return claim_deferred_ ? ok() : claim_now(existing);
+}
+
+Status Target::clear_if_replacing() {
+  if (!claim_deferred_) return ok();
+  Status claimed = claim_now(ExistingData::kDelete);
+  claim_deferred_ = !claimed;
+  return claimed;
+}
+
+Result<std::string> Target::unfinished_source(uint64_t db) {
+  const auto found = read({{"SELECT", std::to_string(db)}, {"GET", std::string(kStateKey)}});
+  return found.and_then(expect_no_error).map([&] { return source_in(found->back().text); });
+}
+
+Status Target::claim_now(ExistingData existing) {
   // The last write of an importer that was killed may still be on its way.
   for (int attempt = 1;; ++attempt) {
     overtaken_ = false;
@@ -76,7 +98,7 @@ Status Target::try_claim(ExistingData existing) {
   position_.clear();
   if (!state_.empty()) {
     return fail("an import of {} is unfinished; resume it, or discard it with --replace",
-                rest.substr(0, rest.find('\n')));
+                source_in(state_));
   }
   const Result<bool> empty = is_empty();
   if (!empty) return tl::unexpected(empty.error());
@@ -125,7 +147,7 @@ Status Target::clear() {
 }
 
 Status Target::release() {
-  return commit_without_errors({}, State());
+  return claim_deferred_ ? ok() : commit_without_errors({}, State());
 }
 
 Target::State Target::next_state(const std::string& position) {
@@ -163,7 +185,8 @@ Result<std::optional<std::vector<Refusal>>> Target::try_write(const Requests& re
   while (true) {
     const auto replies = commit(accepted, next_state(position));
     if (!replies) return tl::unexpected(replies.error());
-    if (replies->empty()) break;
+    reply_lost_ = replies->empty();
+    if (reply_lost_) break;
     const bool aborted = replies->back().is_error();
     const Replies& results = aborted ? *replies : replies->back().elements;
     const size_t refused_before = refusals.size();

@@ -43,8 +43,14 @@ class Target {
   // `patience` is how long the cluster may be unavailable.
   Target(cli::Client client, uint64_t db, cli::Millis patience);
 
-  // Takes over an unfinished import of `source`, or starts a new one.
+  // Takes over an unfinished import of `source`, or starts a new one. With kDelete, nothing
+  // changes before clear_if_replacing().
   Status claim(const std::string& source, bool all_databases, ExistingData existing);
+  // A source calls this once it has proved usable, before it reads or writes keys of the target.
+  // Only the first call has an effect.
+  Status clear_if_replacing();
+  // The source of the import whose state key is in that database; empty if there is none.
+  Result<std::string> unfinished_source(uint64_t db);
   // Removes the state key.
   Status release();
 
@@ -53,11 +59,12 @@ class Target {
 
   // Executes the requests and stores the position, atomically. They start in the database given by
   // --db and may contain SELECT. Requests that kvorum refuses are returned, and the others take
-  // effect. If the reply is lost in a fail-over, only verification reveals errors of execution.
+  // effect. If reply_lost() is true afterwards, errors of execution are missing.
   Result<std::vector<Refusal>> write(const Requests& requests, const std::string& position);
   // The same, but if the transaction as a whole is too large, it changes and returns nothing.
   Result<std::optional<std::vector<Refusal>>> try_write(const Requests& requests,
                                                         const std::string& position);
+  bool reply_lost() const { return reply_lost_; }
   // Deletes everything that was imported, and stores an empty position.
   Status clear();
 
@@ -73,6 +80,7 @@ class Target {
   // The value of the state key; empty if there is none.
   using State = std::string;
 
+  Status claim_now(ExistingData existing);
   Status try_claim(ExistingData existing);
   Result<bool> is_empty();
   Requests clearing_requests() const;
@@ -91,6 +99,8 @@ class Target {
   uint64_t database_count_ = 0;  // 0: not known yet
   uint64_t request_bytes_max_ = uint64_t{64} << 20;
   bool all_databases_ = false;
+  bool claim_deferred_ = false;
+  bool reply_lost_ = false;
   bool overtaken_ = false;  // the last commit found an unexpected state
   std::string owner_;       // random, for this process
   uint64_t sequence_ = 0;

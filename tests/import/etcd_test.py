@@ -142,6 +142,17 @@ class Basics(Case):
         self.assertNotIn("copying", self.output.read_text())
         self.assert_holds(self.etcd.contents(), b"/n/")
 
+    def test_an_unfinished_import_of_something_else_is_kept(self):
+        self.start_etcd()
+        for state, flags, error in [
+            (f"{self.url}\ncopying 1 1 0", [], "etcd was replaced"),
+            ("redis://host\nf id 0 0 0 0", ["--replace"], "redis://host is unfinished"),
+        ]:
+            self.call("MSET", "copied", "1", "__kvorum_import__", f"owner-1\n{state}")
+            self.start(self.url, "--once", *flags)
+            self.ends_with(1, error)
+            self.assertEqual(self.call("GET", "copied"), b"1")
+
 
 class Live(Case):
     def change_something(self):

@@ -69,7 +69,7 @@ def survives_faults(checks, redis, cluster):
     importer.stop().expect(checks, "the import finishes", 0)
     checks.equal("both sides are equal", differences(redis, cluster.wait_leader()), [])
     checks.contains("after only one copy", call(redis, "INFO", "stats"), b"sync_full:1\r")
-    checks.that("and without a repair", "scanning" not in importer.output(), importer.output())
+    checks.that("with nothing to repair", not importer.repaired_keys(), importer.output())
 
 
 def copies_again_after_an_overflow(checks, redis, node):

@@ -63,6 +63,9 @@ class Importer:
         node = next(node for node in self.nodes if node.process.poll() is None)
         return self.wait_until(lambda: call(node, "GET", "mark") == b"%d" % mark, "caught up")
 
+    def repaired_keys(self):
+        return "scanning" in self.output() and " 0 keys differed" not in self.output()
+
     def kill(self):
         self.process.kill()
         self.process.wait()

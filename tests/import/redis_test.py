@@ -2,13 +2,14 @@
 """`kvorum import` from a real redis-server into one node."""
 
 import contextlib
+import os
 import select
 import socket
 import sys
 import threading
 import time
 
-from redis_import import Importer, call, differences, harness, run, source
+from redis_import import WAIT_SECONDS, Importer, call, differences, harness, run, source
 
 import certificates
 
@@ -58,7 +59,9 @@ def keeps_keys_whose_life_was_extended(checks, redis, node):
     run(redis, ["EVAL", "redis.call('SET', 'a', 1, 'PX', 50) redis.call('PERSIST', 'a')", 0])
     deadline = time.time() + 0.1
     harness.wait_until(lambda: time.time() > deadline, "the first deadline has passed")
-    Importer(redis, [node], "--once").expect(checks, "an import resumes", 0, "resuming")
+    importer = Importer(redis, [node], "--once")
+    importer.expect(checks, "an import resumes", 0, "resuming")
+    checks.that("with nothing to repair", not importer.repaired_keys(), importer.output())
     checks.equal("a key survives its old deadline", call(node, "GET", "a"), b"1")
 
 
@@ -67,6 +70,8 @@ class UncertainProxy:
 
     def __init__(self, node, executes):
         self.node, self.executes, self.struck = node, executes, False
+        self.executed = lambda: call(node, "GET", "count")
+        self.before_reply = lambda: None
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
         threading.Thread(target=self.serve, daemon=True).start()
@@ -94,7 +99,8 @@ class UncertainProxy:
         self.struck = True
         if self.executes:
             node.sendall(data)
-            harness.wait_until(lambda: call(self.node, "GET", "count"), "INCR is executed")
+            harness.wait_until(self.executed, "INCR is executed")
+        self.before_reply()
         importer.sendall(b"-UNCERTAIN the leader has changed\r\n")
 
 
@@ -106,12 +112,55 @@ def writes_exactly_once(checks, redis, node):
         importer = Importer(redis, [UncertainProxy(node, executes)], "--once")
         importer.expect(checks, f"an uncertain write ({executes=})", 0, "UNCERTAIN")
         checks.equal("takes effect once", call(node, "GET", "count"), b"1")
+        checks.that("with nothing to repair", not importer.repaired_keys(), importer.output())
+
+
+def repairs_a_refusal_that_it_missed(checks, redis, node):
+    for dies in (False, True):
+        run(redis, "FLUSHALL")
+        proxy = UncertainProxy(node, executes=True)
+        importer = Importer(redis, [proxy], "--replace")
+        importer.wait_until(lambda: "following" in importer.output(), "the importer follows")
+        if dies:
+            proxy.before_reply = importer.kill
+        run(node, "SET count text")
+        proxy.executed = lambda: call(node, "GET", "done")
+        run(redis, "MULTI", "INCR count", "SET done 1", "EXEC")
+        if dies:
+            importer.process.wait(WAIT_SECONDS)
+            importer = Importer(redis, [node], "--once")
+        else:
+            importer.stop()
+        importer.expect(checks, f"a missed refusal is repaired ({dies=})", 0, " 1 keys differed")
+
+
+def gives_up_on_a_copy_that_always_breaks(checks, redis, node):
+    run(redis, *(["SET", key, os.urandom(30000)] for key in range(100)))
+    run(redis, "CONFIG SET rdb-key-save-delay 100000")
+    importer = Importer(redis, [node], "--patience", "3s")
+
+    def break_link():
+        run(redis, "CLIENT KILL TYPE replica")
+        return importer.process.poll() is not None
+
+    harness.wait_until(break_link, "the importer gives up", WAIT_SECONDS, 0.3)
+    importer.expect(checks, "broken copies use up the patience", 1)
+
+
+def hides_a_password_without_a_scheme(checks, redis, node):
+    importer = Importer(redis, [node], url="user:secret@host:6379")
+    importer.expect(checks, "a source needs a scheme", 2, "neither a file nor a URL")
+    checks.that("its password is not printed", "secret" not in importer.output())
 
 
 def protects_existing_data(checks, redis, node):
     run(node, "SELECT 9", "SET precious 1")
     Importer(redis, [node], "--once").expect(checks, "a used target is refused", 1, "--replace")
     Importer(node, [node], "--replace").expect(checks, "so is kvorum as source", 1, "kvorum node")
+    run(redis, "ACL SETUSER default -psync -scan")
+    Importer(redis, [node], "--replace").expect(checks, "or one without PSYNC", 1, "refuses PSYNC")
+    Importer(redis, [node], "--replace", "--scan").expect(checks, "or SCAN", 1, "refuses SCAN")
+    run(redis, "ACL SETUSER default +@all")
     checks.equal("the target is unchanged", differences(redis, node), [(9, b"precious")])
     Importer(redis, [node], "--once", "--replace").expect(checks, "--replace accepts it", 0)
     checks.equal("and empties it", differences(redis, node), [])
@@ -201,6 +250,8 @@ def main():
             copies_and_follows,
             keeps_keys_whose_life_was_extended,
             writes_exactly_once,
+            repairs_a_refusal_that_it_missed,
+            hides_a_password_without_a_scheme,
             protects_existing_data,
             finds_and_repairs_differences,
             reports_what_it_cannot_copy,
@@ -210,6 +261,7 @@ def main():
             does_not_scan_a_restarted_source,
             scans_a_restricted_source,
             uses_tls,
+            gives_up_on_a_copy_that_always_breaks,
         ):
             run(node, "FLUSHALL", "FUNCTION FLUSH")
             with source() as redis:

@@ -26,11 +26,16 @@ std::string LiveSource::Position::text() const {
   return fmt::format("{} {} {}", cluster_id, revision, keys);
 }
 
+Status LiveSource::Position::check_precedes(const Head& head) const {
+  if (head.cluster_id == cluster_id && head.revision >= revision) return ok();
+  return fail("etcd was replaced or restored during the import; start again with --replace");
+}
+
 Status LiveSource::transfer(Target& target, Progress& progress, Report& report) {
   position_ = Position::parse(target.position());
   while (true) {
     Mirror mirror(target, progress, report);
-    Status status = position_ ? ok() : copy(mirror);
+    Status status = position_ ? ok() : copy(mirror, target.position());
     if (status) status = follow(mirror, progress);
     cluster_.end_watch();
     if (status || !is_compacted(status.error())) return status;
@@ -51,6 +56,7 @@ Status LiveSource::run_pass(Status (Mirror::*pass)(View&), Target& target, Progr
                             Report& report) {
   for (int attempt = 0; attempt < kPassAttemptsMax; ++attempt) {
     Mirror mirror(target, progress, report);
+    mirror.set_origin(position_->text());
     Status status = (mirror.*pass)(cluster_.at(position_->revision));
     if (status || !is_compacted(status.error())) return status;
     status = transfer(target, progress, report);
@@ -59,9 +65,14 @@ Status LiveSource::run_pass(Status (Mirror::*pass)(View&), Target& target, Progr
   return fail("etcd compacts faster than its keys can be read; make it keep more history");
 }
 
-Status LiveSource::copy(Mirror& mirror) {
+Status LiveSource::copy(Mirror& mirror, std::string stored_position) {
   const auto head = cluster_.head();
   if (!head) return tl::unexpected(head.error());
+  if (stored_position.starts_with(kNoRevision)) stored_position.erase(0, kNoRevision.size());
+  if (const auto origin = Position::parse(stored_position)) {
+    if (Status same = origin->check_precedes(*head); !same) return same;
+  }
+  mirror.set_origin(Position{head->cluster_id, head->revision, 0}.text());
   const auto keys = mirror.copy(cluster_.at(head->revision));
   if (!keys) return tl::unexpected(keys.error());
   position_ = Position{head->cluster_id, head->revision, *keys};
@@ -139,9 +150,7 @@ Status LiveSource::apply(Page changes, Mirror& mirror) {
 Status LiveSource::heartbeat() {
   const auto head = cluster_.head();
   if (!head) return tl::unexpected(head.error());
-  if (head->cluster_id != position_->cluster_id || head->revision < position_->revision) {
-    return fail("etcd was replaced or restored during the import; start again with --replace");
-  }
+  if (Status same = position_->check_precedes(*head); !same) return same;
   newest_revision_ = head->revision;
   next_heartbeat_ = cli::now() + kHeartbeatInterval;
   // The watch repeats our last revision. If it began at the next one, and etcd had compacted

@@ -25,6 +25,8 @@ class LiveSource final : public Source {
   struct Position {
     static std::optional<Position> parse(const std::string& text);
     std::string text() const;
+    // Fails if `head` cannot be a later state of the same cluster.
+    Status check_precedes(const Head& head) const;
 
     uint64_t cluster_id = 0;
     int64_t revision = 0;
@@ -34,7 +36,7 @@ class LiveSource final : public Source {
   // Runs `pass` at the target's revision. If that is compacted, catches up and tries again.
   Status run_pass(Status (Mirror::*pass)(View&), Target& target, Progress& progress,
                   Report& report);
-  Status copy(Mirror& mirror);
+  Status copy(Mirror& mirror, std::string stored_position);
   Status follow(Mirror& mirror, Progress& progress);
   Status catch_up(Mirror& mirror, Progress& progress);
   // Waits briefly for changes and commits them. True if the watch is connected and silent.

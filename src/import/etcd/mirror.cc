@@ -7,7 +7,6 @@ namespace kvorum::import::etcd {
 
 namespace {
 
-constexpr char kNoRevision[] = "copying";
 constexpr size_t kConcurrentLeasesMax = 100;
 
 // Empty if there is no difference.
@@ -34,7 +33,7 @@ Result<uint64_t> Mirror::copy(View& view) {
     return add_outside_history({"SET", key, std::string(wanted->value)});
   };
   Status status = compare(view, count, repair);
-  if (status) status = commit(kNoRevision);
+  if (status) status = commit(interim_position_);
   if (!status) return tl::unexpected(status.error());
   return keys;
 }
@@ -73,6 +72,7 @@ Status Mirror::compare(View& view, const VisitPage& on_page, const OnDifference&
     for (const KeyValue& pair : page) names.emplace_back(pair.key);
     return compare_page(page, on_difference).and_then([&] { return on_page(page); });
   });
+  if (forward) forward = target_.clear_if_replacing();  // an empty view may have no page
   if (!forward) return forward;
   return target_.scan(target_.db(), [&](const std::vector<std::string>& keys) {
     for (const std::string& key : keys) {
@@ -86,6 +86,7 @@ Status Mirror::compare(View& view, const VisitPage& on_page, const OnDifference&
 }
 
 Status Mirror::compare_page(Page page, const OnDifference& on_difference) {
+  if (Status cleared = target_.clear_if_replacing(); !cleared) return cleared;
   Requests reads;
   for (const KeyValue& pair : page) {
     reads.push_back({"GET", std::string(pair.key)});
@@ -117,7 +118,7 @@ Status Mirror::expire(View& view, const KeysByLease& keys) {
       }
     }
   }
-  return empty() ? ok() : commit(kNoRevision);
+  return empty() ? ok() : commit(interim_position_);
 }
 
 void Mirror::add(Request request) {
@@ -128,7 +129,7 @@ void Mirror::add(Request request) {
 
 Status Mirror::add_outside_history(Request request) {
   add(std::move(request));
-  return full() ? commit(kNoRevision) : ok();
+  return full() ? commit(interim_position_) : ok();
 }
 
 bool Mirror::full() const {

@@ -11,10 +11,18 @@
 
 namespace kvorum::import::etcd {
 
+// Begins the position while the target equals no revision.
+inline constexpr std::string_view kNoRevision = "copying ";
+
 class Mirror {
  public:
   Mirror(Target& target, Progress& progress, Report& report)
       : target_(target), progress_(progress), report_(report) {}
+
+  // copy() and start_ttls() store this after kNoRevision, to identify the source.
+  void set_origin(const std::string& origin) {
+    interim_position_ = std::string(kNoRevision) + origin;
+  }
 
   // Makes the target equal to the view, and writes only what differs. Returns the number of keys.
   Result<uint64_t> copy(View& view);
@@ -44,6 +52,7 @@ class Mirror {
   Target& target_;
   Progress& progress_;
   Report& report_;
+  std::string interim_position_{kNoRevision};
   Requests batch_;
   size_t batch_bytes_ = 0;
 };

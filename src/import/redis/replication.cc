@@ -27,21 +27,23 @@ constexpr std::string_view kIgnoredCommands[] = {"PING",    "REPLCONF", "MULTI",
 }  // namespace
 
 Status Replication::run() {
-  cli::Deadline deadline = cli::now() + context_.options.timeout;
+  cli::Deadline deadline = cli::kNever;
   while (true) {
-    unavailable_ = accepted_ = false;
+    unavailable_ = false;
     Status status = connect();
     if (status) status = synchronize();
-    if (status) status = follow();
+    const bool synchronized = status.has_value();
+    if (synchronized) status = follow();
     const bool may_retry = unavailable_ || (spool_ && spool_->lost());
     spool_.reset();
-    if (accepted_) deadline = cli::now() + context_.options.timeout;
+    // A copy that breaks off is no progress, so it does not renew the patience.
+    if (synchronized || deadline == cli::kNever) deadline = cli::now() + context_.options.timeout;
     if (status || !may_retry) return status;
     const std::string& reason = status.error().message;
     if (cli::now() >= deadline) return fail("the source is unavailable: {}", reason);
     context_.progress.show("reconnecting to the source", reason);
     // The first attempt is immediate, because the source's backlog is filling up.
-    if (!accepted_) cli::wait_readable({}, cli::now() + kFollowInterval);
+    if (!synchronized) cli::wait_readable({}, cli::now() + kFollowInterval);
   }
 }
 
@@ -97,7 +99,6 @@ Status Replication::synchronize() {
   words >> kind >> id >> offset;
   const bool following = position_.phase == Phase::kFollowing;
   if (kind == "+CONTINUE" && following) {
-    accepted_ = true;
     if (!id.empty()) position_.replication_id = id;
     return ok();
   }
@@ -118,7 +119,6 @@ Status Replication::synchronize() {
 Status Replication::copy(const std::string& replication_id, uint64_t offset) {
   const auto header = read_line();
   if (!header) return tl::unexpected(header.error());
-  accepted_ = true;
   spool_->acknowledge(0);
   if (!context_.target.position().empty()) {
     cli::report("starting the copy again");
@@ -126,9 +126,7 @@ Status Replication::copy(const std::string& replication_id, uint64_t offset) {
     if (!cleared) return cleared;
   }
   position_ = {.replication_id = replication_id, .offset = offset};
-  if (Status copied = context_.writer.flush().and_then([&] { return copy_keys(); }); !copied) {
-    return copied;
-  }
+  if (Status copied = copy_keys(); !copied) return copied;
   const std::string mark = header->starts_with("$EOF:") ? header->substr(5) : "";
   for (const char expected : mark) {
     const auto byte = spool_->read(1, cli::kNever);
@@ -146,6 +144,11 @@ Status Replication::copy_keys() {
     context_.progress.copying(keys);
     auto item = file.next();
     if (!item) return tl::unexpected(item.error());
+    // The first item shows that we can read this version of the file.
+    if (context_.target.position().empty()) {
+      Status begun = context_.target.clear_if_replacing().and_then([&] { return writer.flush(); });
+      if (!begun) return begun;
+    }
     switch (item->kind) {
       case RdbItem::Kind::kKey: {
         Contents contents{.value = decode_body(std::move(item->body)), .deadline = item->deadline};

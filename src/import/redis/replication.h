@@ -43,7 +43,6 @@ class Replication {
   Position& position_;
   std::unique_ptr<Spool> spool_;
   bool unavailable_ = false;  // the last attempt failed for a reason that may pass
-  bool accepted_ = false;     // the source accepted the last PSYNC
   std::optional<uint64_t> goal_;
   cli::Deadline next_measurement_{};
   uint64_t changes_ = 0;

@@ -3,7 +3,6 @@
 #include "import/redis/comparison.h"
 #include "import/redis/deadlines.h"
 #include "import/redis/replication.h"
-#include "import/redis/spool.h"
 
 namespace kvorum::import {
 namespace redis {
@@ -18,11 +17,6 @@ class RedisSource final : public Source {
 
   Status open() {
     if (redis_options_.source_lost) return ok();
-    // A wrong folder must be noticed before --replace empties the target.
-    if (!redis_options_.scan) {
-      const auto file = Spool::create_file(redis_options_.spool_dir);
-      if (!file) return tl::unexpected(file.error());
-    }
     return server_.open(options_);
   }
 
@@ -33,6 +27,7 @@ class RedisSource final : public Source {
     if (!position) return tl::unexpected(position.error());
     Writer writer(target, *position);
     if (redis_options_.source_lost) return finish_without_source(target, writer, progress, report);
+    if (Status fits = check_databases(writer); !fits) return fits;
     Status status = redis_options_.scan ? scan_until_stopped(target, writer, progress)
                                         : replicate(target, writer, progress, report);
     if (!status || !writer.position().needs_repair) return status;
@@ -47,6 +42,20 @@ class RedisSource final : public Source {
   }
 
  private:
+  Status check_databases(Writer& writer) {
+    const auto used = server_.used_databases();
+    if (!used) return tl::unexpected(used.error());
+    return used->empty() ? ok() : writer.check_database(*used->rbegin());
+  }
+
+  Status check_scan_allowed() {
+    const auto replies = server_.read({{"SCAN", "0"}});
+    if (!replies) return tl::unexpected(replies.error());
+    const resp::Value& reply = replies->front();
+    if (reply.is_error()) return fail("the source refuses SCAN: {}", reply.text);
+    return ok();
+  }
+
   // A repair deletes what the source lacks, so it must not meet one that has restarted empty.
   Status enter(Phase phase, Position& position) {
     const auto run_id = server_.pin_process();
@@ -73,6 +82,8 @@ class RedisSource final : public Source {
   // The repair that follows is the last scan.
   Status scan_until_stopped(Target& target, Writer& writer, Progress& progress) {
     if (Status entered = enter(Phase::kScanning, writer.position()); !entered) return entered;
+    Status ready = check_scan_allowed().and_then([&] { return target.clear_if_replacing(); });
+    if (!ready) return ready;
     writer.position().needs_repair = true;
     for (uint64_t changes = 0; !options_.once && !progress.stop_requested();) {
       const auto different = Comparison(server_, target, progress).repair(writer);

@@ -28,16 +28,20 @@ void Writer::add(uint64_t db, Request request, size_t extra_bytes) {
   if (!status_) return;
   bytes_ += request_bytes(request) + extra_bytes;
   changes_.push_back({db, std::move(request), position_});
-  if (changes_.size() >= kBatchRequestsMax || bytes_ >= kBatchBytesMax) status_ = flush();
+  if (changes_.size() >= kBatchRequestsMax || bytes_ >= kBatchBytesMax) write_collected();
 }
 
-Status Writer::flush() {
+void Writer::write_collected() {
   if (status_ && !changes_.empty()) {
     changes_.back().after = position_;
     status_ = write(changes_);
   }
   changes_.clear();
   bytes_ = 0;
+}
+
+Status Writer::flush() {
+  write_collected();
   if (status_ && target_.position() != position_.text()) {
     const auto written = target_.write({}, position_.text());
     if (!written) status_ = tl::unexpected(written.error());
@@ -56,9 +60,11 @@ Status Writer::write(std::span<const Change> changes) {
     origins.resize(requests.size(), &change);
   }
   Position after = changes.back().after;
-  after.needs_repair = position_.needs_repair;
+  // We may die before we see a refusal. If there is none, flush() withdraws the request for repair.
+  after.needs_repair = true;
   auto refusals = target_.try_write(requests, after.text());
   if (!refusals) return tl::unexpected(refusals.error());
+  if (target_.reply_lost()) position_.needs_repair = true;
   if (!*refusals && changes.size() > 1) {
     const size_t half = changes.size() / 2;
     return write(changes.first(half)).and_then([&] { return write(changes.subspan(half)); });

@@ -22,6 +22,8 @@ class Writer {
   // Writes the rest, and the current position.
   Status flush();
   const Status& status() const { return status_; }
+  // Fails if the target has no such database.
+  Status check_database(uint64_t db);
 
   // Reports something that was not written. It is a warning and asks for a repair, until
   // make_refusals_final() is called.
@@ -34,7 +36,7 @@ class Writer {
     Request request;
     Position after;
   };
-  Status check_database(uint64_t db);
+  void write_collected();
   Status write(std::span<const Change> changes);
 
   Target& target_;
