@@ -78,6 +78,11 @@ function(kvorum_module name)
   cmake_parse_arguments(ARG "" "" "SOURCES;DEPENDS" ${ARGN})
   add_library(${name} STATIC ${ARG_SOURCES})
   target_link_libraries(${name} PUBLIC kvorum_options ${ARG_DEPENDS})
+  if(NOT KVORUM_SANITIZE)
+    # The same objects make up the binary and libkvorum.so.
+    set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE ON
+      CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
+  endif()
 endfunction()
 
 # kvorum_test(<name> SOURCES ... [DEPENDS ...] [LABELS ...] [OPTIMIZED]): a GoogleTest program, run whole

@@ -66,3 +66,9 @@ load_generator(watch_load
   SOURCES watch_load.cc watch_load_run.cc watch_load_check.cc watch_load_redis.cc
   ETCD watch_load_etcd.cc
   WITHOUT_ETCD watch_load_without_etcd.cc)
+
+# The host program of `embedded`. Like most programs, it uses the allocator of the C library.
+add_executable(embedded_load embedded_load.cc)
+target_link_libraries(embedded_load PRIVATE kvorum_embedded)
+set_target_properties(embedded_load PROPERTIES
+  RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/benchmarks)

@@ -31,7 +31,8 @@ uint64_t cache_bytes_of(const Config& config) {
   if (config.storage.cache_bytes != 0) return config.storage.cache_bytes;
   static const uint64_t machine = machine_memory_bytes();
   const uint64_t share = machine > kGiB ? (machine - kGiB) / 2 : 0;
-  return std::max({share, kCacheBytesMin, engine_cache_bytes_min(config)});
+  return std::max({config.embedded ? std::min(share, kGiB) : share, kCacheBytesMin,
+                   engine_cache_bytes_min(config)});
 }
 
 uint64_t row_cache_bytes_of(const Config& config) {

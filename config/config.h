@@ -197,6 +197,12 @@ struct Config {
   struct Latency {
     uint64_t monitor_threshold_ms = 0;  // 0: off
   } latency;
+
+  // Not options: libkvorum sets these for a node inside another program.
+  struct Embedded {
+    uint32_t readers = 0;  // how many of the program's threads can read at once
+    explicit operator bool() const { return readers != 0; }
+  } embedded;
 };
 
 // The engine never finishes a transaction unless its cache is several times larger. These factors
@@ -209,8 +215,8 @@ inline constexpr uint64_t kValuesInCache = 8;
 // Where RAFT BACKUP writes: node.backup_dir, or a folder next to node.data_dir. Absolute.
 std::string backup_folder_of(const Config& config);
 
-// storage.cache_bytes; by default half of the machine's memory beyond the first GiB, and always as
-// much as the largest command and value need.
+// storage.cache_bytes; by default half of the machine's memory beyond the first GiB (at most 1 GiB
+// in an embedded node), and always as much as the largest command and value need.
 uint64_t cache_bytes_of(const Config& config);
 // The share of the cache for copies of recently read rows. The engine's cache gets the rest.
 uint64_t row_cache_bytes_of(const Config& config);

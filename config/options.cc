@@ -387,7 +387,8 @@ std::string Option::name() const {
 }
 
 std::span<const Option> options() {
-  static const Rows kRows = make_rows();
+  // Never destroyed, because an embedded node may still run during exit().
+  static const Rows& kRows = *new Rows(make_rows());
   return kRows;
 }
 
@@ -438,7 +439,7 @@ std::vector<std::string> validate(const Config& config) {
   const Config::Server& server = config.server;
   const Config::Raft& raft = config.raft;
   require(((server.port != 0 || config.tls.port != 0) && !server.bind.empty()) ||
-              !server.unix_socket.empty(),
+              !server.unix_socket.empty() || config.embedded,
           "nothing to listen on: set server.port and server.bind, or server.unix_socket");
   // sun_path in a unix socket's address has 108 bytes, including the terminating zero.
   constexpr size_t kUnixPathBytesMax = 107;

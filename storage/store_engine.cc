@@ -1,6 +1,17 @@
 #include "storage/store_engine.h"
 
+#include <chrono>
+#include <thread>
+
+#include "base/compartment.h"
+
 namespace kvorum::storage {
+
+// If a replacement fails in an embedded node, nobody opens the gate again.
+void StoreEngine::wait_a_moment() {
+  halt_if_failed();
+  std::this_thread::sleep_for(std::chrono::milliseconds(1));
+}
 
 void StoreEngine::shut() {
   uint32_t now = gate_.fetch_or(kShut, std::memory_order_acquire) | kShut;
@@ -24,7 +35,6 @@ void StoreEngine::start(std::unique_ptr<WtConnection> connection) {
 
 void StoreEngine::open() {
   gate_.fetch_and(~kShut, std::memory_order_release);
-  gate_.notify_all();
 }
 
 }  // namespace kvorum::storage

@@ -35,11 +35,7 @@ class StoreEngine {
 
   // Waits while the engine is being replaced. Another thread may call leave().
   void enter() {
-    uint32_t now = gate_.load(std::memory_order_relaxed);
-    while (!add_one(now)) {
-      gate_.wait(now, std::memory_order_relaxed);
-      now = gate_.load(std::memory_order_relaxed);
-    }
+    while (!try_enter()) wait_a_moment();
   }
   // Returns false while the engine is being replaced. For callers that may already be inside, and
   // so must not wait.
@@ -67,6 +63,7 @@ class StoreEngine {
  private:
   static constexpr uint32_t kShut = uint32_t{1} << 31;
 
+  static void wait_a_moment();
   // Returns false if the gate is shut. `now` is the last known value of the gate.
   bool add_one(uint32_t& now) {
     while ((now & kShut) == 0) {

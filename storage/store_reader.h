@@ -5,13 +5,14 @@
 
 #include "base/check.h"
 #include "storage/row_cache.h"
+#include "storage/row_copies.h"
 #include "storage/store.h"
 #include "storage/store_engine.h"
 #include "storage/store_view.h"
 
 namespace kvorum::storage {
 
-class StoreReader final : public Reader, public View, private ViewOwner {
+class StoreReader final : public Reader, public View, public RowCopies, private ViewOwner {
  public:
   // `row_bytes`: how much memory it may use for copies of rows.
   explicit StoreReader(StoreEngine& engine, size_t row_bytes = 0)
@@ -39,6 +40,10 @@ class StoreReader final : public Reader, public View, private ViewOwner {
   void interrupt() override { interrupted_.store(true, std::memory_order_relaxed); }
   void expect(std::span<const std::string_view> keys) override { rows_.expect(keys); }
   size_t row_bytes() const override { return rows_.bytes(); }
+  std::optional<Record> unchanged_copy(std::string_view key) override {
+    Record record;
+    return rows_.find(key, record) ? std::optional(record) : std::nullopt;
+  }
 
   std::optional<Record> get(std::string_view key) override {
     Record record;

@@ -1,6 +1,8 @@
 #include "storage/wt_files.h"
 
+#include <dlfcn.h>
 #include <fcntl.h>
+#include <link.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <wiredtiger_ext.h>
@@ -19,7 +21,7 @@
 #include "storage/wt_memory.h"
 
 extern "C" {
-// The engine finds this function by name (see kEngineOptions), so the linker must keep it.
+// The engine finds this function by name (see engine_options), so the linker must keep it.
 __attribute__((visibility("default"))) int kvorum_use_files(WT_CONNECTION* connection,
                                                             WT_CONFIG_ARG* /*config*/) {
   return kvorum::storage::WtFiles::install(connection);
@@ -280,6 +282,17 @@ WtFiles::Opening::Opening(WtFiles& files) {
 
 WtFiles::Opening::~Opening() {
   opening_files = nullptr;
+}
+
+// The engine has to be told which file contains kvorum_use_files: the program, or a shared library.
+std::string WtFiles::engine_options() {
+  static constexpr char kInThisFile = 0;
+  Dl_info symbol{};
+  link_map* file = nullptr;
+  dladdr1(&kInThisFile, &symbol, reinterpret_cast<void**>(&file), RTLD_DL_LINKMAP);
+  const bool is_library = file != nullptr && file->l_name[0] != '\0';
+  return fmt::format(R"(,extensions=["{}"={{entry=kvorum_use_files,early_load=true}}])",
+                     is_library ? file->l_name : "local");
 }
 
 int WtFiles::install(WT_CONNECTION* connection) {

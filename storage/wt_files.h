@@ -21,8 +21,7 @@ class WtFiles : public WT_FILE_SYSTEM {
   WtFiles& operator=(const WtFiles&) = delete;
 
   // Added to the configuration of an engine that uses these files.
-  static constexpr std::string_view kEngineOptions =
-      ",extensions=[local={entry=kvorum_use_files,early_load=true}]";
+  static std::string engine_options();
   // While an Opening exists, wiredtiger_open() on this thread uses these files.
   class Opening {
    public:

@@ -10,7 +10,7 @@ std::string wt_error(int code) {
 }
 
 void wt_fatal(int code, std::string_view operation) {
-  die("storage engine: could not {}: {}. The process ends because its disk may be failing; see the "
+  die("storage engine: could not {}: {}. The node ends because its disk may be failing; see the "
       "messages before this one. Started again, it replays what was acknowledged.",
       operation, wt_error(code));
 }
@@ -42,7 +42,7 @@ Result<std::unique_ptr<WtConnection>> WtConnection::open(const std::string& fold
                                                          DiskFull disk_full) {
   std::unique_ptr<WtConnection> opened(new WtConnection(std::move(log), std::move(disk_full)));
   const WtFiles::Opening opening(opened->files_);
-  const std::string configuration = options + std::string(WtFiles::kEngineOptions);
+  const std::string configuration = options + WtFiles::engine_options();
   WT_CONNECTION* connection = nullptr;
   int code = wiredtiger_open(folder.c_str(), &opened->events_, configuration.c_str(), &connection);
   if (code != 0) return tl::unexpected(opened->opening_failed(code, folder));

@@ -3,11 +3,12 @@
 #include <pthread.h>
 
 #include "base/background.h"
+#include "base/compartment.h"
 
 namespace kvorum {
 
 void StageThread::start() {
-  thread_ = std::thread([this] { run(); });
+  thread_ = start_thread([this] { run(); });
   pthread_setname_np(thread_.native_handle(), name_.c_str());
 }
 
@@ -19,6 +20,7 @@ void StageThread::stop() {
 }
 
 bool StageThread::drain_all() {
+  halt_if_failed();
   bool worked = false;
   for (Stage* stage : stages_) worked |= stage->drain();
   return worked;

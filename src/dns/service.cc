@@ -2,6 +2,8 @@
 
 #include <pthread.h>
 
+#include "base/compartment.h"
+
 namespace kvorum::dns {
 
 namespace {
@@ -47,7 +49,7 @@ Status Service::listen(const net::Address& address) {
 }
 
 void Service::start() {
-  thread_ = std::thread([this] { loop_.run(); });
+  thread_ = start_thread([this] { loop_.run(); });
   pthread_setname_np(thread_.native_handle(), "dns");
 }
 

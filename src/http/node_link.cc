@@ -77,7 +77,8 @@ void NodeLink::resume() {
 }
 
 void NodeLink::close() {
-  static Abandoned abandoned;
+  // Never destroyed, because an embedded node may still run during exit().
+  static Abandoned& abandoned = *new Abandoned();
   replies_missing_ = 0;
   subscribed_ = false;
   parser_.reset();

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include "base/compartment.h"
 #include "http/client.h"
 
 namespace kvorum::http {
@@ -19,7 +20,7 @@ Service::~Service() {
 }
 
 void Service::start() {
-  thread_ = std::thread([this] { loop_.run(); });
+  thread_ = start_thread([this] { loop_.run(); });
   pthread_setname_np(thread_.native_handle(), "http");
 }
 

@@ -47,6 +47,14 @@ Connection::Connection(ConnectionSet& set, Socket socket, ConnectionHandler& han
   listen_for_input();
 }
 
+Connection::Connection(ConnectionSet& set, std::shared_ptr<LocalPeer> peer,
+                       ConnectionHandler& handler)
+    : set_(set),
+      handler_(&handler),
+      local_peer_(std::move(peer)),
+      created_at_(set.loop_.now()),
+      active_at_(created_at_) {}
+
 EventLoop& Connection::loop() const {
   return set_.loop_;
 }
@@ -81,7 +89,7 @@ void Connection::advance_tls() {
 // Input
 
 void Connection::listen_for_input() {
-  if (read_armed_ || closed_ || !reads()) return;
+  if (read_armed_ || closed_ || local_peer_ || !reads()) return;
   read_armed_ = event_add(read_event_.get(), nullptr) == 0;
   if (!read_armed_) fail(errno);
 }
@@ -143,6 +151,14 @@ bool Connection::read_once(size_t budget, size_t& got) {
     input_.append({room.data(), got});
   }
   return received.more;
+}
+
+void Connection::feed(std::string_view bytes) {
+  if (output_bytes() > 0) out();
+  if (bytes.empty()) return;
+  active_at_ = loop().now();
+  input_.append(bytes);
+  if (delivers()) process_again();
 }
 
 void Connection::deliver(std::string_view input, bool is_scratch) {
@@ -216,7 +232,7 @@ void Connection::flush() {
       return output_sent();
     case Sent::kSome:
       return wait_writable();
-    case Sent::kAfterHandshake:
+    case Sent::kLater:
       return;
     case Sent::kFailed:
       return fail(error_);
@@ -232,8 +248,9 @@ bool Connection::flush_borrowed() {
 }
 
 Connection::Sent Connection::send_output() {
+  if (local_peer_) return pass_output();
   while (output_bytes() > 0) {
-    if (socket_.handshaking() && socket_.unsent_bytes() == 0) return Sent::kAfterHandshake;
+    if (socket_.handshaking() && socket_.unsent_bytes() == 0) return Sent::kLater;
     std::array<iovec, kPiecesMax> pieces;
     const Socket::Moved sent = socket_.send(std::span(pieces).first(output_.gather(pieces)));
     if (sent.bytes > 0) active_at_ = loop().now();
@@ -242,6 +259,18 @@ Connection::Sent Connection::send_output() {
     error_ = sent.error;
     if (error_ != 0) return Sent::kFailed;
     if (!sent.more) return Sent::kSome;
+  }
+  return Sent::kAll;
+}
+
+Connection::Sent Connection::pass_output() {
+  while (!output_.empty()) {
+    if (!local_peer_->has_room()) return Sent::kLater;
+    std::array<iovec, 1> piece;
+    output_.gather(piece);
+    local_peer_->receive({static_cast<const char*>(piece[0].iov_base), piece[0].iov_len});
+    output_.consume(piece[0].iov_len);
+    active_at_ = loop().now();
   }
   return Sent::kAll;
 }
@@ -306,6 +335,7 @@ void Connection::close(CloseReason reason) {
   write_event_.reset();
   handshake_deadline_.reset();
   socket_.close();
+  if (local_peer_) local_peer_->disconnected();
   output_.clear();
   count_held();
   need_attention();

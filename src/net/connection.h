@@ -14,6 +14,7 @@
 #include "net/event_loop.h"
 #include "net/fd.h"
 #include "net/input_buffer.h"
+#include "net/local_peer.h"
 #include "net/output_buffer.h"
 #include "net/socket.h"
 #include "net/timer.h"
@@ -76,6 +77,8 @@ class Connection {
 
   // Input. Bytes received and not consumed yet.
   size_t input_bytes() const { return input_.size(); }
+  // For a connection to a LocalPeer: adds input, and offers the waiting output again.
+  void feed(std::string_view bytes);
   // Requests another on_input call in this turn.
   void process_again();
   // Delays on_input for new bytes until at least `size` bytes are available. A parser that knows
@@ -109,6 +112,7 @@ class Connection {
   friend class ConnectionSet;
 
   Connection(ConnectionSet& set, Socket socket, ConnectionHandler& handler);
+  Connection(ConnectionSet& set, std::shared_ptr<LocalPeer> peer, ConnectionHandler& handler);
 
   static void readable(int fd, short what, void* self);
   static void writable(int fd, short what, void* self);
@@ -122,11 +126,12 @@ class Connection {
   void input_ended();
   void listen_for_input();
   void attend();
-  enum class Sent : uint8_t { kAll, kSome, kAfterHandshake, kFailed };
+  enum class Sent : uint8_t { kAll, kSome, kLater, kFailed };
   void flush();
   // See ConnectionSet::flush_borrowed.
   bool flush_borrowed();
   Sent send_output();
+  Sent pass_output();
   void wait_writable();
   void output_sent();
   void fail(int error);
@@ -140,6 +145,7 @@ class Connection {
   // Declared before the events, so that it is closed after them: epoll must forget a descriptor
   // first.
   Socket socket_;
+  std::shared_ptr<LocalPeer> local_peer_;  // instead of the socket and its events
   EventPtr read_event_;
   // Created when the kernel first accepts less than it is offered.
   EventPtr write_event_;

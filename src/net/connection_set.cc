@@ -37,6 +37,15 @@ Connection& ConnectionSet::add(Socket socket, ConnectionHandler& handler,
   apply(socket.fd(), options);
   std::unique_ptr<Connection> connection(new Connection(*this, std::move(socket), handler));
   if (connection->socket_.handshaking()) connection->begin_handshake(options.handshake_timeout);
+  return keep(std::move(connection));
+}
+
+Connection& ConnectionSet::add(std::shared_ptr<LocalPeer> peer, ConnectionHandler& handler) {
+  CHECK(loop_.in_loop_thread());
+  return keep(std::unique_ptr<Connection>(new Connection(*this, std::move(peer), handler)));
+}
+
+Connection& ConnectionSet::keep(std::unique_ptr<Connection> connection) {
   connection->slot_ = connections_.size();
   connections_.push_back(std::move(connection));
   return *connections_.back();

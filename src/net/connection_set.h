@@ -33,6 +33,7 @@ class ConnectionSet {
 
   // Adds a connected stream socket. Call it on the loop's thread, or before the loop runs.
   Connection& add(Socket socket, ConnectionHandler& handler, const ConnectionOptions& options = {});
+  Connection& add(std::shared_ptr<LocalPeer> peer, ConnectionHandler& handler);
   // Includes connections whose on_closed is still to come.
   size_t size() const { return connections_.size(); }
   const std::vector<std::unique_ptr<Connection>>& all() const { return connections_; }
@@ -64,6 +65,7 @@ class ConnectionSet {
   // Total for all spares: a thousand connections may have output at the end of one turn.
   static constexpr size_t kSparesBytesMax = size_t{8} << 20;
 
+  Connection& keep(std::unique_ptr<Connection> connection);
   std::span<char> scratch() { return {scratch_.get(), kScratchBytes}; }
   std::string take_spare();
   std::string pop_spare();

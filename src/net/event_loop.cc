@@ -1,10 +1,13 @@
 #include "net/event_loop.h"
 
 #include <event2/event.h>
+#include <sys/socket.h>
 
+#include <mutex>
 #include <utility>
 
 #include "base/check.h"
+#include "base/compartment.h"
 #include "net/connection_set.h"
 #include "net/resolver.h"
 
@@ -17,7 +20,15 @@ namespace {
 constexpr int kDrainsMax = 16;
 constexpr int kFlushesMax = 4;
 
+// libevent ends the process if this returns.
+void on_fatal_error(int) {
+  if (Compartment* compartment = Compartment::current())
+    compartment->fail("libevent cannot continue; the process may be out of file descriptors");
+}
+
 event_base* make_base() {
+  static std::once_flag once;
+  std::call_once(once, event_set_fatal_callback, on_fatal_error);
   event_config* config = event_config_new();
   CHECK(config != nullptr);
   // One thread owns the loop, so libevent needs no lock. Its epoll changelist is not used either:
@@ -35,6 +46,18 @@ event_base* make_base() {
 
 void on_wake(evutil_socket_t, short, void* loop) {
   static_cast<EventLoop*>(loop)->enter_callback();
+}
+
+// Those who are connected to a loop that halts must not wait for it. Listeners are only known to
+// libevent, and paused connections only to the set.
+void shut_down_sockets(event_base* base, const ConnectionSet& connections) {
+  const auto shut_down = [](const event_base*, const event* one, void*) {
+    if ((event_get_events(one) & (EV_READ | EV_WRITE)) != 0)
+      (void)shutdown(event_get_fd(one), SHUT_RDWR);
+    return 0;
+  };
+  event_base_foreach_event(base, shut_down, nullptr);
+  for (const auto& connection : connections.all()) (void)shutdown(connection->fd(), SHUT_RDWR);
 }
 
 }  // namespace
@@ -58,12 +81,15 @@ EventLoop::~EventLoop() = default;
 
 void EventLoop::run() {
   thread_.store(std::this_thread::get_id());
-  while (true) {
-    bool last_turn = stopping_.load();
-    bool more = finish_turn();
-    if (last_turn) break;
-    poll(!more && !std::exchange(look_again_, false));
-  }
+  const BeforeHalt hang_up([this] { shut_down_sockets(base_.get(), *connections_); });
+  run_contained([this] {
+    while (true) {
+      bool last_turn = stopping_.load();
+      bool more = finish_turn();
+      if (last_turn) break;
+      poll(!more && !std::exchange(look_again_, false));
+    }
+  });
   thread_.store(std::thread::id());
   stopping_.store(false);
 }
@@ -121,6 +147,7 @@ void EventLoop::poll(bool block) {
 void EventLoop::end_poll() {
   polling_ = false;
   waker_.cancel_sleep();
+  halt_if_failed();
   now_ = clock_.monotonic();
 }
 

@@ -133,6 +133,8 @@ Listener::Listener(EventLoop& loop, Fd fd, std::string path, OnAccept on_accept,
 }
 
 Listener::~Listener() {
+  // The child of a fork() may have the socket too, so closing it would not free the port.
+  (void)shutdown(fd_.get(), SHUT_RDWR);
   struct stat file {};
   if (path_.empty() || lstat(path_.c_str(), &file) != 0) return;
   if (file.st_dev == device_ && file.st_ino == inode_) (void)unlink(path_.c_str());

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "base/check.h"
+#include "base/compartment.h"
 #include "base/mailbox.h"
 #include "net/event_loop.h"
 #include "net/listener.h"
@@ -144,7 +145,7 @@ Status Network::Impl::listen() {
 
 void Network::Impl::start() {
   CHECK(!thread_.joinable());
-  thread_ = std::thread([this] { loop_.run(); });
+  thread_ = start_thread([this] { loop_.run(); });
   pthread_setname_np(thread_.native_handle(), "peers");
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/background.h"
 #include "base/clock.h"
+#include "base/compartment.h"
 #include "base/crc32c.h"
 #include "base/mailbox.h"
 #include "peer/codec.h"
@@ -43,7 +44,7 @@ class SnapshotReceiver::Impl {
         options_(std::move(options)) {
     if (!options_.verify) options_.verify = verify_store;
     SnapshotFolder::remove(path_);
-    thread_ = std::thread([this] { run(); });
+    thread_ = start_thread([this] { run(); });
     pthread_setname_np(thread_.native_handle(), "snapshot-in");
   }
   ~Impl() { stop(); }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/compartment.h"
 #include "base/disk.h"
 #include "replica/logger.h"
 
@@ -97,7 +98,10 @@ void DiskWatch::end_if_stopping() const {
       "next "
       "start replays the write-ahead log",
       folder_);
-  spdlog::default_logger()->flush();
+  current_logger().flush();
+  if (Compartment* compartment = Compartment::current()) {
+    compartment->fail("the disk was full when the node stopped; nothing is lost");
+  }
   std::_Exit(0);
 }
 

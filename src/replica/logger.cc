@@ -7,6 +7,8 @@
 #include <memory>
 #include <string>
 
+#include "base/compartment.h"
+
 namespace kvorum {
 
 namespace {
@@ -63,7 +65,7 @@ std::unique_ptr<spdlog::formatter> make_formatter(LogFormat format) {
 
 }  // namespace
 
-Status set_up_logger(const Config::Log& options) {
+Result<std::shared_ptr<spdlog::logger>> make_logger(const Config::Log& options) {
   std::shared_ptr<spdlog::sinks::sink> sink;
   try {
     if (options.file.empty()) {
@@ -79,13 +81,21 @@ Status set_up_logger(const Config::Log& options) {
   auto logger = std::make_shared<spdlog::logger>("kvorum", std::move(sink));
   logger->set_formatter(make_formatter(options.format));
   logger->flush_on(spdlog::level::info);
-  spdlog::set_default_logger(std::move(logger));
-  set_log_level(options.level);
-  return ok();
+  logger->set_level(level_of(options.level));
+  return logger;
+}
+
+Status set_up_logger(const Config::Log& options) {
+  return make_logger(options).map(spdlog::set_default_logger);
+}
+
+spdlog::logger& current_logger() {
+  const Compartment* compartment = Compartment::current();
+  return compartment != nullptr ? compartment->logger() : *spdlog::default_logger_raw();
 }
 
 void set_log_level(LogLevel level) {
-  spdlog::set_level(level_of(level));
+  current_logger().set_level(level_of(level));
 }
 
 }  // namespace kvorum

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/compartment.h"
 #include "command/batch.h"
 
 namespace kvorum::replica {
@@ -30,7 +31,7 @@ ReplayReader::ReplayReader(storage::Store& store, const NodeState& state,
     : state_(state),
       entries_(std::move(entries)),
       reader_(store.new_reader()),
-      thread_([this] { run(); }) {}
+      thread_(start_thread([this] { run(); })) {}
 
 ReplayReader::~ReplayReader() {
   stopped_.store(true);

@@ -3,7 +3,7 @@
 set(redirected
   malloc realloc free memcpy memcmp strcoll strtod strtoul __sprintf_chk __longjmp_chk
   fpconv_g_fmt lua_next lua_rawgeti lua_topointer lua_tointeger luaL_addlstring
-  acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
+  stdin stdout stderr acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
 # The libraries io, os, package and debug are not even linked.
 set(opened base string table math cjson bit)
 

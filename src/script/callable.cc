@@ -98,12 +98,13 @@ constexpr std::string_view kForbiddenNames[] = {
 }  // namespace
 
 const command::CommandTable& callable_commands() {
-  static const command::CommandTable kTable = [] {
+  // Never destroyed, because an embedded node may still run during exit().
+  static const auto& kTable = *new command::CommandTable([] {
     command::CommandTable table;
     command::add_families(table);
     table.add(kOwnRows);
     return table;
-  }();
+  }());
   return kTable;
 }
 

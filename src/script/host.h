@@ -16,6 +16,8 @@ namespace kvorum::script {
 
 class Host {
  public:
+  virtual ~Host() = default;
+
   struct Answer {
     std::string_view reply = {};  // valid until the next call
     uint64_t steps = 0;
@@ -32,9 +34,6 @@ class Host {
 
   resp::Protocol protocol = resp::Protocol::kResp2;  // of the replies to its commands
   uint64_t random = 0;                               // the state of math.random
-
- protected:
-  ~Host() = default;
 };
 
 void set_host(lua_State* lua, Host& host);

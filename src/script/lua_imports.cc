@@ -38,6 +38,12 @@ int write_lua_number(char* text, double number) {
 
 extern "C" {
 
+// Only functions that scripts cannot reach use these. Lua's archive refers to them in a way that
+// would not work in a shared library if they were those of the C library.
+FILE* kvorum_lua_stdin = stdin;
+FILE* kvorum_lua_stdout = stdout;
+FILE* kvorum_lua_stderr = stderr;
+
 // cjson's buffers. Each block begins with its size.
 void* kvorum_lua_realloc(void* bytes, size_t size) {
   size_t* block = bytes == nullptr ? nullptr : static_cast<size_t*>(bytes) - 1;

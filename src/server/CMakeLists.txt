@@ -5,5 +5,3 @@ kvorum_module(kvorum_server
   SOURCES ${sources}
   DEPENDS kvorum_resp kvorum_net kvorum_http kvorum_dns kvorum_replica kvorum_script
 )
-# What a C++ program links to run a node inside itself.
-set_target_properties(kvorum_server PROPERTIES OUTPUT_NAME kvorum)

@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <string_view>
 
+#include "base/compartment.h"
 #include "replica/logger.h"
 
 namespace kvorum::server {
@@ -24,7 +25,8 @@ constexpr std::string_view kTooManyClients = "-ERR max number of clients reached
 rlim_t raise_descriptor_limit(rlim_t wanted) {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return wanted;
-  if (limit.rlim_cur >= wanted) return limit.rlim_cur;
+  // An embedded node leaves the limit to its host program.
+  if (limit.rlim_cur >= wanted || Compartment::current() != nullptr) return limit.rlim_cur;
   rlimit raised{wanted, std::max(wanted, limit.rlim_max)};
   if (setrlimit(RLIMIT_NOFILE, &raised) == 0) return wanted;
   raised = {std::min(wanted, limit.rlim_max), limit.rlim_max};

@@ -114,6 +114,11 @@ std::string random_hex(size_t digits) {
   return text;
 }
 
+// The child of a fork() may have the file too, so closing it would not release the lock.
+DataFolder::~DataFolder() {
+  if (lock_.valid()) (void)flock(lock_.get(), LOCK_UN);
+}
+
 Result<DataFolder> DataFolder::lock(const std::string& path) {
   if (Status made = storage::make_folder(path); !made) return tl::unexpected(made.error());
   Result<net::Fd> lock = take_lock(path + "/LOCK");

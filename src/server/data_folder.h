@@ -39,6 +39,10 @@ class DataFolder {
   // For tools: reads and verifies the small files. Takes no lock and changes nothing.
   static Result<DataFolder> inspect(const std::string& path);
 
+  DataFolder(DataFolder&&) = default;
+  DataFolder& operator=(DataFolder&&) = default;
+  ~DataFolder();
+
   // Gives the node a new cluster and keeps the old one as the former cluster. Until
   // save_identity(), no node starts on the folder, so its content can be changed.
   Status begin_new_cluster();

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/compartment.h"
 #include "base/damage.h"
 #include "raft/configuration.h"
 #include "replica/logger.h"
@@ -61,7 +62,8 @@ void fit_clients(Config& config) {
   Config::Server& server = config.server;
   const uint32_t room = room_for_clients(config);
   if (room >= server.max_clients) return;
-  log_warning(
+  current_logger().log(
+      config.embedded ? spdlog::level::info : spdlog::level::warn,
       "maxclients has been reduced from {} to {} to compensate for low ulimit. If you need higher "
       "maxclients increase 'ulimit -n'",
       server.max_clients, room);
@@ -93,6 +95,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file)
   if (!folder) return tl::unexpected(folder.error());
   std::unique_ptr<Node> node(
       new Node(std::move(config), std::move(config_file), std::move(*folder)));
+  const BeforeHalt stop_listening([&node] { node->listeners_.clear(); });
   if (Status s = node->certificates_.configure(node->config_); !s) return tl::unexpected(s.error());
   Result<command::acl::StoredUsers> users = read_users_file(node->config_.acl.file, node->table_);
   if (!users) return tl::unexpected(users.error());
@@ -120,7 +123,7 @@ Node::Node(Config config, std::string config_file, DataFolder folder)
     : config_(config),
       settings_(std::move(config), std::move(config_file)),
       folder_(std::move(folder)) {
-  net::ignore_sigpipe();
+  if (!config_.embedded) net::ignore_sigpipe();
   identity_ = {folder_.node(), folder_.cluster(), random_hex(40), clock_.wall_ms()};
   add_all_rows(table_);
   table_.add(cluster_commands(config_.server.mode));
@@ -172,7 +175,7 @@ Status Node::open_listeners() {
     address.path = config_.server.unix_socket;
     if (Status opened = open(address); !opened) return opened;
   }
-  if (listeners_.empty()) {
+  if (listeners_.empty() && (!config_.embedded || config_.server.port != 0)) {
     return fail(
         "there is nothing to listen on: set server.port and server.bind, or "
         "server.unix_socket");
@@ -449,6 +452,7 @@ void Node::tick() {
   raft_->post(replica::RaftStage::Tick{});
   topology_->look();
   hand_over();
+  if (on_tick_) on_tick_();
 }
 
 // Whether clients may be served. A single node must be the leader and have applied its whole log. A

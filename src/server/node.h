@@ -1,6 +1,5 @@
 // Node: a complete kvorum node, and the composition root. It creates every part in start order,
-// decides which thread runs each stage, and stops the parts in reverse order. A C++ program can
-// link it to run a node inside itself (libkvorum).
+// decides which thread runs each stage, and stops the parts in reverse order.
 #pragma once
 
 #include <atomic>
@@ -66,6 +65,9 @@ class Node {
   bool ready() const { return ready_.load(); }
   // The TCP port for clients, even if port 0 was requested; 0 if there is none.
   uint16_t port() const;
+  NodeServices& services() { return *services_; }
+  // Before run(). `observer` is called on its thread, every raft.tick_ms.
+  void on_tick(std::function<void()> observer) { on_tick_ = std::move(observer); }
 
  private:
   enum class Again : uint8_t { kNo, kDiverged, kRebuilt };
@@ -135,6 +137,7 @@ class Node {
   std::unique_ptr<DnsPort> dns_;    // null without dns.port
 
   std::vector<std::unique_ptr<net::Listener>> listeners_;
+  std::function<void()> on_tick_;
   std::unique_ptr<net::Timer> tick_timer_;
   std::unique_ptr<net::Timer> ready_timer_;
   std::unique_ptr<net::Timer> disk_timer_;

@@ -159,7 +159,7 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   peer::NetworkOptions options;
   options.oldest_version = oldest_version;
   options.bind = config.server.bind;
-  const bool asked_for = config.raft.peer_port != 0;
+  const bool asked_for = config.raft.peer_port != 0 || config.embedded;
   options.port = config.raft.peer_port;
   if (!asked_for && client_port_of(config) != 0 &&
       client_port_of(config) <= 65535 - kPeerPortAbove) {

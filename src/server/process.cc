@@ -11,6 +11,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/compartment.h"
 #include "net/fd.h"
 #include "replica/logger.h"
 #include "server/plain_file.h"
@@ -41,6 +42,8 @@ PidFile::~PidFile() {
 }
 
 void notify_service_manager(std::string_view state) {
+  // The service is the host program, not the node inside it.
+  if (Compartment::current() != nullptr) return;
   const char* target = std::getenv("NOTIFY_SOCKET");
   if (target == nullptr || *target == '\0') return;
   sockaddr_un address{};

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/compartment.h"
 #include "replica/logger.h"
 
 namespace kvorum::server {
@@ -17,6 +18,15 @@ void log_store(storage::StoreSeverity severity, std::string_view message) {
     case storage::StoreSeverity::kError:
       return log_error("store: {}", message);
   }
+}
+
+// For functions that the engine calls on threads of its own.
+template <class Function>
+auto in_this_compartment(Function function) {
+  return [compartment = Compartment::current(), function](auto... arguments) {
+    const Compartment::Scope scope(compartment);
+    return function(arguments...);
+  };
 }
 
 // Handles a crash between the two steps of installing a snapshot: the remaining log belongs to
@@ -38,9 +48,10 @@ storage::StoreOptions store_options(const DataFolder& folder, const Config& conf
   options.folder = folder.store_path();
   const uint64_t rows = row_cache_bytes_of(config);
   options.cache_bytes = cache_bytes_of(config) - rows;
-  options.row_bytes_max = rows / config.server.io_threads;
-  options.readers_max = config.server.io_threads + 5;
-  options.log = log_store;
+  const uint32_t readers = config.server.io_threads + config.embedded.readers;
+  options.row_bytes_max = rows / readers;
+  options.readers_max = readers + 5;
+  options.log = in_this_compartment(log_store);
   return options;
 }
 
@@ -48,7 +59,7 @@ Result<StoredState> open_stored_state(const DataFolder& folder, const Config& co
                                       DiskCare care) {
   StoredState state;
   storage::StoreOptions store_opening = store_options(folder, config);
-  store_opening.disk_full = std::move(care.disk_full);
+  if (care.disk_full) store_opening.disk_full = in_this_compartment(std::move(care.disk_full));
   Result<std::unique_ptr<storage::Store>> store = storage::Store::open(store_opening);
   if (!store) return tl::unexpected(store.error());
   state.store = std::move(*store);

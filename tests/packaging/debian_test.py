@@ -121,6 +121,9 @@ class System:
         self.dpkg_install(package)
         self.checks.equal("the checksums match", self.run("dpkg", "--verify", "kvorum"), "")
         self.checks.contains("the man page", self.traces(), "/usr/share/man/man1/kvorum.1.gz")
+        self.checks.contains("ldconfig has run", self.run("ldconfig", "-p"), "libkvorum.so.1")
+        shlibs = self.run("dpkg-query", "--control-show", "kvorum", "shlibs")
+        self.checks.contains("packages can depend on the library", shlibs, "libkvorum 1 kvorum")
         self.check_permissions()
         self.edit_port()
         with self.service() as client:

@@ -9,7 +9,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
 
-BUILD_TREE = pathlib.Path(harness.binary()).parent
+BUILD_TREE = pathlib.Path(harness.binary()).absolute().parent
 WAIT_SECONDS = 60
 
 

@@ -39,6 +39,16 @@ MODULES = {
         "src/peer",
         "src/replica",
     ],
+    "src/embedded": [
+        "src/base",
+        "config",
+        "resp",
+        "storage/row_copies.h",
+        "src/net",
+        "src/command",
+        "src/replica",
+        "src/server",
+    ],
     "src/cli": ["src/base", "config/read_file.h", "resp", "src/net"],
     "src/import": ["src/base", "config/read_file.h", "resp", "src/net", "src/command", "src/cli"],
     "src/maintenance": [
@@ -88,6 +98,7 @@ MUTEX = re.compile(
     r"\bstd::(\w*mutex|condition_variable\w*|\w+_lock|lock_guard)\b|\bpthread_mutex_"
 )
 MUTEX_HOLDERS = {  # path: why it may
+    "src/embedded/": "the threads of the host program have no mailbox, and wait for results",
     "storage/store.cc": "checkpoints, backups and exchanges of the engine: one at a time",
     "storage/frozen_files.h": "the engine calls it from its own threads",
     "storage/frozen_files.cc": "the engine calls it from its own threads",
@@ -284,7 +295,7 @@ def no_open_work(tree):
 @rule
 def one_mutex(tree):
     for path in production(tree):
-        if path not in MUTEX_HOLDERS:
+        if not path.startswith(tuple(MUTEX_HOLDERS)):
             for number, line in tree.code_lines(path):
                 if match := MUTEX.search(line):
                     yield path, number, f"{match[0]}: threads meet in a Mailbox"

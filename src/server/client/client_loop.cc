@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/compartment.h"
 #include "net/connection_set.h"
 #include "replica/logger.h"
 #include "replica/raft_stage.h"
@@ -110,7 +111,7 @@ ClientLoop::~ClientLoop() {
 
 void ClientLoop::start() {
   housekeeping_.every(kHousekeepingPeriod);
-  thread_ = std::thread([this] { events().run(); });
+  thread_ = start_thread([this] { events().run(); });
   pthread_setname_np(thread_.native_handle(), fmt::format("client-{}", number()).c_str());
 }
 
@@ -231,16 +232,7 @@ void ClientLoop::handle(Accepted& message) {
   net::Connection& connection =
       events().connections().add(std::move(message.socket), *client, options);
   if (message.relayed) connection.stand_in_for(std::move(message.relayed));
-  Session& session = client->session;
-  sessions().add(std::move(client), message.session_id);
-  session.connection = &connection;
-  session.port = message.port;
-  session.parser = resp::RequestParser(request_limits(config(), session));
-  session.address = connection.peer();
-  session.local_address = connection.local();
-  session.connected_at = now();
-  ++context_.stats.connections_accepted;
-  reset(session);
+  Session& session = add_session(std::move(client), connection, message.session_id, message.port);
   if (!is_protected(session)) return;
   connection.out().append(kProtected);
   ++context_.stats.connections_rejected;
@@ -248,6 +240,31 @@ void ClientLoop::handle(Accepted& message) {
 }
 
 // Sessions
+
+Session& ClientLoop::add_session(std::unique_ptr<Client> client, net::Connection& connection,
+                                 uint64_t session_id, ClientPort port) {
+  Session& session = client->session;
+  sessions().add(std::move(client), session_id);
+  session.connection = &connection;
+  session.port = port;
+  session.parser = resp::RequestParser(request_limits(config(), session));
+  session.address = connection.peer();
+  session.local_address = connection.local();
+  session.connected_at = now();
+  ++context_.stats.connections_accepted;
+  reset(session);
+  return session;
+}
+
+Session& ClientLoop::add_embedded(std::shared_ptr<net::LocalPeer> peer, uint64_t session_id) {
+  auto client = std::make_unique<Client>(*this);
+  net::Connection& connection = events().connections().add(std::move(peer), *client);
+  connection.stand_in_for(
+      std::make_unique<const net::Endpoints>(net::Endpoints{"embedded:0", "embedded:0", true}));
+  Session& session = add_session(std::move(client), connection, session_id, ClientPort::kEmbedded);
+  session.no_evict = true;
+  return session;
+}
 
 // From clients of other machines.
 bool ClientLoop::is_protected(const Session& session) const {
@@ -373,7 +390,7 @@ void ClientLoop::on_closed(Session& session) {
   subscribers_.unsubscribe_all(session);
   monitors_.set(session, false);
   memory_.count_queued(session, 0);
-  node().loops.clients().fetch_sub(1);
+  if (!session.embedded()) node().loops.clients().fetch_sub(1);
   sessions().remove(session);
 }
 
@@ -416,7 +433,8 @@ void ClientLoop::look_after(Session& session) {
   const Monotonic idle_limit = std::chrono::seconds(config().server.idle_timeout_s);
   const Monotonic active_at = std::max(session.connection->active_at(), session.waited_until);
   const bool idle = idle_limit.count() > 0 && now() - active_at > idle_limit;
-  if (idle && !session.subscribed() && !session.monitor && !session.owes_reply()) {
+  if (idle && !session.embedded() && !session.subscribed() && !session.monitor &&
+      !session.owes_reply()) {
     session.close_now();
   }
 }

@@ -107,6 +107,8 @@ class ClientLoop final : public Stage {
   Migrations& migrations() { return migrations_; }
   ReplicaWaits& replica_waits() { return replica_waits_; }
 
+  // A session of the host program. It does not count towards server.max_clients.
+  Session& add_embedded(std::shared_ptr<net::LocalPeer> peer, uint64_t session_id);
   // The counters, and what is counted only on request.
   LoopStats collect_stats();
   // CONFIG RESETSTAT.
@@ -144,6 +146,8 @@ class ClientLoop final : public Stage {
   void handle(Executed& message);
   void handle(std::unique_ptr<LongRead>& read);
 
+  Session& add_session(std::unique_ptr<Client> client, net::Connection& connection,
+                       uint64_t session_id, ClientPort port);
   size_t on_input(Session& session, std::string_view input);
   bool on_input_end(Session& session);
   void on_drained(Session& session);

@@ -21,12 +21,12 @@ void LoopGroup::stop() {
 }
 
 void LoopGroup::accept(net::Socket socket, ClientPort port) {
-  uint64_t id = next_session_id_.fetch_add(1, std::memory_order_relaxed);
+  uint64_t id = next_session_id();
   loop_of(id).post(ClientLoop::Accepted{std::move(socket), id, nullptr, port});
 }
 
 void LoopGroup::accept_relayed(net::Fd socket, const net::Endpoints& client) {
-  uint64_t id = next_session_id_.fetch_add(1, std::memory_order_relaxed);
+  uint64_t id = next_session_id();
   loop_of(id).post(ClientLoop::Accepted{net::Socket(std::move(socket), nullptr), id,
                                         std::make_unique<const net::Endpoints>(client)});
 }

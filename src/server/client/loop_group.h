@@ -32,6 +32,7 @@ class LoopGroup final : public replica::ClientGateway {
   // The loop of the connection with this CLIENT ID, if there is such a connection.
   ClientLoop& loop_of(uint64_t session_id) { return *loops_[session_id % loops_.size()]; }
 
+  uint64_t next_session_id() { return next_session_id_.fetch_add(1, std::memory_order_relaxed); }
   // Passes a new connection to the next loop. Any thread. Connections are numbered (CLIENT ID) in
   // the order of these calls.
   void accept(net::Socket socket, ClientPort port);

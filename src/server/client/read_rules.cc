@@ -20,9 +20,13 @@ bool may_read(const Session& session, const replica::NodeState& state, const Clo
 
 std::string staleness(const Session& session, const replica::NodeState& state, const Clock& clock) {
   if (session.consistency != Consistency::kEventual || !session.max_stale_ms) return {};
+  return staleness(*session.max_stale_ms, state, clock);
+}
+
+std::string staleness(uint64_t max_stale_ms, const replica::NodeState& state, const Clock& clock) {
   if (lease_covers_view(state, clock)) return {};
   const int64_t up_to_date = state.up_to_date_ns.load(std::memory_order_relaxed);
-  const auto limit = static_cast<int64_t>(*session.max_stale_ms);
+  const auto limit = static_cast<int64_t>(max_stale_ms);
   if (up_to_date == 0) {
     return "STALE this node has not heard its leader yet; ask again, or another node";
   }

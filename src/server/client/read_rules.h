@@ -19,5 +19,6 @@ bool may_read(const Session& session, const replica::NodeState& state, const Clo
 
 // Why the view is older than the session accepts (MAXSTALE); empty if it is not.
 std::string staleness(const Session& session, const replica::NodeState& state, const Clock& clock);
+std::string staleness(uint64_t max_stale_ms, const replica::NodeState& state, const Clock& clock);
 
 }  // namespace kvorum::server

@@ -90,7 +90,7 @@ std::shared_ptr<const Account> Users::make_account(std::string_view stored) cons
 void Users::update_sessions() {
   std::map<std::shared_ptr<const Account>, bool> has_lost;
   loop_.sessions().for_each([&](Session& session) {
-    if (session.on_sentinel_port()) return;
+    if (session.port != ClientPort::kData) return;
     const std::shared_ptr<const Account> before = session.account;
     std::shared_ptr<const Account> now = find(before->user.name);
     if (now == before) return;
@@ -150,6 +150,11 @@ bool Users::knows_the_cluster() const {
 }
 
 void Users::admit(Session& session) {
+  if (session.embedded()) {
+    session.account = make_account(acl::encode(acl::open_user()));
+    session.authenticated = true;
+    return;
+  }
   if (session.on_sentinel_port()) {
     if (sentinel_account_ == nullptr) {
       sentinel_account_ = make_sentinel_account(loop_.config().sentinel.password);

@@ -32,8 +32,9 @@ namespace kvorum::server {
 // CLIENT REPLY. kSkipNext becomes kSkip for one command.
 enum class ReplyMode : uint8_t { kOn, kOff, kSkipNext, kSkip };
 
-// Connections of the Sentinel port have their own commands, password and channels.
-enum class ClientPort : uint8_t { kData, kSentinel };
+// Connections of the Sentinel port have their own commands, password and channels. The program that
+// a node is embedded in needs no port and no password, and may do everything.
+enum class ClientPort : uint8_t { kData, kSentinel, kEmbedded };
 
 struct QueuedCommand {
   const command::CommandSpec* spec = nullptr;
@@ -117,6 +118,7 @@ struct Session {
   resp::RequestParser parser;
   resp::Protocol protocol = resp::Protocol::kResp2;
   ClientPort port = ClientPort::kData;
+  bool embedded() const { return port == ClientPort::kEmbedded; }
   bool on_sentinel_port() const { return port == ClientPort::kSentinel; }
 
   uint32_t database = 0;

@@ -18,5 +18,4 @@ function(run_in_root)
 endfunction()
 
 run_in_root(gzip -9nr usr/share/man usr/share/doc/kvorum/changelog)
-run_in_root(rmdir --ignore-fail-on-non-empty usr/lib)
 run_in_root(chmod -R u=rwX,go=rX .)  # regardless of the builder's umask

@@ -1,0 +1,198 @@
+#include "embedded/watch.h"
+
+#include <utility>
+
+#include "embedded/promise.h"
+#include "server/watch/watch_channel.h"
+
+namespace kvorum::embedded {
+
+namespace {
+
+constexpr size_t kEventBytesMax = 1 << 20;
+// Then other callbacks get their turn.
+constexpr int kEventsPerDelivery = 256;
+
+std::string_view take_word(std::string_view& text) {
+  const std::string_view word = text.substr(0, text.find(' '));
+  text.remove_prefix(std::min(text.size(), word.size() + 1));
+  return word;
+}
+
+size_t memory_of(const resp::Value& event) {
+  size_t bytes = sizeof(event);
+  for (const resp::Value& part : event.elements) bytes += sizeof(part) + part.text.size();
+  return bytes;
+}
+
+}  // namespace
+
+Watch::Watch(WatchRequest request, std::shared_ptr<Callbacks> callbacks)
+    : callbacks_(std::move(callbacks)), request_(std::move(request)) {}
+
+// From the node
+
+void Watch::resume(Links& links) {
+  std::unique_lock lock(mutex_);
+  if (end_ || event_bytes_ >= kEventBytesMax || (link_ != nullptr && !link_->ended())) return;
+  const auto calling = [weak = weak_from_this()](void (Watch::*handle)(const Outcome&)) {
+    return [weak, handle](const Outcome& outcome) {
+      if (const auto self = weak.lock()) ((*self).*handle)(outcome);
+    };
+  };
+  const std::shared_ptr<Link> link =
+      links.open({request_.database, Consistency::kEventual}, calling(&Watch::received));
+  link_ = link;
+  const std::string name = fmt::format(
+      "__watch__@{}:{}", request_.after.empty() ? "now" : request_.after, request_.pattern);
+  lock.unlock();
+  link->send(Request().add({"psubscribe", name}), calling(&Watch::confirmed));
+}
+
+void Watch::confirmed(const Outcome& outcome) {
+  if (!outcome.ok()) return received(outcome);
+  const std::lock_guard lock(mutex_);
+  // A watch from now on starts with its first message, which has the id to resume from.
+  started_ = !request_.after.empty();
+  changed_.notify_all();
+}
+
+void Watch::received(const Outcome& outcome) {
+  const std::vector<resp::Value>& parts = outcome.reply.elements;
+  if (outcome.ok()) return add_event(parts.at(2).text, parts.at(3).text);
+  std::unique_lock lock(mutex_);
+  // resume() tries again. It may already have replaced the link that reports this.
+  if (started_ && outcome.code == KVORUM_UNAVAILABLE) return link_->close();
+  lock.unlock();
+  end(outcome);
+}
+
+void Watch::add_event(std::string_view channel, std::string_view message) {
+  const std::string_view kind = take_word(message);
+  const std::string_view id = take_word(message);
+  if (kind == "lost") {
+    return end(failure(
+        KVORUM_COMPACTED,
+        fmt::format("COMPACTED the changes after {} were deleted before they were read", id)));
+  }
+  const bool is_change = kind != "sync";
+  const std::lock_guard lock(mutex_);
+  if (end_) return;
+  request_.after = id;
+  if (!std::exchange(started_, true)) changed_.notify_all();
+  if (!is_change && !request_.sync) return;
+  resp::Value event{.type = resp::Value::Type::kArray};
+  const std::string_view key = is_change ? channel.substr(server::kWatchPrefix.size()) : "";
+  for (std::string_view part : {kind, id, key, message}) event.elements.push_back(text_value(part));
+  event_bytes_ += memory_of(event);
+  events_.push_back(std::move(event));
+  if (event_bytes_ >= kEventBytesMax) link_->set_paused(true);
+  announce();
+}
+
+void Watch::end(const Outcome& why) {
+  const std::lock_guard lock(mutex_);
+  if (end_) return;
+  end_ = why;
+  if (link_ != nullptr) link_->close();
+  announce();
+}
+
+// The caller holds the lock.
+void Watch::announce() {
+  changed_.notify_all();
+  if (!calls_back_ || std::exchange(delivery_posted_, true)) return;
+  callbacks_->add([self = shared_from_this()] { self->deliver(); });
+}
+
+// For the host program
+
+Outcome Watch::wait_for_start() {
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return started_ || end_; });
+  return started_ ? Outcome() : *end_;
+}
+
+std::optional<Outcome> Watch::poll(int64_t timeout_ms) {
+  std::unique_lock lock(mutex_);
+  wait_for(changed_, lock, timeout_ms, [this] { return !events_.empty() || end_; });
+  if (events_.empty()) return end_;
+  Outcome next{KVORUM_OK, std::move(events_.front())};
+  events_.pop_front();
+  event_bytes_ -= memory_of(next.reply);
+  if (event_bytes_ < kEventBytesMax / 2) link_->set_paused(false);
+  return next;
+}
+
+void Watch::each(std::function<void(Outcome)> callback) {
+  {
+    const std::lock_guard alone(delivering_);
+    callback_ = std::make_shared<const std::function<void(Outcome)>>(std::move(callback));
+    const std::lock_guard lock(mutex_);
+    calls_back_ = true;
+    announce();
+  }
+  callbacks_->flush();
+}
+
+void Watch::deliver() {
+  {
+    const std::lock_guard lock(mutex_);
+    delivery_posted_ = false;
+    if (events_.empty() && !end_) return;
+    // The next delivery is posted first, because the callback may throw.
+    if (!events_.empty()) announce();
+  }
+  for (int count = 0; count < kEventsPerDelivery && calls_back_; ++count) {
+    const std::lock_guard alone(delivering_);
+    const auto callback = callback_;
+    std::optional<Outcome> next = callback != nullptr ? poll(0) : std::nullopt;
+    if (!next) return;
+    if (!next->ok()) callback_.reset();
+    (*callback)(std::move(*next));
+  }
+}
+
+void Watch::cancel() {
+  {
+    const std::lock_guard lock(mutex_);
+    calls_back_ = false;
+  }
+  const std::lock_guard alone(delivering_);
+  callback_.reset();
+  end(failure(KVORUM_CLOSED, "the watch was closed"));
+}
+
+// Watches
+
+void Watches::add(const std::shared_ptr<Watch>& watch) {
+  std::unique_lock lock(mutex_);
+  if (end_) return watch->end(*end_);
+  watches_.push_back(watch);
+  lock.unlock();
+  watch->resume(links_);
+}
+
+void Watches::resume() {
+  for (const std::shared_ptr<Watch>& watch : living()) watch->resume(links_);
+}
+
+void Watches::end(const Outcome& why) {
+  {
+    const std::lock_guard lock(mutex_);
+    end_ = why;
+  }
+  for (const std::shared_ptr<Watch>& watch : living()) watch->end(why);
+}
+
+std::vector<std::shared_ptr<Watch>> Watches::living() {
+  const std::lock_guard lock(mutex_);
+  std::erase_if(watches_, [](const std::weak_ptr<Watch>& watch) { return watch.expired(); });
+  std::vector<std::shared_ptr<Watch>> all;
+  for (const std::weak_ptr<Watch>& weak : watches_) {
+    if (auto watch = weak.lock()) all.push_back(std::move(watch));
+  }
+  return all;
+}
+
+}  // namespace kvorum::embedded

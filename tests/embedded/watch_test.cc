@@ -1,0 +1,138 @@
+#include "test_node.h"
+
+namespace kvorum::test {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Sets the keys "w/0", "w/1", ... in this order.
+void write_numbered(const Node& node, int count, size_t value_bytes) {
+  for (int i = 0; i < count; ++i) {
+    const Future<> write = node.put("w/" + std::to_string(i), std::string(value_bytes, 'v'));
+    if (i % 16 == 0 || i == count - 1) write.value();
+  }
+}
+
+TEST(Watching, DeliversLaterChangesOfItsPatternAndDatabase) {
+  const TestNode node;
+  node.put("w/before", "1").value();
+  const Watch watch = node.watch("w/*").value();
+  const Watch second = node.watch("w/*", {.database = 2, .sync = true}).value();
+  node.put("other", "1").value();
+  node.put("w/second", "1", {}, {Consistency::kDefault, 2}).value();
+  EXPECT_FALSE(watch.poll(1ms).value());
+  node.put("w/a b", " two words").value();
+  node.execute({"FLUSHDB"}).value();
+  const Event set = next_event(watch);
+  EXPECT_EQ(set.kind + "|" + set.key + "|" + set.value, "set|w/a b| two words");
+  EXPECT_EQ(next_event(watch).kind, "del");
+  Event event = next_event(second);
+  EXPECT_EQ(event.kind, "sync");
+  while (event.kind == "sync") event = next_event(second);
+  EXPECT_EQ(event.key, "w/second");
+}
+
+TEST(Watching, ReplaysAfterAnIdFromBeforeARestart) {
+  TestNode node;
+  const Watch old = node.watch("w/*").value();
+  write_numbered(node, 1, 1);
+  const std::string id = next_event(old).id;
+  node.put("x", "missed").value();
+  node.reopen();
+  EXPECT_EQ(code_of(old.poll(kPatience)), Code::kClosed);
+  EXPECT_EQ(next_event(node.watch("*", {.after = id}).value()).value, "missed");
+}
+
+TEST(Watching, ContinuesExactlyWhereAScanEnded) {
+  const TestNode node;
+  node.put("k", "0").value();
+  for (int round = 0; round < 30; ++round) {
+    for (int i = 0; i < 20; ++i) (void)node.execute({"INCR", "k"});
+    const Page page = node.scan("k*", 10).value();
+    const Watch watch = node.watch("k*", {.after = page.id}).value();
+    (void)node.execute({"INCR", "k"});
+    ASSERT_EQ(std::stoi(next_event(watch).value), std::stoi(page.entries.at(0).value) + 1);
+  }
+}
+
+TEST(Watching, CallsBackInOrderAndReportsTheEndOnce) {
+  Collected<std::string> seen;
+  const TestNode node(Options{{"server.io_threads", "2"}});
+  const Watch watch = node.watch("w/*").value();
+  watch.each([&](const Result<Event>& event) { seen.add(event.ok() ? event.value().key : "end"); });
+  write_numbered(node, 600, 1);
+  ASSERT_TRUE(seen.reaches(600));
+  node.close();
+  const std::vector<std::string> keys = seen.all();
+  ASSERT_EQ(keys.size(), 601U);
+  for (size_t i = 0; i < 600; ++i) ASSERT_EQ(keys[i], "w/" + std::to_string(i));
+  EXPECT_EQ(keys.back(), "end");
+}
+
+TEST(Watching, EndsWithoutWaitingForTheBacklogOfASlowCallback) {
+  Collected<bool> calls;
+  const TestNode node;
+  {
+    const Watch watch = node.watch("w/*").value();
+    write_numbered(node, 200, 1);
+    watch.each([&](const Result<Event>& event) {
+      calls.add(event.ok());
+      std::this_thread::sleep_for(100ms);
+    });
+    ASSERT_TRUE(calls.reaches(1));
+  }
+  const size_t made = calls.all().size();
+  EXPECT_LT(made, 150U);
+  node.close();
+  EXPECT_EQ(calls.all().size(), made);
+}
+
+TEST(Watching, ASlowConsumerMissesNothing) {
+  const TestNode node;
+  const Watch watch = node.watch("w/*").value();
+  write_numbered(node, 200, 64 << 10);
+  for (int i = 0; i < 200; ++i) ASSERT_EQ(next_event(watch).key, "w/" + std::to_string(i));
+}
+
+TEST(Watching, ReportsDeletedChangesInsteadOfSkippingThem) {
+  const TestNode node(Options{{"watch.history.max_bytes", "2MiB"}});
+  const Watch watch = node.watch("w/*").value();
+  write_numbered(node, 250, 64 << 10);
+  EXPECT_EQ(code_of(node.watch("w/*", {.after = "1-0"})), Code::kCompacted);
+  try {
+    for (int i = 0; i < 250; ++i) ASSERT_EQ(next_event(watch).key, "w/" + std::to_string(i));
+    ADD_FAILURE() << "all events were held in memory";
+  } catch (const Error& error) {
+    EXPECT_EQ(error.code(), Code::kCompacted);
+  }
+}
+
+TEST(Watching, ResumesAfterClientKillAndUnsubscribesWhenDestroyed) {
+  const TestNode node;
+  {
+    const Watch watch = node.watch("k").value();
+    for (const char* value : {"1", "2", "3"}) {
+      EXPECT_EQ(node.execute({"CLIENT", "KILL", "TYPE", "pubsub"}).value().integer, 1);
+      node.put("k", value).value();
+      EXPECT_EQ(next_event(watch).value, value);
+    }
+  }
+  EXPECT_TRUE(eventually([&] {
+    return node.execute({"CLIENT", "LIST", "TYPE", "pubsub"}).value().text.empty();
+  }));
+}
+
+TEST(Watching, NeverResumesBeforeTheIdThatItWasGiven) {
+  const TestNode node(Options{{"watch.progress_interval_ms", "100"}});
+  // As on a node that lags behind the one that the id came from.
+  const Watch watch = node.watch("k", {.after = "2-0", .sync = true}).value();
+  (void)watch.poll(300ms);
+  node.execute({"CLIENT", "KILL", "TYPE", "pubsub"}).value();
+  for (const char* value : {"1", "2", "3"}) node.put("k", value).value();
+  Event event = next_event(watch);
+  while (event.kind == "sync") event = next_event(watch);
+  EXPECT_EQ(event.id, "3-0");
+}
+
+}  // namespace
+}  // namespace kvorum::test
