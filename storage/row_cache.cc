@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
-#include <cstring>
 #include <new>
 #include <utility>
 
@@ -85,8 +84,8 @@ void RowCache::add(std::string_view key, std::string_view row) {
   copy->as_of = now_;
   copy->key_bytes = static_cast<uint32_t>(key.size());
   copy->row_bytes = static_cast<uint32_t>(row.size()) & 0x7fffffff;
-  std::memcpy(copy->text(), key.data(), key.size());
-  std::memcpy(copy->text() + key.size(), row.data(), row.size());
+  key.copy(copy->text(), key.size());
+  row.copy(copy->text() + key.size(), row.size());
   Copy*& home = bucket(bucket_of(hash_));
   copy->next = std::exchange(home, copy);
   bytes_ += copy->bytes();
