@@ -75,9 +75,10 @@ class Case(unittest.TestCase):
 
     def wait_until_following(self):
         self.wait(lambda: "following" in self.output.read_text(), "the copy is complete")
-        mark = random.randbytes(8)
-        self.etcd.write(put(b"/n/mark", mark))
-        self.wait(lambda: self.call("GET", "/n/mark") == mark, "a change arrives")
+        # A new key each time, because etcd may still apply an earlier write that has timed out.
+        mark = b"/n/mark-%d" % random.getrandbits(64)
+        self.etcd.write(put(mark, b"1"))
+        self.wait(lambda: self.call("EXISTS", mark), "a change arrives")
 
     def assert_holds(self, wanted, prefix=b""):
         keys = self.call("KEYS", "*")
@@ -160,6 +161,16 @@ class Live(Case):
         value = random.randbytes(random.randrange(200))
         self.etcd.write(put(first, value), put(second, value, self.lease), delete(third))
 
+    def wait_for_late_writes(self):
+        """A member that was frozen passes on the writes that it received meanwhile."""
+        revisions = [None]
+
+        def settled():
+            revisions.append(self.etcd.revision())
+            return revisions[-1] == revisions[-2]
+
+        harness.wait_until(settled, "etcd stops changing", WAIT_SECONDS, 2)
+
     def test_a_busy_cluster_is_imported_through_failures(self):
         self.start_etcd(size=3)
         self.fill(2500)
@@ -178,6 +189,7 @@ class Live(Case):
             self.etcd.processes[0].send_signal(signal.SIGCONT)
             self.etcd.processes[1].kill()
             self.wait_until_following()
+        self.wait_for_late_writes()
         self.stop()
         self.assert_holds(self.etcd.contents())
 
