@@ -76,7 +76,8 @@ int Registrar::run() {
 
 Status Registrar::start_command() {
   if (options_.command.empty()) return ok();
-  ChildOptions child_options{.kill_at = kill_time()};
+  guard_deadline_ = kill_time();
+  ChildOptions child_options{.kill_at = guard_deadline_};
   if (lock_) {
     child_options.environment["KVORUM_LOCK_TOKEN"] = lock_token_;
     child_options.environment["KVORUM_FENCING_TOKEN"] = std::to_string(lock_->fencing_token());
@@ -120,12 +121,15 @@ void Registrar::wait_for_news(Deadline deadline, int other_fd) {
   wait_readable({signals_.fd(), news_.fd(), command_ ? command_->fd() : -1, other_fd},
                 std::min(deadline, give_up_time()));
   news_.clear();
+  // A renewal is of no use if this process was paused before it could tell the guard.
+  const Deadline previous_deadline = guard_deadline_;
   if (command_) {
-    command_->kill_at(kill_time());
+    guard_deadline_ = kill_time();
+    command_->kill_at(guard_deadline_);
     command_exited_ = command_->wait(now()).has_value();
   }
   while (const auto signal = signals_.next()) handle_signal(*signal);
-  if (now() >= give_up_time()) {
+  if (!failure_ && now() >= std::min(give_up_time(), previous_deadline)) {
     report(options_.lock + ": the lock was lost or could not be renewed in time; stopping");
     failure_ = kStatusLockLost;
   }

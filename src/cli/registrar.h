@@ -60,6 +60,7 @@ class Registrar {
   std::optional<Claim> registration_;
   std::unique_ptr<Child> command_;
 
+  Deadline guard_deadline_ = kNever;  // when the guard kills the command
   bool command_exited_ = false;
   std::optional<int> stop_signal_;
   bool hurry_ = false;          // a second signal has asked us to stop
