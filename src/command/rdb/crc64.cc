@@ -32,8 +32,7 @@ constexpr std::array<Table, 8> kCrcTables = make_tables();
 
 }  // namespace
 
-uint64_t crc64(std::string_view bytes) {
-  uint64_t crc = 0;
+uint64_t crc64(std::string_view bytes, uint64_t crc) {
   while (bytes.size() >= 8) {
     const uint64_t word = crc ^ get_u64_le(bytes.data());
     crc = 0;

@@ -6,6 +6,7 @@
 
 namespace kvorum::command::rdb {
 
-uint64_t crc64(std::string_view bytes);
+// To continue a checksum, pass that of the preceding bytes as `crc`.
+uint64_t crc64(std::string_view bytes, uint64_t crc = 0);
 
 }  // namespace kvorum::command::rdb

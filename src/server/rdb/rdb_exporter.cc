@@ -25,13 +25,6 @@ constexpr uint64_t kExportDiskMarginBytes = 64 << 20;
 constexpr int kExportPatienceMs = 60'000;
 constexpr int kExportPollMs = 100;
 
-// Starting a CRC from `before` is the same as starting from zero with `before` added to the first
-// eight bytes. There must be that many.
-uint64_t continue_crc64(uint64_t before, std::string bytes) {
-  put_u64_le(bytes.data(), get_u64_le(bytes.data()) ^ before);
-  return command::rdb::crc64(bytes);
-}
-
 }  // namespace
 
 RdbExporter::RdbExporter(storage::Store& store, RuntimeSettings& settings)
@@ -105,10 +98,10 @@ Status RdbExporter::send(const RdbExport& job, const Spool& spool) const {
   job.deliver(RdbExport::Part::kMore, fmt::format("${}\r\n", spool.size() + sizeof(crc)));
   for (uint64_t offset = 0; offset < spool.size();) {
     const uint64_t left = spool.size() - offset;
-    auto part = spool.read(offset, left < kExportPartBytes + sizeof(crc) ? left : kExportPartBytes);
+    auto part = spool.read(offset, std::min<uint64_t>(left, kExportPartBytes));
     if (!part) return tl::unexpected(part.error());
     offset += part->size();
-    crc = continue_crc64(crc, *part);
+    crc = command::rdb::crc64(*part, crc);
     if (Status drained = wait_until_drained(job); !drained) return drained;
     job.deliver(RdbExport::Part::kMore, std::move(*part));
   }
