@@ -146,11 +146,16 @@ Result<resp::Value> Client::exchange(const Request& request, Deadline deadline) 
   return std::move(**reply);
 }
 
-Status Client::send(const Request& request, Deadline deadline) {
-  if (!transport_) return fail("not connected to a node");
+std::string encode_request(const Request& request) {
   std::string bytes = fmt::format("*{}\r\n", request.size());
   for (const std::string& word : request) bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
-  const Status written = transport_->write(bytes, std::min(deadline, now() + timeout_));
+  return bytes;
+}
+
+Status Client::send(const Request& request, Deadline deadline) {
+  if (!transport_) return fail("not connected to a node");
+  const Status written =
+      transport_->write(encode_request(request), std::min(deadline, now() + timeout_));
   if (!written) return abandon_node(written.error().message);
   return ok();
 }

@@ -30,6 +30,7 @@ struct ClientOptions {
 };
 
 using Request = std::vector<std::string>;
+std::string encode_request(const Request& request);
 
 class Client {
  public:

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "base/clock.h"
 #include "import/redis/key_reader.h"
 #include "import/redis/pieces.h"
 
@@ -82,7 +83,7 @@ Status Comparison::compare(uint64_t db, const Keys& keys, bool source_has_databa
   // A repair is stricter than a verification, so that what it accepts is accepted again.
   const uint64_t slack = report_ != nullptr ? kClockToleranceMs : 0;
   const uint64_t tolerance = server_.is_old() ? kClockToleranceMs + slack : 0;
-  const uint64_t now = unix_millis() + slack;
+  const uint64_t now = SystemClock().wall_ms() + slack;
   compared_ += keys.size();
   for (size_t i = 0; i < keys.size(); ++i) {
     const std::string how = difference((*originals)[i], std::move((*copies)[i]), now, tolerance);

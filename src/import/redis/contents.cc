@@ -1,7 +1,6 @@
 #include "import/redis/contents.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include "base/bytes.h"
 #include "command/rdb/codec.h"
@@ -71,11 +70,6 @@ void normalize(Contents& contents, uint64_t now) {
 }
 
 }  // namespace
-
-uint64_t unix_millis() {
-  const auto elapsed = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<uint64_t>(elapsed / std::chrono::milliseconds(1));
-}
 
 std::string key_label(uint64_t db, std::string_view key) {
   return fmt::format("{} (database {})", key, db);

@@ -18,7 +18,6 @@ struct Contents {
   std::string problem{};              // why it is unreadable
 };
 
-uint64_t unix_millis();
 // How messages name a key.
 std::string key_label(uint64_t db, std::string_view key);
 

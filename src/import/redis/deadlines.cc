@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "base/clock.h"
 #include "base/parse_number.h"
 #include "command/rdb/codec.h"
 #include "import/redis/key_reader.h"
@@ -48,7 +49,7 @@ void postpone_argument(std::string& time, const TimeFormat& format, Position& po
   if (!number) return;
   // Redis 6 sends relative times, which are too late by the lag.
   if (format.relative) position.needs_repair = true;
-  const uint64_t base = format.relative ? unix_millis() : 0;
+  const uint64_t base = format.relative ? SystemClock().wall_ms() : 0;
   time = std::to_string(postponed(base + *number * format.unit_ms, position));
 }
 

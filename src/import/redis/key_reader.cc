@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/parse_number.h"
 
 namespace kvorum::import::redis {
@@ -71,7 +72,7 @@ Result<Replies> KeyReader::ask_each(const std::string& command,
 Result<std::vector<uint64_t>> KeyReader::deadlines(const std::vector<std::string>& keys) {
   const auto replies = ask_each(relative_deadlines_ ? "PTTL" : "PEXPIRETIME", keys);
   if (!replies) return tl::unexpected(replies.error());
-  const uint64_t base = relative_deadlines_ ? unix_millis() : 0;
+  const uint64_t base = relative_deadlines_ ? SystemClock().wall_ms() : 0;
   std::vector<uint64_t> found;
   for (const resp::Value& reply : *replies) {
     if (reply.text.starts_with("NOPERM")) return fail("cannot read deadlines: {}", reply.text);
@@ -213,7 +214,7 @@ rdb::Group KeyReader::read_group(const std::string& key, const resp::Value& info
   const resp::Value& entries_read = named(info, "entries-read");
   if (!entries_read.is_null()) group.entries_read = at_least_zero(entries_read);
   const auto time_before = [](const resp::Value& idle) {
-    return static_cast<int64_t>(unix_millis() - at_least_zero(idle));
+    return static_cast<int64_t>(SystemClock().wall_ms() - at_least_zero(idle));
   };
   const Replies consumers = call({"XINFO", "CONSUMERS", key, group.name}).elements;
   for (const resp::Value& each : consumers) {

@@ -67,7 +67,7 @@ Status Replication::connect() {
     request = {"PSYNC", position_.replication_id, std::to_string(position_.offset + 1)};
   }
   const cli::Millis timeout = context_.options.timeout;
-  Status sent = transport->write(encode_request(request), cli::now() + timeout);
+  Status sent = transport->write(cli::encode_request(request), cli::now() + timeout);
   if (!sent) return sent;
   unavailable_ = false;
   spool_ = std::make_unique<Spool>(std::move(*transport), std::move(*file), timeout);

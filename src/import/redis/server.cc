@@ -44,12 +44,6 @@ Result<net::Address> address_in(const std::string& url) {
 
 }  // namespace
 
-std::string encode_request(const Request& request) {
-  std::string bytes = fmt::format("*{}\r\n", request.size());
-  for (const std::string& word : request) bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
-  return bytes;
-}
-
 Status Server::open(const SourceOptions& options) {
   options_ = options;
   options_.tls.enabled = options.location.starts_with("rediss:");
@@ -96,7 +90,7 @@ Result<cli::Transport> Server::connect() const {
 Result<Replies> Server::exchange(cli::Transport& transport, const Requests& requests) const {
   constexpr size_t kDumpBytesMax = size_t{16} << 30;
   std::string bytes;
-  for (const Request& request : requests) bytes += encode_request(request);
+  for (const Request& request : requests) bytes += cli::encode_request(request);
   const Status sent = transport.write(bytes, cli::now() + options_.timeout);
   if (!sent) return tl::unexpected(sent.error());
   resp::ReplyParser parser({.bulk_bytes_max = kDumpBytesMax});

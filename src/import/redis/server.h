@@ -8,8 +8,6 @@
 
 namespace kvorum::import::redis {
 
-std::string encode_request(const Request& request);
-
 inline constexpr std::string_view kSourceRestarted =
     "the source has restarted; add --replace to copy it again, "
     "or --source-lost to keep what kvorum has";

@@ -61,7 +61,8 @@ Status Spool::drain() {
     next_acknowledgement = now + kAcknowledgeInterval;
     if (acknowledged_ < 0) continue;
     const Request request{"REPLCONF", "ACK", std::to_string(acknowledged_.load())};
-    if (Status sent = transport_.write(encode_request(request), now + timeout_); !sent) return sent;
+    if (Status sent = transport_.write(cli::encode_request(request), now + timeout_); !sent)
+      return sent;
   }
   return ok();
 }
