@@ -35,7 +35,7 @@ class Callbacks {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<std::function<void()>> queue_;
-  std::thread::id runner_;  // who is responsible for the queue, if anybody
+  std::thread::id runner_;  // the thread that drains the queue, if any
   bool stopping_ = false;
   bool ended_ = false;
 };

@@ -48,7 +48,7 @@ void on_wake(evutil_socket_t, short, void* loop) {
   static_cast<EventLoop*>(loop)->enter_callback();
 }
 
-// Those who are connected to a loop that halts must not wait for it. Listeners are only known to
+// Clients and peers must not keep waiting for a loop that has halted. Listeners are only known to
 // libevent, and paused connections only to the set.
 void shut_down_sockets(event_base* base, const ConnectionSet& connections) {
   const auto shut_down = [](const event_base*, const event* one, void*) {

@@ -52,7 +52,7 @@ bool migrates(const CommandSpec& spec) {
 }
 // Whether a local command reads the store, and so depends on the session's consistency level.
 bool reads_store(const CommandSpec& spec) {
-  // SYNC lacks the flag, which would allow it for everybody with +@read.
+  // SYNC is not flagged as read-only, because then any user with +@read could run it.
   if (is_local(spec) && spec.name == "sync") return true;
   return migrates(spec) || (is_local(spec) && has_flag(spec, command::kFlagReadOnly));
 }

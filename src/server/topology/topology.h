@@ -1,4 +1,4 @@
-// Topology: who leads and where clients reach the members, as one node sees it. Sentinel, CLUSTER,
+// Topology: one node's view of the leader and the members' client addresses. Sentinel, CLUSTER,
 // ROLE, HELLO and INFO all describe this value, so they agree. Immutable once it is published.
 #pragma once
 
