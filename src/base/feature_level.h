@@ -13,6 +13,7 @@ namespace kvorum {
 //   3  a granted read carries the leader's time
 //   4  all data types of Redis
 //   5  batches contain limits for the work of their writes; scripts and functions; users
+//   6  corrected results of writes; each has a constant below
 inline constexpr uint32_t kReadsCarryTime = 3;
 inline constexpr uint32_t kDataTypes = 4;
 inline constexpr uint32_t kWorkLimits = 5;
@@ -20,6 +21,6 @@ inline constexpr uint32_t kScripts = 5;
 inline constexpr uint32_t kUsers = 5;
 
 // The highest level that this version supports.
-inline constexpr uint32_t kFeatureLevelMax = 5;
+inline constexpr uint32_t kFeatureLevelMax = 6;
 
 }  // namespace kvorum
