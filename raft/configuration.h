@@ -40,6 +40,7 @@ class ConfigurationHistory {
   explicit ConfigurationHistory(Configuration base) : steps_{{Index{}, std::move(base)}} {}
 
   const Configuration& current() const { return steps_.back().configuration; }
+  const Configuration& committed() const { return steps_.front().configuration; }
   Index current_index() const { return steps_.back().index; }
 
   // In the current configuration or in one it may still roll back to.

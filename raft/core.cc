@@ -283,6 +283,7 @@ CoreStatus Core::Impl::status() const {
       .transfer_target = lead_.transfer_target,
       .configuration = configuration(),
       .configuration_index = configurations_.current_index(),
+      .committed_configuration = configurations_.committed(),
       .progress = {},
   };
   for (const Progress& peer : lead_.peers) {

@@ -122,7 +122,8 @@ struct CoreStatus {
   NodeId transfer_target;
   Configuration configuration;  // the newest in the log, committed or not
   Index configuration_index;
-  std::vector<PeerStatus> progress;  // leader only
+  Configuration committed_configuration;  // the newest that is known to be committed
+  std::vector<PeerStatus> progress;       // leader only
 };
 
 // kTooLong: longer than kEntryDataBytesMax (limits.h).

@@ -275,9 +275,91 @@ TEST_F(GrowingTest, ALearnerTakesThePlaceOfTheOnlyVoter) {
   pass(5);
   answers.clear();
   begin({"remove", "1"});
-  pass(5);
+  pass(10);
   EXPECT_THAT(answers, ElementsAre("+OK"));
   EXPECT_THAT(core.configuration().voters, ElementsAre(raft::NodeId(2)));
+}
+
+// Three voters, of which some can fall silent.
+struct ThreeVotersTest : GrowingTest {
+  ThreeVotersTest() {
+    settle();
+    add_learners(2, 3);
+    pass(50);
+    answers.clear();
+  }
+  void pass_with(const std::vector<uint64_t>& alive, int ticks) {
+    for (int i = 0; i < ticks; ++i) {
+      for (const uint64_t id : alive) answer_from(id);
+      settle();
+    }
+  }
+  static std::vector<uint64_t> numbers(const std::vector<raft::NodeId>& ids) {
+    std::vector<uint64_t> result;
+    for (const raft::NodeId id : ids) result.push_back(id.value());
+    return result;
+  }
+  std::vector<uint64_t> voters() const { return numbers(core.configuration().voters); }
+  std::vector<uint64_t> learners() const { return numbers(core.configuration().learners); }
+};
+
+TEST_F(ThreeVotersTest, RefusesARemovalThatLeavesNoLiveMajorityAndNamesTheDeadMember) {
+  for (const char* healthy : {"2", "1"}) {
+    answers.clear();
+    begin({"remove", healthy});  // node 3 has answered until a moment ago
+    pass_with({2}, 400);
+    EXPECT_THAT(answers, ElementsAre(HasSubstr("-ERR this change would leave no live majority")));
+    EXPECT_THAT(answers, ElementsAre(HasSubstr("node 3 at host3:1")));
+  }
+  answers.clear();
+  begin({"remove", "3"});
+  pass_with({2}, 5);
+  EXPECT_THAT(answers, ElementsAre("+OK"));
+}
+
+TEST_F(ThreeVotersTest, ASuccessorTakesThePlaceOfASilentVoter) {
+  begin({"add", "4", "host3:1", ""});
+  pass(1);
+  EXPECT_THAT(answers, ElementsAre(HasSubstr("node 3 has the peer address host3:1 already")));
+  pass_with({2}, 20);
+  begin({"add", "4", "host3:1", ""});
+  begin({"add", "5", "host5:1", ""});
+  pass_with({2, 4, 5}, 30);
+  EXPECT_THAT(learners(), ElementsAre(4, 5)) << "a successor is not promoted as one of a pair";
+  pass_with({2, 4, 5}, 100);
+  EXPECT_THAT(voters(), ElementsAre(1, 2, 4));
+  EXPECT_THAT(learners(), ElementsAre(5));
+  EXPECT_THAT(numbers(core.configuration().removed), ElementsAre(3));
+}
+
+TEST_F(ThreeVotersTest, ASuccessorThatDoesNotAnswerReplacesNobody) {
+  pass_with({2}, 20);
+  begin({"add", "4", "host3:1", ""});
+  pass_with({2}, 200);
+  EXPECT_THAT(voters(), ElementsAre(1, 2, 3));
+}
+
+TEST_F(ThreeVotersTest, ALearnerThatMovesToAVotersAddressIsNoSuccessor) {
+  add_learners(4, 4);
+  pass(5);
+  begin({"move", "4", "host3:1", ""});
+  pass_with({2, 4}, 200);
+  EXPECT_THAT(voters(), ElementsAre(1, 2, 3));
+  begin({"move", "3", "host4:1", ""});
+  pass(5);
+  EXPECT_EQ(core.configuration().members.at(2).peer_address, "host4:1");
+  EXPECT_EQ(core.configuration().members.at(3).peer_address, "host3:1");
+}
+
+TEST_F(GrowingTest, VotersShowOnlyWhenTheirChangeIsCommitted) {
+  settle();
+  add_learners(2, 3);
+  while (core.configuration().voters.size() == 1) pass(1);
+  while (core.configuration_index() > core.commit_index()) {
+    EXPECT_THAT(committed_voters(core.status()), ElementsAre(raft::NodeId(1)));
+    pass(1);
+  }
+  EXPECT_EQ(committed_voters(core.status()).size(), 3u);
 }
 
 TEST_F(GrowingTest, TellsOfTheMembers) {

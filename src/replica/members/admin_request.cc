@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -10,6 +11,8 @@
 namespace kvorum::replica {
 
 namespace {
+
+constexpr size_t kAddressBytesMax = 512;
 
 AdminWords words_of(std::string_view verb, raft::NodeId node) {
   return {std::string(verb), fmt::format("{}", node)};
@@ -53,6 +56,11 @@ raft::NodeId parse_id(std::string_view text) {
 }
 
 }  // namespace
+
+bool is_address(std::string_view text) {
+  return text.size() <= kAddressBytesMax &&
+         std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
+}
 
 AdminWords encode(const AdminRequest& request) {
   return std::visit([](const auto& each) { return words_of(each); }, request);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -40,6 +41,9 @@ struct UnknownRequest {};
 using AdminRequest =
     std::variant<AddMember, MoveMember, PromoteMember, RemoveMember, TransferLeadership,
                  CompareStates, DescribeMembers, UnknownRequest>;
+
+// Addresses appear in lists that are separated by blanks and line ends, so they can't contain any.
+bool is_address(std::string_view text);
 
 //   words = "add" <id> <peer address> <client address> [<supported level>]
 //         | "move" <id> <peer address> <client address>

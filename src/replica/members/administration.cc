@@ -9,6 +9,7 @@
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "raft/configuration.h"
+#include "replica/logger.h"
 #include "replica/members/membership.h"
 
 namespace kvorum::replica {
@@ -21,13 +22,8 @@ constexpr uint64_t kAskEveryTicks = 100;
 // Limit for changes in progress. Members send theirs to the leader, and a faulty member must not
 // fill its memory.
 constexpr size_t kChangesMax = 1000;
-constexpr size_t kAddressBytesMax = 512;
-
-// Addresses appear in lists that are separated by blanks and line ends, so they can't contain any.
-bool is_address(std::string_view text) {
-  return text.size() <= kAddressBytesMax &&
-         std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
-}
+// How long a change of voters waits for a majority of the new voters to answer.
+constexpr uint64_t kRollCallTicks = 300;
 
 uint64_t parse(std::string_view text) {
   return parse_number<uint64_t>(text).value_or(0);
@@ -124,14 +120,20 @@ void Administration::committed(raft::EntryId id) {
       ++change;
       continue;
     }
-    AdminDone done = std::move(change->done);
     const bool mine = *change->proposed == id;
+    if (mine && change->joint) {
+      change->proposed.reset();
+      change->leaving_joint = true;
+      continue;
+    }
+    AdminDone done = std::move(change->done);
     change = changes_.erase(change);
     if (done) done(mine, mine ? "OK" : "UNCERTAIN leadership was lost meanwhile: see RAFT MEMBERS");
   }
 }
 
 void Administration::advance(uint64_t tick, UnixMillis now) {
+  tick_ = tick;
   look_after_members(tick, now);
   check_.advance(tick, now);
   for (auto change = changes_.begin(); change != changes_.end();) {
@@ -153,7 +155,7 @@ Administration::End Administration::timed_out(const Change& change) const {
             "TRYAGAIN there is more to compare than the time allowed; RAFT MEMBERS shows "
             "what the regular comparison finds"};
   }
-  if (change.asked != 0 || change.proposed) {
+  if (change.asked != 0 || change.proposed || change.leaving_joint) {
     return {false, "UNCERTAIN it was begun but is not done yet: see RAFT MEMBERS"};
   }
   if (change.why_not_yet.empty()) return {false, "CLUSTERDOWN there is no leader, try again"};
@@ -188,6 +190,12 @@ std::optional<Administration::End> Administration::go_on(Change& change, UnixMil
   // This includes a change that this node proposed before it lost leadership, for example because
   // it removed itself. What is committed at that log index decides.
   if (change.proposed) return std::nullopt;
+  // Whoever leads completes the change.
+  if (change.leaving_joint) {
+    if (raft::is_joint(core_.status().committed_configuration)) return std::nullopt;
+    return End{true, "OK"};
+  }
+  if (!leads) change.roll_call_tick.reset();
   if (handed_over(change)) return End{true, fmt::format("{}", core_.leader())};
   if (leads) {
     change.asked = 0;
@@ -213,9 +221,35 @@ void Administration::propose(Change& change, raft::Configuration target, UnixMil
   Result<raft::EntryId> proposed = core_.propose_configuration(std::move(target), now);
   if (proposed) {
     change.proposed = *proposed;
+    change.joint = raft::is_joint(core_.configuration());
   } else {
     change.why_not_yet = proposed.error().message;
   }
+}
+
+// A configuration takes effect before it is committed, so one without a live majority could not
+// even be undone. Only answers since the request count: a voter may have died a moment ago.
+std::optional<Administration::End> Administration::propose_voters(Change& change,
+                                                                  raft::Configuration target,
+                                                                  UnixMillis now) {
+  if (!change.roll_call_tick) change.roll_call_tick = tick_;
+  const uint64_t waited = tick_ - *change.roll_call_tick;
+  const std::vector<raft::NodeId> missing = missing_for_majority(core_.status(), target, waited);
+  if (missing.empty()) {
+    propose(change, std::move(target), now);
+    return std::nullopt;
+  }
+  std::vector<std::string> names;
+  for (const raft::NodeId id : missing) {
+    names.push_back(
+        fmt::format("node {} at {}", id, raft::find_member(target.members, id)->peer_address));
+  }
+  change.why_not_yet = fmt::format(
+      "this change would leave no live majority of voters, because there is no answer from {}: "
+      "start or remove that first",
+      fmt::join(names, " and "));
+  if (waited < kRollCallTicks) return std::nullopt;
+  return End{false, "ERR " + change.why_not_yet};
 }
 
 std::optional<Administration::End> Administration::start(Change& change, const AddMember& request,
@@ -231,19 +265,32 @@ std::optional<Administration::End> Administration::start(Change& change, const A
   if (settled && raft::contains(target.removed, wanted.id)) {
     return End{false, removed_before(wanted.id)};
   }
-  for (const raft::Member& member : target.members) {
-    if (member.id == wanted.id || member.peer_address.empty()) continue;
-    if (member.peer_address != wanted.peer_address) continue;
-    return End{false, fmt::format("ERR node {} has the peer address {} already: give this one "
-                                  "another, or remove that member first",
-                                  member.id, member.peer_address)};
-  }
   const raft::Member* member = raft::find_member(target.members, wanted.id);
   if (member != nullptr && *member == wanted) return End{true, "OK"};
+  const bool moves = member != nullptr && member->peer_address != wanted.peer_address;
+  for (raft::Member& other : target.members) {
+    if (other.id == wanted.id || other.peer_address.empty()) continue;
+    if (other.peer_address != wanted.peer_address) continue;
+    // Members have swapped addresses, and the other one has yet to announce its own. Only a
+    // successor shares an address (see after_succession).
+    if (moves) other.peer_address.clear();
+    if (member != nullptr) continue;
+    if (other.id != core_.leader() && !core_.recently_active(other.id)) continue;
+    return End{false,
+               fmt::format("ERR node {} has the peer address {} already, and it answers: give "
+                           "this one another, or remove that member first",
+                           other.id, other.peer_address)};
+  }
   if (member == nullptr) {
     const uint32_t supported = request.supported_level.value_or(0);
     if (std::string why = too_old_to_join(wanted.id, supported, target.level); !why.empty()) {
       return End{false, std::move(why)};
+    }
+    // The founder's first configuration, with its feature level, is not in the log. So a new member
+    // must begin with a snapshot, which it gets once the first entry has been applied and dropped.
+    if (target.members.size() == 1 && core_.first_index() <= raft::Index(1)) {
+      change.why_not_yet = "the leader has just started";
+      return std::nullopt;
     }
     target.learners.push_back(wanted.id);
   }
@@ -270,8 +317,8 @@ std::optional<Administration::End> Administration::start(Change& change,
   if (raft::contains(current.voters, id)) return End{true, "OK"};
   if (!raft::contains(current.learners, id)) return End{false, unknown_member(id)};
   change.why_not_yet = not_ready(core_.status(), id);
-  if (change.why_not_yet.empty()) propose(change, promoted(current, std::array{id}), now);
-  return std::nullopt;
+  if (!change.why_not_yet.empty()) return std::nullopt;
+  return propose_voters(change, promoted(current, std::array{id}), now);
 }
 
 std::optional<Administration::End> Administration::start(Change& change,
@@ -286,9 +333,8 @@ std::optional<Administration::End> Administration::start(Change& change,
     if (core_.configuration_index() > core_.commit_index()) return std::nullopt;
     return End{true, "OK"};
   }
-  const bool voter = std::erase(target.voters, id) != 0;
-  std::erase(target.learners, id);
-  std::erase_if(target.members, [id](const raft::Member& member) { return member.id == id; });
+  const bool voter = raft::contains(target.voters, id);
+  target = without(std::move(target), id);
   // If the removal leaves an even number of voters, a learner that is ready takes the removed
   // voter's place in the same step.
   if (voter && target.voters.size() % 2 == 0 && promotes_learners_) {
@@ -310,8 +356,7 @@ std::optional<Administration::End> Administration::start(Change& change,
                                      not_ready(core_.status(), target.learners.front()));
     return std::nullopt;
   }
-  propose(change, std::move(target), now);
-  return std::nullopt;
+  return propose_voters(change, std::move(target), now);
 }
 
 std::optional<Administration::End> Administration::start(Change& change,
@@ -341,7 +386,8 @@ std::optional<Administration::End> Administration::start(Change&, const UnknownR
   return End{false, "ERR unknown request; is it from a newer version?"};
 }
 
-// Does what nobody has to ask for: makes learners voters, and raises the feature level.
+// Does what nobody has to ask for: replaces members by their successors, makes learners voters,
+// and raises the feature level.
 void Administration::look_after_members(uint64_t tick, UnixMillis now) {
   if (tick < looked_at_ + kLookEveryTicks) return;
   looked_at_ = tick;
@@ -353,13 +399,19 @@ void Administration::look_after_members(uint64_t tick, UnixMillis now) {
   level_held_back_by_ = levels_.held_back_by(current);
   if (!core_.leader_ready()) return;
   raft::Configuration target = current;
-  target.level = std::max(current.level, levels_.common(current));
   if (!current.learners.empty() && promotes_learners_) {
     const raft::CoreStatus status = core_.status();
-    target = promoted(std::move(target), due_for_promotion(status));
+    target = after_succession(status).value_or(promoted(current, due_for_promotion(status)));
   }
+  target.level = std::max(current.level, levels_.common(current));
+  if (target == current) return;
+  std::vector<raft::NodeId> gone = raft::others(current, core_.leader());
+  std::erase_if(gone, [&](raft::NodeId id) { return raft::is_member(target, id); });
   // This is refused while another change is in progress, and tried again later.
-  if (target != current) static_cast<void>(core_.propose_configuration(std::move(target), now));
+  if (core_.propose_configuration(std::move(target), now) && !gone.empty()) {
+    log_info("replacing node {}, whose machine has joined again with an empty data folder",
+             fmt::join(gone, " and "));
+  }
 }
 
 }  // namespace kvorum::replica

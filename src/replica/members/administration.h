@@ -73,6 +73,9 @@ class Administration {
     AdminDone done;
     // What it waits for: a committed entry, a leader's answer, or the end of a transfer.
     std::optional<raft::EntryId> proposed;
+    bool joint = false;                      // `proposed` is only the first of two steps
+    bool leaving_joint = false;              // the first step is committed
+    std::optional<uint64_t> roll_call_tick;  // since when it waits for the new voters to answer
     uint64_t asked = 0;
     raft::NodeId asked_whom;
     bool transferring = false;
@@ -97,6 +100,7 @@ class Administration {
   std::optional<End> start(Change& change, const DescribeMembers& request, UnixMillis now);
   std::optional<End> start(Change& change, const UnknownRequest& request, UnixMillis now);
   void propose(Change& change, raft::Configuration target, UnixMillis now);
+  std::optional<End> propose_voters(Change& change, raft::Configuration target, UnixMillis now);
   End timed_out(const Change& change) const;
   void look_after_members(uint64_t tick, UnixMillis now);
 
@@ -110,6 +114,7 @@ class Administration {
   StateCheck check_;
   raft::NodeId level_held_back_by_;
   bool promotes_learners_ = true;
+  uint64_t tick_ = 0;
   uint64_t looked_at_ = 0;  // in ticks
   uint64_t asked_at_ = 0;
 };

@@ -16,6 +16,9 @@ namespace {
 // promoted.
 constexpr uint64_t kReadyLagMax = 1000;
 
+// A member that has only moved gets this much time to turn up before its successor replaces it.
+constexpr uint32_t kSilentTicksUntilReplaced = 100;
+
 constexpr std::array kFacts{
     "match_index",    "lag",         "last_contact_ticks", "supports_level",
     "equal_at_index", "why_learner", "disk_used_bytes",    "disk_free_bytes"};
@@ -23,6 +26,18 @@ constexpr std::array kFacts{
 const raft::PeerStatus* find_progress(const raft::CoreStatus& leader, raft::NodeId id) {
   auto progress = std::ranges::find(leader.progress, id, &raft::PeerStatus::id);
   return progress == leader.progress.end() ? nullptr : &*progress;
+}
+
+// The other members with the peer address of `member`.
+std::vector<raft::NodeId> at_address_of(const raft::Configuration& configuration,
+                                        raft::NodeId member) {
+  const std::string& address = raft::find_member(configuration.members, member)->peer_address;
+  std::vector<raft::NodeId> others;
+  for (const raft::Member& other : configuration.members) {
+    if (other.id == member || address.empty() || other.peer_address != address) continue;
+    others.push_back(other.id);
+  }
+  return others;
 }
 
 std::string why_learner(const raft::CoreStatus& leader, raft::NodeId id, bool promotes_learners) {
@@ -33,6 +48,10 @@ std::string why_learner(const raft::CoreStatus& leader, raft::NodeId id, bool pr
     return fmt::format(
         "clients need a password and raft.secret is empty, so an operator decides: RAFT PROMOTE {}",
         id);
+  }
+  if (const auto predecessors = at_address_of(configuration, id); !predecessors.empty()) {
+    return fmt::format("it replaces node {} once that has been silent for a while",
+                       predecessors.front());
   }
   if (raft::contains(due_for_promotion(leader), id)) return "it is about to become a voter";
   const size_t voters = configuration.voters.size();
@@ -68,7 +87,9 @@ std::string not_ready(const raft::CoreStatus& leader, raft::NodeId learner) {
 
 std::vector<raft::NodeId> ready_learners(const raft::CoreStatus& leader) {
   std::vector<raft::NodeId> ready = leader.configuration.learners;
-  std::erase_if(ready, [&](raft::NodeId id) { return !not_ready(leader, id).empty(); });
+  std::erase_if(ready, [&](raft::NodeId id) {
+    return !not_ready(leader, id).empty() || !at_address_of(leader.configuration, id).empty();
+  });
   return ready;
 }
 
@@ -86,6 +107,60 @@ raft::Configuration promoted(raft::Configuration configuration,
     configuration.voters.push_back(learner);
   }
   return configuration;
+}
+
+raft::Configuration without(raft::Configuration configuration, raft::NodeId member) {
+  std::erase(configuration.voters, member);
+  std::erase(configuration.learners, member);
+  std::erase_if(configuration.members, [&](const raft::Member& each) { return each.id == member; });
+  return configuration;
+}
+
+std::optional<raft::Configuration> after_succession(const raft::CoreStatus& leader) {
+  const raft::Configuration& current = leader.configuration;
+  const auto is_gone = [&](raft::NodeId id) {
+    const raft::PeerStatus* progress = find_progress(leader, id);
+    return progress != nullptr && !progress->recently_active &&
+           progress->ticks_since_contact >= kSilentTicksUntilReplaced;
+  };
+  for (const raft::NodeId learner : current.learners) {
+    const std::vector<raft::NodeId> predecessors = at_address_of(current, learner);
+    if (predecessors.empty() || !not_ready(leader, learner).empty() ||
+        !std::ranges::all_of(predecessors, is_gone)) {
+      continue;
+    }
+    raft::Configuration target = current;
+    for (const raft::NodeId predecessor : predecessors) target = without(target, predecessor);
+    if (target.voters == current.voters) return target;
+    return promoted(std::move(target), std::array{learner});
+  }
+  return std::nullopt;
+}
+
+std::vector<raft::NodeId> missing_for_majority(const raft::CoreStatus& leader,
+                                               const raft::Configuration& target, uint64_t ticks) {
+  std::vector<raft::NodeId> missing = target.voters;
+  std::erase_if(missing, [&](raft::NodeId id) {
+    const raft::PeerStatus* progress = find_progress(leader, id);
+    return id == leader.id || (progress != nullptr && progress->recently_active &&
+                               progress->ticks_since_contact < ticks);
+  });
+  if (2 * missing.size() < target.voters.size()) missing.clear();
+  return missing;
+}
+
+const std::vector<raft::NodeId>& committed_voters(const raft::CoreStatus& status) {
+  const raft::Configuration& committed = status.committed_configuration;
+  return raft::is_joint(committed) ? committed.outgoing : committed.voters;
+}
+
+std::vector<raft::Member> members_to_show(const raft::CoreStatus& status) {
+  std::vector<raft::Member> members = status.configuration.members;
+  for (const raft::Member& member : status.committed_configuration.members) {
+    if (raft::find_member(members, member.id) == nullptr) members.push_back(member);
+  }
+  std::ranges::sort(members);
+  return members;
 }
 
 std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevels& levels,

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -21,13 +22,30 @@ namespace kvorum::replica {
 
 // Why a learner is not ready to vote; empty when it is.
 std::string not_ready(const raft::CoreStatus& leader, raft::NodeId learner);
-// The learners that are ready.
+// The learners that are ready, except successors.
 std::vector<raft::NodeId> ready_learners(const raft::CoreStatus& leader);
 // The learners to promote now, together. Often none.
 std::vector<raft::NodeId> due_for_promotion(const raft::CoreStatus& leader);
 // Returns the configuration with these learners as voters.
 raft::Configuration promoted(raft::Configuration configuration,
                              std::span<const raft::NodeId> learners);
+
+// A learner that was added at the peer address of another member is that member's successor: its
+// machine has come back with an empty disk. Returns the configuration in which a successor has
+// taken the place of its predecessors, or nothing while none is ready to.
+std::optional<raft::Configuration> after_succession(const raft::CoreStatus& leader);
+// Returns the configuration without this member.
+raft::Configuration without(raft::Configuration configuration, raft::NodeId member);
+
+// The voters of `target` that have not answered within the last `ticks`, if the others are not a
+// majority; otherwise none.
+std::vector<raft::NodeId> missing_for_majority(const raft::CoreStatus& leader,
+                                               const raft::Configuration& target, uint64_t ticks);
+
+// The voters that an operator can count on: not those of a change that is still under way.
+const std::vector<raft::NodeId>& committed_voters(const raft::CoreStatus& status);
+// The members of the newest configuration, and those whose removal is not committed yet.
+std::vector<raft::Member> members_to_show(const raft::CoreStatus& status);
 
 struct DiskUse {
   uint64_t used_bytes = 0;
