@@ -144,13 +144,15 @@ void add_consensus(Rows& rows) {
                   number(FIELD(raft.peer_port), 0, 65535),
                   "TCP port for the other members. 0 means server.port + 1000, or tls.port + 1000 "
                   "if server.port is 0."});
-  rows.push_back({"raft.join", "raft.join", "join", kAtStart, text(FIELD(raft.join)),
-                  "Peer address (host:port) of a member of the cluster that this node joins if its "
-                  "data folder is empty. Empty forms a new cluster of one node."});
+  rows.push_back({"raft.join", "raft.join", "join", kAtStart, words(FIELD(raft.join)),
+                  "Peer addresses (host:port) of the members, this node included, so all can have "
+                  "the same list. A node with an empty data folder joins their cluster, or founds "
+                  "one if all of them are empty. Without a list it founds a cluster at once."});
   rows.push_back(
       {"raft.advertise", "raft.advertise", "", kAtStart, text(FIELD(raft.advertise)),
        "host:port at which other members reach this node. Empty means the peer port at the first "
-       "address of server.bind, or at this machine's name if that means every address."});
+       "address of server.bind. If that means every address, it is the entry of raft.join that is "
+       "on this machine, or else this machine's name."});
   rows.push_back({"raft.advertise_client", "raft.advertise_client", "", kAtStart,
                   text(FIELD(raft.advertise_client)),
                   "host:port at which clients reach this node, as announced to Sentinel and "

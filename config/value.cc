@@ -272,6 +272,16 @@ Value list(ListField field) {
           .is_list = true};
 }
 
+Value words(TextField field) {
+  Value value = text(field);
+  value.type = "LIST";
+  value.is_list = true;
+  value.parse = [parse = value.parse](Config& config, std::string_view text) {
+    return parse(config, fmt::format("{}", fmt::join(split_words(text), " ")));
+  };
+  return value;
+}
+
 Value limit(LimitField field) {
   auto write_file = [=](const Config& config) {
     const OutputBufferLimit& limit = read(field, config);

@@ -96,6 +96,8 @@ Value secret(TextField field);
 // Must not be empty.
 Value path(TextField field);
 Value list(ListField field);
+// A list that is kept as one text, with its words separated by spaces.
+Value words(TextField field);
 Value limit(LimitField field);
 // Redis' client-output-buffer-limit: "<class> <hard> <soft> <seconds>", one or more times.
 Value limits_by_class(const std::vector<std::pair<std::string, LimitField>>& classes);

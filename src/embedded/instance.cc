@@ -112,7 +112,7 @@ void Instance::run() {
   pthread_setname_np(pthread_self(), "control");
   for (bool again = true; again;) {
     const Status ran = run_node();
-    again = ran && node_->begins_again() && !stopping_;
+    again = ran && !stopping_ && node_->begins_again();
     drop_node();
     if (!ran) return end(KVORUM_FAILED, ran.error().message);
   }
@@ -121,7 +121,9 @@ void Instance::run() {
 
 Status Instance::run_node() {
   if (Status prepared = prepare_host_process(); !prepared) return prepared;
-  auto opened = server::Node::open(configuration_.config, configuration_.file);
+  auto opened = server::Node::open(configuration_.config, configuration_.file,
+                                   [this] { return goes_on_waiting(); });
+  if (!opened && stopping_) return ok();
   if (!opened) return tl::unexpected(opened.error());
   node_ = std::move(*opened);
   node_->on_tick([this] { tick(); });
@@ -132,6 +134,15 @@ Status Instance::run_node() {
         "this node is no longer a member of its cluster; it needs an empty node.data_dir to join "
         "again");
   return ok();
+}
+
+// The program may open the other nodes of raft.join itself, so open() does not wait for them.
+bool Instance::goes_on_waiting() {
+  const std::lock_guard lock(mutex_);
+  opened_ = true;
+  changed_.notify_all();
+  stopping_ = closing_since_.has_value();
+  return !stopping_;
 }
 
 void Instance::tick() {

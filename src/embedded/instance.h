@@ -60,6 +60,7 @@ class Instance {
 
   void run();
   Status run_node();
+  bool goes_on_waiting();
   void tick();
   void follow_node();
   void drop_node();

@@ -82,11 +82,16 @@ std::optional<Refusal> judge_node(const Greeting& greeting, const Identity& iden
                                "and --join",
                                identity.former_cluster, identity.node, identity.cluster)};
   }
+  if (identity.cluster.empty()) {
+    return refused("the node here has an empty data folder, and is looking for its cluster");
+  }
+  // Both sides log this, so it names the node that has to change.
   if (greeting.cluster != identity.cluster) {
     return refused(fmt::format(
-        "this node belongs to cluster {}, not to {}: correct the address, or join this cluster "
-        "with an empty data folder",
-        identity.cluster, quoted(greeting.cluster)));
+        "node {0} belongs to cluster {1}, not to {2}: if it should replace member {3}, start node "
+        "{0} with an empty data folder and --join; otherwise remove member {3} or correct its "
+        "address. The members of {2} keep their data folders",
+        identity.node, identity.cluster, quoted(greeting.cluster), greeting.to));
   }
   if (greeting.from == identity.node) {
     return refused(fmt::format(
@@ -96,8 +101,8 @@ std::optional<Refusal> judge_node(const Greeting& greeting, const Identity& iden
   }
   if (greeting.to != raft::kNoNode && greeting.to != identity.node) {
     return refused(fmt::format(
-        "node {} is here, not node {}: another node uses this address now; remove the member "
-        "that is gone, or correct its address",
+        "node {} is here, not node {}: another node uses this address now. If this lasts, remove "
+        "the member that is gone, or correct its address",
         identity.node, greeting.to));
   }
   return std::nullopt;
@@ -291,6 +296,9 @@ HandshakeStep AcceptorHandshake::greeted(const Frame& frame, const AcceptorConte
   if (!greeting) return Refusal{"ERR", greeting.error().message};
   greeting_ = std::move(*greeting);
   if (greeting_.version < context.oldest_version || greeting_.version > kProtocolVersion) {
+    // The dialler learns nothing from this, and an old cluster is still recognised.
+    knows_secret_ = greeting_.version == 1 && !judge_access(access, context.same_machine) &&
+                    same_secret(greeting_.token, access.secret);
     return refused(fmt::format(
         "this node speaks version {} of the peer protocol, not {}: run versions of kvorum that "
         "share one",
@@ -316,6 +324,11 @@ HandshakeStep AcceptorHandshake::proven(const Frame& frame, const AcceptorContex
   if (!proof_->holds(frame.words[1], about_dialler())) return wrong_secret();
   knows_secret_ = true;
   return welcome_or(judge_node(greeting_, context.identity));
+}
+
+bool AcceptorHandshake::wants_member_of_other_cluster(const Identity& identity) const {
+  return knows_secret_ && greeting_.purpose != Purpose::kAsk &&
+         greeting_.cluster != identity.cluster && greeting_.to != raft::kNoNode;
 }
 
 std::string AcceptorHandshake::welcome(raft::NodeId node) const {

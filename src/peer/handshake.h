@@ -95,6 +95,8 @@ class AcceptorHandshake {
   const Greeting& greeting() const { return greeting_; }
   // If true, the dialler's identity in the greeting can be trusted.
   bool knows_secret() const { return knows_secret_; }
+  // True if the dialler knows the secret, and expects a member of another cluster at this address.
+  bool wants_member_of_other_cluster(const Identity& identity) const;
 
   std::string welcome(raft::NodeId node) const;
   std::string refusal(const Refusal& refusal) const;

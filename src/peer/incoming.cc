@@ -89,6 +89,9 @@ void Incoming::greet(const Frame& frame) {
     connection_->out().append(*challenge);
   } else if (const auto* refusal = std::get_if<Refusal>(&step)) {
     refuse(*refusal);
+    if (handshake_.wants_member_of_other_cluster(context_.identity)) {
+      context_.handler.dialled_by_other_cluster(handshake_.greeting());
+    }
   } else {
     welcome_if_member();
   }

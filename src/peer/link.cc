@@ -9,8 +9,8 @@ namespace kvorum::peer {
 Link::Link(NetworkContext& context, raft::NodeId peer)
     : context_(context),
       peer_(peer),
-      quick_(context, peer, Purpose::kLink, [this] { on_up(); }),
-      bulk_(context, peer, Purpose::kBulk, [this] { on_up(); }) {}
+      quick_(context, peer, Purpose::kLink, [this] { on_change(); }),
+      bulk_(context, peer, Purpose::kBulk, [this] { on_change(); }) {}
 
 void Link::set_address(const std::string& address) {
   address_ = address;
@@ -30,8 +30,8 @@ void Link::send(Message message) {
   (route.message == Route::Connection::kBulk ? bulk_ : quick_).send(std::move(message));
 }
 
-void Link::on_up() {
-  if (!quick_.up() || !bulk_.up()) return;
+void Link::on_change() {
+  if (!quick_.up() || !bulk_.up()) return context_.handler.peer_unlinked(peer_);
   context_.notes.say(note_subject(peer_), NoteSeverity::kInfo,
                      fmt::format("linked to node {} at {}", peer_, address_));
   context_.handler.peer_linked(peer_);

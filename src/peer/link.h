@@ -17,6 +17,7 @@ namespace kvorum::peer {
 class Link {
  public:
   Link(NetworkContext& context, raft::NodeId peer);
+  ~Link() { context_.handler.peer_unlinked(peer_); }
 
   // Sets the address to dial; empty stops dialling.
   void set_address(const std::string& address);
@@ -27,8 +28,8 @@ class Link {
   void send_broadcast(const net::SharedBytes& frame) { bulk_.send_broadcast(frame); }
 
  private:
-  // Called when one of the two connections is up.
-  void on_up();
+  // Called when one of the two connections has come up or gone down.
+  void on_change();
 
   NetworkContext& context_;
   const raft::NodeId peer_;

@@ -30,7 +30,7 @@ using TlsSource = std::function<std::shared_ptr<const net::TlsContext>()>;
 // The identity of this node towards others.
 struct Identity {
   raft::NodeId node;
-  std::string cluster;  // 32 hexadecimal digits
+  std::string cluster;  // 32 hexadecimal digits; empty while the node only answers questions
   Access access;
   // The cluster that this node left to form its own (kvorum force-new-cluster). Members of that
   // cluster are refused and told to stop.
@@ -59,6 +59,8 @@ struct NetworkOptions {
   std::chrono::milliseconds backoff_max{1000};
 };
 
+struct Greeting;
+
 enum class NoteSeverity { kInfo, kWarning };
 
 // Receives events of the network, on the network's thread.
@@ -69,6 +71,10 @@ class Handler {
   virtual void peer_message(raft::NodeId from, Message message) = 0;
   // The link to `peer` is up, for the first time or again. Messages sent before may be lost.
   virtual void peer_linked(raft::NodeId peer) = 0;
+  // The link to `peer` is not up any more.
+  virtual void peer_unlinked(raft::NodeId /*peer*/) {}
+  // A node that knows the secret was refused, because it wanted a member of its own cluster here.
+  virtual void dialled_by_other_cluster(const Greeting& /*greeting*/) {}
   // `peer`, which is the leader, says that this node is no longer a member.
   virtual void peer_refused_us(raft::NodeId peer, std::string why) = 0;
   // A dialler wants to send a snapshot. The handshake is complete, and the handler now owns the

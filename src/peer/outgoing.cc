@@ -40,11 +40,11 @@ void give_up_after(int fd, std::chrono::milliseconds silence) {
 }  // namespace
 
 Outgoing::Outgoing(NetworkContext& context, raft::NodeId peer, Purpose purpose,
-                   std::function<void()> on_up)
+                   std::function<void()> on_change)
     : context_(context),
       peer_(peer),
       purpose_(purpose),
-      on_up_(std::move(on_up)),
+      on_change_(std::move(on_change)),
       connector_(context.loop),
       retry_(context.loop, [this] { dial(); }),
       deadline_(context.loop, [this] {
@@ -56,6 +56,7 @@ Outgoing::Outgoing(NetworkContext& context, raft::NodeId peer, Purpose purpose,
       }) {}
 
 Outgoing::~Outgoing() {
+  up_ = false;
   disconnect();
 }
 
@@ -142,7 +143,7 @@ void Outgoing::disconnect() {
   retry_.cancel();
   deadline_.cancel();
   connector_.cancel();
-  up_ = false;
+  if (std::exchange(up_, false)) on_change_();
   if (connection_ == nullptr) return;
   connection_->set_handler(context_.null_handler);
   connection_->close_now();
@@ -181,7 +182,7 @@ void Outgoing::welcomed() {
   up_ = true;
   up_since_ = context_.loop.now();
   deadline_.cancel();
-  on_up_();
+  on_change_();
 }
 
 void Outgoing::refused(const Refusal& refusal) {

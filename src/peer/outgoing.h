@@ -22,9 +22,9 @@ namespace kvorum::peer {
 
 class Outgoing final : public net::ConnectionHandler {
  public:
-  // `on_up` is called whenever the peer has accepted the connection.
+  // `on_change` is called whenever up() has changed.
   Outgoing(NetworkContext& context, raft::NodeId peer, Purpose purpose,
-           std::function<void()> on_up);
+           std::function<void()> on_change);
   ~Outgoing() override;
   Outgoing(const Outgoing&) = delete;
   Outgoing& operator=(const Outgoing&) = delete;
@@ -58,7 +58,7 @@ class Outgoing final : public net::ConnectionHandler {
   NetworkContext& context_;
   const raft::NodeId peer_;
   const Purpose purpose_;
-  const std::function<void()> on_up_;
+  const std::function<void()> on_change_;
   std::string address_;
   net::Connector connector_;
   net::Timer retry_;

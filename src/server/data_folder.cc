@@ -18,14 +18,13 @@
 #include "base/damage.h"
 #include "base/parse_number.h"
 #include "base/replace_file.h"
+#include "server/cluster_id.h"
 #include "server/plain_file.h"
 #include "storage/store_folder.h"
 
 namespace kvorum::server {
 
 namespace {
-
-constexpr size_t kClusterDigits = 32;
 
 Result<std::string> read_text(int fd, const std::string& path) {
   std::string text(4096, '\0');
@@ -144,6 +143,9 @@ Result<DataFolder> DataFolder::open(const std::string& path, const ClusterToJoin
   Result<std::optional<std::string>> divergence = read_if_there(folder->divergence_path());
   if (!divergence) return tl::unexpected(divergence.error());
   folder->divergence_ = divergence->value_or("");
+  Result<std::optional<std::string>> stopped = read_if_there(folder->stopped_path());
+  if (!stopped) return tl::unexpected(stopped.error());
+  folder->why_stopped_ = stopped->value_or("");
   return folder;
 }
 
@@ -219,6 +221,10 @@ Status DataFolder::set_divergence(const std::string& how) {
   return ok();
 }
 
+Status DataFolder::note_stopped(const std::string& why) const {
+  return replace_file(stopped_path(), why + "\n");
+}
+
 // Includes incarnations of older versions, which may have run on the folder since.
 Result<uint64_t> DataFolder::last_incarnation() const {
   uint64_t last = 0;
@@ -285,15 +291,11 @@ Status DataFolder::make_identity(const ClusterToJoin& join) {
     }
   }
   node_ = new_node_id();
-  if (join) {
-    Result<std::string> cluster = join();
-    if (!cluster) return tl::unexpected(cluster.error());
-    if (cluster->size() != kClusterDigits) return fail("'{}' is no cluster id", *cluster);
-    cluster_ = *cluster;
-    joined_ = true;
-  } else {
-    cluster_ = random_hex(kClusterDigits);
-  }
+  const Result<std::optional<std::string>> cluster = join ? join() : std::nullopt;
+  if (!cluster) return tl::unexpected(cluster.error());
+  joined_ = cluster->has_value();
+  cluster_ = cluster->value_or(founding_id(random_u64(), SystemClock().wall_ms()));
+  if (cluster_.size() != kClusterDigits) return fail("'{}' is no cluster id", cluster_);
   is_new_ = true;
   return save_identity();
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -19,13 +20,15 @@ namespace kvorum::server {
 //   <data>/run        checked lines: the number of the node's incarnation
 //   <data>/session    the same number in the format of older versions, to make a downgrade possible
 //   <data>/diverged   text, only while the state must be replaced: how it differs from the others'
-//   <data>/promise    checked lines: for how long a run may have promised to defend a leader
+//   <data>/stopped    text, only if the node founded a second cluster by mistake: why it must not
+//   run <data>/promise    checked lines: for how long a run may have promised to defend a leader
 //   <data>/wal/       the write-ahead log
 //   <data>/store/     the state machine
 class DataFolder {
  public:
-  // Returns the cluster that a new node joins. Called if the folder has no identity yet.
-  using ClusterToJoin = std::function<Result<std::string>()>;
+  // Returns the cluster that a new node joins, or nothing if it founds one. Called if the folder
+  // has no identity yet.
+  using ClusterToJoin = std::function<Result<std::optional<std::string>>()>;
   // Creates the folder and a new identity if there is none. Without `join`, the node forms a new
   // cluster. Fails if another process uses the folder, which the error names, if the content is not
   // a kvorum folder, or if it is from a newer version.
@@ -71,6 +74,10 @@ class DataFolder {
   const std::string& divergence() const { return divergence_; }
   std::string divergence_path() const { return path_ + "/diverged"; }
   Status set_divergence(const std::string& how);
+  // Why no node may run on this folder, as it was when the folder was opened; usually empty.
+  const std::string& why_stopped() const { return why_stopped_; }
+  std::string stopped_path() const { return path_ + "/stopped"; }
+  Status note_stopped(const std::string& why) const;
 
  private:
   static constexpr std::string_view kFormat = "1";
@@ -95,6 +102,7 @@ class DataFolder {
   bool is_new_ = false;
   bool joined_ = false;
   std::string divergence_;
+  std::string why_stopped_;
 };
 
 // A random number from the operating system.

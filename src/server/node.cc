@@ -80,7 +80,8 @@ std::string too_many_clients(const Config& config) {
 
 }  // namespace
 
-Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file) {
+Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
+                                         const GoOnWaiting& go_on) {
   fit_http(config);
   fit_clients(config);
   // From now on this is the size that the engine really has, because other limits depend on it.
@@ -88,9 +89,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file)
   // This takes a while, once per process. Meanwhile folders and sockets can be opened.
   std::jthread warm_up(&storage::Store::warm_up);
   DataFolder::ClusterToJoin join;
-  if (!config.raft.join.empty()) {
-    join = [&] { return ask_cluster(config); };
-  }
+  if (!config.raft.join.empty()) join = [&] { return find_cluster(config, go_on); };
   Result<DataFolder> folder = DataFolder::open(config.node.data_dir, join);
   if (!folder) return tl::unexpected(folder.error());
   std::unique_ptr<Node> node(
@@ -264,8 +263,9 @@ void Node::end_old_promises() {
 }
 
 Status Node::open_peers() {
-  Result<std::unique_ptr<Peers>> peers = Peers::open(
-      config_, folder_, state_, certificates_, [this](const std::string& why) { leave(why); });
+  Result<std::unique_ptr<Peers>> peers =
+      Peers::open(config_, folder_, state_, certificates_,
+                  [this](const std::string& why) { end_for_good(why); });
   if (!peers) return tl::unexpected(peers.error());
   peers_ = std::move(*peers);
   peers_->on_divergence(
@@ -282,9 +282,7 @@ Status Node::first_configuration(const storage::WalRecovery& recovery) {
   const raft::Configuration configuration = *store_->applied_state().configuration;
   if (!configuration.voters.empty()) {
     const bool member = raft::find_member(configuration.members, folder_.node()) != nullptr;
-    if (!member && !folder_.joined()) {
-      leave(fmt::format("node {} was removed from its cluster", folder_.node()));
-    }
+    if (!member && !folder_.joined()) peers_->removed();
     return ok();
   }
   if (folder_.joined()) {
@@ -419,9 +417,9 @@ void Node::stop(ShutdownMode mode) {
   raft_->post(replica::RaftStage::Change{replica::TransferLeadership{}, std::move(done)});
 }
 
-void Node::leave(const std::string& why) {
-  if (removed_.exchange(true)) return;
-  log_error("{}: stopping. No node can use its data folder {} any more", why, folder_.path());
+void Node::end_for_good(const std::string& message) {
+  removed_.store(true);
+  log_error("{}", message);
   control_.stop();
 }
 
@@ -467,6 +465,7 @@ bool Node::caught_up() const {
 }
 
 void Node::become_ready() {
+  if (peers_->listens_for_members()) return;
   if (state_.rebuild_from.load() != 0) {
     ready_timer_->cancel();
     return notify_service_manager("READY=1");

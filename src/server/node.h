@@ -33,7 +33,8 @@
 #include "server/client/loop_group.h"
 #include "server/data_folder.h"
 #include "server/node_services.h"
-#include "server/peers.h"
+#include "server/peers/first_start.h"
+#include "server/peers/peers.h"
 #include "storage/store.h"
 
 namespace kvorum::server {
@@ -46,7 +47,9 @@ class Node {
  public:
   // Opens the data folder and the listening sockets, and recovers what the folder contains. Clients
   // are only served after run(). `config_file` is what CONFIG REWRITE writes; it may be empty.
-  static Result<std::unique_ptr<Node>> open(Config config, std::string config_file = {});
+  // With an empty folder and raft.join, it waits for other nodes: see find_cluster().
+  static Result<std::unique_ptr<Node>> open(Config config, std::string config_file = {},
+                                            const GoOnWaiting& go_on = {});
   ~Node();
 
   // Serves clients on the calling thread until stop() or, with `handle_signals`, SIGTERM or SIGINT.
@@ -56,7 +59,7 @@ class Node {
   // After run(): the node must be started again, with current_config(), in a new Node. Its data
   // differ from the other members', or were replaced by theirs.
   bool begins_again() const { return again_.load() != Again::kNo; }
-  // After run(): this node is no longer a member, and its data folder is useless.
+  // After run(): this node is no longer a member, and would end again on its data folder.
   bool was_removed() const { return removed_.load(); }
   Config current_config() const { return *settings_.snapshot(); }
   // Any thread.
@@ -95,7 +98,7 @@ class Node {
   void tell_progress();
   void open_to_clients();
   void hand_over();
-  void leave(const std::string& why);
+  void end_for_good(const std::string& message);
   void begin_again(Again why);
   void note_divergence();
   void shut_down();

@@ -4,9 +4,12 @@
 #include <chrono>
 
 #include "server/data_folder.h"
-#include "server/peers.h"
 
 namespace kvorum::server {
+
+peer::Access access_of(const Config& config) {
+  return {config.raft.secret, config.server.protected_mode, !config.server.requirepass.empty()};
+}
 
 replica::RaftStageOptions stage_options(const Config& config) {
   replica::RaftStageOptions options;

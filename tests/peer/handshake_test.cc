@@ -82,14 +82,16 @@ TEST_P(Handshake, WelcomesANodeOfTheCluster) {
 TEST_P(Handshake, RefusesAnotherCluster) {
   dialler.cluster = "ffff";
   EXPECT_EQ(answer_to_dialler(),
-            "REFUSED this node belongs to cluster 00112233445566778899aabbccddeeff, not to 'ffff': "
-            "correct the address, or join this cluster with an empty data folder");
+            "REFUSED node 1 belongs to cluster 00112233445566778899aabbccddeeff, not to 'ffff': if "
+            "it should replace member 1, start node 1 with an empty data folder and --join; "
+            "otherwise remove member 1 or correct its address. The members of 'ffff' keep their "
+            "data folders");
 }
 
 TEST_P(Handshake, RefusesADiallerThatWantsAnotherNode) {
   EXPECT_EQ(answer_to_dialler(Purpose::kLink, 3),
-            "REFUSED node 1 is here, not node 3: another node uses this address now; remove the "
-            "member that is gone, or correct its address");
+            "REFUSED node 1 is here, not node 3: another node uses this address now. If this "
+            "lasts, remove the member that is gone, or correct its address");
 }
 
 TEST_P(Handshake, RefusesItself) {

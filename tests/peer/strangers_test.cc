@@ -168,8 +168,8 @@ class Dialler : public ::testing::Test {
 TEST_F(Dialler, OfAnotherClusterIsRefused) {
   b.identity.cluster = "ffffffffffffffffffffffffffffffff";
   dial();
-  EXPECT_TRUE(b.wait_note("refuses this node: this node belongs to cluster 0011223344"));
-  EXPECT_TRUE(a.wait_note("refused node 2 from 127.0.0.1: this node belongs to cluster"));
+  EXPECT_TRUE(b.wait_note("refuses this node: node 1 belongs to cluster 0011223344"));
+  EXPECT_TRUE(a.wait_note("refused node 2 from 127.0.0.1: node 1 belongs to cluster"));
 }
 
 TEST_F(Dialler, WithTheWrongSecretIsRefused) {

@@ -77,7 +77,16 @@ INCLUDED_AS = {folder.removeprefix("src/"): folder for folder in EVERYTHING}
 
 # The folders of src/server from the bottom: a file includes none above its own. The files beside
 # them are below all of them, but for Node, which puts everything together.
-SERVER_FOLDERS = ["topology", "session", "watch", "client", "rdb", "commands", "monitoring"]
+SERVER_FOLDERS = [
+    "peers",
+    "topology",
+    "session",
+    "watch",
+    "client",
+    "rdb",
+    "commands",
+    "monitoring",
+]
 SERVER_TOP = "src/server/node."
 
 # A library, how code names it, and the one module that may (its tests and benchmarks may too).
@@ -105,6 +114,7 @@ MUTEX_HOLDERS = {  # path: why it may
     "src/base/mailbox.h": "all hand-over between threads goes through it",
     "config/runtime_settings.h": "any thread may change a setting; readers copy one pointer",
     "config/runtime_settings.cc": "any thread may change a setting; readers copy one pointer",
+    "src/server/peers/addresses.h": "a change of members must not wait behind a question",
     "src/server/certificates.h": "CONFIG SET reloads on any thread; readers copy pointers",
     "src/server/certificates.cc": "CONFIG SET reloads on any thread; readers copy pointers",
 }

@@ -8,7 +8,7 @@
 #include "server/client/client_lines.h"
 #include "server/client/client_loop.h"
 #include "server/client/loop_group.h"
-#include "server/peers.h"
+#include "server/peers/peers.h"
 #include "server/session/authentication.h"
 #include "server/watch/watch_channel.h"
 

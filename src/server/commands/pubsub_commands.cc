@@ -13,7 +13,7 @@
 #include "server/client/dispatcher.h"
 #include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
-#include "server/peers.h"
+#include "server/peers/peers.h"
 #include "server/watch/watch_channel.h"
 
 namespace kvorum::server {

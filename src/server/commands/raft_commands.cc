@@ -14,7 +14,7 @@
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/commands/command_rows.h"
-#include "server/peers.h"
+#include "server/peers/peers.h"
 
 namespace kvorum::server {
 
@@ -81,35 +81,35 @@ void status(ClientContext& client, Args) {
   }});
 }
 
-void write_member(resp::ReplyWriter& reply, const raft::Member& member,
-                  const raft::CoreStatus& status, const replica::MemberFacts& facts) {
-  std::vector<Pair> pairs = {
-      {"id", fmt::format("{}", member.id)},
-      {"peer_address", member.peer_address},
-      {"client_address", member.client_address},
-      {"kind", raft::is_voter(status.configuration, member.id) ? "voter" : "learner"},
-      {"leader", member.id == status.leader ? "yes" : "no"},
-  };
-  for (const auto& [name, value] : facts) pairs.push_back({name, value});
-  write_map(reply, pairs);
+// A change shows once it is committed. Until then, the cluster may still need the old voters.
+void write_members(resp::ReplyWriter& reply, const raft::CoreStatus& status,
+                   std::string_view report, const Peers& peers) {
+  const std::vector<raft::Member> members = replica::members_to_show(status);
+  reply.array(members.size());
+  for (const raft::Member& member : members) {
+    const bool voter = raft::contains(replica::committed_voters(status), member.id);
+    std::vector<Pair> pairs = {
+        {"id", fmt::format("{}", member.id)},
+        {"peer_address", member.peer_address},
+        {"client_address", member.client_address},
+        {"kind", voter ? "voter" : "learner"},
+        {"leader", member.id == status.leader ? "yes" : "no"},
+    };
+    const replica::MemberFacts facts = replica::facts_about(member.id, report);
+    for (const auto& [name, value] : facts) pairs.push_back({name, value});
+    pairs.push_back({"reachable", peers.reaches(member.id) ? "yes" : "no"});
+    write_map(reply, pairs);
+  }
 }
 
-// Every node knows who the members are, but only the leader knows their state.
+// Every node knows who the members are and which of them it reaches. Only the leader knows more.
 void members(ClientContext& client, Args) {
   NodeServices& node = client.node();
-  const auto write = [](const Deferred& deferred, const raft::CoreStatus& status,
-                        std::string_view report) {
-    deferred.reply([&](resp::ReplyWriter& reply) {
-      reply.array(status.configuration.members.size());
-      for (const raft::Member& member : status.configuration.members) {
-        write_member(reply, member, status, replica::facts_about(member.id, report));
-      }
-    });
-  };
-  const auto told = [deferred = client.defer(), &node, write](bool ok, const std::string& text) {
+  const auto told = [deferred = client.defer(), &node](bool ok, const std::string& text) {
     node.raft.post(replica::RaftStage::Inspect{
-        [deferred, write, report = ok ? text : ""](const raft::CoreStatus& status) {
-          write(deferred, status, report);
+        [deferred, &node, report = ok ? text : ""](const raft::CoreStatus& status) {
+          deferred.reply(
+              [&](resp::ReplyWriter& reply) { write_members(reply, status, report, node.peers); });
         }});
   };
   node.raft.post(replica::RaftStage::Change{replica::DescribeMembers{}, told});
@@ -179,7 +179,7 @@ void help(ClientContext& client, Args) {
       "caught",
       "    up become voters, as long as the number of voters stays odd.",
       "REMOVE <id>",
-      "    Take a member out of the cluster. It stops.",
+      "    Take a member out of the cluster, if a majority of the other voters answers. It stops.",
       "PROMOTE <id>",
       "    Make a learner a voter as soon as it has caught up, also when their number becomes "
       "even.",
