@@ -8,7 +8,11 @@
 
 namespace kvorum::sim {
 
-Faults::Faults(Simulation& simulation) : simulation_(simulation), world_(simulation.world()) {}
+Faults::Faults(Simulation& simulation)
+    : simulation_(simulation),
+      world_(simulation.world()),
+      wipes_(simulation.hazards().wiped_disks && world_.chance(30)),
+      moves_(simulation.hazards().moves && world_.chance(30)) {}
 
 void Faults::schedule() {
   if (!simulation_.faulty()) return;
@@ -202,6 +206,7 @@ void Faults::change_membership() {
   if (configuration.members.empty()) return;
   const size_t members = configuration.members.size();
   const raft::NodeId some = configuration.members[world_.random(members)].id;
+  if (moves_ && world_.chance(40)) return simulation_.machines().move(*through);
   const uint64_t die = world_.random(10);
   if (die < 3) {
     return through->change(replica::TransferLeadership{world_.chance(30) ? raft::kNoNode : some});
@@ -213,6 +218,8 @@ void Faults::change_membership() {
         {joiner->id(), fmt::format("n{}:1", joiner->id()), fmt::format("n{}:2", joiner->id())},
         std::nullopt});
   }
+  // Together with an operator's changes, one lost disk could be a lost majority.
+  if (wipes_) return simulation_.machines().wipe(*through);
   if (die < 8 && members > 3) return through->change(replica::RemoveMember{some});
   if (!configuration.learners.empty()) {
     const raft::NodeId learner =

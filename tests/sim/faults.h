@@ -33,6 +33,8 @@ class Faults {
 
   Simulation& simulation_;
   World& world_;
+  const bool wipes_;
+  const bool moves_;
 };
 
 }  // namespace kvorum::sim

@@ -30,6 +30,11 @@ Time Incidents::begin() {
   const raft::Configuration configuration = simulation_.configuration();
   // With fewer voters, one failed node stops the cluster.
   if (leader == nullptr || configuration.voters.size() < 3) return 0;
+  // A member that has lost its disk has not been replaced yet.
+  const auto gone = [this](const raft::Member& member) {
+    return simulation_.find(member.id)->gone();
+  };
+  if (std::ranges::any_of(configuration.members, gone)) return 0;
   const raft::NodeId some = configuration.voters[world_.random(configuration.voters.size())];
   Node& node = *simulation_.find(some);
   const bool follower = &node != leader;

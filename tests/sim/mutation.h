@@ -23,6 +23,8 @@ enum class Mutation : uint8_t {
   kReplaceNotDurable,     // the log is reset before the snapshot is durable
   kCompactAhead,          // the log drops entries that no checkpoint contains
   kInputEndsReadPoint,    // input that arrives after a read point was requested invalidates it
+  kFoundWithoutSilent,    // an empty node founds a cluster although listed nodes do not answer
+  kNeverFindMoved,        // members are only dialled at their addresses in the configuration
   kKeepItemsDone,         // a rollback does not revert how much of an entry is done
   kFollowLeadersClock,    // cluster time is the leader's wall clock whenever that is ahead
   kFreezeTime,            // cluster time stops at a stamp from one day ahead
@@ -66,6 +68,8 @@ inline constexpr std::array kMutations = {
     MutationName{Mutation::kReplaceNotDurable, "replace_not_durable"},
     MutationName{Mutation::kCompactAhead, "compact_ahead"},
     MutationName{Mutation::kInputEndsReadPoint, "input_ends_read_point", true},
+    MutationName{Mutation::kFoundWithoutSilent, "found_without_silent"},
+    MutationName{Mutation::kNeverFindMoved, "never_find_moved", true},
     MutationName{Mutation::kKeepItemsDone, "keep_items_done"},
     MutationName{Mutation::kFollowLeadersClock, "follow_leaders_clock"},
     MutationName{Mutation::kFreezeTime, "freeze_time"},

@@ -116,7 +116,7 @@ bool Network::is_news_to(Node& from, NodeId to, peer::Message& message) {
 }
 
 void Network::send(Node& from, NodeId to, peer::Message message) {
-  if (is_news_to(from, to, message)) return;
+  if (!simulation_.machines().dials(from.id(), to) || is_news_to(from, to, message)) return;
   ++messages_;
   if (const auto* batch = std::get_if<peer::ForwardedBatch>(&message)) {
     const command::BatchIdentity identity = *command::identity_of(batch->data);
@@ -212,7 +212,10 @@ void Network::transfer(Node& from, NodeId to, const Image& image) {
   const Time arrival = world_.random(slow ? 500 * kMillisecond : 20 * kMillisecond);
   world_.after(arrival + kSecond, [this, transfer] { end(transfer, false); });
   world_.after(arrival, [this, transfer, meta] {
-    if (transfer->ended || lost(transfer->from, transfer->to)) return end(transfer, false);
+    if (transfer->ended || lost(transfer->from, transfer->to) ||
+        !simulation_.machines().dials(transfer->from, transfer->to)) {
+      return end(transfer, false);
+    }
     Node* node = simulation_.find(transfer->to);
     if (node == nullptr || !node->running()) return end(transfer, false);
     auto done = [this, transfer](Status installed) {

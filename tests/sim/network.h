@@ -29,6 +29,8 @@ class Network {
   // Links a started node with all others.
   void connect(Node& node);
   void cut(raft::NodeId from, raft::NodeId to) { cut_.insert({from, to}); }
+  // Whether a question and its answer get through.
+  bool connects(raft::NodeId from, raft::NodeId to) { return !lost(from, to) && !lost(to, from); }
   void mend(raft::NodeId from, raft::NodeId to);
   // Repairs all links.
   void mend_all();

@@ -115,7 +115,8 @@ void Node::start() {
   if (stages_ != nullptr || gone_) return;
   ++incarnation_;
   // A node with a new version keeps it, because the cluster may already rely on it.
-  const bool may_be_old = incarnation_ == 1 || options_.old_version;
+  const bool may_be_old =
+      options_.old_version || (incarnation_ == 1 && !simulation_.machines().began_empty(id_));
   options_ = simulation_.draw_member_options(id_);
   options_.old_version &= may_be_old;
   if (simulation_.has_wrong_clock(id_)) {
@@ -125,6 +126,7 @@ void Node::start() {
   }
   turns_ = {};
   crash_pending_ = false;
+  simulation_.machines().starts(*this);
   disk_.set_hook([this](bool sync) { on_disk_operation(sync); });
   try {
     open_stages();
@@ -383,6 +385,11 @@ bool Node::put_old_folder_back() {
   return true;
 }
 
+void Node::lose_disk() {
+  gone_ = true;
+  crash();
+}
+
 void Node::crash() {
   if (stages_ == nullptr || crash_pending_) return;
   crash_pending_ = true;
@@ -402,8 +409,6 @@ void Node::fall() {
   stages_.reset();
   crash_pending_ = false;
   changes_open_ = 0;
-  links_.clear();
-  looked_up_.clear();
   routers_.clear();
   // Either the machine or only the process fails.
   if (world_.chance(60) || simulation_.mutation() == Mutation::kForgetSync) {
@@ -504,16 +509,11 @@ void Node::applied_moved(raft::Index index) {
 
 void Node::send(NodeId to, peer::Message message) {
   if (being_rebuilt()) check_proposes_nothing(message);
-  if (reaches(to)) simulation_.network().send(*this, to, std::move(message));
+  simulation_.network().send(*this, to, std::move(message));
   // The thread may lose the processor anywhere, but rarely for long.
   if (!simulation_.faulty() || !turns_[kRaft].running) return;
   if (world_.one_in(200)) take_time(kMillisecond);
   if (world_.one_in(3000)) take_time(200 * kMillisecond);
-}
-
-bool Node::reaches(NodeId id) const {
-  return links_.empty() || looked_up_.contains(id) ||
-         std::ranges::find(links_, id, &raft::Member::id) != links_.end();
 }
 
 // A node that lags behind membership changes may not know its leader.
@@ -524,12 +524,11 @@ void Node::heard_from(NodeId from, const peer::Message& message) {
   if (from_leader && simulation_.mutation() == Mutation::kCountFromArrival) {
     stages_->state.up_to_date_ns.store(clock_.monotonic().count());
   }
-  if (reaches(from)) return;
-  when_awake(world_.random(500 * kMillisecond), [this, from] { looked_up_.insert(from); });
+  simulation_.machines().heard_from(id_, from);
 }
 
 void Node::members_changed(const std::vector<raft::Member>& members) {
-  links_ = members;
+  simulation_.machines().members_changed(id_, members);
   world_.trace("n{} has links to {} members", id_, members.size());
 }
 

@@ -7,7 +7,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -71,7 +70,7 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
 
   raft::NodeId id() const { return id_; }
   bool running() const { return stages_ != nullptr && !crash_pending_; }
-  bool gone() const { return gone_; }  // it was removed from the cluster
+  bool gone() const { return gone_; }  // it was removed from the cluster, or lost its disk
   bool paused() const;
   // The total duration of its pauses.
   Time time_paused() const { return time_paused_; }
@@ -83,6 +82,8 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   void start();
   void crash();
   void crash_and_restart(Time delay);
+  // Ends it for good, without a word to the cluster.
+  void lose_disk();
   // Stops everything in the node for this long.
   void pause(Time duration);
   // For this long, requests of its clients may be refused.
@@ -194,7 +195,6 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   replica::Incarnation begin_incarnation(const storage::AppliedState& applied);
   void spoil_time();
   void freeze_time();
-  bool reaches(raft::NodeId id) const;
   void logged(const raft::Entry& entry);
 
   Simulation& simulation_;
@@ -227,8 +227,6 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   MemberOptions options_;
   std::map<raft::NodeId, peer::Router> routers_;
   uint64_t operations_left_ = 0;
-  std::vector<raft::Member> links_;   // members in its configurations; before it joins, all nodes
-  std::set<raft::NodeId> looked_up_;  // leaders that are not among them
   EventId seen_;
   bool tells_all_ = false;  // reports changes even without watchers
   size_t changes_open_ = 0;

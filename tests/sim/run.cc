@@ -20,7 +20,8 @@ constexpr std::string_view kUsage =
     "  --seed      this one alone, which runs as it did the first time\n"
     "  --mutation  with a deliberate bug (mutation.h)\n"
     "  --with, --without   a hazard: rollbacks, wrong_clocks, unequal_options, hanging_disks,\n"
-    "              low_disks, old_folders, wrong_states, scripts, changed_timeouts, or all\n"
+    "              low_disks, old_folders, founding, wiped_disks, moves,\n"
+    "              wrong_states, scripts, changed_timeouts, or all\n"
     "  --trace     what happens, on standard error\n";
 
 struct HazardName {
@@ -34,6 +35,9 @@ constexpr std::array kHazards = {
     HazardName{&Hazards::hanging_disks, "hanging_disks"},
     HazardName{&Hazards::low_disks, "low_disks"},
     HazardName{&Hazards::old_folders, "old_folders"},
+    HazardName{&Hazards::founding, "founding"},
+    HazardName{&Hazards::wiped_disks, "wiped_disks"},
+    HazardName{&Hazards::moves, "moves"},
     HazardName{&Hazards::wrong_states, "wrong_states"},
     HazardName{&Hazards::scripts, "scripts"},
     HazardName{&Hazards::changed_timeouts, "changed_timeouts"},

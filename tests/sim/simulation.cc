@@ -47,6 +47,7 @@ Simulation::Simulation(const SimulationOptions& options)
   add_commands(table_, options.mutation);
   choose_options();
   network_ = std::make_unique<Network>(*this);
+  machines_ = std::make_unique<Machines>(*this);
   writes_ = std::make_unique<Writes>(*this);
   reads_ = std::make_unique<Reads>(*this);
   faults_ = std::make_unique<Faults>(*this);
@@ -115,6 +116,10 @@ uint64_t Simulation::draw_clock_rate() {
 }
 
 void Simulation::first_nodes() {
+  if (options_.hazards.founding && world_.one_in(5)) {
+    first_level_ = kFeatureLevelMax;
+    return machines_->start_empty(world_.one_in(4) ? 5 : 3);
+  }
   const uint64_t voters = world_.one_in(4) ? 1 : world_.one_in(4) ? 5 : 3;
   // The others are the majority that knows the correct time.
   if (options_.hazards.wrong_clocks && voters > 1) wrong_clock_ = NodeId(1 + world_.random(voters));
@@ -140,19 +145,26 @@ void Simulation::first_nodes() {
 }
 
 Node* Simulation::add_node() {
-  if (nodes_.size() >= kNodesMax) return nullptr;
-  const NodeId id(nodes_.size() + 1);
-  // What a script may call depends on the level. A real node learns it from its first snapshot, but
+  return nodes_.size() < kNodesMax ? &start_node(std::nullopt) : nullptr;
+}
+
+Node& Simulation::start_node(const std::optional<raft::Member>& founder) {
+  const NodeId id = next_id();
+  // What an entry does depends on the level. A real node learns it from its first snapshot, but
   // here a cluster may begin with several members, which keep the log from its first entry.
   raft::Configuration first;
-  if (options_.hazards.scripts) first.level = first_level_;
+  first.level = first_level_;
+  if (founder) {
+    first.voters = {id};
+    first.members = {*founder};
+  }
   nodes_.push_back(std::make_unique<Node>(*this, id, first));
   Node& node = *nodes_.back();
   world_.trace("n{} comes", id);
   node.start();
   schedule_clients(node);
   schedule_checkpoints(node);
-  return &node;
+  return node;
 }
 
 Node* Simulation::find(NodeId id) {
@@ -243,7 +255,7 @@ void Simulation::describe() {
 
 SimulationReport Simulation::run_phases() {
   first_nodes();
-  world_.run_until(300 * kMillisecond);
+  world_.run_until(world_.now() + 300 * kMillisecond);
   faults_->schedule();
   watchers_->start();
   world_.run_until(kFaultTime);

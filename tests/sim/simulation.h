@@ -13,6 +13,7 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/incidents.h"
 #include "tests/sim/judge.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/mutation.h"
 #include "tests/sim/network.h"
 #include "tests/sim/node.h"
@@ -31,6 +32,9 @@ struct Hazards {
   bool hanging_disks = true;
   bool low_disks = true;     // no room for writes or checkpoints
   bool old_folders = true;   // a data folder is replaced with an old copy
+  bool founding = true;      // the cluster begins as empty machines with one list
+  bool wiped_disks = true;   // the machine of a member comes back empty
+  bool moves = true;         // members restart at new or swapped addresses
   bool wrong_states = true;  // the state of a member becomes wrong
   bool scripts = true;       // clients run scripts, and some exceed their limits
   // A member restarts with another election timeout. Off until nodes remember their promises.
@@ -70,6 +74,7 @@ class Simulation {
   World& world() { return world_; }
   Judge& judge() { return judge_; }
   Network& network() { return *network_; }
+  Machines& machines() { return *machines_; }
   Writes& writes() { return *writes_; }
   Reads& reads() { return *reads_; }
   Mutation mutation() const { return options_.mutation; }
@@ -98,6 +103,9 @@ class Simulation {
   bool is_healthy_member(const Node& node);
   // Adds a node with an empty store and log. Null if there are enough nodes.
   Node* add_node();
+  raft::NodeId next_id() const { return raft::NodeId(nodes_.size() + 1); }
+  // Starts the node with next_id(), which founds the cluster as `founder` or has yet to join.
+  Node& start_node(const std::optional<raft::Member>& founder);
 
  private:
   SimulationReport run_phases();
@@ -127,6 +135,7 @@ class Simulation {
   std::unique_ptr<Watchers> watchers_;  // must outlive the nodes, which report to them
   std::vector<std::unique_ptr<Node>> nodes_;
   std::unique_ptr<Network> network_;
+  std::unique_ptr<Machines> machines_;
   std::unique_ptr<Writes> writes_;
   std::unique_ptr<Reads> reads_;
   std::unique_ptr<Faults> faults_;
