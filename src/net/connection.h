@@ -60,6 +60,7 @@ class Connection {
   bool peer_is_loopback() const;
   // For a connection that relays another one: these three report the other's endpoints.
   void stand_in_for(std::unique_ptr<const Endpoints> relayed);
+  bool relays() const { return relayed_ != nullptr; }
 
   void set_handler(ConnectionHandler& handler) { handler_ = &handler; }
 

@@ -138,28 +138,35 @@ Status write_files(storage::Store& store, const std::string& folder, const std::
   return replace_file(fs::path(folder) / kManifest, manifest_of(backup));
 }
 
-// Returns whether `folder` is inside a node's log or store. A backup there would keep that node
-// from starting.
+// Returns whether `folder` is inside a node's data folder. A backup there would be lost with the
+// data, or keep that node from starting.
 bool is_among_files_of_node(const std::string& folder) {
   std::error_code error;
   fs::path at = fs::weakly_canonical(fs::absolute(folder, error), error);
   for (; !error && at.has_relative_path(); at = at.parent_path()) {
-    const bool part = at.filename() == "store" || at.filename() == "wal";
-    if (part && fs::exists(at.parent_path() / "identity", error)) return true;
+    const auto has = [&](std::string_view name) {
+      std::error_code unreadable;
+      return fs::exists(at.parent_path() / name, unreadable);
+    };
+    if (has("identity") && has("store") && has("wal")) return true;
   }
   return false;
 }
 
 }  // namespace
 
-Result<std::string> place_of_backup(const std::string& root, std::string_view name) {
-  const fs::path whole = (fs::path(root) / storage::without_trailing_slash(std::string(name)));
-  const fs::path path = whole.lexically_normal();
-  if (name.empty() || name.find('\0') != std::string_view::npos || path.parent_path() != root ||
-      !path.has_filename()) {
+Result<std::string> place_of_backup(const std::string& root, std::string_view name, bool anywhere) {
+  const std::string given = storage::without_trailing_slash(std::string(name));
+  const bool valid = !name.empty() && name.find('\0') == std::string_view::npos;
+  const fs::path path = (fs::path(root) / given).lexically_normal();
+  if (valid && path.parent_path() == root && path.has_filename()) return path.string();
+  if (!valid || !anywhere) {
     return fail("backups are folders in {} (node.backup_dir): give the name of a new one", root);
   }
-  return path.string();
+  std::error_code error;
+  const fs::path elsewhere = fs::absolute(given, error);
+  if (error) return fail("can't find {} ({}): give an absolute path", given, error.message());
+  return elsewhere.string();
 }
 
 Status write_backup(storage::Store& store, const std::string& folder, const std::string& cluster,

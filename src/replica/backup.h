@@ -32,8 +32,8 @@ struct Backup {
 };
 
 // Returns the folder of the backup `name`, which may also be a whole path. It must be directly in
-// `root`, because clients may not write anywhere else.
-Result<std::string> place_of_backup(const std::string& root, std::string_view name);
+// `root`, unless `anywhere` is set: then any other path is taken from the working directory.
+Result<std::string> place_of_backup(const std::string& root, std::string_view name, bool anywhere);
 
 // Copies the last checkpoint to `folder`, which must be absent or empty. If this fails, the copied
 // files are removed.

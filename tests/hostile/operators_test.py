@@ -20,15 +20,17 @@ class Operators(unittest.TestCase):
                 with server.client() as client:
                     self.assertEqual(client.call("DEBUG", "SLEEP", 0), "OK")
 
-    def test_backups_go_to_their_own_folder_alone(self):
+    def test_a_local_client_backs_up_anywhere_but_into_the_data(self):
         with harness.running("kvorum") as server:
-            data = server.folder / "data"
-            outside = [data / "store/x", data / "wal/x", data / "x", server.folder / "x", "../x"]
+            data, link = server.folder / "data", server.folder / "link"
+            link.symlink_to(data)
             with server.client() as client:
                 client.call("SET", "k", "v")
-                for place in outside:
-                    with self.assertRaisesRegex(harness.ReplyError, "backups are folders in"):
+                for place in (data / "store/x", data / "wal/x", data / "x", link / "x"):
+                    with self.assertRaisesRegex(harness.ReplyError, "inside the data of a node"):
                         client.call("RAFT", "BACKUP", place)
+                self.assertEqual(client.call("RAFT", "BACKUP", server.folder / "any/x"), "OK")
+                self.assertTrue((server.folder / "any/x/manifest").exists())
                 self.assertEqual(client.call("RAFT", "BACKUP", "monday"), "OK")
             self.assertEqual((server.folder / "data-backups/monday").stat().st_mode & 0o777, 0o700)
             server.stop()

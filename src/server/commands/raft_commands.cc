@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "net/connection.h"
 #include "raft/configuration.h"
 #include "replica/backup.h"
 #include "replica/members/membership.h"
@@ -130,8 +131,13 @@ void snapshot(ClientContext& client, Args) {
 
 void backup(ClientContext& client, Args args) {
   NodeServices& node = client.node();
+  const Config& config = client.loop().config();
+  // A proxy in front of the HTTP port would make every browser look local.
+  const net::Connection& connection = *client.session().connection;
+  const bool anywhere =
+      config.node.backup_dir.empty() && connection.peer_is_loopback() && !connection.relays();
   const Result<std::string> folder =
-      replica::place_of_backup(backup_folder_of(client.loop().config()), args[2]);
+      replica::place_of_backup(backup_folder_of(config), args[2], anywhere);
   if (!folder) return client.reply().error("ERR " + folder.error().message);
   node.snapshotter.post_backup(*folder, node.identity.cluster, answer(client.defer_for_disk()));
 }
@@ -192,7 +198,8 @@ void help(ClientContext& client, Args) {
       "BACKUP <name>",
       "    Take a checkpoint and copy it to a new folder <name> in node.backup_dir, by default "
       "beside",
-      "    the data folder. 'kvorum restore' makes a new cluster from it.",
+      "    the data folder. 'kvorum restore' makes a new cluster from it. If node.backup_dir is",
+      "    not set, a client on the node's machine may also give any path outside the data folder.",
       "HELP",
       "    Print this help.",
   };
