@@ -19,6 +19,8 @@ inline constexpr uint32_t kDataTypes = 4;
 inline constexpr uint32_t kWorkLimits = 5;
 inline constexpr uint32_t kScripts = 5;
 inline constexpr uint32_t kUsers = 5;
+// Keys from below level 4 stay visible, whatever they begin with (src/command/DATABASES.md).
+inline constexpr uint32_t kEarlyKeysKept = 6;
 
 // The highest level that this version supports.
 inline constexpr uint32_t kFeatureLevelMax = 6;

@@ -44,6 +44,7 @@ kvorum_module(kvorum_command
     introspection/syntax.cc
     key_interest.cc
     key_store.cc
+    key_store_upgrade.cc
     keys/dump.cc
     keys/dumped_stream.cc
     keys/dumped_types.cc
@@ -56,6 +57,7 @@ kvorum_module(kvorum_command
     keys/key_walks.cc
     keyspace.cc
     parse.cc
+    plain_keys.cc
     rdb/codec.cc
     rdb/crc64.cc
     rdb/hash.cc

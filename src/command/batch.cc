@@ -1,9 +1,11 @@
 #include "command/batch.h"
 
+#include <algorithm>
 #include <array>
 #include <limits>
 
 #include "base/check.h"
+#include "command/database.h"
 
 namespace kvorum::command {
 
@@ -63,6 +65,7 @@ void BatchBuilder::add(Args args) {
   ByteWriter writer(body_);
   writer.u8(kKindCommand);
   write_args(writer, args);
+  has_marker_ |= std::ranges::any_of(args, is_qualified);
   ++items_;
 }
 
@@ -72,12 +75,16 @@ void BatchBuilder::add_transaction(std::span<const Watched> watches,
   writer.u8(kKindTransaction);
   writer.varint(watches.size());
   for (const Watched& watched : watches) {
+    has_marker_ |= is_qualified(watched.key);
     writer.string(watched.key);
     writer.varint(watched.modified.revision);
     writer.varint(watched.modified.change);
   }
   writer.varint(commands.size());
-  for (const std::vector<std::string>& args : commands) write_args(writer, args);
+  for (const std::vector<std::string>& args : commands) {
+    write_args(writer, args);
+    has_marker_ |= std::ranges::any_of(args, is_qualified);
+  }
   ++items_;
 }
 
@@ -122,10 +129,14 @@ std::string BatchBuilder::take() {
     writer.u8(kWorkMark);
     writer.varint(kWorkFields.size());
     for (const auto field : kWorkFields) writer.varint(work_limits_.*field);
+  } else if (has_marker_ && tells_key_form_) {
+    writer.u8(kWorkMark);
+    writer.varint(0);
   }
   writer.raw(body_);
   body_.clear();
   items_ = 0;
+  has_marker_ = false;
   return data;
 }
 
@@ -140,6 +151,7 @@ BatchReader::BatchReader(std::string_view data) : reader_(data) {
 
 bool BatchReader::read_work_limits() {
   if (items_ == 0 || !reader_.rest().starts_with(static_cast<char>(kWorkMark))) return true;
+  has_work_ = true;
   reader_.u8();
   const uint64_t count = reader_.varint();
   if (count > kWorkFields.size()) return false;

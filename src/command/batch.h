@@ -23,7 +23,8 @@ namespace kvorum::command {
 //   batch       = limit:varint count:varint work? item* identity?
 //   limit       = value_bytes_max * 2, plus 1 if an identity follows the items
 //   work        = 6:u8 count:varint varint*   the first members of WorkLimits; only before an item,
-//                                             since feature level 5
+//                                             since feature level 5; its presence also says
+//                                             that keys are qualified (plain_keys.h)
 //   identity    = node:u64 incarnation:u64 sequence:u64, little-endian
 //   item        = (7:u8 permissions:bytes)? kind:u8 body
 //                                those of its scripts (acl/user.h); since feature level 5
@@ -80,6 +81,8 @@ class BatchBuilder {
   void set_value_bytes_max(uint64_t value_bytes_max) { value_bytes_max_ = value_bytes_max; }
   // Only once the feature level allows it.
   void set_work_limits(const WorkLimits& limits) { work_limits_ = limits; }
+  // Leaves out the field that says that keys are qualified, which older members cannot read.
+  void omit_key_form() { tells_key_form_ = false; }
   // For the next item. Empty: everything is allowed.
   void restrict_scripts(std::string_view permissions);
   void add(Args args);
@@ -102,6 +105,8 @@ class BatchBuilder {
   WorkLimits work_limits_;
   std::string body_;
   size_t items_ = 0;
+  bool tells_key_form_ = true;
+  bool has_marker_ = false;  // a word begins with kDatabaseMarker, so the form of keys matters
 };
 
 struct BatchCommand {
@@ -136,6 +141,7 @@ class BatchReader {
   explicit BatchReader(std::string_view data);
   uint64_t value_bytes_max() const { return value_bytes_max_; }
   const WorkLimits& work_limits() const { return work_limits_; }
+  bool says_qualified() const { return has_work_; }
   uint64_t items() const { return items_; }
   // False at the end, and if the data is malformed: ok() tells which.
   bool next(BatchItem& item);
@@ -154,6 +160,7 @@ class BatchReader {
   WorkLimits work_limits_;
   std::string_view permissions_;
   bool identified_ = false;
+  bool has_work_ = false;
   uint64_t items_ = 0;
   uint64_t left_ = 0;
   bool ok_ = true;

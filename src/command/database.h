@@ -27,6 +27,8 @@ inline bool is_qualified(std::string_view key) {
   return key.starts_with(kDatabaseMarker);
 }
 std::string qualify(uint32_t database, std::string_view key);
+// Whether qualify() can return this. Versions without databases stored any key as it was.
+bool is_well_formed(std::string_view qualified);
 
 struct QualifiedKey {
   uint32_t database = 0;
@@ -37,6 +39,12 @@ QualifiedKey split_key(std::string_view qualified);
 inline std::string_view shown_key(std::string_view qualified) {
   return is_qualified(qualified) ? split_key(qualified).key : qualified;
 }
+
+// The positions of the keys among the arguments, ascending.
+std::vector<size_t> key_positions(const CommandSpec& spec, Args args);
+
+// A qualified command as its client sent it. Arguments that are not keys stay as they are.
+std::vector<std::string_view> shown_command(const CommandSpec& spec, Args args);
 
 // A command whose name and keys are qualified. Refers to the original arguments for everything
 // else.

@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/feature_level.h"
 #include "command/acl/user.h"
 #include "command/collection/due_work.h"
 #include "command/database.h"
 #include "command/executable.h"
+#include "command/plain_keys.h"
 
 namespace kvorum::command {
 
@@ -69,6 +71,26 @@ std::string too_heavy(const Keyspace& keys) {
       transaction_weight_max(keys), kTransactionValuesMax);
 }
 
+std::string level_too_low(const CommandSpec& spec, uint32_t needed, const Keyspace& keys) {
+  return fmt::format(
+      "ERR '{}' needs feature level {}, and the cluster is at {}: upgrade every member first",
+      spec.name, needed, keys.feature_level());
+}
+
+// No write takes effect at a level at which a member could execute it differently: neither if its
+// row says so, nor if it turns out to write rows of a later level.
+void run_write_at_level(const CommandSpec& spec, Keyspace& keys, Args args,
+                        resp::ReplyWriter& reply) {
+  const uint32_t level = keys.feature_level();
+  const uint32_t declared = spec.level_for == nullptr ? spec.level : spec.level_for(args);
+  if (declared > level) return reply.error(level_too_low(spec, declared, keys));
+  keys.begin_write();
+  std::get<Write>(spec.handler).run(keys, args, reply);
+  keys.end_write();
+  const uint32_t needed = keys.keys().needed_level();
+  if (needed > level) keys.script().stop_error = level_too_low(spec, needed, keys);
+}
+
 // For the scripts of a transaction, and for those of a part of an entry.
 uint64_t steps_of_scripts_max(const Keyspace& keys) {
   return 2 * std::max(keys.work_limits().script_steps_max, WorkLimits{}.script_steps_max);
@@ -78,6 +100,17 @@ uint64_t steps_of_scripts_max(const Keyspace& keys) {
 constexpr uint32_t kAbandonedInPartMax = 3;
 
 }  // namespace
+
+void apply_configuration(storage::Transaction& transaction,
+                         const raft::Configuration& configuration) {
+  const uint32_t level = transaction.applied_state().configuration->level;
+  if (level < kEarlyKeysKept && configuration.level >= kEarlyKeysKept) {
+    KeyStore keys(transaction);
+    keys.upgrade();
+    keys.save();
+  }
+  transaction.set_configuration(configuration);
+}
 
 void ReplyBuffer::clear() {
   executed = true;
@@ -162,10 +195,12 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   keys.count_returned(returned_before);
   size_t item = 0;
   while (item < items_done && reader.next(item_)) ++item;
+  const bool plain_keys = has_plain_keys(reader, keys.feature_level());
   bool part = false;
   for (; reader.next(item_); ++item) {
     part = keys.weight() >= part_weight_max_;
     if (part) break;
+    if (plain_keys) qualify_keys(table_, item_, qualified_keys_);
     if (replies == nullptr) out.clear();
     const size_t begin = out.bytes.size();
     resp::ReplyWriter reply(
@@ -264,10 +299,8 @@ bool Executor::has_script() const {
 void Executor::run_command(Keyspace& keys, Args args, resp::ReplyWriter& reply, bool reads) {
   const CommandSpec& spec = row_of(args);
   keys.select(split_key(args[0]).database);
-  if (const auto* write = std::get_if<Write>(&spec.handler)) {
-    keys.begin_write();
-    write->run(keys, args, reply);
-    keys.end_write();
+  if (std::holds_alternative<Write>(spec.handler)) {
+    run_write_at_level(spec, keys, args, reply);
     users_changed_ |= (spec.flags & kFlagChangesUsers) != 0;
   } else if (reads) {
     run_read(std::get<Read>(spec.handler), keys, args, reply);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -89,6 +90,10 @@ struct ReplyBuffer {
   resp::Protocol protocol_of(size_t item, size_t command, resp::Protocol otherwise) const;
 };
 
+// Executes a configuration entry: stores it, and does what a rise of the feature level requires.
+void apply_configuration(storage::Transaction& transaction,
+                         const raft::Configuration& configuration);
+
 class Executor {
  public:
   // The table must outlive the executor. Only tests change `part_weight_max`: all nodes need the
@@ -154,9 +159,10 @@ class Executor {
   // The permissions that were decoded last.
   std::string permissions_;
   std::shared_ptr<const acl::User> user_;
-  ScriptTrace trace_;      // of the current item
-  BatchItem item_;         // a member so that its vectors keep their memory
-  ReplyBuffer discarded_;  // receives the replies that nobody waits for
+  ScriptTrace trace_;                       // of the current item
+  BatchItem item_;                          // a member so that its vectors keep their memory
+  ReplyBuffer discarded_;                   // receives the replies that nobody waits for
+  std::deque<std::string> qualified_keys_;  // of item_, if its batch has plain keys
 };
 
 }  // namespace kvorum::command

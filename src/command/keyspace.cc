@@ -110,7 +110,7 @@ void Keyspace::put(std::string_view key, const Old& old, std::string_view value,
   header.modified = last;
   header.deadline = put.deadline;
   keys_.put(key, header, value);
-  weigh(key.size() + value.size());
+  weigh(recorded(key).size() + value.size());
   const bool is_string = put.type == storage::ValueType::kString;
   emit(id, put.event, key, is_string ? std::optional(value) : std::nullopt);
   if (put.announce_deadline) emit(last, events::kExpire, key);
@@ -125,7 +125,7 @@ void Keyspace::put_collection(std::string_view key, const Old& old, std::string_
   header.modified = last_change();
   header.deadline = old ? old->deadline : 0;
   keys_.put(key, header, stored);
-  weigh(key.size() + stored.size());
+  weigh(recorded(key).size() + stored.size());
 }
 
 EventId Keyspace::tell(const EventKind& event, std::string_view key,
@@ -142,7 +142,7 @@ void Keyspace::publish(ScriptMessage message) {
 
 void Keyspace::put_element(std::string_view row, std::string_view value) {
   CHECK(transaction_ != nullptr);
-  transaction_->put_element(row, value);
+  keys_.put_element(row, value);
   weigh(row.size() + value.size());
 }
 
@@ -178,7 +178,7 @@ void Keyspace::set_deadline(std::string_view key, const KeyHeader& old, UnixMill
   KeyHeader header = old;
   header.modified = next_id();
   header.deadline = deadline;
-  weigh(key.size() + keys_.put_header(key, header));
+  weigh(recorded(key).size() + keys_.put_header(key, header));
   emit(header.modified, event, key);
 }
 
@@ -187,7 +187,7 @@ void Keyspace::remove(std::string_view key, const KeyHeader& old, EventKind even
   leave_value(keys_.stored_name(key), old, value);
   if (atomic_) created_before_.try_emplace(std::string(key), old.created);
   keys_.erase(key);
-  weigh(key.size());
+  weigh(recorded(key).size());
   emit(next_id(), event, key);
 }
 
@@ -202,7 +202,8 @@ void Keyspace::change_many(uint64_t changes, const std::function<void()>& emit_e
 
 void Keyspace::clear() {
   CHECK(transaction_ != nullptr);
-  const bool small = is_small(*transaction_);
+  // Older members have no spaces, and remove any number of keys at once.
+  const bool small = keys_.databases().early() || is_small(*transaction_);
   for (uint32_t database = 0; database < kDatabases; ++database) {
     if (!tell_cleared(database) || small) continue;
     abandon_space(*this, keys_.replace(database));
@@ -212,14 +213,15 @@ void Keyspace::clear() {
 
 void Keyspace::clear(uint32_t database) {
   CHECK(transaction_ != nullptr);
-  if (keys_.counts(database).keys == transaction_->applied_state().key_count) return clear();
+  if (keys_.databases().early()) return clear();
+  if (keys_.exact_count(database) == transaction_->applied_state().key_count) return clear();
   if (tell_cleared(database)) abandon_space(*this, keys_.replace(database));
 }
 
-// Tells of the removal of each key. False: there is none.
+// Tells of the removal of each key. False: there is none, and a repair will not find any.
 bool Keyspace::tell_cleared(uint32_t database) {
-  const uint64_t keys = keys_.counts(database).keys;
-  if (keys == 0) return false;
+  const uint64_t keys = keys_.exact_count(database);
+  if (keys == 0) return keys_.databases().recount_from() != nullptr;
   change_many(keys, [this, database] {
     keys_.for_each(database, {}, [&](std::string_view key, const Record&) {
       emit(next_id(), events::kFlushed, qualify(database, key));
@@ -231,7 +233,7 @@ bool Keyspace::tell_cleared(uint32_t database) {
 
 void Keyspace::swap(uint32_t first, uint32_t second) {
   CHECK(transaction_ != nullptr);
-  change_many(2 * (keys_.counts(first).keys + keys_.counts(second).keys), [&] {
+  change_many(2 * (keys_.exact_count(first) + keys_.exact_count(second)), [&] {
     for (const uint32_t source : {first, second}) {
       keys_.for_each(source, {}, [&](std::string_view key, const Record&) {
         emit(next_id(), events::kSwapDb, qualify(first, key));
@@ -265,12 +267,13 @@ void Keyspace::expire(std::string_view key) {
     leave_value(keys_.stored_name(key), *header, Value::kRemoved);
   }
   keys_.erase(key);
-  weigh(key.size());
+  weigh(recorded(key).size());
   ++expired_;
   emit(next_id(), events::kExpired, key);
 }
 
 void Keyspace::expire_stored(const std::string& stored_name) {
+  if (keys_.erase_if_stray(stored_name)) return;
   const std::optional<std::string> key = keys_.qualified_name(stored_name);
   key ? expire(*key) : remove_replaced(stored_name);
 }
@@ -297,7 +300,7 @@ EventId Keyspace::last_change() const {
 
 void Keyspace::emit(EventId id, const EventKind& kind, std::string_view key,
                     std::optional<std::string_view> value) {
-  history_->add(id, kind, key, value);
+  history_->add(id, kind, recorded(key), value);
   if (events_ != nullptr) events_->add(id, kind, key, value);
 }
 

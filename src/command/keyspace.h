@@ -183,6 +183,10 @@ class Keyspace {
   void change_many(uint64_t changes, const std::function<void()>& emit_each);
   bool tell_cleared(uint32_t database);
   void weigh(size_t bytes);
+  // Below the level of databases, the history and the weights have keys as older members do.
+  std::string_view recorded(std::string_view key) const {
+    return keys_.databases().early() ? shown_key(key) : key;
+  }
   void emit(EventId id, const EventKind& kind, std::string_view key,
             std::optional<std::string_view> value = std::nullopt);
   void notify(const EventKind& notice, std::string_view key);

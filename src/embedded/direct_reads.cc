@@ -117,8 +117,8 @@ std::optional<storage::Record> DirectReads::find_copy(Slot& slot, std::string_vi
   if (slot.progress != progress_of(node_.state) ||
       slot.progress->first < node_.state.commit_index.load())
     return std::nullopt;
-  const auto copy =
-      slot.copies.unchanged_copy(command::qualify(slot.databases.space_of(database), key));
+  const auto copy = slot.copies.unchanged_copy(
+      slot.databases.stored_name(slot.databases.space_of(database), key));
   const UnixMillis deadline = copy ? copy->header.deadline : 0;
   return deadline != 0 && deadline <= slot.reader.now(node_.clock.monotonic()) ? std::nullopt
                                                                                : copy;

@@ -7,8 +7,10 @@
 #include "command/acl/user.h"
 #include "command/batch.h"
 #include "command/database.h"
+#include "command/executable.h"
 #include "command/families.h"
 #include "command/key_store.h"
+#include "script/commands.h"
 #include "storage/read_only_files.h"
 #include "storage/wal_scan.h"
 
@@ -24,13 +26,24 @@ std::string shortened(std::string_view bytes) {
                                         : fmt::format("{}... ({} bytes)", shown, bytes.size());
 }
 
+// The arguments without the numbers of databases, if this version knows which are keys.
+std::vector<std::string_view> shown_words(command::Args args) {
+  static const command::CommandTable kTable = [] {
+    command::CommandTable table;
+    command::add_families(table);
+    script::add_script_commands(table);
+    return table;
+  }();
+  if (const command::CommandSpec* spec = command::find_loggable(kTable, args)) {
+    return command::shown_command(*spec, args);
+  }
+  return {args.begin(), args.end()};
+}
+
 std::string command_text(command::Args args) {
   std::string text;
-  for (const std::string_view word : args) {
-    // A value may look like the beginning of a qualified key.
-    const bool has_number = word.size() >= command::kDatabaseMarker.size() + sizeof(uint32_t);
-    text.append(text.empty() ? "" : " ")
-        .append(shortened(has_number ? command::shown_key(word) : word));
+  for (const std::string_view word : shown_words(args)) {
+    text.append(text.empty() ? "" : " ").append(shortened(word));
   }
   if (args.empty() || !command::is_qualified(args[0])) return text;
   return fmt::format("db {}: {}", command::split_key(args[0]).database, text);
@@ -43,7 +56,8 @@ struct ItemText {
   std::string operator()(const command::BatchTransaction& item) const {
     std::string text;
     for (const auto& [key, id] : item.watches) {
-      text += fmt::format("WATCH {} at {}; ", shortened(command::shown_key(key)), id);
+      const std::string_view shown = command::is_well_formed(key) ? command::shown_key(key) : key;
+      text += fmt::format("WATCH {} at {}; ", shortened(shown), id);
     }
     text += "MULTI; ";
     for (const auto& args : item.commands) text.append(command_text(args)).append("; ");

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "command/collection/due_work.h"
+#include "command/plain_keys.h"
 #include "replica/log_writer.h"
 #include "replica/raft_stage.h"
 #include "replica/slow_writes.h"
@@ -57,6 +58,10 @@ void Applier::attach(RaftStage& raft, LogWriter& log_writer, Snapshotter& snapsh
   raft_ = &raft;
   log_writer_ = &log_writer;
   snapshotter_ = &snapshotter;
+}
+
+std::string Applier::loggable(std::string data) const {
+  return command::batch_for_level(table_, std::move(data), state_.feature_level.load());
 }
 
 void Applier::post_install(Snapshot snapshot, Completion done) {
@@ -273,7 +278,7 @@ command::Executed Applier::execute(const CommittedEntry& committed,
     raft::Configuration configuration;
     CHECK(raft::decode(entry.data, configuration), "configuration entry {} is malformed",
           entry.id.index);
-    transaction.set_configuration(configuration);
+    command::apply_configuration(transaction, configuration);
   }
   transaction.set_applied(entry.id, entry.stamp, transaction.applied_state().revision);
   return transaction.failed() ? command::Executed::kFailed : command::Executed::kDone;

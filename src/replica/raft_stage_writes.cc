@@ -39,7 +39,7 @@ void RaftStage::handle(Propose& message) {
   if (message.data.size() + command::kIdentityBytes > raft::kEntryDataBytesMax) {
     return refuse(message.origin, kTooLong);
   }
-  pending_batches_.add(std::move(message.origin), std::move(message.data),
+  pending_batches_.add(std::move(message.origin), applier_->loggable(std::move(message.data)),
                        ticks_ + ticks_of(options_.request_timeout));
 }
 

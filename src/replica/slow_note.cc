@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "command/database.h"
 #include "command/parse.h"
 #include "config/options.h"
 
@@ -38,7 +39,7 @@ std::vector<std::string_view> redacted(const command::CommandSpec& spec, command
     const config::Option* option = config::find_config_name(args[i - 1]);
     return option != nullptr && option->value.is_secret;
   };
-  std::vector<std::string_view> shown(args.begin(), args.end());
+  std::vector<std::string_view> shown = command::shown_command(spec, args);
   for (size_t i = 2; i < args.size(); ++i) {
     if (is_secret(i)) shown[i] = "(redacted)";
   }

@@ -31,7 +31,7 @@ struct SlowNote {
 // at most 128 bytes, and a note of what was left out.
 std::vector<std::string> shortened(command::Args args);
 
-// The arguments with "(redacted)" instead of passwords, as in Redis.
+// The arguments as the client sent them, with "(redacted)" instead of passwords, as in Redis.
 std::vector<std::string_view> redacted(const command::CommandSpec& spec, command::Args args);
 
 // Describes one command. `address` and `client_name` are empty if it is only known from the log.

@@ -11,6 +11,7 @@ kvorum_test(command_test
     database_test.cc
     bitmap_test.cc
     dump_test.cc
+    early_keys_test.cc
     executable_test.cc
     executor_parts_test.cc
     executor_test.cc

@@ -56,12 +56,23 @@ std::string worded(const HistoryEvent& event) {
   return text;
 }
 
+void set_feature_level(storage::Store& store, uint32_t level) {
+  raft::Configuration configuration;
+  configuration.level = level;
+  auto writer = store.new_writer();
+  storage::Transaction& transaction = writer->begin();
+  apply_configuration(transaction, configuration);
+  CHECK(transaction.commit());
+}
+
 CommandRunner::CommandRunner(storage::Store& store)
     : store_(store),
       reader_(store.new_reader()),
       writer_(store.new_writer()),
       executor_(test_table()),
-      index_(store.applied_state().applied.index.value()) {}
+      index_(store.applied_state().applied.index.value()) {
+  if (store.applied_state().configuration_changes == 0) set_feature_level(store, kFeatureLevelMax);
+}
 
 std::string CommandRunner::run(const Words& args) {
   return readable(raw(args));
@@ -244,12 +255,7 @@ TestStore::TestStore(StoreKind kind) {
 }
 
 void TestStore::set_feature_level(uint32_t level) {
-  raft::Configuration configuration;
-  configuration.level = level;
-  auto writer = store_->new_writer();
-  storage::Transaction& transaction = writer->begin();
-  transaction.set_configuration(configuration);
-  CHECK(transaction.commit());
+  testing::set_feature_level(*store_, level);
 }
 
 TestStore::~TestStore() {

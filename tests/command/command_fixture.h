@@ -34,8 +34,11 @@ Words in_database(uint32_t database, const Words& args);
 // "set 3-0 k=v", "del 4-0 k".
 std::string worded(const HistoryEvent& event);
 
+void set_feature_level(storage::Store& store, uint32_t level);
+
 class CommandRunner {
  public:
+  // A store without a configuration gets the highest feature level.
   explicit CommandRunner(storage::Store& store);
 
   // The readable reply. The second form splits its line at spaces.

@@ -1,5 +1,6 @@
 // The history has the same events however commands are batched, and the same bytes however entries
 // are divided into transactions.
+#include "base/feature_level.h"
 #include "command/history_recorder.h"
 #include "command_fixture.h"
 #include "memory_store.h"
@@ -64,6 +65,7 @@ TEST(HistoryDeterminism, TransactionsDoNotShowInTheHistory) {
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     const std::vector<raft::Entry> log = random_log(seed);
     MemoryStore one_by_one;
+    set_feature_level(one_by_one, kFeatureLevelMax);
     const std::string expected = execute_in_chunks(one_by_one, log, 1);
     EXPECT_NE(CommandRunner(one_by_one).history().size(), 0U) << seed;
     for (StoreKind kind : {StoreKind::kMemory, StoreKind::kWiredTiger}) {

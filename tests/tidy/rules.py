@@ -57,6 +57,7 @@ MODULES = {
         "storage",
         "src/net",
         "src/command",
+        "src/script/commands.h",
         "src/replica/backup.h",
         "src/server/data_folder.h",
         "src/server/plain_file.h",

@@ -16,9 +16,6 @@ namespace {
 constexpr char kDuePrefix = '\0';
 constexpr size_t kTimeBytes = 8;
 constexpr size_t kNameAt = 1 + kTimeBytes + 1;
-// What nobody waits for is always due, but comes after what has a deadline: the rows of a large
-// collection must not delay the fields that expire.
-constexpr UnixMillis kAnyTime = kNeverDue - 1;
 // As a deadline, 0 would mean never.
 constexpr UnixMillis kLongAgo = 1;
 
@@ -133,6 +130,9 @@ uint64_t do_piece(Keyspace& keys, const Piece& piece, uint64_t rows_max) {
       return remove_space(keys, piece, rows_max);
     case DueWork::kRemoveRows:
       return remove_range(keys, piece, rows_max);
+    case DueWork::kRepairKeys:
+      keys.keys().repair(rows_max);
+      return rows_max;
     case DueWork::kDatabases:
       break;
   }

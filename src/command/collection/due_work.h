@@ -25,12 +25,16 @@ enum class DueWork : uint8_t {
   kRemoveSpace = 3,   // name: the number of a replaced space (databases.h), u32be
   kDatabases = 4,     // never due; progress: see Databases
   kRemoveRows = 5,    // name: the row after the last one; progress: the next row
+  kRepairKeys = 6,    // since feature level 6; see KeyStore::repair
 };
 
 // The earliest time at which keys expire or other work is due; 0: never.
 UnixMillis first_due(storage::View& view);
 
 inline constexpr UnixMillis kNeverDue = std::numeric_limits<UnixMillis>::max();
+// What nobody waits for is always due, but comes after what has a deadline: the rows of a large
+// collection must not delay the fields that expire.
+inline constexpr UnixMillis kAnyTime = kNeverDue - 1;
 
 // The beginning of the rows for this work.
 std::string due_row(UnixMillis time, DueWork work);

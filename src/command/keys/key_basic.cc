@@ -120,9 +120,11 @@ void renamenx(Keyspace& keys, Args args, ReplyWriter& reply) {
 
 // Older versions refuse another database when they execute the command.
 uint32_t copy_level(Args args) {
-  const bool names_database = std::ranges::any_of(
-      args.subspan(3), [](std::string_view option) { return is_word(option, "db"); });
-  return names_database ? kDataTypes : 0;
+  for (size_t i = 3; i + 1 < args.size(); ++i) {
+    const int64_t database = is_word(args[i], "db") ? parse_integer(args[i + 1]).value_or(0) : 0;
+    if (database > 0 && database < int64_t{kDatabases}) return kDataTypes;
+  }
+  return 0;
 }
 
 bool check_copy(Args args, ReplyWriter& reply) {

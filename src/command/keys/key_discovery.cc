@@ -123,10 +123,11 @@ void walk_prefix(Keyspace& keys, std::string_view prefix, std::string_view start
     return keys.keys().for_each(keys.database(), prefix, visit);
   const std::string stored_prefix(keys.keys().stored_name(qualify(keys.database(), prefix)));
   const std::string stored_start(keys.keys().stored_name(qualify(keys.database(), start)));
-  keys.view().for_each_from(
-      stored_start, [&](std::string_view name, const storage::Record& record) {
-        return name.starts_with(stored_prefix) && visit(shown_key(name), record);
-      });
+  keys.view().for_each_from(stored_start,
+                            [&](std::string_view name, const storage::Record& record) {
+                              return name.starts_with(stored_prefix) &&
+                                     visit(keys.keys().databases().split(name).key, record);
+                            });
 }
 
 void fetchall(Keyspace& keys, Args args, ReplyWriter& reply) {

@@ -55,7 +55,7 @@ std::string monitor_line(uint64_t wall_us, uint32_t database, std::string_view a
       fmt::format("+{}.{:06} [{} {}]", wall_us / 1'000'000, wall_us % 1'000'000, database, address);
   for (std::string_view arg : args) {
     line.push_back(' ');
-    resp::append_quoted(line, command::shown_key(arg));
+    resp::append_quoted(line, arg);
   }
   line.append("\r\n");
   return line;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "command/databases.h"
 
 namespace kvorum::server {
 
@@ -29,6 +30,18 @@ struct HistoryScan::Slice {
   const Take& take;
   bool ended = false;  // no further events are wanted
   bool cut = false;    // the rest is left for a newer view
+  std::optional<command::Databases> databases = {};
+
+  // Passes an event on with its key qualified, which the rows of earlier versions do not do.
+  bool pass(const command::HistoryEvent& event) {
+    if (!command::is_qualified(event.key)) return take(event);
+    if (!databases) databases = command::Databases::read(view);
+    if (!databases->is_plain_event(event.id, event.key)) return take(event);
+    const std::string key = command::qualify(0, event.key);
+    command::HistoryEvent qualified = event;
+    qualified.key = key;
+    return take(qualified);
+  }
 
   // Whether the next row may be read. Not if the budget is used up, or if the view is no longer
   // consistent and may lack rows.
@@ -98,7 +111,7 @@ HistoryScan::Stop HistoryScan::advance_forward(Slice& slice) {
 bool HistoryScan::take_row(Slice& slice, EventId first, std::string_view row) {
   return for_each_event(first, row, [&, seen = position_](const command::HistoryEvent& event) {
     if (event.id <= seen) return true;
-    if (event.id > through_ || !slice.take(event)) return false;
+    if (event.id > through_ || !slice.pass(event)) return false;
     position_ = event.id;
     return true;
   });
@@ -123,7 +136,8 @@ bool HistoryScan::take_row_back(Slice& slice, EventId first, std::string_view ro
     return true;
   });
   position_ = first;
-  return std::all_of(reversed_.rbegin(), reversed_.rend(), std::ref(slice.take));
+  return std::all_of(reversed_.rbegin(), reversed_.rend(),
+                     [&slice](const command::HistoryEvent& event) { return slice.pass(event); });
 }
 
 }  // namespace kvorum::server

@@ -151,7 +151,7 @@ void Tracking::changed(std::string_view key, EventId id, uint64_t writer, const 
 }
 
 void Tracking::note_for_prefixes(std::string_view key, uint64_t writer) {
-  groups_.for_each_prefix_of(key, [&](Group& group) {
+  groups_.for_each_prefix_of(command::shown_key(key), [&](Group& group) {
     if (group.changed.empty()) touched_.push_back(&group);
     group.changed.insert_or_assign(std::string(key), writer);
   });

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/splitmix64.h"
+#include "command/key_store.h"
 #include "command/table.h"
 #include "net/connection.h"
 #include "resp/reply_writer.h"
@@ -118,7 +119,7 @@ ClientTracking::News ClientTracking::news_of(Session& session, std::string_view 
   if (last_change_of(view.applied_state().revision) < passed_) return News::kUntold;
   // SWAPDB and FLUSHDB change what a name stands for, but no headers.
   if (reader_.databases().moved()) return News::kUntold;
-  const std::optional<storage::KeyHeader> header = view.header(key);
+  const std::optional<storage::KeyHeader> header = command::KeyStore(view, nullptr).header(key);
   return header && header->modified <= seen ? News::kNone : News::kUntold;
 }
 

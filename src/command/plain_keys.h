@@ -1,0 +1,26 @@
+// Plain keys: keys as their clients sent them. Versions without databases log and execute no
+// others, so below feature level 4 the log contains plain keys. These functions translate at the
+// edges of the log, and everything else sees qualified keys (database.h) at any level.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <string>
+
+#include "command/batch.h"
+#include "command/table.h"
+
+namespace kvorum::command {
+
+// Returns a batch of commands and transactions in the form that all members at `level` understand.
+// It has no identity yet, and its keys are qualified.
+std::string batch_for_level(const CommandTable& table, std::string data, uint32_t level);
+
+// Whether the keys of a batch are plain if it is executed at this level. It may have been built at
+// a lower one.
+bool has_plain_keys(const BatchReader& batch, uint32_t level);
+
+// Qualifies the plain keys of an item. They then point into `keys`, which is emptied first.
+void qualify_keys(const CommandTable& table, BatchItem& item, std::deque<std::string>& keys);
+
+}  // namespace kvorum::command
