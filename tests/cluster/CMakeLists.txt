@@ -23,6 +23,7 @@ kvorum_process_test(cluster.kill9 SCRIPT kill9_test.py TIMEOUT 600 ENVIRONMENT $
   LABELS cluster)
 if(NOT KVORUM_SANITIZE MATCHES thread)  # old formats are read before threads start
   kvorum_process_test(cluster.upgrade SCRIPT upgrade_test.py TIMEOUT 120 LABELS cluster)
+  kvorum_process_test(cluster.releases SCRIPT releases/releases_test.py TIMEOUT 300 LABELS cluster)
 endif()
 kvorum_process_test(cluster.copies SCRIPT copies_test.py TIMEOUT 300 LABELS cluster)
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py TIMEOUT 300 LABELS cluster)

@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+"""Stores what a release writes, for releases_test.py. Run it once for each release:
+
+    KVORUM_BINARY=<the release's kvorum> tests/cluster/releases/make_folders.py <its commit>
+
+The archive <commit>.tar.xz has these folders, and next to each a JSON file with its content as the
+release reported it:
+
+    kept      a killed node with every write of writes.py in its checkpoint, and again in its log
+    flushed   the same with a large FLUSHALL at the beginning of the log
+    backup    what RAFT BACKUP wrote at the checkpoint
+"""
+
+import json
+import pathlib
+import sys
+import tarfile
+import tempfile
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parents[1] / "clients"))
+import harness  # noqa: E402
+import writes  # noqa: E402
+from content import OPTIONS, content  # noqa: E402
+
+NOT_LOGGED = {"migrate"}  # it logs a DEL
+
+
+class Recorder(harness.Client):
+    """Remembers which commands it has sent."""
+
+    def __init__(self, port):
+        super().__init__(port)
+        self.sent = set()
+
+    def call(self, *arguments):
+        self.sent |= {"|".join(map(str, arguments[:words])).lower() for words in (1, 2)}
+        return super().call(*arguments)
+
+
+def status(client, name):
+    flat = client.call("RAFT", "STATUS")
+    return int(dict(zip(flat[::2], flat[1::2])).get(name.encode(), 0))
+
+
+def write_commands(client):
+    rows = [row for command in client.call("COMMAND") for row in (command, *command[9])]
+    return {row[0].decode() for row in rows if "write" in row[2]}
+
+
+def describe(client, level, path):
+    path.write_text(json.dumps({"level": level, "content": content(client, level)}))
+
+
+def make(out, name):
+    options = [*OPTIONS, "--storage.checkpoint-interval-s", "3600"]
+    with harness.running("kvorum", *options) as server, Recorder(server.port) as client:
+        level = status(client, "feature_level")
+        writes.everything(client, "old_", level)
+        backup = server.folder / "data-backups/backup"
+        client.call("RAFT", "BACKUP", backup)
+        checkpoint = status(client, "snapshot_index")
+        if name == "kept":
+            describe(client, level, out / "backup.json")
+            backup.rename(out / "backup")
+        client.sent.clear()
+        if name == "flushed":
+            writes.flush(client)
+        writes.everything(client, "new_", level)
+        if name == "flushed":
+            missing = write_commands(client) - client.sent - NOT_LOGGED
+            assert not missing, f"add these to writes.py: {sorted(missing)}"
+        describe(client, level, out / f"{name}.json")
+        assert status(client, "snapshot_index") == checkpoint, "the log's tail was checkpointed"
+        server.kill()
+        server.ended = True
+        (server.folder / "data").rename(out / name)
+
+
+def stored(member):
+    member.uid = member.gid = member.mtime = 0
+    member.uname = member.gname = ""
+    return None if pathlib.PurePath(member.name).name in ("reserve", "LOCK") else member
+
+
+def main(commit):
+    with tempfile.TemporaryDirectory() as folder:
+        out = pathlib.Path(folder)
+        for name in ("kept", "flushed"):
+            make(out, name)
+        with tarfile.open(HERE / f"{commit}.tar.xz", "w:xz") as archive:
+            for path in sorted(out.iterdir()):
+                archive.add(path, path.name, filter=stored)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1]) if len(sys.argv) == 2 else sys.exit(__doc__)

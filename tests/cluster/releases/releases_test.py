@@ -1,0 +1,123 @@
+#!/usr/bin/env python3
+"""What each release has stored opens whole, and its log replays with the same results: before the
+feature level rises, after it, and on a member that gets it in a snapshot. make_folders.py describes
+the archives."""
+
+import json
+import pathlib
+import subprocess
+import sys
+import tarfile
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent), str(HERE.parents[1] / "clients")]
+import harness  # noqa: E402
+import writes  # noqa: E402
+from content import OPTIONS, content  # noqa: E402
+from nodes import Cluster  # noqa: E402
+from upgrade_test import HOLD, LEVEL, status_of, wait_level  # noqa: E402
+
+RELEASES = ["b9e1e32", "86fee3a"]
+
+
+def unpack(release, name, folder):
+    """Returns the release's feature level, and the content that it reported."""
+    with tarfile.open(HERE / f"{release}.tar.xz") as archive:
+        archive.extractall(folder, [each for each in archive if each.name.startswith(name)])
+    described = json.loads((folder / f"{name}.json").read_text())
+    return described["level"], described["content"]
+
+
+def raise_level(client):
+    client.call("CONFIG", "SET", "raft.hold_feature_level", "no")
+    wait_level(client, LEVEL)
+
+
+class Releases(unittest.TestCase):
+    def new_server(self):
+        server = harness.Server("kvorum", [*OPTIONS, *HOLD])
+        self.addCleanup(server.close)
+        return server
+
+    def check(self, client, level, expected):
+        found = content(client, level)
+        self.assertEqual(found.keys(), expected.keys())
+        for part, value in expected.items():
+            # unittest would take minutes to show how large values differ.
+            self.assertTrue(found[part] == value, f"{part}: {difference(found[part], value)}")
+
+    def check_upgrade(self, server, level, expected):
+        with server.start().client() as client:
+            self.check(client, level, expected)
+            self.assertEqual(int(status_of(client)["feature_level"]), level)
+            raise_level(client)
+            self.check(client, level, expected)
+            client.call("SELECT", 1)
+            client.call("SET", "key", "in another database")
+            client.call("SELECT", 0)
+            self.assertEqual(client.call("DBSIZE"), expected["database 0"]["size"])
+            client.call("FLUSHALL")
+            self.assertEqual(client.call("EXISTS", *writes.MARKED, "old_s", "new_s"), 0)
+            self.assertEqual(client.call("DBSIZE"), 0)
+
+    def test_a_killed_node_has_what_it_had(self):
+        for release in RELEASES:
+            for name in ("kept", "flushed"):
+                with self.subTest(release=release, folder=name):
+                    server = self.new_server()
+                    level, expected = unpack(release, name, server.folder)
+                    (server.folder / name).rename(server.folder / "data")
+                    self.check_upgrade(server, level, expected)
+
+    def test_a_backup_has_what_the_node_had(self):
+        for release in RELEASES:
+            with self.subTest(release=release):
+                server = self.new_server()
+                level, expected = unpack(release, "backup", server.folder)
+                backup, data = server.folder / "backup", server.folder / "data"
+                restore = [harness.binary(), "restore", backup, "--data-dir", data]
+                subprocess.run(restore, check=True, capture_output=True)
+                for number in range(16):  # a restored cluster begins a new history
+                    expected.get(f"database {number}", {})["history"] = []
+                self.check_upgrade(server, level, expected)
+
+    def test_members_agree_on_keys_that_look_qualified(self):
+        with Cluster(0, [*OPTIONS, *HOLD], proxied=False) as cluster:
+            first = cluster.add_node()
+            unpack("b9e1e32", "kept", first.folder)
+            (first.folder / "kept").rename(first.folder / "data")
+            first.start()
+            cluster.join()
+            cluster.join()
+            cluster.wait_voters(3)
+            with cluster.nodes[1].client() as client:
+                before = client.call("MGET", *writes.MARKED)
+                for key in writes.MARKED:
+                    writes.transaction(client, key, ("APPEND", key, "!"))
+            for node in cluster.nodes:
+                node.call("CONFIG", "SET", "raft.hold_feature_level", "no")
+            for node in cluster.nodes:
+                with node.client() as client:
+                    wait_level(client, LEVEL)
+                    after = client.call("MGET", *writes.MARKED)
+                    self.assertEqual(after, [value + b"!" for value in before])
+            self.assertEqual(cluster.differences(), [])
+
+
+def difference(found, expected):
+    """The first place at which two values differ."""
+    if isinstance(found, dict) and isinstance(expected, dict):
+        for name in {**found, **expected}:
+            if found.get(name) != expected.get(name):
+                return f"{name!r}: {difference(found.get(name), expected.get(name))}"
+    if isinstance(found, list) and isinstance(expected, list):
+        for at, (one, other) in enumerate(zip(found, expected)):
+            if one != other:
+                return f"{at}: {difference(one, other)}"
+        return f"{len(found)} elements instead of {len(expected)}"
+    return f"{found!r:.200} instead of {expected!r:.200}"
+
+
+if __name__ == "__main__":
+    sys.exit(unittest.main(verbosity=2))
