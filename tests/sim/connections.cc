@@ -88,7 +88,7 @@ void Connections::read_under_lease() {
   session.consistency = Consistency::kLease;
   session.input.command_end = 1;
   const Read read = simulation_.reads().draw(node_);
-  if (may_read(session)) simulation_.reads().run(node_, session, reader_, read);
+  if (may_read(session)) simulation_.reads().run(node_, session, reader_, users_, read);
   reader_.finish_turn();
 }
 
@@ -156,7 +156,7 @@ bool Connections::run(Connection& connection, Request& request) {
     }
     simulation_.reads().refused(node_, request.read, session.read_point.refusal);
   } else if (server::staleness(session, node_.state(), clock_).empty()) {
-    simulation_.reads().run(node_, session, reader_, request.read);
+    simulation_.reads().run(node_, session, reader_, users_, request.read);
   }
   check_time(request);
   return true;
@@ -189,6 +189,9 @@ bool Connections::run_write(Connection& connection, Request& request) {
   const server::WriteTarget target{session.slot, session.id, false, commands.size() > 1, nullptr};
   connection.writes.push_back(request);
   ++session.writes_in_flight;
+  if (request.write->task && simulation_.mutation() != Mutation::kUnrestrictedScripts) {
+    writes_.restrict_scripts(request.write->task->permissions);
+  }
   if (commands.size() > 1) {
     writes_.add_transaction(target, session.protocol, {}, commands, {});
   } else {

@@ -100,6 +100,7 @@ class Connections final : public server::PendingReadsHost {
   server::PendingReads pending_reads_;
   server::WriteBatcher writes_;
   server::LocalReader reader_;
+  KnownUsers users_;
   std::vector<std::unique_ptr<Connection>> connections_;
   std::vector<std::function<void()>> inbox_;
   bool turn_scheduled_ = false;

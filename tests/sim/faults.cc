@@ -35,6 +35,7 @@ void Faults::disturb() {
       return change_membership();
     case 5:
       if (world_.one_in(8)) return crash_all();
+      if (simulation_.hazards().changed_timeouts && world_.one_in(4)) return shorten_timeouts();
       return world_.chance(50) ? lose_leader_slowly() : doubt_lease();
     default:
       return simulation_.network().mend_all();
@@ -179,6 +180,21 @@ void Faults::doubt_leader() {
     node->pause(80 * kMillisecond + world_.random(300 * kMillisecond));
   }
   read_for(*node, 500 * kMillisecond);
+}
+
+// While a leader pauses, the others restart with shorter timeouts than its lease rests on.
+void Faults::shorten_timeouts() {
+  simulation_.network().mend_all();
+  world_.after(40 * kMillisecond, [this] {
+    Node* leader = simulation_.leader();
+    if (leader == nullptr || !simulation_.faulty()) return;
+    leader->pause(150 * kMillisecond + world_.random(150 * kMillisecond));
+    short_timeouts_until_ = world_.now() + 50 * kMillisecond;
+    for (Node* other : simulation_.running_nodes()) {
+      if (other != leader) other->crash_and_restart(world_.random(5 * kMillisecond));
+    }
+    read_for(*leader, 400 * kMillisecond);
+  });
 }
 
 void Faults::read_for(Node& node, Time left) {

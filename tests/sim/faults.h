@@ -14,6 +14,8 @@ class Faults {
   explicit Faults(Simulation& simulation);
   // Schedules faults until their time ends.
   void schedule();
+  // True if a node that starts now gets the shortest election timeout.
+  bool shortens_timeouts() const { return world_.now() < short_timeouts_until_; }
 
  private:
   void disturb();
@@ -26,6 +28,7 @@ class Faults {
   void lose_leader_slowly();
   void doubt_lease();
   void doubt_leader();
+  void shorten_timeouts();
   raft::NodeId most_patient_voter();
   void read_for(Node& node, Time left);
   void crash_all();
@@ -33,6 +36,7 @@ class Faults {
 
   Simulation& simulation_;
   World& world_;
+  Time short_timeouts_until_ = 0;
   const bool wipes_;
   const bool moves_;
 };

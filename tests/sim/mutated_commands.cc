@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "command/acl/stored_users.h"
 #include "command/batch.h"
 #include "command/collection/due_work.h"
 #include "command/collection/stored.h"
@@ -22,6 +23,7 @@ namespace {
 using Run = void (*)(Keyspace&, Args, ReplyWriter&);
 
 const CommandSpec& original(std::string_view name) {
+  if (name == "users") return command::acl::stored_user_commands().front();
   return *command::testing::test_table().find_name(name);
 }
 void run_original(std::string_view name, Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -73,6 +75,34 @@ void eval_without_rollback(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!error.empty()) reply.error(error);
 }
 
+void change_user_without_reset(Keyspace& keys, Args args, ReplyWriter& reply) {
+  std::vector<std::string_view> words(args.begin(), args.end());
+  std::erase(words, "reset");
+  run_original("users", keys, words, reply);
+}
+
+// RENEW <key> <value> <milliseconds>
+void renew_for_a_moment(Keyspace& keys, Args args, ReplyWriter& reply) {
+  const std::string_view words[] = {args[0], args[1], args[2], "1"};
+  run_original("renew", keys, words, reply);
+}
+
+void renew_any_value(Keyspace& keys, Args args, ReplyWriter& reply) {
+  const std::optional<storage::Record> record = keys.find(args[1]);
+  const std::string value(record ? record->value : args[2]);
+  const std::string_view words[] = {args[0], args[1], value, args[3]};
+  run_original("renew", keys, words, reply);
+}
+
+void fetch_with_first_id(Keyspace& keys, Args args, ReplyWriter& reply) {
+  std::string bytes;
+  ReplyWriter right(bytes, reply.protocol());
+  std::get<command::Read>(original("fetch").handler).run(keys, args, right);
+  reply.array(2);
+  reply.bulk("0-0");
+  reply.raw(std::string_view(bytes).substr(bytes.find('*', 1)));
+}
+
 struct MutatedRow {
   Mutation mutation;
   CommandSpec row;
@@ -80,7 +110,8 @@ struct MutatedRow {
 
 MutatedRow mutated_row(Mutation mutation, std::string_view name, Run run) {
   MutatedRow mutated{mutation, original(name)};
-  std::get<command::Write>(mutated.row.handler).run = run;
+  if (auto* read = std::get_if<command::Read>(&mutated.row.handler)) read->run = run;
+  if (auto* write = std::get_if<command::Write>(&mutated.row.handler)) write->run = run;
   return mutated;
 }
 
@@ -92,6 +123,10 @@ void add_commands(command::CommandTable& table, Mutation mutation) {
       mutated_row(Mutation::kRemoveRenamedRows, "rename", rename_and_remove_rows),
       mutated_row(Mutation::kForgetPending, "xreadgroup", read_without_pending),
       mutated_row(Mutation::kForgetFieldDeadlines, "hsetex", set_for_ever),
+      mutated_row(Mutation::kKeepOldRules, "users", change_user_without_reset),
+      mutated_row(Mutation::kRenewNothing, "renew", renew_for_a_moment),
+      mutated_row(Mutation::kRenewForAnyone, "renew", renew_any_value),
+      mutated_row(Mutation::kFetchFirstId, "fetch", fetch_with_first_id),
       mutated_row(Mutation::kSeedScriptsLocally, "eval", eval_with_local_seed),
       mutated_row(Mutation::kKeepStoppedScript, "eval", eval_without_rollback)};
   const auto add = [&](const CommandSpec& row) {
@@ -105,6 +140,7 @@ void add_commands(command::CommandTable& table, Mutation mutation) {
     add(*row);
     for (const CommandSpec* subcommand : all.subcommands(*row)) add(*subcommand);
   }
+  add(original("users"));
 }
 
 void do_due_work_alone(storage::Store& store, UnixMillis now) {

@@ -43,6 +43,13 @@ enum class Mutation : uint8_t {
   kForgetFieldDeadlines,  // HSETEX sets fields that do not expire
   kSeedScriptsLocally,    // a script gets other random numbers on the node that has its client
   kKeepStoppedScript,     // the writes of a script that was stopped are not rolled back
+  kForgetPromise,         // after a restart, a voter only defends its leader for its new timeout
+  kKeepOldRules,          // a change of a user adds its rules, but removes none
+  kMissUsersOfSnapshot,   // clients keep the users that they knew before a snapshot
+  kUnrestrictedScripts,   // a user's permissions do not travel with its script
+  kRenewNothing,          // RENEW reports success, but leaves the deadline
+  kRenewForAnyone,        // RENEW does not compare the value
+  kFetchFirstId,          // FETCH tells clients to watch from before what it returns
 };
 
 struct MutationName {
@@ -92,6 +99,15 @@ inline constexpr std::array kMutations = {
     MutationName{.mutation = Mutation::kKeepStoppedScript,
                  .name = "keep_stopped_script",
                  .needs_scripts = true},
+    MutationName{Mutation::kForgetPromise, "forget_promise"},
+    MutationName{Mutation::kKeepOldRules, "keep_old_rules"},
+    MutationName{Mutation::kMissUsersOfSnapshot, "miss_users_of_snapshot"},
+    MutationName{.mutation = Mutation::kUnrestrictedScripts,
+                 .name = "unrestricted_scripts",
+                 .needs_scripts = true},
+    MutationName{Mutation::kRenewNothing, "renew_nothing"},
+    MutationName{Mutation::kRenewForAnyone, "renew_for_anyone"},
+    MutationName{Mutation::kFetchFirstId, "fetch_first_id"},
 };
 
 }  // namespace kvorum::sim

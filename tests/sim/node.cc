@@ -171,6 +171,8 @@ void Node::open_stages() {
   raft::Recovered recovered{recovery.hard_state,
                             {applied.applied, applied.stamp, *applied.configuration},
                             std::move(recovery.entries)};
+  recovered.defends_ms = promise_.begin_run(options_.core, clock_.monotonic());
+  if (simulation_.mutation() == Mutation::kForgetPromise) recovered.defends_ms = 0;
   replica::NodeState& state = stages->state;
   state.checkpoint_index.store(applied.applied.index.value());
   state.key_count.store(applied.key_count);
@@ -407,6 +409,7 @@ void Node::fall() {
   ++incarnation_;
   disk_.set_hook({});
   stages_.reset();
+  promise_.end_run(clock_.monotonic());
   crash_pending_ = false;
   changes_open_ = 0;
   routers_.clear();

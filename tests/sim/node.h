@@ -18,6 +18,7 @@
 #include "replica/raft_stage.h"
 #include "replica/snapshotter.h"
 #include "tests/sim/disk.h"
+#include "tests/sim/promise.h"
 #include "tests/sim/sim_store.h"
 #include "tests/sim/world.h"
 
@@ -203,6 +204,7 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   NodeClock clock_;
   Disk disk_;
   Image durable_;
+  Promise promise_;
   std::array<StepWaker, kKinds> wakers_;
   std::array<Turn, kKinds> turns_{};
   std::array<Time, kKinds> delays_{};

@@ -34,7 +34,8 @@ void Reads::refused(const Node& node, const Read& read, std::string_view error) 
     world_.violated("a read at n{} fails without a fault: {}", node.id(), error);
 }
 
-void Reads::run(Node& node, const Session& session, server::LocalReader& reader, const Read& read) {
+void Reads::run(Node& node, const Session& session, server::LocalReader& reader, KnownUsers& users,
+                const Read& read) {
   ++served_;
   storage::View& view = reader.view();
   const raft::Index index = view.applied_state().applied.index;
@@ -53,6 +54,12 @@ void Reads::run(Node& node, const Session& session, server::LocalReader& reader,
                     counter, index,
                     session.consistency == Consistency::kLease ? "LEASE" : "LINEARIZABLE",
                     read.counter_floor, read.floor);
+  }
+  Writes& writes = simulation_.writes();
+  if (world_.one_in(4)) {
+    const command::acl::StoredUsers& known = users.refresh(node, view, simulation_.mutation());
+    writes.accounts().check_login(node.id(), known, read.asked);
+    writes.registrations().check_read(simulation_.table(), view, read.asked);
   }
   check_lifetime(node, reader, read);
 }

@@ -30,7 +30,7 @@ class Reads {
   Read draw(const Node& node);
   // Executes a read for `session`, which must be allowed to read now, and checks the result.
   void run(Node& node, const server::Session& session, server::LocalReader& reader,
-           const Read& read);
+           KnownUsers& users, const Read& read);
   void refused(const Node& node, const Read& read, std::string_view error);
   // From now on, every read at a member must succeed.
   void expect_success() { calm_ = true; }

@@ -48,6 +48,8 @@ class SimStore final : public storage::Store {
   // Adds a key or the row of an element that no log entry has written.
   void spoil(bool element);
   bool spoiled();
+  // How many snapshots it has installed.
+  uint64_t replacements() const { return replacements_; }
 
   // A hash of everything that nodes must agree on, except the configuration.
   uint64_t hash();

@@ -90,11 +90,12 @@ void Simulation::choose_options() {
 MemberOptions Simulation::draw_member_options(NodeId id) {
   MemberOptions options = member_options_;
   if (!unequal_) return options;
-  // A shorter timeout after a restart would break the voter's promise to its leader.
   const uint64_t choice =
       options_.hazards.changed_timeouts ? world_.random() : world_.seed() + 5 * id.value();
   const uint64_t tick_ms = kTicksMs[choice % kTicksMs.size()];
-  const uint64_t election_ms = kElectionTimeoutsMs[choice / 4 % kElectionTimeoutsMs.size()];
+  const uint64_t election_ms =
+      kElectionTimeoutsMs[faults_->shortens_timeouts() ? 0
+                                                       : choice / 4 % kElectionTimeoutsMs.size()];
   options.stage.tick = std::chrono::milliseconds(tick_ms);
   options.core.tick_ms = static_cast<uint32_t>(tick_ms);
   options.core.disk_stall_ticks = options.core.disk_stall_ticks * 10 / options.core.tick_ms;

@@ -37,8 +37,8 @@ struct Hazards {
   bool moves = true;         // members restart at new or swapped addresses
   bool wrong_states = true;  // the state of a member becomes wrong
   bool scripts = true;       // clients run scripts, and some exceed their limits
-  // A member restarts with another election timeout. Off until nodes remember their promises.
-  bool changed_timeouts = false;
+  // A member restarts with another election timeout.
+  bool changed_timeouts = true;
 };
 
 struct SimulationOptions {

@@ -19,8 +19,9 @@ enum class Fate : uint8_t { kOpen, kAcknowledged, kRefused };
 
 // A write of a workload. If its outcome remains unknown, neither function is called.
 struct Task {
-  std::vector<Words> commands;  // several are a transaction
-  bool may_fail = false;        // with an error of the command
+  std::vector<Words> commands;   // several are a transaction
+  bool may_fail = false;         // with an error of the command
+  std::string permissions = {};  // of a restricted user, for its scripts
   std::function<void(const Words& reply)> answered = [](const Words&) {};
   std::function<void()> refused = [] {};
 };

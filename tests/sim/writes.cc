@@ -65,7 +65,9 @@ Writes::Writes(Simulation& simulation)
     : simulation_(simulation),
       world_(simulation.world()),
       lifetimes_(world_, simulation.drift_ppm()),
-      scripts_(world_) {
+      scripts_(world_),
+      accounts_(world_, simulation.table(), simulation.hazards().scripts),
+      registrations_(world_) {
   workloads_.push_back(std::make_unique<RandomWrites>(world_));
   workloads_.push_back(std::make_unique<Queues>(world_));
   workloads_.push_back(std::make_unique<Members>(world_));
@@ -79,6 +81,12 @@ Write Writes::draw(const Node& node) {
   if (simulation_.hazards().scripts && world_.one_in(10)) {
     write.kind = Kind::kTask;
     write.task = std::make_shared<const Task>(scripts_.draw(node.id()));
+    return write;
+  }
+  if (world_.one_in(10)) {
+    write.kind = Kind::kTask;
+    write.task =
+        std::make_shared<const Task>(world_.one_in(3) ? accounts_.draw() : registrations_.draw());
     return write;
   }
   if (world_.chance(50)) {
@@ -275,6 +283,9 @@ void Writes::check_final_state(Node& node) {
   const auto ask = [&](const Words& command) { return answer(simulation_.table(), view, command); };
   for (const auto& workload : workloads_) workload->check_final_state(ask);
   scripts_.check_final_state(ask);
+  registrations_.check_final_state(ask);
+  accounts_.check_final_state(ask);
+  accounts_.check_all(node.id(), command::acl::read_users(view));
   reader->end();
 }
 

@@ -14,7 +14,9 @@
 #include <vector>
 
 #include "raft/types.h"
+#include "tests/sim/accounts.h"
 #include "tests/sim/lifetimes.h"
+#include "tests/sim/registrations.h"
 #include "tests/sim/scripts.h"
 #include "tests/sim/workload.h"
 #include "tests/sim/world.h"
@@ -72,6 +74,8 @@ class Writes {
   uint64_t counter_floor(size_t number) const { return counters_[number].floor(); }
   Lifetimes& lifetimes() { return lifetimes_; }
   Scripts& scripts() { return scripts_; }
+  Accounts& accounts() { return accounts_; }
+  Registrations& registrations() { return registrations_; }
   // For a mutation: treats the writes of an entry as executed.
   void believe_done(std::string_view batch);
   // Checks the final state of `node` against all answers.
@@ -106,6 +110,8 @@ class Writes {
   World& world_;
   Lifetimes lifetimes_;
   Scripts scripts_;
+  Accounts accounts_;
+  Registrations registrations_;
   bool calm_ = false;
   uint64_t last_token_ = 0;
   std::array<Counter, kCounters> counters_;
