@@ -76,12 +76,16 @@ class Flags {
     refuse_extras(errors);
   }
 
-  void apply(Config& config, Errors& errors) const {
+  void apply(Config& config, Errors& errors, Errors& warnings) const {
     for (const auto& [option, flag] : flags_) {
       if (flag->count() == 0) continue;
       const CLI::results_t& given = flag->results();
       const std::string text =
           option->value.is_list ? fmt::format("{}", fmt::join(given, " ")) : given.back();
+      if (option->value.is_secret && text.empty() && !option->value.config_text(config).empty()) {
+        warnings.push_back(fmt::format("--{} is empty, and removes the secret that was configured",
+                                       option->long_flag()));
+      }
       if (MaybeError wrong = option->value.parse(config, text)) {
         errors.push_back(fmt::format("--{} must be {}, but is '{}'", option->long_flag(),
                                      wrong->expected, text));
@@ -120,9 +124,13 @@ class Flags {
 
   // The argument after an unknown flag is assumed to be its value and not reported separately.
   void refuse_extras(Errors& errors) const {
+    const bool has_secret = std::ranges::any_of(
+        flags_, [](const auto& each) { return each.first->value.is_secret && *each.second; });
     bool behind_unknown = false;
     for (const std::string& extra : app_.remaining()) {
-      if (extra.starts_with("-")) {
+      if (has_secret && !behind_unknown && !extra.starts_with("--")) {
+        errors.emplace_back("unexpected argument; put a secret with spaces between single quotes");
+      } else if (extra.starts_with("-")) {
         errors.push_back(fmt::format("unknown flag '{}'{}", extra, suggestion(extra, all_names())));
         behind_unknown = true;
       } else if (!behind_unknown) {
@@ -144,12 +152,17 @@ class Flags {
   bool help_ = false;
 };
 
+std::string as_lines(const Errors& errors) {
+  std::string lines;
+  for (const std::string& error : errors) lines += fmt::format("{}: {}\n", kProgram, error);
+  return lines;
+}
+
 Startup stop(int exit_code, std::string output, const Errors& errors = {}) {
   Startup startup;
   startup.exit_code = exit_code;
   startup.output = std::move(output);
-  for (const std::string& error : errors)
-    startup.errors += fmt::format("{}: {}\n", kProgram, error);
+  startup.errors = as_lines(errors);
   return startup;
 }
 
@@ -174,22 +187,25 @@ Startup start_up(int argc, const char* const* argv, std::string_view version,
   }
 
   Startup startup;
+  Errors warnings;
   if (!flags.file().empty()) {
     std::error_code ignored;
     startup.file = std::filesystem::absolute(flags.file(), ignored).string();
     auto loaded = load_file(flags.file());
     if (loaded) {
       startup.config = std::move(loaded->config);
+      warnings = std::move(loaded->warnings);
     } else {
       append(errors, loaded.error());
     }
   }
   read_secrets(startup.config, errors);
-  flags.apply(startup.config, errors);
+  flags.apply(startup.config, errors, warnings);
   if (errors.empty()) append(errors, validate(startup.config));
   if (!errors.empty()) return stop(kConfigError, "", errors);
-  if (flags.print()) return stop(0, yaml_document(startup.config));
-  if (flags.check()) return stop(0, "ok\n");
+  if (flags.print()) return stop(0, yaml_document(startup.config), warnings);
+  if (flags.check()) return stop(0, "ok\n", warnings);
+  startup.errors = as_lines(warnings);
   startup.run = true;
   return startup;
 }

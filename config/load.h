@@ -23,6 +23,7 @@ struct FileEntry {
 struct FileConfig {
   Config config;                   // has the defaults for options that are not in the file
   std::vector<FileEntry> entries;  // in the order of the file
+  Errors warnings;
 };
 
 // `file_name` is used in messages: "kvorum.yaml:3: unknown option 'server.prot'; did you mean …".

@@ -196,11 +196,12 @@ void add_consensus(Rows& rows) {
 }
 
 void add_storage(Rows& rows) {
-  rows.push_back({"storage.cache_bytes", "storage.cache_bytes", "", kAtStart,
-                  bytes(FIELD(storage.cache_bytes), 0, 10 * kTiB),
-                  "Memory for cached data; there may be far more on disk. At least 4 times "
-                  "server.max_command_bytes and 8 times storage.max_value_bytes. 0 means half of "
-                  "the memory that the machine or its container has beyond the first GiB."});
+  rows.push_back(
+      {"storage.cache_bytes", "storage.cache_bytes", "", kAtStart,
+       bytes(FIELD(storage.cache_bytes), 0, 10 * kTiB),
+       "Memory for cached data; there may be far more on disk. At least 4 times "
+       "server.max_command_bytes and 8 times storage.max_value_bytes. 0 means half of "
+       "the memory beyond the first GiB that the machine, its container and ulimit allow."});
   rows.push_back({"storage.max_key_bytes", "storage.max_key_bytes", "", kAtStart,
                   bytes(FIELD(storage.max_key_bytes), 1, kMiB), "Maximum size of a key."});
   rows.push_back({"storage.max_value_bytes", "storage.max_value_bytes", "", kAtStart,

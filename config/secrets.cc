@@ -40,6 +40,11 @@ void read_secret(const Option& option, Config& config, std::vector<std::string>&
     if (secret.empty()) errors.push_back(fmt::format("{}: {} is empty", file_variable, file));
   }
   if (text == nullptr && file == nullptr) return;
+  // Usually the result of a misspelled or missing variable in a script or a compose file.
+  if (file == nullptr && secret.empty() && !option.value.config_text(config).empty()) {
+    errors.push_back(fmt::format("{} is empty, but the file sets {}: remove one of them", variable,
+                                 option.path));
+  }
   if (MaybeError wrong = option.value.parse(config, secret)) {
     errors.push_back(fmt::format("{} must be {}", variable, wrong->expected));
   }

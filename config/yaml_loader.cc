@@ -3,6 +3,7 @@
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <sstream>
@@ -10,6 +11,7 @@
 #include "config/load.h"
 #include "config/read_file.h"
 #include "config/text.h"
+#include "config/yaml_secret.h"
 
 namespace kvorum::config {
 
@@ -24,14 +26,33 @@ bool is_section(const std::string& path) {
                      [&](const Option& option) { return option.path.starts_with(path + "."); });
 }
 
+// The position behind the first name of a secret option in `text`; npos if there is none.
+size_t behind_secret_name(std::string_view text) {
+  size_t first = std::string_view::npos;
+  for (const Option& option : options()) {
+    if (!option.value.is_secret) continue;
+    const size_t found = text.find(option.name());
+    if (found != std::string_view::npos) first = std::min(first, found + option.name().size());
+  }
+  return first;
+}
+
+bool sets_secret(std::string_view line) {
+  const size_t end = behind_secret_name(line);
+  if (end == std::string_view::npos || line.find('#') < end) return false;
+  const size_t next = line.find_first_not_of("\"' ", end);
+  return next != std::string_view::npos && line[next] == ':';
+}
+
 // Describes a value in a message.
 std::string shown(const YAML::Node& node) {
   switch (node.Type()) {
     case YAML::NodeType::Scalar: {
       constexpr size_t kShownBytesMax = 60;
       const std::string& text = node.Scalar();
-      return "'" + (text.size() > kShownBytesMax ? text.substr(0, kShownBytesMax) + "…" : text) +
-             "'";
+      // It may be a mistyped line, such as `requirepass=…`.
+      const size_t bytes = std::min(kShownBytesMax, behind_secret_name(text));
+      return "'" + (text.size() > bytes ? text.substr(0, bytes) + "…" : text) + "'";
     }
     case YAML::NodeType::Sequence:
       return "a list";
@@ -71,11 +92,46 @@ std::optional<int> second_document(const std::string& text) {
   return start.line;
 }
 
+// The parser does not end a line there, so a comment would swallow the options that follow it.
+bool has_lone_carriage_return(std::string_view text) {
+  const auto lone = [](char byte, char next) {
+    return byte == '\r' && next != '\r' && next != '\n';
+  };
+  return std::ranges::adjacent_find(text, lone) != text.end();
+}
+
+bool is_valid_yaml(const std::string& text) {
+  try {
+    YAML::Load(text);
+    return true;
+  } catch (const YAML::Exception&) {
+    return false;
+  }
+}
+
+// The parser's message may show a part of a secret, and may be about a line far below it.
+void explain_syntax_error(const YAML::Exception& exception, const std::string& text,
+                          std::string_view file_name, Errors& errors) {
+  std::istringstream lines(text);
+  std::string line;
+  for (int number = 0; number <= exception.mark.line && std::getline(lines, line); ++number) {
+    if (!sets_secret(line)) continue;
+    const bool here = number == exception.mark.line;
+    if (!here && (line.find(" *") != std::string::npos || is_valid_yaml(line))) continue;
+    errors.push_back(
+        fmt::format("{}:{}: this line is not valid YAML; if the secret is the cause, {}", file_name,
+                    number + 1, kHowToQuote));
+    if (here) return;
+  }
+  errors.push_back(fmt::format("{}:{}: {}", file_name, exception.mark.line + 1, exception.msg));
+}
+
 // Walks one document. Recursion is limited by the depth of the paths in the table.
 class Walk {
  public:
-  Walk(std::string_view file_name, FileConfig& result, Errors& errors)
-      : file_name_(file_name), result_(result), errors_(errors) {}
+  // `text` comes from as_parser_counts().
+  Walk(std::string_view text, std::string_view file_name, FileConfig& result, Errors& errors)
+      : text_(text), file_name_(file_name), result_(result), errors_(errors) {}
 
   void section(const YAML::Node& node, const std::string& path) {
     if (node.IsNull()) return;
@@ -97,6 +153,8 @@ class Walk {
         value(*option, entry.first, entry.second);
       } else if (is_section(name)) {
         section(entry.second, name);
+      } else if (entry.second.IsNull() && sets_secret(line_up_to_end_of(entry.first))) {
+        error(entry.first, "a secret seems to be split at a comma or a colon; {}", kHowToQuote);
       } else {
         unknown(entry.first, path, name);
       }
@@ -110,8 +168,46 @@ class Walk {
                                   fmt::format(sentence, std::forward<Args>(args)...)));
   }
 
+  std::string_view line_up_to_end_of(const YAML::Node& key) const {
+    const auto position = static_cast<size_t>(key.Mark().pos);
+    const std::string_view before = text_.substr(0, position + key.Scalar().size());
+    return before.substr(before.rfind('\n') + 1);
+  }
+
+  // False after an error.
+  bool check_secret(const Option& option, const YAML::Node& key, const YAML::Node& node) {
+    if (!node.IsScalar()) {
+      error(key, "{} must be text, but YAML reads it as {}; {}", option.path, shown(node),
+            kHowToQuote);
+      return false;
+    }
+    // `server.requirepass` and `requirepass` in `server` are different names for YAML.
+    if (secrets_.emplace(&option, node.Scalar()).first->second != node.Scalar()) {
+      error(key, "'{}' is set twice", option.path);
+      return false;
+    }
+    const std::optional<Misreading> found =
+        find_misreading(text_, static_cast<size_t>(node.Mark().pos),
+                        static_cast<size_t>(key.Mark().column), node.Scalar());
+    if (!found) return true;
+    // No client has to type raft.secret, so it works if all members read it the same way.
+    const bool works =
+        found->kind == Misreading::Kind::kDoubt ||
+        (found->kind == Misreading::Kind::kControlCharacter && option.path == "raft.secret");
+    (works ? result_.warnings : errors_)
+        .push_back(fmt::format("{}:{}: {} {}; {}{}", file_name_, key.Mark().line + 1, option.path,
+                               found->why, works ? "if that is not intended, " : "", kHowToQuote));
+    return works;
+  }
+
   void value(const Option& option, const YAML::Node& key, const YAML::Node& node) {
     std::string text;
+    if (option.value.is_secret && !check_secret(option, key, node)) return;
+    if (node.IsScalar() && node.Scalar().empty() && node.Tag().starts_with('!') &&
+        node.Tag() != "!") {
+      return error(key, "{} begins with !, which YAML reads as a tag; {}", option.path,
+                   kHowToQuote);
+    }
     if (node.IsNull()) {
       error(key, "{} has no value; remove the line to use the default ({})", option.path,
             option.value.file_text(Config()));
@@ -122,7 +218,8 @@ class Walk {
       return;
     }
     if (MaybeError wrong = option.value.parse(result_.config, text)) {
-      error(key, "{} must be {}, but is {}", option.path, wrong->expected, shown(node));
+      error(key, "{} must be {}{}", option.path, wrong->expected,
+            option.value.is_secret ? "" : ", but is " + shown(node));
       return;
     }
     result_.entries.push_back({&option, key.Mark().line + 1});
@@ -167,9 +264,11 @@ class Walk {
           suggestion(name, names));
   }
 
+  const std::string_view text_;
   const std::string_view file_name_;
   FileConfig& result_;
   Errors& errors_;
+  std::map<const Option*, std::string> secrets_;
 };
 
 }  // namespace
@@ -177,9 +276,15 @@ class Walk {
 tl::expected<FileConfig, Errors> load_yaml(std::string_view text, std::string_view file_name) {
   Errors errors;
   FileConfig result;
+  const std::string counted = as_parser_counts(text);
   try {
     if (text.size() > kFileBytesMax) {
       errors.push_back(fmt::format("{}: larger than {} bytes", file_name, kFileBytesMax));
+      return tl::make_unexpected(std::move(errors));
+    }
+    if (has_lone_carriage_return(counted)) {
+      errors.push_back(
+          fmt::format("{}: a line ends with CR alone; save it with LF or CRLF", file_name));
       return tl::make_unexpected(std::move(errors));
     }
     const std::string whole(text);
@@ -187,9 +292,9 @@ tl::expected<FileConfig, Errors> load_yaml(std::string_view text, std::string_vi
       errors.push_back(fmt::format(
           "{}:{}: a second document starts here; a file must contain only one", file_name, *line));
     }
-    Walk(file_name, result, errors).section(YAML::Load(whole), "");
+    Walk(counted, file_name, result, errors).section(YAML::Load(whole), "");
   } catch (const YAML::Exception& exception) {
-    errors.push_back(fmt::format("{}:{}: {}", file_name, exception.mark.line + 1, exception.msg));
+    explain_syntax_error(exception, counted, file_name, errors);
   } catch (const std::exception& exception) {
     errors.push_back(fmt::format("{}: {}", file_name, exception.what()));
   }

@@ -173,6 +173,14 @@ class UsersFile(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stderr, r"users:2: .*\+gte")
 
+    def test_an_empty_or_split_password_is_refused_and_not_shown(self):
+        command = [harness.binary(), "--acl.file", self.path, "--data-dir", self.path.parent / "d"]
+        for rules in ("> ~*", '>"cold winter"', ">cold #winter"):
+            self.path.write_text(f"user a on {rules}\n")
+            done = subprocess.run(command, capture_output=True, text=True, timeout=60)
+            self.assertRegex(done.stderr, r"users:1: a password is empty, or")
+            self.assertEqual((done.returncode, "winter" in done.stderr), (1, False))
+
 
 if __name__ == "__main__":
     unittest.main()

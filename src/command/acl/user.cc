@@ -25,8 +25,24 @@ std::string text_of(const Selector& selector) {
   return text;
 }
 
+// The file has no quoting, so a space ends a password. The message must not show the rest.
+Status check_passwords(Args rules, const CommandTable& known) {
+  for (size_t i = 0; i < rules.size(); ++i) {
+    if (!rules[i].starts_with('>')) continue;
+    const bool split = i + 1 < rules.size() && !rules[i + 1].starts_with('(') &&
+                       !rules[i + 1].starts_with('<') && !rules[i + 1].starts_with('+') &&
+                       !changed_by({.name = "any"}, {std::string(rules[i + 1])}, &known);
+    if (rules[i].size() > 1 && !split) continue;
+    return fail(
+        "ERR a password is empty, or the word after it is no rule. Write a password with spaces as "
+        "# and its SHA-256; quotes would be part of it");
+  }
+  return ok();
+}
+
 Result<User> parse_user_line(Args words, const CommandTable& known) {
   if (words.size() < 2 || words[0] != "user") return fail("ERR a line begins with: user <name>");
+  if (Status s = check_passwords(words.subspan(2), known); !s) return tl::unexpected(s.error());
   return join_selectors(words.subspan(2)).and_then([&](const Rules& rules) {
     return changed_by({.name = std::string(words[1])}, rules, &known);
   });
