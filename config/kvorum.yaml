@@ -330,8 +330,8 @@ reads:
 
 storage:
   # Memory for cached data; there may be far more on disk. At least 4 times server.max_command_bytes
-  # and 8 times storage.max_value_bytes. 0 means half of the memory that the machine or its
-  # container has beyond the first GiB.
+  # and 8 times storage.max_value_bytes. 0 means half of the memory beyond the first GiB that the
+  # machine, its container and ulimit allow.
   #cache_bytes: 0
 
   # Maximum size of a key.

@@ -1,5 +1,6 @@
 #include "base/machine_memory.h"
 
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -61,13 +62,34 @@ uint64_t control_group_limit(const std::string& membership, const std::string& r
   return lowest;
 }
 
+uint64_t mapped_bytes_limit() {
+  uint64_t lowest = kNoLimit;
+  for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
+    rlimit limit{};
+    if (getrlimit(resource, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) continue;
+    lowest = std::min<uint64_t>(lowest, limit.rlim_cur);
+  }
+  return lowest;
+}
+
+uint64_t commit_limit(const std::string& proc) {
+  if (first_line_of(proc + "/sys/vm/overcommit_memory") != "2") return kNoLimit;
+  std::ifstream file(proc + "/meminfo");
+  uint64_t kibibytes = 0;
+  for (std::string word; file >> word;) {
+    if (word == "CommitLimit:" && file >> kibibytes) return kibibytes * 1024;
+  }
+  return kNoLimit;
+}
+
 uint64_t machine_memory_bytes() {
   const uint64_t physical =
       static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   std::ifstream file("/proc/self/cgroup");
   std::ostringstream membership;
   membership << file.rdbuf();
-  return std::min(physical, control_group_limit(membership.str(), "/sys/fs/cgroup"));
+  return std::min({physical, control_group_limit(membership.str(), "/sys/fs/cgroup"),
+                   mapped_bytes_limit(), commit_limit("/proc")});
 }
 
 }  // namespace kvorum

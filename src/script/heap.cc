@@ -1,20 +1,14 @@
 #include "script/heap.h"
 
-#include <sys/mman.h>
-
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <cerrno>
 #include <cstring>
 #include <new>
-
-#include "base/check.h"
 
 namespace kvorum::script {
 namespace {
 
-constexpr size_t kHeapAlignment = size_t{1} << 32;
 constexpr size_t kHeapBytes = size_t{1} << 30;
 constexpr size_t kHeapBytesKept = 4 << 20;
 // A free block is only used again for its own size. All blocks may take this many times the limit.
@@ -33,21 +27,6 @@ constexpr SizeClass class_of(size_t size) {
   return {16 + (shift - 5) * 4 + (quarters - 4), (quarters + 1) << shift};
 }
 
-char* reserve_aligned() {
-  const size_t bytes = kHeapAlignment + kHeapBytes;
-  void* area = mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  if (area != MAP_FAILED) {
-    const size_t before = -reinterpret_cast<uintptr_t>(area) % kHeapAlignment;
-    char* base = static_cast<char*>(area) + before;
-    if (before > 0) munmap(area, before);
-    munmap(base + kHeapBytes, kHeapAlignment - before);
-    if (mprotect(base, kHeapBytes, PROT_READ | PROT_WRITE) == 0) return base;
-  }
-  die("cannot reserve address space for scripts: {}. Remove the limit on virtual memory (ulimit "
-      "-v)",
-      std::strerror(errno));
-}
-
 }  // namespace
 
 // At the beginning of the heap, and so part of each image. Blocks are named by their offsets.
@@ -58,12 +37,8 @@ struct alignas(8) Heap::Head {
   std::array<uint32_t, class_of(kHeapBytes).number + 1> first_free{};
 };
 
-Heap::Heap() : base_(reserve_aligned()), used_bytes_max_(kHeapBytesKept) {
+Heap::Heap() : area_(kHeapBytes), base_(area_.base()), used_bytes_max_(kHeapBytesKept) {
   new (base_) Head;
-}
-
-Heap::~Heap() {
-  munmap(base_, kHeapBytes);
 }
 
 Heap::Head& Heap::head() const {
@@ -78,14 +53,22 @@ std::string Heap::image() const {
   return {base_, head().end};
 }
 
-void Heap::restore(std::string_view image, uint64_t bytes_max) {
+void Heap::restore(std::string_view image, uint64_t bytes_max, bool may_starve) {
+  may_starve_ = may_starve;
+  starved_ = false;
+  if (image.size() > area_.bytes()) area_.grow(image.size());
   std::memcpy(base_, image.data(), image.size());
   used_bytes_max_ = used_bytes() + std::min(bytes_max, kHeapBytes / kWasteMax);
 }
 
 void Heap::trim() {
-  if (head().end <= kHeapBytesKept) return;
-  madvise(base_ + kHeapBytesKept, head().end - kHeapBytesKept, MADV_DONTNEED);
+  area_.shrink(kHeapBytesKept);
+}
+
+bool Heap::make_room(size_t bytes) {
+  if (!may_starve_) area_.grow(bytes);
+  starved_ = !area_.try_grow(bytes);
+  return !starved_;
 }
 
 void* Heap::allocate(size_t size) {
@@ -97,6 +80,7 @@ void* Heap::allocate(size_t size) {
     std::memcpy(&state.first_free[number], base_ + offset, sizeof(offset));
   } else {
     if (state.end + bytes > std::min(kHeapBytes, kWasteMax * used_bytes_max_)) return nullptr;
+    if (state.end + bytes > area_.bytes() && !make_room(state.end + bytes)) return nullptr;
     offset = state.end;
     state.end += static_cast<uint32_t>(bytes);
   }

@@ -8,34 +8,42 @@
 #include <string>
 #include <string_view>
 
+#include "base/growing_area.h"
+
 namespace kvorum::script {
 
 class Heap {
  public:
   Heap();
-  ~Heap();
   Heap(const Heap&) = delete;
   Heap& operator=(const Heap&) = delete;
 
   // Only valid for this heap.
   std::string image() const;
-  // From here on, the blocks in use may grow by `bytes_max`.
-  void restore(std::string_view image, uint64_t bytes_max);
+  // From here on, the blocks in use may grow by `bytes_max`. With `may_starve`, resize() also fails
+  // if the system has no memory. That differs between nodes, so a log entry must not allow it.
+  void restore(std::string_view image, uint64_t bytes_max, bool may_starve = false);
   // Returns memory to the system if much was used. The next call must be restore().
   void trim();
 
   // Like realloc, but `block` has `old_size` bytes. Null if `size` is 0 or exceeds the limit.
   void* resize(void* block, size_t old_size, size_t size);
   uint64_t used_bytes() const;
+  // Whether resize() has failed for that reason since restore().
+  bool starved() const { return starved_; }
 
  private:
   struct Head;
   Head& head() const;
+  bool make_room(size_t bytes);
   void* allocate(size_t size);
   void release(void* block, size_t size);
 
-  char* base_;
+  GrowingArea area_;
+  char* const base_;
   uint64_t used_bytes_max_ = 0;
+  bool may_starve_ = false;
+  bool starved_ = false;
 };
 
 }  // namespace kvorum::script

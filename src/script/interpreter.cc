@@ -1,8 +1,11 @@
 #include "script/interpreter.h"
 
+#include <algorithm>
+#include <atomic>
 #include <cstring>
 
 #include "base/check.h"
+#include "base/machine_memory.h"
 #include "command/database.h"
 #include "script/conversion.h"
 #include "script/redis_api.h"
@@ -22,6 +25,15 @@ constexpr uint64_t kUncollectedBytes = 512 << 10;
 
 // The stack of each image has this function, and nothing else.
 constexpr int kErrorHandler = 1;
+
+std::atomic<size_t> interpreter_count{0};
+
+// The compiled programs of all threads together take a small share of the memory.
+size_t cached_bytes_max() {
+  constexpr size_t kMemoryShare = 16;
+  static const size_t all = machine_memory_bytes() / kMemoryShare;
+  return std::min(kCachedBytesMax, all / interpreter_count.load());
+}
 
 // Replaces the error on top of the stack with the text of its reply.
 void replace_with_error_text(lua_State* lua) {
@@ -131,6 +143,11 @@ Interpreter::Interpreter() {
   });
   CHECK(stopped == Stop::kNone);
   first_image_ = heap_.image();
+  interpreter_count.fetch_add(1);
+}
+
+Interpreter::~Interpreter() {
+  interpreter_count.fetch_sub(1);
 }
 
 const Program* Interpreter::find(ProgramKind kind, std::string_view digest,
@@ -151,7 +168,8 @@ Result<const Program*> Interpreter::compile(ProgramKind kind, std::string_view d
   if (!program) return tl::unexpected(program.error());
   if (const auto twin = by_digest_.find(digest); twin != by_digest_.end()) forget(twin->second);
   cached_bytes_ += program->image.size() + source.size();
-  while (cached_bytes_ > kCachedBytesMax && !programs_.empty()) forget(std::prev(programs_.end()));
+  while (cached_bytes_ > cached_bytes_max() && !programs_.empty())
+    forget(std::prev(programs_.end()));
   programs_.push_front({std::string(digest), std::string(source), std::move(*program)});
   by_digest_.emplace(programs_.front().digest, programs_.begin());
   return &programs_.front().program;
@@ -207,7 +225,7 @@ Interpreter::Outcome Interpreter::run(const Call& call, const Limits& limits, Ho
   uint64_t left_for_reply = 0;
   const auto work = [&] {
     charge(call.program.image.size() / kImageBytesPerStep);
-    heap_.restore(call.program.image, limits.bytes);
+    heap_.restore(call.program.image, limits.bytes, limits.may_starve);
     set_host(lua_, host);
     push_call(call);
     const int arguments = lua_gettop(lua_) - kErrorHandler - 1;

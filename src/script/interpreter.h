@@ -38,6 +38,7 @@ class Interpreter {
   struct Limits {
     uint64_t steps = 0;
     uint64_t bytes = 0;
+    bool may_starve = false;  // see Heap::restore
   };
   struct Outcome {
     Stop stop = Stop::kNone;  // otherwise the reply is missing or incomplete
@@ -54,6 +55,7 @@ class Interpreter {
   };
 
   Interpreter();
+  ~Interpreter();
   Result<Program> build(ProgramKind kind, std::string_view source);
   void forget(std::list<Cached>::iterator cached);
   void push_call(const Call& call);

@@ -218,6 +218,10 @@ void make_room_for_reply(Keyspace& keys, uint64_t bytes, uint64_t counted) {
 std::string stop_error_of(Keyspace& keys, Stop stopped, const CommandHost& host) {
   if (stopped == Stop::kByHost) return host.stop_error();
   if (stopped == Stop::kMemory) return CommandHost::too_much_memory(keys);
+  if (stopped == Stop::kStarved) {
+    return "OOM the system has no memory left for the script, which has changed nothing: try "
+           "again, or raise the node's limits (ulimit -d, ulimit -v)";
+  }
   return fmt::format(
       "ERR the script needs more than {} steps, so it was stopped and has changed nothing: "
       "do less at once, or raise scripts.max_steps",
@@ -228,7 +232,7 @@ Interpreter::Outcome run_call(Keyspace& keys, const Interpreter::Call& call, uin
                               CommandHost& host, ReplyWriter& reply) {
   const uint64_t steps_of_reads = keys.steps_left();
   const Interpreter::Outcome outcome = Interpreter::of_this_thread().run(
-      call, {steps, keys.work_limits().script_bytes_max}, host, reply);
+      call, {steps, keys.work_limits().script_bytes_max, !keys.in_write()}, host, reply);
   keys.allow(steps_of_reads);
   if (ScriptTrace* trace = keys.script().trace) trace->steps += outcome.steps;
   return outcome;

@@ -41,7 +41,7 @@ void* resize_block(void* block, size_t old_size, size_t size) {
   constexpr uint64_t kStepsPerBlock = 4;
   void* resized = running_meter->heap().resize(block, old_size, size);
   if (size == 0) return nullptr;
-  if (resized == nullptr) stop(Stop::kMemory);
+  if (resized == nullptr) stop(running_meter->heap().starved() ? Stop::kStarved : Stop::kMemory);
   charge(kStepsPerBlock);
   charge_bytes(size);
   return resized;

@@ -12,7 +12,7 @@ namespace kvorum::script {
 class Heap;
 
 // Why a script was stopped. It cannot catch this.
-enum class Stop : uint8_t { kNone, kSteps, kMemory, kByHost };
+enum class Stop : uint8_t { kNone, kSteps, kMemory, kStarved, kByHost };
 
 // Only during Meter::run().
 [[noreturn]] void stop(Stop why);

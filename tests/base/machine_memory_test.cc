@@ -52,6 +52,16 @@ TEST_F(ControlGroups, ThatMakeNoSenseAreNoLimit) {
   EXPECT_EQ(limit_of("4:memory:/absent\n"), kNoLimit);
 }
 
+TEST(MachineMemory, HasACommitLimitOnlyUnderStrictOvercommit) {
+  TempFolder proc;
+  std::filesystem::create_directories(proc.path("sys/vm"));
+  proc.write("meminfo", "MemTotal:  9000 kB\nCommitLimit:    4500 kB\nCommitted_AS: 1 kB\n");
+  proc.write("sys/vm/overcommit_memory", "0\n");
+  EXPECT_EQ(commit_limit(proc.path()), kNoLimit);
+  proc.write("sys/vm/overcommit_memory", "2\n");
+  EXPECT_EQ(commit_limit(proc.path()), 4500U * 1024);
+}
+
 TEST(MachineMemory, IsWhatThisTestRunsIn) {
   EXPECT_GT(machine_memory_bytes(), uint64_t{64} << 20);
 }
