@@ -16,5 +16,6 @@ target_link_libraries(kvorum PRIVATE kvorum_server kvorum_cli kvorum_import kvor
 # The storage engine allocates each update on one thread and frees it on another, which jemalloc does
 # much better than libc. Sanitizers bring their own allocator.
 if(NOT KVORUM_SANITIZE)
+  target_sources(kvorum PRIVATE allocator.cc)
   target_link_libraries(kvorum PRIVATE PkgConfig::JEMALLOC)
 endif()

@@ -20,15 +20,8 @@
 #include "replica/logger.h"
 #include "server/force_new_cluster.h"
 #include "server/node.h"
+#include "server/process_signals.h"
 #include "server/restore.h"
-
-// How jemalloc is set up, which looks for this name: memory that is free goes back to the system
-// within a second, so that what a node holds stays near what it was given. Most of it lies in large
-// pages: finding a key in the engine's trees is a walk through all of memory, and with small pages
-// nearly every step would also have to look its address up.
-extern "C" const char* malloc_conf;
-const char* malloc_conf =
-    "narenas:2,background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,thp:always";
 
 namespace {
 
@@ -49,6 +42,7 @@ int run(Call call) {
     fmt::print(stderr, "kvorum: {}\n", set_up.error().message);
     return 1;
   }
+  const kvorum::server::SignalThread signals(call.startup.config.log);
   // A node whose data are to be replaced by the other members' begins anew without them.
   for (bool again = true; again;) {
     auto node = kvorum::server::Node::open(call.startup.config, call.startup.file);
@@ -134,6 +128,7 @@ int refuse(const std::string& why) {
 }
 
 int carry_out(const Subcommand& subcommand, std::vector<const char*> arguments) {
+  kvorum::server::hold_signals();
   Call call;
   auto next = arguments.begin() + 1;  // behind the program's name
   while (next != arguments.end() && **next != '-') {

@@ -1,6 +1,7 @@
 #include "replica/logger.h"
 
 #include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
@@ -8,6 +9,7 @@
 #include <string>
 
 #include "base/compartment.h"
+#include "replica/log_file.h"
 
 namespace kvorum {
 
@@ -86,7 +88,18 @@ Result<std::shared_ptr<spdlog::logger>> make_logger(const Config::Log& options) 
 }
 
 Status set_up_logger(const Config::Log& options) {
-  return make_logger(options).map(spdlog::set_default_logger);
+  return make_logger(options).map([](const std::shared_ptr<spdlog::logger>& logger) {
+    // Unlike those of a logger, the sinks of this sink can be replaced while threads write.
+    logger->sinks() = {std::make_shared<spdlog::sinks::dist_sink_mt>(logger->sinks())};
+    spdlog::set_default_logger(logger);
+  });
+}
+
+Status reopen_log_file(const Config::Log& options) {
+  return make_logger(options).map([](const std::shared_ptr<spdlog::logger>& reopened) {
+    auto& sink = static_cast<spdlog::sinks::dist_sink_mt&>(*spdlog::default_logger()->sinks()[0]);
+    sink.set_sinks(reopened->sinks());
+  });
 }
 
 spdlog::logger& current_logger() {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "replica/logger.h"
+#include "server/process_signals.h"
 
 namespace kvorum::server {
 
@@ -80,6 +81,20 @@ void Certificates::look(int64_t now_unix_s) {
   if (now_unix_s < next_warning_unix_s_) return;
   next_warning_unix_s_ = now_unix_s + kCertificateDaySeconds;
   warn_of_expiries(now_unix_s);
+}
+
+void Certificates::reload_if_requested() {
+  const std::unique_lock lock(loading_, std::try_to_lock);
+  const uint64_t requests = reload_requests();
+  if (!lock || std::exchange(reload_requests_, requests) == requests) return;
+  for (size_t use = 0; use < kUses; ++use) {
+    Source& source = sources_[use];
+    if (!source.options) continue;
+    // The sender says that the files are complete, and is told the outcome even if they are old.
+    source.seen = state_of_files(*source.options);
+    source.tried = "requested";
+    reload_if_changed(use);
+  }
 }
 
 void Certificates::reload_if_changed(size_t use) {

@@ -28,6 +28,8 @@ class Certificates {
   Status configure(const Config& config);
   // Call periodically. Reloads changed files, and warns daily of certificates that expire soon.
   void look(int64_t now_unix_s);
+  // Call often. Reloads all files if the process has received a SIGHUP since the last call.
+  void reload_if_requested();
 
   // Null where TLS is off.
   std::shared_ptr<const net::TlsContext> for_clients() const { return current()[kClients]; }
@@ -52,10 +54,11 @@ class Certificates {
   void reload_if_changed(size_t use);
   void warn_of_expiries(int64_t now_unix_s) const;
 
-  // Held while files are read. Protects the next two members.
+  // Held while files are read. Protects the next three members.
   std::mutex loading_;
   std::array<Source, kUses> sources_;
   int64_t next_warning_unix_s_ = 0;
+  uint64_t reload_requests_ = 0;
 
   // Only held to copy the pointers, so that no loop waits for a disk.
   mutable std::mutex publishing_;

@@ -449,6 +449,7 @@ void Node::hand_over() {
 void Node::tick() {
   raft_->post(replica::RaftStage::Tick{});
   topology_->look();
+  certificates_.reload_if_requested();
   hand_over();
   if (on_tick_) on_tick_();
 }

@@ -63,6 +63,7 @@ MODULES = {
         "src/server/plain_file.h",
         "src/cli",
     ],
+    "src/allocator.cc": ["src/base"],
     "src/main.cc": [
         "src/base",
         "config",

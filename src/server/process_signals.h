@@ -1,0 +1,37 @@
+// The signals that do not stop a server: SIGHUP reopens the log file and has the certificates
+// reloaded, and the others are ignored. They belong to the process, not to a Node, so they also
+// work before a node runs and between two nodes. Only main() sets them up; a library never does.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <thread>
+
+#include "config/config.h"
+
+namespace kvorum::server {
+
+// Before any thread is started. From now on these signals wait for a SignalThread.
+void hold_signals();
+
+class SignalThread {
+ public:
+  // After hold_signals() and set_up_logger(log).
+  explicit SignalThread(Config::Log log);
+  ~SignalThread();
+  SignalThread(const SignalThread&) = delete;
+  SignalThread& operator=(const SignalThread&) = delete;
+
+ private:
+  void run() const;
+  void reload() const;
+
+  const Config::Log log_;
+  std::atomic<bool> stopping_{false};
+  std::thread thread_;
+};
+
+// How many SIGHUPs a SignalThread has taken. Any thread.
+uint64_t reload_requests();
+
+}  // namespace kvorum::server
