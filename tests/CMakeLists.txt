@@ -1,6 +1,6 @@
 # The label `long` is for tests that `tools/test` leaves to `tools/test --all`.
 set(modules base resp config raft storage net command script peer replica server fuzz tidy sim clients programs cluster
-  topology hostile http dns cli import maintenance embedded docs packaging)
+  topology hostile http dns cli import maintenance embedded docs packaging process)
 if(KVORUM_SANITIZE MATCHES thread)
   list(REMOVE_ITEM modules resp config script fuzz sim)  # no thread there, nothing to find
 endif()

@@ -17,6 +17,7 @@ constexpr Millis kWatchReconnectPause{200};
 void add_watch_flags(Flags& flags, WatchOptions& options) {
   flags.require("pattern", &options.pattern, "The keys to watch, such as 'conf/*'");
   flags.add("--json", &options.json, "Print one JSON object per line");
+  flags.add("--unicode", &options.unicode, "Print changes with the escapes of Python's strings");
   flags.add("--after", &options.after, "Print the changes after this id, not only new ones");
   flags.add("--state", &options.state_file, "Save the position in this file, and resume from it");
   flags.add("--copy", &options.copy, "Print the whole value of one key whenever it changes");
@@ -51,6 +52,9 @@ Status validate_watch(const WatchOptions& options) {
   if (!options.env && !options.env_prefix.empty()) return fail("--env-prefix needs --env");
   if (options.json && (renders || options.env)) {
     return fail("--json cannot be combined with --template or --env");
+  }
+  if (options.unicode && (renders || options.env || options.copy)) {
+    return fail("--unicode cannot be combined with --template, --env or --copy");
   }
   return ok();
 }

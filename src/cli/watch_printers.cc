@@ -7,22 +7,29 @@
 #include "cli/key_values.h"
 #include "cli/printing.h"
 #include "cli/watcher.h"
+#include "resp/quoting.h"
 
 namespace kvorum::cli {
 
 namespace {
 
-std::string change_as_json(const Change& change) {
-  return fmt::format(R"({{"id": {}, "event": {}, "key": {}{}}})", printable_json(change.id),
-                     printable_json(change.event), printable_json(change.key),
-                     change.value ? R"(, "value": )" + printable_json(*change.value) : "");
+std::string change_as_json(const Change& change, bool unicode) {
+  const auto quoted = [unicode](std::string_view bytes) {
+    std::string text;
+    resp::append_quoted(text, unicode ? printable_unicode(bytes) : printable(bytes));
+    return text;
+  };
+  return fmt::format(R"({{"id": {}, "event": {}, "key": {}{}}})", quoted(change.id),
+                     quoted(change.event), quoted(change.key),
+                     change.value ? R"(, "value": )" + quoted(*change.value) : "");
 }
 
-std::string change_as_text(const Change& change) {
+std::string change_as_text(const Change& change, bool unicode) {
   std::string line = fmt::format("{} {}", change.id, change.event);
   if (change.event != "lost") line.append(" ").append(change.key);
   if (change.value) line.append(" ").append(*change.value);
-  return printable(line);
+  if (!unicode) return printable(line);
+  return printable_unicode(line.substr(0, line.find_last_not_of(' ') + 1));
 }
 
 class ChangePrinter final : public Watcher {
@@ -42,7 +49,8 @@ class ChangePrinter final : public Watcher {
  private:
   Status print(const Change& change) const {
     if (change.event == "sync") return ok();
-    return print_line(options_.json ? change_as_json(change) : change_as_text(change));
+    return print_line(options_.json ? change_as_json(change, options_.unicode)
+                                    : change_as_text(change, options_.unicode));
   }
 
   Status remember(const std::string& id) {

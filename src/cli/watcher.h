@@ -15,6 +15,7 @@ namespace kvorum::cli {
 struct WatchOptions {
   std::string pattern;  // with `copy`, a key
   bool json = false;
+  bool unicode = false;
   std::string after;
   std::string state_file;
   bool copy = false;

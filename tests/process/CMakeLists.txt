@@ -1,0 +1,10 @@
+# The server as a process: its signals, its limits, and the scripts in tools/ that start it.
+if(NOT TARGET kvorum)
+  return()
+endif()
+kvorum_process_test(process.signals SCRIPT signals_test.py LABELS process)
+# Sanitizers map terabytes, and have nothing to find in scripts.
+if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(process.limits SCRIPT limits_test.py LABELS process)
+  kvorum_process_test(process.tools SCRIPT tools_test.py LABELS process)
+endif()

@@ -1,0 +1,81 @@
+#!/usr/bin/env python3
+"""Scripts and default sizes under `ulimit -d` and `ulimit -v`."""
+
+import contextlib
+import pathlib
+import re
+import resource
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
+import harness  # noqa: E402
+
+harness.cache_arguments.clear()
+LOOPS = 8
+# It shows addresses, their order in a table and the collector's state, with a heap of some MB.
+REVEALING = """
+local long = 'x'
+for i = 1, 22 do long = long .. long end
+local set, shown = {}, {#long}
+for i = 1, 20 do set[{}] = i end
+for key, i in pairs(set) do shown[#shown + 1] = tostring(key) .. i end
+local text = table.concat(shown, ' ') .. collectgarbage('count')
+if KEYS[1] then redis.call('SET', KEYS[1], text) end
+return text
+"""
+LARGE = "local long = 'x' for i = 1, 24 do long = long .. long end return #long"
+
+
+class Limited(harness.Server):
+    def __init__(self, ulimit):
+        super().__init__("kvorum", ["--io-threads", str(LOOPS)])
+        self.ulimit = ulimit
+
+    def command(self):
+        script = f'ulimit -S -s 8192 {self.ulimit} && exec "$@"'
+        return ["bash", "-c", script, "-", *super().command()]
+
+
+@contextlib.contextmanager
+def clients_of_all_loops(ulimit):
+    with contextlib.closing(Limited(ulimit)) as server, contextlib.ExitStack() as stack:
+        server.start()
+        yield server, [stack.enter_context(server.client()) for _ in range(LOOPS)]
+        assert server.stop() == 0, server.log()
+
+
+def results(clients):
+    for client in clients:
+        client.send("EVAL", REVEALING, 0)
+        client.send("EVAL", REVEALING, 1, "k")
+    return [(client.reply(), client.reply()) for client in clients]
+
+
+class Limits(unittest.TestCase):
+    def test_scripts_give_the_same_results_under_a_limit(self):
+        with clients_of_all_loops("") as (_, clients):
+            expected = results(clients[:1])
+        self.assertRegex(expected[0][1], b"^4194304 table: ")
+        for ulimit in ("-d 1048576", "-v 1048576"):
+            with self.subTest(ulimit), clients_of_all_loops(ulimit) as (_, clients):
+                self.assertEqual(results(clients), expected * LOOPS)
+                self.assertEqual(clients[0].call("EVAL", LARGE, 0), 1 << 24)
+                self.assertIn(b"store_cache_max_bytes:268435456\r", clients[0].call("INFO", "all"))
+
+    def test_a_reading_script_gets_an_error_when_memory_runs_out(self):
+        with clients_of_all_loops("-d 1048576") as (server, clients):
+            pid = server.process.pid
+            # Its thread now has a heap.
+            self.assertEqual(clients[0].call("EVAL", LARGE, 0), 1 << 24)
+            status = pathlib.Path(f"/proc/{pid}/status").read_text()
+            used = int(re.search(r"VmData:\s*(\d+)", status)[1]) << 10
+            before = resource.prlimit(pid, resource.RLIMIT_DATA)
+            resource.prlimit(pid, resource.RLIMIT_DATA, (used + (16 << 20), before[1]))
+            self.assertRaisesRegex(harness.ReplyError, "^OOM", clients[0].call, "EVAL", LARGE, 0)
+            resource.prlimit(pid, resource.RLIMIT_DATA, before)
+            self.assertEqual(clients[0].call("EVAL", LARGE, 0), 1 << 24)
+
+
+if __name__ == "__main__":
+    unittest.main()
