@@ -101,4 +101,20 @@ class Databases {
   std::optional<Recount> recount_;
 };
 
+// A view with the databases that it contains, for many reads that share them. Valid as long as the
+// view is.
+class DataView {
+ public:
+  explicit DataView(storage::View& view) : rows_(view), databases_(Databases::read(view)) {}
+  DataView(const DataView&) = delete;
+  DataView& operator=(const DataView&) = delete;
+
+  storage::View& rows() const { return rows_; }
+  const Databases& databases() const { return databases_; }
+
+ private:
+  storage::View& rows_;
+  const Databases databases_;
+};
+
 }  // namespace kvorum::command

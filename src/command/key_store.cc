@@ -24,10 +24,11 @@ constexpr uint64_t kRandomStepsMax = 1000;
 
 }  // namespace
 
-KeyStore::KeyStore(storage::View& view, const Databases* databases)
-    : view_(view), transaction_(nullptr), databases_(databases) {
-  if (databases_ == nullptr) databases_ = &own_.emplace(Databases::read(view));
-}
+KeyStore::KeyStore(const DataView& view)
+    : view_(view.rows()), transaction_(nullptr), databases_(&view.databases()) {}
+
+KeyStore::KeyStore(storage::View& view)
+    : view_(view), transaction_(nullptr), own_(Databases::read(view)), databases_(&*own_) {}
 
 KeyStore::KeyStore(storage::Transaction& transaction)
     : view_(transaction),

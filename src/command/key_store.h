@@ -16,8 +16,8 @@ namespace kvorum::command {
 
 class KeyStore {
  public:
-  // `databases` must be those in `view`. If it is null, they are read from there.
-  KeyStore(storage::View& view, const Databases* databases);
+  explicit KeyStore(const DataView& view);
+  explicit KeyStore(storage::View& view);
   explicit KeyStore(storage::Transaction& transaction);
 
   std::optional<storage::Record> get(std::string_view key) { return view_.get(stored_name(key)); }

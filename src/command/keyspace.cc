@@ -31,17 +31,26 @@ bool is_small(storage::View& view) {
 
 }  // namespace
 
-Keyspace::Keyspace(storage::View& view, UnixMillis now, uint64_t random, EventBatch* misses,
-                   const Databases* databases)
+Keyspace::Keyspace(storage::View& view, UnixMillis now, uint64_t random)
     : view_(view),
       transaction_(nullptr),
-      keys_(view, databases),
+      keys_(view),
+      now_(now),
+      random_(random),
+      value_bytes_max_(0),
+      events_(nullptr),
+      history_(nullptr) {}
+
+Keyspace::Keyspace(const DataView& view, UnixMillis now, uint64_t random, EventBatch* misses)
+    : view_(view.rows()),
+      transaction_(nullptr),
+      keys_(view),
       now_(now),
       random_(random),
       value_bytes_max_(0),
       events_(misses),
       history_(nullptr) {
-  if (misses != nullptr) revision_ = view.applied_state().revision + 1;
+  if (misses != nullptr) revision_ = view_.applied_state().revision + 1;
 }
 
 Keyspace::Keyspace(storage::Transaction& transaction, UnixMillis now, uint64_t random,

@@ -30,9 +30,8 @@ class Keyspace {
  public:
   // For reads. `now` decides which keys are due; `random` seeds next_random(). `misses`, which may
   // be null, collects notices of keys that were not found.
-  // `databases`: those in `view`, if the caller knows them already.
-  Keyspace(storage::View& view, UnixMillis now, uint64_t random, EventBatch* misses = nullptr,
-           const Databases* databases = nullptr);
+  Keyspace(const DataView& view, UnixMillis now, uint64_t random, EventBatch* misses = nullptr);
+  Keyspace(storage::View& view, UnixMillis now, uint64_t random);
   // For the applier. `now` is the entry's stamp, and `value_bytes_max` the limit that the entry
   // contains. `events` may be null. `history` gets the same changes while it is recording. Call
   // begin() before the first change.

@@ -99,10 +99,9 @@ std::optional<Outcome> DirectReads::look(Slot& slot, const Read& read) {
   const Progress before = progress_of(node_.state);
   slot.progress.reset();
   std::optional<Outcome> outcome;
-  const bool whole = slot.reader.look([&](storage::View& view) {
-    slot.databases = command::Databases::read(view);
-    command::Keyspace keys(view, slot.reader.now(node_.clock.monotonic()), splitmix64(slot.random),
-                           nullptr, &slot.databases);
+  const bool whole = slot.reader.look([&](const command::DataView& view) {
+    slot.databases = view.databases();
+    command::Keyspace keys(view, slot.reader.now(node_.clock.monotonic()), splitmix64(slot.random));
     outcome = read(keys, slot.settings.get());
   });
   if (!whole) return std::nullopt;

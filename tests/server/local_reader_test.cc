@@ -118,7 +118,7 @@ class LocalReaderTest : public ::testing::Test {
   bool mget(std::string& out) {
     const std::vector<std::string_view> args = {"MGET", "a", "b"};
     const command::CommandSpec& spec = *table_.find(args);
-    return reader_.look([&](storage::View& view) {
+    return reader_.look([&](const command::DataView& view) {
       out.clear();
       command::Keyspace keys(view, 1, 1);
       resp::ReplyWriter reply(out, resp::Protocol::kResp2);
@@ -149,6 +149,18 @@ TEST_F(LocalReaderTest, TakesANewViewAfterOneThatWasLost) {
   EXPECT_EQ(store_.views, views + 1);
 }
 
+TEST_F(LocalReaderTest, KeepsTheViewOfALookWhateverIsCalledMeanwhile) {
+  ASSERT_TRUE(reader_.look([&](const command::DataView& view) {
+    write();
+    EXPECT_EQ(&reader_.view(), &view.rows());
+    EXPECT_TRUE(reader_.look([&](const command::DataView& inner) { EXPECT_EQ(&inner, &view); }));
+  }));
+  EXPECT_EQ(store_.views, 1);
+  std::string reply;
+  ASSERT_TRUE(mget(reply));
+  EXPECT_EQ(reply, newest_twice());
+}
+
 TEST_F(LocalReaderTest, GivesUpWhenEveryViewIsLost) {
   lose_views(1000);
   std::string reply;
@@ -166,7 +178,7 @@ TEST_F(LocalReaderTest, ChecksAndReadsATransactionInOneState) {
   const std::vector<command::Watched> watched = {{"a", {watched_at, 0}}};
   bool unchanged = false;
   auto execute = [&] {
-    return reader_.look([&](storage::View& view) {
+    return reader_.look([&](const command::DataView& view) {
       command::Keyspace keys(view, 1, 1);
       unchanged = read_unless_changed(keys, watched, {}, running, resp::Protocol::kResp2, 1 << 20);
     });
@@ -187,7 +199,7 @@ TEST_F(LocalReaderTest, ChecksATransactionAgainWhenItsViewWasLost) {
   const std::vector<command::Watched> watched = {{"a", {store_.newest, 0}}};
   lose_views(1);
   bool unchanged = true;
-  ASSERT_TRUE(reader_.look([&](storage::View& view) {
+  ASSERT_TRUE(reader_.look([&](const command::DataView& view) {
     command::Keyspace keys(view, 1, 1);
     unchanged = read_unless_changed(keys, watched, {}, running, resp::Protocol::kResp2, 1 << 20);
   }));

@@ -419,7 +419,9 @@ void ClientLoop::housekeeping() {
   queued_events_max_.store(config().watch.event_queue_size, std::memory_order_relaxed);
   changes_.mark_progress();
   if (blocked_reads_.blocked() + blocked_writes_.blocked() > 0) {
-    changes_.notice_swaps(dispatcher_.reader().databases());
+    // If the view is lost, the next period looks again.
+    static_cast<void>(dispatcher_.reader().look(
+        [this](const command::DataView& view) { changes_.notice_swaps(view.databases()); }));
   }
   events().connections().trim();
   sessions().for_next_part(kHousekeepingRound, [this](Session& session) { look_after(session); });

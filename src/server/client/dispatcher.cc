@@ -399,8 +399,12 @@ uint64_t Dispatcher::handled_bytes(const Row& row) {
   if (runs_script(*row.spec)) return writing_scripts_.handled_bytes(row.args);
   const auto& write = std::get<command::Write>(row.spec->handler);
   if (write.handles == nullptr || !write.handles(row.args)) return 0;
-  command::Keyspace keys(reader_.view(), 0, 0, nullptr, &reader_.databases());
-  return command::handled_bytes(write, keys, row.args);
+  uint64_t bytes = 0;
+  static_cast<void>(reader_.look([&](const command::DataView& view) {
+    command::Keyspace keys(view, 0, 0);
+    bytes = command::handled_bytes(write, keys, row.args);
+  }));
+  return bytes;
 }
 
 bool Dispatcher::logs_in(const Row& row) const {

@@ -116,7 +116,7 @@ class Dispatcher {
   bool needs_current_users(const Session& session, const Row& row) const;
   bool logs_in(const Row& row) const;
   bool paused(const command::CommandSpec& spec, const Session& session) const;
-  command::Keyspace keys_of(storage::View& view);
+  command::Keyspace keys_of(const command::DataView& view);
   static uint32_t database_of(const Session& session);
   void read_transaction(ClientContext& client, RunningTransaction running);
   bool answer_transaction(Session& session, RunningTransaction running, uint64_t revision);

@@ -4,18 +4,19 @@
 #include <array>
 #include <span>
 
+#include "base/check.h"
 #include "resp/upcoming_keys.h"
 
 namespace kvorum::server {
 
 storage::View& LocalReader::view() {
+  if (looks_ > 0) return *view_;
   uint64_t applied = state_.applied_index.load();
   // If an entry is executed in parts, the revision changes before the index.
   const bool newest =
       view_index_ == applied && view_revision_ == state_.revision.load(std::memory_order_acquire);
   if (view_ != nullptr && newest && reader_->consistent()) return *view_;
   finish_turn();
-  databases_.reset();
   // Read before the view is taken, so the view contains everything up to it.
   view_revision_ = state_.revision.load(std::memory_order_acquire);
   view_ = &reader_->begin();
@@ -23,10 +24,9 @@ storage::View& LocalReader::view() {
   return *view_;
 }
 
-const command::Databases& LocalReader::databases() {
+const command::DataView& LocalReader::data_view() {
   storage::View& current = view();
-  if (!databases_) databases_ = command::Databases::read(current);
-  return *databases_;
+  return data_ ? *data_ : data_.emplace(current);
 }
 
 UnixMillis LocalReader::now(Monotonic at) const {
@@ -43,7 +43,9 @@ int LocalReader::look_ahead(std::string_view input) {
 }
 
 void LocalReader::finish_turn() {
+  CHECK(looks_ == 0, "a view is released while it is read");
   if (view_ == nullptr) return;
+  data_.reset();
   reader_->end();
   view_ = nullptr;
 }

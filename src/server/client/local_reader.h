@@ -25,18 +25,20 @@ class LocalReader {
   LocalReader(std::unique_ptr<storage::Reader> reader, const replica::NodeState& state)
       : reader_(std::move(reader)), state_(state) {}
 
-  // A view of everything applied so far. Valid until the next call or finish_turn().
+  // A view of everything applied so far, for the history and the applied state. Valid until the
+  // next call of view(), look() or finish_turn(). Within look(), it is the view of that look.
   storage::View& view();
-  // Calls `look(storage::View&)` with a view of everything applied so far. If the engine runs short
-  // of cache and gives up the view halfway (storage::Reader::consistent), `look` is called again
-  // with a new one. So the last call has seen a single state of the data. False if this happened
-  // too often (kViewLost).
+  // The way to read keys. Calls `look(const command::DataView&)` with a view of everything applied
+  // so far, which nothing replaces during the call. If the engine runs short of cache and gives up
+  // the view halfway (storage::Reader::consistent), `look` is called again with a new one. So the
+  // last call has seen a single state of the data. False if this happened too often (kViewLost).
   template <class Look>
   [[nodiscard]] bool look(const Look& look) {
     for (int tries = 0; tries < kLooksMax; ++tries) {
-      look(view());
+      const command::DataView& data = data_view();
+      const Hold hold(looks_);
+      look(data);
       if (reader_->consistent()) return true;
-      databases_.reset();
     }
     return false;
   }
@@ -49,8 +51,6 @@ class LocalReader {
   // The time that decides which keys are due for a read at the moment `at`. It is never before what
   // writes have seen. On a leader with a valid lease it is the cluster time.
   UnixMillis now(Monotonic at) const;
-  // Those in the latest view.
-  const command::Databases& databases();
   // Releases the view, so that the engine need not keep old versions while the loop sleeps.
   void finish_turn();
   // Any thread: ends the current look() and all later ones, which return false.
@@ -59,12 +59,23 @@ class LocalReader {
  private:
   static constexpr int kLooksMax = 5;
 
+  struct Hold {
+    explicit Hold(int& count) : looks(count) { ++looks; }
+    ~Hold() { --looks; }
+    Hold(const Hold&) = delete;
+    Hold& operator=(const Hold&) = delete;
+    int& looks;
+  };
+
+  const command::DataView& data_view();
+
   std::unique_ptr<storage::Reader> reader_;
   const replica::NodeState& state_;
   storage::View* view_ = nullptr;
   uint64_t view_index_ = 0;
   uint64_t view_revision_ = 0;
-  std::optional<command::Databases> databases_;
+  std::optional<command::DataView> data_;  // of view_; made by its first look
+  int looks_ = 0;  // in progress
 };
 
 }  // namespace kvorum::server

@@ -72,10 +72,9 @@ void LongReads::run(LongRead& read) {
   const command::ArgumentLimits limits{config.storage.max_key_bytes,
                                        config.storage.max_value_bytes};
   bool unchanged = false;
-  const bool whole = reader_.look([&](storage::View& view) {
-    read.revision = view.applied_state().revision;
-    command::Keyspace keys(view, reader_.now(began), splitmix64(random_), misses_.begin(),
-                           &reader_.databases());
+  const bool whole = reader_.look([&](const command::DataView& view) {
+    read.revision = view.rows().applied_state().revision;
+    command::Keyspace keys(view, reader_.now(began), splitmix64(random_), misses_.begin());
     keys.set_work_limits(work_limits_of(config));
     keys.script().user = read.account->restricted();
     unchanged = read_unless_changed(keys, read.watched, limits, read.commands, read.protocol,

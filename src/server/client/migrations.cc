@@ -47,8 +47,8 @@ uint64_t time_to_live(const command::Keyspace& keys, const storage::KeyHeader& h
 void Migrations::start(ClientContext& client, const MigrationRequest& request) {
   const size_t bytes_max = reply_bytes_max(loop_.config());
   Copies copies;
-  const bool whole = reader_.look([&](storage::View& view) {
-    command::Keyspace keys(view, reader_.now(loop_.now()), 0, nullptr, &reader_.databases());
+  const bool whole = reader_.look([&](const command::DataView& view) {
+    command::Keyspace keys(view, reader_.now(loop_.now()), 0);
     copies = read(request, keys, bytes_max - std::min(bytes_max, bytes_));
   });
   if (!whole) return client.reply().error(kViewLost);

@@ -36,7 +36,7 @@ std::string_view refusal_of(const LongRead& read) {
 template <class Read>
 Dispatcher::Looked Dispatcher::read_here(const Session& session, const Read& read) {
   bool too_long = false;
-  const bool whole = reader_.look([&](storage::View& view) {
+  const bool whole = reader_.look([&](const command::DataView& view) {
     command::Keyspace keys = keys_of(view);
     keys.set_work_limits(work_limits_of(context_.config()));
     keys.script().user = session.account->restricted();
@@ -113,9 +113,16 @@ bool Dispatcher::wait_for_more(Session& session, const Row& row, size_t reply_at
   if (!timeout_ms) return false;
   std::string& out = output(session);
   out.resize(std::min(reply_at, out.size()));
-  command::Keyspace keys(reader_.view(), reader_.now(lap()), 0, nullptr, &reader_.databases());
-  std::vector<std::string> args = waiting->resumed(keys, row.args);
+  std::vector<std::string> args;
+  const bool whole = reader_.look([&](const command::DataView& view) {
+    command::Keyspace keys(view, reader_.now(lap()), 0);
+    args = waiting->resumed(keys, row.args);
+  });
   resp::ReplyWriter reply(out, session.protocol);
+  if (!whole) {
+    reply.error(kViewLost);
+    return true;
+  }
   ClientContext client(session, loop_, *this, node_, reply);
   loop_.blocked_reads().start(client, *row.spec, std::move(args), *timeout_ms);
   return true;
@@ -265,8 +272,8 @@ Verdict Dispatcher::hold_read(Session& session, const Row& row) {
 }
 
 // The keyspace for a read of `view`. Discards the misses of an earlier attempt whose view was lost.
-command::Keyspace Dispatcher::keys_of(storage::View& view) {
-  return {view, reader_.now(lap()), next_random(), misses_.begin(), &reader_.databases()};
+command::Keyspace Dispatcher::keys_of(const command::DataView& view) {
+  return {view, reader_.now(lap()), next_random(), misses_.begin()};
 }
 
 void Dispatcher::finish_turn() {

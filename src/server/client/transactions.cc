@@ -31,18 +31,24 @@ std::vector<std::vector<std::string>> data_commands(const std::vector<QueuedComm
 }  // namespace
 
 // WATCH notes the last change of each key. It is compared when EXEC's log entry is applied, so the
-// check holds no matter how long the client takes and which node it is connected to. The keys may
-// be read from different states of the data, because the client has not read any of them yet.
+// check holds no matter how long the client takes and which node it is connected to.
 void Dispatcher::watch(ClientContext& client, command::Args keys) {
   Session& session = client.session();
   if (std::string error = watch_refusal(session, keys); !error.empty()) {
     session.watch_refused = true;
     return client.reply().error(error);
   }
-  command::Keyspace keyspace(reader_.view(), reader_.now(lap()), next_random(), nullptr,
-                             &reader_.databases());
-  for (std::string_view key : keys) {
-    if (!session.watched.contains(key)) session.watched.add(key, last_change(keyspace, key));
+  std::vector<EventId> changes(keys.size());
+  const bool whole = reader_.look([&](const command::DataView& view) {
+    command::Keyspace keyspace(view, reader_.now(lap()), next_random());
+    for (size_t i = 0; i < keys.size(); ++i) changes[i] = last_change(keyspace, keys[i]);
+  });
+  if (!whole) {
+    session.watch_refused = true;
+    return client.reply().error(kViewLost);
+  }
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (!session.watched.contains(keys[i])) session.watched.add(keys[i], changes[i]);
   }
   client.reply().ok();
 }
@@ -83,9 +89,8 @@ bool Dispatcher::has_room_for_transaction(Session& session) {
     return true;
   }
   if (!transaction.handled) {
-    const bool whole = reader_.look([&](storage::View& view) {
-      command::Keyspace keys(view, reader_.now(lap()), next_random(), nullptr,
-                             &reader_.databases());
+    const bool whole = reader_.look([&](const command::DataView& view) {
+      command::Keyspace keys(view, reader_.now(lap()), next_random());
       transaction.handled = handled_by(keys, transaction.commands, limits().value_bytes_max);
     });
     // The executor enforces the limits as well.

@@ -31,11 +31,12 @@ void info(ClientContext& client, Args args) {
   InfoRequest request;
   for (std::string_view arg : args.subspan(1)) request.sections.push_back(lower(arg));
   NodeServices& node = client.node();
-  LocalReader& reader = client.dispatcher().reader();
-  command::KeyStore keys(reader.view(), &reader.databases());
-  for (uint32_t number = 0; number < command::kDatabases; ++number) {
-    request.databases.push_back(keys.counts(number));
-  }
+  request.databases.resize(command::kDatabases);
+  // Counts from a view that was lost are still good enough to show.
+  static_cast<void>(client.dispatcher().reader().look([&request](const command::DataView& view) {
+    const command::KeyStore keys(view);
+    for (uint32_t i = 0; i < command::kDatabases; ++i) request.databases[i] = keys.counts(i);
+  }));
   Deferred deferred = client.defer();
   node.loops.gather<LoopStats>(
       client.loop(), [](ClientLoop& loop) { return loop.collect_stats(); },

@@ -115,12 +115,15 @@ ClientTracking::News ClientTracking::news_of(Session& session, std::string_view 
     }
     if (passed_.revision <= own->revision) return News::kNone;
   }
-  storage::View& view = reader_.view();
-  if (last_change_of(view.applied_state().revision) < passed_) return News::kUntold;
-  // SWAPDB and FLUSHDB change what a name stands for, but no headers.
-  if (reader_.databases().moved()) return News::kUntold;
-  const std::optional<storage::KeyHeader> header = command::KeyStore(view, nullptr).header(key);
-  return header && header->modified <= seen ? News::kNone : News::kUntold;
+  bool unchanged = false;
+  const bool whole = reader_.look([&](const command::DataView& view) {
+    // SWAPDB and FLUSHDB change what a name stands for, but no headers.
+    const bool decides = !view.databases().moved() &&
+                         last_change_of(view.rows().applied_state().revision) >= passed_;
+    const auto header = decides ? command::KeyStore(view).header(key) : std::nullopt;
+    unchanged = header && header->modified <= seen;
+  });
+  return whole && unchanged ? News::kNone : News::kUntold;
 }
 
 void ClientTracking::note_executed(uint64_t batch,

@@ -61,9 +61,9 @@ void BlockedReads::serve(uint64_t session_id) {
   const std::vector<std::string_view> args(waiter.args.begin(), waiter.args.end());
   std::string text;
   resp::ReplyWriter reply(text, waiter.deferred.protocol(), reply_bytes_max(loop_.config()));
-  const bool whole = reader_.look([&](storage::View& view) {
+  const bool whole = reader_.look([&](const command::DataView& view) {
     text.clear();
-    command::Keyspace keys(view, reader_.now(loop_.now()), 0, nullptr, &reader_.databases());
+    command::Keyspace keys(view, reader_.now(loop_.now()), 0);
     const command::WaitingRead* waiting = std::get<command::Read>(waiter.spec->handler).waiting;
     command::run_read({.run = waiting->run_later}, keys, args, reply);
   });

@@ -111,8 +111,8 @@ bool BlockedWrites::may_find_something(const Session& session, const Waiter& wai
   if (blocking(waiter).needs_keys) return true;
   if (first && !may_read(session, loop_.node.state, loop_.node.clock)) return true;
   bool found = false;
-  const bool whole = reader_.look([&](storage::View& view) {
-    Keyspace keys(view, reader_.now(loop_.now()), 0, nullptr, &reader_.databases());
+  const bool whole = reader_.look([&](const command::DataView& view) {
+    Keyspace keys(view, reader_.now(loop_.now()), 0);
     found = std::ranges::any_of(waiter.keys, [&](const std::string& key) {
       return keys.find_header(key, Keyspace::Miss::kQuiet) &&
              (first || blocking(waiter).serves(keys, views_of(waiter.args), key) == 0);
@@ -195,16 +195,23 @@ void BlockedWrites::serve(const std::string& key, Queue& queue) {
 }
 
 uint64_t BlockedWrites::served_by(const std::string& key, const Waiter& waiter) {
-  Keyspace keys(reader_.view(), reader_.now(loop_.now()), 0, nullptr, &reader_.databases());
-  return blocking(waiter).serves(keys, views_of(waiter.args), key);
+  uint64_t count = 0;
+  const bool whole = reader_.look([&](const command::DataView& view) {
+    Keyspace keys(view, reader_.now(loop_.now()), 0);
+    count = blocking(waiter).serves(keys, views_of(waiter.args), key);
+  });
+  return whole ? count : 1;
 }
 
 // False: there is no room for it now.
 bool BlockedWrites::try_key(const std::string& key, uint64_t number, Waiter& waiter) {
   const std::vector<std::string> args = blocking(waiter).with_key(views_of(waiter.args), key);
-  Keyspace keys(reader_.view(), 0, 0, nullptr, &reader_.databases());
   const auto& write = std::get<command::Write>(waiter.spec->handler);
-  const uint64_t handled = command::handled_bytes(write, keys, views_of(args));
+  uint64_t handled = 0;
+  static_cast<void>(reader_.look([&](const command::DataView& view) {
+    Keyspace keys(view, 0, 0);
+    handled = command::handled_bytes(write, keys, views_of(args));
+  }));
   if (writes_.congested() || !writes_.has_room_for(handled)) return false;
   waiter.tried_key = key;
   send(number, waiter, args, handled);
