@@ -42,6 +42,7 @@ kvorum_test(command_test
     table_test.cc
     value_rows_test.cc
     write_limits_test.cc
+    lost_view_test.cc
   DEPENDS command_testing)
 kvorum_test(command_redis_differential_test
   SOURCES

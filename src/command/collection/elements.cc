@@ -240,9 +240,9 @@ uint64_t Elements::scan(uint64_t cursor, uint64_t count, const Visit& visit) {
   return next;
 }
 
-Elements::Element Elements::random() {
-  CHECK(count_ > 0);
-  Element found;
+std::optional<Elements::Element> Elements::random() {
+  if (count_ == 0) return std::nullopt;
+  std::optional<Element> found;
   const auto take = [&found](std::string_view member, std::string_view value) {
     found = Element(member, value);
     return false;

@@ -64,8 +64,8 @@ class Elements {
   // Fills an empty collection with different members. Results in the same rows as put(), but is
   // faster.
   void fill(const std::vector<Element>& elements);
-  // Some element. There must be one.
-  Element random();
+  // Some element. nullopt if there is none, or if the view is lost.
+  std::optional<Element> random();
   // Visits `count` different elements, or all if there are fewer, until `visit` returns false.
   void sample(uint64_t count, const Visit& visit);
 

@@ -89,10 +89,9 @@ std::optional<Hash::Field> Hash::random() {
     if (fields.empty()) return std::nullopt;
     return std::move(fields[keys_.next_random() % fields.size()]);
   }
-  if (count() == 0) return std::nullopt;
-  Field field = elements_.random();
-  field.second = read_field(field.second).value;
-  return field;
+  const std::optional<Field> field = elements_.random();
+  if (!field) return std::nullopt;
+  return Field(field->first, read_field(field->second).value);
 }
 
 std::vector<Hash::Field> Hash::sample(uint64_t count) {

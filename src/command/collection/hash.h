@@ -47,7 +47,7 @@ class Hash {
   uint64_t live_count();
 
   using Field = std::pair<std::string, std::string>;
-  // A field and its value; nullopt if all are due.
+  // A field and its value; nullopt if all are due, or if the view is lost.
   std::optional<Field> random();
   std::vector<Field> sample(uint64_t count);
 

@@ -153,9 +153,10 @@ uint64_t SortedSet::scan(uint64_t cursor, uint64_t count, const Visit& visit) {
   });
 }
 
-SortedSet::Element SortedSet::random() {
-  const Elements::Element element = elements_.random();
-  return {element.first, score_of(element.second)};
+std::optional<SortedSet::Element> SortedSet::random() {
+  const std::optional<Elements::Element> element = elements_.random();
+  if (!element) return std::nullopt;
+  return Element(element->first, score_of(element->second));
 }
 
 void SortedSet::sample(uint64_t count, const Visit& visit) {

@@ -65,9 +65,8 @@ class SortedSet {
   uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit);
 
   using Element = std::pair<std::string, double>;
-  // There must be an element.
-  Element random();
-  // See Elements.
+  // See Elements for both.
+  std::optional<Element> random();
   void sample(uint64_t count, const Visit& visit);
 
   // Adds different elements to an empty set.

@@ -137,7 +137,7 @@ void write_random_scored(Keyspace& keys, SortedSet& set, const RandomOptions& op
     set.sample(*count, add);
   } else {
     for (uint64_t i = 0; i < *count; ++i) {
-      const auto [member, score] = set.random();
+      const auto [member, score] = set.random().value_or(SortedSet::Element());
       if (!add(member, score)) break;
     }
   }
@@ -152,7 +152,8 @@ void zrandmember(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<SortedSet> set = find_sorted_set(keys, args[1], reply);
   if (!set) return;
   if (several) return write_random_scored(keys, *set, *options, reply);
-  set->count() > 0 ? reply.bulk(set->random().first) : reply.null();
+  const std::optional<SortedSet::Element> element = set->random();
+  element ? reply.bulk(element->first) : reply.null();
 }
 
 void zscan(Keyspace& keys, Args args, ReplyWriter& reply) {
