@@ -54,6 +54,19 @@ std::optional<BatchIdentity> identity_of(std::string_view data) {
                        get_u64_le(bytes + 16)};
 }
 
+// Every version executes an expire-due item that may remove no keys.
+void withdraw_item(std::string& data, size_t item) {
+  BatchReader reader(data);
+  BatchItem passed;
+  size_t begin = 0;
+  for (size_t i = 0; i <= item; ++i) {
+    begin = data.size() - reader.bytes_left();
+    CHECK(reader.next(passed), "the batch has no item {}", item);
+  }
+  const size_t end = data.size() - reader.bytes_left();
+  data.replace(begin, end - begin, {static_cast<char>(kKindExpireDue), '\0'});
+}
+
 void BatchBuilder::restrict_scripts(std::string_view permissions) {
   if (permissions.empty()) return;
   ByteWriter writer(body_);

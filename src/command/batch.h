@@ -73,6 +73,9 @@ void take_identity(std::string& data);
 // nullopt if the batch has none, or is malformed.
 std::optional<BatchIdentity> identity_of(std::string_view data);
 
+// Replaces an item by one that does nothing and has an empty reply. The others keep their numbers.
+void withdraw_item(std::string& data, size_t item);
+
 class BatchBuilder {
  public:
   explicit BatchBuilder(uint64_t value_bytes_max = kValueBytesMaxDefault)
@@ -148,6 +151,7 @@ class BatchReader {
   // Those of the last item.
   std::string_view permissions() const { return permissions_; }
   bool ok() const { return ok_; }
+  size_t bytes_left() const { return reader_.rest().size(); }
 
  private:
   bool read_work_limits();

@@ -47,12 +47,15 @@ uint64_t transaction_weight_max(const Keyspace& keys) {
   return kTransactionValuesMax * keys.value_bytes_max();
 }
 
-// The maximum size of the replies in a part of an entry. The proposer expected less, but values may
-// have grown since. What was removed and returned has a limit of its own, because it must arrive.
-uint64_t reply_bytes_max(const Keyspace& keys) {
+// The maximum size of the replies to commands that change nothing, in a part of an entry. The
+// proposer expected less, but values may have grown since.
+uint64_t read_reply_bytes_max(const Keyspace& keys) {
   constexpr uint64_t kOthers = 16 << 20;
-  return transaction_reply_bytes_max(keys.value_bytes_max()) + kOthers + keys.returned_bytes();
+  return transaction_reply_bytes_max(keys.value_bytes_max()) + kOthers;
 }
+
+// A reply of this size always has room.
+constexpr size_t kShortReplyBytes = 1024;
 
 // How much writes can remove and return in each part of an entry but the first.
 constexpr uint64_t kReturnedLaterMax = 1 << 20;
@@ -188,7 +191,8 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   if (replies == nullptr) keys.ignore_misses();
   ReplyBuffer& out = replies != nullptr ? *replies : discarded_;
   if (items_done == 0) out.clear();
-  const size_t replies_begin = out.bytes.size();
+  read_bytes_max_ = replies == nullptr ? 0 : out.bytes.size() + read_reply_bytes_max(keys);
+  write_bytes_max_ = replies == nullptr ? 0 : replies->bytes_max;
   // Earlier parts may have returned as much as is allowed. Nodes that were restarted do not know.
   const uint64_t returned_before =
       items_done == 0 ? 0 : transaction_reply_bytes_max(keys.value_bytes_max()) - kReturnedLaterMax;
@@ -202,16 +206,11 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
     if (part) break;
     if (plain_keys) qualify_keys(table_, item_, qualified_keys_);
     if (replies == nullptr) out.clear();
-    const size_t begin = out.bytes.size();
-    resp::ReplyWriter reply(
-        out.bytes, item < protocols.size() ? protocols[item] : resp::Protocol::kResp2,
-        replies == nullptr ? 0 : replies_begin + reply_bytes_max(keys) - returned_before);
+    resp::ReplyWriter reply(out.bytes,
+                            item < protocols.size() ? protocols[item] : resp::Protocol::kResp2);
     keys.begin(revision + 1, std::holds_alternative<BatchTransaction>(item_));
     keys.script().user = user_with(reader.permissions());
     if (!run_item({entry.id.index, item}, keys, reply, replies)) return Executed::kFailed;
-    if (replies != nullptr && reply.incomplete()) {
-      replace_reply(out.bytes, begin, reply.protocol());
-    }
     out.ends.push_back(out.bytes.size());
     if (keys.changed()) {
       ++revision;
@@ -270,7 +269,7 @@ bool Executor::run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter&
   }
   std::string error;
   if (const auto* command = std::get_if<BatchCommand>(&item_)) {
-    run_command(keys, command->args, reply, replies != nullptr);
+    run_command(keys, command->args, reply.buffer(), reply.protocol(), replies != nullptr);
     error.swap(keys.script().stop_error);
   } else {
     error = run_transaction(id.second, keys, std::get<BatchTransaction>(item_), reply, replies);
@@ -295,11 +294,22 @@ bool Executor::has_script() const {
   return std::ranges::any_of(std::get<BatchTransaction>(item_).commands, is_script);
 }
 
-// Without `reads`, commands that only read are skipped. The state does not depend on them.
-void Executor::run_command(Keyspace& keys, Args args, resp::ReplyWriter& reply, bool reads) {
+// Without `reads`, commands that only read are skipped. The state does not depend on them. The
+// reply of a write that has changed something may be all that is left of a value, so it is kept,
+// and takes no room from reads. False: the reply is left out.
+bool Executor::run_command(Keyspace& keys, Args args, std::string& out, resp::Protocol protocol,
+                           bool reads) {
   const CommandSpec& spec = row_of(args);
   keys.select(split_key(args[0]).database);
-  if (std::holds_alternative<Write>(spec.handler)) {
+  const auto* write = std::get_if<Write>(&spec.handler);
+  const bool wanted = read_bytes_max_ > 0;
+  const size_t begin = out.size();
+  const size_t read_max = wanted ? std::max(read_bytes_max_, begin + kShortReplyBytes) : 0;
+  resp::ReplyWriter reply(out, protocol,
+                          write != nullptr ? std::max(read_max, write_bytes_max_) : read_max);
+  const auto effects = [&keys] { return keys.weight() + keys.changes() + keys.returned_bytes(); };
+  const uint64_t effects_before = effects();
+  if (write != nullptr) {
     run_write_at_level(spec, keys, args, reply);
     users_changed_ |= (spec.flags & kFlagChangesUsers) != 0;
   } else if (reads) {
@@ -307,6 +317,14 @@ void Executor::run_command(Keyspace& keys, Args args, resp::ReplyWriter& reply, 
   } else {
     reply.leave_out();
   }
+  if (!wanted) return false;
+  const bool changed = effects() != effects_before;
+  if (reply.incomplete() || (!changed && out.size() > read_max)) {
+    replace_reply(out, begin, protocol);
+    return false;
+  }
+  if (changed) read_bytes_max_ += out.size() - begin;
+  return true;
 }
 
 // As in Redis, a command that fails does not stop the ones after it. Returns an error if the
@@ -322,17 +340,13 @@ std::string Executor::run_transaction(size_t item, Keyspace& keys,
   reply.array(transaction.commands.size());
   const uint64_t weight_max = keys.weight() + transaction_weight_max(keys);
   const uint64_t steps_max = keys.script().steps + steps_of_scripts_max(keys);
-  const uint64_t returned_before = keys.returned_bytes();
   keys.allow(kTransactionStepsMax);
   // After a reply that did not fit, further reads are skipped.
   bool reads = replies != nullptr;
   for (size_t i = 0; i < transaction.commands.size(); ++i) {
     const resp::Protocol protocol =
         replies == nullptr ? reply.protocol() : replies->protocol_of(item, i, reply.protocol());
-    const size_t begin = reply.buffer().size();
-    const size_t returned = replies == nullptr ? 0 : keys.returned_bytes() - returned_before;
-    resp::ReplyWriter own_reply(reply.buffer(), protocol, reply.buffer_bytes_max() + returned);
-    run_command(keys, transaction.commands[i], own_reply, reads);
+    reads &= run_command(keys, transaction.commands[i], reply.buffer(), protocol, reads);
     if (!keys.script().stop_error.empty()) return keys.script().stop_error;
     if (keys.weight() > weight_max) return too_heavy(keys);
     if (keys.script().steps > steps_max) {
@@ -340,10 +354,6 @@ std::string Executor::run_transaction(size_t item, Keyspace& keys,
              "once, or raise scripts.max_steps";
     }
     if (replies == nullptr) continue;
-    if (own_reply.incomplete()) {
-      replace_reply(reply.buffer(), begin, protocol);
-      reads = false;
-    }
     replies->element_ends.push_back(replies->bytes.size());
     replies->element_changes.push_back(keys.changes());
   }

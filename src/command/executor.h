@@ -73,6 +73,8 @@ struct ReplyBuffer {
   // transactions in which HELLO changes the protocol.
   CommandProtocols command_protocols;
   bool script_arguments = false;  // the same; see ScriptTrace::with_arguments
+  // The same: how much the node can hold for all its clients. It keeps far less in flight.
+  size_t bytes_max = resp::ReplyWriter::kUnbounded;
 
   void clear();
   // The current size. cut() removes everything that was added after it.
@@ -139,7 +141,8 @@ class Executor {
                     ReplyBuffer* replies);
   const acl::User* user_with(std::string_view permissions);
   bool has_script() const;
-  void run_command(Keyspace& keys, Args args, resp::ReplyWriter& reply, bool reads);
+  bool run_command(Keyspace& keys, Args args, std::string& out, resp::Protocol protocol,
+                   bool reads);
   std::string run_transaction(size_t item, Keyspace& keys, const BatchTransaction& transaction,
                               resp::ReplyWriter& reply, ReplyBuffer* replies);
   void note_keys_of(Keyspace& keys, const BatchTransaction& transaction);
@@ -154,6 +157,10 @@ class Executor {
   // refused when their entry is executed again.
   std::map<ItemId, std::string> abandoned_;
   uint32_t refused_in_part_ = 0;  // how many of them the current part has passed
+  // How long the buffer of replies may become through a command that changes nothing, and through
+  // one that does. Both are 0 if nobody waits for the replies.
+  size_t read_bytes_max_ = 0;
+  size_t write_bytes_max_ = 0;
   std::vector<ScriptMessage> messages_;
   bool users_changed_ = false;
   // The permissions that were decoded last.

@@ -80,6 +80,12 @@ uint64_t handled_bytes(const Write& write, Keyspace& keys, Args args) {
   return bytes > kNumberBytesMax ? 0 : bytes * bytes / kNumberShare;
 }
 
+std::optional<storage::Record> peek_value(Keyspace& keys, std::string_view key,
+                                          storage::ValueType type) {
+  const std::optional<storage::Record> record = keys.keys().get(key);
+  return record && record->header.type == type ? record : std::nullopt;
+}
+
 // Something can always be returned, however long it is.
 bool may_return(Keyspace& keys, uint64_t bytes, resp::ReplyWriter& reply) {
   const uint64_t reply_bytes = bytes + kReplyFrameBytes;

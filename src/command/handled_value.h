@@ -23,6 +23,10 @@ HandledValue handled_values(Args keys);
 // size suggests. 0 if it handles none.
 uint64_t handled_bytes(const Write& write, Keyspace& keys, Args args);
 
+// For Write::returns: the value at a key, if it has this type. It does not count as an access.
+std::optional<storage::Record> peek_value(Keyspace& keys, std::string_view key,
+                                          storage::ValueType type);
+
 // How many elements a write pops at once, at most. With a higher count it returns fewer.
 inline constexpr uint64_t kPoppedMax = 5000;
 

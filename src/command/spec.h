@@ -78,6 +78,9 @@ struct Write {
   std::optional<HandledValue> (*handles)(Args args) = nullptr;
   // Not null: `run` replies null if there is nothing, and outside of transactions the client waits.
   const Blocking* blocking = nullptr;
+  // For a write that returns values which `handles` does not cover: about how many bytes it would
+  // return now. Only the node that receives it uses this, to pace it. Replies arrive without it.
+  uint64_t (*returns)(Keyspace& keys, Args args) = nullptr;
 };
 // Concerns the connection or this node; never logged. Replies through the context, now or later.
 struct Local {

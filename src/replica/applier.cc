@@ -271,6 +271,7 @@ command::Executed Applier::execute(const CommittedEntry& committed,
     begun_.batch = committed.origin->batch;
     begun_.replies.command_protocols = committed.origin->command_protocols;
     begun_.replies.script_arguments = committed.origin->script_arguments;
+    begun_.replies.bytes_max = committed.origin->reply_bytes_max;
     return executor_.execute(entry, transaction, events, committed.origin->protocols,
                              &begun_.replies);
   }

@@ -66,6 +66,15 @@ void PendingBatches::lost_from(uint64_t incarnation, uint64_t sequence) {
   }
 }
 
+bool PendingBatches::withdraw(uint32_t loop, uint64_t number, size_t item) {
+  for (Batch& batch : batches_) {
+    if (batch.given_up || batch.origin.loop != loop || batch.origin.batch != number) continue;
+    command::withdraw_item(batch.data, item);
+    return batch.sequence == 0;
+  }
+  return false;
+}
+
 std::optional<BatchOrigin> PendingBatches::hand_over(const command::BatchIdentity& identity,
                                                      raft::Index index) {
   if (identity.node != node_ || identity.incarnation != incarnation_) return std::nullopt;

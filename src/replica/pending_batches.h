@@ -56,6 +56,11 @@ class PendingBatches {
   void lost();
   void lost_from(uint64_t incarnation, uint64_t sequence);
 
+  // Takes an item out of a batch (command::withdraw_item). True: the batch never left this node, so
+  // the item has no effect. Otherwise it is only missing if the batch is sent again, and the reply
+  // shows which version was executed.
+  bool withdraw(uint32_t loop, uint64_t number, size_t item);
+
   // Called when a committed entry is about to be executed. Returns who gets its replies; nothing if
   // no client of this node waits for it.
   std::optional<BatchOrigin> hand_over(const command::BatchIdentity& identity, raft::Index index);

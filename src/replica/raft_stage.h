@@ -68,6 +68,14 @@ class RaftStage final : public Stage {
     BatchOrigin origin;
     std::string data;
   };
+  // Nobody waits for an item of a proposed batch any more (PendingBatches::withdraw). `unsent`,
+  // which may be empty, is called if the item certainly has no effect.
+  struct Withdraw {
+    uint32_t loop = 0;
+    uint64_t batch = 0;
+    size_t item = 0;
+    std::function<void()> unsent;
+  };
   // A client loop asks for a read point. With `lease`, the leader lease is sufficient for it.
   struct Read {
     uint32_t loop = 0;
@@ -139,7 +147,7 @@ class RaftStage final : public Stage {
   // RaftStageOptions changes the options while the node runs.
   using Message = std::variant<Propose, Read, Persisted, Applied, Checkpointed, Tick, Inspect, Act,
                                RaftStageOptions, FromPeer, Linked, Change, SnapshotSent, Install,
-                               Installed, NotInstalled, Checked>;
+                               Installed, NotInstalled, Checked, Withdraw>;
   void post(Message message) { mailbox_.post(std::move(message)); }
 
   bool drain() override;
@@ -153,6 +161,7 @@ class RaftStage final : public Stage {
   };
 
   void handle(Propose& message);
+  void handle(Withdraw& message);
   void handle(Read& message);
   void handle(Persisted& message);
   void handle(Applied& message);
@@ -234,6 +243,7 @@ class RaftStage final : public Stage {
   uint64_t ticks_ = 0;  // passed to the core so far
   KnownIncarnations incarnations_;
   PendingBatches pending_batches_;
+  std::vector<Withdraw> withdrawals_;  // of this drain
   BatchOrder order_;
   ClusterTime time_;
   Administration administration_;

@@ -43,10 +43,20 @@ void RaftStage::handle(Propose& message) {
                        ticks_ + ticks_of(options_.request_timeout));
 }
 
+void RaftStage::handle(Withdraw& message) {
+  withdrawals_.push_back(std::move(message));
+}
+
+// What can be sent at once is not withdrawn: a client that only closes its side of the connection,
+// or has a very short timeout, still gets what there is.
 void RaftStage::send_pending_batches() {
-  if (pending_batches_.empty()) return;
+  if (pending_batches_.empty()) return withdrawals_.clear();
   pending_batches_.send([this](const std::string& data) { return send_batch(data); },
                         [this](const BatchOrigin& origin) { refuse(origin, kBusy); }, ticks_);
+  for (const Withdraw& write : std::exchange(withdrawals_, {})) {
+    const bool unsent = pending_batches_.withdraw(write.loop, write.batch, write.item);
+    if (unsent && write.unsent) write.unsent();
+  }
 }
 
 Sent RaftStage::send_batch(const std::string& data) {

@@ -28,7 +28,8 @@ struct BatchOrigin {
   // The protocol of each item's connection; empty when all speak RESP2.
   std::vector<resp::Protocol> protocols;
   command::CommandProtocols command_protocols = {};
-  bool script_arguments = false;  // see ScriptTrace::with_arguments
+  bool script_arguments = false;                           // see ScriptTrace::with_arguments
+  size_t reply_bytes_max = resp::ReplyWriter::kUnbounded;  // see ReplyBuffer::bytes_max
 };
 
 // A slow command in a batch, and the item that it was or belonged to.

@@ -401,12 +401,12 @@ Status Node::run(bool handle_signals) {
   return ok();
 }
 
-// A leader hands over leadership first, so that clients notice no pause. tick() then ends the
-// process.
+// A leader hands over leadership first, so that clients notice no pause. Then the commands in
+// flight are answered. tick() does both, and ends the process.
 void Node::stop(ShutdownMode mode) {
   shutdown_mode_.store(mode);
   if (!state_.leader.load() || !state_.has_peers.load() || handing_over_until_ns_.load() != 0) {
-    return control_.stop();
+    return handing_over_until_ns_.store(1);
   }
   const auto patience = std::chrono::milliseconds(config_.raft.election_timeout_ms);
   handing_over_until_ns_.store((clock_.monotonic() + patience).count());
@@ -443,7 +443,10 @@ void Node::hand_over() {
   const int64_t until = handing_over_until_ns_.load();
   if (until == 0) return;
   if (state_.leader.load() && clock_.monotonic().count() < until) return;
-  control_.stop();
+  listeners_.clear();
+  if (!loops_started_ || loops_.wind_down(clock_.monotonic(), *settings_.snapshot())) {
+    control_.stop();
+  }
 }
 
 void Node::tick() {

@@ -25,6 +25,18 @@ if(NOT KVORUM_SANITIZE MATCHES thread)  # old formats are read before threads st
   kvorum_process_test(cluster.upgrade SCRIPT upgrade_test.py TIMEOUT 120 LABELS cluster)
   kvorum_process_test(cluster.releases SCRIPT releases/releases_test.py TIMEOUT 300 LABELS cluster)
 endif()
+if(NOT KVORUM_SANITIZE MATCHES thread)
+  # Most of what it finds only shows with the address sanitizer.
+  set(seconds)
+  if(NOT KVORUM_SANITIZE)
+    set(seconds KVORUM_SECONDS=3)
+  endif()
+  kvorum_process_test(cluster.all_commands SCRIPT all_commands_test.py TIMEOUT 400
+    ENVIRONMENT ${seconds} LABELS cluster)
+endif()
+if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(cluster.replies SCRIPT replies_test.py TIMEOUT 300 LABELS cluster)
+endif()
 kvorum_process_test(cluster.copies SCRIPT copies_test.py TIMEOUT 300 LABELS cluster)
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py TIMEOUT 300 LABELS cluster)
 if(NOT KVORUM_SANITIZE)

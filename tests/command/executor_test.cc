@@ -80,6 +80,29 @@ TEST_P(Transactions, ChangeTheSameWhenThereIsNoRoomForTheirReplies) {
   EXPECT_EQ(run("GET n"), "\"1\"");
 }
 
+// Together they are longer than the replies to reads may be.
+TEST_P(Transactions, ReturnAllThatTheyConsume) {
+  const std::string value(7 << 20, 'v');
+  std::vector<Words> commands;
+  run("XGROUP CREATE s g 0 MKSTREAM");
+  for (const std::string name : {"a", "b", "c"}) {
+    run.run({"SET", name, value});
+    run.run({"HSET", "h", name, value});
+    run.run({"XADD", "s", "*", "f", value});
+    commands.push_back({"GETDEL", name});
+    commands.push_back({"HGETDEL", "h", "FIELDS", "1", name});
+    commands.push_back(words("XREADGROUP GROUP g c COUNT 1 NOACK STREAMS s >"));
+  }
+  run("SET short word");
+  commands.push_back({"GET", "short"});
+  BatchBuilder batch;
+  batch.add_transaction({}, commands);
+  const std::string reply = run.apply(batch.take()).at(0);
+  EXPECT_EQ(reply.find(kLeftOut), std::string::npos);
+  EXPECT_GT(reply.size(), 9 * value.size());
+  EXPECT_TRUE(reply.ends_with("$4\r\nword\r\n"));
+}
+
 TEST_P(Transactions, ReadNoLongerThanTheyMay) {
   run.run({"SET", "a", std::string(3000, 'a')});
   run.run({"SET", "b", std::string(3000, 'b')});
@@ -110,6 +133,17 @@ TEST_P(Execution, CountsOneRevisionForEachCommandThatChangesSomething) {
   EXPECT_EQ(state.applied, (raft::EntryId{raft::Term(1), raft::Index(1)}));
   EXPECT_EQ(state.stamp, run.now);
   EXPECT_EQ(state.key_count, 2U);
+}
+
+TEST_P(Execution, SkipsItemsThatWereWithdrawn) {
+  BatchBuilder batch;
+  for (int i = 0; i < 4; ++i) batch.add(std::vector<std::string_view>{"INCR", "n"});
+  std::string data = batch.take();
+  withdraw_item(data, 0);
+  identify(data, {raft::NodeId(7), 1, 1});
+  withdraw_item(data, 3);
+  withdraw_item(data, 3);
+  EXPECT_EQ(run.apply(data), std::vector<std::string>({"", ":1\r\n", ":2\r\n", ""}));
 }
 
 TEST_P(Execution, KeepsCreationOnOverwriteAndRenewsItAfterDelete) {

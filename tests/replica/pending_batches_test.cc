@@ -176,6 +176,26 @@ TEST_F(PendingBatchesTest, AnEmptyBatchTakesThePlaceOfOneThatIsGivenUp) {
   EXPECT_THAT(unknown, ElementsAre(1));
 }
 
+TEST_F(PendingBatchesTest, WithdrawsForCertainOnlyWhatNeverLeft) {
+  add(1);
+  send();
+  add(2);
+  EXPECT_FALSE(writes.withdraw(0, 1, 0));
+  EXPECT_TRUE(writes.withdraw(0, 2, 0));
+  EXPECT_FALSE(writes.withdraw(1, 2, 0));
+  writes.lost();
+  int sent = 0;
+  writes.send(
+      [&sent](const std::string& data) {
+        ++sent;
+        EXPECT_EQ(data.find("SET"), std::string::npos);
+        return Sent::kTaken;
+      },
+      [](const BatchOrigin&) {}, tick);
+  EXPECT_EQ(sent, 2);
+  EXPECT_EQ(hand_over(0, 1, 5), 1U);
+}
+
 TEST_F(PendingBatchesTest, GivesABatchUpOnce) {
   add(1, 50);
   send();

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "command/families.h"
+#include "command/handled_value.h"
 #include "command/strings/set_options.h"
 
 namespace kvorum::command {
@@ -140,6 +141,11 @@ void psetex(Keyspace& keys, Args args, ReplyWriter& reply) {
 
 bool check_psetex(Args args, ReplyWriter& reply) {
   return check_time(args[2], TimeUnit::kMilliseconds, TimeBase::kNow, "psetex", reply);
+}
+
+uint64_t returned_string(Keyspace& keys, Args args) {
+  const auto record = peek_value(keys, args[1], storage::ValueType::kString);
+  return record ? record->value.size() : 0;
 }
 
 void getset(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -300,7 +306,7 @@ constexpr CommandSpec kStringBasicRows[] = {
      .complexity = "O(1)",
      .summary = "Makes a key hold a string and gives the one before",
      .syntax = "key value",
-     .handler = Write{getset}},
+     .handler = Write{.run = getset, .returns = returned_string}},
     {.name = "getdel",
      .arity = 2,
      .flags = kFlagWrite | kFlagFast,
@@ -311,7 +317,7 @@ constexpr CommandSpec kStringBasicRows[] = {
      .complexity = "O(1)",
      .summary = "Gives the string at a key and removes the key",
      .syntax = "key",
-     .handler = Write{getdel}},
+     .handler = Write{.run = getdel, .returns = returned_string}},
     {.name = "getex",
      .arity = -2,
      .flags = kFlagWrite | kFlagFast,

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "command/handled_value.h"
 #include "command/strings/set_options.h"
 #include "command/types/hash_common.h"
 
@@ -198,6 +199,18 @@ void hpexpiretime(Keyspace& keys, Args args, ReplyWriter& reply) {
   write_times(keys, args, TimeUnit::kMilliseconds, TimeBase::kEpoch, reply);
 }
 
+// The fields begin at args[4] or later. Taking an option for a field hardly matters.
+uint64_t returned_fields(Keyspace& keys, Args args) {
+  const auto record = peek_value(keys, args[1], storage::ValueType::kHash);
+  if (!record) return 0;
+  Hash hash(keys, record->value);
+  uint64_t bytes = 0;
+  for (std::string_view field : args.subspan(4)) {
+    bytes += hash.find(field).value_or(HashField()).value.size();
+  }
+  return bytes;
+}
+
 void hgetdel(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<HashEdit> hash = open_hash(keys, args[1], reply);
   if (!hash) return;
@@ -377,7 +390,7 @@ constexpr CommandSpec kHashExpiryRows[] = {
      .complexity = "O(N) where N is the number of fields",
      .summary = "Removes fields from a hash and gives their values",
      .syntax = "key FIELDS numfields:integer field [field ...]",
-     .handler = Write{hgetdel},
+     .handler = Write{.run = hgetdel, .returns = returned_fields},
      .level = kDataTypes},
     {.name = "hgetex",
      .arity = -5,
@@ -389,7 +402,7 @@ constexpr CommandSpec kHashExpiryRows[] = {
      .summary = "Gives the values of fields and changes when they expire",
      .syntax = "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
                "unix-time-milliseconds | PERSIST] FIELDS numfields:integer field [field ...]",
-     .handler = Write{hgetex},
+     .handler = Write{.run = hgetex, .returns = returned_fields},
      .level = kDataTypes},
     {.name = "hsetex",
      .arity = -6,

@@ -1,8 +1,10 @@
 #include <algorithm>
 #include <limits>
 
+#include "command/batch.h"
 #include "command/collection/bulk_change.h"
 #include "command/counted_strings.h"
+#include "command/handled_value.h"
 #include "command/scan_options.h"
 #include "command/types/random_count.h"
 #include "command/types/set_common.h"
@@ -138,6 +140,21 @@ std::optional<HandledValue> handled_by_spop(Args args) {
   return HandledValue{.key = args[1], .elements_max = static_cast<uint64_t>(count)};
 }
 
+// Judged by one member.
+uint64_t returned_by_spop(Keyspace& keys, Args args) {
+  const auto record = peek_value(keys, args[1], storage::ValueType::kSet);
+  if (!record) return 0;
+  Elements set(keys, record->value);
+  const int64_t count = args.size() == 2 ? 1 : parse_integer(args[2]).value_or(0);
+  const uint64_t most = std::min({static_cast<uint64_t>(count), set.count(), kPoppedMax});
+  uint64_t bytes = 0;
+  set.for_each([&](std::string_view member, std::string_view) {
+    bytes = std::min<uint64_t>(most * member.size(), kValueBytesMaxDefault);
+    return false;
+  });
+  return bytes;
+}
+
 std::optional<int64_t> parse_srandmember(Args args, ReplyWriter& reply) {
   if (args.size() == 2) return 1;
   if (args.size() == 3) return parse_random_count(args[2], reply);
@@ -154,7 +171,11 @@ void srandmember(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!count) return;
   std::optional<Elements> set = find_set(keys, args[1], reply);
   if (!set) return;
-  if (args.size() == 2) return set->count() > 0 ? reply.bulk(set->random().first) : reply.null();
+  const auto write_one = [&] {
+    const std::optional<Elements::Element> element = set->random();
+    element ? reply.bulk(element->first) : reply.null();
+  };
+  if (args.size() == 2) return write_one();
   const std::optional<uint64_t> elements = random_elements(keys, *count, set->count(), reply);
   if (!elements) return;
   reply.array(*elements);
@@ -165,7 +186,7 @@ void srandmember(Keyspace& keys, Args args, ReplyWriter& reply) {
     });
     return;
   }
-  for (uint64_t i = 0; i < *elements && !reply.incomplete(); ++i) reply.bulk(set->random().first);
+  for (uint64_t i = 0; i < *elements && !reply.incomplete(); ++i) write_one();
 }
 
 void sscan(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -281,7 +302,7 @@ constexpr CommandSpec kSetBasicRows[] = {
      .summary = "Removes random members from a set and returns them",
      .syntax = "key [count]",
      .tips = "nondeterministic_output",
-     .handler = Write{spop, handled_by_spop},
+     .handler = Write{.run = spop, .handles = handled_by_spop, .returns = returned_by_spop},
      .check = check_spop,
      .level = kDataTypes},
     {.name = "srandmember",

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "command/database.h"
+#include "command/handled_value.h"
 #include "command/types/stream_common.h"
 
 namespace kvorum::command {
@@ -348,6 +349,45 @@ void xautoclaim(Keyspace& keys, Args args, ReplyWriter& reply) {
   removed.finish();
 }
 
+uint64_t claimed_bytes(Stream& stream, StreamId id) {
+  uint64_t bytes = 0;
+  stream.for_each(id, id, [&bytes](StreamId, std::string_view fields) {
+    bytes = fields.size();
+    return false;
+  });
+  return bytes;
+}
+
+uint64_t returned_by_xclaim(Keyspace& keys, Args args) {
+  std::string unused;
+  ReplyWriter reply(unused, resp::Protocol::kResp2);
+  const std::optional<ClaimOptions> options = parse_xclaim(args, keys.now(), reply);
+  const std::optional<Record> record = peek_value(keys, args[1], ValueType::kStream);
+  if (!options || options->only_ids || !record) return 0;
+  Stream stream(keys, record->value);
+  uint64_t bytes = 0;
+  for (const StreamId id : options->ids) bytes += claimed_bytes(stream, id);
+  return bytes;
+}
+
+uint64_t returned_by_xautoclaim(Keyspace& keys, Args args) {
+  std::string unused;
+  ReplyWriter reply(unused, resp::Protocol::kResp2);
+  const std::optional<AutoClaimOptions> options = parse_xautoclaim(args, reply);
+  const std::optional<Record> record = peek_value(keys, args[1], ValueType::kStream);
+  if (!options || options->only_ids || !record) return 0;
+  Stream stream(keys, record->value);
+  std::optional<StreamGroup> group = StreamGroup::find(stream, args[2]);
+  if (!group) return 0;
+  uint64_t bytes = 0;
+  uint64_t looks = 0;
+  group->for_each_pending(options->from, [&](StreamId id, const PendingEntry& pending) {
+    if (idle_time(keys.now(), pending) >= options->idle_min) bytes += claimed_bytes(stream, id);
+    return ++looks < options->most;
+  });
+  return bytes;
+}
+
 constexpr CommandSpec kStreamPendingRows[] = {
     {.name = "xpending",
      .arity = -3,
@@ -373,7 +413,7 @@ constexpr CommandSpec kStreamPendingRows[] = {
      .syntax = "key group consumer min-idle-time id [id ...] [IDLE ms:integer] [TIME "
                "unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]",
      .tips = "nondeterministic_output",
-     .handler = Write{xclaim},
+     .handler = Write{.run = xclaim, .returns = returned_by_xclaim},
      .level = kDataTypes},
     {.name = "xautoclaim",
      .arity = -6,
@@ -386,7 +426,7 @@ constexpr CommandSpec kStreamPendingRows[] = {
      .summary = "Gives the pending entries that are idle to another consumer, page by page",
      .syntax = "key group consumer min-idle-time start:string [COUNT count] [JUSTID]",
      .tips = "nondeterministic_output",
-     .handler = Write{xautoclaim},
+     .handler = Write{.run = xautoclaim, .returns = returned_by_xautoclaim},
      .check = check_xautoclaim,
      .level = kDataTypes},
 };

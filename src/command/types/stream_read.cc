@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "command/database.h"
+#include "command/handled_value.h"
 #include "command/types/stream_common.h"
 
 namespace kvorum::command {
@@ -364,6 +365,32 @@ void xreadgroup(Keyspace& keys, Args args, ReplyWriter& reply) {
   streams.finish();
 }
 
+// For a consumer's history, it assumes that all entries after the id are pending.
+uint64_t returned_by_group_read(Keyspace& keys, Args args) {
+  std::string unused;
+  ReplyWriter reply(unused, resp::Protocol::kResp2);
+  const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
+  if (!request) return 0;
+  DeliveryBudget budget;
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < request->keys.size() && !budget.spent(); ++i) {
+    const std::optional<Record> record = peek_value(keys, request->keys[i], ValueType::kStream);
+    if (!record) continue;
+    Stream stream(keys, record->value);
+    const std::optional<StreamGroup> group = StreamGroup::find(stream, *request->group);
+    if (!group) continue;
+    const auto first = parse_stream_id(request->ids[i]).value_or(group->last()).next();
+    if (!first) continue;
+    uint64_t entries = 0;
+    stream.for_each(*first, kStreamIdMax, [&](StreamId, std::string_view fields) {
+      budget.take(fields.size());
+      bytes += fields.size();
+      return ++entries < request->most && !budget.spent();
+    });
+  }
+  return bytes;
+}
+
 bool group_read_waits(Args args) {
   return block_ms(args).has_value();
 }
@@ -444,7 +471,9 @@ constexpr CommandSpec kStreamReadRows[] = {
      .summary = "Gives a consumer the next entries of streams for its group, or its pending ones",
      .syntax = "GROUP <group consumer> [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS "
                "<key [key ...] id [id ...]>",
-     .handler = Write{.run = xreadgroup, .blocking = &kXReadGroupBlocks},
+     .handler =
+         Write{
+             .run = xreadgroup, .blocking = &kXReadGroupBlocks, .returns = returned_by_group_read},
      .check = check_xreadgroup,
      .level = kDataTypes},
 };

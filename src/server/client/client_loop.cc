@@ -99,6 +99,7 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
       blocked_writes_(context_, dispatcher_.reader(), dispatcher_.writes(), subscribers_),
       migrations_(context_, dispatcher_.reader(), dispatcher_.writes()),
       replica_waits_(context_.events, node.state),
+      wind_down_(context_, blocked_writes_),
       housekeeping_(context_.events, [this] { housekeeping(); }),
       queued_events_max_(config().watch.event_queue_size) {
   events().host(*this);
@@ -314,6 +315,7 @@ void ClientLoop::apply_settings(Session& session) {
 }
 
 size_t ClientLoop::run_commands(Session& session, std::string_view input) {
+  if (wind_down_.begun()) return input.size();
   size_t consumed = 0;
   auto consume = [&](size_t bytes) {
     consumed += bytes;
@@ -371,6 +373,9 @@ bool ClientLoop::on_input_end(Session& session) {
   replica_waits_.unblock(session.id, Unblock::kTimeout);
   blocked_reads_.unblock(session.id, Unblock::kTimeout);
   blocked_writes_.unblock(session.id, Unblock::kTimeout);
+  if (session.writes_in_flight > 0) dispatcher_.writes().withdraw_pops(session.id);
+  // A blocking command that has not begun yet may end now (Dispatcher::times_out).
+  if (session.connection->input_bytes() > 0) session.connection->process_again();
   if (!session.owes_reply() && !session.resting) session.close_when_flushed();
   return true;
 }
@@ -386,6 +391,7 @@ void ClientLoop::on_closed(Session& session) {
   replica_waits_.drop(session);
   blocked_reads_.drop(session);
   blocked_writes_.drop(session);
+  if (session.writes_in_flight > 0) dispatcher_.writes().withdraw_pops(session.id);
   tracking_.stop(session);
   subscribers_.unsubscribe_all(session);
   monitors_.set(session, false);

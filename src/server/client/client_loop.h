@@ -33,6 +33,7 @@
 #include "server/client/waiting/replica_waits.h"
 #include "server/client/waiting/stream_reads.h"
 #include "server/client/waiting/waits.h"
+#include "server/client/wind_down.h"
 #include "server/node_services.h"
 #include "server/session/input_pacing.h"
 #include "server/session/loop_context.h"
@@ -89,6 +90,7 @@ class ClientLoop final : public Stage {
   uint32_t number() const { return context_.number; }
   NodeServices& node() { return context_.node; }
   net::EventLoop& events() { return context_.events; }
+  WindDown& wind_down() { return wind_down_; }
 
   // For the loop's thread only, from here on.
   Monotonic now() const { return context_.now(); }
@@ -182,6 +184,7 @@ class ClientLoop final : public Stage {
   BlockedWrites blocked_writes_;
   Migrations migrations_;
   ReplicaWaits replica_waits_;
+  WindDown wind_down_;
   net::Timer housekeeping_;
   std::thread thread_;
 

@@ -8,7 +8,6 @@
 #include "base/feature_level.h"
 #include "base/splitmix64.h"
 #include "command/executable.h"
-#include "command/handled_value.h"
 #include "command/parse.h"
 #include "net/connection.h"
 #include "replica/logger.h"
@@ -115,6 +114,7 @@ command::ArgumentLimits Dispatcher::limits() const {
 
 void Dispatcher::begin_commands() {
   lap_ = Monotonic(0);
+  writes_.set_reply_bytes_max(pending_bytes_max_of(context_.config()));
   if (node_.state.feature_level.load(std::memory_order_relaxed) >= kWorkLimits) {
     writes_.set_work_limits(work_limits_of(context_.config()));
   }
@@ -345,10 +345,7 @@ Verdict Dispatcher::run_row(Session& session, const Row& row) {
 }
 
 Verdict Dispatcher::run_write(Session& session, const Row& row) {
-  if (writes_.congested()) {
-    loop_.waits().wait_for_writes(session);
-    return Verdict::kWait;
-  }
+  if (writes_.congested()) return wait_for_room(session, row);
   if (session.input.command_end - session.input.next > kWriteBytesMax) {
     return session.writes_in_flight > 0 ? Verdict::kWait : refuse(session, row, kTooLongToWrite);
   }
@@ -361,14 +358,32 @@ Verdict Dispatcher::run_write(Session& session, const Row& row) {
     ++stats_.by_command[row.spec].failed;
     return Verdict::kDone;
   }
-  const uint64_t handled = handled_bytes(row);
-  if (!writes_.has_room_for(handled)) {
-    loop_.waits().wait_for_writes(session);
-    return Verdict::kWait;
+  const WriteLoad load = load_of(row);
+  if (load.returned > reply_bytes_max(context_.config())) {
+    return session.writes_in_flight > 0 ? Verdict::kWait : refuse(session, row, kReturnsTooMuch);
   }
-  if (is_blocking(*row.spec, row.args)) return run_blocking(session, row, handled);
-  send_write(session, row, handled);
+  if (!writes_.has_room_for(load.bytes())) return wait_for_room(session, row);
+  if (is_blocking(*row.spec, row.args)) return run_blocking(session, row, load.bytes());
+  send_write(session, row, load.bytes());
   return Verdict::kDone;
+}
+
+Verdict Dispatcher::wait_for_room(Session& session, const Row& row) {
+  if (times_out(session, row)) return Verdict::kDone;
+  loop_.waits().wait_for_writes(session);
+  return Verdict::kWait;
+}
+
+// For a command that cannot even begin. Without a leader that may last longer than a blocking
+// command wants to wait. True: its time is over, and it was answered.
+bool Dispatcher::times_out(Session& session, const Row& row) {
+  const auto timeout = timeout_of(*row.spec, row.args);
+  if (!timeout || session.transaction.open) return false;
+  const bool over = timeout->count() > 0 && loop_.waits().has_waited(session, *timeout);
+  if (node_.state.leader_id.load() != 0 || !(over || session.input_ended)) return false;
+  resp::ReplyWriter(output(session), session.protocol).null_array();
+  session.end_skipping();
+  return true;
 }
 
 void Dispatcher::send_write(Session& session, const Row& row, uint64_t handled) {
@@ -394,17 +409,9 @@ Verdict Dispatcher::run_blocking(Session& session, const Row& row, uint64_t hand
   return Verdict::kDone;
 }
 
-// Looks nothing up if the write handles no value besides its arguments.
-uint64_t Dispatcher::handled_bytes(const Row& row) {
-  if (runs_script(*row.spec)) return writing_scripts_.handled_bytes(row.args);
-  const auto& write = std::get<command::Write>(row.spec->handler);
-  if (write.handles == nullptr || !write.handles(row.args)) return 0;
-  uint64_t bytes = 0;
-  static_cast<void>(reader_.look([&](const command::DataView& view) {
-    command::Keyspace keys(view, 0, 0);
-    bytes = command::handled_bytes(write, keys, row.args);
-  }));
-  return bytes;
+WriteLoad Dispatcher::load_of(const Row& row) {
+  if (runs_script(*row.spec)) return {.handled = writing_scripts_.handled_bytes(row.args)};
+  return write_load(*row.spec, row.args, reader_, context_.now());
 }
 
 bool Dispatcher::logs_in(const Row& row) const {

@@ -16,6 +16,7 @@
 #include "server/client/local_reader.h"
 #include "server/client/long_reads.h"
 #include "server/client/write_batcher.h"
+#include "server/client/write_load.h"
 #include "server/client/writing_scripts.h"
 #include "server/loop_stats.h"
 #include "server/node_services.h"
@@ -89,6 +90,8 @@ class Dispatcher {
   void long_command_done(Session& session, LongRead& read);
   void long_transaction_done(Session& session, LongRead& read);
   Verdict run_write(Session& session, const Row& row);
+  Verdict wait_for_room(Session& session, const Row& row);
+  bool times_out(Session& session, const Row& row);
   void send_write(Session& session, const Row& row, uint64_t handled);
   Verdict run_blocking(Session& session, const Row& row, uint64_t handled);
   Verdict run_local(Session& session, const Row& row);
@@ -108,7 +111,7 @@ class Dispatcher {
   static bool will_abort(const Session& session);
   // Whether EXEC may be sent for replication now.
   bool has_room_for_transaction(Session& session);
-  uint64_t handled_bytes(const Row& row);
+  WriteLoad load_of(const Row& row);
   bool needs_read_point(const Session& session, const Row& row) const;
   std::string staleness(const Session& session) const;
   bool may_read(const Session& session) const;

@@ -75,7 +75,7 @@ class LocalReader {
   uint64_t view_index_ = 0;
   uint64_t view_revision_ = 0;
   std::optional<command::DataView> data_;  // of view_; made by its first look
-  int looks_ = 0;  // in progress
+  int looks_ = 0;                          // in progress
 };
 
 }  // namespace kvorum::server

@@ -1,5 +1,9 @@
 #include "server/client/loop_group.h"
 
+#include <algorithm>
+#include <chrono>
+
+#include "replica/logger.h"
 #include "server/topology/topology.h"
 
 namespace kvorum::server {
@@ -10,10 +14,29 @@ namespace {
 // only diagnostics.
 constexpr size_t kNotesQueuedMax = 10'000;
 
+// A planned stop waits at most so long for writes, and then for their replies to be sent.
+constexpr std::chrono::milliseconds kWindDownMax{7000};
+constexpr std::chrono::milliseconds kWindDownSending{1000};
+
 }  // namespace
 
 void LoopGroup::start() {
   for (auto& loop : loops_) loop->start();
+}
+
+bool LoopGroup::wind_down(Monotonic now, const Config& config) {
+  if (!wind_down_until_) {
+    // By then every write has a reply, if only an error.
+    const std::chrono::milliseconds timeout(config.server.request_timeout_ms);
+    wind_down_until_ = now + std::min(timeout, kWindDownMax) + kWindDownSending;
+    post_all([](ClientLoop& loop) { loop.wind_down().begin(); });
+  }
+  if (std::ranges::all_of(loops_, [](const auto& loop) { return loop->wind_down().done(); })) {
+    return true;
+  }
+  if (now < *wind_down_until_) return false;
+  log_warning("stopping although some clients have not received their replies");
+  return true;
 }
 
 void LoopGroup::stop() {

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,6 +25,9 @@ class LoopGroup final : public replica::ClientGateway {
   // first.
   void add(std::unique_ptr<ClientLoop> loop) { loops_.push_back(std::move(loop)); }
   void start();
+  // A planned stop: call this regularly, on one thread, until it returns true, and then stop().
+  // True once the commands that had begun are answered (WindDown), or that has taken too long.
+  bool wind_down(Monotonic now, const Config& config);
   void stop();
 
   size_t size() const { return loops_.size(); }
@@ -86,6 +90,7 @@ class LoopGroup final : public replica::ClientGateway {
 
   std::vector<std::unique_ptr<ClientLoop>> loops_;
   Everywhere everywhere_{loops_};
+  std::optional<Monotonic> wind_down_until_;
   std::atomic<uint64_t> clients_{0};
   std::atomic<uint64_t> turned_away_{0};
   std::atomic<uint64_t> next_session_id_{1};

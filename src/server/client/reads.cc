@@ -262,6 +262,7 @@ std::string Dispatcher::staleness(const Session& session) const {
 // A read that may not run yet waits for its read point, and is refused if this takes too long.
 Verdict Dispatcher::hold_read(Session& session, const Row& row) {
   if (session.input.command_end > session.read_point.refused_to) {
+    if (times_out(session, row)) return Verdict::kDone;
     loop_.waits().wait_for_read_point(session);
     return Verdict::kWait;
   }

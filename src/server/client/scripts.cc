@@ -88,7 +88,7 @@ void Dispatcher::send_long_script(Session& session, const Row& row) {
     refuse(session, row, too_long ? kTooLongToWrite : kNoSpace);
     return;
   }
-  send_write(session, row, handled_bytes(row));
+  send_write(session, row, load_of(row).bytes());
   session.end_skipping();
 }
 

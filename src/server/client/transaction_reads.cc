@@ -11,8 +11,8 @@
 #include "command/database.h"
 #include "command/executable.h"
 #include "command/executor.h"
-#include "command/handled_value.h"
 #include "server/client/hello.h"
+#include "server/client/write_load.h"
 #include "server/client_memory.h"
 
 namespace kvorum::server {
@@ -22,12 +22,15 @@ HandledByTransaction handled_by(command::Keyspace& keys, std::span<const QueuedC
   const uint64_t bytes_max = command::transaction_reply_bytes_max(value_bytes_max);
   keys.allow(command::kTransactionStepsMax);
   uint64_t written = 0;
+  uint64_t returned = 0;
   uint64_t answered = 0;
   std::string text;
   for (const QueuedCommand& queued : commands) {
     const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
     if (const auto* write = std::get_if<command::Write>(&queued.spec->handler)) {
-      written += command::handled_bytes(*write, keys, args);
+      const WriteLoad load = write_load(*write, args, keys);
+      written += load.handled;
+      returned += load.returned;
     } else if (const auto* read = std::get_if<command::Read>(&queued.spec->handler)) {
       text.clear();
       resp::ReplyWriter reply(text, resp::Protocol::kResp2, bytes_max - answered);
@@ -37,7 +40,7 @@ HandledByTransaction handled_by(command::Keyspace& keys, std::span<const QueuedC
     }
     if (written > bytes_max) return {bytes_max, true};
   }
-  return {written + answered, false};
+  return {written + answered + returned, false, returned};
 }
 
 EventId seen_after(const command::ReachedRevision& reached, uint64_t changes) {

@@ -105,6 +105,9 @@ std::string Dispatcher::transaction_refusal(const Session& session) const {
   if (session.transaction.bytes + session.watched.bytes() > kWriteBytesMax) {
     return std::string(kTooLongToWrite);
   }
+  if (session.transaction.handled->returned > reply_bytes_max(context_.config())) {
+    return std::string(kReturnsTooMuch);
+  }
   if (!session.transaction.handled->too_much) return {};
   return fmt::format(
       "it would read or change more than {} bytes of values, or take too long, while all other "

@@ -54,7 +54,8 @@ void Users::refresh() {
   LocalReader& reader = dispatcher_.reader();
   do {
     reader.finish_turn();  // the version is published before the applied index
-  } while (!reader.look([&stored](const command::DataView& view) { stored = acl::read_users(view.rows()); }));
+  } while (!reader.look(
+      [&stored](const command::DataView& view) { stored = acl::read_users(view.rows()); }));
   version_ = version;
   requirepass_ = loop_.config().server.requirepass;
   replicated_ = !stored.empty();

@@ -13,6 +13,15 @@ namespace {
 // A batch that keeps growing is sent after this many turns.
 constexpr int kKeptTurnsMax = 8;
 
+// Whether a write removes or delivers values, and its reply is the only place where they arrive.
+bool is_pop(const WriteTarget& target) {
+  const auto* write =
+      target.spec != nullptr ? std::get_if<command::Write>(&target.spec->handler) : nullptr;
+  if (write == nullptr || target.silent || target.blocked != 0) return false;
+  if (write->handles == nullptr && write->returns == nullptr) return false;
+  return write->blocking != nullptr || target.spec->key_flags == "RW access delete";
+}
+
 }  // namespace
 
 WriteBatcher::WriteBatcher(uint32_t loop, replica::RaftStage& raft, size_t entry_bytes_max,
@@ -62,6 +71,7 @@ void WriteBatcher::flush() {
   replica::BatchOrigin origin{
       loop_, first_sent_ + sent_.size(), {}, std::exchange(command_protocols_, {})};
   origin.script_arguments = std::exchange(script_arguments_, false);
+  origin.reply_bytes_max = reply_bytes_max_;
   if (any_resp3_) origin.protocols = protocols_;
   std::string data = building_.take();
   in_flight_bytes_ += data.size();
@@ -72,6 +82,25 @@ void WriteBatcher::flush() {
   protocols_.clear();
   any_resp3_ = false;
   raft_.post(replica::RaftStage::Propose{std::move(origin), std::move(data)});
+}
+
+void WriteBatcher::withdraw(WriteReference write, std::function<void()> unsent) {
+  if (write.batch == next().batch) flush();
+  raft_.post(replica::RaftStage::Withdraw{loop_, write.batch, write.item, std::move(unsent)});
+}
+
+void WriteBatcher::withdraw_pops(uint64_t session_id) {
+  std::vector<WriteReference> pops;
+  uint64_t batch = first_sent_;
+  const auto collect = [&](const std::vector<WriteTarget>& targets) {
+    for (size_t i = 0; i < targets.size(); ++i) {
+      if (targets[i].session_id == session_id && is_pop(targets[i])) pops.push_back({batch, i});
+    }
+    ++batch;
+  };
+  for (const SentBatch& sent : sent_) collect(sent.targets);
+  collect(targets_);
+  for (const WriteReference& pop : pops) withdraw(pop);
 }
 
 const WriteTarget& WriteBatcher::target(uint64_t batch, size_t item) const {
@@ -121,6 +150,7 @@ void WriteBatcher::deliver_all(const SentBatch& batch, const Deliver& deliver) {
     size_t end = replies.ends[i];
     WriteReply reply;
     reply.bytes = std::string_view(replies.bytes).substr(begin, end - begin);
+    if (reply.bytes.empty()) reply.bytes = kWithdrawnReply;
     reply.elapsed = share;
     reply.write = {outcome.batch, i};
     if (!replies.reached.empty()) reply.reached = replies.reached[i];

@@ -28,6 +28,9 @@ inline constexpr size_t kWriteBytesMax = raft::kEntryDataBytesMax - (size_t{1} <
 inline constexpr std::string_view kTooLongToWrite =
     "ERR the write is too long to be replicated; nothing was written";
 
+inline constexpr std::string_view kWithdrawnReply =
+    "-TRYAGAIN the connection ended before there was a leader; nothing was written\r\n";
+
 // The session that waits for one item of a batch. Its id shows whether it still exists.
 struct WriteTarget {
   uint32_t slot = 0;
@@ -75,6 +78,7 @@ class WriteBatcher {
   bool idle() const { return sent_.empty() && building_.empty(); }
 
   void set_work_limits(const command::WorkLimits& limits) { building_.set_work_limits(limits); }
+  void set_reply_bytes_max(size_t bytes) { reply_bytes_max_ = bytes; }  // see ReplyBuffer
   // For the next write: see ScriptTrace::with_arguments.
   void want_script_arguments() { script_arguments_ = true; }
   // For the next write: see Account::permissions.
@@ -93,6 +97,15 @@ class WriteBatcher {
   [[nodiscard]] bool finish_turn();
   // Sends the batch immediately.
   void flush();
+
+  // The place of the next write that is added.
+  WriteReference next() const { return {first_sent_ + sent_.size(), targets_.size()}; }
+  // Takes back a write in flight, unless it is executed first. Its outcome is delivered as usual,
+  // with kWithdrawnReply if this has worked. If that is certain, `unsent` is called before, on any
+  // thread.
+  void withdraw(WriteReference write, std::function<void()> unsent = {});
+  // The same for all writes of a session that has left whose purpose is their reply, such as LPOP.
+  void withdraw_pops(uint64_t session_id);
 
   // The session that waits for an item of a batch in flight.
   const WriteTarget& target(uint64_t batch, size_t item) const;
@@ -134,6 +147,7 @@ class WriteBatcher {
   command::CommandProtocols command_protocols_;
   bool any_resp3_ = false;
   bool script_arguments_ = false;
+  size_t reply_bytes_max_ = resp::ReplyWriter::kUnbounded;
   uint64_t handled_building_ = 0;
   // The size of the batch when finish_turn() last kept it, and for how many turns it has done so.
   size_t kept_writes_ = 0;

@@ -29,7 +29,7 @@ class WritingScripts {
     const bool wrote = std::ranges::any_of(trace.calls, writes);
     if (script.id != id && !wrote && !reply.starts_with('-')) return;
     const uint64_t before = script.id == id ? script.writes_in_a_row : 0;
-    script = {id, trace.steps, wrote ? before + 1 : 0};
+    script = {id, std::max<uint64_t>(trace.steps, reply.size()), wrote ? before + 1 : 0};
   }
 
   // Trying it as a read would probably be a waste.
@@ -43,13 +43,13 @@ class WritingScripts {
   uint64_t handled_bytes(command::Args args) const {
     constexpr uint64_t kStepsOfUnknown = 1 << 20;
     const Script* script = find(args);
-    return script != nullptr ? script->steps : kStepsOfUnknown;
+    return script != nullptr ? script->bytes : kStepsOfUnknown;
   }
 
  private:
   struct Script {
     uint64_t id = 0;
-    uint64_t steps = 0;
+    uint64_t bytes = 0;  // its steps, or its reply if that was longer
     uint64_t writes_in_a_row = 0;
   };
   const Script* find(command::Args args) const {

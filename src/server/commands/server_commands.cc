@@ -130,6 +130,7 @@ void shutdown(ClientContext& client, Args args) {
   }
   if (abort) return client.reply().error("ERR No shutdown in progress.");
   client.defer();
+  client.session().stops_node = true;
   client.node().shutdown(mode);
 }
 

@@ -46,6 +46,7 @@ struct QueuedCommand {
 struct HandledByTransaction {
   uint64_t bytes = 0;
   bool too_much = false;
+  uint64_t returned = 0;  // the part of `bytes` that its writes only return
 };
 
 // MULTI … EXEC.
@@ -147,6 +148,7 @@ struct Session {
   bool waits = false;        // is on one of the loop's waiting lists
   bool paused = false;       // is on the waiting list of CLIENT PAUSE
   bool closing = false;      // close once the output buffer is sent; no more input
+  bool stops_node = false;   // it has sent SHUTDOWN
   // The next command waits for the next turn, or until the client has read earlier replies.
   bool resting = false;
   // AUTH is delayed until then, because logins from the same address have failed.

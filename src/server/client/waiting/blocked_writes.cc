@@ -7,7 +7,9 @@
 #include "command/handled_value.h"
 #include "command/parse.h"
 #include "command/table.h"
+#include "server/client/loop_group.h"
 #include "server/client/read_rules.h"
+#include "server/client/write_load.h"
 
 namespace kvorum::server {
 
@@ -21,8 +23,8 @@ std::vector<std::string_view> views_of(const std::vector<std::string>& words) {
 }
 
 // nullopt: an error reply was written.
-std::optional<std::chrono::milliseconds> timeout_of(const command::Blocking& blocking, Args args,
-                                                    resp::ReplyWriter& reply) {
+std::optional<std::chrono::milliseconds> parse_timeout_of(const command::Blocking& blocking,
+                                                          Args args, resp::ReplyWriter& reply) {
   if (!blocking.timeout_in_ms) return command::parse_timeout(blocking.timeout(args), reply);
   const std::optional<int64_t> timeout = command::parse_integer(blocking.timeout(args), reply);
   return timeout ? std::optional(std::chrono::milliseconds(*timeout)) : std::nullopt;
@@ -38,16 +40,35 @@ std::string queue_of(const command::CommandSpec& spec, Args args) {
 
 // The elements may have become too long for this try's log entry. Then nothing was removed.
 bool found_nothing(std::string_view reply) {
-  return is_null_reply(reply) ||
+  return is_null_reply(reply) || reply == kWithdrawnReply ||
          (reply.starts_with('-') && reply.substr(1).starts_with(command::kNotReturned));
+}
+
+void write_unblocked(Unblock how, resp::ReplyWriter& reply) {
+  how == Unblock::kError ? reply.error(kUnblocked) : reply.null_array();
 }
 
 }  // namespace
 
+std::optional<std::chrono::milliseconds> timeout_of(const command::CommandSpec& spec, Args args) {
+  if (const auto* read = std::get_if<command::Read>(&spec.handler)) {
+    const auto ms = read->waiting != nullptr ? read->waiting->timeout_ms(args) : std::nullopt;
+    if (!ms) return std::nullopt;
+    return std::chrono::milliseconds(std::min(*ms, static_cast<uint64_t>(kTimeoutMax.count())));
+  }
+  const auto* write = std::get_if<command::Write>(&spec.handler);
+  if (write == nullptr || write->blocking == nullptr) return std::nullopt;
+  if (write->blocking->waits != nullptr && !write->blocking->waits(args)) return std::nullopt;
+  std::string unused;
+  resp::ReplyWriter reply(unused, resp::Protocol::kResp2);
+  const auto timeout = parse_timeout_of(*write->blocking, args, reply);
+  return timeout ? std::optional(std::min(*timeout, kTimeoutMax)) : std::nullopt;
+}
+
 void BlockedWrites::start(ClientContext& client, const command::CommandSpec& spec, Args args,
                           uint64_t handled_bytes) {
   const command::Blocking& blocking = *std::get<command::Write>(spec.handler).blocking;
-  const auto timeout = timeout_of(blocking, args, client.reply());
+  const auto timeout = parse_timeout_of(blocking, args, client.reply());
   if (!timeout) return;
   constexpr size_t kKeysMax = 10'000;  // each takes some microseconds, at every try
   if (args.size() > kKeysMax) {
@@ -126,7 +147,37 @@ void BlockedWrites::send(uint64_t number, Waiter& waiter, const std::vector<std:
   waiter.in_flight = true;
   WriteTarget target{waiter.session.slot, waiter.session.session_id, false, false, waiter.spec};
   target.blocked = number;
+  waiter.write = writes_.next();
   writes_.add(target, waiter.deferred.protocol(), views_of(args), handled_bytes);
+}
+
+void BlockedWrites::withdraw(uint64_t number, const Waiter& waiter) {
+  ClientLoop& own = loop_.node.loops.loop(loop_.number);
+  writes_.withdraw(waiter.write, [&own, number] {
+    own.post_task([number](ClientLoop& loop) { loop.blocked_writes().withdrawn(number); });
+  });
+}
+
+// The try will have no effect, so its client need not wait for its outcome.
+void BlockedWrites::withdrawn(uint64_t number) {
+  const auto found = waiters_.find(number);
+  if (found == waiters_.end() || std::exchange(found->second.gone, true)) return;
+  const Waiter& waiter = found->second;
+  by_session_.erase(waiter.session.session_id);
+  if (!waiter.ended) return;
+  waiter.deferred.reply([&](resp::ReplyWriter& reply) { write_unblocked(*waiter.ended, reply); });
+}
+
+void BlockedWrites::stop() {
+  stopped_ = true;
+  for (const auto& [number, waiter] : waiters_) {
+    if (waiter.in_flight) withdraw(number, waiter);
+  }
+}
+
+bool BlockedWrites::is_trying(const Session& session) const {
+  const auto number = by_session_.find(session.id);
+  return number != by_session_.end() && waiters_.at(number->second).in_flight;
 }
 
 void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
@@ -143,6 +194,8 @@ void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
   if (waiter.gone) return remove(found);
   if (reply.failed || !found_nothing(reply.bytes)) {
     if (reply.bytes.starts_with('-')) loop_.stats.note_error(reply.bytes);
+    // It no longer waits for anything but this reply, which a node that stops must deliver.
+    if (Session* session = loop_.sessions.find(waiter.session)) session->blocked = false;
     const Deferred deferred = waiter.deferred;
     remove(found);
     return deferred.complete(std::string(reply.bytes));
@@ -173,6 +226,7 @@ void BlockedWrites::resume() {
 }
 
 void BlockedWrites::finish_turn() {
+  if (stopped_) return;
   for (const std::string& key : std::exchange(touched_, {})) {
     const auto found = keys_.find(key);
     if (found == keys_.end()) continue;
@@ -206,12 +260,7 @@ uint64_t BlockedWrites::served_by(const std::string& key, const Waiter& waiter) 
 // False: there is no room for it now.
 bool BlockedWrites::try_key(const std::string& key, uint64_t number, Waiter& waiter) {
   const std::vector<std::string> args = blocking(waiter).with_key(views_of(waiter.args), key);
-  const auto& write = std::get<command::Write>(waiter.spec->handler);
-  uint64_t handled = 0;
-  static_cast<void>(reader_.look([&](const command::DataView& view) {
-    Keyspace keys(view, 0, 0);
-    handled = command::handled_bytes(write, keys, views_of(args));
-  }));
+  const uint64_t handled = write_load(*waiter.spec, views_of(args), reader_, loop_.now()).bytes();
   if (writes_.congested() || !writes_.has_room_for(handled)) return false;
   waiter.tried_key = key;
   send(number, waiter, args, handled);
@@ -224,6 +273,7 @@ bool BlockedWrites::unblock(uint64_t session_id, Unblock how) {
   const auto found = waiters_.find(number->second);
   if (found->second.in_flight) {
     found->second.ended = how;
+    withdraw(found->first, found->second);
   } else {
     answer(found, how);
   }
@@ -235,6 +285,7 @@ void BlockedWrites::drop(const Session& session) {
   if (number == by_session_.end()) return;
   const auto found = waiters_.find(number->second);
   if (!found->second.in_flight) return remove(found);
+  withdraw(found->first, found->second);
   found->second.gone = true;
   by_session_.erase(number);
 }
@@ -242,9 +293,7 @@ void BlockedWrites::drop(const Session& session) {
 void BlockedWrites::answer(Waiters::iterator waiter, Unblock how) {
   const Deferred deferred = waiter->second.deferred;
   remove(waiter);
-  deferred.reply([how](resp::ReplyWriter& reply) {
-    how == Unblock::kError ? reply.error(kUnblocked) : reply.null_array();
-  });
+  deferred.reply([how](resp::ReplyWriter& reply) { write_unblocked(how, reply); });
 }
 
 void BlockedWrites::remove(Waiters::iterator waiter) {

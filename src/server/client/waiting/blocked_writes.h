@@ -4,9 +4,10 @@
 // waits. It is only tried when this node's data show something for it, and there is room for what
 // it handles (WriteBatcher). Otherwise it waits for the next change of its keys. Those who have
 // waited longest are tried first, and no more of them than the key can serve. Used by the loop's
-// thread only.
+// thread only. A try that has not left this node is withdrawn when its client stops waiting.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -30,6 +31,11 @@
 #include "server/session/loop_context.h"
 
 namespace kvorum::server {
+
+// For how long a read or write of stored keys waits if there is nothing for it; 0: indefinitely.
+// nullopt: it does not wait, or its arguments are wrong.
+std::optional<std::chrono::milliseconds> timeout_of(const command::CommandSpec& spec,
+                                                    command::Args args);
 
 class BlockedWrites {
  public:
@@ -62,6 +68,11 @@ class BlockedWrites {
   // The client is gone.
   void drop(const Session& session);
 
+  // The node stops: nothing is tried any more.
+  void stop();
+  // Whether the client's write is in flight, so that it may have taken something.
+  bool is_trying(const Session& session) const;
+
   size_t blocked() const { return by_session_.size(); }
 
  private:
@@ -74,9 +85,10 @@ class BlockedWrites {
     std::string queue;              // where it waits at each of them
     std::optional<Monotonic> deadline;
     bool in_flight = false;
+    WriteReference write = {};     // while in flight
     std::string tried_key;         // empty: all of its keys
     std::optional<Unblock> ended;  // while in flight
-    bool gone = false;             // the client left while in flight
+    bool gone = false;             // the client left, or was answered, while in flight
   };
   // In the order in which they began to wait.
   using Waiters = std::map<uint64_t, Waiter>;
@@ -98,6 +110,8 @@ class BlockedWrites {
   bool may_find_something(const Session& session, const Waiter& waiter, bool first);
   void send(uint64_t number, Waiter& waiter, const std::vector<std::string>& args,
             uint64_t handled_bytes);
+  void withdraw(uint64_t number, const Waiter& waiter);
+  void withdrawn(uint64_t number);
   void serve(const std::string& key, Queue& queue);
   bool try_key(const std::string& key, uint64_t number, Waiter& waiter);
   uint64_t served_by(const std::string& key, const Waiter& waiter);
@@ -120,6 +134,7 @@ class BlockedWrites {
   std::vector<std::string> crowded_;  // there was no room for more tries
   std::set<std::pair<Monotonic, uint64_t>> deadlines_;
   net::Timer timer_;
+  bool stopped_ = false;
 };
 
 }  // namespace kvorum::server

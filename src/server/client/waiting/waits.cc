@@ -57,6 +57,24 @@ void Waits::resume_logins() {
   }
 }
 
+bool Waits::has_waited(Session& session, std::chrono::milliseconds timeout) {
+  Timeout& known = timeouts_[session.id];
+  if (known.command_end != session.input.command_end) {
+    known = {session.reference(), session.input.command_end, loop_.now() + timeout};
+  }
+  return loop_.now() >= known.at;
+}
+
+void Waits::resume_timed_out() {
+  std::erase_if(timeouts_, [this](const auto& entry) {
+    const Timeout& timeout = entry.second;
+    Session* session = loop_.sessions.find(timeout.session);
+    if (session == nullptr || session->input.next >= timeout.command_end) return true;
+    if (loop_.now() >= timeout.at) session->resume(loop_.now());
+    return false;
+  });
+}
+
 void Waits::limit_time(const Deferred& deferred) {
   time_limits_.emplace_back(loop_.now() + kDiskPatience, deferred);
 }
@@ -75,6 +93,7 @@ void Waits::end_overdue() {
 void Waits::look_after() {
   end_overdue();
   resume_logins();
+  resume_timed_out();
   const int64_t paused_until = loop_.node.paused_until_ns.load();
   if (paused_until == 0 || loop_.node.clock.monotonic().count() >= paused_until) unpause();
 }

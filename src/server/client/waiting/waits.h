@@ -5,7 +5,9 @@
 // one list here (Session::waits). Used by the loop's thread only.
 #pragma once
 
+#include <chrono>
 #include <deque>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -36,6 +38,10 @@ class Waits {
   // Whether the session's AUTH has to wait. If so, the session waits here.
   bool delays_login(Session& session);
 
+  // Whether the session's current command has waited for `timeout` since the first of these calls.
+  // If not, the session is resumed then, and regularly until the command has ended.
+  bool has_waited(Session& session, std::chrono::milliseconds timeout);
+
   // Answers a command with an error if it is still unanswered after kDiskPatience.
   void limit_time(const Deferred& deferred);
 
@@ -52,6 +58,7 @@ class Waits {
   void resume(const SessionReference& waiting);
   void end_overdue();
   void resume_logins();
+  void resume_timed_out();
 
   LoopContext& loop_;
   PendingReads& reads_;
@@ -59,6 +66,12 @@ class Waits {
   std::vector<SessionReference> paused_;
   std::deque<SessionReference> logins_;                     // by Session::login_at
   std::deque<std::pair<Monotonic, Deferred>> time_limits_;  // by deadline
+  struct Timeout {
+    SessionReference session;
+    uint64_t command_end = 0;
+    Monotonic at{0};
+  };
+  std::unordered_map<uint64_t, Timeout> timeouts_;  // by CLIENT ID
 };
 
 }  // namespace kvorum::server

@@ -1,0 +1,60 @@
+#include "server/client/wind_down.h"
+
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+
+#include <chrono>
+
+#include "net/connection.h"
+
+namespace kvorum::server {
+
+namespace {
+
+constexpr std::chrono::milliseconds kWindDownPeriod{2};
+
+// If the client sends more after the socket is closed, the kernel resets the connection and drops
+// what the client has not acknowledged yet.
+bool has_received_all(const net::Connection& connection) {
+  int queued = 0;
+  return connection.output_bytes() == 0 &&
+         (ioctl(connection.fd(), SIOCOUTQ, &queued) != 0 || queued == 0);
+}
+
+// Its output is no reply to a write, and it may never end.
+bool only_listens(const Session& session) {
+  return session.monitor || session.rdb.on_drained ||
+         (session.subscribed() && session.protocol == resp::Protocol::kResp2);
+}
+
+}  // namespace
+
+void WindDown::begin() {
+  begun_ = true;
+  blocked_writes_.stop();
+  timer_.every(kWindDownPeriod);
+  look();
+}
+
+// Reads, and commands that wait for something, can be repeated on another node.
+bool WindDown::is_served(const Session& session) const {
+  if (session.writes_in_flight > 0 || blocked_writes_.is_trying(session)) return false;
+  if (session.deferred && !session.blocked && !session.long_read) return false;
+  return session.embedded() || has_received_all(*session.connection);
+}
+
+void WindDown::look() {
+  bool done = true;
+  loop_.sessions.for_each([&](Session& session) {
+    // The client that sent SHUTDOWN takes the end of its connection for the end of the node.
+    if (session.stops_node || only_listens(session) || session.connection->closed()) return;
+    if (!is_served(session)) {
+      done = false;
+    } else if (!session.embedded()) {
+      session.close_when_flushed();
+    }
+  });
+  done_.store(done);
+}
+
+}  // namespace kvorum::server

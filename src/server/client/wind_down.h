@@ -1,0 +1,36 @@
+// WindDown: a client loop's part in a planned stop. The loop begins no more commands. Each
+// connection is closed once the commands that had begun are answered and its client has received
+// the replies. So a command that got no reply had no effect, unless the node's deadline ends this
+// first. Used by the loop's thread, except for done().
+#pragma once
+
+#include <atomic>
+
+#include "net/timer.h"
+#include "server/client/waiting/blocked_writes.h"
+#include "server/session/loop_context.h"
+
+namespace kvorum::server {
+
+class WindDown {
+ public:
+  WindDown(LoopContext& loop, BlockedWrites& blocked_writes)
+      : loop_(loop), blocked_writes_(blocked_writes), timer_(loop.events, [this] { look(); }) {}
+
+  void begin();
+  bool begun() const { return begun_; }
+  // Whether no client is owed anything. Any thread.
+  bool done() const { return done_.load(); }
+
+ private:
+  void look();
+  bool is_served(const Session& session) const;
+
+  LoopContext& loop_;
+  BlockedWrites& blocked_writes_;
+  net::Timer timer_;
+  bool begun_ = false;
+  std::atomic<bool> done_{false};
+};
+
+}  // namespace kvorum::server
