@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "base/glob.h"
 #include "command/database.h"
 #include "command/families.h"
@@ -36,45 +37,56 @@ struct ScanPage {
   bool too_long = false;
 };
 
-// A cursor is a place in the order of creation. Its 64 bits have one of two forms. The second is
-// used if an id does not fit into the first.
+// A cursor is a place in the order of creation. Its bits have one of two forms. The second is used
+// if an id does not fit into the first, as after a restore.
 //
-//   0, revision:43, change:20    the keys created before that event
-//   1, revision:63               the keys created before that revision
-constexpr uint64_t kWholeRevision = uint64_t{1} << 63;
-constexpr int kChangeBits = 20;
-constexpr uint64_t kChangeMask = (uint64_t{1} << kChangeBits) - 1;
+//   0, revision, change:20    the keys created before that event
+//   1, revision               the keys created before that revision
+//
+// Many clients parse cursors as doubles or signed numbers, so they have 53 bits. Before
+// kShortCursors they had 64, which scripts in the log may have seen.
+class CursorForm {
+ public:
+  explicit CursorForm(const Keyspace& keys)
+      : whole_revision_(keys.feature_level() >= kShortCursors ? kShortMark : kLongMark) {}
 
-bool has_exact_cursor(EventId id) {
-  return id.revision < kWholeRevision >> kChangeBits && id.change <= kChangeMask;
-}
+  bool is_exact(EventId id) const {
+    return id.revision < whole_revision_ >> kChangeBits && id.change <= kChangeMask;
+  }
+  uint64_t before(EventId id) const {
+    return is_exact(id) ? id.revision << kChangeBits | id.change : whole_revision_ + id.revision;
+  }
+  EventId place_of(uint64_t cursor) const {
+    if (cursor >= whole_revision_) return {cursor - whole_revision_, 0};
+    return {cursor >> kChangeBits, static_cast<uint32_t>(cursor & kChangeMask)};
+  }
 
-uint64_t cursor_before(EventId id) {
-  if (!has_exact_cursor(id)) return kWholeRevision | id.revision;
-  return id.revision << kChangeBits | id.change;
-}
+ private:
+  static constexpr uint64_t kShortMark = uint64_t{1} << 52;
+  static constexpr uint64_t kLongMark = uint64_t{1} << 63;
+  static constexpr int kChangeBits = 20;
+  static constexpr uint64_t kChangeMask = (uint64_t{1} << kChangeBits) - 1;
 
-EventId place_of(uint64_t cursor) {
-  if ((cursor & kWholeRevision) != 0) return {cursor & ~kWholeRevision, 0};
-  return {cursor >> kChangeBits, static_cast<uint32_t>(cursor & kChangeMask)};
-}
+  uint64_t whole_revision_;
+};
 
 // The cursor is the id at which the oldest key visited so far was created. The next page begins
 // with the keys created before it. A key keeps this id for as long as it exists, so it is visited
 // exactly once. The cursor only decreases, so newer keys are not visited.
 ScanPage read_page(Keyspace& keys, uint64_t cursor, const ScanOptions& options) {
   ScanPage page;
+  const CursorForm form(keys);
   EventId oldest;
   // Keys of other databases are passed over, but not too many in one call.
   uint64_t visited = 0;
   const uint64_t visited_max = std::max(options.count, kVisitedMin);
-  const auto before = cursor == 0 ? std::nullopt : std::optional<EventId>(place_of(cursor));
+  const auto before = cursor == 0 ? std::nullopt : std::optional<EventId>(form.place_of(cursor));
   keys.keys().for_each_created_before(keys.database(), before, [&](EventId created, auto key) {
     const bool may_end =
-        has_exact_cursor(oldest) ? created != oldest : created.revision != oldest.revision;
+        form.is_exact(oldest) ? created != oldest : created.revision != oldest.revision;
     const bool enough = page.keys.size() >= options.count || visited >= visited_max;
     if (enough && may_end) {
-      page.cursor = cursor_before(oldest);
+      page.cursor = form.before(oldest);
       return false;
     }
     page.too_long = !keys.spend(steps_to_match(key.value_or("")));
