@@ -12,12 +12,14 @@
 #include <utility>
 #include <vector>
 
+#include "base/parse_number.h"
 #include "cli/subcommands.h"
 #include "config/load.h"
 #include "config/secrets.h"
 #include "import/import.h"
 #include "maintenance/subcommands.h"
 #include "replica/logger.h"
+#include "server/commands/command_rows.h"
 #include "server/force_new_cluster.h"
 #include "server/node.h"
 #include "server/process_signals.h"
@@ -32,6 +34,7 @@ struct Call {
   kvorum::config::Startup startup;    // from the options of a node
   std::vector<std::string> operands;  // in front of them
   bool yes = false;                   // --yes was given
+  kvorum::server::RevisionsUsed revisions_used;
 };
 
 // A node that is no member any more. It would end the same way at every start.
@@ -77,12 +80,18 @@ void log_warnings() {
 
 int restore(Call call) {
   log_warnings();
-  return end_with(kvorum::server::restore_backup(call.operands[0], call.startup.config));
+  return end_with(
+      kvorum::server::restore_backup(call.operands[0], call.startup.config, call.revisions_used));
 }
 
 int force_new_cluster(Call call) {
   log_warnings();
-  if (call.yes) return end_with(kvorum::server::force_new_cluster(call.startup.config));
+  if (call.yes) {
+    kvorum::command::CommandTable table;
+    kvorum::server::add_all_rows(table);
+    return end_with(
+        kvorum::server::force_new_cluster(call.startup.config, table, call.revisions_used));
+  }
   const auto report = kvorum::server::examine_survivor(call.startup.config);
   if (!report) return end_with(tl::unexpected(report.error()));
   fmt::print("{}", report->text());
@@ -114,6 +123,8 @@ std::string usage() {
         fmt::format("  {:<37} {}\n", fmt::format("{}{}", each.name, each.operands), each.summary);
   };
   std::ranges::for_each(kSubcommands, list);
+  text += fmt::format("  {:<37} {}\n", "  --revision-above <number>",
+                      "For these two: continue above this revision, whatever the clock shows");
   text += "\nSubcommands for a node's files, each with its own --help:\n";
   std::ranges::for_each(kvorum::maintenance::kSubcommands, list);
   text += "\nSubcommands that connect to a cluster, each with its own --help:\n";
@@ -127,9 +138,35 @@ int refuse(const std::string& why) {
   return 2;
 }
 
+// Removes --revision-above and its value from the arguments.
+Status take_revisions_used(std::vector<const char*>& arguments, Call& call) {
+  constexpr std::string_view kFlag = "--revision-above";
+  const auto flag = std::ranges::find_if(arguments, [kFlag](std::string_view argument) {
+    return argument.substr(0, argument.find('=')) == kFlag;
+  });
+  if (flag == arguments.end()) return kvorum::ok();
+  auto end = flag + 1;
+  std::string_view value = std::string_view(*flag).substr(kFlag.size());
+  if (!value.empty()) {
+    value.remove_prefix(1);
+  } else if (end != arguments.end()) {
+    value = *end++;
+  }
+  call.revisions_used = kvorum::parse_number<uint64_t>(value);
+  if (!call.revisions_used || *call.revisions_used > kvorum::server::kRevisionsUsedMax) {
+    return kvorum::fail("{} needs a revision up to {}, not '{}'", kFlag,
+                        kvorum::server::kRevisionsUsedMax, value);
+  }
+  arguments.erase(flag, end);
+  return kvorum::ok();
+}
+
 int carry_out(const Subcommand& subcommand, std::vector<const char*> arguments) {
   kvorum::server::hold_signals();
   Call call;
+  if (subcommand.run != run) {
+    if (Status s = take_revisions_used(arguments, call); !s) return refuse(s.error().message);
+  }
   auto next = arguments.begin() + 1;  // behind the program's name
   while (next != arguments.end() && **next != '-') {
     call.operands.emplace_back(*next);

@@ -7,6 +7,7 @@
 #include "storage/store_folder.h"
 #include "storage/store_reader.h"
 #include "storage/store_tables.h"
+#include "storage/store_writer.h"
 
 namespace kvorum::storage {
 namespace {
@@ -18,6 +19,12 @@ class FrozenEngine final : public FrozenStore {
     reader_.begin();
   }
   View& view() override { return reader_; }
+  void change(const std::function<void(Writer&)>& write) override {
+    reader_.end();
+    StoreWriter writer(engine_);
+    write(writer);
+    reader_.begin();
+  }
 
  private:
   std::unique_ptr<FrozenFiles> files_;

@@ -1,7 +1,8 @@
 // FrozenStore: reads one checkpoint with an engine of its own, and never changes a file. Nothing
-// writes to that engine, so its view can stay open for any length of time. Used by one thread.
+// else writes to that engine, so its view can stay open for any length of time. Used by one thread.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -23,6 +24,8 @@ class FrozenStore {
   virtual ~FrozenStore() = default;
 
   virtual View& view() = 0;
+  // Lets `write` commit changes, which stay in memory. The view shows them afterwards.
+  virtual void change(const std::function<void(Writer&)>& write) = 0;
 };
 
 }  // namespace kvorum::storage

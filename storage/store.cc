@@ -27,6 +27,20 @@ constexpr uint64_t kDiskSlack = uint64_t{8} << 20;
 // Reading only the state of a store needs hardly any cache.
 constexpr uint64_t kLookCacheBytes = uint64_t{1} << 20;
 
+uint64_t room_to_write(uint64_t dirty_bytes) {
+  return dirty_bytes + dirty_bytes / 8 + kDiskSlack;
+}
+
+uint64_t statistic_of(WT_CURSOR* cursor, int which) {
+  const char* description = nullptr;
+  const char* printed = nullptr;
+  int64_t value = 0;
+  cursor->set_key(cursor, which);
+  wt_check(cursor->search(cursor), "read statistics");
+  wt_check(cursor->get_value(cursor, &description, &printed, &value), "read statistics");
+  return static_cast<uint64_t>(std::max<int64_t>(value, 0));
+}
+
 Result<AppliedState> state_in(const std::string& folder) {
   StoreOptions options;
   options.folder = folder;
@@ -65,6 +79,7 @@ class WtStore final : public Store {
  private:
   // The caller must hold `disk_`.
   Result<AppliedState> checkpoint_now();
+  void measure_reusable(WtSession& session);
   void read_cache_statistics(StoreStats& stats);
   Status may_replace(const std::string& folder);
   void exchange(const std::string& folder, const AppliedState& expected);
@@ -74,6 +89,7 @@ class WtStore final : public Store {
   std::mutex disk_;  // serializes checkpoints, replacements and the start of backups
   StoreEngine engine_;
   std::atomic<bool> held_{false};  // a BackupSource exists
+  std::atomic<uint64_t> reusable_bytes_{0};
   std::atomic<uint64_t> checkpoints_{0};
   std::atomic<uint64_t> checkpoint_last_ms_{0};
 };
@@ -87,19 +103,27 @@ Result<AppliedState> WtStore::checkpoint_now() {
   using Clock = std::chrono::steady_clock;
   const Clock::time_point begin = Clock::now();
   // If the disk filled up during a checkpoint, all threads would have to wait.
-  const StoreStats now = stats();
-  if (now.disk_bytes_free < now.disk_bytes_needed) {
+  StoreStats now = stats();
+  // The owner may have a reserve for this.
+  if (now.disk_bytes_free < now.disk_bytes_needed_min && options_.disk_full) {
+    options_.disk_full();
+    now = stats();
+  }
+  if (now.disk_bytes_free < now.disk_bytes_needed_min) {
     return fail("no checkpoint in {}: it may need {} MiB and the disk has {} MiB left", folder_,
-                now.disk_bytes_needed >> 20, now.disk_bytes_free >> 20);
+                now.disk_bytes_needed_min >> 20, now.disk_bytes_free >> 20);
   }
   // Read before the checkpoint begins, which therefore contains at least this state.
   AppliedState contained = applied_state();
+  const uint64_t removed = engine_.removed_bytes().load();
   WtSession session(engine_.connection());
   const int code = session.get()->checkpoint(session.get(), nullptr);
   if (wt_retryable(code)) {
     return fail("no checkpoint in {}: the engine is too busy for it; try again", folder_);
   }
   wt_check(code, "take a checkpoint");
+  engine_.removed_bytes().fetch_sub(removed);
+  measure_reusable(session);
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
   checkpoint_last_ms_.store(static_cast<uint64_t>(took.count()));
   checkpoints_.fetch_add(1);
@@ -108,17 +132,19 @@ Result<AppliedState> WtStore::checkpoint_now() {
 
 bool WtStore::compact(std::chrono::seconds time_max) {
   std::lock_guard alone(disk_);
-  const StoreStats now = stats();
-  if (now.disk_bytes_free < now.disk_bytes_needed) return true;
+  if (!checkpoint_now()) return true;
   WtSession session(engine_.connection());
   const std::string options = fmt::format("timeout={}", time_max.count());
-  for (const char* uri : {kKeysUri, kCreatedUri, kDeadlinesUri, kHistoryUri}) {
+  bool more = false;
+  for (const char* uri : tables_of(engine_.connection())) {
     const int code = session.get()->compact(session.get(), uri, options.c_str());
     // Out of time, or a checkpoint is held open.
-    if (code == ETIMEDOUT || code == EBUSY || wt_retryable(code)) return true;
+    more = code == ETIMEDOUT || code == EBUSY || wt_retryable(code);
+    if (more) break;
     wt_check(code, "compact a table");
   }
-  return false;
+  measure_reusable(session);
+  return more;
 }
 
 Result<std::unique_ptr<BackupSource>> WtStore::open_backup() {
@@ -180,18 +206,19 @@ void WtStore::exchange(const std::string& folder, const AppliedState& expected) 
 void WtStore::read_cache_statistics(StoreStats& stats) {
   WtSession session(engine_.connection());
   WtWalk walk(session, "statistics:");
-  WT_CURSOR* cursor = walk.get();
-  auto statistic = [cursor](int which) {
-    const char* description = nullptr;
-    const char* printed = nullptr;
-    int64_t value = 0;
-    cursor->set_key(cursor, which);
-    wt_check(cursor->search(cursor), "read statistics");
-    wt_check(cursor->get_value(cursor, &description, &printed, &value), "read statistics");
-    return static_cast<uint64_t>(std::max<int64_t>(value, 0));
-  };
-  stats.cache_bytes_used = statistic(WT_STAT_CONN_CACHE_BYTES_INUSE);
-  stats.cache_bytes_dirty = statistic(WT_STAT_CONN_CACHE_BYTES_DIRTY);
+  stats.cache_bytes_used = statistic_of(walk.get(), WT_STAT_CONN_CACHE_BYTES_INUSE);
+  stats.cache_bytes_dirty = statistic_of(walk.get(), WT_STAT_CONN_CACHE_BYTES_DIRTY);
+}
+
+// Not part of stats(), because the statistics of a table may have to wait for a checkpoint.
+void WtStore::measure_reusable(WtSession& session) {
+  uint64_t bytes = 0;
+  for (const char* table : tables_of(engine_.connection())) {
+    const std::string uri = fmt::format("statistics:{}", table);
+    WtWalk walk(session, uri.c_str());
+    bytes += statistic_of(walk.get(), WT_STAT_DSRC_BLOCK_REUSE_BYTES);
+  }
+  reusable_bytes_.store(bytes);
 }
 
 StoreStats WtStore::stats() {
@@ -204,7 +231,10 @@ StoreStats WtStore::stats() {
   }
   stats.file_bytes = folder_bytes(folder_);
   stats.disk_bytes_free = free_store_bytes(folder_);
-  stats.disk_bytes_needed = stats.cache_bytes_dirty + stats.cache_bytes_dirty / 8 + kDiskSlack;
+  stats.disk_bytes_needed = room_to_write(stats.cache_bytes_dirty);
+  const uint64_t removed = std::min(engine_.removed_bytes().load(), stats.cache_bytes_dirty);
+  stats.disk_bytes_needed_min = room_to_write(stats.cache_bytes_dirty - removed);
+  stats.file_bytes_reusable = reusable_bytes_.load();
   stats.checkpoints = checkpoints_.load();
   stats.checkpoint_last_ms = checkpoint_last_ms_.load();
   return stats;

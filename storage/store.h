@@ -93,6 +93,7 @@ struct AppliedState {
   SharedValue<raft::Configuration> configuration;
   uint64_t configuration_changes = 0;  // how often the configuration was replaced
   std::vector<Proposer> proposers;     // sorted by node
+  uint32_t serial_offset = 0;          // added to a revision to get its DNS serial (new_history.h)
   bool operator==(const AppliedState&) const = default;
 
   const Proposer* find_proposer(raft::NodeId node) const {
@@ -174,7 +175,7 @@ class Transaction : public View {
   virtual void erase_all() = 0;
 
   virtual void put_element(std::string_view key, std::string_view value) = 0;
-  // The row must exist.
+  // The row should exist, which the tests' store checks. A missing one is ignored.
   virtual void erase_element(std::string_view key) = 0;
 
   // What commit() stores besides the keys. put() and erase() update key_count.
@@ -272,11 +273,14 @@ struct StoreStats {
   uint64_t cache_bytes_used = 0;
   uint64_t cache_bytes_dirty = 0;
   uint64_t file_bytes = 0;
+  uint64_t file_bytes_reusable = 0;  // free space within the files, as of the last checkpoint
   uint64_t disk_bytes_free = 0;
-  // What the next checkpoint may have to write; it is refused if less is free. The engine may also
-  // write between checkpoints, and all threads that need such a write then wait for free space. So
-  // clients' writes must stop well before that.
+  // What the next checkpoint may have to write. The engine may also write between checkpoints, and
+  // all threads that need such a write then wait for free space. So clients' writes must stop well
+  // before less than this is free.
   uint64_t disk_bytes_needed = 0;
+  // The same without the rows that were removed. A checkpoint is refused if less is free.
+  uint64_t disk_bytes_needed_min = 0;
   uint64_t checkpoints = 0;
   uint64_t checkpoint_last_ms = 0;
 };

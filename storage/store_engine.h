@@ -32,6 +32,8 @@ class StoreEngine {
   uint64_t generation() const { return generation_; }
 
   ChangeMarks& changes() { return changes_; }
+  // About how much of the engine's changed pages are rows removed since the last checkpoint.
+  std::atomic<uint64_t>& removed_bytes() { return removed_bytes_; }
 
   // Waits while the engine is being replaced. Another thread may call leave().
   void enter() {
@@ -78,6 +80,7 @@ class StoreEngine {
   std::unique_ptr<WtConnection> connection_;
   uint64_t generation_ = 1;
   ChangeMarks changes_;
+  std::atomic<uint64_t> removed_bytes_{0};
   std::atomic<uint32_t> gate_{0};  // number of threads inside, and kShut
   std::atomic<uint32_t> users_{0};
 };

@@ -5,7 +5,7 @@
 //   deadlines  deadline:u64be key                     -> (nothing)   only keys that have one
 //   history    revision:u64be change:u32be            -> row         of its first event
 //   elements   opaque                                 -> opaque      absent until the first row
-//   meta       "format" | "applied" | "configuration" -> see below
+//   meta       "format" | "applied" | "configuration" | "serial_offset" -> see below
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,8 @@ inline constexpr uint32_t kStoreFormat = 3;
 inline constexpr std::string_view kMetaFormat = "format";                // format:u32le
 inline constexpr std::string_view kMetaApplied = "applied";              // see encode_applied
 inline constexpr std::string_view kMetaConfiguration = "configuration";  // raft::encode
+// offset:u32le. Absent: 0. It only changes together with the configuration.
+inline constexpr std::string_view kMetaSerialOffset = "serial_offset";
 
 //   escaped-key = key                  when it is neither empty nor begins with a zero byte
 //               | 0x00 key             otherwise
@@ -184,7 +186,7 @@ inline size_t encode_applied(const AppliedState& state, char* out) {
   }
   return static_cast<size_t>(at - out);
 }
-// Fills in everything except the configuration.
+// Fills in everything except the configuration and the serial offset.
 [[nodiscard]] inline bool decode_applied(std::string_view bytes, AppliedState& state) {
   if (bytes.size() < kAppliedBytesMin || bytes.size() > kAppliedBytesMax ||
       (bytes.size() - kAppliedBytesMin) % kProposerBytes != 0) {
@@ -205,6 +207,10 @@ inline size_t encode_applied(const AppliedState& state, char* out) {
                                get_u64_le(in + 16), raft::Index(get_u64_le(in + 24))});
   }
   return true;
+}
+
+inline uint32_t decode_serial_offset(std::string_view bytes) {
+  return bytes.size() == sizeof(uint32_t) ? get_u32_le(bytes.data()) : 0;
 }
 
 }  // namespace kvorum::storage

@@ -194,10 +194,18 @@ Result<AppliedState> read_state(WT_CURSOR* meta, const std::string& folder) {
     return fail("the store in {} is damaged: it does not say who the members are", folder);
   }
   state.configuration = SharedValue(std::move(configuration));
+  if (find(kMetaSerialOffset) == 0) state.serial_offset = decode_serial_offset(value_of(meta));
   return state;
 }
 
 }  // namespace
+
+std::vector<const char*> tables_of(WtConnection& connection) {
+  std::vector<const char*> tables;
+  for (const TableSpec& table : kTables) tables.push_back(table.uri);
+  if (connection.has_elements()) tables.push_back(kElementsUri);
+  return tables;
+}
 
 void create_elements_table(WtConnection& connection) {
   WtSession session(connection);
@@ -256,12 +264,8 @@ Result<AppliedState> verify_tables(WtConnection& connection, const std::string& 
   {
     // This needs a session of its own: a table can only be verified while no session has it open.
     WtSession session(connection);
-    std::vector<const char*> tables;
-    for (const TableSpec& table : kTables) tables.push_back(table.uri);
-    tables.push_back(kElementsUri);
-    for (const char* uri : tables) {
+    for (const char* uri : tables_of(connection)) {
       int code = session.get()->verify(session.get(), uri, nullptr);
-      if (code == ENOENT && uri == kElementsUri && !connection.has_elements()) continue;
       if (code != 0) {
         return tl::unexpected(connection.opening_failed(code, folder));
       }

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "storage/store.h"
@@ -30,5 +31,8 @@ Result<AppliedState> read_checkpointed_state(WtConnection& connection, const std
 Result<AppliedState> verify_store(const StoreOptions& options);
 // The same for an engine that was just opened.
 Result<AppliedState> verify_tables(WtConnection& connection, const std::string& folder);
+
+// The names of all tables that exist.
+std::vector<const char*> tables_of(WtConnection& connection);
 
 }  // namespace kvorum::storage

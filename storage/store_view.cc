@@ -217,6 +217,10 @@ bool StoreReads::read_meta(std::string_view name, std::string_view& value) {
       value = value_of(meta_);
       return true;
     }
+    if (code == WT_NOTFOUND && name == kMetaSerialOffset) {
+      value = {};
+      return true;
+    }
     CHECK(code != WT_NOTFOUND, "the store has no record \"{}\"", name);
   } while (retry(code, "read the applied state"));
   return false;
@@ -229,11 +233,14 @@ const AppliedState& StoreReads::applied_state() {
   CHECK(decode_applied(bytes, state));
   if (state.configuration_changes == state_.configuration_changes) {
     state.configuration = state_.configuration;
+    state.serial_offset = state_.serial_offset;
   } else {
     raft::Configuration configuration;
     if (!read_meta(kMetaConfiguration, bytes)) return state_;
     CHECK(raft::decode(bytes, configuration));
     state.configuration = SharedValue(std::move(configuration));
+    if (!read_meta(kMetaSerialOffset, bytes)) return state_;
+    state.serial_offset = decode_serial_offset(bytes);
   }
   state_ = std::move(state);
   return state_;

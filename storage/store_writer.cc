@@ -9,6 +9,9 @@ namespace {
 
 // A row buffer that has grown beyond this is freed after the transaction.
 constexpr size_t kRowBytesKept = size_t{1} << 20;
+// What the engine keeps in memory about a removed row, besides the row.
+constexpr uint64_t kRemovalOverheadBytes = 64;
+constexpr uint64_t kMoreThanAnyCache = uint64_t{1} << 42;
 
 }  // namespace
 
@@ -211,6 +214,7 @@ bool StoreTransaction::erase(std::string_view key) {
   const KeyHeader old = found_.header;
   located_ = unsaved_ = false;
   if (stored_) {
+    note_removed(key.size() + found_.value.size());
     WT_CURSOR* keys = handles_->reads.keys_cursor();
     if (!positioned_) set_key(keys, escape_key(key, escape_buffer_));
     if (!done(keys->remove(keys), "remove a key")) return false;
@@ -246,6 +250,7 @@ void StoreTransaction::index_row(WT_CURSOR* cursor, bool present) {
     set_value(cursor, {});
     code = cursor->insert(cursor);
   } else {
+    note_removed(index_key_.size());
     code = cursor->remove(cursor);
   }
   CHECK(code != WT_DUPLICATE_KEY && code != WT_NOTFOUND, "the indexes do not match the keys");
@@ -259,6 +264,7 @@ void StoreTransaction::erase_all() {
   known_.clear();
   element_key_.clear();
   changes_.change_all();
+  removed_bytes_ = kMoreThanAnyCache;
   WT_SESSION* session = handles_->session.get();
   for (const char* uri : {kKeysUri, kCreatedUri, kDeadlinesUri}) {
     if (!done(session->truncate(session, uri, nullptr, nullptr, nullptr), "empty a table")) return;
@@ -298,6 +304,7 @@ void StoreTransaction::trim_history(const VisitHistory& visit) {
   int code = history->search(history);
   CHECK(code != WT_NOTFOUND, "the history has no row of event {}", state_.history.oldest);
   while (code == 0 && visit(event_of(key_of(history)), value_of(history))) {
+    note_removed(value_of(history).size());
     code = history->remove(history);
     if (code == 0) code = history->next(history);
   }
@@ -330,6 +337,10 @@ void StoreTransaction::save_configuration() {
   done(meta->insert(meta), "write the configuration");
 }
 
+void StoreTransaction::note_removed(uint64_t row_bytes) {
+  removed_bytes_ += row_bytes + kRemovalOverheadBytes;
+}
+
 void StoreTransaction::save_applied() {
   if (failed_) return;
   char bytes[kAppliedBytesMax];
@@ -360,6 +371,7 @@ bool StoreTransaction::commit() {
   if (WT_CURSOR* elements = handles_->reads.elements_cursor()) elements->reset(elements);
   active_ = false;
   if (committed) changes_.committed();
+  if (committed && removed_bytes_ > 0) engine_.removed_bytes().fetch_add(removed_bytes_);
   handles_.leave();
   if (committed) {
     committed_ = state_;
@@ -382,6 +394,7 @@ void StoreTransaction::rollback() {
 }
 
 void StoreTransaction::finish() {
+  removed_bytes_ = 0;
   located_ = unsaved_ = false;
   rows_.clear();
   element_key_.clear();

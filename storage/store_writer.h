@@ -21,7 +21,8 @@ namespace kvorum::storage {
 
 class StoreTransaction final : public Transaction, private ViewOwner {
  public:
-  explicit StoreTransaction(StoreEngine& engine) : changes_(engine.changes()), handles_(engine) {}
+  explicit StoreTransaction(StoreEngine& engine)
+      : engine_(engine), changes_(engine.changes()), handles_(engine) {}
   ~StoreTransaction() override;
 
   void begin();
@@ -92,6 +93,7 @@ class StoreTransaction final : public Transaction, private ViewOwner {
   void walk_elements(Step step, std::string_view bound, const VisitElement& visit);
   void read_ahead(Step step, const std::string& bound);
   void walk_table(Step step, const std::string& bound, size_t noted, const VisitElement& visit);
+  void note_removed(uint64_t row_bytes);
   void save_applied();
   void save_configuration();
   // Reads the state that a new engine holds.
@@ -111,11 +113,13 @@ class StoreTransaction final : public Transaction, private ViewOwner {
     WT_CURSOR* history = nullptr;    // opened when the first row is written or removed
   };
 
+  StoreEngine& engine_;
   ChangeMarks& changes_;
   EngineHandles<Handles> handles_;
 
   bool active_ = false;
   bool failed_ = false;
+  uint64_t removed_bytes_ = 0;  // see StoreEngine::removed_bytes()
 
   // The key that was last looked up.
   bool located_ = false;

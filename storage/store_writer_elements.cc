@@ -61,10 +61,13 @@ void StoreTransaction::erase_element(std::string_view key) {
   if (failed_) return;
   known_.erase(key);
   WT_CURSOR* elements = elements_cursor();
-  if (!leave_element(key)) set_key(elements, key);
-  const int code = elements->remove(elements);
-  CHECK(code != WT_NOTFOUND, "only an element row that exists is removed");
-  done(code, "remove an element");
+  if (!leave_element(key)) {
+    set_key(elements, key);
+    const int code = elements->search(elements);
+    if (code == WT_NOTFOUND || !done(code, "find an element")) return;
+  }
+  note_removed(key.size() + value_of(elements).size());
+  done(elements->remove(elements), "remove an element");
 }
 
 void StoreTransaction::save_elements() {

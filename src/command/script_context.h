@@ -38,6 +38,7 @@ struct ScriptTrace {
 
   // Only for a script that was tried on a view.
   bool wants_to_write = false;  // it ended there, without a reply
+  bool wants_room = false;      // and that write adds data (kFlagDenyOom)
   bool not_stored = false;      // it came with its source, and the replicated state lacks it
   bool not_found = false;       // the same, but it came without
 
@@ -47,7 +48,7 @@ struct ScriptTrace {
     log.clear();
     denials.clear();
     steps = 0;
-    wants_to_write = not_stored = not_found = false;
+    wants_to_write = wants_room = not_stored = not_found = false;
   }
 };
 

@@ -10,8 +10,11 @@
 #include "maintenance/contents.h"
 #include "maintenance/subcommands.h"
 #include "maintenance/verify.h"
+#include "replica/entry_execution.h"
+#include "server/commands/command_rows.h"
 #include "server/data_folder.h"
 #include "server/plain_file.h"
+#include "server/stored_state.h"
 #include "storage/read_only_files.h"
 #include "storage/store_folder.h"
 #include "storage/wal_recovery.h"
@@ -84,9 +87,9 @@ class FolderCheck {
     } else if (is_present(folder / "manifest") || is_present(folder / "store")) {
       check_backup(folder);
     } else if (has_file_ending(folder, ".wal")) {
-      check_log(folder, std::nullopt);
+      check_log(folder, nullptr);
     } else if (has_file_ending(folder, ".wt")) {
-      report_store(verify_store(folder));
+      show_keys(report_store(verify_store(folder)).get());
     } else {
       return fail("{} is not a data folder, log, store, snapshot or backup", folder.string());
     }
@@ -109,13 +112,14 @@ class FolderCheck {
     // After a crash while a snapshot was installed, the node continues with the old store.
     const bool swapping = !is_present(folder / "store") && is_present(folder / "store.old");
     const fs::path store = folder / (swapping ? "store.old" : "store");
-    std::optional<raft::Index> applied;
+    std::unique_ptr<storage::FrozenStore> intact;
     if (has_file_ending(store, ".wt")) {
-      applied = report_store(verify_store(store));
+      intact = report_store(verify_store(store));
     } else {
       report_missing("store", store);
     }
-    check_log(folder / "wal", applied);
+    check_log(folder / "wal", intact.get());
+    show_keys(intact.get());
   }
 
   void check_identity(const fs::path& folder) {
@@ -131,23 +135,46 @@ class FolderCheck {
     if (!backup) return report_damage("manifest", backup.error().message);
     fmt::print("manifest: backup of cluster {}, taken {}\n", backup->cluster,
                utc_text(backup->taken_ms));
-    report_store(verify_backup(*backup));
+    show_keys(report_store(verify_backup(*backup)).get());
   }
 
-  // Returns the applied index of an intact store.
-  std::optional<raft::Index> report_store(const VerifiedStore& store) {
+  // Returns the store if it is intact.
+  std::unique_ptr<storage::FrozenStore> report_store(VerifiedStore store) {
     if (!store) {
       report_damage("store", store.error().message);
-      return std::nullopt;
+      return nullptr;
     }
-    const storage::AppliedState state = (*store)->view().applied_state();
-    fmt::print("store: {} keys at entry {}, revision {}\n", state.key_count, state.applied.index,
-               state.revision);
-    if (shown_.keys) print_keys((*store)->view());
-    return state.applied.index;
+    report_state("store", **store);
+    return std::move(*store);
   }
 
-  void check_log(const fs::path& folder, std::optional<raft::Index> applied) {
+  static void report_state(std::string_view part, storage::FrozenStore& store) {
+    const storage::AppliedState state = store.view().applied_state();
+    fmt::print("{}: {} keys at entry {}, revision {}\n", part, state.key_count, state.applied.index,
+               state.revision);
+  }
+
+  void show_keys(storage::FrozenStore* store) const {
+    if (shown_.keys && store != nullptr) print_keys(store->view());
+  }
+
+  // The changes stay in memory.
+  void execute_log(const storage::WalRecovery& log, storage::FrozenStore& store) {
+    if (log.entries.empty() || !server::continues(log, store.view().applied_state().applied))
+      return;
+    command::CommandTable table;
+    server::add_all_rows(table);
+    if (const Status known = replica::check_executable(table, log.entries); !known) {
+      return report_damage("log", known.error().message);
+    }
+    store.change(
+        [&](storage::Writer& writer) { replica::execute_entries(table, log.entries, writer); });
+    report_state("store and log", store);
+  }
+
+  void check_log(const fs::path& folder, storage::FrozenStore* store) {
+    std::optional<raft::Index> applied;
+    if (store != nullptr) applied = store->view().applied_state().applied.index;
     if (!has_file_ending(folder, ".wal")) return report_missing("log", folder);
     if (shown_.entries || shown_.from != 0) print_log(folder, shown_.from);
     const auto files = storage::make_read_only_file_system();
@@ -167,6 +194,7 @@ class FolderCheck {
           "log: it ends before the store, as after a crash while a snapshot was installed. "
           "The node continues from the store. If segments were removed, put them back first\n");
     }
+    if (store != nullptr) execute_log(log->recovery, *store);
   }
 
   const Shown shown_;
@@ -182,7 +210,7 @@ int run_check(const cli::Arguments& arguments) {
   std::string folder;
   Shown shown;
   flags.require("folder", &folder, "A data folder, log, store, snapshot or backup");
-  flags.add("--keys", &shown.keys, "Print the keys in the store's last checkpoint");
+  flags.add("--keys", &shown.keys, "Print the keys; for a data folder, after executing its log");
   flags.add("--entries", &shown.entries, "Print the log's entries with their commands");
   flags.add("--from", &shown.from, "Print the log's entries from this index on");
   if (const std::optional<int> status = flags.parse(arguments)) return *status;

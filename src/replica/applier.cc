@@ -6,10 +6,12 @@
 #include "base/check.h"
 #include "command/collection/due_work.h"
 #include "command/plain_keys.h"
+#include "replica/entry_execution.h"
 #include "replica/log_writer.h"
 #include "replica/raft_stage.h"
 #include "replica/slow_writes.h"
 #include "replica/snapshotter.h"
+#include "replica/space_reclaimer.h"
 
 namespace kvorum::replica {
 
@@ -176,6 +178,7 @@ size_t Applier::apply_some(Chunk entries) {
   began_ = clock_.monotonic();
   size_t done = 0;
   for (bool part = true; part;) {
+    if (state_.disk_low.load(std::memory_order_relaxed)) checkpoint_while_it_fits(store_);
     const Mark before = mark(live.events);
     const auto attempted = attempt(entries.subspan(done), wanted ? &live.events : nullptr);
     if (!attempted) {
@@ -266,23 +269,15 @@ UnixMillis Applier::first_due() {
 command::Executed Applier::execute(const CommittedEntry& committed,
                                    storage::Transaction& transaction, command::EventBatch* events) {
   const raft::Entry& entry = *committed.entry;
-  if (entry.kind == raft::EntryKind::kCommands) {
-    if (!committed.origin) return executor_.execute(entry, transaction, events, {}, nullptr);
-    begun_.batch = committed.origin->batch;
-    begun_.replies.command_protocols = committed.origin->command_protocols;
-    begun_.replies.script_arguments = committed.origin->script_arguments;
-    begun_.replies.bytes_max = committed.origin->reply_bytes_max;
-    return executor_.execute(entry, transaction, events, committed.origin->protocols,
-                             &begun_.replies);
+  if (entry.kind != raft::EntryKind::kCommands || !committed.origin) {
+    return execute_entry(executor_, entry, transaction, events);
   }
-  if (entry.kind == raft::EntryKind::kConfiguration) {
-    raft::Configuration configuration;
-    CHECK(raft::decode(entry.data, configuration), "configuration entry {} is malformed",
-          entry.id.index);
-    command::apply_configuration(transaction, configuration);
-  }
-  transaction.set_applied(entry.id, entry.stamp, transaction.applied_state().revision);
-  return transaction.failed() ? command::Executed::kFailed : command::Executed::kDone;
+  begun_.batch = committed.origin->batch;
+  begun_.replies.command_protocols = committed.origin->command_protocols;
+  begun_.replies.script_arguments = committed.origin->script_arguments;
+  begun_.replies.bytes_max = committed.origin->reply_bytes_max;
+  return executor_.execute(entry, transaction, events, committed.origin->protocols,
+                           &begun_.replies);
 }
 
 // Called when the entry's outcome is known.
@@ -310,7 +305,9 @@ void Applier::note_pace(Monotonic elapsed) {
 }
 
 bool Applier::quick() const {
-  return slowest_ns_.load(std::memory_order_relaxed) <= kQuickEntryNs;
+  // While the disk is low, an entry may have to wait for a checkpoint.
+  return slowest_ns_.load(std::memory_order_relaxed) <= kQuickEntryNs &&
+         !state_.disk_low.load(std::memory_order_relaxed);
 }
 
 void Applier::note_slow(const CommittedEntry& committed, Monotonic elapsed) {

@@ -73,6 +73,8 @@ struct NodeState {
   // Written by the control loop: the size of the store and the log (0: not measured), and the room.
   std::atomic<uint64_t> disk_used_bytes{0};
   std::atomic<uint64_t> disk_free_bytes{0};
+  // Lower than the configured limit while the event history is what fills the disk.
+  std::atomic<uint64_t> history_bytes_allowed{std::numeric_limits<uint64_t>::max()};
 
   // See src/http/METRICS.md. Noted once for a batch, never for each command.
   DurationHistogram commit_times;

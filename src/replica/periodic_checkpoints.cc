@@ -10,7 +10,7 @@ namespace kvorum::replica {
 
 namespace {
 
-constexpr std::chrono::seconds kWhileDiskIsLow{5};
+constexpr std::chrono::seconds kWhileDiskIsLow{1};
 
 }  // namespace
 

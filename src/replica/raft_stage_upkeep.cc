@@ -1,4 +1,6 @@
 // The part of the raft stage that has due keys removed and the event history trimmed.
+#include <algorithm>
+
 #include "base/feature_level.h"
 #include "command/batch.h"
 #include "command/history.h"
@@ -15,9 +17,11 @@ void RaftStage::propose_upkeep() {
   }
   const UnixMillis now = time_.now();
   command::BatchBuilder batch(options_.value_bytes_max);
-  if (history_.max_bytes != options_.history_bytes_max ||
+  const uint64_t history_bytes_max =
+      std::min(options_.history_bytes_max, state_.history_bytes_allowed.load());
+  if (history_.max_bytes != history_bytes_max ||
       history_.max_age_ms != options_.history_age_max_ms) {
-    batch.add_history_policy(options_.history_bytes_max, options_.history_age_max_ms);
+    batch.add_history_policy(history_bytes_max, options_.history_age_max_ms);
   }
   if (has_due() || command::history_due(history_, now)) {
     batch.add_expire_due(options_.expire_batch_max);

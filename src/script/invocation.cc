@@ -49,7 +49,10 @@ class CommandHost final : public Host {
       return {reply_, steps};
     }
     if (is_write(*spec) && !keys_.in_write()) {
-      if (trace_ != nullptr) trace_->wants_to_write = true;
+      if (trace_ != nullptr) {
+        trace_->wants_to_write = true;
+        trace_->wants_room = (spec->flags & command::kFlagDenyOom) != 0;
+      }
       return {.stop = true};
     }
     const Args args = qualified(*spec, given);

@@ -1,7 +1,6 @@
 #include "server/force_new_cluster.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <iterator>
 #include <memory>
@@ -9,9 +8,9 @@
 
 #include "peer/network.h"
 #include "raft/configuration.h"
+#include "replica/entry_execution.h"
 #include "server/data_folder.h"
 #include "server/stored_state.h"
-#include "storage/new_history.h"
 
 namespace kvorum::server {
 
@@ -87,32 +86,35 @@ SurvivorReport report_on(const DataFolder& folder, const StoredState& stored, co
   return report;
 }
 
-// Meanwhile the folder belongs to no cluster: see DataFolder::begin_new_cluster().
-Status change_folder(DataFolder& folder, StoredState stored, const LogEnd& end,
-                     const Config& config) {
-  if (Status begun = folder.begin_new_cluster(); !begun) return begun;
-  const raft::Configuration configuration = alone(end.configuration, folder.node());
-  stored.store.reset();
-  // This must happen before the entries after the checkpoint are executed. The event ids that the
-  // old cluster gave them may stand for other changes on its other members.
-  const auto state = storage::begin_new_history(store_options(folder, config), configuration,
-                                                /*forget_proposers=*/false);
-  if (!state) return tl::unexpected(state.error());
+// The first entry of the new cluster. No log has it, so the state is never that of an empty log.
+raft::EntryPtr founding_entry(const DataFolder& folder, const StoredState& stored,
+                              const LogEnd& end) {
   const raft::Term term = std::max(stored.recovery.hard_state.term, end.last.term).next();
   auto entry = std::make_shared<raft::Entry>();
   entry->id = {term, end.last.index.next()};
   entry->kind = raft::EntryKind::kConfiguration;
   entry->stamp = end.stamp;
-  entry->data = raft::encode(configuration);
-  const std::array<raft::EntryPtr, 1> entries{entry};
-  const storage::WalBatch batch{
-      raft::HardState{term, raft::kNoNode, stored.recovery.hard_state.commit}, entries};
-  const auto written = stored.wal->append({&batch, 1});
-  if (!written) return tl::unexpected(written.error());
-  if (*written == storage::AppendOutcome::kDiskFull) {
-    return fail("the disk of {} is full: make room, then run this again", folder.path());
-  }
-  return folder.save_identity();
+  entry->data = raft::encode(alone(end.configuration, folder.node()));
+  return entry;
+}
+
+// Executes the whole log with the revisions that its clients saw, and closes the store. The log
+// may have uncommitted entries, so the folder leaves its cluster first.
+Result<storage::AppliedState> leave_with_log(DataFolder& folder, StoredState stored,
+                                             const LogEnd& end, const command::CommandTable& table,
+                                             RevisionsUsed used) {
+  std::vector<raft::EntryPtr>& entries = stored.recovery.entries;
+  entries.push_back(founding_entry(folder, stored, end));
+  storage::AppliedState expected = stored.store->applied_state();
+  expected.stamp = end.stamp;
+  Status ready = replica::check_executable(table, entries);
+  if (ready) ready = check_new_history(expected, used);
+  if (ready) ready = folder.begin_new_cluster();
+  if (!ready) return tl::unexpected(ready.error());
+  replica::execute_entries(table, entries, *stored.store->new_writer());
+  Result<storage::AppliedState> state = stored.store->checkpoint();
+  if (!state) return fail("{}. Make room, then run this again", state.error().message);
+  return state;
 }
 
 struct Survivor {
@@ -165,16 +167,20 @@ Result<SurvivorReport> examine_survivor(const Config& config) {
   return std::move(survivor->report);
 }
 
-Result<std::string> force_new_cluster(const Config& config) {
+Result<std::string> force_new_cluster(const Config& config, const command::CommandTable& table,
+                                      RevisionsUsed used) {
   Result<Survivor> survivor = open_survivor(config);
   if (!survivor) return tl::unexpected(survivor.error());
   DataFolder& folder = survivor->folder;
-  Status changed = change_folder(folder, std::move(survivor->stored), survivor->end, config);
-  if (!changed) return tl::unexpected(changed.error());
+  const auto state =
+      leave_with_log(folder, std::move(survivor->stored), survivor->end, table, used);
+  if (!state) return tl::unexpected(state.error());
+  Result<std::string> history = begin_cluster(folder, config, *state, *state->configuration, used);
+  if (!history) return history;
   return fmt::format(
       "{}Node {} is now the only member of the new cluster {}. Start it as before.\n"
-      "The other members rejoin with empty data folders and --join.\n",
-      survivor->report.text(), folder.node(), folder.cluster());
+      "The other members rejoin with empty data folders and --join.\n{}",
+      survivor->report.text(), folder.node(), folder.cluster(), *history);
 }
 
 }  // namespace kvorum::server

@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "base/result.h"
+#include "command/table.h"
 #include "config/config.h"
 #include "raft/types.h"
+#include "server/new_cluster.h"
 
 namespace kvorum::server {
 
@@ -27,6 +29,7 @@ Result<SurvivorReport> examine_survivor(const Config& config);
 // Makes the member the only one of a new cluster, with everything in its log. If this is
 // interrupted, no node starts on the folder until it is run again. Returns a message for the
 // operator.
-Result<std::string> force_new_cluster(const Config& config);
+Result<std::string> force_new_cluster(const Config& config, const command::CommandTable& table,
+                                      RevisionsUsed used);
 
 }  // namespace kvorum::server

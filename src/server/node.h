@@ -21,13 +21,13 @@
 #include "net/timer.h"
 #include "replica/applier.h"
 #include "replica/disk_watch.h"
-#include "replica/idle_compaction.h"
 #include "replica/log_writer.h"
 #include "replica/node_state.h"
 #include "replica/periodic_checkpoints.h"
 #include "replica/raft_stage.h"
 #include "replica/replay_reader.h"
 #include "replica/snapshotter.h"
+#include "replica/space_reclaimer.h"
 #include "server/certificates.h"
 #include "server/client/long_reads.h"
 #include "server/client/loop_group.h"
@@ -111,7 +111,7 @@ class Node {
   replica::NodeState state_;
   replica::DiskWatch disk_{folder_.path(), state_};
   replica::PeriodicCheckpoints checkpoints_{clock_, state_, disk_};
-  replica::IdleCompaction compaction_{clock_, state_};
+  replica::SpaceReclaimer reclaimer_{clock_, state_};
   NodeIdentity identity_;
   command::CommandTable table_;
   command::CommandTable history_table_;

@@ -1,11 +1,14 @@
 #include "server/restore.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
+
 #include <filesystem>
 
 #include "replica/backup.h"
 #include "server/data_folder.h"
-#include "server/stored_state.h"
-#include "storage/new_history.h"
+#include "server/plain_file.h"
+#include "storage/store_folder.h"
 
 namespace kvorum::server {
 
@@ -20,57 +23,70 @@ raft::Configuration alone(raft::NodeId node, uint32_t level) {
   return configuration;
 }
 
-// Creates an empty log that begins after the store's last entry.
-Status begin_log(const DataFolder& folder, const Config& config, raft::EntryId last) {
-  const auto files = storage::make_posix_file_system();
-  storage::WalOptions options;
-  options.folder = folder.wal_path();
-  options.segment_bytes = config.storage.wal_segment_bytes;
-  storage::WalRecovery nothing;
-  auto wal = storage::Wal::open(*files, options, raft::Index(), nothing);
-  if (!wal) return tl::unexpected(wal.error());
-  return (*wal)->reset(last, {last.term, raft::kNoNode, last.index});
+// This empty file shows that a store and a log without an identity are only a restore's copy.
+std::string mark_of(const std::string& folder) {
+  return folder + "/restoring";
 }
 
-Result<storage::AppliedState> fill(const DataFolder& folder, const Config& config,
-                                   const replica::Backup& backup) {
-  if (Status copied = replica::copy_backup_files(backup, folder.store_path()); !copied) {
-    return tl::unexpected(copied.error());
+Status mark_unfinished(const std::string& folder) {
+  const Result<net::Fd> mark = open_plain_file(mark_of(folder), O_RDWR | O_CREAT);
+  return mark ? storage::sync_path(folder) : tl::unexpected(mark.error());
+}
+
+// The caller must hold the folder's lock.
+void remove_unfinished(const std::string& folder) {
+  std::error_code error;
+  for (const std::string& name : storage::names_in(folder).value_or(std::vector<std::string>())) {
+    if (name != "store" && name != "wal" && !name.starts_with("identity")) continue;
+    std::filesystem::remove_all(std::filesystem::path(folder) / name, error);
+    if (error) return;
   }
-  auto verified = storage::Store::verify(folder.store_path(), cache_bytes_of(config));
-  if (!verified) return verified;
-  auto state = storage::begin_new_history(store_options(folder, config),
-                                          alone(folder.node(), verified->configuration->level),
-                                          /*forget_proposers=*/true);
-  if (!state) return state;
-  if (Status begun = begin_log(folder, config, state->applied); !begun) {
-    return tl::unexpected(begun.error());
-  }
-  return state;
+  std::filesystem::remove(mark_of(folder), error);
+}
+
+void remove_interrupted(const std::string& folder) {
+  const Result<net::Fd> lock = open_plain_file(folder + "/LOCK", O_RDONLY);
+  if (!lock || !lock->valid() || flock(lock->get(), LOCK_EX | LOCK_NB) != 0) return;
+  std::error_code error;
+  if (!std::filesystem::exists(mark_of(folder), error)) return;
+  if (!std::filesystem::exists(folder + "/identity", error) && !error) remove_unfinished(folder);
+}
+
+Result<std::string> fill(const DataFolder& folder, const Config& config,
+                         const replica::Backup& backup, const std::string& name,
+                         RevisionsUsed used) {
+  Status copied = mark_unfinished(folder.path());
+  if (copied) copied = replica::copy_backup_files(backup, folder.store_path());
+  if (!copied) return tl::unexpected(copied.error());
+  const auto state = storage::Store::verify(folder.store_path(), cache_bytes_of(config));
+  if (!state) return tl::unexpected(state.error());
+  Result<std::string> history = begin_cluster(
+      folder, config, *state, alone(folder.node(), state->configuration->level), used);
+  if (!history) return history;
+  return fmt::format(
+      "restored {} keys from {} to {}: node {} of the new cluster {}\n"
+      "Start it with --data-dir {}; other nodes join it with empty folders and --join.\n{}",
+      state->key_count, name, folder.path(), folder.node(), folder.cluster(), folder.path(),
+      *history);
 }
 
 }  // namespace
 
-Result<std::string> restore_backup(const std::string& backup, const Config& config) {
+Result<std::string> restore_backup(const std::string& backup, const Config& config,
+                                   RevisionsUsed used) {
   const Result<replica::Backup> found = replica::read_backup(backup);
   if (!found) return tl::unexpected(found.error());
+  remove_interrupted(config.node.data_dir);
   const Result<DataFolder> folder = DataFolder::make(config.node.data_dir);
   if (!folder) return tl::unexpected(folder.error());
-  Result<storage::AppliedState> state = fill(*folder, config, *found);
-  if (state) {
-    if (Status saved = folder->save_identity(); !saved) state = tl::unexpected(saved.error());
+  Result<std::string> report = fill(*folder, config, *found, backup, used);
+  if (!report) {
+    remove_unfinished(folder->path());
+    return report;
   }
-  if (!state) {
-    std::error_code ignored;
-    std::filesystem::remove_all(folder->store_path(), ignored);
-    std::filesystem::remove_all(folder->wal_path(), ignored);
-    return tl::unexpected(state.error());
-  }
-  return fmt::format(
-      "restored {} keys from {} to {}: node {} of the new cluster {}\n"
-      "Start it with --data-dir {}; other nodes join it with empty folders and --join.\n"
-      "Watches that go on from an id of the old cluster are told that its history is gone.\n",
-      state->key_count, backup, folder->path(), folder->node(), folder->cluster(), folder->path());
+  std::error_code ignored;
+  std::filesystem::remove(mark_of(folder->path()), ignored);
+  return report;
 }
 
 }  // namespace kvorum::server

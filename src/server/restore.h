@@ -5,12 +5,15 @@
 
 #include "base/result.h"
 #include "config/config.h"
+#include "server/new_cluster.h"
 
 namespace kvorum::server {
 
 // Creates the data folder of `config`, which must be missing or empty. Cluster and node get new
 // ids, and revisions jump ahead (storage/new_history.h). If this is interrupted, no node starts on
-// the folder. If it fails, the folder is left empty. Returns a message for the operator.
-Result<std::string> restore_backup(const std::string& backup, const Config& config);
+// the folder, and it can be repeated. If it fails, the folder is left empty. Returns a message for
+// the operator.
+Result<std::string> restore_backup(const std::string& backup, const Config& config,
+                                   RevisionsUsed used = {});
 
 }  // namespace kvorum::server

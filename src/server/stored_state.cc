@@ -33,15 +33,17 @@ auto in_this_compartment(Function function) {
 // another history, and is dropped.
 Status drop_other_history(StoredState& state, raft::EntryId applied) {
   storage::WalRecovery& recovery = state.recovery;
-  if (recovery.compacted_term == raft::Term() || recovery.compacted_term == applied.term) {
-    return ok();
-  }
+  if (continues(recovery, applied)) return ok();
   recovery.entries.clear();
   if (recovery.hard_state.term < applied.term) recovery.hard_state = {applied.term, {}, {}};
   return state.wal->reset(applied, recovery.hard_state);
 }
 
 }  // namespace
+
+bool continues(const storage::WalRecovery& log, raft::EntryId applied) {
+  return log.compacted_term == raft::Term() || log.compacted_term == applied.term;
+}
 
 storage::StoreOptions store_options(const DataFolder& folder, const Config& config) {
   storage::StoreOptions options;

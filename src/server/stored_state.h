@@ -22,6 +22,10 @@ struct StoredState {
   storage::WalRecovery recovery;
 };
 
+// Whether the entries of `log` follow the store's last entry. They do not after a crash between the
+// two steps of installing a snapshot.
+bool continues(const storage::WalRecovery& log, raft::EntryId applied);
+
 storage::StoreOptions store_options(const DataFolder& folder, const Config& config);
 
 // How a running node handles a disk that fills up: see storage::StoreOptions and WalOptions.

@@ -51,6 +51,82 @@ def follow_services(client, secondary):
     secondary.wait(f"web.{DOMAIN}", "A", ["10.0.1.2"])
 
 
+def recover(server, *arguments):
+    server.kill()
+    if arguments[0] == "restore":
+        shutil.rmtree(server.folder / "data")
+    command = [harness.binary(), *arguments, "--data-dir", server.folder / "data"]
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    server.start()
+
+
+def follow_recoveries(checks, server, primary, secondary):
+    def back_up(name):
+        with server.client() as client:
+            client.call("RAFT", "BACKUP", name)
+        return "restore", server.folder / "data-backups" / name
+
+    def move(address):
+        with server.client() as client:
+            client.pipeline([("SET", "other", i) for i in range(200)])
+            client.call("SET", "dns.host-2.example.com/A", address)
+        secondary.wait("host-2.example.com", "A", [address])
+
+    def after(step, restored):
+        recover(server, *step)
+        primary.wait_ready()
+        secondary.wait("host-2.example.com", "A", [restored])
+        move("10.0.2.9")
+        checks.equal("the serials agree", *(r.serial("example.com") for r in (secondary, primary)))
+
+    move("10.0.2.1")
+    older = back_up("older")
+    move("10.0.2.2")
+    newer = back_up("newer")
+    move("10.0.2.3")
+    after(newer, "10.0.2.2")
+    restored = back_up("restored")
+    after(older, "10.0.2.1")
+    after(older, "10.0.2.1")
+    move("10.0.2.4")
+    after(("force-new-cluster", "--yes"), "10.0.2.4")
+    move("10.0.2.5")
+    after(restored, "10.0.2.9")
+
+
+def lead_back(server, primary, secondary):
+    """A secondary that a lost history has left far ahead follows as well."""
+    folder = server.folder / "ahead"
+    folder.mkdir()
+    serial = (primary.serial("example.com") + 2**30) % 2**32
+    (folder / "zone").write_text(STALE_ZONE.format(name="example.com", serial=serial))
+    zone = ZONE.format(name="example.com", host=HOST, port=primary.port) + "  zonefile: zone\n"
+    with lookups.program(folder / "log", *lookups.nsd_command(folder, secondary.port, zone)):
+        lookups.wait(lambda: secondary.outcome("example.com", "NS") == ["localhost."], "NSD")
+        server.restart()
+        secondary.wait("host-2.example.com", "A", ["10.0.2.9"])
+        lookups.wait(lambda: "from before a recovery" in server.log(), "a warning")
+        with server.client() as client:
+            client.call("SET", "dns.host-2.example.com/A", "10.0.3.1")
+        secondary.wait("host-2.example.com", "A", ["10.0.3.1"])
+        lookups.wait(
+            lambda: secondary.serial("example.com") == primary.serial("example.com"), "our serial"
+        )
+
+
+def check_new_member(checks, server, primary, peer_port):
+    resolver = lookups.Resolver(lookups.free_port())
+    flags = ["--dns.zones", "example.com", "--join", f"{HOST}:{peer_port}"]
+    flags += ["--peer-port", str(harness.free_port())]
+    with harness.running("kvorum", *resolver.flags(), *flags):
+        resolver.wait_ready()
+        with server.client() as client:
+            client.call("SET", "dns.host-2.example.com/A", "10.0.4.1")
+        for member in (primary, resolver):
+            member.wait("host-2.example.com", "A", ["10.0.4.1"])
+        checks.equal("members agree", *(r.serial("example.com") for r in (resolver, primary)))
+
+
 def main():
     harness.require_program(lookups.NSD)
     checks, secondary = harness.Checks(), lookups.Resolver(lookups.free_port())

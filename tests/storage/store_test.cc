@@ -509,6 +509,26 @@ TEST_F(StoreTest, GivesFreeSpaceBackToTheDisk) {
   });
 }
 
+TEST_F(StoreTest, GivesBackTheSpaceOfRemovedElements) {
+  const std::string value(10'000, 'v');
+  for (int i = 0; i < 1000; ++i) {
+    write([&](Transaction& transaction) {
+      transaction.put_element(fmt::format("e{:04}", i), value);
+    });
+  }
+  ASSERT_TRUE(store_->checkpoint());
+  const uint64_t before = store_->stats().file_bytes;
+  write([&](Transaction& transaction) {
+    for (int i = 0; i < 900; ++i) transaction.erase_element(fmt::format("e{:04}", i));
+    transaction.erase_element("e0950 is missing");
+  });
+  EXPECT_LT(store_->stats().disk_bytes_needed_min, store_->stats().disk_bytes_needed);
+  while (store_->compact(std::chrono::seconds(10))) {
+  }
+  EXPECT_LT(store_->stats().file_bytes, before / 3);
+  read([&](View& view) { EXPECT_TRUE(view.element("e0950") && view.element("e0951")); });
+}
+
 TEST_F(StoreTest, CompactsNothingWhileACheckpointIsHeldOpen) {
   put("k", "v");
   ASSERT_TRUE(store_->checkpoint());

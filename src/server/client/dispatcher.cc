@@ -14,6 +14,7 @@
 #include "replica/members/feature_levels.h"
 #include "replica/raft_stage.h"
 #include "server/client/client_loop.h"
+#include "server/client/disk_admission.h"
 #include "server/client/loop_group.h"
 #include "server/client/read_rules.h"
 #include "server/client/select.h"
@@ -239,7 +240,7 @@ std::string Dispatcher::refusal(const Session& session, const Row& row) const {
   }
   if (std::string early = replica::too_early(spec, row.args, node_.state); !early.empty())
     return early;
-  if (is_write(spec) && !runs_script(spec) && node_.state.refuses_writes()) {
+  if (is_write(spec) && !runs_script(spec) && !disk_admits(node_.state, spec)) {
     return std::string(kNoSpace);
   }
   if (session.protocol == resp::Protocol::kResp2 && session.subscribed() &&
@@ -346,6 +347,9 @@ Verdict Dispatcher::run_row(Session& session, const Row& row) {
 
 Verdict Dispatcher::run_write(Session& session, const Row& row) {
   if (writes_.congested()) return wait_for_room(session, row);
+  if (session.writes_in_flight >= kWritesWhileLowMax && node_.state.disk_low.load()) {
+    return Verdict::kWait;
+  }
   if (session.input.command_end - session.input.next > kWriteBytesMax) {
     return session.writes_in_flight > 0 ? Verdict::kWait : refuse(session, row, kTooLongToWrite);
   }

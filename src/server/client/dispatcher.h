@@ -31,7 +31,7 @@ namespace kvorum::server {
 enum class Verdict : uint8_t { kDone, kWait };
 
 inline constexpr std::string_view kNoSpace =
-    "NOSPACE the disk is full: reads work, writes are refused until there is room again";
+    "NOSPACE the disk is full: delete data or add space; until then, writes are refused";
 
 class Dispatcher {
  public:
@@ -101,7 +101,7 @@ class Dispatcher {
   ScriptNeed need_of_script(const Session& session, const Row& row) const;
   Verdict store_script(Session& session, const Row& row);
   Verdict send_script(Session& session, const Row& row);
-  void send_long_script(Session& session, const Row& row);
+  void send_long_script(Session& session, const Row& row, const command::ScriptTrace& tried);
   bool wants_script_arguments(const Session& session) const;
   void report_scripts(Session& session, const command::ScriptTrace& trace,
                       const command::ReachedRevision& reached);

@@ -73,8 +73,8 @@ Verdict Dispatcher::run_read(Session& session, const Row& row) {
     if (looked != Looked::kWhole || reply.incomplete() || need != ScriptNeed::kNothing) {
       out.resize(before);
       misses_.forget();
-      trace_.begin(false);
       if (need == ScriptNeed::kSend) return send_script(session, row);
+      trace_.begin(false);
       if (need == ScriptNeed::kStore) return store_script(session, row);
       if (looked != Looked::kViewLost) return run_long_read(session, row);
       reply.error(kViewLost);
@@ -209,7 +209,8 @@ void Dispatcher::long_command_done(Session& session, LongRead& read) {
   const QueuedCommand& command = read.commands.commands.front();
   const std::vector<std::string_view> args(command.args.begin(), command.args.end());
   const Row row{command.spec, args};
-  if (read.commands.scripts.wants_to_write) return send_long_script(session, row);
+  if (read.commands.scripts.wants_to_write)
+    return send_long_script(session, row, read.commands.scripts);
   std::string text;
   if (const std::string_view refusal = refusal_of(read); !refusal.empty()) {
     resp::ReplyWriter(text, session.protocol).error(refusal);

@@ -6,6 +6,7 @@
 #include "net/connection.h"
 #include "replica/logger.h"
 #include "server/client/client_loop.h"
+#include "server/client/disk_admission.h"
 #include "server/client/dispatcher.h"
 #include "server/client/transaction_reads.h"
 
@@ -35,7 +36,7 @@ Verdict Dispatcher::run_script(Session& session, const Row& row) {
       !node_.state.refuses_writes()) {
     const bool sends = pipelined || eventual || writing_scripts_.keeps_writing(row.args) ||
                        (!may_read(session) && script_wants_to_write(session, row));
-    if (sends) return send_script(session, row);
+    if (sends) return run_write(session, row);
   }
   return pipelined ? Verdict::kWait : run_read(session, row);
 }
@@ -75,16 +76,19 @@ Verdict Dispatcher::store_script(Session& session, const Row& row) {
 }
 
 Verdict Dispatcher::send_script(Session& session, const Row& row) {
-  if (!node_.state.refuses_writes()) return run_write(session, row);
+  const bool admitted = disk_admits(node_.state, trace_);
+  trace_.begin(false);
+  if (admitted) return run_write(session, row);
   return session.writes_in_flight > 0 ? Verdict::kWait : refuse(session, row, kNoSpace);
 }
 
 // The command has left the input, so it cannot wait for room. Long reads end one at a time.
-void Dispatcher::send_long_script(Session& session, const Row& row) {
+void Dispatcher::send_long_script(Session& session, const Row& row,
+                                  const command::ScriptTrace& tried) {
   size_t bytes = 0;
   for (std::string_view arg : row.args) bytes += arg.size() + sizeof(uint32_t);
   const bool too_long = bytes > kWriteBytesMax;
-  if (too_long || node_.state.refuses_writes()) {
+  if (too_long || !disk_admits(node_.state, tried)) {
     refuse(session, row, too_long ? kTooLongToWrite : kNoSpace);
     return;
   }

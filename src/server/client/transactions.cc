@@ -8,6 +8,7 @@
 #include "command/database.h"
 #include "net/connection.h"
 #include "server/client/client_loop.h"
+#include "server/client/disk_admission.h"
 #include "server/client/dispatcher.h"
 #include "server/client/transaction_reads.h"
 #include "server/client_memory.h"
@@ -101,7 +102,11 @@ bool Dispatcher::has_room_for_transaction(Session& session) {
 
 // Why a transaction that writes cannot be sent; empty if it can.
 std::string Dispatcher::transaction_refusal(const Session& session) const {
-  if (node_.state.refuses_writes()) return "NOSPACE the disk is full";
+  for (const QueuedCommand& queued : session.transaction.commands) {
+    if (changes_data(queued) && !disk_admits(node_.state, *queued.spec)) {
+      return "NOSPACE the disk is full";
+    }
+  }
   if (session.transaction.bytes + session.watched.bytes() > kWriteBytesMax) {
     return std::string(kTooLongToWrite);
   }

@@ -1,0 +1,98 @@
+#include "replica/space_reclaimer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <limits>
+#include <utility>
+
+#include "replica/logger.h"
+#include "replica/snapshotter.h"
+
+namespace kvorum::replica {
+
+namespace {
+
+constexpr std::chrono::seconds kQuiet{60};
+// From the start of one compaction to the next.
+constexpr std::chrono::seconds kPauseWhileLow{1};
+constexpr std::chrono::seconds kPauseAfterLow{3};
+constexpr std::chrono::seconds kPauseWhileSparse{20};
+// Writes continue as soon as there is a little room, but large removals go on in steps.
+constexpr std::chrono::seconds kAfterLow{30};
+// Less than this is not worth a compaction while clients write, or a shorter history.
+constexpr uint64_t kWorthwhileBytes = 8 << 20;
+// Long enough for a compaction, or for another member to take over.
+constexpr std::chrono::seconds kPatienceWithHistory{5};
+
+// Checkpoints alone leave up to half of the files free.
+bool is_sparse(const storage::StoreStats& stats) {
+  return stats.file_bytes_reusable >= kWorthwhileBytes &&
+         stats.file_bytes_reusable > stats.file_bytes / 3 * 2;
+}
+
+}  // namespace
+
+void SpaceReclaimer::look(const storage::StoreStats& stats, Snapshotter& snapshotter) {
+  limit_history(stats);
+  if (!compaction_due(stats) || snapshotter.busy() || running_.exchange(true)) return;
+  asked_at_ = clock_.monotonic();
+  asked_index_ = state_.applied_index.load();
+  snapshotter.post_compaction([this](bool more) {
+    unfinished_.store(more);
+    running_.store(false);
+  });
+}
+
+bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats) {
+  const Monotonic now = clock_.monotonic();
+  const uint64_t revision = state_.revision.load();
+  if (std::exchange(revision_, revision) != revision) changed_at_ = now;
+  const bool low = state_.refuses_writes();
+  if (low) eager_until_ = now + kAfterLow;
+  if (state_.applied_index.load() == asked_index_ && !unfinished_.load()) return false;
+  const Monotonic paused = now - asked_at_;
+  if (now < eager_until_ && stats.file_bytes_reusable > 0) {
+    return paused >= (low ? kPauseWhileLow : kPauseAfterLow);
+  }
+  if (is_sparse(stats)) return paused >= kPauseWhileSparse;
+  // Entries that change no data, such as comparisons of the members, make no compaction due.
+  const bool changed = changed_at_ >= asked_at_ || unfinished_.load();
+  return changed && now - changed_at_ >= kQuiet && paused >= kQuiet;
+}
+
+uint64_t SpaceReclaimer::bytes_to_keep_free(const storage::StoreStats& stats,
+                                            uint64_t min_free_bytes) {
+  const uint64_t reusable = stats.file_bytes_reusable;
+  const bool has_room = !state_.disk_low.load() && stats.disk_bytes_free >= min_free_bytes;
+  reusable_before_ = has_room ? reusable : std::min(reusable_before_, reusable);
+  return min_free_bytes - std::min(reusable - reusable_before_, min_free_bytes / 2);
+}
+
+// The history keeps the values of removed keys, and no command removes it. Only the leader's limit
+// counts, and a leader whose disk stays low has found no member with room.
+void SpaceReclaimer::limit_history(const storage::StoreStats& stats) {
+  const Monotonic now = clock_.monotonic();
+  if (!state_.disk_low.load() || !state_.leader.load()) {
+    history_judged_at_ = now;
+    state_.history_bytes_allowed.store(std::numeric_limits<uint64_t>::max());
+    return;
+  }
+  if (now - history_judged_at_ < kPatienceWithHistory) return;
+  history_judged_at_ = now;
+  const uint64_t history = state_.history_bytes.load();
+  const uint64_t used = stats.file_bytes - std::min(stats.file_bytes, stats.file_bytes_reusable);
+  if (history < kWorthwhileBytes || history < used / 3 * 2) return;
+  log_warning("the event history takes {} MiB of a full disk: dropping its older half",
+              history >> 20);
+  state_.history_bytes_allowed.store(history / 2);
+}
+
+void checkpoint_while_it_fits(storage::Store& store) {
+  constexpr uint64_t kDirtyBytesMin = 1 << 20;
+  const storage::StoreStats stats = store.stats();
+  if (stats.cache_bytes_dirty < std::max(kDirtyBytesMin, stats.disk_bytes_free / 4)) return;
+  // The periodic checkpoints report a refusal.
+  static_cast<void>(store.checkpoint());
+}
+
+}  // namespace kvorum::replica

@@ -1,0 +1,52 @@
+// SpaceReclaimer: gives the disk the space that the store no longer needs. Removed rows and
+// checkpoints leave free space within the store's files, which only a compaction returns. It has
+// the snapshotter compact them when the disk is low, when most of them is free, and when clients
+// have changed nothing for a while. If the event history fills the disk, it has that shortened.
+// Owned by the control loop.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "base/clock.h"
+#include "replica/node_state.h"
+#include "storage/store.h"
+
+namespace kvorum::replica {
+
+class Snapshotter;
+
+class SpaceReclaimer {
+ public:
+  SpaceReclaimer(const Clock& clock, NodeState& state) : clock_(clock), state_(state) {}
+
+  // Called regularly.
+  void look(const storage::StoreStats& stats, Snapshotter& snapshotter);
+  // How much of `min_free_bytes` must be free outside the store's files. The engine does not
+  // shorten a file by less than a tenth, but later writes reuse that space. So what was removed
+  // since the disk became low counts for up to half. Called regularly.
+  uint64_t bytes_to_keep_free(const storage::StoreStats& stats, uint64_t min_free_bytes);
+
+ private:
+  bool compaction_due(const storage::StoreStats& stats);
+  void limit_history(const storage::StoreStats& stats);
+
+  const Clock& clock_;
+  NodeState& state_;
+  uint64_t revision_ = 0;  // when it was last checked
+  Monotonic changed_at_{0};
+  Monotonic eager_until_{0};  // some time after the disk was last low
+  Monotonic asked_at_{0};
+  uint64_t asked_index_ = 0;  // the applied index at that time
+  std::atomic<bool> running_{false};
+  std::atomic<bool> unfinished_{false};  // the last compaction may have left something
+  uint64_t reusable_before_ = 0;         // in the files, before the disk became low
+  Monotonic history_judged_at_{0};       // or when the disk last had room
+};
+
+// Called by the applier between transactions while the disk is low. Even a removal needs room, for
+// the rest of each page that it changes. So this takes a checkpoint before the changed pages
+// outgrow the disk. Later ones reuse the space that it frees.
+void checkpoint_while_it_fits(storage::Store& store);
+
+}  // namespace kvorum::replica

@@ -1,0 +1,22 @@
+// Which writes a node accepts while its disk is low. The rules are those of Redis at its memory
+// limit: commands that add data are refused, and those that remove or rearrange it are not.
+#pragma once
+
+#include <cstdint>
+
+#include "command/script_context.h"
+#include "command/spec.h"
+#include "replica/node_state.h"
+
+namespace kvorum::server {
+
+// How many writes of a connection may be under way while the disk is low. The applier can only take
+// a checkpoint between entries, so they must be short.
+inline constexpr uint32_t kWritesWhileLowMax = 256;
+
+// For a command that is logged. A script needs room, because it is unknown what it will do.
+bool disk_admits(const replica::NodeState& state, const command::CommandSpec& spec);
+// For a script that was tried on a view, up to its first write.
+bool disk_admits(const replica::NodeState& state, const command::ScriptTrace& tried);
+
+}  // namespace kvorum::server
