@@ -1,6 +1,8 @@
-// Backend: what the DNS thread needs from its node. No call may block.
+// Backend: what the DNS thread needs from its node. Only serial_offset() may block, briefly.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -17,6 +19,10 @@ class Backend {
   virtual std::string password() const = 0;
   // Whether the node has heard from a leader recently enough to answer.
   virtual bool fresh(Monotonic now) const = 0;
+  // What this cluster adds to a revision to get a serial. Known once the node serves reads.
+  virtual uint32_t serial_offset() const = 0;
+  // The node's revision, if it has everything that was committed before `time`.
+  virtual std::optional<uint64_t> revision_after(Monotonic time) const = 0;
   virtual void warn(std::string_view message) = 0;
 };
 

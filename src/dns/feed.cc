@@ -166,6 +166,7 @@ void Feed::load(size_t pattern, const std::optional<std::string>& after) {
     }
     if (!entries.empty()) return load(pattern, entries.back().elements[0].text);
     if (pattern + 1 < patterns_.size()) return load(pattern + 1, std::nullopt);
+    catalog_->tree().set_serial_offset(backend_.serial_offset());
     catalog_->tree().start_journal(revision_of(reply.elements[0].text));
     call({"CLIENT", "CONSISTENCY", "EVENTUAL"});
     link_->pages_read = true;

@@ -19,6 +19,14 @@ Packet new_packet() {
   return packet;
 }
 
+std::optional<uint32_t> serial_in(const knot_pkt_t* packet, knot_section_t which) {
+  const knot_pktsection_t* section = knot_pkt_section(packet, which);
+  if (section->count == 0) return std::nullopt;
+  const knot_rrset_t* soa = knot_pkt_rr(section, 0);
+  if (soa->type != KNOT_RRTYPE_SOA || soa->rrs.rdata->len == 0) return std::nullopt;
+  return knot_soa_serial(soa->rrs.rdata);
+}
+
 }  // namespace
 
 void FreePacket::operator()(knot_pkt* packet) const {
@@ -48,11 +56,11 @@ size_t Query::udp_bytes_max() const {
 }
 
 std::optional<uint32_t> Query::known_serial() const {
-  const knot_pktsection_t* authority = knot_pkt_section(packet(), KNOT_AUTHORITY);
-  if (type() != KNOT_RRTYPE_IXFR || authority->count == 0) return std::nullopt;
-  const knot_rrset_t* soa = knot_pkt_rr(authority, 0);
-  if (soa->type != KNOT_RRTYPE_SOA || soa->rrs.rdata->len == 0) return std::nullopt;
-  return knot_soa_serial(soa->rrs.rdata);
+  return type() == KNOT_RRTYPE_IXFR ? serial_in(packet(), KNOT_AUTHORITY) : std::nullopt;
+}
+
+std::optional<uint32_t> Query::answered_serial() const {
+  return type() == KNOT_RRTYPE_SOA ? serial_in(packet(), KNOT_ANSWER) : std::nullopt;
 }
 
 Message::Message() : packet_(new_packet()), record_(kMessageBytesMax / sizeof(uint16_t)) {}
@@ -69,15 +77,19 @@ void Message::begin_reply(const Query& query, size_t bytes_max,
     knot_pkt_reserve(packet_.get(), static_cast<uint16_t>(KNOT_EDNS_MIN_SIZE + options->size()));
 }
 
-void Message::begin_notify(std::string_view zone, uint16_t id) {
+void Message::begin_soa_query(std::string_view zone, uint16_t id) {
   knot_pkt_clear(packet_.get());
   options_.reset();
   full_ = false;
   knot_wire_set_id(packet_->wire, id);
-  knot_wire_set_opcode(packet_->wire, KNOT_OPCODE_NOTIFY);
-  set_authoritative();
   CHECK(knot_pkt_put_question(packet_.get(), octets_of(zone), KNOT_CLASS_IN, KNOT_RRTYPE_SOA) ==
         KNOT_EOK);
+}
+
+void Message::begin_notify(std::string_view zone, uint16_t id) {
+  begin_soa_query(zone, id);
+  knot_wire_set_opcode(packet_->wire, KNOT_OPCODE_NOTIFY);
+  set_authoritative();
 }
 
 void Message::begin_authority() {

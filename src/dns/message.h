@@ -31,6 +31,8 @@ class Query {
   size_t udp_bytes_max() const;
   // The serial that the sender of an IXFR query has.
   std::optional<uint32_t> known_serial() const;
+  // The serial in the reply to an SOA query.
+  std::optional<uint32_t> answered_serial() const;
 
  private:
   Packet packet_;
@@ -42,6 +44,7 @@ class Message {
 
   // With `options`, the message will end with an OPT record that contains them.
   void begin_reply(const Query& query, size_t bytes_max, std::optional<std::string_view> options);
+  void begin_soa_query(std::string_view zone, uint16_t id);
   void begin_notify(std::string_view zone, uint16_t id);
   void begin_authority();
   void begin_additional();

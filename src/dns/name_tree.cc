@@ -54,8 +54,8 @@ NameTree::NameTree(const Settings& settings)
 }
 
 void NameTree::start_journal(uint64_t revision) {
-  serial_ = std::max(serial_, revision);
-  journal_floor_ = serial_;
+  changed_ = std::max(changed_, revision);
+  journal_floor_ = changed_;
   journal_.clear();
   journal_bytes_ = 0;
 }
@@ -119,12 +119,12 @@ void NameTree::remove(const Record& record, const Source& source) {
 }
 
 void NameTree::note_change(const NameNode& node, JournalEntry entry) {
-  serial_ = std::max(serial_, revision_);
+  changed_ = std::max(changed_, revision_);
   const NameNode* apex = node.apex();
   if (apex == nullptr || settings_.secondaries.empty()) return;
   changed_zones_.emplace(apex->name);
   if (revision_ <= journal_floor_ || affects_others(node, entry.record.type))
-    return start_journal(serial_);
+    return start_journal(changed_);
   journal_bytes_ += bytes_of(entry);
   journal_.push_back(std::move(entry));
   while (journal_bytes_ > kJournalBytesMax) {
@@ -145,11 +145,10 @@ const NameNode& NameTree::closest(std::string_view name) const {
   }
 }
 
-std::string NameTree::soa(const NameNode& apex, uint64_t serial) const {
+std::string NameTree::soa(const NameNode& apex, uint32_t serial) const {
   const RecordSet* own = apex.find(KNOT_RRTYPE_SOA);
   std::string data = own != nullptr ? own->members.begin()->first : settings_.default_soa;
-  knot_wire_write_u32(reinterpret_cast<uint8_t*>(&data[data.size() - kSoaNumbersBytes]),
-                      static_cast<uint32_t>(serial));
+  knot_wire_write_u32(reinterpret_cast<uint8_t*>(&data[data.size() - kSoaNumbersBytes]), serial);
   return data;
 }
 

@@ -40,6 +40,11 @@ struct NameNode {
   bool configured = false;
 };
 
+// RFC 1982: serials wrap around.
+inline bool is_newer(uint32_t serial, uint32_t than) {
+  return static_cast<int32_t>(serial - than) > 0;
+}
+
 struct JournalEntry {
   uint64_t revision = 0;
   Record record;
@@ -62,6 +67,7 @@ class NameTree {
   void set_revision(uint64_t revision) { revision_ = revision; }
   // Ends the initial load.
   void start_journal(uint64_t revision);
+  void set_serial_offset(uint32_t offset) { serial_offset_ = offset; }
   void add(const Record& record, const Source& source);
   void remove(const Record& record, const Source& source);
 
@@ -70,9 +76,14 @@ class NameTree {
   const NameNode& closest(std::string_view name) const;
   const Nodes& nodes() const { return nodes_; }
   // The data of the zone's own or generated SOA record, with this serial.
-  std::string soa(const NameNode& apex, uint64_t serial) const;
+  std::string soa(const NameNode& apex, uint32_t serial) const;
 
-  uint64_t serial() const { return serial_; }
+  // Of the newest change.
+  uint64_t revision() const { return changed_; }
+  uint32_t serial() const { return serial_of(changed_); }
+  uint32_t serial_of(uint64_t revision) const {
+    return static_cast<uint32_t>(revision) + serial_offset_;
+  }
   // The journal has all changes after the revision journal_floor().
   const std::deque<JournalEntry>& journal() const { return journal_; }
   uint64_t journal_floor() const { return journal_floor_; }
@@ -89,7 +100,8 @@ class NameTree {
   Nodes nodes_;
   size_t bytes_ = 0;
   uint64_t revision_ = 0;
-  uint64_t serial_ = 0;
+  uint64_t changed_ = 0;
+  uint32_t serial_offset_ = 0;
   std::deque<JournalEntry> journal_;
   uint64_t journal_floor_ = 0;
   size_t journal_bytes_ = 0;

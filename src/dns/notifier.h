@@ -2,25 +2,23 @@
 // reply.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <string>
 #include <utility>
 
 #include "dns/message.h"
 #include "dns/name_tree.h"
+#include "dns/serial_steps.h"
 
 namespace kvorum::dns {
 
 class Notifier {
  public:
-  using Send = std::function<void(const net::SocketAddress&, std::string_view)>;
-
-  explicit Notifier(const Settings& settings) : settings_(settings) {}
+  Notifier(const Settings& settings, SerialSteps& steps) : settings_(settings), steps_(steps) {}
 
   void send_due(NameTree& tree, Monotonic now, const Send& send);
-  // Ignores everything but the replies to notifications.
-  void receive(const net::SocketAddress& peer, std::string_view bytes);
+  // Ignores everything but the replies of secondaries.
+  void receive(const net::SocketAddress& peer, std::string_view bytes, Monotonic now);
 
  private:
   struct Notice {
@@ -30,9 +28,10 @@ class Notifier {
   };
 
   const Settings& settings_;
+  SerialSteps& steps_;
   Message message_;
   Query reply_;
-  std::map<std::pair<std::string, size_t>, Notice> notices_;  // by zone and secondary
+  std::map<Recipient, Notice> notices_;
   uint16_t last_id_ = 0;
 };
 

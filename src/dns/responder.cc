@@ -47,7 +47,8 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
     message_.set_truncated();
   } else if (catalog == nullptr) {
     code = KNOT_RCODE_SERVFAIL;
-  } else if (query_.type() == KNOT_RRTYPE_AXFR || query_.type() == KNOT_RRTYPE_IXFR) {
+  } else if (query_.type() == KNOT_RRTYPE_AXFR || query_.type() == KNOT_RRTYPE_IXFR ||
+             (query_.type() == KNOT_RRTYPE_SOA && step_for(request))) {
     code = transfer(request, catalog->tree(), out);
   } else {
     const Lookup::Outcome outcome = lookup_.answer(*catalog, query_, request.arrived, now);
@@ -76,6 +77,10 @@ void Responder::finish(const Request& request, uint16_t code, std::string& out) 
   out += bytes;
 }
 
+std::optional<uint32_t> Responder::step_for(const Request& request) const {
+  return steps_ != nullptr ? steps_->step_for(query_.name(), request.peer) : std::nullopt;
+}
+
 uint16_t Responder::transfer(const Request& request, const NameTree& tree, std::string& out) {
   if (!settings_.is_secondary(request.peer)) return KNOT_RCODE_REFUSED;
   if (!request.tcp && query_.type() == KNOT_RRTYPE_AXFR) return KNOT_RCODE_REFUSED;
@@ -90,10 +95,13 @@ uint16_t Responder::transfer(const Request& request, const NameTree& tree, std::
     message_.set_authoritative();
     message_.add(owner, type, expires ? 0 : settings_.options.ttl_s, data);
   };
-  if (request.tcp) {
-    transfer_zone(settings_, tree, *apex, query_.known_serial(), emit);
-  } else {  // RFC 1995 2: the SOA alone tells the secondary to use TCP.
-    emit(apex->name, KNOT_RRTYPE_SOA, false, tree.soa(*apex, tree.serial()));
+  const std::optional<uint32_t> known = query_.known_serial();
+  const bool follows = known && (*known == tree.serial() || is_newer(tree.serial(), *known));
+  const uint32_t serial = follows ? tree.serial() : step_for(request).value_or(tree.serial());
+  if (request.tcp && query_.type() != KNOT_RRTYPE_SOA) {
+    transfer_zone(settings_, tree, *apex, serial, known, emit);
+  } else {  // For IXFR, the SOA alone tells the secondary to use TCP (RFC 1995 2).
+    emit(apex->name, KNOT_RRTYPE_SOA, false, tree.soa(*apex, serial));
   }
   return KNOT_RCODE_NOERROR;
 }

@@ -6,6 +6,7 @@
 
 #include "dns/guard.h"
 #include "dns/lookup.h"
+#include "dns/serial_steps.h"
 
 namespace kvorum::dns {
 
@@ -19,8 +20,11 @@ struct Request {
 
 class Responder {
  public:
-  explicit Responder(const Settings& settings)
-      : settings_(settings), guard_(settings.options.rate_limit), lookup_(settings, message_) {}
+  explicit Responder(const Settings& settings, const SerialSteps* steps = nullptr)
+      : settings_(settings),
+        steps_(steps),
+        guard_(settings.options.rate_limit),
+        lookup_(settings, message_) {}
 
   // Appends the reply, if any, to `out`; for TCP, each message follows its length. Returns false to
   // defer the request until the catalog's checks are done. Without a catalog, queries get SERVFAIL.
@@ -29,9 +33,11 @@ class Responder {
  private:
   void begin(const Request& request);
   void finish(const Request& request, uint16_t code, std::string& out);
+  std::optional<uint32_t> step_for(const Request& request) const;
   uint16_t transfer(const Request& request, const NameTree& tree, std::string& out);
 
   const Settings& settings_;
+  const SerialSteps* steps_;
   Guard guard_;
   Query query_;
   Message message_;

@@ -17,8 +17,9 @@ Service::Service(Backend& backend, Settings settings)
     : backend_(backend),
       settings_(std::move(settings)),
       feed_(loop_, settings_, backend, [this] { retry_deferred(); }),
-      responder_(settings_),
-      notifier_(settings_),
+      steps_(settings_, backend),
+      responder_(settings_, &steps_),
+      notifier_(settings_, steps_),
       tcp_(loop_, settings_.options.cache_bytes,
            [this](const Request& request, std::string& out) {
              const Monotonic now = clock_.monotonic();
@@ -60,7 +61,7 @@ Catalog* Service::usable_catalog(Monotonic now) {
 void Service::receive(net::DatagramSocket& socket, std::span<const net::Datagram> batch) {
   const Monotonic now = clock_.monotonic();
   for (const auto& [bytes, path] : batch) {
-    notifier_.receive(path.peer, bytes);
+    notifier_.receive(path.peer, bytes, now);
     answer(socket, path, {bytes, path.peer, false, now}, now);
   }
   feed_.start_checks();

@@ -45,6 +45,7 @@ class Service {
   SystemClock clock_;
   net::EventLoop loop_;
   Feed feed_;
+  SerialSteps steps_;
   Responder responder_;
   Notifier notifier_;
   TcpClients tcp_;

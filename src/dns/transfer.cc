@@ -33,7 +33,8 @@ void emit_difference(const NameTree& tree, const NameNode& apex, uint64_t known,
     changed.try_emplace({owner, type, data}, Span{&entry, &entry}).first->second.last = &entry;
   }
   for (const bool added : {false, true}) {
-    emit(apex.name, KNOT_RRTYPE_SOA, false, tree.soa(apex, added ? tree.serial() : known));
+    emit(apex.name, KNOT_RRTYPE_SOA, false,
+         tree.soa(apex, added ? tree.serial() : tree.serial_of(known)));
     for (const auto& [record, span] : changed) {
       const bool restored =
           !span.first->added && span.last->added && span.first->expires == span.last->expires;
@@ -47,14 +48,13 @@ void emit_difference(const NameTree& tree, const NameNode& apex, uint64_t known,
 }  // namespace
 
 void transfer_zone(const Settings& settings, const NameTree& tree, const NameNode& apex,
-                   std::optional<uint32_t> known_serial, const EmitRecord& emit) {
-  const std::string soa = tree.soa(apex, tree.serial());
+                   uint32_t serial, std::optional<uint32_t> known_serial, const EmitRecord& emit) {
+  const std::string soa = tree.soa(apex, serial);
   emit(apex.name, KNOT_RRTYPE_SOA, false, soa);
-  // RFC 1982: serials wrap around.
-  const uint32_t behind = static_cast<uint32_t>(tree.serial()) - known_serial.value_or(0);
-  if (known_serial && static_cast<int32_t>(behind) <= 0) return;
-  if (known_serial && behind <= tree.serial() - tree.journal_floor()) {
-    emit_difference(tree, apex, tree.serial() - behind, emit);
+  if (known_serial && !is_newer(serial, *known_serial)) return;
+  const uint32_t behind = serial - known_serial.value_or(0);
+  if (known_serial && serial == tree.serial() && behind <= tree.revision() - tree.journal_floor()) {
+    emit_difference(tree, apex, tree.revision() - behind, emit);
   } else {
     if (!apex.sets.contains(KNOT_RRTYPE_NS))
       emit(apex.name, KNOT_RRTYPE_NS, false, settings.nameserver);

@@ -4,6 +4,8 @@
 Its refresh timers are set to a day, so only a NOTIFY can make it ask for a change."""
 
 import re
+import shutil
+import subprocess
 import sys
 
 import lookups
@@ -18,6 +20,11 @@ ZONE = """zone:
   min-expire-time: 864000
 """
 HOSTS = 300
+STALE_ZONE = """$ORIGIN {name}.
+@ 30 SOA localhost. admin.localhost. {serial} 86400 86400 864000 1
+@ 30 NS localhost.
+host-2 30 A 10.9.9.9
+"""
 
 
 def transfer_sizes(log):
@@ -131,7 +138,8 @@ def main():
     harness.require_program(lookups.NSD)
     checks, secondary = harness.Checks(), lookups.Resolver(lookups.free_port())
     flags = ["--dns.zones", "example.com", "--dns.secondaries", f"{HOST}:{secondary.port}"]
-    with lookups.serving(*flags) as (server, client, primary):
+    peer_port = harness.free_port()
+    with lookups.serving(*flags, "--peer-port", str(peer_port)) as (server, client, primary):
         client.pipeline([("SET", f"dns.host-{i}.example.com/A", "10.0.0.1") for i in range(HOSTS)])
         primary.wait(f"host-{HOSTS - 1}.example.com", "A", ["10.0.0.1"])
         zones = [ZONE.format(name=n, host=HOST, port=primary.port) for n in ("example.com", DOMAIN)]
@@ -145,6 +153,9 @@ def main():
             with server.restart().client() as again:
                 again.call("SET", "dns.host-2.example.com/A", "10.0.0.9")
             secondary.wait("host-2.example.com", "A", ["10.0.0.9"])
+            follow_recoveries(checks, server, primary, secondary)
+        lead_back(server, primary, secondary)
+        check_new_member(checks, server, primary, peer_port)
     return checks.finish()
 
 

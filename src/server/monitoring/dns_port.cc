@@ -58,6 +58,15 @@ bool DnsPort::fresh(Monotonic now) const {
          now - confirmed <= std::chrono::milliseconds(options_.max_stale_ms);
 }
 
+uint32_t DnsPort::serial_offset() const {
+  return node_.store.applied_state().serial_offset;
+}
+
+std::optional<uint64_t> DnsPort::revision_after(Monotonic time) const {
+  if (node_.state.up_to_date_ns.load() <= time.count()) return std::nullopt;
+  return node_.state.revision.load();
+}
+
 void DnsPort::warn(std::string_view message) {
   log_warning("{}", message);
 }

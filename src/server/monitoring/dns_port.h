@@ -32,6 +32,8 @@ class DnsPort final : private dns::Backend {
   void accept(net::Fd socket) override;
   std::string password() const override;
   bool fresh(Monotonic now) const override;
+  uint32_t serial_offset() const override;
+  std::optional<uint64_t> revision_after(Monotonic time) const override;
   void warn(std::string_view message) override;
 
   NodeServices& node_;
