@@ -3,6 +3,8 @@
 import shutil
 import time
 
+from nodes import harness
+
 SHORT_SECONDS = (0.05, 1.5)
 LONG_SECONDS = (1.5, 6.0)
 GIVEN_UP_SECONDS = 30  # RAFT commands are answered earlier
@@ -47,6 +49,8 @@ class Nemesis:
             self.old_copy,
             self.transfer,
             self.replace,
+            self.lose_disk,
+            self.move,
             self.replace_under_partition,
         ]
 
@@ -270,6 +274,46 @@ class Nemesis:
         asked = self.cluster.wait_leader()
         self.ask(asked, "REMOVE", old)
         self.finish_replacing(node, old, asked)
+
+    def move(self):
+        """A majority restarts at new addresses."""
+        self.cluster.restore(self.size)
+        moved = self.chance.sample(self.cluster.nodes, self.size // 2 + 1)
+        for node in moved:
+            self.tell("a new address for", node)
+            node.kill()
+            node.peer_port, node.address_port = harness.free_port(), harness.free_port()
+            self.cluster.proxy.listen(node.address_port, node.peer_port)
+        self.cluster.restore(self.size)
+        addresses = {node.address.encode() for node in self.cluster.nodes}
+        harness.wait_until(
+            lambda: all(
+                {member["peer_address"] for member in node.members() or []} == addresses
+                for node in self.cluster.nodes
+            ),
+            "all know the new addresses",
+            GIVEN_UP_SECONDS,
+            0.05,
+        )
+
+    def lose_disk(self):
+        """A member comes back empty, and must replace its old identity without an operator."""
+        self.cluster.restore(self.size)
+        node = self.chance.choice(self.cluster.nodes)
+        self.tell("an empty disk and no operator for", node)
+        old = node.id
+        node.kill()
+        node.wipe()
+        node.join = self.chance.choice(self.cluster.up())
+        node.start()
+        self.cluster.apply_rules()
+        harness.wait_until(
+            lambda: all(int(member["id"]) != old for member in node.members() or [{"id": old}]),
+            f"node {old} is replaced",
+            GIVEN_UP_SECONDS,
+            0.05,
+        )
+        self.cluster.wait_voters(self.size)
 
     def replace_under_partition(self):
         """Meanwhile, two of the remaining members can't reach each other."""

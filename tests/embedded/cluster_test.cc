@@ -22,13 +22,14 @@ class ThreeNodes : public testing::Test {
                       {"raft.max_tail_bytes", "1MiB"},
                       {"raft.max_catch_up_bytes", "1MiB"},
                       {"storage.wal_segment_bytes", "1MiB"}};
-      if (!nodes_.empty()) options["raft.join"] = "127.0.0.1:" + ports_[0].text();
+      for (const Port& each : ports_) options["raft.join"] += "127.0.0.1:" + each.text() + " ";
       nodes_.emplace_back(options).on_status([this](const Status& now) { statuses_.add(now); });
     }
     for (const Node& node : nodes_) ASSERT_TRUE(eventually([&] { return voters(node) == 3; }));
   }
 
   static int64_t voters(const Node& node) {
+    if (node.status().state != Status::State::kRunning) return 0;
     const Reply members = node.execute({"RAFT", "MEMBERS"}).value();
     return std::ranges::count_if(members.elements, [](const Reply& member) {
       return std::ranges::count(member.elements, "voter", &Reply::text) != 0;
