@@ -154,7 +154,8 @@ async function followsATransferAndAFailOver() {
 async function reportsOutagesAndRecovers() {
   await ask('kill', 1);
   await ask('kill', 2);
-  await see('#verdict', 'No leader');
+  await see('#verdict', /No leader.*It cannot reach .*, /);
+  await see('#members', /not reachable.*not reachable/s);
   await find('stat*');
   await press('#keys', 'state');
   await see('#key', /may be out of date.*failed over/s);

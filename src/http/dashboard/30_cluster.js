@@ -12,7 +12,7 @@ const leaderless = () => cluster.info !== null && !(Number(cluster.info.raft_lea
 
 // Returns what is wrong with a member, or '' if it is healthy.
 function trouble(member) {
-  if (member.lag === 'unknown') return 'unknown';
+  if (member.lag === 'unknown') return member.reachable === 'no' ? 'not reachable' : 'unknown';
   if (Number(member.last_contact_ticks) > SILENT_TICKS) return 'not answering';
   if (Number(member.lag) > LAG_WARNING_ENTRIES) return 'behind';
   if (Number(member.disk_free_bytes) < DISK_WARNING_BYTES) return 'low on disk space';
@@ -27,7 +27,10 @@ function verdict() {
   }
   if (infoError?.needsLogin) return ['muted', 'Log in to see the cluster.'];
   if (leaderless()) {
+    const lost = (members ?? []).filter((member) => member.reachable === 'no');
+    const names = lost.map((member) => member.peer_address || member.id).join(', ');
     return ['bad', 'No leader: this node cannot serve writes or consistent reads. ' +
+        (names ? `It cannot reach ${names}. ` : '') +
         'Check that a majority of the voters are running and can reach each other.'];
   }
   if (!members?.length || members.some((member) => trouble(member) === 'unknown')) {
@@ -99,15 +102,16 @@ function memberRow(member) {
   const badge = (tone, text) => element('span', `badge ${tone}`, text);
   const own = member.id === cluster.info?.raft_node_id;
   const problem = trouble(member);
+  const state = problem === 'unknown' ? 'reachable' : problem || 'up to date';
   const actions = MEMBER_ACTIONS.filter((action) => action.applies(member));
   return [
     [member.client_address, element('span', 'muted', own ? ' (this node)' : ''), small(member.id)],
     member.leader === 'yes' ? badge('accent', 'leader') : badge('muted', member.kind),
     [
-      element('span', problem ? 'warn' : 'good', `● ${problem || 'up to date'}`),
+      element('span', {'': 'good', unknown: 'muted'}[problem] ?? 'warn', `● ${state}`),
       small(problem ? '' : member.why_learner),
     ],
-    problem === 'unknown' ? '–' : `${formatCount(member.lag)} entries`,
+    member.lag === 'unknown' ? '–' : `${formatCount(member.lag)} entries`,
     [
       `${formatBytes(member.disk_used_bytes)} used`,
       small(`${formatBytes(member.disk_free_bytes)} free`),
