@@ -279,12 +279,14 @@ raft:
   # 0.
   #peer_port: 0
 
-  # Peer address (host:port) of a member of the cluster that this node joins if its data folder is
-  # empty. Empty forms a new cluster of one node.
+  # Peer addresses (host:port) of the members, this node included, so all can have the same list. A
+  # node with an empty data folder joins their cluster, or founds one if all of them are empty.
+  # Without a list it founds a cluster at once.
   #join: ""
 
   # host:port at which other members reach this node. Empty means the peer port at the first address
-  # of server.bind, or at this machine's name if that means every address.
+  # of server.bind. If that means every address, it is the entry of raft.join that is on this
+  # machine, or else this machine's name.
   #advertise: ""
 
   # host:port at which clients reach this node, as announced to Sentinel and Cluster clients and

@@ -2,10 +2,11 @@
 """Runs the compose file's services as local processes, with free ports and temporary folders."""
 
 import contextlib
+import subprocess
 import sys
 import tempfile
 
-from service import WAIT_SECONDS, harness, node
+from service import WAIT_SECONDS, harness, serving
 
 try:
     import yaml
@@ -18,7 +19,8 @@ PASSWORD = "the value of every variable"
 def start(name, service, peer_ports, folder):
     words = service["command"].split()
     port, peer_port = harness.free_port(), words[words.index("--peer-port") + 1]
-    local = {f"{host}:{peer_port}": f"localhost:{free}" for host, free in peer_ports.items()}
+    everyone = ",".join(f"{host}:{peer_port}" for host in peer_ports)
+    local = {everyone: ",".join(f"127.0.0.1:{free}" for free in peer_ports.values())}
     local["0.0.0.0"] = "127.0.0.1"
     # Each of these must be on the command line, or the container's port or volume would be unused.
     for inside, outside in (
@@ -29,7 +31,9 @@ def start(name, service, peer_ports, folder):
         words[words.index(inside)] = str(outside)
     command = [harness.binary(), *(local.get(word, word) for word in words)]
     environment = dict.fromkeys(service["environment"], PASSWORD)
-    return node(command + harness.cache_arguments, port, PASSWORD, environment)
+    command += harness.cache_arguments
+    process = subprocess.Popen(command, env=environment, preexec_fn=harness.die_with_parent)
+    return serving(process, port, PASSWORD)
 
 
 def sees_three_voters(client):
@@ -42,10 +46,9 @@ def main():
     peer_ports = {name: harness.free_port() for name in compose["services"]}
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-test-"))
-        clients = [
-            stack.enter_context(start(name, service, peer_ports, folder))
-            for name, service in compose["services"].items()
-        ]
+        # None of them serves before all have started.
+        nodes = [start(*named, peer_ports, folder) for named in compose["services"].items()]
+        clients = [stack.enter_context(node) for node in nodes]
         harness.wait_until(
             lambda: all(map(sees_three_voters, clients)), "three voters", WAIT_SECONDS, 0.05
         )

@@ -32,10 +32,16 @@ def settings(unit, name):
     return re.findall(rf"^{name}=(.*)$", unit.read_text(), re.MULTILINE)
 
 
-@contextlib.contextmanager
 def node(command, port, password=None, environment=None):
-    """Runs a node and yields a client once it accepts writes. It must exit cleanly on SIGTERM."""
+    """Runs a node: see `serving`."""
     process = subprocess.Popen(command, env=environment, preexec_fn=harness.die_with_parent)
+    return serving(process, port, password)
+
+
+@contextlib.contextmanager
+def serving(process, port, password):
+    """Yields a client once the node accepts writes. It must exit cleanly on SIGTERM."""
+    command = process.args
 
     def connect():
         if process.poll() is not None:

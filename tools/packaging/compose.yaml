@@ -5,6 +5,9 @@ x-node: &node
   build:
     context: ../..
     dockerfile: tools/packaging/Dockerfile
+  command: >-
+    --bind 0.0.0.0 --port 6379 --peer-port 7379 --data-dir /var/lib/kvorum
+    --join node1:7379,node2:7379,node3:7379
   environment:
     KVORUM_SERVER_REQUIREPASS: ${KVORUM_PASSWORD:?set it to the password for clients}
     KVORUM_RAFT_SECRET: ${KVORUM_SECRET:?set it to a long random secret for the members}
@@ -16,27 +19,16 @@ x-node: &node
 services:
   node1:
     <<: *node
-    command: >-
-      --bind 0.0.0.0 --port 6379 --peer-port 7379 --data-dir /var/lib/kvorum
-      --raft.advertise node1:7379
     ports: ["127.0.0.1:7001:6379"]
     volumes: ["data1:/var/lib/kvorum", "backups1:/var/lib/kvorum-backups"]
   node2:
     <<: *node
-    command: >-
-      --bind 0.0.0.0 --port 6379 --peer-port 7379 --data-dir /var/lib/kvorum
-      --raft.advertise node2:7379 --join node1:7379
     ports: ["127.0.0.1:7002:6379"]
     volumes: ["data2:/var/lib/kvorum", "backups2:/var/lib/kvorum-backups"]
-    depends_on: [node1]
   node3:
     <<: *node
-    command: >-
-      --bind 0.0.0.0 --port 6379 --peer-port 7379 --data-dir /var/lib/kvorum
-      --raft.advertise node3:7379 --join node1:7379
     ports: ["127.0.0.1:7003:6379"]
     volumes: ["data3:/var/lib/kvorum", "backups3:/var/lib/kvorum-backups"]
-    depends_on: [node1]
 
 volumes:
   data1:

@@ -7,6 +7,7 @@ server:
   port: 6379
 
 raft:
-  # To join a cluster, enter a member's peer address, such as "10.0.0.1:7379", before the first
-  # start. Otherwise this node forms a new cluster.
-  join: ""
+  # For a cluster, enter the peer addresses of all members before the first start, the same on every
+  # machine: ["10.0.0.1:7379", "10.0.0.2:7379", "10.0.0.3:7379"]. Without a list, this node founds a
+  # cluster of its own.
+  join: []
