@@ -56,7 +56,7 @@ int64_t redirect(const Session& session) {
   return static_cast<int64_t>(session.tracking->options.redirect);
 }
 
-std::string_view last_command(const Session& session, const Asker& asker) {
+std::string_view last_command(const Session& session, const AskingClient& asker) {
   if (session.id != asker.id) return session.last_command;
   return session.running ? "exec" : asker.command;
 }
@@ -75,7 +75,7 @@ ClientType client_type(const Session& session) {
   return session.subscribed() ? ClientType::kPubSub : ClientType::kNormal;
 }
 
-std::string client_line(const Session& session, Monotonic now, const Asker& asker) {
+std::string client_line(const Session& session, Monotonic now, const AskingClient& asker) {
   const net::Connection& connection = *session.connection;
   const bool asks = session.id == asker.id;
   const size_t input = connection.input_bytes();

@@ -20,7 +20,7 @@ std::optional<ClientType> client_type(std::string_view word);
 ClientType client_type(const Session& session);
 
 // The session that runs CLIENT LIST or CLIENT INFO, and this command.
-struct Asker {
+struct AskingClient {
   uint64_t id = 0;
   std::string_view command;
   size_t argument_bytes = 0;
@@ -28,7 +28,7 @@ struct Asker {
 
 // One line with the fields of Redis 7.2, including the line break. Fields without a counterpart in
 // kvorum are 0: qbuf-free, rbs, rbp and oll describe buffers that it does not have.
-std::string client_line(const Session& session, Monotonic now, const Asker& asker);
+std::string client_line(const Session& session, Monotonic now, const AskingClient& asker);
 
 // A client must match every field that is set.
 struct ClientFilter {

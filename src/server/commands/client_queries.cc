@@ -24,7 +24,7 @@ using command::Args;
 // By CLIENT ID, which is also the order in which clients connected.
 using Lines = std::map<uint64_t, std::string>;
 
-Asker asker(ClientContext& client, std::string_view name, Args args) {
+AskingClient asker(ClientContext& client, std::string_view name, Args args) {
   size_t bytes = 0;
   for (std::string_view arg : args) bytes += arg.size();
   return {client.session().id, name, bytes};
@@ -36,7 +36,7 @@ std::string unknown_type(std::string_view word) {
 
 // Replies with the lines of `ids` in their order, or with the lines of all clients that match.
 void reply_lines(ClientContext& client, ClientFilter filter,
-                 std::optional<std::vector<int64_t>> ids, Asker who) {
+                 std::optional<std::vector<int64_t>> ids, AskingClient who) {
   auto look = [filter, who](ClientLoop& loop) {
     Lines lines;
     loop.sessions().for_each([&](Session& session) {
