@@ -101,6 +101,7 @@ LIBRARIES = [
         re.compile(r"<event2?[./]|\b(evbuffer|bufferevent|evconnlistener|evhttp|event_base)\w*"),
         "src/net",
     ),
+    ("Boost.Beast", re.compile(r"<boost/|\bbeast::"), "src/net"),
     ("WiredTiger", re.compile(r"<wiredtiger|\bWT_\w+|\bwiredtiger_\w+"), "storage"),
     ("hiredis", re.compile(r"<hiredis/|\bredis(Reader|Context|Format)\w*"), "src/peer"),
     ("libknot", re.compile(r"<libknot/|<libzscanner/|\bknot_\w+\("), "src/dns"),
@@ -120,6 +121,8 @@ MUTEX_HOLDERS = {  # path: why it may
     "config/runtime_settings.h": "any thread may change a setting; readers copy one pointer",
     "config/runtime_settings.cc": "any thread may change a setting; readers copy one pointer",
     "src/server/peers/addresses.h": "a change of members must not wait behind a question",
+    "src/server/failed_logins.h": "all client loops share one limit, and must know at once",
+    "src/server/failed_logins.cc": "all client loops share one limit, and must know at once",
     "src/server/certificates.h": "CONFIG SET reloads on any thread; readers copy pointers",
     "src/server/certificates.cc": "CONFIG SET reloads on any thread; readers copy pointers",
 }

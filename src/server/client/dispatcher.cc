@@ -169,8 +169,11 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
     loop_.waits().wait_for_unpause(session);
     return Verdict::kWait;
   }
-  if (logs_in(row) && loop_.users().are_protected(session) && loop_.waits().delays_login(session))
-    return Verdict::kWait;
+  if (logs_in(row)) {
+    const LoginTurn turn = loop_.waits().logins().ask(session, loop_.users(), args);
+    if (turn == LoginTurn::kLater) return Verdict::kWait;
+    if (turn == LoginTurn::kNever) return refuse(session, row, kTooManyLogins);
+  }
   if (queues(session, row)) {
     queue(session, row);
     after_command(session, row);

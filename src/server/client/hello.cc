@@ -109,6 +109,12 @@ void hello(ClientContext& client, Args args) {
   describe_server(client);
 }
 
+std::optional<Credentials> hello_credentials(Args args) {
+  const Hello request = parse_hello(resp::Protocol::kResp2, args);
+  if (!request.error.empty() || !request.user) return std::nullopt;
+  return Credentials{*request.user, request.password};
+}
+
 resp::Protocol protocol_after_hello(const Session& session, resp::Protocol current,
                                     const Users& users, Args args) {
   const Hello request = parse_hello(current, args);

@@ -190,7 +190,6 @@ bool Users::is_right(const Session& session, std::string_view name,
 
 bool Users::log_in(Session& session, std::string_view name, std::string_view password) {
   if (!is_right(session, name, password)) {
-    loop_.waits().note_failed_login(session);
     note_denial(session, name, {acl::Denial::Reason::kLogin, "AUTH"});
     return false;
   }

@@ -36,6 +36,9 @@ enum class ReplyMode : uint8_t { kOn, kOff, kSkipNext, kSkip };
 // a node is embedded in needs no port and no password, and may do everything.
 enum class ClientPort : uint8_t { kData, kSentinel, kEmbedded };
 
+// When a login may be answered.
+enum class LoginTurn : uint8_t { kNow, kLater, kNever };
+
 struct QueuedCommand {
   const command::CommandSpec* spec = nullptr;
   std::vector<std::string> args;
@@ -151,8 +154,9 @@ struct Session {
   bool stops_node = false;   // it has sent SHUTDOWN
   // The next command waits for the next turn, or until the client has read earlier replies.
   bool resting = false;
-  // AUTH is delayed until then, because logins from the same address have failed.
-  std::optional<Monotonic> login_at;
+  // The last login that had to wait: where it ends in the input, and what LoginQueue has decided.
+  uint64_t login_end = 0;
+  LoginTurn login_turn = LoginTurn::kNow;
   // When the last thing that it had waited for happened. A client is not idle before it could
   // respond to that.
   Monotonic waited_until{0};

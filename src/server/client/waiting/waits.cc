@@ -1,16 +1,6 @@
 #include "server/client/waiting/waits.h"
 
-#include <chrono>
-
-#include "replica/logger.h"
-
 namespace kvorum::server {
-
-namespace {
-
-constexpr std::chrono::seconds kLoginDelay{1};
-
-}  // namespace
 
 void Waits::resume(const SessionReference& waiting) {
   Session* session = loop_.sessions.find(waiting);
@@ -26,35 +16,6 @@ void Waits::resume(std::vector<SessionReference>& waiting) {
 void Waits::wait_for_unpause(Session& session) {
   session.paused = true;
   wait(session, paused_);
-}
-
-void Waits::note_failed_login(const Session& session) {
-  if (!loop_.node.failed_logins.note(session.address, loop_.now())) return;
-  log_warning("client {} {}: its address fails to authenticate again and again; each AUTH waits",
-              session.id, session.address);
-}
-
-// The password is checked only after the delay, so reconnecting is no faster than waiting.
-bool Waits::delays_login(Session& session) {
-  if (session.login_at) {
-    // More input must not end its turn in the queue.
-    if (session.waits || loop_.now() < *session.login_at) return true;
-    session.login_at.reset();
-    return false;
-  }
-  if (!loop_.node.failed_logins.slows(session.address, loop_.now())) return false;
-  session.login_at = loop_.now() + kLoginDelay;
-  wait(session, logins_);
-  return true;
-}
-
-void Waits::resume_logins() {
-  while (!logins_.empty()) {
-    Session* session = loop_.sessions.find(logins_.front());
-    if (session != nullptr && session->login_at && loop_.now() < *session->login_at) return;
-    resume(logins_.front());
-    logins_.pop_front();
-  }
 }
 
 bool Waits::has_waited(Session& session, std::chrono::milliseconds timeout) {
@@ -92,8 +53,8 @@ void Waits::end_overdue() {
 
 void Waits::look_after() {
   end_overdue();
-  resume_logins();
   resume_timed_out();
+  logins_.look_after();
   const int64_t paused_until = loop_.node.paused_until_ns.load();
   if (paused_until == 0 || loop_.node.clock.monotonic().count() >= paused_until) unpause();
 }

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "server/client/client_context.h"
+#include "server/client/waiting/login_queue.h"
 #include "server/client/waiting/pending_reads.h"
 #include "server/session/loop_context.h"
 
@@ -20,7 +21,7 @@ namespace kvorum::server {
 
 class Waits {
  public:
-  Waits(LoopContext& loop, PendingReads& reads) : loop_(loop), reads_(reads) {}
+  Waits(LoopContext& loop, PendingReads& reads) : loop_(loop), reads_(reads), logins_(loop) {}
 
   // Until there is room for more writes.
   void wait_for_writes(Session& session) { wait(session, congested_); }
@@ -33,10 +34,8 @@ class Waits {
   void wait_for_unpause(Session& session);
   void unpause() { resume(paused_); }
 
-  // An address whose clients keep failing to authenticate is slowed down.
-  void note_failed_login(const Session& session);
-  // Whether the session's AUTH has to wait. If so, the session waits here.
-  bool delays_login(Session& session);
+  // Until FailedLogins lets a login pass.
+  LoginQueue& logins() { return logins_; }
 
   // Whether the session's current command has waited for `timeout` since the first of these calls.
   // If not, the session is resumed then, and regularly until the command has ended.
@@ -57,14 +56,13 @@ class Waits {
   void resume(std::vector<SessionReference>& waiting);
   void resume(const SessionReference& waiting);
   void end_overdue();
-  void resume_logins();
   void resume_timed_out();
 
   LoopContext& loop_;
   PendingReads& reads_;
   std::vector<SessionReference> congested_;
   std::vector<SessionReference> paused_;
-  std::deque<SessionReference> logins_;                     // by Session::login_at
+  LoginQueue logins_;
   std::deque<std::pair<Monotonic, Deferred>> time_limits_;  // by deadline
   struct Timeout {
     SessionReference session;
