@@ -32,8 +32,17 @@ Service::Service(Backend& backend, Settings settings)
 }
 
 Service::~Service() {
+  stop();
+}
+
+void Service::stop() {
+  if (!thread_.joinable()) return;
   loop_.stop();
-  if (thread_.joinable()) thread_.join();
+  thread_.join();
+  tcp_.close_all();
+  deferred_.clear();
+  listeners_.clear();
+  sockets_.clear();
 }
 
 Status Service::listen(const net::Address& address) {

@@ -23,6 +23,11 @@ class Service {
   // Opens UDP and TCP. Before start().
   Status listen(const net::Address& address);
   void start();
+  // Joins the thread and closes the port.
+  void stop();
+
+  net::EventLoop& loop() { return loop_; }
+  net::MemoryHolders& connections() { return tcp_; }
 
  private:
   struct Deferred {

@@ -15,7 +15,7 @@ constexpr size_t kLengthBytes = 2;
 }  // namespace
 
 void TcpClients::accept(net::Fd socket) {
-  Client client{{}, loop_.now()};
+  Client client{{}, loop_.now(), 0, ++last_id_};
   client.peer.size = sizeof client.peer.storage;
   auto* peer = reinterpret_cast<sockaddr*>(&client.peer.storage);
   if (getpeername(socket.get(), peer, &client.peer.size) != 0) return;
@@ -77,6 +77,34 @@ void TcpClients::close_idle() {
         connection->output_bytes() > 0 ? connection->active_at() : client.arrived;
     if (loop_.now() - active > kIdleMax) connection->close_now();
   }
+}
+
+void TcpClients::close_all() {
+  for (const auto& [connection, client] : clients_) connection->close_now();
+}
+
+size_t TcpClients::held_bytes() const {
+  return loop_.connections().held_bytes();
+}
+
+// Only the zone transfer of a secondary leaves more than two messages unsent.
+std::vector<net::MemoryHolders::Holder> TcpClients::holders() const {
+  std::vector<Holder> holders;
+  for (const auto& [connection, client] : clients_) {
+    if (connection->closed() || connection->held_bytes() == 0) continue;
+    const bool transfers = connection->output_bytes() > 2 * (kLengthBytes + kMessageBytesMax);
+    holders.push_back({client.id, connection->held_bytes(), transfers});
+  }
+  return holders;
+}
+
+std::optional<std::string> TcpClients::evict(uint64_t id) {
+  for (const auto& [connection, client] : clients_) {
+    if (client.id != id || connection->closed()) continue;
+    connection->close_now();
+    return connection->peer();
+  }
+  return std::nullopt;
 }
 
 }  // namespace kvorum::dns

@@ -7,10 +7,11 @@
 
 #include "dns/responder.h"
 #include "net/connection.h"
+#include "net/memory_holders.h"
 
 namespace kvorum::dns {
 
-class TcpClients final : private net::ConnectionHandler {
+class TcpClients final : public net::MemoryHolders, private net::ConnectionHandler {
  public:
   static constexpr uint32_t kConnectionsMax = 128;
   // See Responder::respond.
@@ -22,12 +23,18 @@ class TcpClients final : private net::ConnectionHandler {
   void accept(net::Fd socket);
   void retry_deferred();
   void close_idle();
+  void close_all();
+
+  size_t held_bytes() const override;
+  std::vector<Holder> holders() const override;
+  std::optional<std::string> evict(uint64_t id) override;
 
  private:
   struct Client {
     net::SocketAddress peer;
     Monotonic arrived{0};  // of the last complete query
     unsigned deferrals = 0;
+    uint64_t id = 0;
   };
 
   size_t on_input(net::Connection& connection, std::string_view input) override;
@@ -42,6 +49,7 @@ class TcpClients final : private net::ConnectionHandler {
   const size_t output_bytes_max_;
   const Respond respond_;
   SystemClock clock_;
+  uint64_t last_id_ = 0;
   std::map<net::Connection*, Client> clients_;
 };
 

@@ -46,6 +46,7 @@ void serve_commands(Client& client, const net::HttpRequest& request) {
                   json = std::string("[")](const resp::Value& value) mutable {
     append_json(json, value);
     json += --missing == 0 ? ']' : ',';
+    client.note_collected(json.size());
     if (missing == 0) client.reply(200, "application/json", json);
   };
   client.link().call(*commands, collect);

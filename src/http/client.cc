@@ -4,7 +4,6 @@
 
 #include "http/cross_site.h"
 #include "http/request_text.h"
-#include "http/routes.h"
 
 namespace kvorum::http {
 
@@ -28,32 +27,54 @@ Client::Client(net::EventLoop& loop, net::HttpConnection& connection, Backend& b
     : connection_(connection),
       backend_(backend),
       hosts_(hosts),
-      link_(loop, backend, connection.endpoints(),
-            [this](std::string_view why) { refuse(502, why); }),
+      link_(
+          loop, backend, connection.endpoints(), [this](std::string_view why) { refuse(502, why); },
+          [this] { connection_.count_memory(); }),
       timer_(loop, [this] { std::exchange(on_timeout_, nullptr)(); }) {}
 
-void Client::on_request(net::HttpRequest request) {
+const Route* Client::choose_route(const net::HttpRequest& request) {
   writes_ = request.method == "PUT" || request.method == "DELETE";
   accepts_events_ = request.path.starts_with("/watch/") &&
                     request.header("accept").find(kEventStream) != std::string_view::npos;
   const Route* route = find_route(request.path);
-  if (route == nullptr) return refuse(404, "ERR no such route");
-  if (route->access != Access::kAnyHost && !is_own_host(request.header("host"), hosts_)) {
-    return refuse(403, "ERR unknown host name; add it to http.hosts, or use an IP address");
+  if (route == nullptr) {
+    refuse(404, "ERR no such route");
+    return nullptr;
   }
   // The site that a link is on cannot read or operate the page that the link opens.
   const bool follows_link =
       route->access != Access::kLogin && request.header("sec-fetch-dest") == "document";
-  if (is_cross_site(request) && !follows_link) {
-    return refuse(403, "ERR requests from other web sites are not allowed");
-  }
-  if (std::string_view(route->methods).find(request.method) == std::string_view::npos) {
+  if (route->access != Access::kAnyHost && !is_own_host(request.header("host"), hosts_)) {
+    refuse(403, "ERR unknown host name; add it to http.hosts, or use an IP address");
+  } else if (is_cross_site(request) && !follows_link) {
+    refuse(403, "ERR requests from other web sites are not allowed");
+  } else if (std::string_view(route->methods).find(request.method) == std::string_view::npos) {
     add_header("Allow", route->methods);
-    return refuse(405, fmt::format("ERR wrong method; use {}", route->methods));
+    refuse(405, fmt::format("ERR wrong method; use {}", route->methods));
+  } else {
+    return route;
   }
+  return nullptr;
+}
+
+// The complete request logs in again, because the user may change while the body arrives.
+void Client::on_upload(const net::HttpRequest& head) {
+  using Body = net::HttpConnection::Body;
+  const Route* route = choose_route(head);
+  if (route == nullptr) return;
+  if (route->access != Access::kLogin) return connection_.read_body(Body::kDiscard);
+  log_in(head.header("authorization"), [this] { connection_.read_body(Body::kKeep); });
+}
+
+void Client::on_request(net::HttpRequest request) {
+  const Route* route = choose_route(request);
+  if (route == nullptr) return;
   if (route->access != Access::kLogin) return route->serve(*this, request);
   const std::string authorization(request.header("authorization"));
-  log_in(authorization, [this, route, kept = std::move(request)] { route->serve(*this, kept); });
+  log_in(authorization, [this, route, kept = std::move(request)] {
+    if (connection_.take_place()) return route->serve(*this, kept);
+    refuse(503, "TRYAGAIN all of http.max_connections are busy; try again, or raise it");
+  });
 }
 
 // Every request starts afresh, because a proxy may send those of several users on one connection.
@@ -82,6 +103,7 @@ void Client::add_common_headers(const char* type) {
 
 void Client::reply(int status, const char* type, std::string_view body) {
   cancel_timeout();
+  collected_bytes_ = 0;
   add_common_headers(type);
   connection_.reply(status, body);
 }

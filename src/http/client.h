@@ -8,6 +8,7 @@
 #include <string>
 
 #include "http/node_link.h"
+#include "http/routes.h"
 #include "net/http_connection.h"
 #include "net/timer.h"
 
@@ -28,6 +29,9 @@ class Client final : public net::HttpHandler, public std::enable_shared_from_thi
   // The same for an error reply of the node. `status` applies unless its first word implies one.
   void pass_error(const resp::Value& error, int status);
 
+  // The size of the reply that the route has built so far. It counts as the client's memory.
+  void note_collected(size_t bytes) { collected_bytes_ = bytes; }
+
   // Calls `then` unless the request ends first. Replaces the previous timeout.
   void set_timeout(std::chrono::milliseconds delay, std::function<void()> then);
 
@@ -38,8 +42,12 @@ class Client final : public net::HttpHandler, public std::enable_shared_from_thi
   void stream(std::string_view bytes);
 
  private:
+  void on_upload(const net::HttpRequest& head) override;
   void on_request(net::HttpRequest request) override;
   void on_stream_drained() override { link_.resume(); }
+  size_t held_bytes() const override { return link_.held_bytes() + collected_bytes_; }
+  // Refuses the request and returns null if no route may serve it.
+  const Route* choose_route(const net::HttpRequest& request);
   void log_in(std::string_view authorization, std::function<void()> then);
   void cancel_timeout();
   void add_common_headers(const char* type);
@@ -50,6 +58,7 @@ class Client final : public net::HttpHandler, public std::enable_shared_from_thi
   NodeLink link_;
   net::Timer timer_;
   std::function<void()> on_timeout_;
+  size_t collected_bytes_ = 0;
   bool accepts_events_ = false;
   bool writes_ = false;
   bool streaming_ = false;

@@ -85,6 +85,7 @@ void collect_targets(Client& client, const std::shared_ptr<TargetList>& list,
   call_all(client, {fetch}, [&client, list](const Replies& replies) {
     const std::vector<FetchedKey> keys = fetched_keys(replies[0]);
     for (const FetchedKey& key : keys) list->add_key(key);
+    client.note_collected(list->items.size());
     if (list->overflowed()) return client.refuse(502, "ERR too many targets; use ?service=<name>");
     if (keys.size() == kPageKeysMax) return collect_targets(client, list, keys.back().key);
     client.reply(200, "application/json", fmt::format("[{}]", list->items));

@@ -13,7 +13,7 @@ namespace kvorum::http {
 namespace {
 
 constexpr size_t kReplyBytesMax = 8 << 20;
-constexpr size_t kReplyValuesMax = 1 << 18;
+constexpr resp::ReplyLimits kReplyLimits{.values_max = 1 << 18};
 
 // Receives the last call of a connection that its link has given up. It has no state.
 class Abandoned final : public net::ConnectionHandler {
@@ -34,8 +34,13 @@ std::string encode_commands(const std::vector<Command>& commands) {
 
 }  // namespace
 
-NodeLink::NodeLink(net::EventLoop& loop, Backend& backend, net::Endpoints client, OnLost on_lost)
-    : loop_(loop), backend_(backend), client_(std::move(client)), on_lost_(std::move(on_lost)) {}
+NodeLink::NodeLink(net::EventLoop& loop, Backend& backend, net::Endpoints client, OnLost on_lost,
+                   std::function<void()> on_read)
+    : loop_(loop),
+      backend_(backend),
+      client_(std::move(client)),
+      on_lost_(std::move(on_lost)),
+      on_read_(std::move(on_read)) {}
 
 NodeLink::~NodeLink() {
   close();
@@ -62,7 +67,7 @@ void NodeLink::connect(std::string_view first_bytes) {
   // The node may refuse the client at once. A write after that would fail and hide its reason.
   const ssize_t sent = send(ends[0], first_bytes.data(), first_bytes.size(), MSG_NOSIGNAL);
   first_bytes.remove_prefix(static_cast<size_t>(std::max<ssize_t>(sent, 0)));
-  parser_.emplace(resp::ReplyLimits{.values_max = kReplyValuesMax});
+  parser_.emplace(kReplyLimits);
   connection_ = &loop_.connections().add(net::Fd(ends[0]), *this);
   if (!first_bytes.empty()) connection_->out().append(first_bytes);
   backend_.accept(net::Fd(ends[1]), client_);
@@ -81,10 +86,17 @@ void NodeLink::close() {
   static Abandoned& abandoned = *new Abandoned();
   replies_missing_ = 0;
   subscribed_ = false;
+  on_value_ = nullptr;
   parser_.reset();
   if (connection_ == nullptr) return;
   connection_->set_handler(abandoned);
   std::exchange(connection_, nullptr)->close_now();
+}
+
+size_t NodeLink::held_bytes() const {
+  if (connection_ == nullptr || !parser_) return 0;
+  const size_t replies = replies_missing_ > 0 ? reply_bytes_ : 0;
+  return connection_->held_bytes() + std::max(replies, parser_->buffered());
 }
 
 size_t NodeLink::on_input(net::Connection& connection, std::string_view input) {
@@ -95,6 +107,7 @@ size_t NodeLink::on_input(net::Connection& connection, std::string_view input) {
     parser_->feed(input);
     deliver_values(connection);
   }
+  on_read_();
   return input.size();
 }
 
@@ -104,6 +117,8 @@ void NodeLink::deliver_values(const net::Connection& connection) {
     if (!next) return lose("ERR a reply is too complex for HTTP; ask for less");
     if (!*next) return;
     const resp::Value& value = **next;
+    // A parser keeps the memory of its largest reply.
+    if (parser_->buffered() == 0) parser_.emplace(kReplyLimits);
     if (!subscribed_) {
       if (value.type == resp::Value::Type::kPush) continue;
       if (replies_missing_ == 0) return close();

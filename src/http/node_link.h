@@ -19,7 +19,9 @@ class NodeLink final : private net::ConnectionHandler {
   using OnValue = std::function<void(const resp::Value&)>;
   using OnLost = std::function<void(std::string_view why)>;
 
-  NodeLink(net::EventLoop& loop, Backend& backend, net::Endpoints client, OnLost on_lost);
+  // `on_read` is called after input has been handled, when held_bytes() may have changed.
+  NodeLink(net::EventLoop& loop, Backend& backend, net::Endpoints client, OnLost on_lost,
+           std::function<void()> on_read);
   ~NodeLink() override;
   NodeLink(const NodeLink&) = delete;
   NodeLink& operator=(const NodeLink&) = delete;
@@ -33,6 +35,8 @@ class NodeLink final : private net::ConnectionHandler {
   void resume();
   // No callback follows.
   void close();
+  // Unsent commands, and the replies of a call or a message that is not complete yet.
+  size_t held_bytes() const;
 
  private:
   size_t on_input(net::Connection& connection, std::string_view input) override;
@@ -45,6 +49,7 @@ class NodeLink final : private net::ConnectionHandler {
   Backend& backend_;
   const net::Endpoints client_;
   const OnLost on_lost_;
+  const std::function<void()> on_read_;
   net::Connection* connection_ = nullptr;
   std::optional<resp::ReplyParser> parser_;
   OnValue on_value_;

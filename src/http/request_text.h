@@ -1,4 +1,4 @@
-// Parsers for the untrusted parts of a request that evhttp leaves as text.
+// Parsers for the untrusted parts of a request that net::HttpParser leaves as text.
 #pragma once
 
 #include <map>

@@ -29,6 +29,7 @@ class Service final : private Stage {
   void stop();
 
   net::EventLoop& loop() { return loop_; }
+  net::MemoryHolders& connections() { return server_; }
   // Runs `task` on the HTTP thread. Any thread; callers limit how many tasks are outstanding.
   void post(Task task) { mailbox_.post(std::move(task)); }
 

@@ -107,6 +107,7 @@ struct LongPoll {
     position = message->id;
     more = message->key.has_value();
     if (more) append_item(events, json_event(*message, json_text));
+    client.note_collected(events.size());
     if (more ? events.size() >= kPollBytesMax : !events.empty()) answer();
   }
 

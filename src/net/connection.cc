@@ -224,7 +224,7 @@ void Connection::want_drained() {
 }
 
 void Connection::flush() {
-  if (closed_ || write_blocked_) return;
+  if (closed_ || write_blocked_) return count_held();
   const Sent sent = send_output();
   count_held();
   switch (sent) {
@@ -240,7 +240,10 @@ void Connection::flush() {
 }
 
 bool Connection::flush_borrowed() {
-  if (closed_ || write_blocked_) return true;
+  if (closed_ || write_blocked_) {
+    count_held();
+    return true;
+  }
   if (want_drained_ || close_when_flushed_ || send_output() != Sent::kAll) return false;
   count_held();
   output_sent();
@@ -343,7 +346,7 @@ void Connection::close(CloseReason reason) {
 
 // Input held by a closed connection is freed with it at the end of the turn.
 void Connection::count_held() {
-  const size_t held = closed_ ? 0 : input_.size() + output_bytes();
+  const size_t held = closed_ ? 0 : held_bytes();
   set_.held_bytes_ += held - std::exchange(held_, held);
 }
 

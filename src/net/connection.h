@@ -92,6 +92,11 @@ class Connection {
   void resume_reading();
   bool reading_paused() const { return paused_; }
 
+  // Input and output, including the input that TLS holds back.
+  size_t held_bytes() const { return input_bytes() + output_bytes() + socket_.unread_bytes(); }
+
+  // Ends our direction, while input continues. Only when there is no unsent output.
+  void end_output() { socket_.finish(); }
   // Stops reading, sends the remaining output, then closes. Set a timer to limit the time.
   void close_when_flushed();
   // Passes the socket to the caller, non-blocking and with its unread input. on_closed follows in

@@ -1,175 +1,284 @@
 #include "net/http_connection.h"
 
-#include <event2/buffer.h>
-#include <event2/bufferevent.h>
-#include <event2/http.h>
-#include <event2/keyvalq_struct.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
+#include <fmt/format.h>
 #include <poll.h>
 
 #include <algorithm>
-#include <cctype>
+#include <ctime>
+#include <iterator>
 #include <utility>
 
-#include "base/check.h"
+#include "net/connection_set.h"
+#include "net/http_server.h"
 
 namespace kvorum::net {
 
 namespace {
 
-// For the TLS handshake and the whole first request.
+// For the TLS handshake and the whole first request, except for an upload.
 constexpr std::chrono::seconds kFirstRequestTime{10};
-// To read a reply and send the whole next request, or to read what was streamed.
+// To send another request or an upload, and to read a reply or what was streamed.
 constexpr std::chrono::seconds kNextRequestTime{75};
 // A client that only ends its side of the connection still gets a reply that comes this soon.
 constexpr std::chrono::seconds kHalfClosedTime{1};
+// RFC 9112 9.6: closing while the client still sends would reset the connection and lose the reply.
+constexpr std::chrono::seconds kLingerTime{10};
+// A reply that is not sent within this time has a slow reader.
+constexpr std::chrono::seconds kPromptReadTime{1};
 constexpr size_t kStreamUnsentBytesMax = 256 << 10;
+// The handler is asked before more of an incomplete request is read.
+constexpr size_t kUnaskedBytesMax = 16 << 10;
 
-std::string_view method_name(evhttp_cmd_type method) {
-  switch (method) {
-    case EVHTTP_REQ_GET:
-      return "GET";
-    case EVHTTP_REQ_HEAD:
-      return "HEAD";
-    case EVHTTP_REQ_POST:
-      return "POST";
-    case EVHTTP_REQ_PUT:
-      return "PUT";
-    case EVHTTP_REQ_DELETE:
-      return "DELETE";
-    default:
-      return "OPTIONS";
-  }
-}
+constexpr HttpError kEvictedUpload{
+    503, "clients have more pending than server.max_pending_bytes; nothing was done, try again"};
 
-HttpRequest take_request(evhttp_request* native) {
-  HttpRequest request;
-  request.method = method_name(evhttp_request_get_command(native));
-  const evhttp_uri* uri = evhttp_request_get_evhttp_uri(native);
-  if (const char* path = evhttp_uri_get_path(uri)) request.path = path;
-  if (const char* query = evhttp_uri_get_query(uri)) request.query = query;
-  const evkeyval* header = evhttp_request_get_input_headers(native)->tqh_first;
-  for (; header != nullptr; header = header->next.tqe_next) {
-    std::string name = header->key;
-    for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-    const auto [place, first] = request.headers.try_emplace(std::move(name), header->value);
-    if (!first) place->second.append(", ").append(header->value);
-  }
-  evbuffer* body = evhttp_request_get_input_buffer(native);
-  request.body.resize(evbuffer_get_length(body));
-  evbuffer_remove(body, request.body.data(), request.body.size());
-  return request;
-}
-
-evbuffer* with_output(evhttp_request* request, std::string_view bytes) {
-  evbuffer* output = evhttp_request_get_output_buffer(request);
-  if (!bytes.empty()) CHECK(evbuffer_add(output, bytes.data(), bytes.size()) == 0);
-  return output;
+// RFC 9110 5.6.7. The names must not depend on the locale.
+std::string http_date() {
+  constexpr std::string_view kDays = "SunMonTueWedThuFriSat";
+  constexpr std::string_view kMonths = "JanFebMarAprMayJunJulAugSepOctNovDec";
+  const std::time_t now = std::time(nullptr);
+  std::tm at{};
+  gmtime_r(&now, &at);
+  return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT",
+                     kDays.substr(3 * static_cast<size_t>(at.tm_wday), 3), at.tm_mday,
+                     kMonths.substr(3 * static_cast<size_t>(at.tm_mon), 3), 1900 + at.tm_year,
+                     at.tm_hour, at.tm_min, at.tm_sec);
 }
 
 }  // namespace
 
-std::string_view HttpRequest::header(std::string_view name) const {
-  const auto found = headers.find(name);
-  return found == headers.end() ? std::string_view() : found->second;
-}
-
-HttpConnection::HttpConnection(EventLoop& loop, evhttp_connection* native)
-    : loop_(loop),
-      native_(native),
-      fd_(bufferevent_getfd(evhttp_connection_get_bufferevent(native))),
-      endpoints_{peer_text(fd_), local_text(fd_), peer_is_loopback(fd_)},
-      since_(loop.now()),
-      deadline_(since_ + kFirstRequestTime) {
-  const int on = 1;
-  (void)setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-  (void)setsockopt(fd_, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-  evhttp_connection_set_closecb(native_, closed, this);
-}
+HttpConnection::HttpConnection(HttpServer& server, uint64_t id, Socket socket)
+    : server_(server),
+      id_(id),
+      connection_(&server.loop_.connections().add(std::move(socket), *this)),
+      endpoints_{connection_->peer(), connection_->local(), connection_->peer_is_loopback()},
+      since_(server.loop_.now()),
+      deadline_(since_ + kFirstRequestTime) {}
 
 HttpConnection::~HttpConnection() {
   close();
 }
 
-void HttpConnection::close() {
-  if (native_ == nullptr) return;
-  evhttp_connection_set_closecb(native_, nullptr, nullptr);
-  request_ = nullptr;
-  evhttp_connection_free(std::exchange(native_, nullptr));
+void HttpConnection::enter(Phase phase, Monotonic deadline) {
+  phase_ = phase;
+  since_ = server_.loop_.now();
+  deadline_ = deadline;
 }
 
-void HttpConnection::closed(evhttp_connection*, void* self) {
-  auto* connection = static_cast<HttpConnection*>(self);
-  connection->native_ = nullptr;
-  evhttp_request* request = std::exchange(connection->request_, nullptr);
-  // After a network error, evhttp detaches an unanswered request and leaves it to us.
-  if (request != nullptr && evhttp_request_get_connection(request) == nullptr) {
-    evhttp_request_free(request);
+// Requests
+
+size_t HttpConnection::on_input(Connection& connection, std::string_view input) {
+  size_t used = 0;
+  if (reads()) {
+    used = parser_.parse(input);
+    follow_parser();
+    count_memory();
+  }
+  if (phase_ == Phase::kClosed) return input.size();
+  if (last_reply_) used = input.size();
+  if (input_ended_ && (reads() || phase_ == Phase::kLingering)) {
+    close();
+  } else if (!reads() && used < input.size()) {
+    connection.pause_reading();
+  } else {
+    connection.resume_reading();
+  }
+  return used;
+}
+
+void HttpConnection::follow_parser() {
+  switch (parser_.progress()) {
+    case HttpParser::Progress::kHead:
+      return;
+    case HttpParser::Progress::kBody:
+      if (phase_ == Phase::kUploading) return;
+      if (!parser_.framing().expects_continue && parser_.held_bytes() <= kUnaskedBytesMax) return;
+      enter(Phase::kAsking, Monotonic::max());
+      return handler_->on_upload(parser_.request());
+    case HttpParser::Progress::kComplete:
+      enter(Phase::kServing, Monotonic::max());
+      return handler_->on_request(std::move(parser_.request()));
+    case HttpParser::Progress::kFailed:
+      return refuse(parser_.error());
   }
 }
 
-void HttpConnection::serve(evhttp_request* request) {
-  request_ = request;
-  since_ = loop_.now();
-  deadline_ = Monotonic::max();
-  handler_->on_request(take_request(request));
+void HttpConnection::read_body(Body body) {
+  if (phase_ != Phase::kAsking) return;
+  logged_in_ = body == Body::kKeep;
+  if (body == Body::kDiscard) parser_.discard_body();
+  if (parser_.framing().expects_continue) connection_->send("HTTP/1.1 100 Continue\r\n\r\n");
+  enter(Phase::kUploading, server_.loop_.now() + kNextRequestTime);
+  connection_->process_again();
 }
 
-evhttp_request* HttpConnection::finish_request() {
-  since_ = loop_.now();
-  deadline_ = since_ + kNextRequestTime;
-  return std::exchange(request_, nullptr);
+bool HttpConnection::take_place() {
+  if (phase_ != Phase::kServing || server_.places_taken_ >= server_.options_.connections_max) {
+    return false;
+  }
+  if (!std::exchange(has_place_, true)) ++server_.places_taken_;
+  logged_in_ = true;
+  return true;
 }
 
-bool HttpConnection::overdue() const {
-  if (loop_.now() > deadline_) return true;
-  if (request_ == nullptr || loop_.now() - since_ < kHalfClosedTime) return false;
-  // evhttp does not read during a request, so it would not notice that the client has left.
-  pollfd socket{fd_, POLLRDHUP, 0};
-  return poll(&socket, 1, 0) > 0;
+void HttpConnection::leave_place() {
+  if (std::exchange(has_place_, false)) --server_.places_taken_;
 }
 
-void HttpConnection::add_header(const char* name, const char* value) {
-  if (request_ == nullptr) return;
-  evhttp_add_header(evhttp_request_get_output_headers(request_), name, value);
+// Requests that arrived before the end are still answered.
+bool HttpConnection::on_input_end(Connection& connection) {
+  input_ended_ = true;
+  connection.process_again();
+  return true;
+}
+
+// Replies
+
+void HttpConnection::add_header(std::string_view name, std::string_view value) {
+  const bool is_one_line = value.find_first_of("\r\n") == std::string_view::npos;
+  if (owes_reply() && is_one_line) headers_.append(name).append(": ").append(value).append("\r\n");
+}
+
+void HttpConnection::send_head(int status) {
+  const HttpFraming& framing = parser_.framing();
+  last_reply_ |= !framing.keep_alive || parser_.progress() != HttpParser::Progress::kComplete ||
+                 server_.is_crowded();
+  if (last_reply_ || framing.version_1_0) {
+    add_header("Connection", last_reply_ ? "close" : "keep-alive");
+  }
+  fmt::format_to(std::back_inserter(connection_->out()), "HTTP/1.{} {} {}\r\nDate: {}\r\n{}\r\n",
+                 framing.version_1_0 ? 0 : 1, status, http_reason(status), http_date(),
+                 std::exchange(headers_, {}));
 }
 
 void HttpConnection::reply(int status, std::string_view body) {
-  if (request_ == nullptr) return;
-  const bool has_length = status != HTTP_NOCONTENT && status != HTTP_NOTMODIFIED;
-  if (has_length) add_header("Content-Length", std::to_string(body.size()).c_str());
-  if (evhttp_request_get_command(request_) != EVHTTP_REQ_HEAD) with_output(request_, body);
-  evhttp_send_reply(finish_request(), status, nullptr, nullptr);
+  if (!owes_reply()) return;
+  const bool has_length = status != 204 && status != 304;
+  if (has_length) add_header("Content-Length", std::to_string(body.size()));
+  send_head(status);
+  if (has_length && !parser_.framing().head_method) connection_->out().append(body);
+  finish_reply();
+}
+
+void HttpConnection::refuse(const HttpError& error) {
+  phase_ = Phase::kServing;
+  add_header("Content-Type", "application/json");
+  reply(error.status, fmt::format(R"({{"error":"ERR {}"}})", error.message));
 }
 
 void HttpConnection::begin_stream() {
-  if (request_ == nullptr) return;
-  // With keep-alive, evhttp would announce an empty body to an HTTP/1.0 client.
-  evhttp_remove_header(evhttp_request_get_input_headers(request_), "Connection");
-  add_header("Connection", "close");
-  evhttp_send_reply_start(request_, HTTP_OK, nullptr);
+  if (!owes_reply()) return;
+  last_reply_ = true;
+  if (!parser_.framing().version_1_0) add_header("Transfer-Encoding", "chunked");
+  send_head(200);
+  if (parser_.framing().head_method) return finish_reply();
+  phase_ = Phase::kStreaming;
 }
 
 bool HttpConnection::stream(std::string_view bytes) {
-  if (request_ == nullptr) return false;
+  if (phase_ != Phase::kStreaming) return false;
   if (bytes.empty()) return true;
-  const evbuffer* unsent = bufferevent_get_output(evhttp_connection_get_bufferevent(native_));
-  const bool has_room = evbuffer_get_length(unsent) + bytes.size() < kStreamUnsentBytesMax;
-  deadline_ = std::min<Monotonic>(deadline_, loop_.now() + kNextRequestTime);
-  evhttp_send_reply_chunk_with_cb(request_, with_output(request_, bytes), drained, this);
-  return has_room;
-}
-
-void HttpConnection::drained(evhttp_connection*, void* self) {
-  auto* connection = static_cast<HttpConnection*>(self);
-  connection->loop_.enter_callback();
-  connection->deadline_ = Monotonic::max();
-  connection->handler_->on_stream_drained();
+  std::string& out = connection_->out();
+  if (parser_.framing().version_1_0) {
+    out.append(bytes);
+  } else {
+    out.append(fmt::format("{:x}\r\n", bytes.size())).append(bytes).append("\r\n");
+  }
+  deadline_ = std::min<Monotonic>(deadline_, server_.loop_.now() + kNextRequestTime);
+  connection_->want_drained();
+  return connection_->output_bytes() < kStreamUnsentBytesMax;
 }
 
 void HttpConnection::end_stream() {
-  if (request_ != nullptr) evhttp_send_reply_end(finish_request());
+  if (phase_ != Phase::kStreaming) return;
+  if (!parser_.framing().version_1_0) connection_->out().append("0\r\n\r\n");
+  finish_reply();
+}
+
+void HttpConnection::finish_reply() {
+  leave_place();
+  enter(Phase::kSending, server_.loop_.now() + kNextRequestTime);
+  connection_->want_drained();
+  // A client may send all of a refused upload before it reads.
+  if (last_reply_) connection_->process_again();
+}
+
+void HttpConnection::on_drained(Connection& connection) {
+  if (phase_ == Phase::kStreaming) {
+    deadline_ = Monotonic::max();
+    return handler_->on_stream_drained();
+  }
+  if (phase_ != Phase::kSending) return;
+  parser_.reset();
+  logged_in_ = false;
+  if (last_reply_) {
+    connection.end_output();
+    enter(Phase::kLingering, server_.loop_.now() + kLingerTime);
+  } else {
+    enter(Phase::kReading, server_.loop_.now() + kNextRequestTime);
+  }
+  connection.process_again();
+  count_memory();
+}
+
+// Limits
+
+void HttpConnection::count_memory() {
+  if (phase_ == Phase::kClosed) return;
+  update_held(parser_.held_bytes() + handler_->held_bytes());
+  server_.on_growth();
+}
+
+void HttpConnection::update_held(size_t bytes) {
+  server_.held_bytes_ += bytes - std::exchange(held_, bytes);
+}
+
+size_t HttpConnection::held_bytes() const {
+  if (phase_ == Phase::kClosed) return 0;
+  return connection_->held_bytes() + parser_.held_bytes() + handler_->held_bytes();
+}
+
+// Probes and metrics need no login, and their replies must not be the first to go.
+bool HttpConnection::trusted() const {
+  return logged_in_ ||
+         (phase_ == Phase::kSending && server_.loop_.now() - since_ < kPromptReadTime);
+}
+
+void HttpConnection::evict() {
+  if (phase_ != Phase::kUploading) return close();
+  parser_.discard_body();
+  update_held(parser_.held_bytes());
+  refuse(kEvictedUpload);
+}
+
+// Sending a head byte by byte does not count as activity.
+Monotonic HttpConnection::idle_since() const {
+  const bool transfers = logged_in_ && (phase_ == Phase::kUploading || phase_ == Phase::kSending);
+  return transfers ? std::max(since_, connection_->active_at()) : since_;
+}
+
+bool HttpConnection::overdue() const {
+  const Monotonic now = server_.loop_.now();
+  if (now > deadline_) return true;
+  if ((!owes_reply() && phase_ != Phase::kStreaming) || now - since_ < kHalfClosedTime) {
+    return false;
+  }
+  pollfd socket{connection_->fd(), POLLRDHUP, 0};
+  return input_ended_ || (connection_->reading_paused() && poll(&socket, 1, 0) > 0);
+}
+
+void HttpConnection::close() {
+  if (std::exchange(phase_, Phase::kClosed) == Phase::kClosed) return;
+  leave_place();
+  update_held(0);
+  --server_.open_;
+  connection_->close_now();
+}
+
+void HttpConnection::on_closed(Connection&, CloseReason) {
+  close();
+  connection_ = nullptr;
+  server_.some_ended_ = true;
 }
 
 }  // namespace kvorum::net

@@ -1,54 +1,55 @@
 // HttpConnection: one client of an HttpServer, on the server's loop. It has at most one request in
-// progress. After the client has left, calls do nothing, and the connection and its handler are
-// destroyed at the end of the turn.
+// progress, and begins the next when the reply has been sent. After the client has left, calls do
+// nothing, and the connection and its handler are destroyed at the end of the turn.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include "net/address.h"
-#include "net/event_loop.h"
-
-struct evhttp_connection;
-struct evhttp_request;
+#include "net/connection.h"
+#include "net/http_parser.h"
 
 namespace kvorum::net {
 
-struct HttpRequest {
-  // `name` is in lower case. Empty if the header is missing.
-  std::string_view header(std::string_view name) const;
-
-  std::string_view method;
-  // Both are still percent-encoded.
-  std::string path;
-  std::string query;
-  // The values of a repeated header are joined with commas.
-  std::map<std::string, std::string, std::less<>> headers;
-  std::string body;
-};
+class HttpServer;
 
 class HttpHandler {
  public:
   virtual ~HttpHandler() = default;
+  // The client wants to send a large body. Now or later, call read_body(), or refuse it with a
+  // reply, which ends the connection. `head` is only valid during the call.
+  virtual void on_upload(const HttpRequest& head) = 0;
   // Answer now or later, with reply() or a stream.
   virtual void on_request(HttpRequest request) = 0;
   // Everything that was streamed has been sent.
   virtual void on_stream_drained() = 0;
+  // The memory that it holds besides the request. See HttpConnection::count_memory.
+  virtual size_t held_bytes() const = 0;
 };
 
-class HttpConnection {
+class HttpConnection final : private ConnectionHandler {
  public:
-  HttpConnection(EventLoop& loop, evhttp_connection* native);
-  ~HttpConnection();
+  enum class Body : uint8_t { kKeep, kDiscard };
+
+  HttpConnection(HttpServer& server, uint64_t id, Socket socket);
+  ~HttpConnection() override;
   HttpConnection(const HttpConnection&) = delete;
   HttpConnection& operator=(const HttpConnection&) = delete;
 
   const Endpoints& endpoints() const { return endpoints_; }
 
-  void add_header(const char* name, const char* value);
+  // Answers on_upload. Only keep the body of a client that has logged in.
+  void read_body(Body body);
+  // For a request of a client that has logged in. Until its reply, the connection is not closed to
+  // make room for another. False if HttpOptions::connections_max others have such a place.
+  [[nodiscard]] bool take_place();
+  // Call this when the handler's held_bytes() may have changed. It may close the connection.
+  void count_memory();
+
+  void add_header(std::string_view name, std::string_view value);
   void reply(int status, std::string_view body);
   void begin_stream();
   // Returns false if the caller should wait for on_stream_drained before it sends more.
@@ -58,20 +59,54 @@ class HttpConnection {
  private:
   friend class HttpServer;
 
-  static void closed(evhttp_connection* native, void* self);
-  static void drained(evhttp_connection* native, void* self);
-  void serve(evhttp_request* request);
-  evhttp_request* finish_request();
+  enum class Phase : uint8_t {
+    kReading,    // idle, or within a head or a small body
+    kAsking,     // on_upload is not answered yet
+    kUploading,  // after read_body()
+    kServing,    // on_request is not answered yet
+    kStreaming,
+    kSending,    // the reply is complete, but not sent yet
+    kLingering,  // our side has ended; input is discarded
+    kClosed,
+  };
+
+  size_t on_input(Connection& connection, std::string_view input) override;
+  bool on_input_end(Connection& connection) override;
+  void on_drained(Connection& connection) override;
+  void on_closed(Connection& connection, CloseReason reason) override;
+
+  bool reads() const { return phase_ == Phase::kReading || phase_ == Phase::kUploading; }
+  bool owes_reply() const { return phase_ == Phase::kAsking || phase_ == Phase::kServing; }
+  void follow_parser();
+  void enter(Phase phase, Monotonic deadline);
+  void refuse(const HttpError& error);
+  void send_head(int status);
+  void finish_reply();
+  void leave_place();
+  void update_held(size_t bytes);
+
+  // For the server.
+  Monotonic idle_since() const;
   bool overdue() const;
+  bool trusted() const;
+  size_t held_bytes() const;
+  void evict();
   void close();
 
-  EventLoop& loop_;
-  evhttp_connection* native_;          // null once closed
-  evhttp_request* request_ = nullptr;  // null while idle
-  const int fd_;
+  HttpServer& server_;
+  const uint64_t id_;
+  Connection* connection_;  // null after on_closed
   const Endpoints endpoints_;
-  Monotonic since_;     // when the last request began or ended
+  HttpParser parser_;
+  std::string headers_;  // of the next reply
+  Phase phase_ = Phase::kReading;
+  Monotonic since_;     // when the phase began
   Monotonic deadline_;  // the maximum while the client owes nothing
+  size_t held_ = 0;     // as counted by the server; without the socket's buffers
+  bool has_place_ = false;
+  bool logged_in_ = false;  // for the current request
+  bool last_reply_ = false;
+  bool input_ended_ = false;
   std::shared_ptr<HttpHandler> handler_;
 };
 

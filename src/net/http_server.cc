@@ -1,46 +1,27 @@
 #include "net/http_server.h"
 
-#include <event2/buffer.h>
-#include <event2/bufferevent.h>
-#include <event2/bufferevent_ssl.h>
-#include <event2/http.h>
-#include <event2/listener.h>
-#include <openssl/ssl.h>
-
 #include <algorithm>
+#include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "base/check.h"
-#include "net/listener.h"
+#include "net/connection_set.h"
 
 namespace kvorum::net {
 
 namespace {
 
-constexpr size_t kHttpHeaderBytesMax = 16 << 10;
-constexpr size_t kHttpBodyBytesMax = 1 << 20;
-constexpr size_t kHttpInputBytesMax = kHttpBodyBytesMax + (128 << 10);
-constexpr size_t kHttpArrivalsMax = 32;
 constexpr std::chrono::milliseconds kOverduePeriod{250};
+// A spare connection has this much time for its request, unless newer ones need the room.
+constexpr std::chrono::seconds kSpareTime{1};
 
-// evhttp has no limit for the line that starts a chunk.
-void limit_http_input(evbuffer* input, const evbuffer_cb_info*, void* stream) {
-  if (evbuffer_get_length(input) <= kHttpInputBytesMax) return;
-  const int fd = bufferevent_getfd(static_cast<bufferevent*>(stream));
-  const linger reset{1, 0};
-  (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
-  (void)shutdown(fd, SHUT_RDWR);
-}
-
-bufferevent* new_https_stream(event_base* base, const std::shared_ptr<const TlsContext>& context) {
-  CHECK(context != nullptr);
-  SSL* ssl = SSL_new(context->native());
-  CHECK(ssl != nullptr);
-  // libevent would not notice whole records that OpenSSL has read in advance.
-  SSL_set_read_ahead(ssl, 0);
-  return bufferevent_openssl_socket_new(base, -1, ssl, BUFFEREVENT_SSL_ACCEPTING,
-                                        BEV_OPT_CLOSE_ON_FREE);
-}
+// A connection is accepted once its first bytes have arrived, and read before later ones can
+// displace it. So a flood of connections cannot keep a request from being seen.
+constexpr ListenOptions kHttpListenOptions{
+    .backlog = 4096,
+    .accepts_per_turn = static_cast<int>(HttpServer::kSpareConnections / 8),
+    .waits_for_input = true};
 
 }  // namespace
 
@@ -48,15 +29,7 @@ HttpServer::HttpServer(EventLoop& loop, HttpOptions options, MakeHandler make_ha
     : loop_(loop),
       options_(std::move(options)),
       make_handler_(std::move(make_handler)),
-      native_(evhttp_new(loop.base())),
       timer_(loop, [this] { close_overdue(); }) {
-  CHECK(native_ != nullptr);
-  evhttp_set_max_headers_size(native_, kHttpHeaderBytesMax);
-  evhttp_set_max_body_size(native_, kHttpBodyBytesMax);
-  evhttp_set_allowed_methods(native_, EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_POST |
-                                          EVHTTP_REQ_PUT | EVHTTP_REQ_DELETE | EVHTTP_REQ_OPTIONS);
-  evhttp_set_bevcb(native_, accepted, this);
-  evhttp_set_gencb(native_, requested, this);
   loop.on_turn_end([this] { finish_turn(); });
   timer_.every(kOverduePeriod);
 }
@@ -68,83 +41,88 @@ HttpServer::~HttpServer() {
 void HttpServer::close() {
   connections_.clear();
   listeners_.clear();
-  if (native_ != nullptr) evhttp_free(std::exchange(native_, nullptr));
 }
 
 Status HttpServer::listen(const Address& address) {
-  Result<Fd> socket = listening_socket(address);
-  if (!socket) return tl::unexpected(socket.error());
-  evconnlistener* listener =
-      evconnlistener_new(loop_.base(), nullptr, nullptr,
-                         LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, 0, socket->release());
-  CHECK(listener != nullptr && evhttp_bind_listener(native_, listener) != nullptr);
-  // Without free descriptors the loop would spin. The timer enables the listener again.
-  evconnlistener_set_error_cb(
-      listener, [](evconnlistener* failed, void*) { evconnlistener_disable(failed); });
-  listeners_.push_back(listener);
+  // Without free descriptors the listener pauses, and the other ports report the cause.
+  auto listener = Listener::open(
+      loop_, address, [this](Fd socket) { accept(std::move(socket)); }, [](const std::string&) {},
+      kHttpListenOptions);
+  if (!listener) return tl::unexpected(listener.error());
+  listeners_.push_back(std::move(*listener));
   return ok();
 }
 
-bufferevent* HttpServer::accepted(event_base* base, void* self) {
-  auto* server = static_cast<HttpServer*>(self);
-  server->loop_.enter_callback();
-  bufferevent* stream = server->options_.tls
-                            ? new_https_stream(base, server->options_.tls())
-                            : bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE);
-  // If we returned null, evhttp would continue in plain text.
-  CHECK(stream != nullptr);
-  CHECK(evbuffer_add_cb(bufferevent_get_input(stream), limit_http_input, stream) != nullptr);
-  bufferevent_incref(stream);
-  server->arrivals_.push_back(stream);
-  if (server->arrivals_.size() >= kHttpArrivalsMax) {
-    std::ranges::for_each(server->listeners_, evconnlistener_disable);
-  }
-  return stream;
-}
-
-// evhttp 2.1 only announces a connection with its first complete request, which is too late for
-// limits. But the connection is the argument of its stream's callbacks, until it is freed.
-void HttpServer::adopt_arrivals() {
-  if (arrivals_.size() >= kHttpArrivalsMax)
-    std::ranges::for_each(listeners_, evconnlistener_enable);
-  for (bufferevent* stream : std::exchange(arrivals_, {})) {
-    void* native = nullptr;
-    bufferevent_getcb(stream, nullptr, nullptr, nullptr, &native);
-    bufferevent_decref(stream);
-    if (native == nullptr) continue;
-    auto connection =
-        std::make_unique<HttpConnection>(loop_, static_cast<evhttp_connection*>(native));
-    connection->handler_ = make_handler_(*connection);
-    connections_.push_back(std::move(connection));
-  }
-}
-
-void HttpServer::requested(evhttp_request* request, void* self) {
-  auto* server = static_cast<HttpServer*>(self);
-  server->loop_.enter_callback();
-  server->adopt_arrivals();
-  const auto found = std::ranges::find(server->connections_, evhttp_request_get_connection(request),
-                                       [](const auto& each) { return each->native_; });
-  CHECK(found != server->connections_.end());
-  (*found)->serve(request);
+void HttpServer::accept(Fd socket) {
+  const std::shared_ptr<const TlsContext> tls = options_.tls ? options_.tls() : nullptr;
+  CHECK(tls != nullptr || !options_.tls);
+  const uint64_t id = ++last_id_;
+  auto connection =
+      std::make_unique<HttpConnection>(*this, id, Socket(std::move(socket), tls.get()));
+  connection->handler_ = make_handler_(*connection);
+  connections_.emplace(id, std::move(connection));
+  ++open_;
 }
 
 void HttpServer::finish_turn() {
-  adopt_arrivals();
-  std::erase_if(connections_, [](const auto& each) { return each->native_ == nullptr; });
-  // The connection that has been idle longest goes, so silent clients cannot lock out the probes.
-  while (connections_.size() > options_.connections_max) {
-    connections_.erase(std::ranges::min_element(connections_, {}, [](const auto& each) {
-      return each->request_ == nullptr ? each->since_ : Monotonic::max();
-    }));
-  }
+  close_idle(options_.connections_max + kSpareConnections, Monotonic(0));
+  if (!std::exchange(some_ended_, false)) return;
+  std::erase_if(connections_, [](const auto& each) { return each.second->connection_ == nullptr; });
 }
 
 void HttpServer::close_overdue() {
-  for (const auto& connection : connections_) {
-    if (connection->overdue()) connection->close();
+  for (const auto& [id, each] : connections_) {
+    if (each->phase_ != HttpConnection::Phase::kClosed && each->overdue()) each->close();
   }
-  std::ranges::for_each(listeners_, evconnlistener_enable);
+  close_idle(options_.connections_max, kSpareTime);
+}
+
+// Closes connections without a place, the longest idle first. It begins with the host that has the
+// most of them, so a host that floods the port only displaces itself.
+void HttpServer::close_idle(size_t open_max, Monotonic idle_min) {
+  if (open_ <= open_max) return;
+  struct Candidate {
+    const ptrdiff_t* rank_of_host;
+    Monotonic idle_since;
+    HttpConnection* connection;
+  };
+  std::map<std::string_view, ptrdiff_t> ranks;
+  std::vector<Candidate> candidates;
+  for (const auto& [id, each] : connections_) {
+    if (each->phase_ == HttpConnection::Phase::kClosed || each->has_place_) continue;
+    const std::string_view peer = each->endpoints_.peer;
+    ptrdiff_t& rank = ranks[peer.substr(0, peer.rfind(':'))];
+    --rank;
+    if (loop_.now() - each->idle_since() < idle_min) continue;
+    candidates.push_back({&rank, each->idle_since(), each.get()});
+  }
+  const auto end =
+      candidates.begin() + static_cast<ptrdiff_t>(std::min(candidates.size(), open_ - open_max));
+  const auto order = [](const Candidate& one) {
+    return std::tuple(*one.rank_of_host, one.idle_since, one.connection->id_);
+  };
+  std::partial_sort(candidates.begin(), end, candidates.end(),
+                    [&](const Candidate& a, const Candidate& b) { return order(a) < order(b); });
+  std::for_each(candidates.begin(), end, [](const Candidate& one) { one.connection->close(); });
+}
+
+size_t HttpServer::held_bytes() const {
+  return loop_.connections().held_bytes() + held_bytes_;
+}
+
+std::vector<MemoryHolders::Holder> HttpServer::holders() const {
+  std::vector<Holder> holders;
+  for (const auto& [id, each] : connections_) {
+    if (const size_t bytes = each->held_bytes()) holders.push_back({id, bytes, each->trusted()});
+  }
+  return holders;
+}
+
+std::optional<std::string> HttpServer::evict(uint64_t id) {
+  const auto found = connections_.find(id);
+  if (found == connections_.end() || found->second->held_bytes() == 0) return std::nullopt;
+  found->second->evict();
+  return found->second->endpoints_.peer;
 }
 
 }  // namespace kvorum::net

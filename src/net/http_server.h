@@ -1,21 +1,21 @@
-// HttpServer: HTTP/1 through evhttp, with or without TLS, on one loop. It limits the number of
-// connections, the size of requests and the time that a client may take. Create it before the loop
-// runs, and destroy it after the loop's last run.
+// HttpServer: HTTP/1, with or without TLS, on one loop. It limits the number of connections, the
+// size of requests and the time that a client may take. A new connection is always accepted, so a
+// request that needs no place (HttpConnection::take_place) is always answered. Create the server
+// before the loop runs, and destroy it after the loop's last run.
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "net/http_connection.h"
+#include "net/listener.h"
+#include "net/memory_holders.h"
 #include "net/timer.h"
 #include "net/tls.h"
-
-struct bufferevent;
-struct evconnlistener;
-struct evhttp;
 
 namespace kvorum::net {
 
@@ -25,34 +25,46 @@ struct HttpOptions {
   std::function<std::shared_ptr<const TlsContext>()> tls;
 };
 
-class HttpServer {
+class HttpServer final : public MemoryHolders {
  public:
+  // Connections beyond HttpOptions::connections_max, each for a short time.
+  static constexpr size_t kSpareConnections = 64;
   // Only the connection may own its handler. Others keep weak pointers.
   using MakeHandler = std::function<std::shared_ptr<HttpHandler>(HttpConnection&)>;
 
   HttpServer(EventLoop& loop, HttpOptions options, MakeHandler make_handler);
-  ~HttpServer();
+  ~HttpServer() override;
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
 
   Status listen(const Address& address);
-  // Closes the listening sockets and all connections. Not from a handler.
+  // Closes the listening sockets and all connections. Only after the loop's last run.
   void close();
 
+  size_t held_bytes() const override;
+  std::vector<Holder> holders() const override;
+  std::optional<std::string> evict(uint64_t id) override;
+
  private:
-  static bufferevent* accepted(event_base* base, void* self);
-  static void requested(evhttp_request* request, void* self);
-  void adopt_arrivals();
+  friend class HttpConnection;
+
+  bool is_crowded() const { return open_ > options_.connections_max; }
+  void accept(Fd socket);
   void finish_turn();
   void close_overdue();
+  void close_idle(size_t open_max, Monotonic idle_min);
 
   EventLoop& loop_;
   const HttpOptions options_;
   const MakeHandler make_handler_;
-  evhttp* native_;
-  std::vector<evconnlistener*> listeners_;  // owned by native_
-  std::vector<bufferevent*> arrivals_;      // accepted in this turn; we hold a reference to each
-  std::vector<std::unique_ptr<HttpConnection>> connections_;
+  std::vector<std::unique_ptr<Listener>> listeners_;
+  // The connections keep these up to date.
+  size_t open_ = 0;
+  size_t places_taken_ = 0;
+  size_t held_bytes_ = 0;  // besides the buffers of sockets
+  bool some_ended_ = false;
+  uint64_t last_id_ = 0;
+  std::map<uint64_t, std::unique_ptr<HttpConnection>> connections_;
   Timer timer_;
 };
 

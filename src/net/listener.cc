@@ -2,6 +2,7 @@
 
 #include <event2/event.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -14,9 +15,6 @@
 namespace kvorum::net {
 
 namespace {
-
-// Limits new connections per turn, so that a flood of them does not starve the existing ones.
-constexpr int kAcceptsPerTurn = 128;
 
 std::string by(const std::string& owner) {
   return owner.empty() ? "" : " by " + owner;
@@ -81,6 +79,10 @@ Result<Fd> bind_and_listen(const SocketAddress& address, const Address& asked,
                            const ListenOptions& options) {
   Result<Fd> fd = asked.is_unix() ? bind_unix(address, asked.path, options.unix_mode)
                                   : bind_tcp(address, asked);
+  if (fd && options.waits_for_input) {
+    const int seconds = 1;
+    (void)setsockopt(fd->get(), IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof(seconds));
+  }
   // SO_REUSEADDR lets two sockets bind the same port, but only one can listen.
   if (fd && listen(fd->get(), options.backlog) != 0) {
     if (errno == EADDRINUSE) {
@@ -90,8 +92,6 @@ Result<Fd> bind_and_listen(const SocketAddress& address, const Address& asked,
   }
   return fd;
 }
-
-}  // namespace
 
 Result<Fd> listening_socket(const Address& address, const ListenOptions& options) {
   Result<std::vector<SocketAddress>> candidates = resolve(address, false);
@@ -103,6 +103,8 @@ Result<Fd> listening_socket(const Address& address, const ListenOptions& options
   }
   return fd;
 }
+
+}  // namespace
 
 Result<std::unique_ptr<Listener>> Listener::open(EventLoop& loop, const Address& address,
                                                  OnAccept on_accept, OnError on_error,
@@ -121,6 +123,7 @@ Listener::Listener(EventLoop& loop, Fd fd, std::string path, OnAccept on_accept,
       on_accept_(std::move(on_accept)),
       on_error_(std::move(on_error)),
       backoff_(options.accept_backoff),
+      accepts_per_turn_(options.accepts_per_turn),
       event_(event_new(loop.base(), fd_.get(), EV_READ | EV_PERSIST, acceptable, this)),
       timer_(loop, [this] { accept_again(); }) {
   struct stat file {};
@@ -151,7 +154,7 @@ void Listener::accept_again() {
 void Listener::acceptable(int, short, void* self) {
   Listener* listener = static_cast<Listener*>(self);
   listener->loop_.enter_callback();
-  for (int i = 0; i < kAcceptsPerTurn && listener->accept_one(); ++i) {
+  for (int i = 0; i < listener->accepts_per_turn_ && listener->accept_one(); ++i) {
   }
 }
 

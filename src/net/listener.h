@@ -24,10 +24,11 @@ struct ListenOptions {
   mode_t unix_mode = 0;
   // How long to pause after running out of descriptors or memory.
   std::chrono::milliseconds accept_backoff{100};
+  // So that the open connections get their turn.
+  int accepts_per_turn = 128;
+  // The kernel holds a TCP connection back until it has input, for about a second at most.
+  bool waits_for_input = false;
 };
-
-// A non-blocking socket that listens: see Listener::open.
-Result<Fd> listening_socket(const Address& address, const ListenOptions& options = {});
 
 class Listener {
  public:
@@ -68,6 +69,7 @@ class Listener {
   const OnAccept on_accept_;
   const OnError on_error_;
   const std::chrono::milliseconds backoff_;
+  const int accepts_per_turn_;
   EventPtr event_;
   Timer timer_;
 };

@@ -60,6 +60,10 @@ std::string_view Socket::unsent_records() const {
   return tls_->unsent();
 }
 
+size_t Socket::incomplete_bytes() const {
+  return tls_->incomplete_bytes();
+}
+
 short Socket::events(bool has_output) const {
   const bool sends = unsent_bytes() > 0 || (has_output && !handshaking());
   return static_cast<short>(sends ? POLLIN | POLLOUT : POLLIN);

@@ -45,6 +45,8 @@ class Socket {
   // Records that the kernel has not accepted yet. receive() may add some. Call send(), even with
   // nothing to send, until there are none.
   size_t unsent_bytes() const { return tls_ ? unsent_records().size() : 0; }
+  // Memory that TLS needs for input that has not arrived completely.
+  size_t unread_bytes() const { return tls_ ? incomplete_bytes() : 0; }
   // The events to poll for.
   short events(bool has_output) const;
 
@@ -62,6 +64,7 @@ class Socket {
  private:
   bool established() const;
   std::string_view unsent_records() const;
+  size_t incomplete_bytes() const;
   Moved receive_encrypted(std::span<char> room);
   Moved send_encrypted(std::span<iovec> pieces);
   Moved send_records();

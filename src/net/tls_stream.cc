@@ -20,6 +20,20 @@ constexpr size_t kRecordOverheadMax = 32;
 // Clients and peers without TLS would not understand an alert, but they show this line.
 constexpr std::string_view kAnswerToPlainText = "-ERR this port requires TLS\r\n";
 
+// The header of a record, and that of the handshake message in it.
+constexpr size_t kHelloHeadersBytes = 9;
+// OpenSSL refuses a longer hello.
+constexpr size_t kHelloBytesMax = size_t{128} * 1024;
+
+// OpenSSL allocates the whole hello as soon as it knows its size.
+size_t hello_bytes(std::string_view headers) {
+  if (headers.size() < kHelloHeadersBytes) return 0;
+  const auto byte = [&](size_t at) { return size_t{static_cast<unsigned char>(headers[at])}; };
+  const bool size_is_split = (byte(3) << 8 | byte(4)) < 4;
+  if (size_is_split) return kHelloBytesMax;
+  return std::min(kHelloBytesMax, byte(6) << 16 | byte(7) << 8 | byte(8));
+}
+
 // SSL_get_error would blame this stream for an older error. Looking is much cheaper than clearing.
 void forget_tls_errors() {
   if (ERR_peek_error() != 0) ERR_clear_error();
@@ -80,6 +94,10 @@ size_t TlsStream::decrypt(std::string_view records, std::span<char> room) {
     output_ = kAnswerToPlainText;
     failure_ = "the other side sent plain text";
   }
+  if (!established_) {
+    first_bytes_.append(records.substr(0, kHelloHeadersBytes - first_bytes_.size()));
+    handshake_bytes_ += records.size();
+  }
   forget_tls_errors();
   size_t filled = 0;
   for (input_ = records; !input_.empty() && !ended_ && failure_.empty();) {
@@ -95,6 +113,11 @@ size_t TlsStream::decrypt(std::string_view records, std::span<char> room) {
   input_ = {};
   if (output_.size() > kUnsentRecordBytesMax) failure_ = "the other side does not read its alerts";
   return filled;
+}
+
+size_t TlsStream::incomplete_bytes() const {
+  if (!established_) return std::max(handshake_bytes_, hello_bytes(first_bytes_));
+  return SSL_has_pending(ssl_) == 1 ? kRecordBytesMax : 0;
 }
 
 void TlsStream::stopped(int result) {

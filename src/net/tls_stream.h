@@ -39,6 +39,9 @@ class TlsStream {
   std::string_view unsent() const { return std::string_view(output_).substr(sent_); }
   void consume(size_t size);
 
+  // An estimate of what OpenSSL holds for an incomplete record or handshake.
+  size_t incomplete_bytes() const;
+
   bool established() const { return established_; }
   // The other end has finished its direction.
   bool ended() const { return ended_; }
@@ -57,6 +60,8 @@ class TlsStream {
   std::string output_;
   size_t sent_ = 0;
   std::string failure_;
+  std::string first_bytes_;  // received; they tell the size of the hello
+  size_t handshake_bytes_ = 0;
   bool awaits_hello_ = false;
   bool established_ = false;
   bool ended_ = false;

@@ -15,8 +15,8 @@ namespace kvorum::server {
 
 namespace {
 
-// For the log, the store, snapshots, listeners and the threads' epolls, and for the peer port,
-// which accepts up to 256 connections that have not authenticated yet.
+// For the log, the store, snapshots, listeners and the threads' epolls, for the spare connections
+// of the HTTP port, and for the 256 connections of the peer port that have not authenticated yet.
 constexpr rlim_t kReservedDescriptors = 512;
 
 constexpr std::string_view kTooManyClients = "-ERR max number of clients reached\r\n";

@@ -1,12 +1,13 @@
-// ClientMemory: limits what the clients of all loops have pending to server.max_pending_bytes:
-// input that is not consumed, commands queued by MULTI, and unsent replies. Each loop reports its
-// share. The loop that finds the total over the limit asks all loops how much each client holds,
-// and closes those that choose_holders returns.
+// ClientMemory: limits what the clients of all ports have pending to server.max_pending_bytes:
+// input that is not consumed, commands queued by MULTI, and unsent replies. Each thread that serves
+// clients reports its share. The one that finds the total over the limit asks the others how much
+// each client holds, and those that choose_holders returns are closed.
 #pragma once
 
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +24,7 @@ struct Holder {
   uint32_t slot = 0;
   Kind kind = Kind::kClient;
   size_t bytes = 0;
+  size_t share = 0;  // set by ClientMemory
 };
 
 // Chooses the clients to close so that the others hold at most `bytes_max`, the heaviest first. If
@@ -38,21 +40,35 @@ inline size_t reply_bytes_max(const Config& config) {
 inline constexpr std::string_view kReplyTooLong =
     "ERR the reply would take more than half of server.max_pending_bytes: read less at once";
 
-// Any thread.
 class ClientMemory {
  public:
-  // Changes a loop's share from `before`, its last report, to `now`. Returns the total of all
-  // loops.
-  size_t report(size_t before, size_t now) {
-    return bytes_.fetch_add(now - before, std::memory_order_relaxed) + now - before;
-  }
-  // Returns true to only one caller until end_relief() is called.
-  bool begin_relief() { return !relieving_.exchange(true); }
-  void end_relief() { relieving_.store(false); }
+  // The clients of one thread. Only post() is called by other threads.
+  class Share {
+   public:
+    virtual ~Share() = default;
+    virtual void post(std::function<void()> task) = 0;
+    virtual std::vector<Holder> holders() const = 0;
+    virtual void close(const Holder& holder) = 0;
+
+   private:
+    friend class ClientMemory;
+    std::atomic<size_t> reported_{0};
+  };
+
+  // Before any thread reports. The share must live until none reports any more.
+  void join(Share& share) { shares_.push_back(&share); }
+  // On the share's thread; cheap unless `held` has changed much. It may close clients.
+  void report(Share& share, size_t held, size_t bytes_max);
 
  private:
+  struct Relief;
+  void relieve(Share& asker, size_t bytes_max);
+  void answer(Relief& relief, size_t number);
+
+  std::vector<Share*> shares_;
   std::atomic<size_t> bytes_{0};
-  std::atomic<bool> relieving_{false};
+  // Reports over the limit since the current relief began; 0 if there is none.
+  std::atomic<uint64_t> alarms_{0};
 };
 
 }  // namespace kvorum::server

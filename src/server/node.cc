@@ -554,7 +554,7 @@ void Node::shut_down() {
   disk_timer_.reset();
   look_timer_.reset();
   if (http_) http_->stop();
-  dns_.reset();
+  if (dns_) dns_->stop();
   listeners_.clear();
   early_sockets_.clear();
   loops_.stop();

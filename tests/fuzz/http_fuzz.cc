@@ -1,4 +1,5 @@
-// The parsers of src/http accept any input, and what they return survives a round trip.
+// The parsers of src/http accept any input, and what they return survives a round trip. Requests
+// are framed in the same way however they arrive, and a body is never taken for a request.
 
 #include <fmt/format.h>
 
@@ -10,6 +11,7 @@
 #include "http/cross_site.h"
 #include "http/json.h"
 #include "http/request_text.h"
+#include "net/http_parser.h"
 
 namespace kvorum::http {
 namespace {
@@ -72,6 +74,58 @@ void check_headers(const std::string& input) {
   CHECK(!is_own_host(input + ".example:80", {}));
 }
 
+struct Framed {
+  std::vector<std::string> requests;  // everything about each, and last the error if there is one
+  std::vector<std::string> bodies;
+
+  bool operator==(const Framed&) const = default;
+};
+
+// Parses `input` as a connection does that receives `step` bytes at a time.
+Framed frame(std::string_view input, size_t step) {
+  using Progress = net::HttpParser::Progress;
+  net::HttpParser parser;
+  Framed framed;
+  for (size_t used = 0, arrived = 0;;) {
+    used += parser.parse(input.substr(used, arrived - used));
+    CHECK(used <= arrived);
+    if (parser.progress() == Progress::kFailed) {
+      CHECK(parser.error().status >= 400);
+      framed.requests.push_back(std::to_string(parser.error().status));
+      return framed;
+    }
+    if (parser.progress() != Progress::kComplete) {
+      CHECK(arrived - used <= net::HttpParser::kHeadBytesMax + 1);
+      if (arrived == input.size()) return framed;
+      arrived = std::min(input.size(), arrived + step);
+      continue;
+    }
+    const net::HttpRequest& request = parser.request();
+    CHECK(!request.headers.contains("content-length") ||
+          !request.headers.contains("transfer-encoding"));
+    std::string text = fmt::format("{} {} {} {} {}", used, request.method, request.path,
+                                   request.query, parser.framing().keep_alive);
+    for (const auto& [name, value] : request.headers) text += fmt::format(" {}:{}", name, value);
+    CHECK(text.find_first_of(std::string_view("\r\n\0", 3)) == std::string::npos);
+    framed.requests.push_back(text);
+    framed.bodies.push_back(request.body);
+    parser.reset();
+  }
+}
+
+void check_framing(const std::string& input) {
+  const Framed whole = frame(input, input.size());
+  CHECK(frame(input, 1) == whole && frame(input, 7) == whole);
+  if (input.empty() || input.size() > net::HttpParser::kBodyBytesMax) return;
+  constexpr std::string_view kMethods[] = {"GET", "HEAD", "OPTIONS", "PUT", "DELETE"};
+  const std::string carried = fmt::format(
+      "{0} / HTTP/1.1\r\nContent-Length: {1}\r\n\r\n{2}"
+      "{0} / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n{1:x}\r\n{2}\r\n0\r\n\r\n",
+      kMethods[input.size() % std::size(kMethods)], input.size(), input);
+  const Framed both = frame(carried, 13);
+  CHECK(both.requests.size() == 2 && both.bodies == std::vector<std::string>(2, input));
+}
+
 }  // namespace
 }  // namespace kvorum::http
 
@@ -82,5 +136,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   kvorum::http::check_headers(input);
   kvorum::http::check_text(input);
   kvorum::http::check_tags(input);
+  kvorum::http::check_framing(input);
   return 0;
 }

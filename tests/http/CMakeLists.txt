@@ -3,6 +3,8 @@ if(NOT TARGET kvorum)
 endif()
 kvorum_process_test(http.routes SCRIPT http_test.py TIMEOUT 300 LABELS http)
 kvorum_process_test(http.kv SCRIPT kv_test.py TIMEOUT 300 LABELS http)
+kvorum_process_test(http.framing SCRIPT framing_test.py TIMEOUT 300 LABELS http)
+kvorum_process_test(http.limits SCRIPT limits_test.py TIMEOUT 300 LABELS http)
 # These check the files in tools/monitoring, which do not depend on a sanitizer.
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(http.prometheus SCRIPT prometheus_test.py TIMEOUT 300 LABELS http long)

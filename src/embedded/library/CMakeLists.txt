@@ -6,7 +6,7 @@ include(GNUInstallDirs)
 # The shared library is linked with `-z defs`, which fails if one of these lists is incomplete.
 set(modules embedded server replica peer script command dns http net storage raft config resp base)
 pkg_check_modules(NEEDED REQUIRED wiredtiger hiredis spdlog fmt yaml-cpp mpfr libknot libzscanner
-  libevent libevent_pthreads libevent_openssl libssl libcrypto)
+  libevent libssl libcrypto)
 set(needed ${NEEDED_LDFLAGS} -lstdc++ -lm)
 list(TRANSFORM CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES PREPEND -L OUTPUT_VARIABLE implicit)
 list(REMOVE_ITEM needed ${implicit})

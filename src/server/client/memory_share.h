@@ -1,7 +1,5 @@
 // MemoryShare: one client loop's part in server.max_pending_bytes. Reports to ClientMemory what the
-// loop's clients have pending. If all loops together exceed the limit, asks every loop who holds
-// how much, and has the connections closed that choose_holders() selects. Used by the loop's thread
-// only.
+// loop's clients have pending, and closes those that it chooses. Used by the loop's thread only.
 #pragma once
 
 #include <cstddef>
@@ -12,23 +10,24 @@
 
 namespace kvorum::server {
 
-class MemoryShare {
+class MemoryShare final : private ClientMemory::Share {
  public:
-  explicit MemoryShare(LoopContext& loop) : loop_(loop) {}
+  explicit MemoryShare(LoopContext& loop) : loop_(loop) { loop.node.client_memory.join(*this); }
 
   // The session has this many bytes of commands queued by MULTI.
   void count_queued(Session& session, size_t queued);
   // Reports the share if it has changed much, and relieves the memory if there is too much.
   void check();
+  // Logs and counts that a client of any port was closed for its memory.
+  void note_closed(std::string_view client, size_t bytes);
 
  private:
-  void relieve();
-  std::vector<Holder> holders() const;
-  void close(const Holder& holder);
+  void post(std::function<void()> task) override;
+  std::vector<Holder> holders() const override;
+  void close(const Holder& holder) override;
 
   LoopContext& loop_;
   size_t queued_bytes_ = 0;  // by MULTI
-  size_t reported_ = 0;      // to ClientMemory
 };
 
 }  // namespace kvorum::server

@@ -5,6 +5,7 @@
 #include "dns/service.h"
 #include "replica/logger.h"
 #include "server/client/loop_group.h"
+#include "server/monitoring/port_memory.h"
 
 namespace kvorum::server {
 
@@ -14,12 +15,15 @@ uint32_t DnsPort::descriptors(const Config& config) {
 
 DnsPort::DnsPort(NodeServices& node) : node_(node), options_(node.settings.snapshot()->dns) {}
 
-DnsPort::~DnsPort() = default;
+DnsPort::~DnsPort() {
+  stop();
+}
 
 Status DnsPort::listen() {
   Result<dns::Settings> settings = dns::Settings::from(*node_.settings.snapshot());
   if (!settings) return tl::unexpected(settings.error());
   service_ = std::make_unique<dns::Service>(static_cast<Backend&>(*this), std::move(*settings));
+  memory_ = std::make_unique<PortMemory>(node_, "DNS", service_->loop(), service_->connections());
   bool listens = false;
   for (const std::string& host : options_.bind) {
     const bool optional = host.starts_with('-');
@@ -36,6 +40,10 @@ Status DnsPort::listen() {
 
 void DnsPort::start() {
   service_->start();
+}
+
+void DnsPort::stop() {
+  if (service_) service_->stop();
 }
 
 // This one client is admitted even beyond server.max_clients.

@@ -1,5 +1,5 @@
 // DnsPort: connects src/dns to this node. The control loop calls its public functions, and the DNS
-// thread calls the others. Destroying it stops that thread.
+// thread calls the others.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@ class Service;
 
 namespace kvorum::server {
 
+class PortMemory;
 struct NodeServices;
 
 class DnsPort final : private dns::Backend {
@@ -27,6 +28,7 @@ class DnsPort final : private dns::Backend {
 
   Status listen();
   void start();
+  void stop();
 
  private:
   void accept(net::Fd socket) override;
@@ -39,6 +41,7 @@ class DnsPort final : private dns::Backend {
   NodeServices& node_;
   const Config::Dns options_;
   std::unique_ptr<dns::Service> service_;
+  std::unique_ptr<PortMemory> memory_;
 };
 
 }  // namespace kvorum::server

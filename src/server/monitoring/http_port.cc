@@ -34,6 +34,7 @@ HttpPort::HttpPort(NodeServices& node, const Certificates& certificates,
       looked_at_(node.clock.monotonic()),
       loops_(node.loops.size()),
       service_(*this, http_options(config_->http, certificates), config_->http.hosts),
+      memory_(node, "HTTP", service_.loop(), service_.connections()),
       scrape_timer_(service_.loop(), [this] { finish_scrapes(); }) {}
 
 Status HttpPort::listen() {

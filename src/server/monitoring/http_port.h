@@ -8,6 +8,7 @@
 
 #include "http/service.h"
 #include "server/monitoring/metrics.h"
+#include "server/monitoring/port_memory.h"
 
 namespace kvorum::server {
 
@@ -45,6 +46,7 @@ class HttpPort final : private http::Backend {
   std::vector<LoopSample> loops_;
   std::vector<Scraped> scrapes_;
   http::Service service_;
+  PortMemory memory_;
   net::Timer scrape_timer_;
 };
 
