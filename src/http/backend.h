@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "net/address.h"
 #include "net/fd.h"
@@ -26,6 +27,8 @@ class Backend {
   virtual std::string services_prefix() const = 0;
   // Calls `done` soon, on the HTTP thread, with the metrics in Prometheus' text format.
   virtual void scrape(Scraped done) = 0;
+  // Whether the command may change data.
+  virtual bool may_write(const std::vector<std::string>& command) const = 0;
   // Serves RESP on `socket` as if `client` had connected directly.
   virtual void accept(net::Fd socket, const net::Endpoints& client) = 0;
 };

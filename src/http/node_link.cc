@@ -49,6 +49,7 @@ NodeLink::~NodeLink() {
 void NodeLink::call(const std::vector<Command>& commands, OnValue on_reply) {
   on_value_ = std::move(on_reply);
   replies_missing_ = commands.size();
+  writes_ = std::ranges::any_of(commands, [&](const auto& one) { return backend_.may_write(one); });
   reply_bytes_ = 0;
   if (connection_ == nullptr) return connect(encode_commands(commands));
   connection_->send(encode_commands(commands));
@@ -101,7 +102,7 @@ size_t NodeLink::held_bytes() const {
 
 size_t NodeLink::on_input(net::Connection& connection, std::string_view input) {
   if (!subscribed_) reply_bytes_ += input.size();
-  if (reply_bytes_ > kReplyBytesMax) {
+  if (reply_bytes_ > kReplyBytesMax && !writes_) {
     lose("ERR the replies are too long for HTTP; ask for less");
   } else {
     parser_->feed(input);

@@ -26,8 +26,9 @@ class NodeLink final : private net::ConnectionHandler {
   NodeLink(const NodeLink&) = delete;
   NodeLink& operator=(const NodeLink&) = delete;
 
-  // Calls `on_reply` for each command and drops pushes. The replies together are limited in size.
-  // Earlier commands must have been answered.
+  // Calls `on_reply` for each command and drops pushes. The replies together are limited in size,
+  // unless a command writes: its reply may be all that is left of a value. Earlier commands must
+  // have been answered.
   void call(const std::vector<Command>& commands, OnValue on_reply);
   // Calls `on_value` for everything that arrives, until the link is closed.
   void subscribe(const Command& command, OnValue on_value);
@@ -55,6 +56,7 @@ class NodeLink final : private net::ConnectionHandler {
   OnValue on_value_;
   size_t replies_missing_ = 0;
   size_t reply_bytes_ = 0;
+  bool writes_ = false;  // a command of the current call
   bool subscribed_ = false;
 };
 

@@ -156,6 +156,12 @@ class Routes(WithNode):
         self.assertIn("too long", self.web.run(*[["GET", "long"]] * 20)["error"])
         self.assertEqual(self.web.run(["PING"]), ["PONG"])
 
+    def test_what_commands_consume_is_returned(self):
+        value = "x" * 500_000
+        for number in range(20):
+            self.redis.call("SET", number, value)
+        self.assertTrue(self.web.run(*(["GETDEL", str(n)] for n in range(20))) == [value] * 20)
+
     def test_each_request_logs_in(self):
         self.redis.call("ACL", "SETUSER", "ann", "on", ">a:b", "~ann*", "+get")
         got = self.web.run(["GET", "ann"], ["GET", "bob"], headers=login("ann:a:b"))

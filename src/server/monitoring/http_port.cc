@@ -115,6 +115,12 @@ void HttpPort::finish_scrapes() {
   for (const Scraped& done : std::exchange(scrapes_, {})) done(text);
 }
 
+bool HttpPort::may_write(const std::vector<std::string>& words) const {
+  const std::vector<std::string_view> args(words.begin(), words.end());
+  const command::CommandSpec* spec = node_.table.find(args);
+  return spec != nullptr && std::holds_alternative<command::Write>(spec->handler);
+}
+
 void HttpPort::accept(net::Fd socket, const net::Endpoints& client) {
   // The client loops do not run while the data are being replaced.
   if (node_.state.rebuild_from.load() != 0) return;
