@@ -3,6 +3,7 @@
 addresses. And what protects a cluster whose first node has no list."""
 
 import shutil
+import subprocess
 import unittest
 
 from nodes import REMOVED_STATUS, Cluster, harness
@@ -93,10 +94,10 @@ class OneList(FormingCase):
         self.start(*cluster.nodes[:2])
         self.wait_whole(cluster)
 
-    def test_an_empty_majority_founds_no_second_cluster(self):
+    def test_an_empty_majority_founds_no_second_cluster_and_follows_the_survivor(self):
         cluster = self.formed()
         survivor, *wiped = cluster.nodes
-        name = survivor.status()["cluster"]
+        cluster.wait_equal()
         for node in cluster.nodes:
             node.kill()
         for node in wiped:
@@ -106,8 +107,14 @@ class OneList(FormingCase):
             self.logs(node, f"can't connect to {survivor.address}")
         self.start(survivor)
         for node in wiped:
-            self.assertEqual(harness.wait_until(node.status, "it answers")["cluster"], name)
-        self.assertIsNone(cluster.leader())
+            self.logs(node, f"{survivor.address} has data, but no leader")
+        for node in cluster.nodes:
+            node.kill()
+        folder = survivor.folder / "data"
+        command = [harness.binary(), "force-new-cluster", "--data-dir", folder, "--yes"]
+        subprocess.run(command, check=True, capture_output=True)
+        self.start(*cluster.nodes)
+        self.wait_whole(cluster)
 
     def test_a_node_on_all_addresses_advertises_its_entry_of_the_list(self):
         port = harness.free_port()

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <sstream>
+#include <vector>
 
 namespace kvorum::replica {
 
@@ -22,9 +23,11 @@ Founding::Verdict Founding::end_round(std::span<const Answer> answers) {
         member->address, first, answer.address, in->cluster)};
   }
   if (member != nullptr) return std::get<InCluster>(member->says);
+  std::vector<std::string_view> reasons;
   for (const Answer& answer : answers) {
-    if (const auto* silent = std::get_if<Silent>(&answer.says)) return Wait{silent->why};
+    if (const auto* silent = std::get_if<Silent>(&answer.says)) reasons.push_back(silent->why);
   }
+  if (!reasons.empty()) return Wait{fmt::format("{}", fmt::join(reasons, "; "))};
   return among_empty_nodes(answers);
 }
 

@@ -92,13 +92,18 @@ std::vector<std::string> machines_behind(const std::string& listed) {
   return {listed};
 }
 
-Founding::Answer ask_whether_empty(const Asker& asker, const std::string& address) {
+// A node with a list stays empty until the cluster has a leader: the operator may yet give that
+// cluster up, and continue with a survivor.
+Founding::Answer ask_whether_empty(const Asker& asker, const std::string& address, bool has_list) {
   Result<std::string> text = asker.ask(address, {"empty"});
   if (text) {
     if (auto empty = replica::decode_empty(*text)) return {address, std::move(*empty)};
     return {address, Founding::Silent{fmt::format("{} gave a malformed answer", address)}};
   }
-  if (text.error().message.starts_with(kUnknownQuestion)) text = asker.ask(address, {"cluster"});
+  const std::string why = text.error().message;
+  if (why.starts_with(kUnknownQuestion) || (why.starts_with("CLUSTERDOWN") && !has_list)) {
+    text = asker.ask(address, {"cluster"});
+  }
   if (text) return {address, Founding::InCluster{*text}};
   return {address, Founding::Silent{text.error().message}};
 }
@@ -149,7 +154,7 @@ std::vector<Founding::Answer> FirstStart::ask_all() const {
   std::vector<Founding::Answer> answers;
   for (const std::string& listed : listed_) {
     for (const std::string& address : machines_behind(listed)) {
-      Founding::Answer answer = ask_whether_empty(asker_, address);
+      Founding::Answer answer = ask_whether_empty(asker_, address, listed_.size() > 1);
       // A node may be unable to reach itself at the address that the others use.
       const bool silent = std::holds_alternative<Founding::Silent>(answer.says);
       if (silent && address == own_address_ && listed_.size() > 1) answer.says = founding_.own();
@@ -176,7 +181,7 @@ void FirstStart::tell_operator(const std::string& why, bool all_answer) {
   told_at_ = now;
   if (listed_.size() == 1) return log_warning("joining at {}: {}; trying again", list_text_, why);
   log_warning(
-      "this node's data folder is empty, so it waits until one of {} is a member of a cluster, or "
+      "this node's data folder is empty, so it waits until one of {} has a leader, or "
       "all of them have confirmed that they are empty: {}",
       list_text_, why);
   // The operator may start the next machine only after this start has returned.

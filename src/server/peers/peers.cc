@@ -237,6 +237,11 @@ void Peers::outsider_request(std::vector<std::string> words,
     return answer(false, "TRYAGAIN that node has just founded its cluster");
   }
   if (is("cluster", 1)) return answer(true, folder_.cluster());
+  if (is("empty", 1) && state_.leader_id.load() == 0) {
+    return answer(false, fmt::format("CLUSTERDOWN the node at {} has data, but no leader: see RAFT "
+                                     "MEMBERS there",
+                                     self_.peer_address));
+  }
   if (is("identify", 1)) return answer(true, identification());
   if (is("members", 1)) return answer(true, links_text(addresses_->links()));
   if (is("instance", 1)) return answer(true, instance_);

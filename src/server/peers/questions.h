@@ -1,14 +1,5 @@
-// Questions that a node asks at a peer port, outside of any link, and their answers.
-//
-//   "empty"                       replica/members/founding.h; only a node without a cluster knows
-//   it "cluster"                     cluster id "level"                       the cluster's feature
-//   level, and the highest that the node supports "identify"                    cluster id, node
-//   id, client address "instance"                    node id, and a random word for this process
-//   "members"                     a line for each of the node's links: node id, peer address
-//   "meet" cluster id address     a line as for "identify", then "members"; tells who is asking
-//   "add" ...                     replica/members/admin_request.h
-//
-// Asker may be used on any thread. Its functions block.
+// Questions that a node asks at a peer port, outside of any link, and their answers. Asker may be
+// used on any thread. Its functions block.
 #pragma once
 
 #include <atomic>
@@ -26,6 +17,15 @@
 
 namespace kvorum::server {
 
+//   "empty"                    replica/members/founding.h; a node with data answers with an error
+//   "cluster"                  cluster id
+//   "level"                    the cluster's feature level, and the highest that the node supports
+//   "identify"                 cluster id, node id, client address
+//   "instance"                 node id, and a random word for this process
+//   "members"                  a line for each of the node's links: node id, peer address
+//   "meet" cluster id address  a line as for "identify", then "members"; tells who is asking
+//   "add" ...                  replica/members/admin_request.h
+//
 // Versions that do not know a question answer with an error that begins like this one.
 inline constexpr std::string_view kUnknownQuestion = "ERR unknown question";
 
