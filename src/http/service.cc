@@ -2,6 +2,8 @@
 
 #include <pthread.h>
 
+#include <chrono>
+
 #include "base/compartment.h"
 #include "http/client.h"
 
@@ -26,9 +28,17 @@ void Service::start() {
 
 void Service::stop() {
   if (!thread_.joinable()) return;
-  loop_.stop();
+  post([this] {
+    stop_by_ = loop_.now() + std::chrono::seconds(1);
+    stop_if_sent();
+  });
   thread_.join();
   server_.close();
+}
+
+void Service::stop_if_sent() {
+  if (!server_.is_sending() || loop_.now() >= stop_by_) return loop_.stop();
+  stop_timer_.once(std::chrono::milliseconds(1));
 }
 
 bool Service::drain() {

@@ -11,6 +11,7 @@
 #include "base/mailbox.h"
 #include "http/backend.h"
 #include "net/http_server.h"
+#include "net/timer.h"
 
 namespace kvorum::http {
 
@@ -25,7 +26,8 @@ class Service final : private Stage {
   // Before start().
   Status listen(const net::Address& address) { return server_.listen(address); }
   void start();
-  // Joins the thread and closes the port. Later tasks are not run.
+  // Waits up to a second for replies that are being sent, joins the thread and closes the port.
+  // Later tasks are not run.
   void stop();
 
   net::EventLoop& loop() { return loop_; }
@@ -35,11 +37,14 @@ class Service final : private Stage {
 
  private:
   bool drain() override;
+  void stop_if_sent();
 
   const std::vector<std::string> hosts_;
   net::EventLoop loop_;
   Mailbox<Task> mailbox_{kUnboundedMailbox, loop_.waker()};
   net::HttpServer server_;
+  net::Timer stop_timer_{loop_, [this] { stop_if_sent(); }};
+  Monotonic stop_by_{0};
   std::thread thread_;
 };
 

@@ -106,6 +106,12 @@ void HttpServer::close_idle(size_t open_max, Monotonic idle_min) {
   std::for_each(candidates.begin(), end, [](const Candidate& one) { one.connection->close(); });
 }
 
+bool HttpServer::is_sending() const {
+  return std::ranges::any_of(connections_, [](const auto& entry) {
+    return entry.second->phase_ == HttpConnection::Phase::kSending;
+  });
+}
+
 size_t HttpServer::held_bytes() const {
   return loop_.connections().held_bytes() + held_bytes_;
 }

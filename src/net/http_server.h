@@ -40,6 +40,8 @@ class HttpServer final : public MemoryHolders {
   Status listen(const Address& address);
   // Closes the listening sockets and all connections. Only after the loop's last run.
   void close();
+  // Whether a reply is complete, but not sent yet.
+  bool is_sending() const;
 
   size_t held_bytes() const override;
   std::vector<Holder> holders() const override;

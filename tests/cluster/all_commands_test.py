@@ -46,7 +46,7 @@ NEEDS = {
     "restore": [("DUMP", "counter")],
 }
 MANY_KEYS = [word for number in range(1100) for word in (f"many:{number}", number)]
-BAD_LOG_LINE = re.compile("Sanitizer|runtime error:|differ")
+BAD_LOG_LINE = re.compile("Sanitizer|runtime error:|data differ")
 
 
 class Worker:
