@@ -10,7 +10,8 @@ namespace {
 // Smaller shared pieces are copied, which is cheaper than a reference count, a queue node and an
 // iovec.
 constexpr size_t kCopyBelow = 256;
-// The tail is moved to the front once this much of it has been sent.
+// Sent bytes are freed once they exceed this and the rest of their piece. Otherwise a reader that
+// stops near the end of a long reply would hold much more than size() says.
 constexpr size_t kCompactAbove = size_t{64} * 1024;
 
 iovec piece_of(std::string_view bytes, size_t skip) {
@@ -55,7 +56,14 @@ void OutputBuffer::consume(size_t size) {
   sent_ += size;
   while (queue_) {
     size_t first = queue_->front().view().size();
-    if (sent_ < first) return;
+    if (sent_ < first) {
+      if (sent_ <= kCompactAbove || sent_ <= first / 2) return;
+      Piece& piece = queue_->front();
+      std::string(piece.view().substr(sent_)).swap(piece.own);
+      piece.shared.reset();
+      queued_ -= std::exchange(sent_, 0);
+      return;
+    }
     sent_ -= first;
     queued_ -= first;
     queue_->pop_front();
@@ -65,7 +73,7 @@ void OutputBuffer::consume(size_t size) {
     tail_.clear();
     sent_ = 0;
   } else if (sent_ > kCompactAbove && sent_ > tail_.size() / 2) {
-    tail_.erase(0, sent_);
+    tail_.substr(sent_).swap(tail_);
     sent_ = 0;
   }
 }

@@ -100,9 +100,9 @@ class Memory(WithPassword):
         self.wait_evicted(40)
 
     def test_unread_replies_count(self):
-        self.redis.call("SET", "escaped", bytes(MIB // 2))
+        self.redis.call("SET", "escaped", bytes(MIB))
         get = b"GET /kv?prefix=escaped HTTP/1.1\r\n" + HEADERS + b"\r\n"
-        for _ in range(4):
+        for _ in range(3):
             self.connect(self.port, get * 5)
         self.wait_evicted(1)
 
@@ -135,7 +135,7 @@ class Memory(WithPassword):
 class Crowd(WithPassword):
     @classmethod
     def setUpClass(cls):
-        cls.start("--http.max-connections", "4", "--maxclients", "12")
+        cls.start("--http.max-connections", "4", "--max-clients", "12")
 
     def test_probes_get_through(self):
         streams = [self.raw(WATCH % b"x") for _ in range(4)]

@@ -117,6 +117,19 @@ TEST(OutputBuffer, LetsGoOfSharedBytesOnceTheyAreSent) {
   EXPECT_EQ(shared.use_count(), 1);
 }
 
+TEST(OutputBuffer, FreesALongReplyOfWhichLittleIsLeft) {
+  auto shared = std::make_shared<const std::string>(pattern(1 << 20));
+  OutputBuffer buffer;
+  buffer.push(shared);
+  buffer.tail().append(*shared);
+  buffer.consume(shared->size() - 100);
+  EXPECT_EQ(shared.use_count(), 1);
+  EXPECT_TRUE(gathered(buffer, 2) == shared->substr(shared->size() - 100) + *shared);
+  buffer.consume(shared->size());
+  EXPECT_EQ(gathered(buffer, 2), shared->substr(shared->size() - 100));
+  EXPECT_LT(buffer.tail().capacity(), 1000u);
+}
+
 TEST(OutputBuffer, DoesNotKeepWhatASlowReaderHasTaken) {
   OutputBuffer buffer;
   for (int i = 0; i < 1000; ++i) {
