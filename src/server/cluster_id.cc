@@ -32,10 +32,11 @@ std::optional<UnixMillis> founded_at(std::string_view cluster) {
   return time;
 }
 
-bool is_fresh_and_younger(std::string_view cluster, std::string_view other, UnixMillis now) {
+bool is_fresh_and_younger(std::string_view cluster, std::string_view other, UnixMillis now,
+                          std::optional<uint64_t> age_ms) {
   const std::optional<UnixMillis> founded = founded_at(cluster);
   if (!founded) return false;
-  if (*founded < kClockIsSetFrom) return true;
+  if (*founded < kClockIsSetFrom) return age_ms && *age_ms < kFreshForMs;
   return now < *founded + kFreshForMs && founded_at(other).value_or(0) < *founded;
 }
 

@@ -21,7 +21,9 @@ std::string founding_id(uint64_t random, UnixMillis now);
 // Nothing if the id does not tell.
 std::optional<UnixMillis> founded_at(std::string_view cluster);
 
-// Whether `cluster` was founded without data recently, and after `other`.
-bool is_fresh_and_younger(std::string_view cluster, std::string_view other, UnixMillis now);
+// Whether `cluster` was founded without data recently, and after `other`. `age_ms` is the time
+// since the founding if this process saw it; it counts if the clock was not set then.
+bool is_fresh_and_younger(std::string_view cluster, std::string_view other, UnixMillis now,
+                          std::optional<uint64_t> age_ms = std::nullopt);
 
 }  // namespace kvorum::server

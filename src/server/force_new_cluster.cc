@@ -65,10 +65,9 @@ Status require_silence(const std::vector<raft::Member>& others) {
     if (member.peer_address.empty()) continue;
     if (!peer::is_node_at(member.peer_address, kSilenceTimeout)) continue;
     return fail(
-        "node {} at {} still runs. If a majority of the members can run, start them instead: "
-        "nothing "
-        "is lost then. Otherwise let the one with the highest last_index in RAFT STATUS go on, and "
-        "stop all others first",
+        "a node still runs at {1}, the address of member {0}. If a majority of the members can run "
+        "with their data, start them instead: nothing is lost then. Otherwise let the one with the "
+        "highest last_index in RAFT STATUS go on, and stop all others first, also empty ones",
         member.id, member.peer_address);
   }
   return ok();

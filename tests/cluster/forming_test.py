@@ -160,6 +160,22 @@ class FirstNodeWithoutAList(FormingCase):
         first.launch()
         self.assertEqual(cluster.wait_removed(first), REMOVED_STATUS)
 
+    def test_all_voters_of_a_second_cluster_stop(self):
+        cluster = self.formed()
+        founders = list(cluster.nodes)
+        unlisted = [cluster.join(), cluster.join()]
+        cluster.wait_voters(5)
+        for node in cluster.nodes:
+            node.kill()
+        for node in founders:
+            node.wipe()
+        self.start(*founders)
+        cluster.wait_voters(3)
+        self.start(*unlisted)
+        for node in founders:
+            self.assertEqual(cluster.wait_removed(node), REMOVED_STATUS)
+        self.assertTrue(all(node.running() for node in unlisted))
+
     def test_strangers_and_younger_clusters_stop_nobody(self):
         node = self.cluster(1, "--raft.secret", SECRET).nodes[0]
         younger = self.cluster(1).nodes[0].status()["cluster"]

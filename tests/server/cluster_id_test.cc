@@ -25,8 +25,11 @@ TEST(ClusterId, OnlyAFreshClusterGivesWayAndOnlyToAnOlderOne) {
   EXPECT_FALSE(is_fresh_and_younger(kRandomId, founding_id(2, 5), kFounded));
 }
 
-TEST(ClusterId, AClusterThatWasFoundedBeforeTheClockWasSetIsNotOld) {
-  EXPECT_TRUE(is_fresh_and_younger(founding_id(1, 5000), founding_id(2, kFounded), kFounded));
+TEST(ClusterId, AClusterThatWasFoundedBeforeTheClockWasSetIsFreshForOneRun) {
+  const std::string id = founding_id(1, 5000);
+  EXPECT_TRUE(is_fresh_and_younger(id, founding_id(2, kFounded), kFounded, 1000));
+  EXPECT_FALSE(is_fresh_and_younger(id, kRandomId, kFounded, 90'000'000));
+  EXPECT_FALSE(is_fresh_and_younger(id, kRandomId, kFounded));
 }
 
 }  // namespace

@@ -28,6 +28,12 @@ const raft::PeerStatus* find_progress(const raft::CoreStatus& leader, raft::Node
   return progress == leader.progress.end() ? nullptr : &*progress;
 }
 
+bool is_gone(const raft::CoreStatus& leader, raft::NodeId id) {
+  const raft::PeerStatus* progress = find_progress(leader, id);
+  return progress != nullptr && !progress->recently_active &&
+         progress->ticks_since_contact >= kSilentTicksUntilReplaced;
+}
+
 // The other members with the peer address of `member`.
 std::vector<raft::NodeId> at_address_of(const raft::Configuration& configuration,
                                         raft::NodeId member) {
@@ -54,6 +60,13 @@ std::string why_learner(const raft::CoreStatus& leader, raft::NodeId id, bool pr
                        predecessors.front());
   }
   if (raft::contains(due_for_promotion(leader), id)) return "it is about to become a voter";
+  for (const raft::NodeId voter : configuration.voters) {
+    if (!is_gone(leader, voter)) continue;
+    return fmt::format(
+        "voter {0} does not answer: if it is gone for good, RAFT REMOVE {0} gives its vote to a "
+        "learner",
+        voter);
+  }
   const size_t voters = configuration.voters.size();
   return fmt::format(
       "{} voters are no more available than {}: it becomes one together with the next learner that "
@@ -118,15 +131,11 @@ raft::Configuration without(raft::Configuration configuration, raft::NodeId memb
 
 std::optional<raft::Configuration> after_succession(const raft::CoreStatus& leader) {
   const raft::Configuration& current = leader.configuration;
-  const auto is_gone = [&](raft::NodeId id) {
-    const raft::PeerStatus* progress = find_progress(leader, id);
-    return progress != nullptr && !progress->recently_active &&
-           progress->ticks_since_contact >= kSilentTicksUntilReplaced;
-  };
+  const auto gone = [&](raft::NodeId id) { return is_gone(leader, id); };
   for (const raft::NodeId learner : current.learners) {
     const std::vector<raft::NodeId> predecessors = at_address_of(current, learner);
     if (predecessors.empty() || !not_ready(leader, learner).empty() ||
-        !std::ranges::all_of(predecessors, is_gone)) {
+        !std::ranges::all_of(predecessors, gone)) {
       continue;
     }
     raft::Configuration target = current;

@@ -19,6 +19,14 @@ namespace {
 // Less time than it takes to elect another leader.
 constexpr std::chrono::milliseconds kConfirmedFor{100};
 
+// A learner starts no election, so it may remember a leader that is long gone.
+bool hears_from_leader(const replica::NodeState& state) {
+  constexpr std::chrono::seconds kRecently{2};
+  const Monotonic confirmed(state.up_to_date_ns.load());
+  return state.leader.load() ||
+         (state.leader_id.load() != 0 && SystemClock().monotonic() - confirmed < kRecently);
+}
+
 }  // namespace
 
 Peers::Peers(const Config& config, const DataFolder& folder, const replica::NodeState& state,
@@ -30,7 +38,7 @@ Peers::Peers(const Config& config, const DataFolder& folder, const replica::Node
       certificates_(certificates),
       on_end_(std::move(end)),
       asker_(access_of(config), certificates),
-      guard_(config, folder, state),
+      guard_(config, folder),
       members_(std::make_shared<const Members>()) {}
 
 Peers::~Peers() {
@@ -237,7 +245,7 @@ void Peers::outsider_request(std::vector<std::string> words,
     return answer(false, "TRYAGAIN that node has just founded its cluster");
   }
   if (is("cluster", 1)) return answer(true, folder_.cluster());
-  if (is("empty", 1) && state_.leader_id.load() == 0) {
+  if (is("empty", 1) && !hears_from_leader(state_)) {
     return answer(false, fmt::format("CLUSTERDOWN the node at {} has data, but no leader: see RAFT "
                                      "MEMBERS there",
                                      self_.peer_address));

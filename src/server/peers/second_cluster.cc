@@ -2,7 +2,6 @@
 
 #include "replica/logger.h"
 #include "server/cluster_id.h"
-#include "server/peers/own_address.h"
 
 namespace kvorum::server {
 
@@ -13,15 +12,13 @@ constexpr std::chrono::seconds kListensFor{2};
 
 // A single node starts without delay. Only members need a secret or certificates.
 bool may_be_a_member(const Config& config) {
-  return (!config.raft.secret.empty() || config.tls.peers) && listed_addresses(config).size() <= 1;
+  return !config.raft.secret.empty() || config.tls.peers;
 }
 
 }  // namespace
 
-SecondClusterGuard::SecondClusterGuard(const Config& config, const DataFolder& folder,
-                                       const replica::NodeState& state)
+SecondClusterGuard::SecondClusterGuard(const Config& config, const DataFolder& folder)
     : folder_(folder),
-      state_(state),
       listens_first_(folder.is_new() && !folder.joined() && may_be_a_member(config)) {}
 
 void SecondClusterGuard::port_opened() {
@@ -34,13 +31,14 @@ bool SecondClusterGuard::listens_for_members() const {
 }
 
 std::optional<std::string> SecondClusterGuard::dialled_by(const peer::Greeting& greeting) {
-  const bool only_voter = !folder_.joined() && state_.replicas_of_acknowledged.load() == 0;
-  if (!only_voter || !is_fresh_and_younger(folder_.cluster(), greeting.cluster, clock_.wall_ms()) ||
+  std::optional<uint64_t> age_ms;
+  if (folder_.is_new()) age_ms = (clock_.monotonic() - started_) / std::chrono::milliseconds(1);
+  if (!is_fresh_and_younger(folder_.cluster(), greeting.cluster, clock_.wall_ms(), age_ms) ||
       noticed_.exchange(true)) {
     return std::nullopt;
   }
   const std::string why = fmt::format(
-      "this node founded cluster {0} on an empty data folder, but the older cluster {1} has its "
+      "this node is in cluster {0}, which has just been founded, but the older cluster {1} has its "
       "member {2} at this address. This node stops, so that clients do not meet two clusters. To "
       "make it that member again, move {3} aside and start it with --join <peer addresses of all "
       "members>; leave the data folders of the other members as they are. {3} keeps what was "

@@ -1,6 +1,6 @@
-// SecondClusterGuard: protects clusters whose first node has no raft.join. If that node loses its
-// disk, it founds a second, empty cluster at a member's address. It notices when the older cluster
-// dials it there, and must then stop. Any thread.
+// SecondClusterGuard: protects clusters whose lists lack members, such as that of a first node
+// without raft.join. If such nodes lose their disks, they found a second, empty cluster at members'
+// addresses. Each notices when the older cluster dials it there, and must then stop. Any thread.
 #pragma once
 
 #include <atomic>
@@ -10,15 +10,13 @@
 #include "base/clock.h"
 #include "config/config.h"
 #include "peer/handshake.h"
-#include "replica/node_state.h"
 #include "server/data_folder.h"
 
 namespace kvorum::server {
 
 class SecondClusterGuard {
  public:
-  SecondClusterGuard(const Config& config, const DataFolder& folder,
-                     const replica::NodeState& state);
+  SecondClusterGuard(const Config& config, const DataFolder& folder);
 
   // Call this when the peer port begins to accept connections.
   void port_opened();
@@ -31,8 +29,8 @@ class SecondClusterGuard {
 
  private:
   const DataFolder& folder_;
-  const replica::NodeState& state_;
   const SystemClock clock_{};
+  const Monotonic started_ = clock_.monotonic();
   const bool listens_first_;
   std::atomic<int64_t> listens_until_ns_{0};
   std::atomic<bool> noticed_{false};
