@@ -82,9 +82,11 @@ class Flags {
       const CLI::results_t& given = flag->results();
       const std::string text =
           option->value.is_list ? fmt::format("{}", fmt::join(given, " ")) : given.back();
-      if (option->value.is_secret && text.empty() && !option->value.config_text(config).empty()) {
-        warnings.push_back(fmt::format("--{} is empty, and removes the secret that was configured",
-                                       option->long_flag()));
+      if (option->value.is_secret && text.empty()) {
+        const bool removes = !option->value.config_text(config).empty();
+        warnings.push_back(
+            fmt::format("--{} is empty, and {}", option->long_flag(),
+                        removes ? "removes the secret that was configured" : "sets no secret"));
       }
       if (MaybeError wrong = option->value.parse(config, text)) {
         errors.push_back(fmt::format("--{} must be {}, but is '{}'", option->long_flag(),
@@ -199,7 +201,7 @@ Startup start_up(int argc, const char* const* argv, std::string_view version,
       append(errors, loaded.error());
     }
   }
-  read_secrets(startup.config, errors);
+  read_secrets(startup.config, errors, warnings);
   flags.apply(startup.config, errors, warnings);
   if (errors.empty()) append(errors, validate(startup.config));
   if (!errors.empty()) return stop(kConfigError, "", errors);

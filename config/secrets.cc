@@ -24,7 +24,8 @@ std::string variable_of(const Option& option) {
   return name;
 }
 
-void read_secret(const Option& option, Config& config, std::vector<std::string>& errors) {
+void read_secret(const Option& option, Config& config, std::vector<std::string>& errors,
+                 std::vector<std::string>& warnings) {
   const std::string variable = variable_of(option);
   const std::string file_variable = variable + "_FILE";
   const char* text = std::getenv(variable.c_str());
@@ -44,6 +45,15 @@ void read_secret(const Option& option, Config& config, std::vector<std::string>&
   if (file == nullptr && secret.empty() && !option.value.config_text(config).empty()) {
     errors.push_back(fmt::format("{} is empty, but the file sets {}: remove one of them", variable,
                                  option.path));
+  } else if (file == nullptr && secret.empty()) {
+    warnings.push_back(fmt::format("{} is empty, so it sets no {}", variable, option.path));
+  }
+  // Running clusters may rely on these bytes, so they stay.
+  if (secret.ends_with('\r') || secret.starts_with("\xef\xbb\xbf")) {
+    warnings.push_back(fmt::format(
+        "{} has a carriage return or a byte order mark, which becomes part of {}: remove it unless "
+        "that is intended",
+        file != nullptr ? file : variable, option.path));
   }
   if (MaybeError wrong = option.value.parse(config, secret)) {
     errors.push_back(fmt::format("{} must be {}", variable, wrong->expected));
@@ -62,9 +72,10 @@ bool is_secret(std::string_view flag) {
 
 }  // namespace
 
-void read_secrets(Config& config, std::vector<std::string>& errors) {
+void read_secrets(Config& config, std::vector<std::string>& errors,
+                  std::vector<std::string>& warnings) {
   for (const Option& option : options()) {
-    if (option.value.is_secret) read_secret(option, config, errors);
+    if (option.value.is_secret) read_secret(option, config, errors, warnings);
   }
 }
 

@@ -9,8 +9,9 @@
 namespace kvorum::config {
 
 // Reads secrets from the environment: server.requirepass from KVORUM_SERVER_REQUIREPASS, or from
-// the first line of the file named by KVORUM_SERVER_REQUIREPASS_FILE. Appends errors to `errors`.
-void read_secrets(Config& config, std::vector<std::string>& errors);
+// the first line of the file named by KVORUM_SERVER_REQUIREPASS_FILE. Appends errors and warnings.
+void read_secrets(Config& config, std::vector<std::string>& errors,
+                  std::vector<std::string>& warnings);
 
 // Overwrites the secrets on the command line, which ps shows to every user.
 void hide_secrets(int argc, char** argv);

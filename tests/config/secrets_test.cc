@@ -216,6 +216,10 @@ TEST(Secrets, InTheFileAreNotRemovedSilently) {
   setenv("KVORUM_SERVER_REQUIREPASS", "", 1);
   const Startup emptied = start_with({"--config", file.c_str()});
   EXPECT_TRUE(start_with({}).run);
+  EXPECT_THAT(start_with({}).errors, HasSubstr("is empty, so it sets no server.requirepass"));
+  EXPECT_THAT(start_with({"--raft.secret", ""}).errors, HasSubstr("sets no secret"));
+  setenv("KVORUM_SERVER_REQUIREPASS", "winter\r", 1);
+  EXPECT_THAT(start_with({}).errors, HasSubstr("has a carriage return"));
   unsetenv("KVORUM_SERVER_REQUIREPASS");
   EXPECT_FALSE(emptied.run);
   EXPECT_THAT(emptied.errors, HasSubstr("KVORUM_SERVER_REQUIREPASS is empty"));
