@@ -55,16 +55,22 @@ std::optional<BatchIdentity> identity_of(std::string_view data) {
 }
 
 // Every version executes an expire-due item that may remove no keys.
-void withdraw_item(std::string& data, size_t item) {
+void withdraw_items(std::string& data, const std::set<size_t>& items) {
   BatchReader reader(data);
   BatchItem passed;
-  size_t begin = 0;
-  for (size_t i = 0; i <= item; ++i) {
-    begin = data.size() - reader.bytes_left();
-    CHECK(reader.next(passed), "the batch has no item {}", item);
+  std::string result;
+  size_t copied = 0;
+  size_t next = 0;
+  for (const size_t item : items) {
+    size_t begin = 0;
+    for (; next <= item; ++next) {
+      begin = data.size() - reader.bytes_left();
+      CHECK(reader.next(passed), "the batch has no item {}", item);
+    }
+    result.append(data, copied, begin - copied).append({static_cast<char>(kKindExpireDue), '\0'});
+    copied = data.size() - reader.bytes_left();
   }
-  const size_t end = data.size() - reader.bytes_left();
-  data.replace(begin, end - begin, {static_cast<char>(kKindExpireDue), '\0'});
+  data = std::move(result.append(data, copied));
 }
 
 void BatchBuilder::restrict_scripts(std::string_view permissions) {

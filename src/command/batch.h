@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -73,8 +74,8 @@ void take_identity(std::string& data);
 // nullopt if the batch has none, or is malformed.
 std::optional<BatchIdentity> identity_of(std::string_view data);
 
-// Replaces an item by one that does nothing and has an empty reply. The others keep their numbers.
-void withdraw_item(std::string& data, size_t item);
+// Replaces items by ones that do nothing and have an empty reply. The others keep their numbers.
+void withdraw_items(std::string& data, const std::set<size_t>& items);
 
 class BatchBuilder {
  public:

@@ -66,10 +66,10 @@ void PendingBatches::lost_from(uint64_t incarnation, uint64_t sequence) {
   }
 }
 
-bool PendingBatches::withdraw(uint32_t loop, uint64_t number, size_t item) {
+bool PendingBatches::withdraw(uint32_t loop, uint64_t number, const std::set<size_t>& items) {
   for (Batch& batch : batches_) {
     if (batch.given_up || batch.origin.loop != loop || batch.origin.batch != number) continue;
-    command::withdraw_item(batch.data, item);
+    command::withdraw_items(batch.data, items);
     return batch.sequence == 0;
   }
   return false;

@@ -56,10 +56,10 @@ class PendingBatches {
   void lost();
   void lost_from(uint64_t incarnation, uint64_t sequence);
 
-  // Takes an item out of a batch (command::withdraw_item). True: the batch never left this node, so
-  // the item has no effect. Otherwise it is only missing if the batch is sent again, and the reply
+  // Takes items out of a batch (command::withdraw_items). True: the batch never left this node, so
+  // they have no effect. Otherwise they are only missing if the batch is sent again, and the reply
   // shows which version was executed.
-  bool withdraw(uint32_t loop, uint64_t number, size_t item);
+  bool withdraw(uint32_t loop, uint64_t number, const std::set<size_t>& items);
 
   // Called when a committed entry is about to be executed. Returns who gets its replies; nothing if
   // no client of this node waits for it.

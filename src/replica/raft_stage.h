@@ -68,12 +68,12 @@ class RaftStage final : public Stage {
     BatchOrigin origin;
     std::string data;
   };
-  // Nobody waits for an item of a proposed batch any more (PendingBatches::withdraw). `unsent`,
-  // which may be empty, is called if the item certainly has no effect.
+  // Nobody waits for these items of a proposed batch any more (PendingBatches::withdraw). `unsent`,
+  // which may be empty, is called if they certainly have no effect.
   struct Withdraw {
     uint32_t loop = 0;
     uint64_t batch = 0;
-    size_t item = 0;
+    std::set<size_t> items;
     std::function<void()> unsent;
   };
   // A client loop asks for a read point. With `lease`, the leader lease is sufficient for it.

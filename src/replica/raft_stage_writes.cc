@@ -1,5 +1,6 @@
 // The part of the raft stage that handles batches: from this node's clients to the leader, into the
 // log, and back to the clients once they are executed.
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -53,9 +54,18 @@ void RaftStage::send_pending_batches() {
   if (pending_batches_.empty()) return withdrawals_.clear();
   pending_batches_.send([this](const std::string& data) { return send_batch(data); },
                         [this](const BatchOrigin& origin) { refuse(origin, kBusy); }, ticks_);
-  for (const Withdraw& write : std::exchange(withdrawals_, {})) {
-    const bool unsent = pending_batches_.withdraw(write.loop, write.batch, write.item);
-    if (unsent && write.unsent) write.unsent();
+  // A batch is rewritten once, however many of its clients have left.
+  std::map<std::pair<uint32_t, uint64_t>, std::vector<Withdraw>> by_batch;
+  for (Withdraw& each : std::exchange(withdrawals_, {})) {
+    by_batch[{each.loop, each.batch}].push_back(std::move(each));
+  }
+  for (auto& [batch, withdrawals] : by_batch) {
+    std::set<size_t> items;
+    for (Withdraw& each : withdrawals) items.merge(each.items);
+    if (!pending_batches_.withdraw(batch.first, batch.second, items)) continue;
+    for (const Withdraw& each : withdrawals) {
+      if (each.unsent) each.unsent();
+    }
   }
 }
 

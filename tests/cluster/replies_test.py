@@ -94,6 +94,10 @@ class Replies(unittest.TestCase):
             for command in [*waits(0), ("RPOP", "list"), ("SET", "sent", 1)]:
                 with self.connect() as leaving:
                     leaving.send(*command)
+            with self.connect() as leaving:
+                transaction = [("MULTI",), ("LPOP", "list"), ("EXEC",)]
+                leaving.send_raw(b"".join(harness.encode(*command) for command in transaction))
+                self.assertEqual([leaving.reply(), leaving.reply()], ["OK", "QUEUED"])
             # Their ends have arrived once a later connection has been answered in the same way.
             last = self.connect()
             last.send("BLPOP", "list", 0)

@@ -139,10 +139,9 @@ TEST_P(Execution, SkipsItemsThatWereWithdrawn) {
   BatchBuilder batch;
   for (int i = 0; i < 4; ++i) batch.add(std::vector<std::string_view>{"INCR", "n"});
   std::string data = batch.take();
-  withdraw_item(data, 0);
+  withdraw_items(data, {0});
   identify(data, {raft::NodeId(7), 1, 1});
-  withdraw_item(data, 3);
-  withdraw_item(data, 3);
+  withdraw_items(data, {0, 3});
   EXPECT_EQ(run.apply(data), std::vector<std::string>({"", ":1\r\n", ":2\r\n", ""}));
 }
 

@@ -180,9 +180,9 @@ TEST_F(PendingBatchesTest, WithdrawsForCertainOnlyWhatNeverLeft) {
   add(1);
   send();
   add(2);
-  EXPECT_FALSE(writes.withdraw(0, 1, 0));
-  EXPECT_TRUE(writes.withdraw(0, 2, 0));
-  EXPECT_FALSE(writes.withdraw(1, 2, 0));
+  EXPECT_FALSE(writes.withdraw(0, 1, {0}));
+  EXPECT_TRUE(writes.withdraw(0, 2, {0}));
+  EXPECT_FALSE(writes.withdraw(1, 2, {0}));
   writes.lost();
   int sent = 0;
   writes.send(

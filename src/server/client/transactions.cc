@@ -151,8 +151,10 @@ void Dispatcher::send_transaction(Session& session, RunningTransaction running,
                           [](const auto& queued) { return runs_script(*queued.spec); })) {
     writes_.restrict_scripts(session.account->permissions);
   }
-  writes_.add_transaction({session.slot, session.id, session.silent(), true, exec_},
-                          session.protocol, session.watched.take(), commands,
+  WriteTarget target{session.slot, session.id, session.silent(), true, exec_};
+  target.pops = std::ranges::any_of(running.commands,
+                                    [](const auto& queued) { return is_pop(*queued.spec); });
+  writes_.add_transaction(target, session.protocol, session.watched.take(), commands,
                           data_protocols(session, loop_.users(), running.commands), handled_bytes);
   session.unwatch();
   bool all_on_data = commands.size() == running.commands.size();

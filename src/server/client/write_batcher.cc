@@ -13,16 +13,18 @@ namespace {
 // A batch that keeps growing is sent after this many turns.
 constexpr int kKeptTurnsMax = 8;
 
-// Whether a write removes or delivers values, and its reply is the only place where they arrive.
-bool is_pop(const WriteTarget& target) {
-  const auto* write =
-      target.spec != nullptr ? std::get_if<command::Write>(&target.spec->handler) : nullptr;
-  if (write == nullptr || target.silent || target.blocked != 0) return false;
-  if (write->handles == nullptr && write->returns == nullptr) return false;
-  return write->blocking != nullptr || target.spec->key_flags == "RW access delete";
+bool waits_for_pop(const WriteTarget& target) {
+  if (target.silent || target.blocked != 0) return false;
+  return target.pops || (target.spec != nullptr && is_pop(*target.spec));
 }
 
 }  // namespace
+
+bool is_pop(const command::CommandSpec& spec) {
+  const auto* write = std::get_if<command::Write>(&spec.handler);
+  if (write == nullptr || (write->handles == nullptr && write->returns == nullptr)) return false;
+  return write->blocking != nullptr || spec.key_flags == "RW access delete";
+}
 
 WriteBatcher::WriteBatcher(uint32_t loop, replica::RaftStage& raft, size_t entry_bytes_max,
                            size_t in_flight_bytes_max, uint64_t value_bytes_max)
@@ -86,21 +88,21 @@ void WriteBatcher::flush() {
 
 void WriteBatcher::withdraw(WriteReference write, std::function<void()> unsent) {
   if (write.batch == next().batch) flush();
-  raft_.post(replica::RaftStage::Withdraw{loop_, write.batch, write.item, std::move(unsent)});
+  raft_.post(replica::RaftStage::Withdraw{loop_, write.batch, {write.item}, std::move(unsent)});
 }
 
 void WriteBatcher::withdraw_pops(uint64_t session_id) {
-  std::vector<WriteReference> pops;
-  uint64_t batch = first_sent_;
-  const auto collect = [&](const std::vector<WriteTarget>& targets) {
-    for (size_t i = 0; i < targets.size(); ++i) {
-      if (targets[i].session_id == session_id && is_pop(targets[i])) pops.push_back({batch, i});
-    }
-    ++batch;
+  const auto is_own_pop = [session_id](const WriteTarget& target) {
+    return target.session_id == session_id && waits_for_pop(target);
   };
-  for (const SentBatch& sent : sent_) collect(sent.targets);
-  collect(targets_);
-  for (const WriteReference& pop : pops) withdraw(pop);
+  if (std::ranges::any_of(targets_, is_own_pop)) flush();
+  for (size_t i = 0; i < sent_.size(); ++i) {
+    replica::RaftStage::Withdraw pops{loop_, first_sent_ + i, {}, {}};
+    for (size_t item = 0; item < sent_[i].targets.size(); ++item) {
+      if (is_own_pop(sent_[i].targets[item])) pops.items.insert(pops.items.end(), item);
+    }
+    if (!pops.items.empty()) raft_.post(std::move(pops));
+  }
 }
 
 const WriteTarget& WriteBatcher::target(uint64_t batch, size_t item) const {

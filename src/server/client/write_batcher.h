@@ -42,7 +42,11 @@ struct WriteTarget {
   uint64_t migration = 0;  // not 0: the removal of a key by MIGRATE (Migrations)
   uint64_t script = 0;     // not 0: the script that it runs (WritingScripts)
   uint64_t deferral = 0;   // not 0: it answers a deferred command (Users)
+  bool pops = false;       // a transaction that contains a pop
 };
+
+// Whether a command removes or delivers values, and its reply is the only place where they arrive.
+bool is_pop(const command::CommandSpec& spec);
 
 struct WriteReply {
   std::string_view bytes;
