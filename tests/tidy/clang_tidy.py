@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """clang-tidy over the product's sources in a build tree. The members of a unity file are judged
 together, so their common headers are read once. A unit without findings is not judged again until
-a source, a header, a flag or a check changes."""
+a source, a header, a flag, a check or clang-tidy changes, in any clone of this user."""
 
 import concurrent.futures
 import hashlib
@@ -17,6 +17,7 @@ from tidy import ROOT, require
 
 # Tests are held to the compilers' warnings and to tidy.rules.
 PRODUCT = ("src/", "raft/", "resp/", "storage/", "config/")
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
 MEMBER = re.compile(r'^#include "(.+\.cc)"$', re.MULTILINE)
 
 
@@ -47,11 +48,13 @@ class Unit:
             ["clang++", "-E", "-C", *self.flags, self.file], cwd=self.folder, capture_output=True
         ).stdout
         checks = (ROOT / ".clang-tidy").read_bytes()
-        return hashlib.sha256(b"\0".join([repr(self.flags).encode(), checks, text])).hexdigest()
+        version = subprocess.run(["clang-tidy", "--version"], capture_output=True).stdout
+        everything = b"\0".join([repr(self.flags).encode(), checks, version, text])
+        return hashlib.sha256(everything.replace(bytes(ROOT), b"")).hexdigest()
 
     def findings(self, build):
         """None if there are none."""
-        clean = build / "clang-tidy" / self.digest()
+        clean = CACHE / "kvorum-clang-tidy" / self.digest()
         if clean.exists():
             return None
         done = subprocess.run(
@@ -62,7 +65,7 @@ class Unit:
         )
         if done.returncode != 0:
             return done.stdout or done.stderr
-        clean.parent.mkdir(exist_ok=True)
+        clean.parent.mkdir(parents=True, exist_ok=True)
         clean.touch()
         return None
 
