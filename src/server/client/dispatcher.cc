@@ -382,12 +382,23 @@ Verdict Dispatcher::wait_for_room(Session& session, const Row& row) {
 }
 
 // For a command that cannot even begin. Without a leader that may last longer than a blocking
-// command wants to wait. True: its time is over, and it was answered.
+// command wants to wait, or than the client of a pop stays. True: the command was answered.
 bool Dispatcher::times_out(Session& session, const Row& row) {
   const auto timeout = timeout_of(*row.spec, row.args);
-  if (!timeout || session.transaction.open) return false;
+  const bool leaderless = node_.state.leader_id.load() == 0;
+  if (!timeout || session.transaction.open) {
+    if (!leaderless || !session.input_ended || session.writes_in_flight > 0) return false;
+    const auto pops = [](const QueuedCommand& queued) { return is_pop(*queued.spec); };
+    const bool is_exec = row.spec == exec_;
+    const bool withdrawn =
+        is_exec ? std::ranges::any_of(session.transaction.commands, pops) : is_pop(*row.spec);
+    if (!withdrawn || session.silent()) return false;
+    if (is_exec) session.end_transaction();
+    output(session).append(kWithdrawnReply);
+    return true;
+  }
   const bool over = timeout->count() > 0 && loop_.waits().has_waited(session, *timeout);
-  if (node_.state.leader_id.load() != 0 || !(over || session.input_ended)) return false;
+  if (!leaderless || !(over || session.input_ended)) return false;
   resp::ReplyWriter(output(session), session.protocol).null_array();
   session.end_skipping();
   return true;
