@@ -110,7 +110,7 @@ Founding::Answer ask_whether_empty(const Asker& asker, const std::string& addres
 
 class FirstStart {
  public:
-  FirstStart(const Config& config, const Certificates& certificates)
+  FirstStart(const Config& config, Certificates& certificates)
       : config_(config), certificates_(certificates), asker_(access_of(config), certificates) {}
 
   Status listen();
@@ -122,7 +122,7 @@ class FirstStart {
   void tell_operator(const std::string& why, bool all_answer);
 
   const Config& config_;
-  const Certificates& certificates_;
+  Certificates& certificates_;
   const std::vector<std::string> listed_ = listed_addresses(config_);
   const std::string list_text_ = fmt::format("{}", fmt::join(listed_, ", "));
   const Asker asker_;
@@ -190,6 +190,8 @@ void FirstStart::tell_operator(const std::string& why, bool all_answer) {
 
 Result<std::optional<std::string>> FirstStart::run(const GoOnWaiting& go_on) {
   for (Monotonic last_answer = clock_.monotonic();; std::this_thread::sleep_for(kAskAgain)) {
+    certificates_.reload_if_requested();
+    certificates_.look(static_cast<int64_t>(clock_.wall_ms() / 1000));
     const std::vector<Founding::Answer> answers = ask_all();
     const Founding::Verdict verdict = founding_.end_round(answers);
     port_.publish(founding_.own());
