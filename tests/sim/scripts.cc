@@ -11,7 +11,8 @@ namespace {
 constexpr uint64_t kLoopsMax = 100'000;
 constexpr uint64_t kHeldBytesMax = 80'000;
 
-// RANDOMKEY avoids database 0, where it could draw the key that makes a member's state wrong.
+// RANDOMKEY avoids database 0, where it could draw the key that makes a member's state wrong. It
+// costs any number of steps while keys are due, so light calls leave it out.
 constexpr std::string_view kLuaWork = R"(
 local used = false
 local function work(keys, args)
@@ -28,7 +29,7 @@ local function work(keys, args)
   for i = 1, 6 do tables[{}] = i end
   for _, i in pairs(tables) do table.insert(seen, i) end
   call('SELECT', 1)
-  table.insert(seen, call('RANDOMKEY') or '')
+  if args[2] + args[3] > 0 then table.insert(seen, call('RANDOMKEY') or '') end
   call('SELECT', 0)
   call('SET', 'scripts:seen', redis.sha1hex(table.concat(seen, ' ')))
   pcall(function()
