@@ -46,7 +46,8 @@ bool names_metadata(const fs::path& turtle) {
   std::ifstream file(turtle);
   std::string line;
   while (std::getline(file, line)) {
-    if (line == "file:WiredTiger.wt") return true;
+    // The next line has the value, and ends with a line feed.
+    if (line == "file:WiredTiger.wt") return std::getline(file, line) && !file.eof();
   }
   return false;
 }

@@ -188,7 +188,8 @@ bool kill_first_open_after(const std::string& folder, int events) {
 
 // The engine writes this file first, and can't open one that is incomplete.
 TEST(StoreCrash, OpensAFolderWhoseFirstFileIsIncomplete) {
-  for (std::string_view written : {"", "WiredTiger version string\nWiredTiger 3.2.1\n"}) {
+  for (std::string_view written : {"", "WiredTiger version string\nWiredTiger 3.2.1\n",
+                                   "file:WiredTiger.wt\n", "file:WiredTiger.wt\nallocation_size"}) {
     StoreFolder folder;
     std::filesystem::create_directories(folder.path());
     std::ofstream(folder.path() + "/WiredTiger.turtle") << written;
