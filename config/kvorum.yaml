@@ -286,7 +286,7 @@ raft:
 
   # host:port at which other members reach this node. Empty means the peer port at the first address
   # of server.bind. If that means every address, it is the entry of raft.join that is on this
-  # machine, or else this machine's name.
+  # machine, or else the address from which it reaches that list, or its name.
   #advertise: ""
 
   # host:port at which clients reach this node, as announced to Sentinel and Cluster clients and

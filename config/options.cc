@@ -152,7 +152,7 @@ void add_consensus(Rows& rows) {
       {"raft.advertise", "raft.advertise", "", kAtStart, text(FIELD(raft.advertise)),
        "host:port at which other members reach this node. Empty means the peer port at the first "
        "address of server.bind. If that means every address, it is the entry of raft.join that is "
-       "on this machine, or else this machine's name."});
+       "on this machine, or else the address from which it reaches that list, or its name."});
   rows.push_back({"raft.advertise_client", "raft.advertise_client", "", kAtStart,
                   text(FIELD(raft.advertise_client)),
                   "host:port at which clients reach this node, as announced to Sentinel and "

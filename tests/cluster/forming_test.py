@@ -117,15 +117,40 @@ class OneList(FormingCase):
         self.wait_whole(cluster)
 
     def test_a_node_on_all_addresses_advertises_its_entry_of_the_list(self):
+        self.advertises_loopback("127.0.0.1")
+
+    def test_an_unlisted_node_advertises_the_address_from_which_it_reaches_the_list(self):
+        member = self.cluster(1).nodes[0]
+        self.advertises_loopback(f"{member.address},127.0.0.1:{harness.free_port()}")
+
+    def advertises_loopback(self, listed):
         port = harness.free_port()
-        arguments = ["--bind", "0.0.0.0", "--peer-port", str(port), "--join", "127.0.0.1"]
+        arguments = ["--bind", "0.0.0.0", "--peer-port", str(port), "--join", listed]
         server = harness.Server("kvorum", arguments)
         self.addCleanup(server.close)
         command = server.command()
         del command[command.index("--bind"):command.index("--bind") + 2]
         server.command = lambda: command
         with server.start().client() as client:
-            self.assertIn(f"127.0.0.1:{port}".encode(), client.call("RAFT", "MEMBERS")[0])
+            address = f"127.0.0.1:{port}".encode()
+            harness.wait_until(
+                lambda: any(address in member for member in client.call("RAFT", "MEMBERS")),
+                "it is a member at that address",
+            )
+
+    def test_a_node_that_was_never_admitted_looks_for_its_cluster_again(self):
+        lost, cluster = self.cluster(3), self.cluster(1)
+        survivor, *others = lost.nodes
+        for node in others:
+            node.kill()
+        node = cluster.add_node()
+        node.join = survivor
+        harness.wait_until(lambda: not survivor.status()["leader"], "there is no leader")
+        node.start().kill()
+        node.join = None
+        node.extra += ["--join", f"{cluster.nodes[0].address},{node.address}"]
+        self.start(node)
+        cluster.wait_members(2, learners=1)
 
 
 class FirstNodeWithoutAList(FormingCase):

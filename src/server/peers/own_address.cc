@@ -70,9 +70,31 @@ std::string listed_host(const Config& config, uint16_t peer_port) {
   return hosts.size() == 1 ? hosts.front() : std::string();
 }
 
+// The address from which this machine reaches the listed ones; empty if there is no route.
+std::string routed_host(const std::vector<std::string>& listed) {
+  for (const std::string& each : listed) {
+    const Result<net::Address> address = net::parse_address(each);
+    if (!address || address->is_unix()) continue;
+    const auto resolved = net::resolve(*address, /*numeric=*/false);
+    if (!resolved) continue;
+    for (const net::SocketAddress& target : *resolved) {
+      // Connecting a datagram socket sends nothing.
+      const net::Fd probe(socket(target.family(), SOCK_DGRAM | SOCK_CLOEXEC, 0));
+      if (!probe.valid() || connect(probe.get(), target.get(), target.size) != 0) continue;
+      if (const auto own = net::parse_address(net::local_text(probe.get()))) return own->host;
+    }
+  }
+  return {};
+}
+
 std::string own_host(const Config& config, uint16_t peer_port) {
   std::string host = bound_host(config);
-  if (host.empty() && config.raft.advertise.empty()) host = listed_host(config, peer_port);
+  if (host.empty() && config.raft.advertise.empty()) {
+    host = listed_host(config, peer_port);
+    // With a single entry, clusters rely on the machine's name.
+    const std::vector<std::string> listed = listed_addresses(config);
+    if (host.empty() && listed.size() > 1) host = routed_host(listed);
+  }
   return host.empty() ? machine_name() : host;
 }
 
