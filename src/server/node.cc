@@ -16,6 +16,7 @@
 #include "server/commands/command_rows.h"
 #include "server/monitoring/dns_port.h"
 #include "server/monitoring/http_port.h"
+#include "server/peers/own_address.h"
 #include "server/process.h"
 #include "server/raft_settings.h"
 #include "server/rdb/rdb_exporter.h"
@@ -92,9 +93,10 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (!config.raft.join.empty()) join = [&] { return find_cluster(config, go_on); };
   Result<DataFolder> folder = DataFolder::open(config.node.data_dir, join);
   if (!folder) return tl::unexpected(folder.error());
-  std::unique_ptr<Node> node(
-      new Node(std::move(config), std::move(config_file), std::move(*folder)));
-  const BeforeHalt stop_listening([&node] { node->listeners_.clear(); });
+  std::unique_ptr<Node> node(new Node(config, config_file, std::move(*folder)));
+  const BeforeHalt stop_listening([&node] {
+    if (node) node->listeners_.clear();
+  });
   if (Status s = node->certificates_.configure(node->config_); !s) return tl::unexpected(s.error());
   Result<command::acl::StoredUsers> users = read_users_file(node->config_.acl.file, node->table_);
   if (!users) return tl::unexpected(users.error());
@@ -103,6 +105,14 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (Status s = node->open_peers(); !s) return tl::unexpected(s.error());
   warm_up.join();
   if (Status s = node->open_storage(); !s) return tl::unexpected(s.error());
+  // The cluster that it was about to join may have been given up since, so it asks its list again.
+  if (node->folder_.joined() && !node->folder_.is_new() && node->replayed_to_ == raft::Index() &&
+      !node->state_.has_peers.load() && listed_addresses(node->config_).size() > 1) {
+    DataFolder locked = std::move(node->folder_);
+    node.reset();
+    if (Status s = forget_join(std::move(locked)); !s) return tl::unexpected(s.error());
+    return open(std::move(config), std::move(config_file), go_on);
+  }
   node->make_loops();
   if (Status s = node->open_http(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_dns(); !s) return tl::unexpected(s.error());

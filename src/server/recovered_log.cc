@@ -1,6 +1,7 @@
 #include "server/recovered_log.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <iterator>
 #include <memory>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "base/feature_level.h"
 #include "raft/configuration.h"
 #include "replica/members/feature_levels.h"
+#include "storage/store_folder.h"
 
 namespace kvorum::server {
 
@@ -22,6 +24,21 @@ Status form_cluster(storage::Store& store, const raft::Member& self, bool hold_l
   if (!transaction.commit()) return fail("the first write to the store failed");
   Result<storage::AppliedState> saved = store.checkpoint();
   if (!saved) return tl::unexpected(saved.error());
+  return ok();
+}
+
+Status forget_join(DataFolder folder) {
+  for (const std::string& path :
+       {folder.wal_path(), folder.store_path(), folder.path() + "/identity"}) {
+    // A folder that is only half removed would look damaged.
+    const std::string aside = folder.path() + "/forgotten";
+    std::error_code error;
+    std::filesystem::remove_all(aside, error);
+    if (!error) std::filesystem::rename(path, aside, error);
+    if (error) return fail("can't remove {}: {}; empty the data folder", path, error.message());
+    if (Status synced = storage::sync_path(folder.path()); !synced) return synced;
+    std::filesystem::remove_all(aside, error);
+  }
   return ok();
 }
 

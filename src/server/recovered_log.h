@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "raft/core.h"
+#include "server/data_folder.h"
 #include "storage/store.h"
 #include "storage/wal.h"
 
@@ -13,6 +14,10 @@ namespace kvorum::server {
 
 // Gives a new store its first configuration: a cluster of one.
 Status form_cluster(storage::Store& store, const raft::Member& self, bool hold_level);
+
+// Empties the data folder of a node that was about to join a cluster, and has received nothing. Its
+// store and log must be closed. If this is interrupted, it is repeated at the next start.
+Status forget_join(DataFolder folder);
 
 // Fails if the log has a configuration that this version can't read. It must not reach the core.
 Status check_log_level(const storage::WalRecovery& recovery, const std::string& folder);

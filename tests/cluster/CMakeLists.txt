@@ -38,8 +38,10 @@ if(NOT KVORUM_SANITIZE)
   kvorum_process_test(cluster.replies SCRIPT replies_test.py TIMEOUT 300 LABELS cluster)
 endif()
 kvorum_process_test(cluster.copies SCRIPT copies_test.py TIMEOUT 300 LABELS cluster)
-if(NOT KVORUM_SANITIZE MATCHES address)
+if(NOT KVORUM_SANITIZE)
   kvorum_process_test(cluster.forming SCRIPT forming_test.py TIMEOUT 600 LABELS cluster)
+elseif(KVORUM_SANITIZE MATCHES thread)  # these use all threads that share the address book
+  kvorum_process_test(cluster.forming SCRIPT forming_test.py ARGUMENTS Moving TIMEOUT 300 LABELS cluster)
 endif()
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py TIMEOUT 300 LABELS cluster)
 if(NOT KVORUM_SANITIZE MATCHES thread)  # the tools have one thread

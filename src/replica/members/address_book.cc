@@ -123,6 +123,8 @@ std::vector<raft::Member> AddressBook::links() const {
   std::vector<raft::Member> links = members_;
   for (raft::Member& link : links) {
     link.peer_address = link.id == self_.id ? self_.peer_address : address_of(link.id);
+    // This node's predecessor, or a member that it has swapped addresses with.
+    if (link.id != self_.id && link.peer_address == self_.peer_address) link.peer_address.clear();
   }
   for (const raft::NodeId stranger : strangers_) {
     if (found_.contains(stranger)) links.push_back({stranger, address_of(stranger), ""});

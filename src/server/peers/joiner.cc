@@ -119,7 +119,13 @@ bool Joiner::ask_to_be_added(const std::string& address) {
   replica::AddMember request{context_.self, std::nullopt};
   // Members that do not know levels would mistake a request with a level for another one.
   if (context_.asker.ask_levels(address).cluster > 0) request.supported_level = kFeatureLevelMax;
-  const Result<std::string> added = context_.asker.ask(address, encode(request));
+  Result<std::string> added = context_.asker.ask(address, encode(request));
+  // The node that was asked is joining too, and does not know the cluster's level yet.
+  if (!added && !request.supported_level &&
+      added.error().message.starts_with("ERR the cluster is at feature level")) {
+    request.supported_level = kFeatureLevelMax;
+    added = context_.asker.ask(address, encode(request));
+  }
   told_to_be_member_ = added.has_value();
   if (added) return true;
   const std::string& why = added.error().message;
