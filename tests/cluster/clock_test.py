@@ -121,8 +121,9 @@ class LateLinks(unittest.TestCase):
         third can only answer it later."""
         with Cluster(3, faulty_clocks=True) as cluster:
             first, second, third = cluster.nodes
-            for node in (second, third):
-                node.extra += ["--raft.election-timeout-ms", "1500"]
+            # The third must not win, even if the second starts late.
+            for node, timeout_ms in ((second, "1500"), (third, "6000")):
+                node.extra += ["--raft.election-timeout-ms", timeout_ms]
             first.clock.wrong_by(HOUR_SECONDS)
             cluster.write("lasts", "x")
             cluster.wait_leader().call("EXPIRE", "lasts", HOUR_SECONDS // 2)
