@@ -98,7 +98,10 @@ class Sessions(unittest.TestCase):
                 self.drive(server, commands, random.Random(seed))
             server.restart()
             with server.client() as client:
-                self.assertEqual(client.call("GET", "kept"), str(seed).encode())
+                # Now and then a session sends SWAPDB 0 1.
+                read = ("GET", "kept")
+                first, _, second = client.pipeline([read, ("SELECT", 1), read])
+                self.assertCountEqual([first, second], [str(seed).encode(), None])
 
     def drive(self, server, commands, chance):
         sessions = []
