@@ -18,6 +18,10 @@ Record record_of(WT_CURSOR* cursor) {
 
 }  // namespace
 
+// Every AppliedState begins with one shared configuration, a static that is created on first use.
+// This creates it at load time, so it outlives the exit handlers of an embedding program.
+[[maybe_unused]] static const AppliedState kStateAtLoad;
+
 StoreReads::StoreReads(WtSession& session, ViewOwner& owner)
     : session_(session),
       owner_(owner),
