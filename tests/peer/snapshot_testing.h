@@ -243,7 +243,8 @@ class Ending {
     return [this](Status status) { promise_.set_value(std::move(status)); };
   }
   Status wait() {
-    if (future_.wait_for(kPatience) != std::future_status::ready) return fail("still running");
+    // With ThreadSanitizer, the largest transfers take most of kPatience.
+    if (future_.wait_for(5 * kPatience) != std::future_status::ready) return fail("still running");
     return future_.get();
   }
   std::string error() {

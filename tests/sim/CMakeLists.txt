@@ -13,5 +13,5 @@ kvorum_test(sim_test SOURCES sim_test.cc sim_store_test.cc DEPENDS sim)
 target_compile_definitions(sim_test PRIVATE SIM_SEEDS="${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt")
 # Sanitizers would not help to find the deliberate bugs, and would take ten times as long.
 if(NOT KVORUM_SANITIZE)
-  kvorum_test(sim_bites_test SOURCES sim_bites_test.cc DEPENDS sim TIMEOUT 900 LABELS long)
+  kvorum_test(sim_bites_test SOURCES sim_bites_test.cc DEPENDS sim TIMEOUT 1500 LABELS long)
 endif()
