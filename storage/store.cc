@@ -90,6 +90,7 @@ class WtStore final : public Store {
   StoreEngine engine_;
   std::atomic<bool> held_{false};  // a BackupSource exists
   std::atomic<uint64_t> reusable_bytes_{0};
+  std::atomic<uint64_t> removed_at_checkpoint_{0};
   std::atomic<uint64_t> checkpoints_{0};
   std::atomic<uint64_t> checkpoint_last_ms_{0};
 };
@@ -122,7 +123,7 @@ Result<AppliedState> WtStore::checkpoint_now() {
     return fail("no checkpoint in {}: the engine is too busy for it; try again", folder_);
   }
   wt_check(code, "take a checkpoint");
-  engine_.removed_bytes().fetch_sub(removed);
+  removed_at_checkpoint_.store(removed);
   measure_reusable(session);
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
   checkpoint_last_ms_.store(static_cast<uint64_t>(took.count()));
@@ -232,7 +233,9 @@ StoreStats WtStore::stats() {
   stats.file_bytes = folder_bytes(folder_);
   stats.disk_bytes_free = free_store_bytes(folder_);
   stats.disk_bytes_needed = room_to_write(stats.cache_bytes_dirty);
-  const uint64_t removed = std::min(engine_.removed_bytes().load(), stats.cache_bytes_dirty);
+  const uint64_t checkpointed = removed_at_checkpoint_.load();  // first, so that it is not ahead
+  stats.removed_bytes = engine_.removed_bytes().load();
+  const uint64_t removed = std::min(stats.removed_bytes - checkpointed, stats.cache_bytes_dirty);
   stats.disk_bytes_needed_min = room_to_write(stats.cache_bytes_dirty - removed);
   stats.file_bytes_reusable = reusable_bytes_.load();
   stats.checkpoints = checkpoints_.load();

@@ -274,6 +274,7 @@ struct StoreStats {
   uint64_t cache_bytes_dirty = 0;
   uint64_t file_bytes = 0;
   uint64_t file_bytes_reusable = 0;  // free space within the files, as of the last checkpoint
+  uint64_t removed_bytes = 0;        // about what was removed since the store was opened; may wrap
   uint64_t disk_bytes_free = 0;
   // What the next checkpoint may have to write. The engine may also write between checkpoints, and
   // all threads that need such a write then wait for free space. So clients' writes must stop well

@@ -32,7 +32,7 @@ class StoreEngine {
   uint64_t generation() const { return generation_; }
 
   ChangeMarks& changes() { return changes_; }
-  // About how much of the engine's changed pages are rows removed since the last checkpoint.
+  // About how much the rows that were removed so far took in the engine's pages. May wrap.
   std::atomic<uint64_t>& removed_bytes() { return removed_bytes_; }
 
   // Waits while the engine is being replaced. Another thread may call leave().

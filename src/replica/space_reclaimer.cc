@@ -60,14 +60,6 @@ bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats) {
   return changed && now - changed_at_ >= kQuiet && paused >= kQuiet;
 }
 
-uint64_t SpaceReclaimer::bytes_to_keep_free(const storage::StoreStats& stats,
-                                            uint64_t min_free_bytes) {
-  const uint64_t reusable = stats.file_bytes_reusable;
-  const bool has_room = !state_.disk_low.load() && stats.disk_bytes_free >= min_free_bytes;
-  reusable_before_ = has_room ? reusable : std::min(reusable_before_, reusable);
-  return min_free_bytes - std::min(reusable - reusable_before_, min_free_bytes / 2);
-}
-
 // The history keeps the values of removed keys, and no command removes it. Only the leader's limit
 // counts, and a leader whose disk stays low has found no member with room.
 void SpaceReclaimer::limit_history(const storage::StoreStats& stats) {

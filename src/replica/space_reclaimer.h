@@ -22,10 +22,6 @@ class SpaceReclaimer {
 
   // Called regularly.
   void look(const storage::StoreStats& stats, Snapshotter& snapshotter);
-  // How much of `min_free_bytes` must be free outside the store's files. The engine does not
-  // shorten a file by less than a tenth, but later writes reuse that space. So what was removed
-  // since the disk became low counts for up to half. Called regularly.
-  uint64_t bytes_to_keep_free(const storage::StoreStats& stats, uint64_t min_free_bytes);
 
  private:
   bool compaction_due(const storage::StoreStats& stats);
@@ -40,7 +36,6 @@ class SpaceReclaimer {
   uint64_t asked_index_ = 0;  // the applied index at that time
   std::atomic<bool> running_{false};
   std::atomic<bool> unfinished_{false};  // the last compaction may have left something
-  uint64_t reusable_before_ = 0;         // in the files, before the disk became low
   Monotonic history_judged_at_{0};       // or when the disk last had room
 };
 

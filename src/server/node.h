@@ -20,6 +20,7 @@
 #include "net/signals.h"
 #include "net/timer.h"
 #include "replica/applier.h"
+#include "replica/disk_margin.h"
 #include "replica/disk_watch.h"
 #include "replica/log_writer.h"
 #include "replica/node_state.h"
@@ -110,6 +111,7 @@ class Node {
   SystemClock clock_;
   replica::NodeState state_;
   replica::DiskWatch disk_{folder_.path(), state_};
+  replica::DiskMargin margin_{state_};
   replica::PeriodicCheckpoints checkpoints_{clock_, state_, disk_};
   replica::SpaceReclaimer reclaimer_{clock_, state_};
   NodeIdentity identity_;

@@ -78,8 +78,9 @@ def store_bytes(node):
     return sum(path.stat().st_size for path in (node.folder / "data/store").glob("*.wt"))
 
 
-def wait_writable(node):
-    harness.wait_until(lambda: accepted(node, ("SET", "again", 1)), "a write", SECONDS, 0.05)
+def wait_writable(node, *command):
+    command = command or ("SET", "again", 1)
+    harness.wait_until(lambda: accepted(node, command), "a write", SECONDS, 0.05)
 
 
 class Deleting(unittest.TestCase):
@@ -111,8 +112,11 @@ class Deleting(unittest.TestCase):
             count = fill(node, add)
             keys = [f"{number}:{i}" for i in range(0, 20, 4) for number in range(count)]
             self.assertTrue(accepted(node, *(("DEL", key) for key in keys)))
-            wait_writable(node)
-            self.assertEqual(node.call("MGET", "0:0", "0:1"), [None, VALUE[:999]])
+            # Hardly any block has become free, but there is room for a part of the keys.
+            again = [word for key in keys[:2000] for word in (key, VALUE[:999])]
+            for first in range(0, len(again), 1000):
+                wait_writable(node, "MSET", *again[first:first + 1000])
+            self.assertEqual(node.call("MGET", "0:16", "0:1"), [None, VALUE[:999]])
 
     def test_the_history_gives_way_if_it_is_what_fills_the_disk(self):
         with small_cluster(1, "--watch.history.max-bytes", "1GiB") as cluster:
