@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <csignal>
 #include <filesystem>
 #include <thread>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "base/check.h"
 #include "base/compartment.h"
 #include "base/damage.h"
+#include "net/signals.h"
 #include "raft/configuration.h"
 #include "replica/logger.h"
 #include "server/admission.h"
@@ -18,6 +18,7 @@
 #include "server/monitoring/http_port.h"
 #include "server/peers/own_address.h"
 #include "server/process.h"
+#include "server/process_signals.h"
 #include "server/raft_settings.h"
 #include "server/rdb/rdb_exporter.h"
 #include "server/recovered_log.h"
@@ -374,14 +375,7 @@ void Node::settings_changed(const Config& config) {
 }
 
 Status Node::run(bool handle_signals) {
-  std::unique_ptr<net::Signals> signals;
-  if (handle_signals) {
-    signals = std::make_unique<net::Signals>(
-        control_, std::vector<int>{SIGTERM, SIGINT}, [this](int number) {
-          log_info("received {}, shutting down", number == SIGINT ? "SIGINT" : "SIGTERM");
-          stop();
-        });
-  }
+  if (handle_signals) catch_stop_signals(true);
   Result<PidFile> pid_file = PidFile::write(config_.server.pid_file);
   if (!pid_file) return tl::unexpected(pid_file.error());
   running_since_ = clock_.monotonic();
@@ -408,6 +402,9 @@ Status Node::run(bool handle_signals) {
   if (dns_) dns_->start();
   control_.run();
   shut_down();
+  if (handle_signals && begins_again()) catch_stop_signals(false);
+  // A node that was told to stop does not begin again, however late it was told.
+  if (take_stop_signal() || handing_over_until_ns_.load() != 0) again_.store(Again::kNo);
   return ok();
 }
 
@@ -463,6 +460,7 @@ void Node::tick() {
   raft_->post(replica::RaftStage::Tick{});
   topology_->look();
   certificates_.reload_if_requested();
+  if (take_stop_signal()) stop();
   hand_over();
   if (on_tick_) on_tick_();
 }

@@ -17,7 +17,6 @@
 #include "config/runtime_settings.h"
 #include "net/event_loop.h"
 #include "net/listener.h"
-#include "net/signals.h"
 #include "net/timer.h"
 #include "replica/applier.h"
 #include "replica/disk_margin.h"

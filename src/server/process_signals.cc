@@ -14,6 +14,11 @@ namespace kvorum::server {
 namespace {
 
 std::atomic<uint64_t> reload_request_count{0};
+std::atomic<int> stop_signal{0};
+
+void note_stop_signal(int number) {
+  stop_signal.store(number);
+}
 
 sigset_t held_signals() {
   sigset_t signals;
@@ -67,6 +72,20 @@ void SignalThread::reload() const {
 
 uint64_t reload_requests() {
   return reload_request_count.load();
+}
+
+void catch_stop_signals(bool caught) {
+  struct sigaction action {};
+  action.sa_handler = caught ? note_stop_signal : SIG_DFL;
+  action.sa_flags = SA_RESTART;
+  for (const int number : {SIGTERM, SIGINT}) sigaction(number, &action, nullptr);
+}
+
+bool take_stop_signal() {
+  const int number = stop_signal.exchange(0);
+  if (number == 0) return false;
+  log_info("received {}, shutting down", number == SIGINT ? "SIGINT" : "SIGTERM");
+  return true;
 }
 
 }  // namespace kvorum::server

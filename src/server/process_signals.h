@@ -1,6 +1,6 @@
-// The signals that do not stop a server: SIGHUP reopens the log file and has the certificates
-// reloaded, and the others are ignored. They belong to the process, not to a Node, so they also
-// work before a node runs and between two nodes. Only main() sets them up; a library never does.
+// A server's signals: SIGTERM and SIGINT stop it, SIGHUP reopens the log file and has the
+// certificates reloaded, and the others are ignored. They belong to the process, not to a Node, so
+// they also work before a node runs and between two nodes. A library never sets them up.
 #pragma once
 
 #include <atomic>
@@ -33,5 +33,10 @@ class SignalThread {
 
 // How many SIGHUPs a SignalThread has taken. Any thread.
 uint64_t reload_requests();
+
+// While they are caught, SIGTERM and SIGINT are only noted. Otherwise they end the process at once.
+void catch_stop_signals(bool caught);
+// Whether one was noted since the last call. Logs it.
+bool take_stop_signal();
 
 }  // namespace kvorum::server

@@ -82,6 +82,6 @@ if(NOT KVORUM_SANITIZE)
   add_executable(damage_store damage_store.cc)
   target_link_libraries(damage_store PRIVATE kvorum_options kvorum_storage)
   kvorum_process_test(cluster.divergence SCRIPT divergence_test.py TIMEOUT 300 LABELS cluster long
-    ENVIRONMENT KVORUM_DAMAGE_STORE=$<TARGET_FILE:damage_store>)
+    ENVIRONMENT ${fault_libraries} KVORUM_DAMAGE_STORE=$<TARGET_FILE:damage_store>)
   set_tests_properties(${KVORUM_TEST_PREFIX}cluster.divergence PROPERTIES RUN_SERIAL TRUE)
 endif()

@@ -2,8 +2,10 @@
 """A member whose data differ from the others' must be detected and rebuilt. Without a majority,
 nothing may be changed."""
 
+import contextlib
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import unittest
@@ -16,10 +18,10 @@ KEYS = 200
 
 
 class Divergence(unittest.TestCase):
-    def cluster(self, size):
+    def cluster(self, size, **options):
         """Members compare their data only on request."""
         arguments = [*SMALL, "--raft.check-interval-s", "0"]
-        cluster = Cluster(size, arguments=arguments, proxied=False)
+        cluster = Cluster(size, arguments=arguments, proxied=False, **options)
         self.addCleanup(cluster.close)
         with harness.Client(cluster.wait_leader().port) as client:
             client.pipeline([("SET", f"key:{i}", f"value {i}") for i in range(KEYS)])
@@ -77,6 +79,26 @@ class Divergence(unittest.TestCase):
         self.assertIsNot(cluster.wait_leader(), node)
         with self.assertRaises(ConnectionError):  # so the client continues on another node
             waiting.reply()
+
+    def test_a_member_that_is_told_to_stop_does_not_begin_again(self):
+        cluster = self.cluster(3, faulty_disks=True)
+        node = cluster.follower()
+        self.damage(node)
+        node.disk.slow(0.3)  # so the signal arrives while it stores that it must be rebuilt
+
+        def found():
+            with contextlib.suppress(harness.ReplyError):
+                cluster.wait_leader().call("RAFT", "CHECK", timeout=30)
+                return False
+            return True
+
+        harness.wait_until(found, "the difference is found", 30)
+        self.wait_logged(node, "data differ from the majority's: ")
+        node.process.terminate()
+        self.assertIn(node.process.wait(30), (0, -signal.SIGTERM))
+        node.disk.well()
+        node.start()
+        self.wait_rebuilt(cluster, node)
 
     def test_of_two_nobody_is_rebuilt(self):
         cluster = self.cluster(2)
