@@ -46,6 +46,7 @@ int run(Call call) {
     return 1;
   }
   const kvorum::server::SignalThread signals(call.startup.config.log);
+  kvorum::server::exit_on_stop_signals();
   // A node whose data are to be replaced by the other members' begins anew without them.
   for (bool again = true; again;) {
     auto node = kvorum::server::Node::open(call.startup.config, call.startup.file);

@@ -375,7 +375,7 @@ void Node::settings_changed(const Config& config) {
 }
 
 Status Node::run(bool handle_signals) {
-  if (handle_signals) catch_stop_signals(true);
+  if (handle_signals) note_stop_signals();
   Result<PidFile> pid_file = PidFile::write(config_.server.pid_file);
   if (!pid_file) return tl::unexpected(pid_file.error());
   running_since_ = clock_.monotonic();
@@ -402,7 +402,7 @@ Status Node::run(bool handle_signals) {
   if (dns_) dns_->start();
   control_.run();
   shut_down();
-  if (handle_signals && begins_again()) catch_stop_signals(false);
+  if (handle_signals && begins_again()) exit_on_stop_signals();
   // A node that was told to stop does not begin again, however late it was told.
   if (take_stop_signal() || handing_over_until_ns_.load() != 0) again_.store(Again::kNo);
   return ok();

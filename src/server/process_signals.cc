@@ -1,6 +1,7 @@
 #include "server/process_signals.h"
 
 #include <pthread.h>
+#include <unistd.h>
 
 #include <csignal>
 #include <utility>
@@ -16,8 +17,11 @@ namespace {
 std::atomic<uint64_t> reload_request_count{0};
 std::atomic<int> stop_signal{0};
 
-void note_stop_signal(int number) {
-  stop_signal.store(number);
+void handle_stop_signals(void (*handler)(int)) {
+  struct sigaction action {};
+  action.sa_handler = handler;
+  action.sa_flags = SA_RESTART;
+  for (const int number : {SIGTERM, SIGINT}) sigaction(number, &action, nullptr);
 }
 
 sigset_t held_signals() {
@@ -74,11 +78,13 @@ uint64_t reload_requests() {
   return reload_request_count.load();
 }
 
-void catch_stop_signals(bool caught) {
-  struct sigaction action {};
-  action.sa_handler = caught ? note_stop_signal : SIG_DFL;
-  action.sa_flags = SA_RESTART;
-  for (const int number : {SIGTERM, SIGINT}) sigaction(number, &action, nullptr);
+// Without a handler, a container's first process would ignore them.
+void exit_on_stop_signals() {
+  handle_stop_signals([](int) { _exit(0); });
+}
+
+void note_stop_signals() {
+  handle_stop_signals([](int number) { stop_signal.store(number); });
 }
 
 bool take_stop_signal() {

@@ -34,8 +34,10 @@ class SignalThread {
 // How many SIGHUPs a SignalThread has taken. Any thread.
 uint64_t reload_requests();
 
-// While they are caught, SIGTERM and SIGINT are only noted. Otherwise they end the process at once.
-void catch_stop_signals(bool caught);
+// From now on SIGTERM and SIGINT end the process at once, which is right while no node runs.
+void exit_on_stop_signals();
+// From now on they are only noted.
+void note_stop_signals();
 // Whether one was noted since the last call. Logs it.
 bool take_stop_signal();
 

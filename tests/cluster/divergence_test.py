@@ -2,10 +2,8 @@
 """A member whose data differ from the others' must be detected and rebuilt. Without a majority,
 nothing may be changed."""
 
-import contextlib
 import os
 import pathlib
-import signal
 import subprocess
 import sys
 import unittest
@@ -87,15 +85,16 @@ class Divergence(unittest.TestCase):
         node.disk.slow(0.3)  # so the signal arrives while it stores that it must be rebuilt
 
         def found():
-            with contextlib.suppress(harness.ReplyError):
+            try:
                 cluster.wait_leader().call("RAFT", "CHECK", timeout=30)
-                return False
-            return True
+            except harness.ReplyError as error:
+                return "in the minority are rebuilt" in str(error)
+            return False
 
-        harness.wait_until(found, "the difference is found", 30)
+        harness.wait_until(found, "the difference is found", 60)
         self.wait_logged(node, "data differ from the majority's: ")
         node.process.terminate()
-        self.assertIn(node.process.wait(30), (0, -signal.SIGTERM))
+        self.assertEqual(node.process.wait(30), 0)
         node.disk.well()
         node.start()
         self.wait_rebuilt(cluster, node)

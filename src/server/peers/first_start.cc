@@ -1,9 +1,6 @@
 #include "server/peers/first_start.h"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <csignal>
 #include <map>
 #include <thread>
 #include <utility>
@@ -55,25 +52,6 @@ class EmptyPort final : public peer::Handler {
 
  private:
   std::shared_ptr<const std::string> own_;
-};
-
-// A server that waits has nothing to save. Without a handler, a container's first process would
-// ignore these signals.
-class ExitOnSignal {
- public:
-  ExitOnSignal() {
-    struct sigaction action {};
-    action.sa_handler = [](int) { _exit(0); };
-    for (auto& [number, before] : before_) sigaction(number, &action, &before);
-  }
-  ~ExitOnSignal() {
-    for (const auto& [number, before] : before_) sigaction(number, &before, nullptr);
-  }
-  ExitOnSignal(const ExitOnSignal&) = delete;
-  ExitOnSignal& operator=(const ExitOnSignal&) = delete;
-
- private:
-  std::map<int, struct sigaction> before_{{SIGTERM, {}}, {SIGINT, {}}};
 };
 
 // A name that stands for several machines is asked at each of them: otherwise every one of them
@@ -227,8 +205,6 @@ Result<std::optional<std::string>> find_cluster(const Config& config, const GoOn
   }
   Certificates certificates;
   if (Status s = certificates.configure(config); !s) return tl::unexpected(s.error());
-  std::optional<ExitOnSignal> exit_on_signal;
-  if (!config.embedded) exit_on_signal.emplace();
   FirstStart start(config, certificates);
   if (Status s = start.listen(); !s) return tl::unexpected(s.error());
   return start.run(go_on);
