@@ -23,12 +23,18 @@ namespace {
 
 // Space that a checkpoint needs besides the dirty pages: for internal pages, block lists, metadata.
 constexpr uint64_t kDiskSlack = uint64_t{8} << 20;
+// The part of it that can't go into the free blocks of a table.
+constexpr uint64_t kMetadataBytes = uint64_t{1} << 20;
 
 // Reading only the state of a store needs hardly any cache.
 constexpr uint64_t kLookCacheBytes = uint64_t{1} << 20;
 
+uint64_t bytes_on_disk(uint64_t dirty_bytes) {
+  return dirty_bytes + dirty_bytes / 8;
+}
+
 uint64_t room_to_write(uint64_t dirty_bytes) {
-  return dirty_bytes + dirty_bytes / 8 + kDiskSlack;
+  return bytes_on_disk(dirty_bytes) + kDiskSlack;
 }
 
 uint64_t statistic_of(WT_CURSOR* cursor, int which) {
@@ -79,6 +85,7 @@ class WtStore final : public Store {
  private:
   // The caller must hold `disk_`.
   Result<AppliedState> checkpoint_now();
+  bool checkpoint_fits(const StoreStats& stats);
   void measure_reusable(WtSession& session);
   void read_cache_statistics(StoreStats& stats);
   Status may_replace(const std::string& folder);
@@ -105,12 +112,14 @@ Result<AppliedState> WtStore::checkpoint_now() {
   const Clock::time_point begin = Clock::now();
   // If the disk filled up during a checkpoint, all threads would have to wait.
   StoreStats now = stats();
+  bool fits = checkpoint_fits(now);
   // The owner may have a reserve for this.
-  if (now.disk_bytes_free < now.disk_bytes_needed_min && options_.disk_full) {
+  if (!fits && options_.disk_full) {
     options_.disk_full();
     now = stats();
+    fits = checkpoint_fits(now);
   }
-  if (now.disk_bytes_free < now.disk_bytes_needed_min) {
+  if (!fits) {
     return fail("no checkpoint in {}: it may need {} MiB and the disk has {} MiB left", folder_,
                 now.disk_bytes_needed_min >> 20, now.disk_bytes_free >> 20);
   }
@@ -129,6 +138,26 @@ Result<AppliedState> WtStore::checkpoint_now() {
   checkpoint_last_ms_.store(static_cast<uint64_t>(took.count()));
   checkpoints_.fetch_add(1);
   return contained;
+}
+
+// Pages go into the free blocks of their file first. If that did not count, files that have grown
+// to fill the disk would never get the checkpoint with which a compaction begins.
+bool WtStore::checkpoint_fits(const StoreStats& stats) {
+  if (stats.disk_bytes_free >= stats.disk_bytes_needed_min) return true;
+  WtSession session(engine_.connection());
+  uint64_t growth = 0;
+  uint64_t unused = 0;
+  for (const char* table : tables_of(engine_.connection())) {
+    const std::string uri = fmt::format("statistics:{}", table);
+    WtWalk walk(session, uri.c_str());
+    const uint64_t pages = bytes_on_disk(statistic_of(walk.get(), WT_STAT_DSRC_CACHE_BYTES_DIRTY));
+    // Half, because a gap may be too short for a page.
+    const uint64_t gaps = statistic_of(walk.get(), WT_STAT_DSRC_BLOCK_REUSE_BYTES) / 2;
+    growth += pages - std::min(pages, gaps);
+    unused += gaps - std::min(pages, gaps);
+  }
+  return stats.disk_bytes_free >=
+         growth + kDiskSlack - std::min(unused, kDiskSlack - kMetadataBytes);
 }
 
 bool WtStore::compact(std::chrono::seconds time_max) {

@@ -280,7 +280,8 @@ struct StoreStats {
   // all threads that need such a write then wait for free space. So clients' writes must stop well
   // before less than this is free.
   uint64_t disk_bytes_needed = 0;
-  // The same without the rows that were removed. A checkpoint is refused if less is free.
+  // The same without the rows that were removed. A checkpoint is refused if less is free, unless
+  // the rest fits into the files.
   uint64_t disk_bytes_needed_min = 0;
   uint64_t checkpoints = 0;
   uint64_t checkpoint_last_ms = 0;

@@ -39,6 +39,27 @@ TEST(StoreDisk, HasNoCheckpointWithoutRoomForIt) {
   });
 }
 
+TEST(StoreDisk, TakesACheckpointThatFitsIntoTheFiles) {
+  StoreFolder folder;
+  on_small_disk(folder.path(), 128, [&] {
+    auto store = open_store(folder.path() + "/store");
+    auto writer = store->new_writer();
+    uint64_t index = 0;
+    const auto overwrite = [&](uint64_t keys) {
+      for (uint64_t key = 1; key <= keys; ++key) {
+        Transaction& transaction = writer->begin();
+        transaction.put(std::to_string(key), made_at(++index), std::string(1 << 20, 'v'));
+        CHECK(transaction.commit());
+      }
+      return store->checkpoint();
+    };
+    CHECK(overwrite(32) && overwrite(32));
+    fill_disk(folder.path() + "/ballast", uint64_t{2} << 20);
+    const auto taken = overwrite(2);
+    CHECK(taken, "{}", taken.error().message);
+  });
+}
+
 // Writes more than fits into the cache, so the engine must write to a full disk.
 TEST(StoreDisk, WaitsForRoomAndContinues) {
   StoreFolder folder;

@@ -527,7 +527,8 @@ TEST_F(StoreTest, GivesBackTheSpaceOfRemovedElements) {
   }
   EXPECT_NEAR(static_cast<double>(store_->stats().removed_bytes), 9e6, 1e5);
   put("k", value);
-  EXPECT_EQ(store_->stats().disk_bytes_needed_min, store_->stats().disk_bytes_needed);
+  const StoreStats after = store_->stats();
+  EXPECT_EQ(after.disk_bytes_needed_min, after.disk_bytes_needed);
   EXPECT_LT(store_->stats().file_bytes, before / 3);
   read([&](View& view) { EXPECT_TRUE(view.element("e0950") && view.element("e0951")); });
 }
