@@ -178,7 +178,7 @@ size_t Applier::apply_some(Chunk entries) {
   began_ = clock_.monotonic();
   size_t done = 0;
   for (bool part = true; part;) {
-    if (state_.disk_low.load(std::memory_order_relaxed)) checkpoint_while_it_fits(store_);
+    if (state_.short_of_disk()) checkpoint_while_it_fits(store_);
     const Mark before = mark(live.events);
     const auto attempted = attempt(entries.subspan(done), wanted ? &live.events : nullptr);
     if (!attempted) {
@@ -305,9 +305,8 @@ void Applier::note_pace(Monotonic elapsed) {
 }
 
 bool Applier::quick() const {
-  // While the disk is low, an entry may have to wait for a checkpoint.
-  return slowest_ns_.load(std::memory_order_relaxed) <= kQuickEntryNs &&
-         !state_.disk_low.load(std::memory_order_relaxed);
+  // If the disk is nearly full, an entry may have to wait for a checkpoint.
+  return slowest_ns_.load(std::memory_order_relaxed) <= kQuickEntryNs && !state_.short_of_disk();
 }
 
 void Applier::note_slow(const CommittedEntry& committed, Monotonic elapsed) {

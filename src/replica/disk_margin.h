@@ -1,11 +1,13 @@
 // DiskMargin: how much of the disk must be free for clients to add data. That is
-// storage.min_free_bytes, less the room that removals have made within the store's files since the
-// disk became low. The disk may never get that room back: the engine does not shorten a file by
-// less than a tenth, and does not join pages that are partly empty. But later writes use it.
+// storage.min_free_bytes and the changes that are not in the store's files yet, less the room that
+// removals have made within these files since the disk became low. The disk may never get that room
+// back: the engine does not shorten a file by less than a tenth, and does not join pages that are
+// partly empty. But later writes use it.
 // Owned by the control loop.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "replica/node_state.h"
 #include "storage/store.h"
@@ -14,19 +16,30 @@ namespace kvorum::replica {
 
 class DiskMargin {
  public:
-  explicit DiskMargin(const NodeState& state) : state_(state) {}
+  explicit DiskMargin(NodeState& state) : state_(state) {}
 
-  // Called regularly. At least a quarter of `min_free_bytes`, and what the engine needs.
-  uint64_t bytes_to_keep_free(const storage::StoreStats& stats, uint64_t min_free_bytes);
+  // Called regularly. Sets NodeState::disk_tight, and returns the margin: at least half of
+  // `min_free_bytes`, and what the engine needs.
+  uint64_t look(const storage::StoreStats& stats, uint64_t min_free_bytes);
 
  private:
-  void follow_removals(const storage::StoreStats& stats, bool has_room);
+  // What has happened since the disk became low. It ends when there is ample room again.
+  struct Shortage {
+    uint64_t reusable_least = 0;
+    uint64_t removed = 0;  // less what was written after it
+    uint64_t removed_most = 0;
+  };
 
-  const NodeState& state_;
-  uint64_t reusable_before_ = 0;  // the least in the files since the disk last had room
-  uint64_t removed_net_ = 0;      // removed since then, less what was written after it
-  uint64_t removed_seen_ = 0;
-  uint64_t logged_seen_ = 0;
+  void follow_shortage(const storage::StoreStats& stats, uint64_t min_free_bytes);
+  uint64_t room_made(const storage::StoreStats& stats, uint64_t min_free_bytes) const;
+
+  NodeState& state_;
+  std::optional<Shortage> shortage_;
+  // At the last look.
+  bool low_ = false;
+  uint64_t removed_ = 0;
+  uint64_t logged_ = 0;
+  uint64_t reusable_ = 0;
 };
 
 }  // namespace kvorum::replica

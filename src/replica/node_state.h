@@ -65,10 +65,12 @@ struct NodeState {
   std::atomic<uint64_t> wal_appended_bytes{0};  // since the start
   std::atomic<bool> log_blocked{false};         // the disk was full at the last write
 
-  // Written by DiskWatch: the disk has less room than storage.min_free_bytes, or than the engine
-  // may need.
+  // Written by DiskWatch: the disk has less room than DiskMargin asks for.
   std::atomic<bool> disk_low{false};
   bool refuses_writes() const { return disk_low.load() || log_blocked.load(); }
+  // Written by DiskMargin: the pages that a burst of small commands changes could fill the disk.
+  std::atomic<bool> disk_tight{false};
+  bool short_of_disk() const { return disk_tight.load() || disk_low.load(); }
 
   // Written by the control loop: the size of the store and the log (0: not measured), and the room.
   std::atomic<uint64_t> disk_used_bytes{0};

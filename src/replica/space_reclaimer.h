@@ -39,7 +39,7 @@ class SpaceReclaimer {
   Monotonic history_judged_at_{0};       // or when the disk last had room
 };
 
-// Called by the applier between transactions while the disk is low. Even a removal needs room, for
+// Called by the applier between transactions on a nearly full disk. Even a removal needs room, for
 // the rest of each page that it changes. So this takes a checkpoint before the changed pages
 // outgrow the disk. Later ones reuse the space that it frees.
 void checkpoint_while_it_fits(storage::Store& store);

@@ -543,7 +543,7 @@ void Node::look_after_disk() {
   state_.disk_free_bytes.store(stats.disk_bytes_free);
   state_.disk_used_bytes.store(stats.file_bytes + state_.wal_bytes.load());
   if (http_) http_->look(stats);
-  disk_.look(margin_.bytes_to_keep_free(stats, options.min_free_bytes),
+  disk_.look(margin_.look(stats, options.min_free_bytes),
              std::min(options.min_free_bytes, kReserveBytesMax));
   // No checkpoint while the data must be replaced, because the log has to reach back to the
   // snapshot that replaces them.

@@ -102,7 +102,7 @@ class Deleting(unittest.TestCase):
                 wait_writable(node)
                 harness.wait_until(lambda: store_bytes(node) < 16 << 20, "space", SECONDS, 0.05)
 
-    def test_removing_a_part_of_each_page_makes_room(self):
+    def remove_a_part_of_each_page(self, spare_bytes):
         with small_cluster(1, *NO_HISTORY) as cluster:
             node = cluster.nodes[0]
 
@@ -110,6 +110,9 @@ class Deleting(unittest.TestCase):
                 return "MSET", *(word for i in range(20) for word in (f"{number}:{i}", VALUE[:999]))
 
             count = fill(node, add)
+            if spare_bytes:
+                os.truncate(node.folder.parent / "ballast", BALLAST_BYTES - spare_bytes)
+                wait_writable(node)
             keys = [f"{number}:{i}" for i in range(0, 20, 4) for number in range(count)]
             self.assertTrue(accepted(node, *(("DEL", key) for key in keys)))
             # Hardly any block has become free, but there is room for a part of the keys.
@@ -117,6 +120,13 @@ class Deleting(unittest.TestCase):
             for first in range(0, len(again), 1000):
                 wait_writable(node, "MSET", *again[first:first + 1000])
             self.assertEqual(node.call("MGET", "0:16", "0:1"), [None, VALUE[:999]])
+            self.assertNotIn("no checkpoint", node.log())
+
+    def test_removing_a_part_of_each_page_makes_room(self):
+        self.remove_a_part_of_each_page(0)
+
+    def test_a_burst_of_removals_does_not_fill_a_nearly_full_disk(self):
+        self.remove_a_part_of_each_page(12 << 20)
 
     def test_the_history_gives_way_if_it_is_what_fills_the_disk(self):
         with small_cluster(1, "--watch.history.max-bytes", "1GiB") as cluster:

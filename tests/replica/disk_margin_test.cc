@@ -14,10 +14,10 @@ class DiskMarginTest : public testing::Test {
     stats_.file_bytes = 1000;
     stats_.file_bytes_reusable = 5;
     stats_.removed_bytes = 500;
-    stats_.disk_bytes_free = 100;
+    stats_.disk_bytes_free = 2 * kMinFree;
   }
 
-  uint64_t keep_free() { return margin_.bytes_to_keep_free(stats_, kMinFree); }
+  uint64_t keep_free() { return margin_.look(stats_, kMinFree); }
 
   void fill() {
     EXPECT_EQ(keep_free(), kMinFree);
@@ -31,19 +31,21 @@ class DiskMarginTest : public testing::Test {
   DiskMargin margin_{state_};
 };
 
-TEST_F(DiskMarginTest, CountsRemovalsThatFreeNoBlockUntilAsMuchIsWritten) {
+TEST_F(DiskMarginTest, CountsRemovalsThatFreeNoBlock) {
   fill();
   stats_.removed_bytes += 10;
+  state_.wal_appended_bytes += 15;
   EXPECT_EQ(keep_free(), 54u);
   state_.disk_low = false;
-  state_.wal_appended_bytes += 6;
-  EXPECT_EQ(keep_free(), 60u);
-  state_.wal_appended_bytes += 6;
-  EXPECT_EQ(keep_free(), kMinFree);
+  state_.wal_appended_bytes += 100;
+  EXPECT_EQ(keep_free(), 54u) << "these writes may have added nothing";
+  stats_.removed_bytes += 100;
+  EXPECT_EQ(keep_free(), kMinFree / 4 * 3);
 }
 
 TEST_F(DiskMarginTest, GainsNothingFromWritesThatReplaceWhatTheyRemove) {
   fill();
+  state_.disk_low = false;
   for (int round = 0; round < 10; ++round) {
     stats_.removed_bytes += 10;
     state_.wal_appended_bytes += 10;
@@ -59,28 +61,43 @@ TEST_F(DiskMarginTest, CountsFreeBlocksUntilTheyAreUsed) {
   EXPECT_EQ(keep_free(), kMinFree);
 }
 
-TEST_F(DiskMarginTest, KeepsAQuarterAndWhatTheEngineNeeds) {
+TEST_F(DiskMarginTest, KeepsHalfAndWhatTheEngineNeeds) {
   fill();
   stats_.removed_bytes += uint64_t{1} << 42;
   stats_.file_bytes_reusable = 900;
-  EXPECT_EQ(keep_free(), kMinFree / 4);
-  stats_.disk_bytes_needed = 30;
-  EXPECT_EQ(keep_free(), 30u);
+  EXPECT_EQ(keep_free(), kMinFree / 2);
+  stats_.disk_bytes_needed = 40;
+  EXPECT_EQ(keep_free(), 40u);
 }
 
-TEST_F(DiskMarginTest, BeginsAgainOnceTheDiskHasRoom) {
+TEST_F(DiskMarginTest, BeginsAgainOnceTheDiskHasAmpleRoom) {
   fill();
   stats_.removed_bytes += 100;
   stats_.file_bytes_reusable += 100;
   EXPECT_LT(keep_free(), kMinFree);
-  stats_.disk_bytes_free = 100;
+  stats_.disk_bytes_free = kMinFree + 1;
   state_.disk_low = false;
+  EXPECT_LT(keep_free(), kMinFree) << "the next log segment takes that again";
+  stats_.disk_bytes_free = 2 * kMinFree;
   fill();
 }
 
 TEST_F(DiskMarginTest, LeavesRoomForChangesThatDoNotFitIntoTheFiles) {
   stats_.cache_bytes_dirty = 25;
   EXPECT_EQ(keep_free(), kMinFree + 20);
+}
+
+TEST_F(DiskMarginTest, FindsTheDiskTightIfACopyOfTheStoreWouldNotFit) {
+  stats_.disk_bytes_free = kMinFree + stats_.file_bytes;
+  keep_free();
+  EXPECT_FALSE(state_.short_of_disk());
+  ++stats_.file_bytes;
+  keep_free();
+  EXPECT_TRUE(state_.short_of_disk());
+  stats_.file_bytes = uint64_t{1} << 40;
+  stats_.disk_bytes_free = uint64_t{2} << 30;
+  keep_free();
+  EXPECT_FALSE(state_.short_of_disk()) << "no burst is that large";
 }
 
 }  // namespace

@@ -10,9 +10,9 @@
 
 namespace kvorum::server {
 
-// How many writes of a connection may be under way while the disk is low. The applier can only take
-// a checkpoint between entries, so they must be short.
-inline constexpr uint32_t kWritesWhileLowMax = 256;
+// How many words a connection's writes under way may have while the disk is nearly full. Each may
+// change a page, and the applier can only take a checkpoint between entries, so they must be short.
+inline constexpr size_t kWordsWhileShortMax = 512;
 
 // For a command that is logged. A script needs room, because it is unknown what it will do.
 bool disk_admits(const replica::NodeState& state, const command::CommandSpec& spec);

@@ -350,7 +350,8 @@ Verdict Dispatcher::run_row(Session& session, const Row& row) {
 
 Verdict Dispatcher::run_write(Session& session, const Row& row) {
   if (writes_.congested()) return wait_for_room(session, row);
-  if (session.writes_in_flight >= kWritesWhileLowMax && node_.state.disk_low.load()) {
+  if (session.writes_in_flight * row.args.size() >= kWordsWhileShortMax &&
+      node_.state.short_of_disk()) {
     return Verdict::kWait;
   }
   if (session.input.command_end - session.input.next > kWriteBytesMax) {
