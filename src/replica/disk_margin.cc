@@ -21,7 +21,7 @@ uint64_t DiskMargin::look(const storage::StoreStats& stats, uint64_t min_free_by
   const uint64_t margin = std::max(min_free_bytes + unwritten - room_made(stats, min_free_bytes),
                                    stats.disk_bytes_needed);
   const uint64_t burst = std::min(stats.file_bytes, kBurstBytesMax);
-  state_.disk_tight.store(stats.disk_bytes_free < margin + burst);
+  state_.disk_tight.store(low_ || stats.disk_bytes_free < margin + burst);
   return margin;
 }
 

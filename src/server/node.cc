@@ -213,7 +213,7 @@ Status Node::open_storage() {
                                                         disk_.wait_for_room();
                                                         return true;
                                                       },
-                                                  .disk_low = &state_.disk_low});
+                                                  .disk_low = &state_.disk_tight});
   if (!stored) return tl::unexpected(stored.error());
   files_ = std::move(stored->files);
   store_ = std::move(stored->store);
