@@ -328,7 +328,8 @@ TEST(Timer, FiresRegularlyUntilCancelled) {
   });
   Timer later(test.loop, [] {});
   timer->every(milliseconds(2));
-  later.once(milliseconds(40));
+  test.run_until([&] { return fired >= 5; });
+  later.once(milliseconds(20));
   test.run_until([&] { return !later.armed(); });
   EXPECT_EQ(fired, 5);
 }

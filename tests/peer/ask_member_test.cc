@@ -62,13 +62,16 @@ TEST_F(AskMember, IsToldWhyItIsRefused) {
 
 TEST_F(AskMember, GivesUpInTime) {
   a.start();
-  const auto answer = ask_member(a.address(), "secret", {"x"}, std::chrono::milliseconds(50));
-  ASSERT_FALSE(answer.has_value());
-  EXPECT_EQ(answer.error().message, a.address() + " did not answer in time");
-  // An answer that comes too late, or after the network has been destroyed, must do no harm.
   std::function<void(bool, std::string)> answer_late;
-  ASSERT_TRUE(a.wait([](const Seen& seen) { return seen.answer != nullptr; }));
-  a.with([&](Seen& seen) { answer_late = seen.answer; });
+  // On a busy machine, the time may be over before the question is sent.
+  for (std::chrono::milliseconds time(50); answer_late == nullptr; time *= 2) {
+    ASSERT_LT(time, kLong);
+    const auto answer = ask_member(a.address(), "secret", {"x"}, time);
+    ASSERT_FALSE(answer.has_value());
+    EXPECT_EQ(answer.error().message, a.address() + " did not answer in time");
+    a.with([&](Seen& seen) { answer_late = seen.answer; });
+  }
+  // An answer that comes too late, or after the network has been destroyed, must do no harm.
   answer_late(true, "late");
   a.stop();
   answer_late(true, "too late");

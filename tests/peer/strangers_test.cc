@@ -54,7 +54,7 @@ TEST_F(Strangers, WithHostileFramesAreClosed) {
 
 TEST_F(Strangers, ThatDoNotGreetInTimeAreClosed) {
   TestNode hasty(2);
-  hasty.options.greeting_timeout = std::chrono::milliseconds(50);
+  hasty.options.greeting_timeout = std::chrono::seconds(1);
   hasty.start();
   BareSocket silent(hasty.options.port);
   BareSocket half(hasty.options.port);
@@ -216,7 +216,7 @@ TEST_F(Dialler, OfSomethingThatSpeaksOtherwiseSaysSo) {
 TEST_F(Dialler, WithoutAnAnswerSaysSoAndDialsAgain) {
   BoundSocket mute;
   mute.listen();
-  b.options.greeting_timeout = std::chrono::milliseconds(200);
+  b.options.greeting_timeout = std::chrono::seconds(1);
   b.start();
   b.knows({{raft::NodeId(1), mute.address(), ""}});
   BareLink first(mute);

@@ -43,9 +43,7 @@ class BlockedPops : public ::testing::TestWithParam<uint32_t> {
     return 0;
   }
 
-  // Long elements take a while on a slow disk.
-  NodeHarness harness_{GetParam(),
-                       [](Config& config) { config.server.request_timeout_ms = 60'000; }};
+  NodeHarness harness_{GetParam()};
   TestClient client_{harness_};
 };
 

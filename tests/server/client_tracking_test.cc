@@ -75,10 +75,17 @@ TEST_P(ClientTrackingTest, TellsOfEveryKindOfChange) {
 
 TEST_P(ClientTrackingTest, TellsOfExpiry) {
   ASSERT_EQ(client_.text("CLIENT", "TRACKING", "ON"), "OK");
-  other_.run("SET", "k", "1", "PX", "300");
-  client_.run("GET", "k");
-  EXPECT_EQ(client_.push_text(), invalidate("[\"k\"]"));
-  EXPECT_EQ(client_.text("GET", "k"), "(nil)");
+  // On a busy machine, a key may expire before it is read. Then one that lives longer follows.
+  std::string key;
+  int ms = 150;
+  ASSERT_TRUE(eventually([&] {
+    key = std::to_string(ms *= 2);
+    other_.run("SET", key, "1", "PX", key);
+    return client_.text("GET", key) != "(nil)";
+  }));
+  const std::string expected = invalidate(fmt::format("[\"{}\"]", key));
+  EXPECT_TRUE(eventually([&] { return client_.push_text() == expected; }));
+  EXPECT_EQ(client_.text("GET", key), "(nil)");
 }
 
 TEST_P(ClientTrackingTest, AKeyThatWasNotThereIsTrackedToo) {

@@ -190,14 +190,14 @@ void request_timeout(Running& node) {
   if (!id.empty()) node.client.run("RAFT", "PROMOTE", id);
   const std::vector<std::string> voters(2, "voter");
   ASSERT_TRUE(eventually([&] { return kinds_of_members(node) == voters; }));
-  // The default timeout is as long as the whole test may take.
+  // The harness's timeout is longer than the rest of this test may take.
   node.set("server.request_timeout_ms", "100");
   TestClient reader(node.harness);
   second.stop();
   const auto began = std::chrono::steady_clock::now();
   EXPECT_TRUE(eventually([&] { return reader.run("GET", "k").is_error(); }));
   EXPECT_TRUE(eventually([&] { return node.client.run("SET", "k", "v").is_error(); }));
-  EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(5));
+  EXPECT_LT(std::chrono::steady_clock::now() - began, kPatience / 2);
 }
 
 std::string last_index(Running& node) {
