@@ -12,7 +12,6 @@ import contextlib
 import ctypes
 import os
 import pathlib
-import random
 import shutil
 import signal
 import socket
@@ -21,28 +20,12 @@ import sys
 import tempfile
 import time
 
+from ports import free_port
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SKIPPED = 77
 START_SECONDS = 30
 PR_SET_PDEATHSIG = 1
-
-_ports_given = set()
-
-
-def free_port():
-    """A port that nobody listens on. It is below the range for outgoing connections, so that it is
-    still free when a killed server restarts."""
-    while True:
-        port = random.randrange(12000, 32000)
-        if port in _ports_given:
-            continue
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        _ports_given.add(port)
-        return port
 
 
 def die_with_parent():

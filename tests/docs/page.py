@@ -24,7 +24,6 @@ import re
 import select
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -136,32 +135,13 @@ class Terminal:
         os.close(self.output)
 
 
-def is_free(port):
-    with socket.socket() as probe:
-        try:
-            probe.bind(("127.0.0.1", port))
-        except OSError:
-            return False
-    return True
-
-
-def free_ports():
-    """The first of as many free ports in a row, for which the ports + 1000 are free too. All are
-    below those that the kernel gives to outgoing connections."""
-    while True:
-        first = harness.free_port()
-        wanted = [first + i + extra for i in range(len(SHOWN_PORTS)) for extra in (0, 1000)]
-        if max(wanted) < 32768 and all(map(is_free, wanted)):
-            return first
-
-
 class Page:
     """One page, and all that its commands need."""
 
     def __init__(self, text):
         self.steps = list(steps(text))
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="kvorum-docs-"))
-        self.first_port = free_ports()
+        self.first_port = harness.free_port(len(SHOWN_PORTS))
         self.terminals = {}
         self.make_tree()
 

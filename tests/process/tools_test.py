@@ -7,7 +7,6 @@ import json
 import os
 import pathlib
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
@@ -88,12 +87,7 @@ class Quickstart(InACopy):
 
 class Cluster(InACopy):
     def test_it_finds_a_cluster_in_the_working_folder(self):
-        while True:
-            first = harness.free_port() - 1002
-            with contextlib.ExitStack() as stack, contextlib.suppress(OSError):
-                for offset in (0, 1, 2, 1000, 1001, 1002):
-                    stack.enter_context(socket.socket()).bind(("127.0.0.1", first + offset))
-                break
+        first = harness.free_port(3)
         self.environment.update(KVORUM_CLUSTER_PORT=str(first), KVORUM_CLUSTER_DIR="cluster-data")
         self.addCleanup(self.tool, "cluster", "stop")
         self.tool("cluster", "start")
