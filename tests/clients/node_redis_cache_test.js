@@ -50,8 +50,9 @@ async function values(client, other) {
   await other.del('cache:a');
   await eventually('a key that was removed', read, null);
   await cached(other, 'a key that is not there', read, null, 'get');
-  await other.set('cache:a', '3', {PX: 300});
+  await other.set('cache:a', '3');
   await eventually('a key that came back', read, '3');
+  await other.pExpire('cache:a', 300);
   await eventually('a key that expired', read, null);
 }
 

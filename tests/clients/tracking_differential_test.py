@@ -15,6 +15,7 @@ import sys
 import harness
 
 STEPS = 4000
+LIFE_SECONDS = 1_000_000
 KEYS = ["a", "ab", "abc", "b", "ba", "c"]
 CHANNEL = "__redis__:invalidate"
 
@@ -23,9 +24,9 @@ READS = [
     "GETRANGE k 0 -1", "LCS k k LEN", "OBJECT ENCODING none", "KEYS none", "GETEX k",
 ]  # fmt: skip
 WRITES = [
-    "SET k v", "SET k v", "SET k v NX", "SET k v XX GET", "SETEX k 100 v", "APPEND k v", "INCR k",
-    "DEL k k", "UNLINK k", "EXPIRE k 100", "EXPIRE k -1", "PERSIST k", "RENAME k k", "COPY k k",
-    "GETDEL k", "GETSET k v", "GETEX k EX 100", "MSET k v k v", "MSETNX k v k v", "SETRANGE k 1 v",
+    "SET k v", "SET k v", "SET k v NX", "SET k v XX GET", "SETEX k life v", "APPEND k v", "INCR k",
+    "DEL k k", "UNLINK k", "EXPIRE k life", "EXPIRE k -1", "PERSIST k", "RENAME k k", "COPY k k",
+    "GETDEL k", "GETSET k v", "GETEX k EX life", "MSET k v k v", "MSETNX k v k v", "SETRANGE k 1 v",
     "INCRBYFLOAT k 1.5", "SET k v NONSENSE", "SET k", "NOSUCH k",
 ]  # fmt: skip
 # Of all types, on the same keys. So many of them fail, until a key is removed.
@@ -61,6 +62,8 @@ OTHERS = [
 def comparable(value):
     if isinstance(value, list):
         return [comparable(each) for each in value]
+    if isinstance(value, int) and LIFE_SECONDS - 1000 < value <= LIFE_SECONDS:
+        return "a TTL"  # the servers are asked at different times
     return f"error {value}" if isinstance(value, harness.ReplyError) else value
 
 
@@ -148,7 +151,7 @@ class Side:
 def command(chance, template):
     return [
         chance.choice(KEYS) if word == "k" else str(chance.randrange(100)) if word == "v" else word
-        for word in template.split()
+        for word in template.replace("life", str(LIFE_SECONDS)).split()
     ]
 
 

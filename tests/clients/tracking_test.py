@@ -42,9 +42,11 @@ def pushes(checks, server):
         checks.equal("of each key once", tracker.push(), invalidate("t:a"))
         checks.that("and no more", tracker.silent())
         tracker.call("GET", "t:due")
-        other.call("SET", "t:due", "1", "PX", "300")
+        other.call("SET", "t:due", "1")
         checks.equal("a key that was not there", tracker.push(), invalidate("t:due"))
-        tracker.call("GET", "t:due")
+        # In a transaction, the key is read before its deadline however slow the machine is.
+        due = [("MULTI",), ("PEXPIRE", "t:due", 300), ("GET", "t:due"), ("EXEC",)]
+        checks.equal("a key with a deadline", tracker.client.pipeline(due)[-1], [1, b"1"])
         harness.wait_until(lambda: other.call("EXISTS", "t:due") == 0, "t:due is gone")
         checks.equal("an expiry", tracker.push(), invalidate("t:due"))
         tracker.call("GET", "t:a")

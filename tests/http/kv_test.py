@@ -225,10 +225,11 @@ class WithoutMajority(unittest.TestCase):
     def test_only_eventual_reads_work(self):
         with empty_cluster() as cluster:
             ports = join_three(cluster)
-            survivor, *others = ports
-            cluster.write("k", "v", among=[survivor])
+            cluster.write("k", "v")
+            cluster.wait_caught_up()
+            survivor = cluster.wait_leader()
             survivor.call("CONFIG", "SET", "server.request_timeout_ms", 200, timeout=SECONDS)
-            for node in others:
+            for node in ports.keys() - {survivor}:
                 node.kill()
             web = Web(ports[survivor])
             self.assertEqual(web.ask("/kv/k?consistency=linearizable").status, 503)

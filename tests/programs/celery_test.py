@@ -46,8 +46,9 @@ def canvas(checks, tasks):
 def control(checks, tasks):
     (answer,) = tasks.app.control.ping(timeout=programs.WAIT_SECONDS, limit=1)
     checks.equal("the worker answers a ping", list(answer.values()), [{"ok": "pong"}])
-    revoked = tasks.add.apply_async((1, 1), countdown=COUNTDOWN_SECONDS)
-    revoked.revoke()
+    # The worker confirms the revocation before the task is sent, so it cannot come too late.
+    tasks.app.control.revoke("revoked", reply=True, timeout=programs.WAIT_SECONDS, limit=1)
+    revoked = tasks.add.apply_async((1, 1), task_id="revoked")
     checks.raises("a revoked task", celery.exceptions.TaskRevokedError, lambda: result(revoked))
 
 

@@ -4,6 +4,7 @@
 const {fork} = require('node:child_process');
 const path = require('node:path');
 const hydra = require('hydra');
+const Redis = require('ioredis');
 const checks = require('../clients/checks.js');
 
 // Repeats `read` until its result passes `accept`, and returns that.
@@ -16,6 +17,14 @@ async function until(read, accept) {
 }
 
 const ports = (instances) => instances.map((instance) => Number(instance.port)).sort();
+
+// An instance is present before it has subscribed to its two channels. Messages would be lost.
+async function waitForSubscriptions(instances) {
+  const redis = new Redis(checks.port, '127.0.0.1');
+  const subscribed = (list) => list.match(/ sub=1 /g)?.length === 2 * instances;
+  await until(() => redis.client('LIST'), subscribed);
+  redis.disconnect();
+}
 
 async function messages() {
   const replied = checks.signal();
@@ -52,6 +61,7 @@ async function test() {
     const routes =
         await until(() => hydra.getAllServiceRoutes(), (all) => all.orders?.length === 4);
     checks.that('its routes', routes.orders.includes('[get]/orders/:id'), routes.orders);
+    await waitForSubscriptions(3);
     await messages();
     const health = () => hydra.getServiceHealthAll();
     const healthy = await until(health, (all) => all.every((service) => service.health.length));

@@ -37,10 +37,10 @@ def burst(checks, queue, worker, processes):
 
 def scheduled(checks, queue, worker, processes):
     """A worker that waits for jobs, and queues scheduled ones when they are due."""
-    process = processes.start("scheduler", [*worker, "--with-scheduler"])
     job = queue.enqueue(rq_jobs.add, 20, 1)
     later = queue.enqueue_in(datetime.timedelta(seconds=1), rq_jobs.add, 30, 1)
     checks.equal("a scheduled job waits", queue.scheduled_job_registry.get_job_ids(), [later.id])
+    process = processes.start("scheduler", [*worker, "--with-scheduler"])
     harness.wait_until(lambda: job.result == 21, "the job's result", programs.WAIT_SECONDS, 0.05)
     harness.wait_until(
         lambda: later.result == 31, "the scheduled job's result", programs.WAIT_SECONDS, 0.05
