@@ -4,8 +4,10 @@ Writes must be refused with NOSPACE while reads continue. Once there is room, wr
 Nothing acknowledged may be lost, not even after kill -9 during this. Skipped if this process may
 not mount file systems."""
 
+import errno
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -56,15 +58,14 @@ class SmallDisk:
 
 
 def take_all_room(path):
-    """Fills the disk to the last block with one file."""
+    """Fills the disk to the last block with one file. The node may free its reserve right
+    afterwards."""
     with open(path, "wb", buffering=0) as ballast:
         try:
-            while ballast.write(bytes(65536)):
-                pass
-        except OSError:
-            pass
-    room = os.statvfs(path.parent)
-    assert room.f_bavail == 0, room
+            while True:
+                ballast.write(bytes(65536))
+        except OSError as error:
+            assert error.errno == errno.ENOSPC, error
 
 
 class DiskFull(unittest.TestCase):
@@ -135,7 +136,8 @@ class DiskFull(unittest.TestCase):
     def tried_checkpoint(self, client):
         # The reserve has room for a checkpoint if the log did not need it before.
         info = client.call("INFO", "persistence")
-        return b"rdb_last_bgsave_status:err" in info or b"checkpoints:1" in info
+        taken = int(re.search(rb"checkpoints:(\d+)", info)[1])
+        return b"rdb_last_bgsave_status:err" in info or taken > 0
 
     def without_room(self, server, ballast):
         with server.client() as client:

@@ -94,6 +94,10 @@ def judge(server, writers):
     settle_all(writers, found)
 
 
+def count_acknowledged(writers):
+    return sum(writer.acknowledged for writer in writers)
+
+
 def begin_checkpoint(server):
     with server.client() as client:
         try:
@@ -119,23 +123,24 @@ def run(server, kills, chance):
         judge(server, writers)
         load = Load(server, writers)
         time.sleep(chance.uniform(*LOAD_SECONDS))
+        if number >= kills // 2:  # a slow server may have acknowledged nothing so far
+            harness.wait_until(
+                lambda: load.violations or count_acknowledged(writers) > kills, "acknowledgements"
+            )
         if chance.random() < KILLS_IN_CHECKPOINT:
             begin_checkpoint(server)
             time.sleep(chance.uniform(*CHECKPOINT_SECONDS))
         server.kill()
         load.wait()
         if (number + 1) % 20 == 0:
-            print(
-                f"{number + 1} kills, {sum(writer.acknowledged for writer in writers)} operations",
-                flush=True,
-            )
+            print(f"{number + 1} kills, {count_acknowledged(writers)} operations", flush=True)
     server.start()
     judge(server, writers)
     if server.stop() != 0:
         raise Violation(f"SIGTERM ended with {server.process.returncode}")
     server.start()
     judge(server, writers)
-    return sum(writer.acknowledged for writer in writers), starts
+    return count_acknowledged(writers), starts
 
 
 def main():

@@ -21,7 +21,8 @@ from disk import Disk  # noqa: E402
 from proxy import Proxy  # noqa: E402
 
 WAIT_SECONDS = 30
-STATUS_SECONDS = 2.0
+CALL_SECONDS = 10.0  # longer than server.request_timeout_ms, so the node's answer decides
+STATUS_SECONDS = 2.0  # for questions that are asked again
 REMOVED_STATUS = 3  # the exit code of a node that is no longer a member
 
 # Checkpoints, new log segments and compactions every few seconds instead of every minute.
@@ -54,6 +55,8 @@ def pairs(flat):
 
 class Node(harness.Server):
     """A current, former or future member."""
+
+    status_seconds = STATUS_SECONDS
 
     def __init__(self, name, parent, join, arguments, proxied, faulty_disk, faulty_clock):
         super().__init__("kvorum", parent=parent)
@@ -94,7 +97,7 @@ class Node(harness.Server):
     def running(self):
         return self.process is not None and self.process.poll() is None
 
-    def call(self, *command, timeout=STATUS_SECONDS):
+    def call(self, *command, timeout=CALL_SECONDS):
         with harness.Client(self.port, timeout=timeout) as client:
             return client.call(*command)
 
@@ -103,7 +106,7 @@ class Node(harness.Server):
         if not self.running() or self.paused:
             return None
         try:
-            status = pairs(self.call("RAFT", "STATUS"))
+            status = pairs(self.call("RAFT", "STATUS", timeout=self.status_seconds))
         except (OSError, harness.ReplyError):
             return None
         return {
@@ -113,7 +116,8 @@ class Node(harness.Server):
     def members(self):
         """RAFT MEMBERS on this node, or None if it does not answer."""
         try:
-            return [pairs(member) for member in self.call("RAFT", "MEMBERS")]
+            members = self.call("RAFT", "MEMBERS", timeout=self.status_seconds)
+            return [pairs(member) for member in members]
         except (OSError, harness.ReplyError):
             return None
 
@@ -125,7 +129,10 @@ class Node(harness.Server):
     def stands_still(self):
         # The signal first reaches one thread, and the others once that thread has run.
         threads = pathlib.Path(f"/proc/{self.process.pid}/task").glob("*/stat")
-        return all(thread.read_text().rpartition(")")[2].split()[0] == "T" for thread in threads)
+        try:
+            return all(each.read_text().rpartition(")")[2].split()[0] == "T" for each in threads)
+        except (FileNotFoundError, ProcessLookupError):  # a thread has just ended
+            return False
 
     def resume(self):
         self.process.send_signal(signal.SIGCONT)
@@ -251,8 +258,10 @@ class Cluster:
 
         def written():
             leader = self.leader(among)
+            if leader is None:
+                return False
             try:
-                return leader is not None and leader.call("SET", key, value) == "OK"
+                return leader.call("SET", key, value, timeout=leader.status_seconds) == "OK"
             except (OSError, harness.ReplyError):
                 return False
 
@@ -383,7 +392,8 @@ class Cluster:
     def wait_caught_up(self, seconds=WAIT_SECONDS):
         """Waits until all running nodes have applied what is committed now, even if more is
         written."""
-        index = self.wait_leader(seconds=seconds).status()["commit_index"]
+        leader = self.wait_leader(seconds=seconds)
+        index = harness.wait_until(leader.status, "the leader answers", seconds)["commit_index"]
 
         def caught_up():
             statuses = [node.status() for node in self.up()]

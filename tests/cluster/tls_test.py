@@ -14,6 +14,8 @@ import certificates  # on the path once nodes is imported
 class TlsNode(nodes.Node):
     """Its port is tls.port, and it has no plain one."""
 
+    status_seconds = nodes.WAIT_SECONDS
+
     def __init__(self, cluster, arguments, context):
         join = next(iter(cluster.up()), None)
         super().__init__(next(cluster.names), cluster.folder, join, arguments, False, False, False)
