@@ -103,7 +103,9 @@ class Memory(WithPassword):
         self.redis.call("SET", "escaped", bytes(MIB))
         get = b"GET /kv?prefix=escaped HTTP/1.1\r\n" + HEADERS + b"\r\n"
         for _ in range(3):
-            self.connect(self.port, get * 5)
+            # One by one: under TSan, escaping takes so long that waiting connections time out.
+            with contextlib.suppress(ConnectionResetError):
+                self.connect(self.port, get * 5).recv(1)
         self.wait_evicted(1)
 
     def test_unread_events_count(self):
