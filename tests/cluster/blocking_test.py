@@ -11,6 +11,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
 from nodes import SMALL, Cluster
+from worker import transfer
 
 JOBS = 2000
 WORKERS_EACH = 4  # on each node
@@ -78,7 +79,7 @@ class Blocking(unittest.TestCase):
         uncertain = set()
         for number in range(JOBS):
             if number == JOBS // 2:
-                self.cluster.wait_leader().call("RAFT", "TRANSFER", timeout=30)
+                transfer(self.cluster.wait_leader())
             try:
                 self.cluster.nodes[number % 3].call("LPUSH", "jobs", number)
             except harness.ReplyError:

@@ -10,6 +10,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
 from nodes import Cluster
+from worker import transfer
 
 LIVES_SECONDS = 2.0
 PAUSE_SECONDS = 0.01
@@ -47,16 +48,21 @@ class WrongClocks(unittest.TestCase):
     def set_wrong(self, node, seconds):
         """The node itself does not notice the error."""
         node.clock.wrong_by(seconds)
-        self.assertAlmostEqual(int(node.call("TIME")[0]), time.time() + seconds, delta=1.5)
+        asked = time.time()
+        told = int(node.call("TIME")[0]) - seconds
+        self.assertGreater(told, asked - 1.5)
+        self.assertLess(told, time.time() + 1.5)
 
     def set_keys(self):
-        """Returns when the expiring key was set."""
+        """Returns the earliest and the latest time at which the expiring key was set."""
         leader = self.cluster.wait_leader()
         leader.call("SET", "lasts", "x", "EX", HOUR_SECONDS // 2)
+        sent = time.monotonic()
         leader.call("SET", "expires", "x", "PX", int(LIVES_SECONDS * 1000))
-        return time.monotonic()
+        return sent, time.monotonic()
 
     def expires_in_time(self, began):
+        sent, answered = began
         keys = ("lasts", "expires")
         while True:
             asked = time.monotonic()
@@ -64,9 +70,9 @@ class WrongClocks(unittest.TestCase):
                 lasts, expires = node.call("MGET", *keys, timeout=10)
                 self.assertEqual(lasts, b"x")
                 if expires is None:
-                    self.assertGreater(time.monotonic() - began, LIVES_SECONDS - EARLY_SECONDS)
+                    self.assertGreater(time.monotonic() - sent, LIVES_SECONDS - EARLY_SECONDS)
                     return
-            self.assertLess(asked - began, LIVES_SECONDS + LATE_SECONDS)
+            self.assertLess(asked - answered, LIVES_SECONDS + LATE_SECONDS)
             time.sleep(PAUSE_SECONDS)
 
     def test_the_clock_of_the_leader_jumps(self):
@@ -84,7 +90,7 @@ class WrongClocks(unittest.TestCase):
                 node = self.cluster.follower()
                 self.set_wrong(node, seconds)
                 began = self.set_keys()
-                node.call("RAFT", "TRANSFER", node.id, timeout=10)
+                transfer(node, node.id)
                 self.assertIs(self.cluster.wait_leader(), node)
                 self.expires_in_time(began)
 

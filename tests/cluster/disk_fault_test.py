@@ -140,6 +140,9 @@ class DiskFaults(unittest.TestCase):
 
     def failing(self, node):
         """The node must stop and the others continue. It returns when its disk is well again."""
+        # No checkpoint until its restart, so that the log is the first to meet the fault.
+        node.call("CONFIG", "SET", "storage.checkpoint_interval_s", 3600)
+        node.call("CONFIG", "SET", "storage.checkpoint_log_bytes", 1 << 30)
         with Load(self.cluster) as load:
             load.go_on()
             node.disk.fail()

@@ -11,6 +11,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
 from nodes import SMALL, Cluster
+from worker import transfer
 
 KEYS = 200
 
@@ -52,7 +53,8 @@ class Divergence(unittest.TestCase):
     def test_a_restarted_member_is_found_and_rebuilt_while_writes_go_on(self):
         cluster = self.cluster(3)
         node, leader = cluster.follower(), cluster.wait_leader()
-        leader.call("CONFIG", "SET", "raft.check_interval_s", 1000)
+        for each in cluster.nodes:  # whichever of them leads by then
+            each.call("CONFIG", "SET", "raft.check_interval_s", 1000)
         self.damage(node)
         self.wait_logged(node, "differ from the majority")
         leader.call("SET", "meanwhile", "written")
@@ -67,7 +69,7 @@ class Divergence(unittest.TestCase):
         cluster = self.cluster(3)
         node = cluster.follower()
         self.damage(node)
-        cluster.wait_leader().call("RAFT", "TRANSFER", node.id, timeout=30)
+        transfer(cluster.wait_leader(), node.id)
         waiting = harness.Client(node.port, timeout=60)
         self.addCleanup(waiting.close)
         waiting.send("BLPOP", "jobs", 0)

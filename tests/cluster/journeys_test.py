@@ -14,6 +14,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/clients"))
 import harness
+from events import parse_id
 from nodes import Cluster
 
 
@@ -67,10 +68,10 @@ class Journeys(unittest.TestCase):
         watch.next("sync")
         self.call("SET", "svc/web/a", "10.0.0.1:80", "PX", "60000")
         self.assertEqual(watch.next("set"), ("svc/web/a", "set", "10.0.0.1:80"))
-        self.call("SET", "svc/web/b", "10.0.0.2:80", "PX", "1000")
+        self.call("SET", "svc/web/b", "10.0.0.2:80", "PX", "60000")
         self.assertEqual(watch.next("set"), ("svc/web/b", "set", "10.0.0.2:80"))
-        for _ in range(3):  # it refreshes its entry
-            self.call("PEXPIRE", "svc/web/b", "1000")
+        for lives_ms in (60000, 60000, 1000):  # it refreshes its entry
+            self.call("PEXPIRE", "svc/web/b", lives_ms)
             self.assertEqual(watch.next("expire", "expired"), ("svc/web/b", "expire"))
         self.leader.kill()
         self.assertEqual(watch.next("expired"), ("svc/web/b", "expired"))
@@ -106,10 +107,11 @@ class Journeys(unittest.TestCase):
         changed = set()
         while True:
             key, event, *_ = watch.next()
-            if event == "sync":
-                break  # the end of the transaction
-            changed.add(key)
-            cache.pop(key, None)
+            if event != "sync":
+                changed.add(key)
+                cache.pop(key, None)
+            elif changed:
+                break  # the end of the transaction, not a periodic mark before it
         self.assertEqual(changed, {"dns/a", "dns/c"})
         self.assertEqual(cache, {"dns/b": b"10.0.0.2"})
 
@@ -125,7 +127,7 @@ class Journeys(unittest.TestCase):
         self.assertEqual(self.call("SET", "lock/job", "other", "NX", "PX", "30000"), "OK")
 
     def test_an_election(self):
-        self.assertEqual(self.call("SET", "leader/db", "a", "NX", "PX", "1500"), "OK")
+        self.assertEqual(self.call("SET", "leader/db", "a", "NX", "PX", "30000"), "OK")
         candidate = self.watch(self.others[1], "leader/db")
         candidate.next("sync")
         self.assertIsNone(self.call("SET", "leader/db", "b", "NX", "PX", "1500"))
@@ -154,6 +156,7 @@ class Journeys(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         state = os.path.join(folder.name, "last")
+        changes = []
 
         def follow():
             tool = subprocess.Popen(
@@ -168,7 +171,11 @@ class Journeys(unittest.TestCase):
             return tool
 
         def values(tool, count):
-            return [json.loads(tool.stdout.readline())["value"] for _ in range(count)]
+            changes.extend(json.loads(tool.stdout.readline()) for _ in range(count))
+            return [change["value"] for change in changes[-count:]]
+
+        def saved():
+            return parse_id(pathlib.Path(state).read_bytes().strip())
 
         tool = follow()
         harness.wait_until(lambda: os.path.exists(state), "the tool to know where it stands")
@@ -179,7 +186,9 @@ class Journeys(unittest.TestCase):
         for value in range(3, 6):
             self.call("SET", "w/k", str(value))
         self.assertEqual(values(tool, 3), ["3", "4", "5"])
-        time.sleep(0.5)  # if it were killed right after printing a line, it would print it again
+        # If it were killed right after printing a line, it would print it again.
+        printed = parse_id(changes[-1]["id"].encode())
+        harness.wait_until(lambda: saved() >= printed, "the tool has saved its position")
         tool.kill()
         tool.wait()
         self.call("SET", "w/k", "6")

@@ -14,6 +14,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
 from nodes import REMOVED_STATUS, Cluster
 from peer import Peer, Refused
+from worker import transfer
 from workload import Load
 
 SEGMENTS_OF_DATA = 8  # more log than is kept
@@ -145,7 +146,7 @@ class Joining(MembershipCase):
         leader = cluster.wait_leader()
         self.assertEqual(leader.call("RAFT", "PROMOTE", node.id, timeout=30), "OK")
         cluster.wait_voters(4)
-        taken_over_by = leader.call("RAFT", "TRANSFER", node.id, timeout=30)
+        taken_over_by = transfer(leader, node.id)
         self.assertEqual(taken_over_by, str(node.id).encode())
         behind.start()
         leader.call("SET", "after", "the join")

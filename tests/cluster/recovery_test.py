@@ -33,6 +33,12 @@ def backups_of(node):
     return node.folder / "data-backups"
 
 
+def next_event(watcher):
+    """The words of the next message that is not a mark."""
+    messages = iter(lambda: watcher.message()[2].split(b" "), None)
+    return next(message for message in messages if message[0] != b"sync")
+
+
 class RecoveryCase(MembershipCase):
     def put(self, node, name, count):
         with harness.Client(node.port) as client:
@@ -56,7 +62,7 @@ class Restored(RecoveryCase):
             watcher.message()
             self.put(first, "late", 5)
             first.call("SET", "job", "done")
-            event, seen, value = watcher.message()[2].split(b" ")
+            event, seen, value = next_event(watcher)
             self.assertEqual((event, value), (b"set", b"done"))
         old_cluster = first.status()["cluster"]
         for node in cluster.nodes:
@@ -86,8 +92,7 @@ class Restored(RecoveryCase):
             oldest = refusal.split()[-1]
             watcher.call("SUBSCRIBE", f"__watch__@{oldest}:job")
             first.call("SET", "job", "again")
-            messages = iter(lambda: watcher.message()[2].split(b" "), None)
-            event = next(message for message in messages if message[0] != b"sync")
+            event = next_event(watcher)
         self.assertEqual((event[0], event[2]), (b"set", b"again"))
         self.assertGreater(int(event[1].split(b"-")[0]), int(seen.split(b"-")[0]))
 
@@ -201,7 +206,9 @@ class OldCopies(RecoveryCase):
         for node in nodes:
             copy = cluster.add_node()
             copy.join = None
+            node.pause()  # a checkpoint would change the files during the copy
             shutil.copytree(data_of(node), data_of(copy))
+            node.resume()
             copies.append(copy)
         self.put(nodes[0], "b", 20)
         for copy in copies:

@@ -63,7 +63,10 @@ class CarelessReads(unittest.TestCase):
 
             def overwrite():
                 with server.client() as other:
-                    while not ended.wait(0.1):
+                    # Each version takes room in the cache, however slow the other client is.
+                    for _ in range(100):
+                        if ended.wait(0.1):
+                            break
                         other.call("SET", "large", b"y" * MIB)
 
             thread = threading.Thread(target=overwrite)
@@ -73,6 +76,8 @@ class CarelessReads(unittest.TestCase):
                     for _ in range(5000):
                         client.call("GET", "small")
                         client.call("EXPIRE", "small", "1000")
+                        if not thread.is_alive():
+                            break
             finally:
                 ended.set()
                 thread.join()

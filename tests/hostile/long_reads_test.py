@@ -11,6 +11,7 @@ from nodes import Cluster
 
 EACH = 10_000
 WAIT_MS = 50  # how long others may wait for such a read, or half of its time on a slow machine
+MEASUREMENTS = 3  # a read that blocks others does so every time, a stall of the machine does not
 
 
 def fill(server, count):
@@ -56,16 +57,22 @@ class LongReads(unittest.TestCase):
         with server.client() as client:
             client.socket.settimeout(60)
             for command, length in reads.items():
-                client.call("CONFIG", "RESETSTAT")
-                bystander = Bystander(server.port)
-                try:
-                    found = client.call(*command)
-                finally:
-                    slowest = bystander.end()[-1]
                 with self.subTest(command=command[0]):
-                    self.assertEqual(len(found), length)
-                    took = computed_ms(client, command[0])
-                    self.assertLess(slowest, max(WAIT_MS, took / 2), f"the read took {took} ms")
+                    self.check_read(server, client, command, length)
+
+    def check_read(self, server, client, command, length):
+        for _ in range(MEASUREMENTS):
+            client.call("CONFIG", "RESETSTAT")
+            bystander = Bystander(server.port)
+            try:
+                found = client.call(*command)
+            finally:
+                slowest = bystander.end()[-1]
+            self.assertEqual(len(found), length)
+            took = computed_ms(client, command[0])
+            if slowest < max(WAIT_MS, took / 2):
+                return
+        self.fail(f"PING took {slowest} ms, and the read {took} ms")
 
     def test_other_clients_are_answered_meanwhile(self):
         for threads in ("1", "3"):

@@ -85,6 +85,7 @@ class Log(unittest.TestCase):
             harness.wait_until(node.ready, "a member is back")
         self.client.close()
         type(self).client = self.cluster.wait_leader().client()
+        self.client.socket.settimeout(60)
         self.client.call("SET", "again", "1")
         self.assertLess(time.monotonic() - began, 10)
         for node in self.cluster.nodes:
