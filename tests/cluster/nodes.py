@@ -5,6 +5,7 @@ for a fixed time; it always waits for a condition.
 Nodes are started by the thread that created the Cluster, and end with that thread at the latest.
 """
 
+import contextlib
 import itertools
 import os
 import pathlib
@@ -23,6 +24,7 @@ from proxy import Proxy  # noqa: E402
 WAIT_SECONDS = 30
 CALL_SECONDS = 10.0  # longer than server.request_timeout_ms, so the node's answer decides
 STATUS_SECONDS = 2.0  # for questions that are asked again
+REMOVAL_SECONDS = 3.0  # from the deadline of a key to the entry that removes it
 REMOVED_STATUS = 3  # the exit code of a node that is no longer a member
 
 # Checkpoints, new log segments and compactions every few seconds instead of every minute.
@@ -409,12 +411,18 @@ class Cluster:
     def differences(self, seconds=WAIT_SECONDS):
         """Returns the differences between all running nodes, read on each of them: [] if there are
         none. A write with an unknown outcome may arrive after its client has gone. Changes that it
-        makes during the comparison do not count."""
+        makes during the comparison do not count. Nor does a key that has just expired on one node:
+        the entry that removes it everywhere follows."""
         before, result = self.wait_equal(), []
 
         def stood_still():
             nonlocal before, result
             result = self.compare()
+            if result:
+                with contextlib.suppress(TimeoutError):
+                    harness.wait_until(
+                        lambda: self.applied_by_all() != before, "a removal", REMOVAL_SECONDS, 0.02
+                    )
             before, begun = self.wait_equal(), before
             return begun == before
 
