@@ -11,7 +11,6 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
 from nodes import SMALL, Cluster
-from worker import transfer
 
 JOBS = 2000
 WORKERS_EACH = 4  # on each node
@@ -79,7 +78,7 @@ class Blocking(unittest.TestCase):
         uncertain = set()
         for number in range(JOBS):
             if number == JOBS // 2:
-                transfer(self.cluster.wait_leader())
+                self.cluster.wait_leader().transfer()
             try:
                 self.cluster.nodes[number % 3].call("LPUSH", "jobs", number)
             except harness.ReplyError:

@@ -10,7 +10,6 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
 from nodes import Cluster
-from worker import transfer
 
 LIVES_SECONDS = 2.0
 PAUSE_SECONDS = 0.01
@@ -90,7 +89,7 @@ class WrongClocks(unittest.TestCase):
                 node = self.cluster.follower()
                 self.set_wrong(node, seconds)
                 began = self.set_keys()
-                transfer(node, node.id)
+                node.transfer(node.id)
                 self.assertIs(self.cluster.wait_leader(), node)
                 self.expires_in_time(began)
 

@@ -17,7 +17,6 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
 from nodes import REMOVED_STATUS, Cluster
-from worker import transfer
 from workload import Load
 
 SECONDS = float(os.environ.get("KVORUM_CLUSTER_SECONDS", "0"))
@@ -235,7 +234,7 @@ class Faults(ClusterCase):
             for _ in range(4):
                 load.go_on(100)
                 target = self.cluster.follower()
-                transfer(target, target.id)
+                target.transfer(target.id)
                 self.cluster.wait_leader(other_than=None)
                 harness.wait_until(
                     lambda: self.cluster.leader() is target, "the target leads"  # noqa: B023

@@ -12,7 +12,6 @@ from elements import Elements
 from nodes import SMALL, Cluster
 from queues import Queues
 from stream_groups import StreamGroups
-from worker import transfer
 
 # A follower that misses this much needs a snapshot, and finds no history in it.
 SHORT = ["--raft.max-tail-bytes", "1048576", "--watch.history.max-bytes", "1000"]
@@ -59,7 +58,7 @@ class Faults(unittest.TestCase):
     @staticmethod
     def transfer(cluster):
         node = cluster.follower()
-        transfer(node, node.id)
+        node.transfer(node.id)
 
 
 class Waiting(unittest.TestCase):

@@ -11,7 +11,6 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
 from nodes import SMALL, Cluster
-from worker import transfer
 
 KEYS = 200
 
@@ -69,7 +68,7 @@ class Divergence(unittest.TestCase):
         cluster = self.cluster(3)
         node = cluster.follower()
         self.damage(node)
-        transfer(cluster.wait_leader(), node.id)
+        cluster.wait_leader().transfer(node.id)
         waiting = harness.Client(node.port, timeout=60)
         self.addCleanup(waiting.close)
         waiting.send("BLPOP", "jobs", 0)

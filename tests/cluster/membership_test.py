@@ -14,7 +14,6 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
 from nodes import REMOVED_STATUS, Cluster
 from peer import Peer, Refused
-from worker import transfer
 from workload import Load
 
 SEGMENTS_OF_DATA = 8  # more log than is kept
@@ -146,7 +145,7 @@ class Joining(MembershipCase):
         leader = cluster.wait_leader()
         self.assertEqual(leader.call("RAFT", "PROMOTE", node.id, timeout=30), "OK")
         cluster.wait_voters(4)
-        taken_over_by = transfer(leader, node.id)
+        taken_over_by = leader.transfer(node.id)
         self.assertEqual(taken_over_by, str(node.id).encode())
         behind.start()
         leader.call("SET", "after", "the join")

@@ -123,6 +123,20 @@ class Node(harness.Server):
         except (OSError, harness.ReplyError):
             return None
 
+    def transfer(self, *target):
+        """RAFT TRANSFER. The leader gives it up after one election timeout, which one slow sync can
+        exceed, so it is asked again if it says so."""
+
+        def taken_over():
+            try:
+                return self.call("RAFT", "TRANSFER", *target, timeout=WAIT_SECONDS)
+            except harness.ReplyError as error:
+                if not str(error).startswith("TRYAGAIN"):
+                    raise
+                return None
+
+        return harness.wait_until(taken_over, "another node takes over", WAIT_SECONDS)
+
     def pause(self):
         self.paused = True
         self.process.send_signal(signal.SIGSTOP)

@@ -66,21 +66,6 @@ def ask(node, database, *commands, policy="LINEARIZABLE"):
     return replies
 
 
-def transfer(asked, *target):
-    """RAFT TRANSFER. The leader gives it up after one election timeout, which one slow sync can
-    exceed, so it is asked again if it says so."""
-
-    def taken_over():
-        try:
-            return asked.call("RAFT", "TRANSFER", *target, timeout=WAIT_SECONDS)
-        except ReplyError as error:
-            if not str(error).startswith("TRYAGAIN"):
-                raise
-            return None
-
-    return wait_until(taken_over, "another node takes over", WAIT_SECONDS)
-
-
 class Worker(threading.Thread):
     """One client. Subclasses implement one step, which is repeated."""
 
