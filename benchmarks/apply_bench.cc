@@ -15,7 +15,7 @@
 #include "command/executor.h"
 #include "command/families.h"
 #include "command/table.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "benchmarks/bench_folder.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::storage {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "storage/wal.h"
-#include "storage/wal_format.h"
+#include "storage/wal/wal.h"
+#include "storage/wal/wal_format.h"
 
 namespace kvorum::storage {
 namespace {

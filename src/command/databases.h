@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "command/database.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command {
 

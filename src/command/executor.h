@@ -21,7 +21,7 @@
 #include "command/table.h"
 #include "raft/types.h"
 #include "resp/protocol.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command {
 

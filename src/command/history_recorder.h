@@ -11,7 +11,7 @@
 #include "base/event_id.h"
 #include "command/event.h"
 #include "command/history.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command {
 

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "command/databases.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command {
 

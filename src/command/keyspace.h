@@ -19,7 +19,7 @@
 #include "command/key_store.h"
 #include "command/script_context.h"
 #include "command/work_limits.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command {
 

@@ -11,7 +11,7 @@
 #include "server/client/local_reader.h"
 #include "server/client/read_rules.h"
 #include "server/client/transaction_reads.h"
-#include "storage/row_copies.h"
+#include "storage/store/row_copies.h"
 
 namespace kvorum::embedded {
 

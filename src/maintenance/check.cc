@@ -15,9 +15,9 @@
 #include "server/data_folder.h"
 #include "server/plain_file.h"
 #include "server/stored_state.h"
-#include "storage/read_only_files.h"
-#include "storage/store_folder.h"
-#include "storage/wal_recovery.h"
+#include "storage/store/read_only_files.h"
+#include "storage/store/store_folder.h"
+#include "storage/wal/wal_recovery.h"
 
 namespace kvorum::maintenance {
 namespace {

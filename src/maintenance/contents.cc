@@ -11,8 +11,8 @@
 #include "command/families.h"
 #include "command/key_store.h"
 #include "script/commands.h"
-#include "storage/read_only_files.h"
-#include "storage/wal_scan.h"
+#include "storage/store/read_only_files.h"
+#include "storage/wal/wal_scan.h"
 
 namespace kvorum::maintenance {
 namespace {

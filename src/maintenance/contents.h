@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::maintenance {
 

@@ -12,7 +12,7 @@
 #include "config/read_file.h"
 #include "net/fd.h"
 #include "replica/backup.h"
-#include "storage/store_folder.h"
+#include "storage/store/store_folder.h"
 
 namespace kvorum::maintenance {
 namespace {

@@ -1,7 +1,7 @@
 #include "maintenance/verify.h"
 
 #include "base/crc32c.h"
-#include "storage/read_only_files.h"
+#include "storage/store/read_only_files.h"
 
 namespace kvorum::maintenance {
 namespace {

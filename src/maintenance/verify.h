@@ -5,7 +5,7 @@
 #include <string>
 
 #include "replica/backup.h"
-#include "storage/frozen_store.h"
+#include "storage/store/frozen_store.h"
 
 namespace kvorum::maintenance {
 

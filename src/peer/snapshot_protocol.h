@@ -18,7 +18,7 @@
 #include "base/result.h"
 #include "peer/frame_reader.h"
 #include "raft/types.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::peer {
 

@@ -11,7 +11,7 @@
 #include "base/result.h"
 #include "net/socket.h"
 #include "raft/types.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::peer {
 

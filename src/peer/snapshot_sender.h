@@ -12,7 +12,7 @@
 #include "base/result.h"
 #include "peer/network.h"
 #include "raft/types.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::peer {
 

@@ -19,7 +19,7 @@
 #include "command/executor.h"
 #include "replica/node_state.h"
 #include "replica/stage_messages.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 

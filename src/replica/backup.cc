@@ -12,7 +12,7 @@
 #include "base/crc32c.h"
 #include "base/parse_number.h"
 #include "base/replace_file.h"
-#include "storage/store_folder.h"
+#include "storage/store/store_folder.h"
 
 namespace kvorum::replica {
 

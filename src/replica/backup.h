@@ -15,8 +15,8 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "raft/types.h"
-#include "storage/store.h"
-#include "storage/store_copy.h"
+#include "storage/store/store.h"
+#include "storage/store/store_copy.h"
 
 namespace kvorum::replica {
 

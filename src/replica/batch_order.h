@@ -14,7 +14,7 @@
 
 #include "command/batch.h"
 #include "raft/types.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 

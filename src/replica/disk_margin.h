@@ -10,7 +10,7 @@
 #include <optional>
 
 #include "replica/node_state.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 

@@ -7,7 +7,7 @@
 #include "base/result.h"
 #include "command/executor.h"
 #include "raft/types.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 

@@ -17,7 +17,7 @@
 #include "replica/disk_watch.h"
 #include "replica/node_state.h"
 #include "replica/stage_messages.h"
-#include "storage/wal.h"
+#include "storage/wal/wal.h"
 
 namespace kvorum::replica {
 

@@ -15,7 +15,7 @@
 #include "command/batch.h"
 #include "raft/types.h"
 #include "replica/stage_messages.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 

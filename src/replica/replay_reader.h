@@ -11,7 +11,7 @@
 
 #include "raft/types.h"
 #include "replica/node_state.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 

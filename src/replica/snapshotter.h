@@ -15,7 +15,7 @@
 #include "base/waker.h"
 #include "replica/node_state.h"
 #include "replica/stage_messages.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 

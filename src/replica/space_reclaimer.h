@@ -10,7 +10,7 @@
 
 #include "base/clock.h"
 #include "replica/node_state.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 

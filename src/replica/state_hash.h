@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 

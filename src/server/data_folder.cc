@@ -20,7 +20,7 @@
 #include "base/replace_file.h"
 #include "server/cluster_id.h"
 #include "server/plain_file.h"
-#include "storage/store_folder.h"
+#include "storage/store/store_folder.h"
 
 namespace kvorum::server {
 

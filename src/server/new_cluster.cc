@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "server/stored_state.h"
-#include "storage/store_folder.h"
+#include "storage/store/store_folder.h"
 
 namespace kvorum::server {
 

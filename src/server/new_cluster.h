@@ -9,7 +9,7 @@
 #include "base/result.h"
 #include "config/config.h"
 #include "server/data_folder.h"
-#include "storage/new_history.h"
+#include "storage/store/new_history.h"
 
 namespace kvorum::server {
 

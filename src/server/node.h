@@ -35,7 +35,7 @@
 #include "server/node_services.h"
 #include "server/peers/first_start.h"
 #include "server/peers/peers.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::server {
 

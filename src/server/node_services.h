@@ -18,7 +18,7 @@
 #include "server/client_memory.h"
 #include "server/diagnostics.h"
 #include "server/failed_logins.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 class RaftStage;

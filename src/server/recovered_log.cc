@@ -9,7 +9,7 @@
 #include "base/feature_level.h"
 #include "raft/configuration.h"
 #include "replica/members/feature_levels.h"
-#include "storage/store_folder.h"
+#include "storage/store/store_folder.h"
 
 namespace kvorum::server {
 

@@ -7,8 +7,8 @@
 #include "base/result.h"
 #include "raft/core.h"
 #include "server/data_folder.h"
-#include "storage/store.h"
-#include "storage/wal.h"
+#include "storage/store/store.h"
+#include "storage/wal/wal.h"
 
 namespace kvorum::server {
 

@@ -8,7 +8,7 @@
 #include "replica/backup.h"
 #include "server/data_folder.h"
 #include "server/plain_file.h"
-#include "storage/store_folder.h"
+#include "storage/store/store_folder.h"
 
 namespace kvorum::server {
 

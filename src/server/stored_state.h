@@ -9,9 +9,9 @@
 #include "base/result.h"
 #include "config/config.h"
 #include "server/data_folder.h"
-#include "storage/file_system.h"
-#include "storage/store.h"
-#include "storage/wal.h"
+#include "storage/files/file_system.h"
+#include "storage/store/store.h"
+#include "storage/wal/wal.h"
 
 namespace kvorum::server {
 

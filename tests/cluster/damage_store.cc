@@ -2,7 +2,7 @@
 // error of the engine or the executor would.
 #include <cstdio>
 
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 int main(int argc, char** argv) {
   using namespace kvorum::storage;

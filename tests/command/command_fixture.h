@@ -13,7 +13,7 @@
 #include "command/history.h"
 #include "command/table.h"
 #include "resp/protocol.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command::testing {
 

@@ -9,9 +9,9 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "storage/wal.h"
-#include "storage/wal_format.h"
-#include "storage/wal_replay.h"
+#include "storage/wal/wal.h"
+#include "storage/wal/wal_format.h"
+#include "storage/wal/wal_replay.h"
 #include "tests/storage/fault_file_system.h"
 
 namespace kvorum::storage {

@@ -11,7 +11,7 @@
 
 #include "command/event.h"
 #include "raft/types.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 #include "tests/sim/world.h"
 
 namespace kvorum::sim {

@@ -10,7 +10,7 @@
 
 #include "command/keyspace.h"
 #include "raft/types.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 #include "tests/sim/workload.h"
 #include "tests/sim/world.h"
 

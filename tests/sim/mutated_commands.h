@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "command/table.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 #include "tests/sim/mutation.h"
 
 namespace kvorum::sim {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "storage/store.h"
+#include "storage/store/store.h"
 #include "tests/command/memory_store.h"
 #include "tests/sim/mutation.h"
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "command/table.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::sim {
 

@@ -1,6 +1,6 @@
 // Both file systems must behave the same as long as nothing fails. The POSIX one runs in a real
 // folder.
-#include "storage/file_system.h"
+#include "storage/files/file_system.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::storage {
 

@@ -1,6 +1,6 @@
 // Properties of the event history in a store on disk. tests/command/history_store_test.cc tests
 // those of all stores.
-#include "storage/store_format.h"
+#include "storage/store/store_format.h"
 #include "store_fixture.h"
 
 namespace kvorum::storage {

@@ -1,6 +1,6 @@
 // What readers see while the writer continues.
 
-#include "storage/store_format.h"
+#include "storage/store/store_format.h"
 #include "store_fixture.h"
 
 namespace kvorum::storage {

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "storage/new_history.h"
+#include "storage/store/new_history.h"
 
 namespace kvorum::storage {
 namespace {

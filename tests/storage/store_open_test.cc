@@ -5,8 +5,8 @@
 
 #include <fstream>
 
-#include "storage/store_format.h"
-#include "storage/wt_session.h"
+#include "storage/store/store_format.h"
+#include "storage/store/wt_session.h"
 #include "store_testing.h"
 
 namespace kvorum::storage {

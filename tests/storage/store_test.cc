@@ -1,12 +1,12 @@
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 #include <gtest/gtest.h>
 
 #include <random>
 #include <set>
 
-#include "storage/store_copy.h"
-#include "storage/store_format.h"
+#include "storage/store/store_copy.h"
+#include "storage/store/store_format.h"
 #include "store_fixture.h"
 
 namespace kvorum::storage {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::storage {
 

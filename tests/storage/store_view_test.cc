@@ -1,11 +1,11 @@
 // What a read does when the engine rolls back its transaction, which can happen when the cache is
 // full. The engine's function tables are patched, because there is no other way to cause this at a
 // chosen step.
-#include "storage/store_view.h"
+#include "storage/store/store_view.h"
 
 #include <gtest/gtest.h>
 
-#include "storage/store_reader.h"
+#include "storage/store/store_reader.h"
 #include "store_testing.h"
 
 namespace kvorum::storage {

@@ -1,6 +1,6 @@
 // A transaction that changes the same keys repeatedly. It writes each row once, but must show every
 // change.
-#include "storage/store_writer.h"
+#include "storage/store/store_writer.h"
 
 #include <map>
 #include <random>

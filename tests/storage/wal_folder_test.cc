@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/crc32c.h"
-#include "storage/wal_format.h"
+#include "storage/wal/wal_format.h"
 #include "tests/storage/wal_testing.h"
 
 namespace kvorum::storage {

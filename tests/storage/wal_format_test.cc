@@ -1,4 +1,4 @@
-#include "storage/wal_format.h"
+#include "storage/wal/wal_format.h"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "storage/wal_format.h"
+#include "storage/wal/wal_format.h"
 
 namespace kvorum::storage {
 

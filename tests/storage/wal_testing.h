@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/wal.h"
+#include "storage/wal/wal.h"
 #include "tests/storage/fault_file_system.h"
 
 namespace kvorum::storage {

@@ -46,7 +46,7 @@ GOOD = {
 # For each rule: files that replace or join those of GOOD and must be found wrong, set by set.
 BAD = {
     rules.include_arrows: [
-        {"raft/core.h": HEADER + '#include "storage/store.h"\n'},
+        {"raft/core.h": HEADER + '#include "storage/store/store.h"\n'},
         {"src/net/loop.cc": '#include "command/table.h"\n'},
         {"storage/store.h": HEADER + '#include "raft/core.h"\n'},
         {"src/command/get.cc": '#include "server/node.h"\n'},

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "command/spec.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command::acl {
 

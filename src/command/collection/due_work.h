@@ -15,7 +15,7 @@
 
 #include "base/clock.h"
 #include "command/keyspace.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command {
 

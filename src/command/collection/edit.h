@@ -10,7 +10,7 @@
 
 #include "command/event.h"
 #include "command/keyspace.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command {
 

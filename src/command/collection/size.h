@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "command/keyspace.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command {
 

@@ -9,7 +9,7 @@
 #include "command/keyspace.h"
 #include "command/rdb/value.h"
 #include "resp/reply_writer.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command {
 

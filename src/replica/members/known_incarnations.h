@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "raft/types.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 

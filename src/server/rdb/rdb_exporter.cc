@@ -11,7 +11,7 @@
 #include "command/rdb/crc64.h"
 #include "replica/logger.h"
 #include "server/rdb/rdb_file.h"
-#include "storage/frozen_store.h"
+#include "storage/store/frozen_store.h"
 
 namespace kvorum::server {
 namespace {

@@ -12,7 +12,7 @@
 #include "base/stage_thread.h"
 #include "config/runtime_settings.h"
 #include "net/fd.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::server {
 

@@ -14,7 +14,7 @@
 
 #include "base/event_id.h"
 #include "command/history.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::server {
 

@@ -19,7 +19,7 @@
 #include "replica/stage_messages.h"
 #include "server/session/session.h"
 #include "server/watch/pubsub.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace kvorum::server {
 

@@ -1,0 +1,60 @@
+#include "storage/files/async_sync.h"
+
+#include <linux/aio_abi.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "base/check.h"
+
+namespace kvorum::storage {
+
+// Uses the system calls directly, because glibc's aio starts threads of its own, and io_uring is
+// often disabled.
+
+AsyncSync::AsyncSync() {
+  if (::syscall(SYS_io_setup, 1, &context_) != 0) context_ = 0;
+}
+
+AsyncSync::~AsyncSync() {
+  // Waits for a sync in progress.
+  if (context_ != 0) ::syscall(SYS_io_destroy, context_);
+}
+
+bool AsyncSync::begin(int descriptor) {
+  if (context_ == 0) return false;
+  iocb request{};
+  request.aio_lio_opcode = IOCB_CMD_FDSYNC;
+  request.aio_fildes = static_cast<uint32_t>(descriptor);
+  iocb* requests[] = {&request};
+  return ::syscall(SYS_io_submit, context_, 1, requests) == 1;
+}
+
+bool AsyncSync::ends_within(std::chrono::milliseconds patience) {
+  timespec left{patience.count() / 1000, patience.count() % 1000 * 1'000'000};
+  return outcome_ || wait(&left);
+}
+
+int AsyncSync::finish() {
+  if (!outcome_) CHECK(wait(nullptr));
+  return *std::exchange(outcome_, std::nullopt);
+}
+
+// Returns false after the timeout. Without one, waits indefinitely. A signal restarts the timeout,
+// which hardly ever happens.
+bool AsyncSync::wait(timespec* patience) {
+  io_event event{};
+  long got = 0;
+  do {
+    got = ::syscall(SYS_io_getevents, context_, 1, 1, &event, patience);
+  } while (got < 0 && errno == EINTR);
+  CHECK(got >= 0, "io_getevents: {}", std::strerror(errno));
+  if (got == 0) return false;
+  outcome_ = event.res < 0 ? static_cast<int>(-event.res) : 0;
+  return true;
+}
+
+}  // namespace kvorum::storage

@@ -1,0 +1,94 @@
+#include "storage/store/frozen_store.h"
+
+#include <utility>
+
+#include "storage/store/frozen_files.h"
+#include "storage/store/read_only_files.h"
+#include "storage/store/store_folder.h"
+#include "storage/store/store_reader.h"
+#include "storage/store/store_tables.h"
+#include "storage/store/store_writer.h"
+
+namespace kvorum::storage {
+namespace {
+
+class FrozenEngine final : public FrozenStore {
+ public:
+  FrozenEngine(std::unique_ptr<FrozenFiles> files, std::unique_ptr<WtConnection> connection)
+      : files_(std::move(files)), engine_(std::move(connection), false), reader_(engine_) {
+    reader_.begin();
+  }
+  View& view() override { return reader_; }
+  void change(const std::function<void(Writer&)>& write) override {
+    reader_.end();
+    StoreWriter writer(engine_);
+    write(writer);
+    reader_.begin();
+  }
+
+ private:
+  std::unique_ptr<FrozenFiles> files_;
+  StoreEngine engine_;
+  StoreReader reader_;
+};
+
+Result<std::unique_ptr<WtConnection>> connect_frozen(FrozenFiles& files, const std::string& name,
+                                                     uint64_t cache_bytes) {
+  StoreOptions options;
+  options.folder = name;
+  options.cache_bytes = cache_bytes;
+  options.readers_max = 1;
+  FrozenFiles::opening() = &files;
+  auto connection = open_tables(options, Presence::kMustExist);
+  FrozenFiles::opening() = nullptr;
+  return connection;
+}
+
+Status freeze_folder(const std::string& folder, FrozenFiles& files) {
+  const auto names = names_in(folder);
+  if (!names) return tl::unexpected(names.error());
+  const auto disk = make_read_only_file_system();
+  for (const std::string& name : *names) {
+    auto opened = disk->open(fmt::format("{}/{}", folder, name), FileSystem::Mode::kOpenExisting);
+    if (!opened) return fail("{}", opened.error().message);
+    const std::shared_ptr<File> file = std::move(*opened);
+    const auto bytes = file->size();
+    if (!bytes) return fail("{}", bytes.error().message);
+    files.add(name, *bytes, [file](uint64_t offset, std::span<char> into) {
+      const auto read = file->read(offset, into.size());
+      return read && read->copy(into.data(), into.size()) == into.size();
+    });
+  }
+  return ok();
+}
+
+}  // namespace
+
+Result<std::unique_ptr<FrozenStore>> FrozenStore::open_verified(const std::string& folder,
+                                                                uint64_t cache_bytes) {
+  auto files = std::make_unique<FrozenFiles>();
+  if (Status frozen = freeze_folder(folder, *files); !frozen) return tl::unexpected(frozen.error());
+  if (auto found = examine_store_folder(folder); !found) return tl::unexpected(found.error());
+  auto connection = connect_frozen(*files, folder, cache_bytes);
+  if (!connection) return tl::unexpected(connection.error());
+  if (auto state = verify_tables(**connection, folder); !state)
+    return tl::unexpected(state.error());
+  return std::make_unique<FrozenEngine>(std::move(files), std::move(*connection));
+}
+
+Result<std::unique_ptr<FrozenStore>> FrozenStore::open(BackupSource& source,
+                                                       const std::string& name,
+                                                       uint64_t cache_bytes) {
+  auto files = std::make_unique<FrozenFiles>();
+  for (size_t i = 0; i < source.files().size(); ++i) {
+    const BackupSource::File& file = source.files()[i];
+    files->add(file.name, file.bytes, [&source, i](uint64_t offset, std::span<char> into) {
+      return source.read(i, offset, into).value_or(0) == into.size();
+    });
+  }
+  auto connection = connect_frozen(*files, name, cache_bytes);
+  if (!connection) return tl::unexpected(connection.error());
+  return std::make_unique<FrozenEngine>(std::move(files), std::move(*connection));
+}
+
+}  // namespace kvorum::storage

@@ -1,0 +1,305 @@
+#include "storage/store/store.h"
+
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <chrono>
+#include <mutex>
+#include <utility>
+
+#include "base/check.h"
+#include "storage/store/store_backup.h"
+#include "storage/store/store_copy.h"
+#include "storage/store/store_engine.h"
+#include "storage/store/store_folder.h"
+#include "storage/store/store_reader.h"
+#include "storage/store/store_swap.h"
+#include "storage/store/store_tables.h"
+#include "storage/store/store_writer.h"
+#include "storage/store/wt_session.h"
+
+namespace kvorum::storage {
+namespace {
+
+// Space that a checkpoint needs besides the dirty pages: for internal pages, block lists, metadata.
+constexpr uint64_t kDiskSlack = uint64_t{8} << 20;
+// The part of it that can't go into the free blocks of a table.
+constexpr uint64_t kMetadataBytes = uint64_t{1} << 20;
+
+// Reading only the state of a store needs hardly any cache.
+constexpr uint64_t kLookCacheBytes = uint64_t{1} << 20;
+
+uint64_t bytes_on_disk(uint64_t dirty_bytes) {
+  return dirty_bytes + dirty_bytes / 8;
+}
+
+uint64_t room_to_write(uint64_t dirty_bytes) {
+  return bytes_on_disk(dirty_bytes) + kDiskSlack;
+}
+
+uint64_t statistic_of(WT_CURSOR* cursor, int which) {
+  const char* description = nullptr;
+  const char* printed = nullptr;
+  int64_t value = 0;
+  cursor->set_key(cursor, which);
+  wt_check(cursor->search(cursor), "read statistics");
+  wt_check(cursor->get_value(cursor, &description, &printed, &value), "read statistics");
+  return static_cast<uint64_t>(std::max<int64_t>(value, 0));
+}
+
+Result<AppliedState> state_in(const std::string& folder) {
+  StoreOptions options;
+  options.folder = folder;
+  options.cache_bytes = kLookCacheBytes;
+  auto connection = open_engine(options, Presence::kMustExist);
+  if (!connection) return tl::unexpected(connection.error());
+  return read_checkpointed_state(**connection, folder);
+}
+
+class WtStore final : public Store {
+ public:
+  WtStore(std::unique_ptr<WtConnection> connection, StoreOptions options)
+      : options_(std::move(options)), engine_(std::move(connection), options_.row_bytes_max > 0) {}
+  ~WtStore() override { CHECK(!held_.load(), "a store outlives its backups"); }
+
+  std::unique_ptr<Reader> new_reader() override {
+    return std::make_unique<StoreReader>(engine_, options_.row_bytes_max);
+  }
+  std::unique_ptr<Reader> new_plain_reader() override {
+    return std::make_unique<StoreReader>(engine_);
+  }
+  std::unique_ptr<Writer> new_writer() override { return std::make_unique<StoreWriter>(engine_); }
+  AppliedState applied_state() override {
+    StoreReader reader(engine_);
+    AppliedState state = reader.begin().applied_state();
+    reader.end();
+    return state;
+  }
+  Result<AppliedState> checkpoint() override;
+  bool compact(std::chrono::seconds time_max) override;
+  Result<std::unique_ptr<BackupSource>> open_backup() override;
+  Status backup(const std::string& folder) override;
+  Result<AppliedState> replace(const std::string& folder) override;
+  StoreStats stats() override;
+
+ private:
+  // The caller must hold `disk_`.
+  Result<AppliedState> checkpoint_now();
+  bool checkpoint_fits(const StoreStats& stats);
+  void measure_reusable(WtSession& session);
+  void read_cache_statistics(StoreStats& stats);
+  Status may_replace(const std::string& folder);
+  void exchange(const std::string& folder, const AppliedState& expected);
+
+  const StoreOptions options_;
+  const std::string& folder_ = options_.folder;
+  std::mutex disk_;  // serializes checkpoints, replacements and the start of backups
+  StoreEngine engine_;
+  std::atomic<bool> held_{false};  // a BackupSource exists
+  std::atomic<uint64_t> reusable_bytes_{0};
+  std::atomic<uint64_t> removed_at_checkpoint_{0};
+  std::atomic<uint64_t> checkpoints_{0};
+  std::atomic<uint64_t> checkpoint_last_ms_{0};
+};
+
+Result<AppliedState> WtStore::checkpoint() {
+  std::lock_guard alone(disk_);
+  return checkpoint_now();
+}
+
+Result<AppliedState> WtStore::checkpoint_now() {
+  using Clock = std::chrono::steady_clock;
+  const Clock::time_point begin = Clock::now();
+  // If the disk filled up during a checkpoint, all threads would have to wait.
+  StoreStats now = stats();
+  bool fits = checkpoint_fits(now);
+  // The owner may have a reserve for this.
+  if (!fits && options_.disk_full) {
+    options_.disk_full();
+    now = stats();
+    fits = checkpoint_fits(now);
+  }
+  if (!fits) {
+    return fail("no checkpoint in {}: it may need {} MiB and the disk has {} MiB left", folder_,
+                now.disk_bytes_needed_min >> 20, now.disk_bytes_free >> 20);
+  }
+  // Read before the checkpoint begins, which therefore contains at least this state.
+  AppliedState contained = applied_state();
+  const uint64_t removed = engine_.removed_bytes().load();
+  WtSession session(engine_.connection());
+  const int code = session.get()->checkpoint(session.get(), nullptr);
+  if (wt_retryable(code)) {
+    return fail("no checkpoint in {}: the engine is too busy for it; try again", folder_);
+  }
+  wt_check(code, "take a checkpoint");
+  removed_at_checkpoint_.store(removed);
+  measure_reusable(session);
+  const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
+  checkpoint_last_ms_.store(static_cast<uint64_t>(took.count()));
+  checkpoints_.fetch_add(1);
+  return contained;
+}
+
+// Pages go into the free blocks of their file first. If that did not count, files that have grown
+// to fill the disk would never get the checkpoint with which a compaction begins.
+bool WtStore::checkpoint_fits(const StoreStats& stats) {
+  if (stats.disk_bytes_free >= stats.disk_bytes_needed_min) return true;
+  WtSession session(engine_.connection());
+  uint64_t growth = 0;
+  uint64_t unused = 0;
+  for (const char* table : tables_of(engine_.connection())) {
+    const std::string uri = fmt::format("statistics:{}", table);
+    WtWalk walk(session, uri.c_str());
+    const uint64_t pages = bytes_on_disk(statistic_of(walk.get(), WT_STAT_DSRC_CACHE_BYTES_DIRTY));
+    // Half, because a gap may be too short for a page.
+    const uint64_t gaps = statistic_of(walk.get(), WT_STAT_DSRC_BLOCK_REUSE_BYTES) / 2;
+    growth += pages - std::min(pages, gaps);
+    unused += gaps - std::min(pages, gaps);
+  }
+  return stats.disk_bytes_free >=
+         growth + kDiskSlack - std::min(unused, kDiskSlack - kMetadataBytes);
+}
+
+bool WtStore::compact(std::chrono::seconds time_max) {
+  std::lock_guard alone(disk_);
+  if (!checkpoint_now()) return true;
+  WtSession session(engine_.connection());
+  const std::string options = fmt::format("timeout={}", time_max.count());
+  bool more = false;
+  for (const char* uri : tables_of(engine_.connection())) {
+    const int code = session.get()->compact(session.get(), uri, options.c_str());
+    // Out of time, or a checkpoint is held open.
+    more = code == ETIMEDOUT || code == EBUSY || wt_retryable(code);
+    if (more) break;
+    wt_check(code, "compact a table");
+  }
+  measure_reusable(session);
+  return more;
+}
+
+Result<std::unique_ptr<BackupSource>> WtStore::open_backup() {
+  std::lock_guard alone(disk_);
+  if (held_.load()) {
+    return fail("a checkpoint of {} is already being copied, and only one can be at a time",
+                folder_);
+  }
+  return StoreBackup::open(engine_.connection(), folder_, held_);
+}
+
+Status WtStore::backup(const std::string& folder) {
+  Result<std::unique_ptr<BackupSource>> source = open_backup();
+  if (!source) return tl::unexpected(source.error());
+  const auto copied = copy_backup(**source, folder);
+  return copied ? ok() : tl::unexpected(copied.error());
+}
+
+Status WtStore::may_replace(const std::string& folder) {
+  if (held_.load()) {
+    return fail("the state in {} can't be replaced while a checkpoint of it is being copied",
+                folder_);
+  }
+  return prepare_swap(folder_, folder);
+}
+
+// Once the old engine has stopped, only the next open() can settle an interrupted replacement.
+Result<AppliedState> WtStore::replace(const std::string& folder) {
+  std::lock_guard alone(disk_);
+  if (Status may = may_replace(folder); !may) return tl::unexpected(may.error());
+  Result<AppliedState> state = state_in(folder);
+  if (!state) return state;
+  if (Status synced = sync_store_files(folder); !synced) return tl::unexpected(synced.error());
+  // The engine always takes a checkpoint when it closes. Take one now, so that nobody waits for it
+  // at the gate.
+  if (auto taken = checkpoint_now(); !taken) return taken;
+  engine_.shut();
+  exchange(folder, *state);
+  engine_.open();
+  if (Status removed = remove_swapped(folder_); !removed && options_.log) {
+    options_.log(StoreSeverity::kWarning, removed.error().message);
+  }
+  return state;
+}
+
+void WtStore::exchange(const std::string& folder, const AppliedState& expected) {
+  engine_.stop();
+  if (Status swapped = swap_store_folders(folder_, folder); !swapped) {
+    die("the state machine was to be replaced: {}", swapped.error().message);
+  }
+  auto connection = open_engine(options_, Presence::kMustExist);
+  if (!connection) die("the state machine was replaced: {}", connection.error().message);
+  auto state = read_checkpointed_state(**connection, folder_);
+  CHECK(state && *state == expected, "the store is what was verified");
+  (*connection)->opened();
+  engine_.start(std::move(*connection));
+}
+
+void WtStore::read_cache_statistics(StoreStats& stats) {
+  WtSession session(engine_.connection());
+  WtWalk walk(session, "statistics:");
+  stats.cache_bytes_used = statistic_of(walk.get(), WT_STAT_CONN_CACHE_BYTES_INUSE);
+  stats.cache_bytes_dirty = statistic_of(walk.get(), WT_STAT_CONN_CACHE_BYTES_DIRTY);
+}
+
+// Not part of stats(), because the statistics of a table may have to wait for a checkpoint.
+void WtStore::measure_reusable(WtSession& session) {
+  uint64_t bytes = 0;
+  for (const char* table : tables_of(engine_.connection())) {
+    const std::string uri = fmt::format("statistics:{}", table);
+    WtWalk walk(session, uri.c_str());
+    bytes += statistic_of(walk.get(), WT_STAT_DSRC_BLOCK_REUSE_BYTES);
+  }
+  reusable_bytes_.store(bytes);
+}
+
+StoreStats WtStore::stats() {
+  StoreStats stats;
+  // The caller may be reading, so this must never wait. There are no cache statistics while the
+  // engine is being replaced.
+  if (engine_.try_enter()) {
+    read_cache_statistics(stats);
+    engine_.leave();
+  }
+  stats.file_bytes = folder_bytes(folder_);
+  stats.disk_bytes_free = free_store_bytes(folder_);
+  stats.disk_bytes_needed = room_to_write(stats.cache_bytes_dirty);
+  const uint64_t checkpointed = removed_at_checkpoint_.load();  // first, so that it is not ahead
+  stats.removed_bytes = engine_.removed_bytes().load();
+  const uint64_t removed = std::min(stats.removed_bytes - checkpointed, stats.cache_bytes_dirty);
+  stats.disk_bytes_needed_min = room_to_write(stats.cache_bytes_dirty - removed);
+  stats.file_bytes_reusable = reusable_bytes_.load();
+  stats.checkpoints = checkpoints_.load();
+  stats.checkpoint_last_ms = checkpoint_last_ms_.load();
+  return stats;
+}
+
+}  // namespace
+
+void Store::warm_up() {
+  // This folder can't exist, so opening fails right after the one-time initialization.
+  (void)WtConnection::open("/dev/null/none", "use_environment=false", {});
+}
+
+Result<AppliedState> Store::verify(const std::string& folder, uint64_t cache_bytes) {
+  StoreOptions options;
+  options.folder = folder;
+  options.cache_bytes = cache_bytes;
+  return verify_store(options);
+}
+
+Result<std::unique_ptr<Store>> Store::open(const StoreOptions& options) {
+  Result<bool> swapped = settle_swap(options.folder);
+  if (!swapped) return tl::unexpected(swapped.error());
+  auto connection =
+      open_engine(options, *swapped ? Presence::kMustExist : Presence::kMakeIfMissing);
+  if (!connection) return tl::unexpected(connection.error());
+  (*connection)->opened();
+  // Only now is it certain that the replacement can be opened.
+  if (*swapped) {
+    if (Status removed = remove_swapped(options.folder); !removed) {
+      return tl::unexpected(removed.error());
+    }
+  }
+  return std::make_unique<WtStore>(std::move(*connection), options);
+}
+
+}  // namespace kvorum::storage

@@ -1,0 +1,147 @@
+#include "storage/store/store_folder.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <optional>
+#include <system_error>
+
+#include "base/damage.h"
+#include "base/disk.h"
+
+namespace kvorum::storage {
+namespace {
+
+namespace fs = std::filesystem;
+
+tl::unexpected<Error> could_not(std::string_view operation, const std::string& path) {
+  return fail("could not {} {}: {}", operation, path, std::strerror(errno));
+}
+
+// Accepts tables, the engine's own files, and files like `keys.wt.1`. The engine renames a table to
+// that if its creation was interrupted and has to be repeated.
+bool is_engine_file(const std::string& name) {
+  const size_t suffix = name.rfind(".wt");
+  return name.starts_with("WiredTiger") ||
+         (suffix != std::string::npos &&
+          (name.size() == suffix + 3 ||
+           (name[suffix + 3] == '.' && name.size() > suffix + 4 &&
+            std::all_of(name.begin() + static_cast<std::ptrdiff_t>(suffix) + 4, name.end(),
+                        [](unsigned char c) { return std::isdigit(c) != 0; }))));
+}
+
+// The engine's first file. It leads to all others.
+constexpr std::string_view kTurtle = "WiredTiger.turtle";
+
+// Returns false for a file of which only the beginning was written: the creation of the store was
+// interrupted there, and the engine can't open it.
+bool names_metadata(const fs::path& turtle) {
+  std::ifstream file(turtle);
+  std::string line;
+  while (std::getline(file, line)) {
+    // The next line has the value, and ends with a line feed.
+    if (line == "file:WiredTiger.wt") return std::getline(file, line) && !file.eof();
+  }
+  return false;
+}
+
+}  // namespace
+
+Status make_folder(const std::string& folder) {
+  std::error_code error;
+  const fs::path path = without_trailing_slash(folder);
+  if (path.has_parent_path()) fs::create_directories(path.parent_path(), error);
+  if (!error && ::mkdir(path.c_str(), 0700) != 0 && !fs::is_directory(path, error) && !error) {
+    error = std::make_error_code(std::errc::not_a_directory);
+  }
+  if (error) return fail("could not make the folder {}: {}", folder, error.message());
+  return ok();
+}
+
+Result<std::vector<std::string>> names_in(const std::string& folder) {
+  std::error_code error;
+  std::vector<std::string> names;
+  fs::directory_iterator at(folder, error);
+  for (; !error && at != fs::directory_iterator(); at.increment(error)) {
+    names.push_back(at->path().filename());
+  }
+  if (error) return fail("could not list the folder {}: {}", folder, error.message());
+  return names;
+}
+
+Status sync_path(const std::string& path) {
+  Descriptor opened(path, O_RDONLY);
+  if (!opened.ok()) return could_not("open", path);
+  if (::fsync(opened.number()) != 0) return could_not("sync", path);
+  return ok();
+}
+
+Status sync_store_files(const std::string& folder) {
+  auto names = names_in(folder);
+  if (!names) return tl::unexpected(names.error());
+  for (const std::string& name : *names) {
+    if (Status synced = sync_path(fs::path(folder) / name); !synced) return synced;
+  }
+  return sync_path(folder);
+}
+
+std::string without_trailing_slash(const std::string& folder) {
+  const size_t last = folder.find_last_not_of('/');
+  return last == std::string::npos ? folder : folder.substr(0, last + 1);
+}
+
+std::string parent_folder(const std::string& folder) {
+  return fs::absolute(without_trailing_slash(folder)).parent_path();
+}
+
+Result<bool> examine_store_folder(const std::string& folder) {
+  auto names = names_in(folder);
+  if (!names) return tl::unexpected(names.error());
+  bool recorded = false;  // the engine's metadata or a backup record exists
+  bool data = false;
+  for (const std::string& name : *names) {
+    if (!is_engine_file(name)) {
+      return fail("the folder {} is not a store: it holds {}", folder, name);
+    }
+    recorded |=
+        (name == kTurtle && names_metadata(fs::path(folder) / name)) || name == kBackupRecord;
+    data |= !name.starts_with("WiredTiger");
+  }
+  if (data && !recorded) {
+    return fail("the store in {} is damaged: its metadata ({}) is gone while data files remain. {}",
+                folder, kTurtle, kDamageAdvice);
+  }
+  return recorded;
+}
+
+void remove_incomplete_creation(const std::string& folder) {
+  std::error_code missing;
+  fs::remove(fs::path(folder) / kTurtle, missing);
+}
+
+uint64_t folder_bytes(const std::string& folder) {
+  uint64_t bytes = 0;
+  auto names = names_in(folder);
+  if (!names) return 0;
+  for (const std::string& name : *names) {
+    std::error_code error;
+    uint64_t size = fs::file_size(fs::path(folder) / name, error);
+    if (!error) bytes += size;
+  }
+  return bytes;
+}
+
+uint64_t free_store_bytes(const std::string& folder) {
+  // The folder is missing for a moment while it is being replaced.
+  const std::optional<uint64_t> free = free_disk_bytes(folder);
+  return free ? *free : free_disk_bytes(parent_folder(folder)).value_or(0);
+}
+
+}  // namespace kvorum::storage

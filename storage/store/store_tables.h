@@ -1,0 +1,38 @@
+// Opens the engine on a folder, with the store's tables in it.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "storage/store/store.h"
+#include "storage/store/wt_session.h"
+
+namespace kvorum::storage {
+
+// Whether to create the store if there is none.
+enum class Presence : uint8_t { kMakeIfMissing, kMustExist };
+Result<std::unique_ptr<WtConnection>> open_engine(const StoreOptions& options, Presence presence);
+// The same without examining the folder first.
+Result<std::unique_ptr<WtConnection>> open_tables(const StoreOptions& options, Presence presence);
+
+// The table of element rows is created when the first one is written, because older versions do not
+// open a store that has it.
+void create_elements_table(WtConnection& connection);
+
+// Nobody else may use the store.
+Status take_checkpoint(WtSession& session, const std::string& folder);
+
+// The state in the last checkpoint.
+Result<AppliedState> read_checkpointed_state(WtConnection& connection, const std::string& folder);
+
+// Reads every table of the store in `folder` completely. The store must not be open.
+Result<AppliedState> verify_store(const StoreOptions& options);
+// The same for an engine that was just opened.
+Result<AppliedState> verify_tables(WtConnection& connection, const std::string& folder);
+
+// The names of all tables that exist.
+std::vector<const char*> tables_of(WtConnection& connection);
+
+}  // namespace kvorum::storage

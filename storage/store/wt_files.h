@@ -1,0 +1,62 @@
+// WtFiles: the file system that the engine uses. If a write finds the disk full, the engine fails,
+// and the process with it. So here such a write waits until there is room, and the disk merely
+// seems slow to the engine. Used by any thread.
+#pragma once
+
+#include <wiredtiger.h>
+
+#include <atomic>
+#include <cerrno>
+#include <string_view>
+
+#include "storage/store/store.h"
+
+namespace kvorum::storage {
+
+class WtFiles : public WT_FILE_SYSTEM {
+ public:
+  // Without `disk_full`, a full disk is reported to the engine.
+  explicit WtFiles(DiskFull disk_full);
+  WtFiles(const WtFiles&) = delete;
+  WtFiles& operator=(const WtFiles&) = delete;
+
+  // Added to the configuration of an engine that uses these files.
+  static std::string engine_options();
+  // While an Opening exists, wiredtiger_open() on this thread uses these files.
+  class Opening {
+   public:
+    explicit Opening(WtFiles& files);
+    ~Opening();
+    Opening(const Opening&) = delete;
+    Opening& operator=(const Opening&) = delete;
+  };
+  // Called by the engine that is being opened.
+  static int install(WT_CONNECTION* connection);
+
+  // Repeats `operation` until it succeeds, or fails for another reason than a full disk that
+  // disk_full() takes care of. `operation` returns a negative number and sets errno when it fails.
+  // Returns 0 or that errno.
+  template <class Operation>
+  int attempt(const Operation& operation) {
+    while (operation() < 0) {
+      const int error = errno;
+      const bool full = error == ENOSPC || error == EDQUOT;
+      const bool again = error == EINTR || (full && disk_full_ && disk_full_());
+      if (again) continue;
+      if (full) were_full_.store(true);
+      return error;
+    }
+    return 0;
+  }
+  // Whether a full disk was reported to the engine.
+  bool were_full() const { return were_full_.load(); }
+  // Reports the failure to the engine's log, and returns `error`.
+  int failed(WT_SESSION* session, int error, std::string_view operation, const char* path);
+
+ private:
+  const DiskFull disk_full_;
+  WT_EXTENSION_API* engine_ = nullptr;
+  std::atomic<bool> were_full_{false};
+};
+
+}  // namespace kvorum::storage
