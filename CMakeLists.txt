@@ -41,6 +41,8 @@ add_library(kvorum_options INTERFACE)
 target_include_directories(kvorum_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/src)
 target_compile_options(kvorum_options INTERFACE -Wall -Wextra -Wpedantic -Wconversion
   -fno-omit-frame-pointer -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/= $<$<BOOL:${KVORUM_WERROR}>:-Werror>)
+# Some processors could round a product and a sum at once. Then scores would differ between nodes.
+target_compile_options(kvorum_options INTERFACE -ffp-contract=off)
 target_compile_definitions(kvorum_options INTERFACE KVORUM_VERSION="${PROJECT_VERSION}")
 if(KVORUM_SANITIZE)
   # GCC sees uninitialized reads in what it instrumented itself.

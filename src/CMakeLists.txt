@@ -1,6 +1,8 @@
 add_subdirectory(net)
 add_subdirectory(http)
 add_subdirectory(dns)
+add_subdirectory(rdb)
+add_subdirectory(state)
 add_subdirectory(command)
 add_subdirectory(script)
 add_subdirectory(peer)

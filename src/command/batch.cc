@@ -5,7 +5,7 @@
 #include <limits>
 
 #include "base/check.h"
-#include "command/database.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

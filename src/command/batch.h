@@ -16,8 +16,8 @@
 #include "base/bytes.h"
 #include "base/event_id.h"
 #include "command/spec.h"
-#include "command/work_limits.h"
 #include "raft/types.h"
+#include "state/work_limits.h"
 
 namespace kvorum::command {
 

@@ -7,8 +7,8 @@
 
 #include "base/check.h"
 #include "command/batch.h"
-#include "command/database.h"
-#include "command/keyspace.h"
+#include "state/database.h"
+#include "state/keyspace.h"
 
 namespace kvorum::command {
 

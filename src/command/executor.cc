@@ -5,10 +5,10 @@
 #include "base/check.h"
 #include "base/feature_level.h"
 #include "command/acl/user.h"
-#include "command/collection/due_work.h"
-#include "command/database.h"
 #include "command/executable.h"
 #include "command/plain_keys.h"
+#include "state/collection/due_work.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

@@ -15,12 +15,12 @@
 #include <vector>
 
 #include "command/batch.h"
-#include "command/event.h"
-#include "command/history_recorder.h"
-#include "command/keyspace.h"
 #include "command/table.h"
 #include "raft/types.h"
 #include "resp/protocol.h"
+#include "state/event.h"
+#include "state/history_recorder.h"
+#include "state/keyspace.h"
 #include "storage/store/store.h"
 
 namespace kvorum::command {

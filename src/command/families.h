@@ -9,9 +9,9 @@
 
 #include "base/feature_level.h"
 #include "command/handled_value.h"
-#include "command/keyspace.h"
 #include "command/parse.h"
 #include "command/spec.h"
+#include "state/keyspace.h"
 
 namespace kvorum::command {
 

@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "command/batch.h"
-#include "command/collection/list.h"
-#include "command/collection/sorted_set.h"
-#include "command/collection/stored.h"
 #include "command/executor.h"
+#include "state/collection/list.h"
+#include "state/collection/sorted_set.h"
+#include "state/collection/stored.h"
 
 namespace kvorum::command {
 

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "command/keyspace.h"
 #include "command/spec.h"
+#include "state/keyspace.h"
 
 namespace kvorum::command {
 

@@ -5,8 +5,8 @@
 
 #include "base/check.h"
 #include "base/feature_level.h"
-#include "command/database.h"
 #include "command/executable.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

@@ -6,8 +6,8 @@
 #include <array>
 
 #include "base/check.h"
-#include "command/database.h"
 #include "command/parse.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

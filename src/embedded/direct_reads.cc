@@ -5,12 +5,12 @@
 
 #include "base/splitmix64.h"
 #include "base/standard_numbers.h"
-#include "command/database.h"
 #include "command/executable.h"
-#include "command/keyspace.h"
 #include "server/client/local_reader.h"
 #include "server/client/read_rules.h"
 #include "server/client/transaction_reads.h"
+#include "state/database.h"
+#include "state/keyspace.h"
 #include "storage/store/row_copies.h"
 
 namespace kvorum::embedded {

@@ -4,11 +4,11 @@
 #include <utility>
 #include <variant>
 
-#include "command/database.h"
 #include "replica/members/feature_levels.h"
 #include "server/client/read_rules.h"
 #include "server/client/select.h"
 #include "server/topology/topology.h"
+#include "state/database.h"
 
 namespace kvorum::embedded {
 

@@ -6,11 +6,11 @@
 #include "cli/printing.h"
 #include "command/acl/user.h"
 #include "command/batch.h"
-#include "command/database.h"
 #include "command/executable.h"
 #include "command/families.h"
-#include "command/key_store.h"
 #include "script/commands.h"
+#include "state/database.h"
+#include "state/key_store.h"
 #include "storage/store/read_only_files.h"
 #include "storage/wal/wal_scan.h"
 

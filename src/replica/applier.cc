@@ -4,7 +4,6 @@
 #include <iterator>
 
 #include "base/check.h"
-#include "command/collection/due_work.h"
 #include "command/plain_keys.h"
 #include "replica/entry_execution.h"
 #include "replica/log_writer.h"
@@ -12,6 +11,7 @@
 #include "replica/slow_writes.h"
 #include "replica/snapshotter.h"
 #include "replica/space_reclaimer.h"
+#include "state/collection/due_work.h"
 
 namespace kvorum::replica {
 

@@ -8,9 +8,9 @@
 
 #include "base/clock.h"
 #include "base/duration_histogram.h"
-#include "command/key_interest.h"
 #include "replica/loading.h"
 #include "replica/published_time.h"
+#include "state/key_interest.h"
 
 namespace kvorum::replica {
 

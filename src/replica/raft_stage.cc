@@ -5,12 +5,12 @@
 
 #include "base/check.h"
 #include "command/batch.h"
-#include "command/history_recorder.h"
 #include "raft/configuration.h"
 #include "replica/applier.h"
 #include "replica/log_writer.h"
 #include "replica/logger.h"
 #include "replica/members/feature_levels.h"
+#include "state/history_recorder.h"
 
 namespace kvorum::replica {
 

@@ -3,8 +3,8 @@
 
 #include "base/feature_level.h"
 #include "command/batch.h"
-#include "command/history.h"
 #include "replica/raft_stage.h"
+#include "state/history.h"
 
 namespace kvorum::replica {
 

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "command/database.h"
 #include "command/parse.h"
 #include "config/options.h"
+#include "state/database.h"
 
 namespace kvorum::replica {
 

@@ -28,4 +28,3 @@ kvorum_module(kvorum_script
   SOURCES ${sources} ${CMAKE_CURRENT_BINARY_DIR}/lua.o
   DEPENDS kvorum_command PkgConfig::LIBCRYPTO PkgConfig::MPFR)
 target_include_directories(kvorum_script SYSTEM PRIVATE ${LUA_INCLUDE}/lua5.1)
-target_compile_options(kvorum_script PRIVATE -ffp-contract=off)

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string>
 
-#include "command/database.h"
 #include "command/families.h"
+#include "state/database.h"
 
 namespace kvorum::script {
 namespace {

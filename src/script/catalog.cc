@@ -3,9 +3,9 @@
 #include <set>
 
 #include "base/bytes.h"
-#include "command/collection/stored.h"
 #include "script/digest.h"
 #include "script/program.h"
+#include "state/collection/stored.h"
 
 namespace kvorum::script {
 namespace {

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "command/keyspace.h"
+#include "state/keyspace.h"
 
 namespace kvorum::script {
 

@@ -3,7 +3,7 @@
 #include <bit>
 
 #include "base/glob.h"
-#include "command/rdb/codec.h"
+#include "rdb/codec.h"
 #include "script/catalog.h"
 #include "script/digest.h"
 #include "script/invocation.h"

@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "command/script_context.h"
 #include "command/spec.h"
 #include "resp/protocol.h"
+#include "state/script_context.h"
 
 struct lua_State;
 

@@ -6,11 +6,11 @@
 
 #include "base/check.h"
 #include "base/machine_memory.h"
-#include "command/database.h"
 #include "script/conversion.h"
 #include "script/redis_api.h"
 #include "script/registration.h"
 #include "script/sandbox.h"
+#include "state/database.h"
 
 namespace kvorum::script {
 namespace {

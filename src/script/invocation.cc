@@ -6,12 +6,12 @@
 #include "base/feature_level.h"
 #include "base/splitmix64.h"
 #include "command/acl/permissions.h"
-#include "command/database.h"
 #include "command/executable.h"
 #include "command/executor.h"
 #include "command/handled_value.h"
 #include "resp/quoting.h"
 #include "script/callable.h"
+#include "state/database.h"
 
 namespace kvorum::script {
 namespace {

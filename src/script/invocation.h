@@ -3,8 +3,8 @@
 
 #include <string_view>
 
-#include "command/keyspace.h"
 #include "script/interpreter.h"
+#include "state/keyspace.h"
 
 namespace kvorum::script {
 

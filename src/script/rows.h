@@ -5,9 +5,9 @@
 #include <string_view>
 
 #include "base/feature_level.h"
-#include "command/keyspace.h"
 #include "command/parse.h"
 #include "command/spec.h"
+#include "state/keyspace.h"
 
 namespace kvorum::script {
 

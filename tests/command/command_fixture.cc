@@ -7,12 +7,12 @@
 
 #include "base/check.h"
 #include "base/feature_level.h"
-#include "command/database.h"
 #include "command/executable.h"
 #include "command/families.h"
 #include "memory_store.h"
 #include "resp/reply_parser.h"
 #include "script/commands.h"
+#include "state/database.h"
 
 namespace kvorum::command::testing {
 

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "command/executor.h"
-#include "command/history.h"
 #include "command/table.h"
 #include "resp/protocol.h"
+#include "state/history.h"
 #include "storage/store/store.h"
 
 namespace kvorum::command::testing {

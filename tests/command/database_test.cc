@@ -1,5 +1,5 @@
 // Databases: the same key in each of them is another key.
-#include "command/database.h"
+#include "state/database.h"
 
 #include "command_fixture.h"
 

@@ -3,8 +3,8 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/feature_level.h"
-#include "command/rdb/reader.h"
 #include "command_fixture.h"
+#include "rdb/reader.h"
 #include "rdb_payloads.h"
 
 namespace kvorum::command::testing {

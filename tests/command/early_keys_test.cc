@@ -2,10 +2,10 @@
 #include <gmock/gmock.h>
 
 #include "base/feature_level.h"
-#include "command/collection/due_work.h"
-#include "command/database.h"
 #include "command/plain_keys.h"
 #include "command_fixture.h"
+#include "state/collection/due_work.h"
+#include "state/database.h"
 
 namespace kvorum::command::testing {
 namespace {

@@ -1,10 +1,10 @@
 // The history has the same events however commands are batched, and the same bytes however entries
 // are divided into transactions.
 #include "base/feature_level.h"
-#include "command/history_recorder.h"
 #include "command_fixture.h"
 #include "memory_store.h"
 #include "random_commands.h"
+#include "state/history_recorder.h"
 
 namespace kvorum::command::testing {
 

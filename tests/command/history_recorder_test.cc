@@ -1,4 +1,4 @@
-#include "command/history_recorder.h"
+#include "state/history_recorder.h"
 
 #include <algorithm>
 #include <functional>

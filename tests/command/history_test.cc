@@ -1,4 +1,4 @@
-#include "command/history.h"
+#include "state/history.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // A key that somebody listens to must never be missed, and most other keys must be recognized as
 // such.
 
-#include "command/key_interest.h"
+#include "state/key_interest.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

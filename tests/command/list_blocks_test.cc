@@ -1,13 +1,13 @@
 // Blocks whose labels are so close together that most insertions have to label others again.
-#include "command/collection/list_blocks.h"
+#include "state/collection/list_blocks.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <random>
 
-#include "command/collection/packed.h"
 #include "memory_store.h"
+#include "state/collection/packed.h"
 
 namespace kvorum::command::testing {
 namespace {

@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 
 #include "command/executable.h"
-#include "command/keyspace.h"
 #include "command_fixture.h"
 #include "memory_store.h"
+#include "state/keyspace.h"
 
 namespace kvorum::command::testing {
 namespace {

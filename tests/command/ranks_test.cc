@@ -1,5 +1,5 @@
 // Positions in an ordered table, compared with a map.
-#include "command/collection/ranks.h"
+#include "state/collection/ranks.h"
 
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 #include <limits>
 
 #include "base/bytes.h"
-#include "command/rdb/crc64.h"
+#include "rdb/crc64.h"
 
 namespace kvorum::command::testing {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "command/rdb/value.h"
+#include "rdb/value.h"
 
 namespace kvorum::command::testing {
 

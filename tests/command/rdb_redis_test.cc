@@ -9,8 +9,8 @@
 #include <random>
 #include <set>
 
-#include "command/rdb/codec.h"
 #include "command_fixture.h"
+#include "rdb/codec.h"
 #include "rdb_payloads.h"
 #include "redis_process.h"
 #include "resp/reply_parser.h"

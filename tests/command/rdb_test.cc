@@ -3,10 +3,10 @@
 
 #include <limits>
 
-#include "command/rdb/codec.h"
-#include "command/rdb/crc64.h"
-#include "command/rdb/listpack.h"
-#include "command/rdb/lzf.h"
+#include "rdb/codec.h"
+#include "rdb/crc64.h"
+#include "rdb/listpack.h"
+#include "rdb/lzf.h"
 #include "rdb_payloads.h"
 
 namespace kvorum::command::testing {

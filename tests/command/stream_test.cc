@@ -2,8 +2,8 @@
 #include <map>
 #include <random>
 
-#include "command/collection/stream_id.h"
 #include "command_fixture.h"
+#include "state/collection/stream_id.h"
 
 namespace kvorum::command::testing {
 namespace {

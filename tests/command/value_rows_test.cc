@@ -1,8 +1,8 @@
 // COPY, RENAME, MOVE, DUMP, RESTORE and DEL for every type of value: what becomes of its rows.
 #include <fmt/format.h>
 
-#include "command/collection/stored.h"
 #include "command_fixture.h"
+#include "state/collection/stored.h"
 
 namespace kvorum::command::testing {
 namespace {

@@ -1,8 +1,8 @@
 // Writes whose cost does not follow from their length. Every node executes them while all others
 // wait, so they do not do too much at once. And whatever they remove and return must arrive.
 #include "command/batch.h"
-#include "command/collection/list.h"
 #include "command_fixture.h"
+#include "state/collection/list.h"
 
 namespace kvorum::command::testing {
 namespace {

@@ -10,8 +10,8 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "command/rdb/codec.h"
-#include "command/rdb/crc64.h"
+#include "rdb/codec.h"
+#include "rdb/crc64.h"
 #include "tests/command/command_fixture.h"
 
 namespace {

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/check.h"
-#include "command/rdb/codec.h"
 #include "import/redis/contents.h"
 #include "import/redis/rdb_file.h"
+#include "rdb/codec.h"
 
 namespace {
 

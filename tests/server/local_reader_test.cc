@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "command/families.h"
-#include "command/keyspace.h"
 #include "command/table.h"
 #include "server/client/transaction_reads.h"
+#include "state/keyspace.h"
 
 namespace kvorum::server {
 namespace {

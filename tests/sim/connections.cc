@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/feature_level.h"
-#include "command/database.h"
 #include "replica/members/feature_levels.h"
+#include "state/database.h"
 #include "tests/sim/simulation.h"
 
 namespace kvorum::sim {

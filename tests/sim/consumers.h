@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-#include "command/collection/stream_id.h"
+#include "state/collection/stream_id.h"
 #include "tests/sim/workload.h"
 #include "tests/sim/world.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "command/database.h"
+#include "state/database.h"
 
 namespace kvorum::sim {
 

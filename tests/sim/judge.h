@@ -9,8 +9,8 @@
 #include <string>
 #include <unordered_map>
 
-#include "command/event.h"
 #include "raft/types.h"
+#include "state/event.h"
 #include "storage/store/store.h"
 #include "tests/sim/world.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "command/collection/hash.h"
+#include "state/collection/hash.h"
 
 namespace kvorum::sim {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "command/keyspace.h"
 #include "raft/types.h"
+#include "state/keyspace.h"
 #include "storage/store/store.h"
 #include "tests/sim/workload.h"
 #include "tests/sim/world.h"

@@ -6,9 +6,9 @@
 
 #include "command/acl/stored_users.h"
 #include "command/batch.h"
-#include "command/collection/due_work.h"
-#include "command/collection/stored.h"
 #include "command/families.h"
+#include "state/collection/due_work.h"
+#include "state/collection/stored.h"
 #include "tests/command/command_fixture.h"
 
 namespace kvorum::sim {

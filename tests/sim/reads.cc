@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/feature_level.h"
-#include "command/keyspace.h"
+#include "state/keyspace.h"
 #include "tests/sim/simulation.h"
 
 namespace kvorum::sim {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "command/work_limits.h"
 #include "raft/types.h"
+#include "state/work_limits.h"
 #include "tests/sim/workload.h"
 #include "tests/sim/world.h"
 

@@ -2,8 +2,8 @@
 
 #include "base/check.h"
 #include "command/executable.h"
-#include "command/keyspace.h"
 #include "resp/reply_parser.h"
+#include "state/keyspace.h"
 
 namespace kvorum::sim {
 

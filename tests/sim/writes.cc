@@ -4,7 +4,7 @@
 #include <charconv>
 
 #include "command/batch.h"
-#include "command/collection/hash.h"
+#include "state/collection/hash.h"
 #include "tests/sim/consumers.h"
 #include "tests/sim/members.h"
 #include "tests/sim/queues.h"

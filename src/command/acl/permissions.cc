@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <tuple>
 
-#include "command/database.h"
 #include "command/introspection/categories.h"
 #include "command/introspection/key_specs.h"
 #include "command/parse.h"
 #include "command/types/sort_options.h"
+#include "state/database.h"
 
 namespace kvorum::command::acl {
 namespace {

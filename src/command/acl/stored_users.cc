@@ -2,9 +2,9 @@
 
 #include "base/feature_level.h"
 #include "command/acl/user.h"
-#include "command/collection/stored.h"
-#include "command/keyspace.h"
 #include "command/parse.h"
+#include "state/collection/stored.h"
+#include "state/keyspace.h"
 
 namespace kvorum::command::acl {
 namespace {

@@ -5,9 +5,9 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/feature_level.h"
-#include "command/collection/list_blocks.h"
-#include "command/keyspace.h"
 #include "command/parse.h"
+#include "state/collection/list_blocks.h"
+#include "state/keyspace.h"
 
 namespace kvorum::command {
 

@@ -11,8 +11,8 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "command/rdb/codec.h"
 #include "command/spec.h"
+#include "rdb/codec.h"
 
 namespace kvorum::command {
 

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "command/collection/packed.h"
-#include "command/collection/stream.h"
-#include "command/collection/stream_group.h"
+#include "state/collection/packed.h"
+#include "state/collection/stream.h"
+#include "state/collection/stream_group.h"
 
 namespace kvorum::command {
 namespace {

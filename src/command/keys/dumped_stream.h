@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "command/keys/dumped_types.h"
-#include "command/keyspace.h"
-#include "command/rdb/value.h"
+#include "rdb/value.h"
+#include "state/keyspace.h"
 
 namespace kvorum::command {
 

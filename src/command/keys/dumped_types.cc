@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "base/check.h"
-#include "command/collection/hash.h"
-#include "command/collection/list.h"
-#include "command/collection/sorted_set.h"
 #include "command/families.h"
 #include "command/keys/dump.h"
 #include "command/keys/dumped_stream.h"
+#include "state/collection/hash.h"
+#include "state/collection/list.h"
+#include "state/collection/sorted_set.h"
 
 namespace kvorum::command {
 

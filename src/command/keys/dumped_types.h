@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "command/keyspace.h"
-#include "command/rdb/value.h"
+#include "rdb/value.h"
 #include "resp/reply_writer.h"
+#include "state/keyspace.h"
 #include "storage/store/store.h"
 
 namespace kvorum::command {

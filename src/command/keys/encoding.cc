@@ -3,10 +3,10 @@
 #include <cstdint>
 #include <optional>
 
-#include "command/collection/hash.h"
-#include "command/collection/list.h"
-#include "command/collection/sorted_set.h"
 #include "command/parse.h"
+#include "state/collection/hash.h"
+#include "state/collection/list.h"
+#include "state/collection/sorted_set.h"
 
 namespace kvorum::command {
 

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "command/keyspace.h"
+#include "state/keyspace.h"
 #include "storage/store/store.h"
 
 namespace kvorum::command {

@@ -1,8 +1,8 @@
 #include <string>
 
-#include "command/collection/copy.h"
-#include "command/database.h"
 #include "command/families.h"
+#include "state/collection/copy.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

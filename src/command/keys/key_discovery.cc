@@ -6,9 +6,9 @@
 #include "base/feature_level.h"
 #include "base/glob.h"
 #include "command/acl/permissions.h"
-#include "command/collection/hash.h"
-#include "command/database.h"
 #include "command/families.h"
+#include "state/collection/hash.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 namespace {

@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <span>
 
-#include "command/collection/size.h"
 #include "command/families.h"
 #include "command/keys/encoding.h"
+#include "state/collection/size.h"
 
 namespace kvorum::command {
 

@@ -4,9 +4,9 @@
 
 #include "base/feature_level.h"
 #include "base/glob.h"
-#include "command/database.h"
 #include "command/families.h"
 #include "command/scan_options.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

@@ -1,9 +1,9 @@
 #include <algorithm>
 
-#include "command/collection/sort_key.h"
-#include "command/database.h"
 #include "command/geo/search_area.h"
 #include "command/types/geo_common.h"
+#include "state/collection/sort_key.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

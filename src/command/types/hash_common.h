@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
-#include "command/collection/hash.h"
 #include "command/families.h"
+#include "state/collection/hash.h"
 
 namespace kvorum::command {
 

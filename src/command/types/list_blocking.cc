@@ -1,7 +1,7 @@
 // Commands that wait until a list has an element.
-#include "command/database.h"
 #include "command/types/blocking_common.h"
 #include "command/types/list_common.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

@@ -5,8 +5,8 @@
 #include <optional>
 #include <string_view>
 
-#include "command/collection/list.h"
 #include "command/families.h"
+#include "state/collection/list.h"
 
 namespace kvorum::command {
 

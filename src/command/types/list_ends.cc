@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <string>
 
-#include "command/database.h"
 #include "command/types/list_common.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/string_hash.h"
-#include "command/collection/bulk_change.h"
 #include "command/counted_strings.h"
 #include "command/types/set_common.h"
+#include "state/collection/bulk_change.h"
 
 namespace kvorum::command {
 namespace {

@@ -2,12 +2,12 @@
 #include <limits>
 
 #include "command/batch.h"
-#include "command/collection/bulk_change.h"
 #include "command/counted_strings.h"
 #include "command/handled_value.h"
 #include "command/scan_options.h"
 #include "command/types/random_count.h"
 #include "command/types/set_common.h"
+#include "state/collection/bulk_change.h"
 
 namespace kvorum::command {
 

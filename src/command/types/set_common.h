@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
-#include "command/collection/set.h"
 #include "command/families.h"
+#include "state/collection/set.h"
 
 namespace kvorum::command {
 

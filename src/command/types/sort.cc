@@ -7,11 +7,11 @@
 #include <limits>
 #include <tuple>
 
-#include "command/collection/bulk_change.h"
-#include "command/collection/elements.h"
-#include "command/collection/list.h"
-#include "command/collection/sorted_set.h"
 #include "command/types/sort_options.h"
+#include "state/collection/bulk_change.h"
+#include "state/collection/elements.h"
+#include "state/collection/list.h"
+#include "state/collection/sorted_set.h"
 
 namespace kvorum::command {
 

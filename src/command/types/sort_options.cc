@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "command/collection/hash.h"
-#include "command/database.h"
+#include "state/collection/hash.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

@@ -5,8 +5,8 @@
 #include <limits>
 
 #include "base/bytes.h"
-#include "command/collection/packed.h"
-#include "command/database.h"
+#include "state/collection/packed.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 namespace {

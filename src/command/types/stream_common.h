@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "command/collection/stream.h"
-#include "command/collection/stream_group.h"
 #include "command/families.h"
+#include "state/collection/stream.h"
+#include "state/collection/stream_group.h"
 
 namespace kvorum::command {
 

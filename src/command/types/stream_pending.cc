@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <limits>
 
-#include "command/database.h"
 #include "command/handled_value.h"
 #include "command/types/stream_common.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

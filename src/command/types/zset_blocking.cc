@@ -1,7 +1,7 @@
 // Commands that wait until a sorted set has an element.
-#include "command/database.h"
 #include "command/types/blocking_common.h"
 #include "command/types/zset_common.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 namespace {

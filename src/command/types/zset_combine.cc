@@ -7,8 +7,8 @@
 #include <unordered_map>
 
 #include "base/string_hash.h"
-#include "command/collection/sort_key.h"
 #include "command/types/zset_common.h"
+#include "state/collection/sort_key.h"
 
 namespace kvorum::command {
 

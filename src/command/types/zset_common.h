@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "command/collection/sorted_set.h"
 #include "command/counted_strings.h"
 #include "command/families.h"
+#include "state/collection/sorted_set.h"
 
 namespace kvorum::command {
 

@@ -1,7 +1,7 @@
 #include <algorithm>
 
-#include "command/database.h"
 #include "command/types/zset_common.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <cstdlib>
 
-#include "command/collection/sort_key.h"
+#include "state/collection/sort_key.h"
 
 namespace kvorum::command {
 namespace {

@@ -5,8 +5,8 @@
 #include <optional>
 #include <string_view>
 
-#include "command/collection/sorted_set.h"
 #include "command/families.h"
+#include "state/collection/sorted_set.h"
 
 namespace kvorum::command {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/bytes.h"
-#include "command/rdb/codec.h"
-#include "command/rdb/crc64.h"
+#include "rdb/codec.h"
+#include "rdb/crc64.h"
 
 namespace kvorum::import::redis {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "command/rdb/value.h"
+#include "rdb/value.h"
 
 namespace kvorum::import::redis {
 

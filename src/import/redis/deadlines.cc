@@ -5,8 +5,8 @@
 
 #include "base/clock.h"
 #include "base/parse_number.h"
-#include "command/rdb/codec.h"
 #include "import/redis/key_reader.h"
+#include "rdb/codec.h"
 
 namespace kvorum::import::redis {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "command/rdb/codec.h"
+#include "rdb/codec.h"
 
 namespace kvorum::import::redis {
 

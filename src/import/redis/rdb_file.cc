@@ -9,8 +9,8 @@
 
 #include "base/parse_number.h"
 #include "cli/printing.h"
-#include "command/rdb/codec.h"
-#include "command/rdb/types.h"
+#include "rdb/codec.h"
+#include "rdb/types.h"
 
 namespace kvorum::import::redis {
 

@@ -4,9 +4,9 @@
 
 #include <cstdint>
 
-#include "command/script_context.h"
 #include "command/spec.h"
 #include "replica/node_state.h"
+#include "state/script_context.h"
 
 namespace kvorum::server {
 

@@ -9,8 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "command/database.h"
-#include "command/keyspace.h"
 #include "command/spec.h"
 #include "server/client/client_context.h"
 #include "server/client/local_reader.h"
@@ -23,6 +21,8 @@
 #include "server/session/loop_context.h"
 #include "server/session/session.h"
 #include "server/watch/miss_notices.h"
+#include "state/database.h"
+#include "state/keyspace.h"
 
 namespace kvorum::server {
 

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "command/databases.h"
 #include "replica/node_state.h"
+#include "state/databases.h"
 #include "storage/store/store.h"
 
 namespace kvorum::server {

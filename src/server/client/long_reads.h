@@ -14,12 +14,12 @@
 #include "base/clock.h"
 #include "base/mailbox.h"
 #include "base/waker.h"
-#include "command/keyspace.h"
 #include "config/runtime_settings.h"
 #include "resp/protocol.h"
 #include "server/client/local_reader.h"
 #include "server/session/session.h"
 #include "server/watch/miss_notices.h"
+#include "state/keyspace.h"
 
 namespace kvorum::server {
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "command/database.h"
 #include "command/keys/dumped_types.h"
 #include "server/client_memory.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 

@@ -15,13 +15,13 @@
 #include <vector>
 
 #include "command/batch.h"
-#include "command/keyspace.h"
 #include "net/address.h"
 #include "server/client/client_context.h"
 #include "server/client/local_reader.h"
 #include "server/client/migration_target.h"
 #include "server/client/write_batcher.h"
 #include "server/session/loop_context.h"
+#include "state/keyspace.h"
 
 namespace kvorum::server {
 

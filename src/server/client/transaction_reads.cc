@@ -8,12 +8,12 @@
 #include <variant>
 #include <vector>
 
-#include "command/database.h"
 #include "command/executable.h"
 #include "command/executor.h"
 #include "server/client/hello.h"
 #include "server/client/write_load.h"
 #include "server/client_memory.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 

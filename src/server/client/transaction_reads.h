@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "command/batch.h"
-#include "command/keyspace.h"
 #include "command/table.h"
 #include "server/session/session.h"
+#include "state/keyspace.h"
 
 namespace kvorum::server {
 

@@ -5,13 +5,13 @@
 #include <variant>
 
 #include "base/check.h"
-#include "command/database.h"
 #include "net/connection.h"
 #include "server/client/client_loop.h"
 #include "server/client/disk_admission.h"
 #include "server/client/dispatcher.h"
 #include "server/client/transaction_reads.h"
 #include "server/client_memory.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 

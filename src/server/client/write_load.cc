@@ -3,7 +3,7 @@
 #include <variant>
 
 #include "command/handled_value.h"
-#include "command/keyspace.h"
+#include "state/keyspace.h"
 
 namespace kvorum::server {
 

@@ -8,7 +8,7 @@
 #include <functional>
 #include <string_view>
 
-#include "command/script_context.h"
+#include "state/script_context.h"
 
 namespace kvorum::server {
 

@@ -5,12 +5,12 @@
 #include <vector>
 
 #include "command/acl/permissions.h"
-#include "command/keyspace.h"
 #include "command/parse.h"
 #include "server/client/client_loop.h"
 #include "server/commands/command_rows.h"
 #include "server/topology/key_slot.h"
 #include "server/topology/topology.h"
+#include "state/keyspace.h"
 
 namespace kvorum::server {
 

@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "command/database.h"
 #include "command/parse.h"
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
@@ -21,6 +20,7 @@
 #include "server/commands/command_rows.h"
 #include "server/watch/stream_id.h"
 #include "server/watch/watch_channel.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "command/databases.h"
 #include "server/loop_stats.h"
 #include "server/node_services.h"
+#include "state/databases.h"
 
 namespace kvorum::server {
 

@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "command/database.h"
 #include "net/connection.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
@@ -15,6 +14,7 @@
 #include "server/commands/command_rows.h"
 #include "server/peers/peers.h"
 #include "server/watch/watch_channel.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 

@@ -6,8 +6,6 @@
 #include <thread>
 #include <vector>
 
-#include "command/database.h"
-#include "command/key_store.h"
 #include "command/parse.h"
 #include "net/connection.h"
 #include "replica/snapshotter.h"
@@ -19,6 +17,8 @@
 #include "server/commands/command_rows.h"
 #include "server/commands/info.h"
 #include "server/topology/replication.h"
+#include "state/database.h"
+#include "state/key_store.h"
 
 namespace kvorum::server {
 

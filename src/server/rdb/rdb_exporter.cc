@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "command/rdb/crc64.h"
+#include "rdb/crc64.h"
 #include "replica/logger.h"
 #include "server/rdb/rdb_file.h"
 #include "storage/store/frozen_store.h"

@@ -2,13 +2,13 @@
 
 #include <bit>
 
-#include "command/collection/hash.h"
-#include "command/collection/list.h"
-#include "command/collection/sorted_set.h"
-#include "command/database.h"
-#include "command/rdb/types.h"
+#include "rdb/types.h"
 #include "script/catalog.h"
 #include "server/rdb/rdb_stream.h"
+#include "state/collection/hash.h"
+#include "state/collection/list.h"
+#include "state/collection/sorted_set.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 namespace {

@@ -5,8 +5,8 @@
 //   database = 0xfe number:length ((0xfc deadline:u64le)? type:u8 key:string value)*
 #pragma once
 
-#include "command/keyspace.h"
 #include "server/rdb/spool.h"
+#include "state/keyspace.h"
 
 namespace kvorum::server {
 

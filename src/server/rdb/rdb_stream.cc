@@ -3,9 +3,9 @@
 #include <utility>
 #include <vector>
 
-#include "command/collection/packed.h"
-#include "command/collection/stream_group.h"
-#include "command/rdb/stream_nodes.h"
+#include "rdb/stream_nodes.h"
+#include "state/collection/packed.h"
+#include "state/collection/stream_group.h"
 
 namespace kvorum::server {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <string_view>
 
-#include "command/keyspace.h"
 #include "server/rdb/spool.h"
+#include "state/keyspace.h"
 
 namespace kvorum::server {
 

@@ -3,8 +3,8 @@
 
 #include <string_view>
 
-#include "command/database.h"
 #include "server/session/session.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 

@@ -5,9 +5,9 @@
 #include <iterator>
 
 #include "base/check.h"
-#include "command/database.h"
 #include "resp/quoting.h"
 #include "server/watch/watch_channel.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 

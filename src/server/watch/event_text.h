@@ -8,10 +8,10 @@
 #include <string>
 #include <string_view>
 
-#include "command/event.h"
-#include "command/history.h"
 #include "command/spec.h"
 #include "config/notify_flags.h"
+#include "state/event.h"
+#include "state/history.h"
 
 namespace kvorum::server {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "command/databases.h"
+#include "state/databases.h"
 
 namespace kvorum::server {
 

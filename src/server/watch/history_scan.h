@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/event_id.h"
-#include "command/history.h"
+#include "state/history.h"
 #include "storage/store/store.h"
 
 namespace kvorum::server {

@@ -3,9 +3,9 @@
 // thread only.
 #pragma once
 
-#include "command/event.h"
 #include "replica/node_state.h"
 #include "replica/stage_messages.h"
+#include "state/event.h"
 
 namespace kvorum::server {
 

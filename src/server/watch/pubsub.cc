@@ -4,8 +4,8 @@
 
 #include "base/check.h"
 #include "base/glob.h"
-#include "command/database.h"
 #include "server/session/authentication.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "command/database.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 

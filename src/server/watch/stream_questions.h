@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "base/event_id.h"
-#include "command/history.h"
 #include "resp/reply_writer.h"
 #include "server/watch/history_scan.h"
 #include "server/watch/pubsub.h"
+#include "state/history.h"
 
 namespace kvorum::server {
 

@@ -5,10 +5,10 @@
 
 #include "base/check.h"
 #include "base/splitmix64.h"
-#include "command/database.h"
 #include "resp/reply_writer.h"
 #include "server/session/authentication.h"
 #include "server/session/session.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 

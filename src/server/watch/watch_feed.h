@@ -14,11 +14,11 @@
 #include <string>
 #include <vector>
 
-#include "command/event.h"
-#include "command/history.h"
 #include "replica/stage_messages.h"
 #include "server/session/session.h"
 #include "server/watch/pubsub.h"
+#include "state/event.h"
+#include "state/history.h"
 #include "storage/store/store.h"
 
 namespace kvorum::server {

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <chrono>
 
-#include "command/database.h"
 #include "replica/logger.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/waiting/blocked_reads.h"
 #include "server/client/waiting/blocked_writes.h"
 #include "server/client/waiting/stream_reads.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 

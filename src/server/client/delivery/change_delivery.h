@@ -9,13 +9,13 @@
 #include <string>
 
 #include "base/clock.h"
-#include "command/database.h"
-#include "command/databases.h"
 #include "server/client/delivery/subscribers.h"
 #include "server/session/loop_context.h"
 #include "server/session/output_limits.h"
 #include "server/watch/event_text.h"
 #include "server/watch/watch_feed.h"
+#include "state/database.h"
+#include "state/databases.h"
 
 namespace kvorum::server {
 

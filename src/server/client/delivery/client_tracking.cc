@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "base/splitmix64.h"
-#include "command/key_store.h"
 #include "command/table.h"
 #include "net/connection.h"
 #include "resp/reply_writer.h"
 #include "server/client/client_loop.h"
 #include "server/client/loop_group.h"
+#include "state/key_store.h"
 
 namespace kvorum::server {
 

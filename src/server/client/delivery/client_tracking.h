@@ -14,10 +14,10 @@
 #include <string_view>
 
 #include "command/executor.h"
-#include "command/history.h"
 #include "command/spec.h"
 #include "server/session/session.h"
 #include "server/watch/tracking.h"
+#include "state/history.h"
 
 namespace kvorum::server {
 

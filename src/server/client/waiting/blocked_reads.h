@@ -14,13 +14,13 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "command/event.h"
 #include "command/spec.h"
 #include "net/timer.h"
 #include "server/client/client_context.h"
 #include "server/client/delivery/subscribers.h"
 #include "server/client/local_reader.h"
 #include "server/session/loop_context.h"
+#include "state/event.h"
 
 namespace kvorum::server {
 

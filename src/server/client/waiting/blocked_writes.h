@@ -20,8 +20,6 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "command/event.h"
-#include "command/keyspace.h"
 #include "command/spec.h"
 #include "net/timer.h"
 #include "server/client/client_context.h"
@@ -29,6 +27,8 @@
 #include "server/client/local_reader.h"
 #include "server/client/write_batcher.h"
 #include "server/session/loop_context.h"
+#include "state/event.h"
+#include "state/keyspace.h"
 
 namespace kvorum::server {
 

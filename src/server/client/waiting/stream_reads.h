@@ -20,7 +20,6 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "command/history.h"
 #include "net/timer.h"
 #include "server/client/client_context.h"
 #include "server/client/delivery/subscribers.h"
@@ -29,6 +28,7 @@
 #include "server/watch/history_scan.h"
 #include "server/watch/pubsub.h"
 #include "server/watch/stream_questions.h"
+#include "state/history.h"
 
 namespace kvorum::server {
 

@@ -1,0 +1,127 @@
+#include "rdb/codec.h"
+
+#include "base/bytes.h"
+#include "rdb/crc64.h"
+#include "rdb/packed_numbers.h"
+#include "rdb/types.h"
+
+namespace kvorum::command::rdb {
+namespace {
+
+constexpr size_t kVersionBytes = 2;
+constexpr size_t kFooterBytes = kVersionBytes + sizeof(uint64_t);
+constexpr uint8_t kWrittenVersion = 10;  // Redis 7.0
+constexpr uint8_t kNewestVersion = 12;   // Redis 7.4
+constexpr uint8_t kLibraryType = 245;
+
+// An empty string is a value, but an empty collection is not.
+template <class Collection>
+std::optional<Value> unless_empty(Collection&& value, bool empty) {
+  return empty ? std::nullopt : std::optional<Value>(std::forward<Collection>(value));
+}
+
+std::optional<Value> read_value(Type type, Reader& reader) {
+  switch (type) {
+    case Type::kString:
+      return reader.string();
+    case Type::kList:
+    case Type::kListZiplist:
+    case Type::kListOfZiplists:
+    case Type::kListOfNodes: {
+      List list = read_list(type, reader);
+      return unless_empty(std::move(list), list.elements.empty());
+    }
+    case Type::kSet:
+    case Type::kSetIntset:
+    case Type::kSetListpack: {
+      Set set = read_set(type, reader);
+      return unless_empty(std::move(set), set.members.empty());
+    }
+    case Type::kHash:
+    case Type::kHashZipmap:
+    case Type::kHashZiplist:
+    case Type::kHashListpack:
+    case Type::kExpiringHash:
+    case Type::kExpiringHashListpack: {
+      Hash hash = read_hash(type, reader);
+      return unless_empty(std::move(hash), hash.fields.empty());
+    }
+    case Type::kSortedSetText:
+    case Type::kSortedSet:
+    case Type::kSortedSetZiplist:
+    case Type::kSortedSetListpack: {
+      SortedSet set = read_sorted_set(type, reader);
+      return unless_empty(std::move(set), set.members.empty());
+    }
+    case Type::kStream1:
+    case Type::kStream2:
+    case Type::kStream3:
+      return read_stream(type, reader);
+  }
+  return std::nullopt;
+}
+
+bool has_footer(std::string_view payload) {
+  if (payload.size() < kFooterBytes) return false;
+  const std::string_view checked = payload.substr(0, payload.size() - sizeof(uint64_t));
+  ByteReader version(checked.substr(checked.size() - kVersionBytes));
+  return static_cast<uint16_t>(read_signed(version, kVersionBytes)) <= kNewestVersion &&
+         get_u64_le(payload.data() + checked.size()) == crc64(checked);
+}
+
+void write_footer(std::string& payload) {
+  write_signed(kWrittenVersion, kVersionBytes, payload);
+  ByteWriter(payload).u64_le(crc64(payload));
+}
+
+}  // namespace
+
+void write(const String& string, std::string& out) {
+  out.push_back(static_cast<char>(Type::kString));
+  write_string(string, out);
+}
+
+bool is_intact(std::string_view payload) {
+  return payload.size() > kFooterBytes && has_footer(payload);
+}
+
+std::optional<Value> decode(std::string_view payload) {
+  if (!is_intact(payload)) return std::nullopt;
+  payload.remove_suffix(kFooterBytes);
+  Reader reader(payload, memory_bytes_max(payload.size()));
+  const auto type = static_cast<Type>(reader.u8());
+  std::optional<Value> value = read_value(type, reader);
+  return reader.done() ? std::move(value) : std::nullopt;
+}
+
+std::string encode(const Value& value) {
+  std::string payload;
+  std::visit([&payload](const auto& typed) { write(typed, payload); }, value);
+  write_footer(payload);
+  return payload;
+}
+
+std::string encode_libraries(const std::vector<std::string>& sources) {
+  std::string payload;
+  for (const std::string& source : sources) {
+    payload.push_back(static_cast<char>(kLibraryType));
+    write_string(source, payload);
+  }
+  write_footer(payload);
+  return payload;
+}
+
+Result<std::vector<std::string>> decode_libraries(std::string_view payload) {
+  if (!has_footer(payload)) return fail("ERR DUMP payload version or checksum are wrong");
+  payload.remove_suffix(kFooterBytes);
+  Reader reader(payload, memory_bytes_max(payload.size()));
+  std::vector<std::string> sources;
+  while (!reader.done()) {
+    if (reader.u8() != kLibraryType) return fail("ERR given type is not a function");
+    sources.push_back(reader.string());
+    if (!reader.claim(kElementBytes)) return fail("ERR Failed loading library payload");
+  }
+  return sources;
+}
+
+}  // namespace kvorum::command::rdb

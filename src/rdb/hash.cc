@@ -1,0 +1,120 @@
+// Hashes.
+//
+//   kHash                 = count:length (name:string value:string)*
+//   kHashZipmap           = zipmap
+//   kHashZiplist          = ziplist                                      names and values in turn
+//   kHashListpack         = listpack                                     names and values in turn
+//   kExpiringHash         = first:u64le count:length (after:length name:string value:string)*
+//   kExpiringHashListpack = first:u64le listpack                         name, value, deadline
+//
+// `first` is the earliest deadline. A field's deadline is `first` + `after` - 1; 0: none.
+#include <algorithm>
+
+#include "base/parse_number.h"
+#include "rdb/listpack.h"
+#include "rdb/types.h"
+#include "rdb/ziplist.h"
+
+namespace kvorum::command::rdb {
+namespace {
+
+// Redis' limit for the deadline of a field.
+constexpr uint64_t kDeadlineMax = (uint64_t{1} << 46) - 1;
+
+// `width` elements for each field.
+Hash hash_of(std::vector<std::string>&& elements, size_t width, Reader& reader) {
+  Hash hash;
+  reader.expect(elements.size() % width == 0);
+  for (size_t i = 0; i + width <= elements.size() && reader.claim(2 * kElementBytes); i += width) {
+    Field field{std::move(elements[i]), std::move(elements[i + 1])};
+    if (width == 3) reader.expect(parse_number(elements[i + 2], field.deadline));
+    hash.fields.push_back(std::move(field));
+  }
+  return hash;
+}
+
+Hash read_fields(bool expiring, Reader& reader) {
+  Hash hash;
+  const uint64_t first = expiring ? reader.u64_le() : 0;
+  const uint64_t count = reader.count();
+  reader.expect(first <= kDeadlineMax);
+  for (uint64_t i = 0; i < count && reader.ok(); ++i) {
+    Field field;
+    const uint64_t after = expiring ? reader.length() : 0;
+    reader.expect(after <= kDeadlineMax);
+    if (after != 0) field.deadline = first + after - 1;
+    field.name = reader.string();
+    field.value = reader.string();
+    hash.fields.push_back(std::move(field));
+  }
+  return hash;
+}
+
+Hash read_any_hash(Type type, Reader& reader) {
+  switch (type) {
+    case Type::kHashZipmap:
+      return hash_of(read_zipmap(reader), 2, reader);
+    case Type::kHashZiplist:
+      return hash_of(read_ziplist(reader), 2, reader);
+    case Type::kHashListpack:
+      return hash_of(read_listpack(reader), 2, reader);
+    case Type::kExpiringHashListpack:
+      reader.u64_le();
+      return hash_of(read_listpack(reader), 3, reader);
+    default:
+      return read_fields(type == Type::kExpiringHash, reader);
+  }
+}
+
+void write_expiring(const Hash& hash, std::string& out) {
+  uint64_t first = kDeadlineMax;
+  for (const Field& field : hash.fields) {
+    if (field.deadline != 0) first = std::min(first, field.deadline);
+  }
+  out.push_back(static_cast<char>(Type::kExpiringHash));
+  ByteWriter(out).u64_le(first);
+  write_length(hash.fields.size(), out);
+  for (const Field& field : hash.fields) {
+    write_length(field.deadline == 0 ? 0 : field.deadline - first + 1, out);
+    write_string(field.name, out);
+    write_string(field.value, out);
+  }
+}
+
+}  // namespace
+
+Hash read_hash(Type type, Reader& reader) {
+  Hash hash = read_any_hash(type, reader);
+  std::vector<std::string_view> names;
+  for (const Field& field : hash.fields) {
+    reader.expect(field.deadline <= kDeadlineMax);
+    names.emplace_back(field.name);
+  }
+  reader.expect(are_distinct(names));
+  return hash;
+}
+
+void write(const Hash& hash, std::string& out) {
+  bool small = hash.fields.size() <= kListpackElementsMax;
+  for (const Field& field : hash.fields) {
+    if (field.deadline != 0) return write_expiring(hash, out);
+    small &= std::max(field.name.size(), field.value.size()) <= kListpackElementBytesMax;
+  }
+  if (small) {
+    ListpackWriter listpack;
+    for (const Field& field : hash.fields) {
+      listpack.add(field.name);
+      listpack.add(field.value);
+    }
+    out.push_back(static_cast<char>(Type::kHashListpack));
+    return listpack.finish(out);
+  }
+  out.push_back(static_cast<char>(Type::kHash));
+  write_length(hash.fields.size(), out);
+  for (const Field& field : hash.fields) {
+    write_string(field.name, out);
+    write_string(field.value, out);
+  }
+}
+
+}  // namespace kvorum::command::rdb

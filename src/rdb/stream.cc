@@ -1,0 +1,169 @@
+// Streams. The parts in brackets exist since the given type.
+//
+//   stream   = nodes count:length last:id [kStream2 first:id deleted:id added:length]
+//              groups:length group*
+//   id       = ms:length seq:length
+//   group    = name:string last:id [kStream2 read:length]          read 2^64 - 1: unknown
+//              pending:length (id:16 delivered:i64le deliveries:length)*
+//              consumers:length consumer*
+//   consumer = name:string seen:i64le [kStream3 active:i64le] pending:length id:16*
+#include <algorithm>
+#include <limits>
+
+#include "rdb/stream_nodes.h"
+#include "rdb/types.h"
+
+namespace kvorum::command::rdb {
+namespace {
+
+constexpr uint64_t kUnknown = std::numeric_limits<uint64_t>::max();
+
+StreamId read_id(Reader& reader) {
+  StreamId id;
+  id.ms = reader.length();
+  id.seq = reader.length();
+  return id;
+}
+
+void write_id(StreamId id, std::string& out) {
+  write_length(id.ms, out);
+  write_length(id.seq, out);
+}
+
+int64_t read_time(Reader& reader) {
+  return static_cast<int64_t>(reader.u64_le());
+}
+
+struct GroupPending {
+  Pending entry;
+  bool has_consumer = false;
+};
+
+std::vector<GroupPending> read_pending(Reader& reader) {
+  std::vector<GroupPending> pending;
+  const uint64_t count = reader.count();
+  for (uint64_t i = 0; i < count && reader.claim(kElementBytes); ++i) {
+    Pending entry;
+    entry.id = read_raw_id(reader);
+    entry.delivered_ms = read_time(reader);
+    entry.deliveries = reader.length();
+    reader.expect(pending.empty() || pending.back().entry.id < entry.id);
+    pending.push_back({entry});
+  }
+  return pending;
+}
+
+// The consumer's entries are among those of the group, and no other consumer has them.
+Consumer read_consumer(Type type, std::vector<GroupPending>& pending, Reader& reader) {
+  Consumer consumer;
+  consumer.name = reader.string();
+  consumer.seen_ms = read_time(reader);
+  consumer.active_ms = type == Type::kStream3 ? read_time(reader) : consumer.seen_ms;
+  const uint64_t count = reader.count();
+  for (uint64_t i = 0; i < count && reader.claim(kElementBytes); ++i) {
+    const StreamId id = read_raw_id(reader);
+    const auto found = std::ranges::lower_bound(
+        pending, id, {}, [](const GroupPending& other) { return other.entry.id; });
+    if (found == pending.end() || found->entry.id != id || found->has_consumer) {
+      reader.fail();
+      break;
+    }
+    found->has_consumer = true;
+    reader.expect(consumer.pending.empty() || consumer.pending.back().id < id);
+    consumer.pending.push_back(found->entry);
+  }
+  return consumer;
+}
+
+// Redis 7 began to count the entries that a group has read. For older streams, it knows the number
+// only at both ends.
+std::optional<uint64_t> estimate_read(const Stream& stream, StreamId id) {
+  if (stream.entries.empty() || id < stream.entries.front().id) return 0;
+  if (id == stream.last_id) return stream.entries_added;
+  if (id == stream.entries.front().id) return 1;
+  return std::nullopt;
+}
+
+Group read_group(Type type, const Stream& stream, Reader& reader) {
+  Group group;
+  group.name = reader.string();
+  group.last_delivered = read_id(reader);
+  if (type == Type::kStream1) {
+    group.entries_read = estimate_read(stream, group.last_delivered);
+  } else if (const uint64_t read = reader.length(); read != kUnknown) {
+    group.entries_read = read;
+  }
+  std::vector<GroupPending> pending = read_pending(reader);
+  std::vector<std::string_view> names;
+  const uint64_t count = reader.count();
+  for (uint64_t i = 0; i < count && reader.claim(2 * kElementBytes); ++i) {
+    group.consumers.push_back(read_consumer(type, pending, reader));
+  }
+  for (const Consumer& consumer : group.consumers) names.emplace_back(consumer.name);
+  reader.expect(are_distinct(names) && std::ranges::all_of(pending, &GroupPending::has_consumer));
+  return group;
+}
+
+void write_group(const Group& group, std::string& out) {
+  write_string(group.name, out);
+  write_id(group.last_delivered, out);
+  write_length(group.entries_read.value_or(kUnknown), out);
+  std::vector<Pending> pending;
+  for (const Consumer& consumer : group.consumers) {
+    pending.insert(pending.end(), consumer.pending.begin(), consumer.pending.end());
+  }
+  std::ranges::sort(pending, {}, &Pending::id);
+  write_length(pending.size(), out);
+  ByteWriter writer(out);
+  for (const Pending& entry : pending) {
+    append_id(entry.id, out);
+    writer.u64_le(static_cast<uint64_t>(entry.delivered_ms));
+    write_length(entry.deliveries, out);
+  }
+  write_length(group.consumers.size(), out);
+  for (const Consumer& consumer : group.consumers) {
+    write_string(consumer.name, out);
+    writer.u64_le(static_cast<uint64_t>(consumer.seen_ms));
+    write_length(consumer.pending.size(), out);
+    for (const Pending& entry : consumer.pending) append_id(entry.id, out);
+  }
+}
+
+}  // namespace
+
+Stream read_stream(Type type, Reader& reader) {
+  Stream stream;
+  stream.entries = read_stream_nodes(reader);
+  const uint64_t count = reader.length();
+  stream.last_id = read_id(reader);
+  stream.entries_added = count;
+  if (type != Type::kStream1) {
+    read_id(reader);  // the first entry's
+    stream.max_deleted_id = read_id(reader);
+    stream.entries_added = reader.length();
+  }
+  reader.expect(count == stream.entries.size() && stream.entries_added >= count &&
+                (count == 0 || stream.entries.back().id <= stream.last_id));
+  std::vector<std::string_view> names;
+  const uint64_t groups = reader.count();
+  for (uint64_t i = 0; i < groups && reader.claim(2 * kElementBytes); ++i) {
+    stream.groups.push_back(read_group(type, stream, reader));
+  }
+  for (const Group& group : stream.groups) names.emplace_back(group.name);
+  reader.expect(are_distinct(names));
+  return stream;
+}
+
+void write(const Stream& stream, std::string& out) {
+  out.push_back(static_cast<char>(Type::kStream2));
+  write_stream_nodes(stream.entries, out);
+  write_length(stream.entries.size(), out);
+  write_id(stream.last_id, out);
+  write_id(stream.entries.empty() ? StreamId() : stream.entries.front().id, out);
+  write_id(stream.max_deleted_id, out);
+  write_length(stream.entries_added, out);
+  write_length(stream.groups.size(), out);
+  for (const Group& group : stream.groups) write_group(group, out);
+}
+
+}  // namespace kvorum::command::rdb

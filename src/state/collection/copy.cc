@@ -1,0 +1,65 @@
+#include "state/collection/copy.h"
+
+#include <iterator>
+#include <limits>
+#include <map>
+
+#include "state/collection/bulk_change.h"
+#include "state/collection/due_work.h"
+#include "state/collection/stored.h"
+
+namespace kvorum::command {
+namespace {
+
+using Ranges = std::map<std::string, std::string>;
+
+bool is_in(const Ranges& ranges, std::string_view row) {
+  const auto after = ranges.upper_bound(std::string(row));
+  return after != ranges.begin() && row < std::prev(after)->second;
+}
+
+// The rows of a body, except those that wait for their removal.
+void for_each_row(Keyspace& keys, std::string_view body, const storage::View::VisitElement& visit) {
+  const Ranges abandoned = abandoned_rows(keys, body);
+  keys.view().for_each_element(body, [&](std::string_view row, std::string_view value) {
+    if (!row.starts_with(body)) return false;
+    return (!abandoned.empty() && is_in(abandoned, row)) || visit(row, value);
+  });
+}
+
+bool may_copy(Keyspace& keys, std::string_view body, resp::ReplyWriter& reply) {
+  BulkChange change(keys);
+  for_each_row(keys, body, [&](std::string_view row, std::string_view value) {
+    return change.count(row.size() + value.size());
+  });
+  return change.allowed(reply);
+}
+
+}  // namespace
+
+std::optional<std::string> copy_collection(Keyspace& keys, std::string_view stored,
+                                           resp::ReplyWriter& reply) {
+  const std::string original(stored);
+  std::optional<LargeCollection> large = read_large(original);
+  if (!large) return original;
+  std::string from;
+  append_body_id(from, large->body);
+  if (!may_copy(keys, from, reply)) return std::nullopt;
+  large->body = keys.new_body();
+  std::string to;
+  append_body_id(to, large->body);
+  const size_t prefix = to.size();
+  for_each_row(keys, from, [&](std::string_view row, std::string_view value) {
+    to.resize(prefix);
+    to.append(row.substr(from.size()));
+    keys.put_element(to, std::string(value));
+    return true;
+  });
+  return write_large(*large);
+}
+
+std::optional<HandledValue> copied_value(Args args) {
+  return HandledValue{.key = args[1], .elements_max = std::numeric_limits<uint64_t>::max()};
+}
+
+}  // namespace kvorum::command

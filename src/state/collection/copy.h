@@ -1,0 +1,22 @@
+// Copies the value of a collection's key for another key.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "command/spec.h"
+#include "resp/reply_writer.h"
+#include "state/keyspace.h"
+
+namespace kvorum::command {
+
+// The rows of a large collection get a new body. nullopt: it is too much for one log entry, and the
+// error reply was written.
+std::optional<std::string> copy_collection(Keyspace& keys, std::string_view stored,
+                                           resp::ReplyWriter& reply);
+
+// For Write::handles: all of the value at args[1].
+std::optional<HandledValue> copied_value(Args args);
+
+}  // namespace kvorum::command

@@ -1,0 +1,204 @@
+#include "state/collection/due_work.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "state/collection/hash.h"
+#include "state/collection/stored.h"
+
+namespace kvorum::command {
+namespace {
+
+constexpr char kDuePrefix = '\0';
+constexpr size_t kTimeBytes = 8;
+constexpr size_t kNameAt = 1 + kTimeBytes + 1;
+// As a deadline, 0 would mean never.
+constexpr UnixMillis kLongAgo = 1;
+
+UnixMillis time_of(std::string_view row) {
+  return get_u64_be(row.data() + 1);
+}
+
+bool is_due_work(std::string_view row) {
+  return row.front() == kDuePrefix;
+}
+
+struct Piece {
+  std::string row;
+  std::string progress;
+};
+
+// The row that begins at `start` or after it, if its time is at most `latest`.
+std::optional<Piece> piece_from(storage::View& view, std::string_view start, UnixMillis latest) {
+  std::optional<Piece> piece;
+  view.for_each_element(start, [&](std::string_view row, std::string_view progress) {
+    if (is_due_work(row) && time_of(row) <= latest) {
+      piece = {std::string(row), std::string(progress)};
+    }
+    return false;
+  });
+  return piece;
+}
+
+std::string begin_of(UnixMillis time) {
+  std::string row(1, kDuePrefix);
+  ByteWriter(row).u64_be(time);
+  return row;
+}
+
+std::optional<Piece> next_piece(Keyspace& keys) {
+  std::optional<Piece> due = piece_from(keys.view(), {}, keys.now());
+  return due ? due : piece_from(keys.view(), begin_of(kAnyTime), kAnyTime);
+}
+
+// Removes rows from `start` on while they are `abandoned`. Returns how many rows it changed.
+template <class Abandoned>
+uint64_t remove_rows(Keyspace& keys, const Piece& piece, std::string_view start, uint64_t rows_max,
+                     const Abandoned& abandoned) {
+  std::vector<std::string> rows;
+  std::string next;
+  keys.view().for_each_element(start, [&](std::string_view row, std::string_view) {
+    if (!abandoned(row)) return false;
+    if (rows.size() == rows_max) {
+      next = row;
+      return false;
+    }
+    rows.emplace_back(row);
+    return true;
+  });
+  for (const std::string& row : rows) keys.erase_element(row);
+  if (next.empty()) {
+    keys.erase_element(piece.row);
+  } else {
+    keys.put_element(piece.row, next);
+  }
+  return rows.size() + 1;
+}
+
+uint64_t remove_body(Keyspace& keys, const Piece& piece, uint64_t rows_max) {
+  const std::string_view body = std::string_view(piece.row).substr(kNameAt);
+  return remove_rows(keys, piece, piece.progress.empty() ? body : std::string_view(piece.progress),
+                     rows_max, [body](std::string_view row) { return row.starts_with(body); });
+}
+
+uint64_t remove_range(Keyspace& keys, const Piece& piece, uint64_t rows_max) {
+  const std::string_view until = std::string_view(piece.row).substr(kNameAt);
+  return remove_rows(keys, piece, piece.progress, rows_max,
+                     [until](std::string_view row) { return row < until; });
+}
+
+// Returns how many rows it changed, roughly. The hash schedules the rest of its fields itself.
+uint64_t expire_fields(Keyspace& keys, const Piece& piece, uint64_t fields_max) {
+  const std::string stored = piece.row.substr(kNameAt);
+  const std::optional<std::string> key = keys.keys().qualified_name(stored);
+  if (!key) {
+    keys.remove_replaced(stored);
+    return 1;
+  }
+  const std::optional<storage::Record> record = keys.open(*key);
+  if (!record) return 1;  // the key has expired as well
+  HashEdit hash(keys, *key, record);
+  const uint64_t removed = hash.remove_due(fields_max);
+  hash.finish();
+  constexpr uint64_t kForTheHash = 5;
+  return removed + kForTheHash;
+}
+
+uint64_t remove_space(Keyspace& keys, const Piece& piece, uint64_t keys_max) {
+  const uint32_t space = get_u32_be(piece.row.data() + kNameAt);
+  std::vector<std::string> names;
+  keys.keys().for_each_in_space(space, [&](std::string_view name, const storage::Record&) {
+    names.emplace_back(name);
+    return names.size() < keys_max;
+  });
+  for (const std::string& name : names) keys.remove_replaced(name);
+  if (names.size() < keys_max) keys.erase_element(piece.row);
+  return names.size() + 1;
+}
+
+uint64_t do_piece(Keyspace& keys, const Piece& piece, uint64_t rows_max) {
+  switch (static_cast<DueWork>(piece.row[kNameAt - 1])) {
+    case DueWork::kRemoveBody:
+      return remove_body(keys, piece, rows_max);
+    case DueWork::kExpireFields:
+      return expire_fields(keys, piece, rows_max);
+    case DueWork::kRemoveSpace:
+      return remove_space(keys, piece, rows_max);
+    case DueWork::kRemoveRows:
+      return remove_range(keys, piece, rows_max);
+    case DueWork::kRepairKeys:
+      keys.keys().repair(rows_max);
+      return rows_max;
+    case DueWork::kDatabases:
+      break;
+  }
+  CHECK(false, "unknown work is due");
+  return 0;
+}
+
+}  // namespace
+
+std::string due_row(UnixMillis time, DueWork work) {
+  std::string row = begin_of(time);
+  row.push_back(static_cast<char>(work));
+  return row;
+}
+
+UnixMillis first_due(storage::View& view) {
+  const UnixMillis deadline = view.first_deadline();
+  const std::optional<Piece> first = piece_from(view, {}, kAnyTime);
+  if (!first) return deadline;
+  const UnixMillis time = time_of(first->row);
+  if (time == kAnyTime || piece_from(view, begin_of(kAnyTime), kAnyTime)) return kLongAgo;
+  return deadline != 0 ? std::min(deadline, time) : time;
+}
+
+std::string expire_fields_row(std::string_view stored_name, UnixMillis deadline) {
+  std::string row = due_row(deadline, DueWork::kExpireFields);
+  row.append(stored_name);
+  return row;
+}
+
+void abandon_body(Keyspace& keys, EventId body) {
+  std::string row = due_row(kAnyTime, DueWork::kRemoveBody);
+  append_body_id(row, body);
+  keys.put_element(row, {});
+}
+
+void abandon_rows(Keyspace& keys, const std::string& from, std::string_view until) {
+  std::string row = due_row(kAnyTime, DueWork::kRemoveRows);
+  row.append(until);
+  keys.put_element(row, from);
+}
+
+std::map<std::string, std::string> abandoned_rows(Keyspace& keys, std::string_view body) {
+  std::map<std::string, std::string> abandoned;
+  const std::string work = due_row(kAnyTime, DueWork::kRemoveRows);
+  const std::string of_body = work + std::string(body);
+  keys.view().for_each_element(of_body, [&](std::string_view row, std::string_view from) {
+    if (!row.starts_with(of_body)) return false;
+    abandoned.emplace(from, row.substr(work.size()));
+    return true;
+  });
+  return abandoned;
+}
+
+void abandon_space(Keyspace& keys, uint32_t space) {
+  std::string row = due_row(kAnyTime, DueWork::kRemoveSpace);
+  ByteWriter(row).u32_be(space);
+  keys.put_element(row, {});
+}
+
+void do_due_work(Keyspace& keys, uint64_t rows_max) {
+  while (rows_max > 0 && !keys.failed()) {
+    const std::optional<Piece> piece = next_piece(keys);
+    if (!piece) return;
+    rows_max -= std::min(rows_max, do_piece(keys, *piece, rows_max));
+  }
+}
+
+}  // namespace kvorum::command

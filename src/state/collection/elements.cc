@@ -1,0 +1,318 @@
+#include "state/collection/elements.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "base/sip_hash.h"
+#include "state/collection/packed.h"
+
+namespace kvorum::command {
+namespace {
+
+constexpr char kMembers = 'm';
+constexpr size_t kPlaceBytes = 6;
+constexpr uint64_t kPlaces = uint64_t{1} << (8 * kPlaceBytes);
+// The same on every node, for ever: places are stored.
+constexpr SipKey kPlaceKey{0x6b766f72756d2e31, 0x656c656d656e7473};
+// A random place is followed by a random number of steps, because the distances between places
+// differ.
+constexpr uint64_t kRandomSteps = 16;
+// From about how many random places a sample is taken, at most.
+constexpr uint64_t kPlacesDrawnMax = 1024;
+
+// From 1 on, because 0 is the cursor that begins a scan.
+uint64_t place_of_member(std::string_view member) {
+  return 1 + sip_hash(kPlaceKey, member) % (kPlaces - 1);
+}
+
+void append_place(std::string& key, uint64_t place) {
+  char bytes[sizeof(uint64_t)];
+  put_u64_be(bytes, place);
+  key.append(bytes + sizeof(bytes) - kPlaceBytes, kPlaceBytes);
+}
+
+std::string row_of(std::string_view member) {
+  std::string key;
+  key.reserve(kPlaceBytes + member.size());
+  append_place(key, place_of_member(member));
+  key.append(member);
+  return key;
+}
+
+uint64_t place_in(std::string_view row) {
+  char bytes[sizeof(uint64_t)] = {};
+  row.copy(bytes + sizeof(bytes) - kPlaceBytes, kPlaceBytes);
+  return get_u64_be(bytes);
+}
+
+}  // namespace
+
+UnixMillis due_of(std::string_view stored) {
+  if (stored.empty()) return 0;  // the view is lost
+  const auto large = read_large(stored);
+  constexpr size_t kCountBytes = 1;
+  return ByteReader(large ? large->rest : stored.substr(1 + kCountBytes)).varint();
+}
+
+Elements::Elements(Keyspace& keys, std::string_view stored, Order order)
+    : keys_(keys), order_(order) {
+  if (stored.empty()) return;
+  const auto large = read_large(stored);
+  ByteReader reader(large ? large->rest : stored.substr(1));
+  if (large) {
+    body_.emplace(keys, large->body);
+    count_ = large->count;
+  } else {
+    count_ = reader.u8();
+  }
+  due_ = reader.varint();
+  CHECK(reader.ok(), "a collection without its head");
+  if (!large) content_ = reader.rest();
+}
+
+void Elements::own() {
+  if (is_owned_) return;
+  owned_ = content_;
+  content_ = owned_;
+  is_owned_ = true;
+}
+
+std::string Elements::stored() const {
+  std::string stored;
+  ByteWriter writer(stored);
+  if (body_) {
+    writer.varint(due_);
+    return write_large({.body = body_->id(), .count = count_, .rest = stored});
+  }
+  stored.reserve(3 + sizeof(due_) + content_.size());
+  writer.u8(kSmall);
+  writer.u8(static_cast<uint8_t>(count_));
+  writer.varint(due_);
+  writer.raw(content_);
+  return stored;
+}
+
+std::optional<Elements::Place> Elements::place_of(std::string_view member) const {
+  PackedReader reader(content_);
+  while (!reader.done()) {
+    Place place;
+    place.begin = reader.position();
+    const bool found = reader.next() == member;
+    place.value_at = reader.position();
+    place.value = reader.next();
+    place.end = reader.position();
+    if (found) return place;
+  }
+  return std::nullopt;
+}
+
+// Where an element belongs in a small collection that is ordered by values.
+size_t Elements::sorted_place(std::string_view member, std::string_view value) const {
+  PackedReader reader(content_);
+  while (!reader.done()) {
+    const size_t place = reader.position();
+    const std::string_view next = reader.next();
+    const int order = reader.next().compare(value);
+    if (order > 0 || (order == 0 && next > member)) return place;
+  }
+  return content_.size();
+}
+
+std::optional<std::string_view> Elements::find(std::string_view member) {
+  if (body_) return body_->find(kMembers, row_of(member));
+  const std::optional<Place> place = place_of(member);
+  return place ? std::optional(place->value) : std::nullopt;
+}
+
+bool Elements::put(std::string_view member, std::string_view value) {
+  return body_ ? put_large(member, value) : put_small(member, value);
+}
+
+bool Elements::put_small(std::string_view member, std::string_view value) {
+  own();
+  const std::optional<Place> place = place_of(member);
+  if (order_ == Order::kByValue) {
+    if (place) owned_.erase(place->begin, place->end - place->begin);
+    content_ = owned_;
+    const size_t at = sorted_place(member, value);
+    insert_packed(owned_, at, value);
+    insert_packed(owned_, at, member);
+  } else if (place) {
+    replace_packed(owned_, place->value_at, place->end, value);
+  } else {
+    append_packed(owned_, member);
+    append_packed(owned_, value);
+  }
+  count_ += place ? 0 : 1;
+  content_ = owned_;
+  if (count_ > kSmallElementsMax || owned_.size() > kSmallBytesMax) grow();
+  return !place;
+}
+
+bool Elements::put_large(std::string_view member, std::string_view value) {
+  const std::string row = row_of(member);
+  const std::optional<std::string_view> old = body_->find(kMembers, row);
+  const bool present = old.has_value();
+  if (!present || *old != value) body_->put(kMembers, row, value);
+  count_ += present ? 0 : 1;
+  return !present;
+}
+
+// The engine is fastest if rows are added in order.
+void Elements::fill(const std::vector<Element>& elements) {
+  size_t put = 0;
+  for (; put < elements.size() && !body_; ++put)
+    put_small(elements[put].first, elements[put].second);
+  std::vector<std::pair<std::string, std::string_view>> rows;
+  rows.reserve(elements.size() - put);
+  for (; put < elements.size(); ++put) {
+    rows.emplace_back(row_of(elements[put].first), elements[put].second);
+  }
+  std::ranges::sort(rows);
+  for (const auto& [row, value] : rows) body_->put(kMembers, row, value);
+  count_ += rows.size();
+}
+
+void Elements::grow() {
+  body_.emplace(keys_, keys_.new_body());
+  PackedReader reader(content_);
+  while (!reader.done()) {
+    const std::string row = row_of(reader.next());
+    body_->put(kMembers, row, reader.next());
+  }
+  content_ = {};
+  owned_ = {};
+}
+
+bool Elements::erase(std::string_view member) {
+  if (body_) {
+    const std::string row = row_of(member);
+    if (!body_->find(kMembers, row)) return false;
+    body_->erase(kMembers, row);
+  } else {
+    own();
+    const std::optional<Place> place = place_of(member);
+    if (!place) return false;
+    owned_.erase(place->begin, place->end - place->begin);
+    content_ = owned_;
+  }
+  --count_;
+  return true;
+}
+
+void Elements::for_each(const Visit& visit) {
+  if (body_) {
+    body_->for_each(kMembers, {}, [&](std::string_view row, std::string_view value) {
+      return visit(row.substr(kPlaceBytes), value);
+    });
+    return;
+  }
+  PackedReader reader(content_);
+  while (!reader.done()) {
+    const std::string_view member = reader.next();
+    if (!visit(member, reader.next())) return;
+  }
+}
+
+uint64_t Elements::scan(uint64_t cursor, uint64_t count, const Visit& visit) {
+  if (!body_) {
+    for_each(visit);
+    return 0;
+  }
+  if (cursor >= kPlaces) return 0;
+  std::string start;
+  append_place(start, cursor);
+  uint64_t next = 0;
+  uint64_t last = 0;
+  uint64_t visited = 0;
+  body_->for_each(kMembers, start, [&](std::string_view row, std::string_view value) {
+    const uint64_t place = place_in(row);
+    if (visited >= count && place != last) {
+      next = place;
+      return false;
+    }
+    last = place;
+    ++visited;
+    return visit(row.substr(kPlaceBytes), value);
+  });
+  return next;
+}
+
+std::optional<Elements::Element> Elements::random() {
+  if (count_ == 0) return std::nullopt;
+  std::optional<Element> found;
+  const auto take = [&found](std::string_view member, std::string_view value) {
+    found = Element(member, value);
+    return false;
+  };
+  body_ ? for_each_from_random(take) : select(1, take);
+  return found;
+}
+
+// Only for a large collection. Continues at the beginning after the last element, until `visit`
+// returns false.
+void Elements::for_each_from_random(const Visit& visit) {
+  const uint64_t drawn = keys_.next_random();
+  std::string start;
+  append_place(start, drawn % kPlaces);
+  uint64_t steps = (drawn >> 48) % kRandomSteps;
+  bool done = false;
+  const auto step = [&](std::string_view row, std::string_view value) {
+    if (steps > 0) {
+      --steps;
+    } else {
+      done = !visit(row.substr(kPlaceBytes), value);
+    }
+    return !done;
+  };
+  body_->for_each(kMembers, start, step);
+  // If the view is lost, there may be nothing.
+  for (uint64_t round = 0; !done && round <= kRandomSteps; ++round) {
+    body_->for_each(kMembers, {}, step);
+  }
+}
+
+void Elements::sample(uint64_t count, const Visit& visit) {
+  // Drawing meets the same elements again and again if most of them are wanted.
+  constexpr uint64_t kFewOf = 3;
+  // Finding a random place takes about as long as passing so many elements.
+  constexpr uint64_t kElementsPerDraw = 16;
+  const bool few = body_ && count < count_ / kFewOf &&
+                   std::min(count, kPlacesDrawnMax) * kElementsPerDraw < count_;
+  few ? draw(count, visit) : select(count, visit);
+}
+
+// A large sample consists of runs of elements. Neighbours have nothing in common but their places,
+// which are hashes.
+void Elements::draw(uint64_t count, const Visit& visit) {
+  constexpr uint64_t kTriesMax = 100 * kPlacesDrawnMax;
+  const uint64_t run = 1 + count / kPlacesDrawnMax;
+  std::set<std::string, std::less<>> met;
+  bool more = count > 0;
+  // If the view is lost, there may be fewer elements.
+  for (uint64_t draws = 0; more && draws < kTriesMax; ++draws) {
+    uint64_t left = run;
+    for_each_from_random([&](std::string_view member, std::string_view value) {
+      if (met.emplace(member).second) more = visit(member, value) && met.size() < count;
+      return more && --left > 0;
+    });
+  }
+}
+
+// Goes through the elements once. Every selection is equally likely (Knuth 3.4.2, algorithm S).
+void Elements::select(uint64_t count, const Visit& visit) {
+  uint64_t wanted = std::min(count, count_);
+  uint64_t left = count_;
+  for_each([&](std::string_view member, std::string_view value) {
+    if (wanted == 0) return false;
+    const bool selected = wanted == left || keys_.next_random() % left < wanted;
+    --left;
+    if (!selected) return true;
+    --wanted;
+    return visit(member, value);
+  });
+}
+
+}  // namespace kvorum::command

@@ -1,0 +1,99 @@
+// Elements: the members of hashes, sets and sorted sets, each with a value, in no particular order.
+// Works on the value of the key's row, and on the collection's body if it is large.
+//
+//   content = count:u8 due:varint (member value)*              packed strings
+//   rest    = due:varint
+//   body    = 'm' place:48 bits, big-endian, member -> value   place: a hash of the member
+//
+// The order by place allows SCAN to continue anywhere, and selects random members.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "state/collection/body.h"
+#include "state/collection/stored.h"
+
+namespace kvorum::command {
+
+// Elements::due() of a stored value.
+UnixMillis due_of(std::string_view stored);
+
+class Elements {
+ public:
+  // The order of a small collection: as its elements were added, or by their values in byte order,
+  // and by members where the values are equal.
+  enum class Order : uint8_t { kAdded, kByValue };
+
+  // `stored` is the value of the key's row; empty for a key that does not exist. A small collection
+  // is not copied before the first change: call own() if the keyspace is used for something else
+  // first.
+  Elements(Keyspace& keys, std::string_view stored, Order order = Order::kAdded);
+  void own();
+
+  uint64_t count() const { return count_; }
+  bool is_large() const { return body_.has_value(); }
+  // A time that belongs to the collection; 0: none. See Hash.
+  UnixMillis due() const { return due_; }
+  void set_due(UnixMillis due) { due_ = due; }
+  // Only for a large collection.
+  Body& body() { return *body_; }
+  // What the key's row must hold after changes.
+  std::string stored() const;
+
+  // The value is valid until the next call on this object or the keyspace.
+  std::optional<std::string_view> find(std::string_view member);
+  // Returns whether the member is new. `value` must not point into these elements.
+  bool put(std::string_view member, std::string_view value);
+  bool erase(std::string_view member);
+
+  // Every element, until `visit` returns false. `visit` must not change the collection.
+  using Visit = std::function<bool(std::string_view member, std::string_view value)>;
+  void for_each(const Visit& visit);
+  // Visits at least `count` elements from `cursor` on, if there are so many. Returns the cursor for
+  // the next call, and 0 after the last one. An element that exists throughout all calls is visited
+  // exactly once.
+  uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit);
+
+  using Element = std::pair<std::string, std::string>;
+  // Fills an empty collection with different members. Results in the same rows as put(), but is
+  // faster.
+  void fill(const std::vector<Element>& elements);
+  // Some element. nullopt if there is none, or if the view is lost.
+  std::optional<Element> random();
+  // Visits `count` different elements, or all if there are fewer, until `visit` returns false.
+  void sample(uint64_t count, const Visit& visit);
+
+ private:
+  // Where a member of a small collection is.
+  struct Place {
+    size_t begin = 0;
+    size_t value_at = 0;
+    size_t end = 0;
+    std::string_view value;
+  };
+  std::optional<Place> place_of(std::string_view member) const;
+  size_t sorted_place(std::string_view member, std::string_view value) const;
+  bool put_small(std::string_view member, std::string_view value);
+  bool put_large(std::string_view member, std::string_view value);
+  void grow();
+  void for_each_from_random(const Visit& visit);
+  void draw(uint64_t count, const Visit& visit);
+  void select(uint64_t count, const Visit& visit);
+
+  Keyspace& keys_;
+  const Order order_;
+  std::string_view content_;  // of a small collection
+  std::string owned_;         // what `content_` refers to after own()
+  std::optional<Body> body_;
+  uint64_t count_ = 0;
+  UnixMillis due_ = 0;
+  bool is_owned_ = false;
+};
+
+}  // namespace kvorum::command

@@ -1,0 +1,264 @@
+#include "state/collection/hash.h"
+
+#include <algorithm>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "resp/quoting.h"
+
+namespace kvorum::command {
+namespace {
+
+constexpr char kDeadlines = 'd';
+constexpr size_t kDeadlineBytes = 8;
+
+HashField read_field(std::string_view element) {
+  ByteReader reader(element);
+  HashField field;
+  field.deadline = reader.varint();
+  CHECK(reader.ok(), "a field without its deadline");
+  field.value = reader.rest();
+  return field;
+}
+
+std::string write_field(std::string_view value, UnixMillis deadline) {
+  std::string element;
+  element.reserve(1 + sizeof(deadline) + value.size());
+  ByteWriter writer(element);
+  writer.varint(deadline);
+  writer.raw(value);
+  return element;
+}
+
+std::string deadline_row(std::string_view field, UnixMillis deadline) {
+  std::string row;
+  ByteWriter writer(row);
+  writer.u64_be(deadline);
+  writer.raw(field);
+  return row;
+}
+
+std::string described(std::string_view field) {
+  std::string detail;
+  resp::append_word(detail, field);
+  return detail;
+}
+
+}  // namespace
+
+std::optional<HashField> Hash::find(std::string_view field) {
+  const std::optional<std::string_view> element = elements_.find(field);
+  if (!element) return std::nullopt;
+  const HashField found = read_field(*element);
+  return due(found) ? std::nullopt : std::optional(found);
+}
+
+void Hash::for_each(const Visit& visit) {
+  elements_.for_each([&](std::string_view member, std::string_view element) {
+    const HashField field = read_field(element);
+    return due(field) || visit(member, field);
+  });
+}
+
+uint64_t Hash::scan(uint64_t cursor, uint64_t count, const Visit& visit) {
+  return elements_.scan(cursor, count, [&](std::string_view member, std::string_view element) {
+    const HashField field = read_field(element);
+    return due(field) || visit(member, field);
+  });
+}
+
+uint64_t Hash::live_count() {
+  if (!has_due()) return count();
+  uint64_t live = 0;
+  for_each([&live](std::string_view, const HashField&) { return ++live > 0; });
+  return live;
+}
+
+std::vector<Hash::Field> Hash::live_fields() {
+  std::vector<Field> fields;
+  for_each([&fields](std::string_view field, const HashField& found) {
+    fields.emplace_back(field, found.value);
+    return true;
+  });
+  return fields;
+}
+
+std::optional<Hash::Field> Hash::random() {
+  if (has_due()) {
+    std::vector<Field> fields = live_fields();
+    if (fields.empty()) return std::nullopt;
+    return std::move(fields[keys_.next_random() % fields.size()]);
+  }
+  const std::optional<Field> field = elements_.random();
+  if (!field) return std::nullopt;
+  return Field(field->first, read_field(field->second).value);
+}
+
+std::vector<Hash::Field> Hash::sample(uint64_t count) {
+  if (has_due()) {
+    std::vector<Field> fields = live_fields();
+    for (size_t i = 0; i < count && i < fields.size(); ++i) {
+      std::swap(fields[i], fields[i + keys_.next_random() % (fields.size() - i)]);
+    }
+    fields.resize(std::min<size_t>(count, fields.size()));
+    return fields;
+  }
+  std::vector<Field> fields;
+  elements_.sample(count, [&fields](std::string_view member, std::string_view element) {
+    fields.emplace_back(member, read_field(element).value);
+    return true;
+  });
+  return fields;
+}
+
+HashEdit::HashEdit(Keyspace& keys, std::string_view key,
+                   const std::optional<storage::Record>& record)
+    : Hash(keys, record ? record->value : std::string_view()),
+      key_(key),
+      edit_(keys, key, storage::ValueType::kHash,
+            record ? Keyspace::Old(record->header) : std::nullopt) {
+  elements_.own();
+}
+
+std::optional<HashField> HashEdit::open(std::string_view field) {
+  const std::optional<std::string_view> element = elements_.find(field);
+  if (!element) return std::nullopt;
+  const HashField found = read_field(*element);
+  if (!due(found)) return found;
+  edit_.tell(events::kHExpired, described(field));
+  erase(field, found.deadline);
+  return std::nullopt;
+}
+
+bool HashEdit::set(std::string_view field, std::string_view value, UnixMillis deadline,
+                   const EventKind& event) {
+  const std::optional<HashField> old = open(field);
+  const UnixMillis old_deadline = old ? old->deadline : 0;
+  store(field, value, old_deadline, deadline);
+  std::string detail = described(field);
+  detail.append(" ").append(value);
+  edit_.tell(event, detail);
+  return !old;
+}
+
+void HashEdit::set_deadline(std::string_view field, UnixMillis deadline, const EventKind& event) {
+  const std::optional<HashField> old = open(field);
+  if (!old) return;
+  const std::string value(old->value);
+  store(field, value, old->deadline, deadline);
+  edit_.tell(event, described(field));
+}
+
+void HashEdit::store(std::string_view field, std::string_view value, UnixMillis old,
+                     UnixMillis deadline) {
+  const bool was_large = is_large();
+  elements_.put(field, write_field(value, deadline));
+  deadlines_changed_ |= old != deadline;
+  if (!was_large) {
+    if (is_large()) index_all();
+    return;
+  }
+  if (old == deadline) return;
+  if (old != 0) index(field, old, false);
+  if (deadline != 0) index(field, deadline, true);
+}
+
+// The hash has just become large.
+void HashEdit::index_all() {
+  std::vector<std::pair<std::string, UnixMillis>> expiring;
+  elements_.for_each([&expiring](std::string_view member, std::string_view element) {
+    const UnixMillis deadline = read_field(element).deadline;
+    if (deadline != 0) expiring.emplace_back(member, deadline);
+    return true;
+  });
+  for (const auto& [member, deadline] : expiring) index(member, deadline, true);
+}
+
+void HashEdit::index(std::string_view field, UnixMillis deadline, bool present) {
+  const std::string row = deadline_row(field, deadline);
+  present ? elements_.body().put(kDeadlines, row, {}) : elements_.body().erase(kDeadlines, row);
+}
+
+void HashEdit::erase(std::string_view field, UnixMillis deadline) {
+  elements_.erase(field);
+  if (deadline == 0) return;
+  deadlines_changed_ = true;
+  if (is_large()) index(field, deadline, false);
+}
+
+bool HashEdit::remove(std::string_view field, const EventKind& event) {
+  const std::optional<HashField> old = open(field);
+  if (!old) return false;
+  erase(field, old->deadline);
+  edit_.tell(event, described(field));
+  return true;
+}
+
+std::vector<std::string> HashEdit::due_fields(uint64_t fields_max) {
+  std::vector<std::string> fields;
+  if (!is_large()) {
+    elements_.for_each([&](std::string_view member, std::string_view element) {
+      if (due(read_field(element))) fields.emplace_back(member);
+      return fields.size() < fields_max;
+    });
+    return fields;
+  }
+  elements_.body().for_each(kDeadlines, {}, [&](std::string_view row, std::string_view) {
+    if (get_u64_be(row.data()) > keys_.now()) return false;
+    fields.emplace_back(row.substr(kDeadlineBytes));
+    return fields.size() < fields_max;
+  });
+  return fields;
+}
+
+uint64_t HashEdit::remove_due(uint64_t fields_max) {
+  const std::vector<std::string> fields = due_fields(fields_max);
+  for (const std::string& field : fields) open(field);
+  return fields.size();
+}
+
+UnixMillis HashEdit::earliest() {
+  UnixMillis first = 0;
+  if (is_large()) {
+    elements_.body().for_each(kDeadlines, {}, [&first](std::string_view row, std::string_view) {
+      first = get_u64_be(row.data());
+      return false;
+    });
+    return first;
+  }
+  elements_.for_each([&first](std::string_view, std::string_view element) {
+    const UnixMillis deadline = read_field(element).deadline;
+    if (deadline != 0 && (first == 0 || deadline < first)) first = deadline;
+    return true;
+  });
+  return first;
+}
+
+void HashEdit::finish() {
+  if (!edit_.changed()) return;
+  const bool empty = count() == 0;
+  if (deadlines_changed_ && !empty) {
+    const UnixMillis due = earliest();
+    keys_.reschedule(key_, elements_.due(), due);
+    elements_.set_due(due);
+  }
+  edit_.finish(empty ? std::string() : elements_.stored(), empty);
+}
+
+std::string new_hash(Keyspace& keys, std::span<const rdb::Field> fields) {
+  Elements elements(keys, {});
+  for (const rdb::Field& field : fields) {
+    elements.put(field.name, write_field(field.value, field.deadline));
+  }
+  UnixMillis due = 0;
+  for (const rdb::Field& field : fields) {
+    if (field.deadline == 0) continue;
+    due = due == 0 ? field.deadline : std::min(due, field.deadline);
+    if (!elements.is_large()) continue;
+    elements.body().put(kDeadlines, deadline_row(field.name, field.deadline), {});
+  }
+  elements.set_due(due);
+  return elements.stored();
+}
+
+}  // namespace kvorum::command

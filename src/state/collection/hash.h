@@ -1,0 +1,101 @@
+// Hash: the value of a hash key. Its elements are fields, each with a value and optionally a
+// deadline of its own. A field whose deadline has passed does not exist for reads. Writes remove
+// such a field first, with an `hexpired` event, and due work removes the others.
+//
+//   element value = deadline:varint bytes          0: none
+//   body          = 'd' deadline:u64be field ->    besides the elements; fields with a deadline
+//   due           = the earliest deadline of a field
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "rdb/value.h"
+#include "state/collection/edit.h"
+#include "state/collection/elements.h"
+
+namespace kvorum::command {
+
+struct HashField {
+  std::string_view value;
+  UnixMillis deadline = 0;
+};
+
+class Hash {
+ public:
+  // For reads. See Elements about `stored`.
+  Hash(Keyspace& keys, std::string_view stored) : keys_(keys), elements_(keys, stored) {}
+
+  // Includes due fields, as in Redis.
+  uint64_t count() const { return elements_.count(); }
+  bool is_large() const { return elements_.is_large(); }
+  // Valid until the next call on this object or the keyspace.
+  std::optional<HashField> find(std::string_view field);
+
+  using Visit = std::function<bool(std::string_view field, const HashField& value)>;
+  // Every field that is not due, until `visit` returns false.
+  void for_each(const Visit& visit);
+  uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit);
+  // The number of fields that for_each() visits.
+  uint64_t live_count();
+
+  using Field = std::pair<std::string, std::string>;
+  // A field and its value; nullopt if all are due, or if the view is lost.
+  std::optional<Field> random();
+  std::vector<Field> sample(uint64_t count);
+
+ protected:
+  bool has_due() const { return elements_.due() != 0 && elements_.due() <= keys_.now(); }
+  bool due(const HashField& field) const {
+    return field.deadline != 0 && field.deadline <= keys_.now();
+  }
+  std::vector<Field> live_fields();
+
+  Keyspace& keys_;
+  Elements elements_;
+};
+
+// For writes. Tells of each change. Call finish() at the end.
+class HashEdit : public Hash {
+ public:
+  HashEdit(Keyspace& keys, std::string_view key, const std::optional<storage::Record>& record);
+
+  // Removes the field if it is due.
+  std::optional<HashField> open(std::string_view field);
+  // Returns whether the field is new. `deadline` replaces that of the field.
+  bool set(std::string_view field, std::string_view value, UnixMillis deadline = 0,
+           const EventKind& event = events::kHSet);
+  // The field must exist.
+  void set_deadline(std::string_view field, UnixMillis deadline, const EventKind& event);
+  // Returns whether the field existed.
+  bool remove(std::string_view field, const EventKind& event = events::kHDel);
+  // Removes at most `fields_max` due fields. Returns how many.
+  uint64_t remove_due(uint64_t fields_max);
+
+  void finish();
+
+ private:
+  void store(std::string_view field, std::string_view value, UnixMillis old, UnixMillis deadline);
+  void index(std::string_view field, UnixMillis deadline, bool present);
+  void index_all();
+  void erase(std::string_view field, UnixMillis deadline);
+  UnixMillis earliest();
+  std::vector<std::string> due_fields(uint64_t fields_max);
+
+  const std::string_view key_;
+  CollectionEdit edit_;
+  bool deadlines_changed_ = false;
+};
+
+// Creates a hash with these fields, whose names are distinct, and returns what the key's row must
+// hold. Tells of no changes.
+std::string new_hash(Keyspace& keys, std::span<const rdb::Field> fields);
+
+}  // namespace kvorum::command

@@ -1,0 +1,140 @@
+#include "state/collection/size.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "state/collection/elements.h"
+#include "state/collection/hash.h"
+#include "state/collection/list.h"
+#include "state/collection/packed.h"
+#include "state/collection/sort_key.h"
+#include "state/collection/stored.h"
+#include "state/collection/stream_group.h"
+
+namespace kvorum::command {
+namespace {
+
+// What a row takes besides its key and value: the body's id, the table, and what the engine adds.
+constexpr uint64_t kRowBytes = 16;
+// The hash of a member, by which elements are ordered.
+constexpr uint64_t kPlaceBytes = 6;
+
+// The elements that were measured.
+class Sample {
+ public:
+  explicit Sample(uint64_t elements_max) : elements_max_(std::max<uint64_t>(elements_max, 1)) {}
+
+  // False: this is enough.
+  bool add(uint64_t bytes) {
+    bytes_ += bytes;
+    return ++elements_ < elements_max_;
+  }
+  // What so many elements take.
+  uint64_t scaled_to(uint64_t elements) const {
+    if (elements_ == 0) return 0;
+    const double each = static_cast<double>(bytes_) / static_cast<double>(elements_);
+    return static_cast<uint64_t>(each * static_cast<double>(elements));
+  }
+
+ private:
+  const uint64_t elements_max_;
+  uint64_t elements_ = 0;
+  uint64_t bytes_ = 0;
+};
+
+// The order of members has nothing to do with their sizes, so the first ones are as good as any.
+uint64_t set_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
+  Elements set(keys, stored);
+  Sample sample(samples);
+  set.for_each([&sample](std::string_view member, std::string_view) {
+    return sample.add(kRowBytes + kPlaceBytes + member.size());
+  });
+  return sample.scaled_to(set.count());
+}
+
+// Each element is also a row in the order of scores.
+uint64_t sorted_set_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
+  Elements set(keys, stored);
+  Sample sample(samples);
+  set.for_each([&sample](std::string_view member, std::string_view) {
+    return sample.add(kPlaceBytes + 2 * (kRowBytes + kScoreBytes + member.size()));
+  });
+  return sample.scaled_to(set.count());
+}
+
+// A field with a deadline is also a row in the order of deadlines.
+uint64_t hash_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
+  Hash hash(keys, stored);
+  Sample sample(samples);
+  hash.for_each([&sample](std::string_view name, const HashField& field) {
+    uint64_t bytes = kRowBytes + kPlaceBytes + 1 + name.size() + field.value.size();
+    if (field.deadline != 0) bytes += kRowBytes + 2 * sizeof(field.deadline) + name.size();
+    return sample.add(bytes);
+  });
+  return sample.scaled_to(hash.count());
+}
+
+// Neighbours may have similar sizes, so the sample is from several places.
+uint64_t list_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
+  constexpr uint64_t kPlaces = 4;
+  List list(keys, stored);
+  const uint64_t count = list.count();
+  Sample all(samples);
+  for (uint64_t place = 0; place < kPlaces; ++place) {
+    Sample near(samples / kPlaces);
+    list.for_each(count / kPlaces * place, [&](uint64_t, std::string_view element) {
+      const uint64_t bytes = packed_bytes(element);
+      return all.add(bytes) && near.add(bytes);
+    });
+  }
+  return all.scaled_to(count);
+}
+
+uint64_t group_rows(StreamGroup& group) {
+  constexpr uint64_t kPendingBytes = 2 * (kRowBytes + kStreamIdBytes + 3 * sizeof(uint32_t));
+  constexpr uint64_t kConsumerBytes = 2 * (kRowBytes + 2 * kStreamIdBytes);
+  return kRowBytes + 2 * kStreamIdBytes + group.pending() * kPendingBytes +
+         group.consumers() * kConsumerBytes;
+}
+
+uint64_t stream_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
+  Stream stream(keys, stored);
+  Sample all(samples);
+  Sample first(samples / 2);
+  stream.for_each({}, kStreamIdMax, [&](StreamId, std::string_view fields) {
+    const uint64_t bytes = kRowBytes + kStreamIdBytes + sizeof(uint32_t) + fields.size();
+    return all.add(bytes) && first.add(bytes);
+  });
+  stream.for_each_back({}, kStreamIdMax, [&all](StreamId, std::string_view fields) {
+    return all.add(kRowBytes + kStreamIdBytes + sizeof(uint32_t) + fields.size());
+  });
+  uint64_t bytes = all.scaled_to(stream.length());
+  StreamGroup::for_each(
+      stream, [&bytes](std::string_view, StreamGroup& group) { bytes += group_rows(group); });
+  return bytes;
+}
+
+}  // namespace
+
+uint64_t estimate_element_rows(Keyspace& keys, const storage::Record& record, uint64_t samples) {
+  using storage::ValueType;
+  const ValueType type = record.header.type;
+  if (type == ValueType::kString || !read_large(record.value)) return 0;
+  switch (type) {
+    case ValueType::kString:
+      break;
+    case ValueType::kList:
+      return list_rows(keys, record.value, samples);
+    case ValueType::kSet:
+      return set_rows(keys, record.value, samples);
+    case ValueType::kZset:
+      return sorted_set_rows(keys, record.value, samples);
+    case ValueType::kHash:
+      return hash_rows(keys, record.value, samples);
+    case ValueType::kStream:
+      return stream_rows(keys, record.value, samples);
+  }
+  return 0;
+}
+
+}  // namespace kvorum::command

@@ -1,0 +1,43 @@
+#include "state/collection/sort_key.h"
+
+#include <bit>
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "base/check.h"
+
+namespace kvorum::command {
+namespace {
+
+constexpr uint64_t kSign = uint64_t{1} << 63;
+
+// Positive numbers sort like their bits, and negative ones in reverse.
+uint64_t order_of(double score) {
+  const auto bits = std::bit_cast<uint64_t>(score == 0 ? 0.0 : score);
+  return (bits & kSign) != 0 ? ~bits : bits | kSign;
+}
+
+}  // namespace
+
+std::string sort_key(double score, std::string_view member) {
+  std::string key;
+  key.reserve(kScoreBytes + member.size());
+  ByteWriter writer(key);
+  writer.u64_be(order_of(score));
+  writer.raw(member);
+  return key;
+}
+
+double score_of(std::string_view sort_key) {
+  CHECK(sort_key.size() >= kScoreBytes, "an element without its score");
+  const uint64_t order = get_u64_be(sort_key.data());
+  return std::bit_cast<double>((order & kSign) != 0 ? order ^ kSign : ~order);
+}
+
+std::string sort_key_after(double score) {
+  std::string key;
+  ByteWriter(key).u64_be(order_of(score) + 1);
+  return key;
+}
+
+}  // namespace kvorum::command

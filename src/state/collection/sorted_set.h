@@ -1,0 +1,123 @@
+// SortedSet: the value of a sorted set's key. Its elements are members with scores, in the order of
+// their sort keys (sort_key.h).
+//
+//   element value = score:8 bytes             as in a sort key
+//   body          = 's' sort-key ->           besides the elements; all of them in order
+//                 | 'r' … | 'q' …             see Ranks
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "state/collection/bulk_change.h"
+#include "state/collection/edit.h"
+#include "state/collection/elements.h"
+#include "state/collection/ranks.h"
+#include "state/collection/sort_key.h"
+
+namespace kvorum::command {
+
+// The elements between two places in the order, or some of them. A place is a sort key, whether or
+// not there is such an element.
+struct SortedRange {
+  static constexpr uint64_t kAll = std::numeric_limits<uint64_t>::max();
+
+  std::string begin = {};               // of the first element, or before it
+  std::optional<std::string> end = {};  // after the last element; none: the end of the set
+  bool reverse = false;                 // begin with the last element
+  uint64_t offset = 0;                  // leave out so many elements first
+  uint64_t limit = kAll;                // then take at most so many
+};
+
+// What an element takes in a BulkChange besides its member: it has two rows, with its score, and
+// belongs to groups of ranks.
+inline constexpr uint64_t kSortedElementRows = 3;
+inline constexpr size_t kSortedElementBytes = kChangeOverhead + 2 * kScoreBytes;
+
+class SortedSet {
+ public:
+  // See Elements about `stored`.
+  SortedSet(Keyspace& keys, std::string_view stored)
+      : elements_(keys, stored, Elements::Order::kByValue) {}
+
+  uint64_t count() const { return elements_.count(); }
+  bool is_large() const { return elements_.is_large(); }
+  std::string stored() const { return elements_.stored(); }
+
+  // The member's score.
+  std::optional<double> find(std::string_view member);
+  // The number of elements before a place in the order.
+  uint64_t before(std::string_view place);
+  // The number of elements in a range, whatever its offset and limit.
+  uint64_t count_in(const SortedRange& range);
+  // The first element's score, or 0 if there is none.
+  double first_score();
+
+  // `visit` returns false to end, and must not change the set.
+  using Visit = std::function<bool(std::string_view member, double score)>;
+  void for_each(const SortedRange& range, const Visit& visit);
+  uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit);
+
+  using Element = std::pair<std::string, double>;
+  // See Elements for both.
+  std::optional<Element> random();
+  void sample(uint64_t count, const Visit& visit);
+
+  // Adds different elements to an empty set.
+  void fill(const std::vector<Element>& elements);
+
+ protected:
+  // `old` is what find() returned.
+  void put(std::string_view member, double score, std::optional<double> old);
+  void erase(std::string_view member, double score);
+  // Call this once after all changes of a command. Until then, ranks are those from before.
+  void update_ranks();
+  bool is_whole(const SortedRange& range);
+
+  Elements elements_;
+
+ private:
+  Ranks ranks();
+  // The sort key of the first or last element; empty if there is none.
+  std::string edge(bool last);
+  void visit_small(const SortedRange& range, const Visit& visit);
+  void visit_forward(const SortedRange& range, const Visit& visit);
+  void visit_backward(const SortedRange& range, const Visit& visit);
+  void index(std::string sort_key, bool present);
+  void index_all();
+
+  std::vector<Ranks::Change> changes_;
+};
+
+// For writes. Tells of each change. Call finish() at the end.
+class SortedSetEdit : public SortedSet {
+ public:
+  SortedSetEdit(Keyspace& keys, std::string_view key, const std::optional<storage::Record>& record);
+
+  // `old` is what find() returned for the member.
+  void set(std::string_view member, double score, std::optional<double> old,
+           const EventKind& event = events::kZAdd);
+  // Returns whether the member existed.
+  bool remove(std::string_view member, const EventKind& event = events::kZRem);
+  // Removes some elements of this set. If these are all of a large set, this is one event without
+  // an element.
+  void remove(const std::vector<Element>& elements, const EventKind& event);
+  // The same for a range, unless it is too much for `change`. Returns how many elements it removed.
+  uint64_t remove(const SortedRange& range, const EventKind& event, BulkChange& change);
+
+  void finish();
+
+ private:
+  void remove_all(const EventKind& event);
+
+  CollectionEdit edit_;
+  bool removed_all_ = false;
+};
+
+}  // namespace kvorum::command

@@ -1,0 +1,35 @@
+#include "state/collection/stored.h"
+
+#include "base/bytes.h"
+#include "base/check.h"
+
+namespace kvorum::command {
+
+void append_body_id(std::string& out, EventId body) {
+  ByteWriter writer(out);
+  writer.varint(body.revision);
+  writer.varint(body.change);
+}
+
+std::optional<LargeCollection> read_large(std::string_view stored) {
+  if (stored.empty() || stored.front() != kLarge) return std::nullopt;
+  ByteReader reader(stored.substr(1));
+  LargeCollection collection;
+  collection.body.revision = reader.varint();
+  collection.body.change = static_cast<uint32_t>(reader.varint());
+  collection.count = reader.varint();
+  CHECK(reader.ok(), "a large collection without a body");
+  collection.rest = reader.rest();
+  return collection;
+}
+
+std::string write_large(const LargeCollection& collection) {
+  std::string stored(1, kLarge);
+  append_body_id(stored, collection.body);
+  ByteWriter writer(stored);
+  writer.varint(collection.count);
+  writer.raw(collection.rest);
+  return stored;
+}
+
+}  // namespace kvorum::command

@@ -1,0 +1,285 @@
+#include "state/collection/stream.h"
+
+#include <algorithm>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "resp/quoting.h"
+#include "state/collection/due_work.h"
+#include "state/collection/packed.h"
+#include "state/collection/stored.h"
+
+namespace kvorum::command {
+namespace {
+
+constexpr char kEntries = 'e';
+// As in Redis, where a block is a node of the stream's tree.
+constexpr uint64_t kBlockEntries = 100;
+// A command looks at this many entries to find out which ones to remove.
+constexpr uint64_t kPassedMax = 50'000;
+// More than these are removed later, in steps.
+constexpr uint64_t kRemovedAtOnceMax = 1000;
+
+StreamId read_id(ByteReader& reader) {
+  StreamId id;
+  id.ms = reader.varint();
+  id.seq = reader.varint();
+  return id;
+}
+
+void write_id(ByteWriter& writer, StreamId id) {
+  writer.varint(id.ms);
+  writer.varint(id.seq);
+}
+
+Stream::Head read_head(const LargeCollection& large) {
+  ByteReader reader(large.rest);
+  Stream::Head head;
+  head.length = large.count;
+  head.first = read_id(reader);
+  head.last = read_id(reader);
+  head.max_deleted = read_id(reader);
+  head.added = reader.varint();
+  head.era = static_cast<uint32_t>(reader.varint());
+  head.groups = reader.varint();
+  head.groups_made = static_cast<uint32_t>(reader.varint());
+  CHECK(reader.done(), "a stream without its head");
+  return head;
+}
+
+std::string write_head(const Stream::Head& head) {
+  std::string rest;
+  ByteWriter writer(rest);
+  write_id(writer, head.first);
+  write_id(writer, head.last);
+  write_id(writer, head.max_deleted);
+  writer.varint(head.added);
+  writer.varint(head.era);
+  writer.varint(head.groups);
+  writer.varint(head.groups_made);
+  return rest;
+}
+
+}  // namespace
+
+Stream::Stream(Keyspace& keys, std::string_view stored) : keys_(keys) {
+  if (stored.empty()) return;
+  const std::optional<LargeCollection> large = read_large(stored);
+  CHECK(large, "a stream without a body");
+  head_ = read_head(*large);
+  body_.emplace(keys, large->body);
+}
+
+std::string Stream::era_row() const {
+  std::string row;
+  ByteWriter(row).u32_be(head_.era);
+  return row;
+}
+
+std::string Stream::entry_row(StreamId id) const {
+  std::string row = era_row();
+  append_stream_id(row, id);
+  return row;
+}
+
+StreamId Stream::top() {
+  StreamId top;
+  for_each_back({}, kStreamIdMax, [&top](StreamId id, std::string_view) {
+    top = id;
+    return false;
+  });
+  return top;
+}
+
+bool Stream::contains(StreamId id) {
+  return head_.length > 0 && id >= head_.first && body_->find(kEntries, entry_row(id));
+}
+
+void Stream::for_each(StreamId from, StreamId to, const Visit& visit) {
+  if (head_.length == 0) return;
+  const std::string era = era_row();
+  const std::string start = entry_row(std::max(from, head_.first));
+  body_->for_each(kEntries, start, [&](std::string_view row, std::string_view fields) {
+    if (!row.starts_with(era)) return false;
+    const StreamId id = stream_id_in(row.substr(era.size()));
+    return id <= to && visit(id, fields);
+  });
+}
+
+void Stream::for_each_back(StreamId from, StreamId to, const Visit& visit) {
+  if (head_.length == 0) return;
+  const std::string era = era_row();
+  from = std::max(from, head_.first);
+  std::string end = entry_row(to);
+  end.push_back('\0');  // so that `to` is included
+  body_->for_each_back(kEntries, end, [&](std::string_view row, std::string_view fields) {
+    if (!row.starts_with(era)) return false;
+    const StreamId id = stream_id_in(row.substr(era.size()));
+    return id >= from && visit(id, fields);
+  });
+}
+
+StreamWriter::StreamWriter(Keyspace& keys, std::string_view stored) : Stream(keys, stored) {
+  if (!body_) body_.emplace(keys, keys.new_body());
+}
+
+void StreamWriter::put(StreamId id, Args fields) {
+  std::string row;
+  ByteWriter(row).varint(fields.size());
+  for (const std::string_view word : fields) append_packed(row, word);
+  body_->put(kEntries, entry_row(id), row);
+  if (head_.length == 0) head_.first = id;
+  ++head_.length;
+  ++head_.added;
+  head_.last = id;
+}
+
+void StreamWriter::put_ids(StreamId last, uint64_t added, StreamId max_deleted) {
+  // Rows that are still to be removed must not meet new ones.
+  if (last < head_.last && head_.length == 0) ++head_.era;
+  head_.last = last;
+  head_.added = added;
+  head_.max_deleted = max_deleted;
+}
+
+uint32_t StreamWriter::add_group() {
+  ++head_.groups;
+  return head_.groups_made++;
+}
+
+void StreamWriter::remove_group() {
+  --head_.groups;
+}
+
+std::string StreamWriter::stored() const {
+  const std::string rest = write_head(head_);
+  return write_large({.body = body_->id(), .count = head_.length, .rest = rest});
+}
+
+StreamEdit::StreamEdit(Keyspace& keys, std::string_view key,
+                       const std::optional<storage::Record>& record)
+    : StreamWriter(keys, record ? record->value : std::string_view()),
+      edit_(keys, key, storage::ValueType::kStream,
+            record ? Keyspace::Old(record->header) : std::nullopt) {}
+
+void StreamEdit::add(StreamId id, Args fields) {
+  put(id, fields);
+  std::string detail = id.to_string();
+  for (const std::string_view word : fields) {
+    detail.push_back(' ');
+    resp::append_word(detail, word);
+  }
+  edit_.tell(events::kXAdd, detail);
+}
+
+bool StreamEdit::remove(StreamId id) {
+  if (!contains(id)) return false;
+  body_->erase(kEntries, entry_row(id));
+  --head_.length;
+  if (head_.length == 0) {
+    head_.first = {};
+  } else if (id == head_.first) {
+    for_each(id, kStreamIdMax, [this](StreamId next, std::string_view) {
+      head_.first = next;
+      return false;
+    });
+  }
+  head_.max_deleted = std::max(head_.max_deleted, id);
+  edit_.tell(events::kXDel, id.to_string());
+  return true;
+}
+
+uint64_t StreamEdit::trim(const StreamTrim& rule) {
+  uint64_t most = head_.length;
+  if (rule.length_max) most -= std::min(most, *rule.length_max);
+  if (rule.id_min && *rule.id_min <= head_.first) most = 0;
+  if (most == 0) return 0;
+  const bool all = most == head_.length && (!rule.id_min || top() < *rule.id_min);
+  if (rule.removed_max != 0) most = std::min(most, rule.removed_max);
+  if (all && most == head_.length) {
+    const std::optional<StreamId> end = top().next();
+    remove_all();
+    edit_.tell(events::kXTrim, end ? std::optional(end->to_string()) : std::nullopt);
+    return most;
+  }
+  const Cut cut = find_cut(rule, most);
+  if (cut.entries == 0) return 0;
+  remove_before(cut);
+  edit_.tell(events::kXTrim, cut.first.to_string());
+  return cut.entries;
+}
+
+// Counts the entries that remain, in case they are fewer than those to remove. nullopt: they are
+// too many.
+std::optional<StreamEdit::Cut> StreamEdit::find_cut_from_end(const StreamTrim& rule) {
+  Cut cut{.entries = head_.length, .first = {}};
+  bool found = false;
+  for_each_back({}, kStreamIdMax, [&](StreamId id, std::string_view) {
+    const uint64_t kept = head_.length - cut.entries;
+    found = (rule.id_min && id < *rule.id_min) || (rule.length_max && kept == *rule.length_max);
+    if (found || kept == kPassedMax) return false;
+    cut = {cut.entries - 1, id};
+    return true;
+  });
+  return found ? std::optional(cut) : std::nullopt;
+}
+
+// At least one entry remains.
+StreamEdit::Cut StreamEdit::find_cut(const StreamTrim& rule, uint64_t most) {
+  if (most > kPassedMax) {
+    const std::optional<Cut> cut = rule.approximate ? std::nullopt : find_cut_from_end(rule);
+    if (cut) return *cut;
+    most = kPassedMax;
+  }
+  const uint64_t block = rule.approximate ? kBlockEntries : 1;
+  Cut cut;
+  uint64_t passed = 0;
+  for_each(head_.first, kStreamIdMax, [&](StreamId id, std::string_view) {
+    if (passed % block == 0) cut = {passed, id};
+    if (passed == most || (rule.id_min && id >= *rule.id_min)) return false;
+    ++passed;
+    return true;
+  });
+  return cut;
+}
+
+void StreamEdit::remove_before(const Cut& cut) {
+  if (cut.entries > kRemovedAtOnceMax) {
+    abandon_rows(keys_, body_->row(kEntries, entry_row(head_.first)),
+                 body_->row(kEntries, entry_row(cut.first)));
+  } else {
+    for_each(head_.first, *cut.first.previous(), [this](StreamId id, std::string_view) {
+      body_->erase(kEntries, entry_row(id));
+      return true;
+    });
+  }
+  head_.length -= cut.entries;
+  head_.first = cut.first;
+}
+
+void StreamEdit::remove_all() {
+  if (head_.length > kRemovedAtOnceMax) {
+    const std::string start = body_->row(kEntries, era_row());
+    ++head_.era;
+    abandon_rows(keys_, start, body_->row(kEntries, era_row()));
+  } else {
+    for_each({}, kStreamIdMax, [this](StreamId id, std::string_view) {
+      body_->erase(kEntries, entry_row(id));
+      return true;
+    });
+  }
+  head_.length = 0;
+  head_.first = {};
+}
+
+void StreamEdit::set_ids(StreamId last, std::optional<uint64_t> added,
+                         std::optional<StreamId> max_deleted) {
+  put_ids(last, added.value_or(head_.added), max_deleted.value_or(head_.max_deleted));
+  edit_.tell(events::kXSetId, last.to_string());
+}
+
+void StreamEdit::finish() {
+  edit_.finish(stored(), false);
+}
+
+}  // namespace kvorum::command

@@ -1,0 +1,294 @@
+#include "state/collection/stream_group.h"
+
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "state/collection/due_work.h"
+
+namespace kvorum::command {
+namespace {
+
+constexpr char kGroups = 'g';
+constexpr char kGroupRows = 'r';
+constexpr char kNames = 'c';
+constexpr char kConsumers = 'n';
+constexpr char kPending = 'p';
+constexpr char kPendingOf = 'q';
+
+std::string group_prefix(uint32_t number) {
+  std::string prefix;
+  ByteWriter(prefix).u32_be(number);
+  return prefix;
+}
+
+PendingEntry read_pending(std::string_view row) {
+  ByteReader reader(row);
+  PendingEntry entry;
+  entry.consumer = reader.u32_be();
+  entry.delivered = reader.varint();
+  entry.deliveries = reader.varint();
+  CHECK(reader.done(), "a pending entry that cannot be read");
+  return entry;
+}
+
+// Whether XDEL may have removed entries after this one.
+bool has_gap_after(const Stream::Head& stream, StreamId id) {
+  return stream.length > 0 && stream.max_deleted != StreamId{} && id <= stream.max_deleted;
+}
+
+}  // namespace
+
+std::optional<int64_t> entries_up_to(const Stream::Head& stream, StreamId id) {
+  const auto added = static_cast<int64_t>(stream.added);
+  const auto length = static_cast<int64_t>(stream.length);
+  if (added == 0) return 0;
+  if (length == 0 && id <= stream.last) return added;
+  if (id != StreamId{} && id < stream.max_deleted) return std::nullopt;
+  if (id == stream.last) return added;
+  if (id > stream.last) return std::nullopt;
+  const bool whole = stream.max_deleted == StreamId{} || stream.max_deleted < stream.first;
+  if (!whole || id > stream.first) return std::nullopt;
+  return added - length + (id == stream.first ? 1 : 0);
+}
+
+std::optional<StreamGroup> StreamGroup::find(Stream& stream, std::string_view name) {
+  const std::optional<std::string_view> state = stream.body().find(kGroups, name);
+  if (!state) return std::nullopt;
+  StreamGroup group(stream.body(), name);
+  group.read_state(*state);
+  return group;
+}
+
+StreamGroup StreamGroup::create(StreamWriter& stream, std::string_view name) {
+  StreamGroup group(stream.body(), name);
+  group.number_ = stream.add_group();
+  return group;
+}
+
+void StreamGroup::destroy(Keyspace& keys, StreamEdit& stream, std::string_view name) {
+  const std::optional<StreamGroup> group = find(stream, name);
+  if (!group) return;
+  Body& body = stream.body();
+  abandon_rows(keys, body.row(kGroupRows, group_prefix(group->number_)),
+               body.row(kGroupRows, group_prefix(group->number_ + 1)));
+  body.erase(kGroups, name);
+  stream.remove_group();
+}
+
+void StreamGroup::for_each(Stream& stream, const Visit& visit) {
+  Body& body = stream.body();
+  body.for_each(kGroups, {}, [&](std::string_view name, std::string_view state) {
+    StreamGroup group(body, name);
+    group.read_state(state);
+    visit(group.name_, group);
+    return true;
+  });
+}
+
+void StreamGroup::read_state(std::string_view state) {
+  ByteReader reader(state);
+  number_ = static_cast<uint32_t>(reader.varint());
+  last_.ms = reader.varint();
+  last_.seq = reader.varint();
+  const uint64_t read = reader.varint();
+  if (read != 0) read_ = static_cast<int64_t>(read - 1);
+  pending_ = reader.varint();
+  consumers_ = reader.varint();
+  consumers_made_ = static_cast<uint32_t>(reader.varint());
+  CHECK(reader.done(), "a group that cannot be read");
+}
+
+void StreamGroup::save() {
+  std::string state;
+  ByteWriter writer(state);
+  writer.varint(number_);
+  writer.varint(last_.ms);
+  writer.varint(last_.seq);
+  writer.varint(read_ ? static_cast<uint64_t>(*read_) + 1 : 0);
+  writer.varint(pending_);
+  writer.varint(consumers_);
+  writer.varint(consumers_made_);
+  body_.put(kGroups, name_, state);
+  for (auto& [number, cached] : cache_) {
+    if (!std::exchange(cached.changed, false)) continue;
+    std::string value;
+    ByteWriter row(value);
+    row.varint(cached.consumer.seen);
+    row.varint(cached.consumer.active);
+    row.varint(cached.consumer.pending);
+    row.raw(cached.consumer.name);
+    body_.put(kGroupRows, consumer_row(kConsumers, number), value);
+  }
+}
+
+void StreamGroup::set_progress(StreamId last, std::optional<int64_t> read) {
+  last_ = last;
+  read_ = read;
+}
+
+void StreamGroup::pass(const Stream::Head& stream, StreamId id) {
+  if (id <= last_) return;
+  if (read_ && last_ >= stream.first && !has_gap_after(stream, last_)) {
+    ++*read_;
+  } else if (stream.added > 0) {
+    read_ = entries_up_to(stream, id);
+  }
+  last_ = id;
+}
+
+std::optional<int64_t> StreamGroup::lag(const Stream::Head& stream) const {
+  if (stream.added == 0) return 0;
+  const std::optional<int64_t> read =
+      read_ && !has_gap_after(stream, last_) ? read_ : entries_up_to(stream, last_);
+  if (!read) return std::nullopt;
+  return static_cast<int64_t>(stream.added) - *read;
+}
+
+std::string StreamGroup::row(char part, std::string_view key) const {
+  std::string row = group_prefix(number_);
+  row.push_back(part);
+  row.append(key);
+  return row;
+}
+
+std::string StreamGroup::consumer_row(char part, uint32_t consumer) const {
+  std::string key = row(part);
+  ByteWriter(key).u32_be(consumer);
+  return key;
+}
+
+std::string StreamGroup::pending_row_of(uint32_t consumer, StreamId id) const {
+  std::string key = consumer_row(kPendingOf, consumer);
+  append_stream_id(key, id);
+  return key;
+}
+
+// After a failure, a transaction reads nothing. It is repeated, so an empty consumer does no harm.
+StreamGroup::Cached& StreamGroup::cached(uint32_t number) {
+  const auto [found, added] = cache_.try_emplace(number);
+  if (!added) return found->second;
+  const std::optional<std::string_view> row =
+      body_.find(kGroupRows, consumer_row(kConsumers, number));
+  if (!row) return found->second;
+  ByteReader reader(*row);
+  StreamConsumer& consumer = found->second.consumer;
+  consumer.seen = reader.varint();
+  consumer.active = reader.varint();
+  consumer.pending = reader.varint();
+  CHECK(reader.ok(), "a consumer that cannot be read");
+  consumer.name = reader.rest();
+  return found->second;
+}
+
+StreamConsumer& StreamGroup::edit_consumer(uint32_t number) {
+  Cached& entry = cached(number);
+  entry.changed = true;
+  return entry.consumer;
+}
+
+std::optional<uint32_t> StreamGroup::find_consumer(std::string_view name) {
+  const std::optional<std::string_view> number = body_.find(kGroupRows, row(kNames, name));
+  return number ? std::optional(get_u32_be(number->data())) : std::nullopt;
+}
+
+uint32_t StreamGroup::add_consumer(std::string_view name, UnixMillis now) {
+  const uint32_t number = consumers_made_++;
+  ++consumers_;
+  std::string value;
+  ByteWriter(value).u32_be(number);
+  body_.put(kGroupRows, row(kNames, name), value);
+  cache_[number] = {{std::string(name), now, 0, 0}, true};
+  return number;
+}
+
+void StreamGroup::remove_consumer(uint32_t number) {
+  const std::string prefix = consumer_row(kPendingOf, number);
+  body_.for_each(kGroupRows, prefix, [&](std::string_view key, std::string_view) {
+    if (!key.starts_with(prefix)) return false;
+    const std::string pending_row = row(kPending, key.substr(prefix.size()));
+    body_.erase(kGroupRows, std::string(key));
+    body_.erase(kGroupRows, pending_row);
+    --pending_;
+    return true;
+  });
+  body_.erase(kGroupRows, row(kNames, consumer(number).name));
+  body_.erase(kGroupRows, consumer_row(kConsumers, number));
+  cache_.erase(number);
+  --consumers_;
+}
+
+void StreamGroup::for_each_consumer(const VisitConsumer& visit) {
+  const std::string names = row(kNames);
+  body_.for_each(kGroupRows, names, [&](std::string_view key, std::string_view value) {
+    if (!key.starts_with(names)) return false;
+    const uint32_t number = get_u32_be(value.data());
+    visit(number, consumer(number));
+    return true;
+  });
+}
+
+std::optional<PendingEntry> StreamGroup::find_pending(StreamId id) {
+  const std::optional<std::string_view> entry = body_.find(kGroupRows, row(kPending, row_of(id)));
+  return entry ? std::optional(read_pending(*entry)) : std::nullopt;
+}
+
+void StreamGroup::put_pending(StreamId id, const PendingEntry& entry) {
+  const std::optional<PendingEntry> old = find_pending(id);
+  if (!old) ++pending_;
+  if (!old || old->consumer != entry.consumer) {
+    if (old) {
+      body_.erase(kGroupRows, pending_row_of(old->consumer, id));
+      --edit_consumer(old->consumer).pending;
+    }
+    body_.put(kGroupRows, pending_row_of(entry.consumer, id), {});
+    ++edit_consumer(entry.consumer).pending;
+  }
+  std::string value;
+  ByteWriter writer(value);
+  writer.u32_be(entry.consumer);
+  writer.varint(entry.delivered);
+  writer.varint(entry.deliveries);
+  body_.put(kGroupRows, row(kPending, row_of(id)), value);
+}
+
+bool StreamGroup::erase_pending(StreamId id) {
+  const std::optional<PendingEntry> entry = find_pending(id);
+  if (!entry) return false;
+  body_.erase(kGroupRows, row(kPending, row_of(id)));
+  body_.erase(kGroupRows, pending_row_of(entry->consumer, id));
+  --edit_consumer(entry->consumer).pending;
+  --pending_;
+  return true;
+}
+
+void StreamGroup::for_each_pending(StreamId from, const VisitPending& visit) {
+  const std::string prefix = row(kPending);
+  body_.for_each(kGroupRows, row(kPending, row_of(from)),
+                 [&](std::string_view key, std::string_view value) {
+                   return key.starts_with(prefix) &&
+                          visit(stream_id_in(key.substr(prefix.size())), read_pending(value));
+                 });
+}
+
+void StreamGroup::for_each_pending_of(uint32_t consumer, StreamId from, const VisitPending& visit) {
+  const std::string prefix = consumer_row(kPendingOf, consumer);
+  body_.for_each(kGroupRows, pending_row_of(consumer, from),
+                 [&](std::string_view key, std::string_view) {
+                   if (!key.starts_with(prefix)) return false;
+                   const StreamId id = stream_id_in(key.substr(prefix.size()));
+                   const std::optional<PendingEntry> entry = find_pending(id);
+                   return entry && visit(id, *entry);
+                 });
+}
+
+StreamId StreamGroup::last_pending() {
+  StreamId last;
+  body_.for_each_back(kGroupRows, row(kPending + 1), [&](std::string_view key, std::string_view) {
+    last = stream_id_in(key.substr(row(kPending).size()));
+    return false;
+  });
+  return last;
+}
+
+}  // namespace kvorum::command

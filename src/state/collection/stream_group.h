@@ -1,0 +1,115 @@
+// StreamGroup: a consumer group of a stream. It knows which entry was delivered last, its
+// consumers, and the pending entries: those that a consumer got and has not acknowledged. Each of
+// them is a row, so the cost of a command only depends on the entries it is about.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+#include "state/collection/stream.h"
+
+namespace kvorum::command {
+
+struct PendingEntry {
+  uint32_t consumer = 0;
+  UnixMillis delivered = 0;
+  uint64_t deliveries = 0;
+};
+
+struct StreamConsumer {
+  std::string name;
+  UnixMillis seen = 0;
+  UnixMillis active = 0;  // when it last got an entry; 0: never
+  uint64_t pending = 0;
+};
+
+// The number of entries that were ever added up to this one, if that can be told without counting.
+std::optional<int64_t> entries_up_to(const Stream::Head& stream, StreamId id);
+
+//   body   = 'g' group -> number:varint last:id read:varint pending:varint
+//                         consumers:varint consumers-made:varint   read: 0 if unknown, else 1 more
+//          | 'r' number:u32be row                                  number: of the group
+//   row    = 'c' name -> consumer:u32be
+//          | 'n' consumer:u32be -> seen:varint active:varint pending:varint name   active 0: never
+//          | 'p' id -> consumer:u32be delivered:varint deliveries:varint
+//          | 'q' consumer:u32be id -> nothing                      the pending entries of a
+//          consumer
+class StreamGroup {
+ public:
+  // The stream must exist as long as its group.
+  static std::optional<StreamGroup> find(Stream& stream, std::string_view name);
+  // There must be no group with this name. Call save() and finish the stream.
+  static StreamGroup create(StreamWriter& stream, std::string_view name);
+  // The group must exist. Its rows are removed later, in steps.
+  static void destroy(Keyspace& keys, StreamEdit& stream, std::string_view name);
+
+  using Visit = std::function<void(std::string_view name, StreamGroup& group)>;
+  static void for_each(Stream& stream, const Visit& visit);
+
+  StreamId last() const { return last_; }
+  // How many entries the group has read; nullopt if unknown.
+  std::optional<int64_t> read() const { return read_; }
+  void set_progress(StreamId last, std::optional<int64_t> read);
+  // An entry is delivered, in the order of ids.
+  void pass(const Stream::Head& stream, StreamId id);
+  // How many entries of the stream the group has not read yet; nullopt if unknown.
+  std::optional<int64_t> lag(const Stream::Head& stream) const;
+
+  uint64_t consumers() const { return consumers_; }
+  std::optional<uint32_t> find_consumer(std::string_view name);
+  uint32_t add_consumer(std::string_view name, UnixMillis now);
+  // Removes its pending entries too, which takes time for each of them.
+  void remove_consumer(uint32_t consumer);
+  // To change one, use edit_consumer(). Valid until the consumer is removed.
+  const StreamConsumer& consumer(uint32_t number) { return cached(number).consumer; }
+  StreamConsumer& edit_consumer(uint32_t number);
+  // In the order of names.
+  using VisitConsumer = std::function<void(uint32_t number, const StreamConsumer& consumer)>;
+  void for_each_consumer(const VisitConsumer& visit);
+
+  uint64_t pending() const { return pending_; }
+  std::optional<PendingEntry> find_pending(StreamId id);
+  // Adds the entry, or replaces what is known about it.
+  void put_pending(StreamId id, const PendingEntry& entry);
+  // Returns whether it was pending.
+  bool erase_pending(StreamId id);
+  // From an id on, until `visit` returns false. `visit` may change the entry.
+  using VisitPending = std::function<bool(StreamId id, const PendingEntry& entry)>;
+  void for_each_pending(StreamId from, const VisitPending& visit);
+  void for_each_pending_of(uint32_t consumer, StreamId from, const VisitPending& visit);
+  // The last one. There must be one.
+  StreamId last_pending();
+
+  // Call this after changes.
+  void save();
+
+ private:
+  struct Cached {
+    StreamConsumer consumer;
+    bool changed = false;
+  };
+
+  StreamGroup(Body& body, std::string_view name) : body_(body), name_(name) {}
+  void read_state(std::string_view state);
+  std::string row(char part, std::string_view key = {}) const;
+  std::string consumer_row(char part, uint32_t consumer) const;
+  std::string pending_row_of(uint32_t consumer, StreamId id) const;
+  Cached& cached(uint32_t number);
+
+  Body& body_;
+  std::string name_;
+  uint32_t number_ = 0;
+  StreamId last_;
+  std::optional<int64_t> read_;
+  uint64_t pending_ = 0;
+  uint64_t consumers_ = 0;
+  uint32_t consumers_made_ = 0;
+  std::map<uint32_t, Cached> cache_;
+};
+
+}  // namespace kvorum::command

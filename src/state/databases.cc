@@ -1,0 +1,213 @@
+#include "state/databases.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "base/feature_level.h"
+#include "state/collection/due_work.h"
+
+namespace kvorum::command {
+namespace {
+
+using SpaceCounts = std::map<uint32_t, Databases::Counts>;
+
+constexpr size_t kSpaceBytes = 4;
+
+SpaceCounts read_counts(ByteReader& reader) {
+  SpaceCounts all;
+  while (reader.ok() && !reader.rest().empty()) {
+    Databases::Counts& counts = all[static_cast<uint32_t>(reader.varint())];
+    counts.keys = reader.varint();
+    counts.expiring = reader.varint();
+  }
+  CHECK(reader.ok(), "the record of the databases is damaged");
+  return all;
+}
+
+std::string encode_counts(const SpaceCounts& all) {
+  std::string encoded;
+  ByteWriter writer(encoded);
+  for (const auto& [space, counts] : all) {
+    writer.varint(space);
+    writer.varint(counts.keys);
+    writer.varint(counts.expiring);
+  }
+  return encoded;
+}
+
+void add_to_counts(SpaceCounts& all, uint32_t space, int64_t keys, int64_t expiring) {
+  if (space == 0 || (keys == 0 && expiring == 0)) return;
+  Databases::Counts& counts = all[space];
+  counts.keys += static_cast<uint64_t>(keys);
+  counts.expiring += static_cast<uint64_t>(expiring);
+  if (counts == Databases::Counts{}) all.erase(space);
+}
+
+}  // namespace
+
+// Among the records of due work, but never due.
+std::string Databases::row() {
+  return due_row(kNeverDue, DueWork::kDatabases);
+}
+
+//   record  = upgrade? next_space spaces (database space)* counts
+//   upgrade = 0 marker:bytes plain_history recount_from:bytes counts:bytes   since feature level 6
+//   counts  = (space keys expiring)*
+// Numbers are varints. recount_from is empty if no recount is in progress.
+Databases Databases::read(storage::View& view) {
+  Databases databases;
+  databases.early_ = view.applied_state().configuration->level < kDataTypes;
+  const std::optional<std::string_view> encoded = view.element(row());
+  if (!encoded) return databases;
+  ByteReader reader(*encoded);
+  const auto number = [&reader] { return static_cast<uint32_t>(reader.varint()); };
+  databases.next_space_ = number();
+  if (databases.next_space_ == 0) {
+    databases.marker_ = reader.string();
+    databases.plain_history_ = reader.varint();
+    const std::string_view from = reader.string();
+    ByteReader recounted(reader.string());
+    if (!from.empty()) databases.recount_ = {std::string(from), read_counts(recounted)};
+    databases.next_space_ = number();
+  }
+  for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
+    const uint32_t database = number();
+    databases.spaces_[database] = number();
+  }
+  databases.counts_ = read_counts(reader);
+  return databases;
+}
+
+std::string Databases::encode() const {
+  std::string encoded;
+  ByteWriter writer(encoded);
+  if (upgraded()) {
+    writer.varint(0);
+    writer.string(marker_);
+    writer.varint(plain_history_);
+    writer.string(recount_ ? recount_->from : std::string());
+    writer.string(recount_ ? encode_counts(recount_->counts) : std::string());
+  }
+  writer.varint(next_space_);
+  writer.varint(spaces_.size());
+  for (const auto& [database, space] : spaces_) {
+    writer.varint(database);
+    writer.varint(space);
+  }
+  writer.raw(encode_counts(counts_));
+  return encoded;
+}
+
+uint32_t Databases::space_of(uint32_t database) const {
+  const auto found = spaces_.find(database);
+  return found == spaces_.end() ? database : found->second;
+}
+
+std::optional<uint32_t> Databases::database_of(uint32_t space) const {
+  for (const auto& [database, moved_to] : spaces_) {
+    if (moved_to == space) return database;
+  }
+  const bool is_left = space >= kFirstNewSpace || spaces_.contains(space);
+  return is_left ? std::nullopt : std::optional(space);
+}
+
+Databases::Counts Databases::counts(uint32_t database, const Counts& all) const {
+  if (plain()) return database == 0 ? all : Counts{};
+  const uint32_t space = space_of(database);
+  if (space != 0) {
+    const auto found = counts_.find(space);
+    return found == counts_.end() ? Counts{} : found->second;
+  }
+  Counts rest = all;
+  for (const auto& [other, counts] : counts_) {
+    rest.keys -= std::min(rest.keys, counts.keys);
+    rest.expiring -= std::min(rest.expiring, counts.expiring);
+  }
+  return rest;
+}
+
+std::string Databases::stored_name(uint32_t space, std::string_view key) const {
+  if (space == 0 && !is_marked(key)) return std::string(key);
+  std::string stored;
+  stored.reserve(marker_.size() + kSpaceBytes + key.size());
+  ByteWriter writer(stored);
+  writer.raw(marker_);
+  writer.u32_be(space);
+  writer.raw(key);
+  return stored;
+}
+
+QualifiedKey Databases::split(std::string_view stored) const {
+  const size_t front = marker_.size() + kSpaceBytes;
+  if (!is_marked(stored) || stored.size() < front) return {0, stored};
+  return {get_u32_be(stored.data() + marker_.size()), stored.substr(front)};
+}
+
+bool Databases::is_plain_event(EventId id, std::string_view key) const {
+  return early_ || id.revision <= plain_history_ || !is_well_formed(key);
+}
+
+void Databases::count(std::string_view stored, int64_t keys, int64_t expiring) {
+  const uint32_t space = split(stored).database;
+  add_to_counts(counts_, space, keys, expiring);
+  if (recount_ && stored < recount_->from) add_to_counts(recount_->counts, space, keys, expiring);
+}
+
+void Databases::swap(uint32_t first, uint32_t second) {
+  const uint32_t spaces[] = {space_of(first), space_of(second)};
+  const auto set = [this](uint32_t database, uint32_t space) {
+    if (space == database) {
+      spaces_.erase(database);
+    } else {
+      spaces_[database] = space;
+    }
+  };
+  set(first, spaces[1]);
+  set(second, spaces[0]);
+}
+
+uint32_t Databases::replace(uint32_t database) {
+  const uint32_t old = space_of(database);
+  spaces_[database] = next_space_++;
+  return old;
+}
+
+void Databases::reset() {
+  Databases fresh;
+  fresh.early_ = early_;
+  fresh.plain_history_ = plain_history_;
+  *this = std::move(fresh);
+}
+
+void Databases::end_plain_names(std::string marker) {
+  reset();
+  early_ = false;
+  marker_ = std::move(marker);
+}
+
+bool Databases::is_stray(std::string_view stored) const {
+  if (!is_marked(stored)) return false;
+  const auto [space, key] = split(stored);
+  if (key.size() == stored.size()) return true;
+  if (space == 0) return !is_marked(key);
+  return space >= kDatabases && (space < kFirstNewSpace || space >= next_space_);
+}
+
+void Databases::recount(std::string_view stored, bool expiring) {
+  CHECK(recount_.has_value());
+  add_to_counts(recount_->counts, split(stored).database, 1, expiring ? 1 : 0);
+}
+
+void Databases::continue_recount(std::optional<std::string> from) {
+  CHECK(recount_.has_value());
+  if (from) {
+    recount_->from = std::move(*from);
+    return;
+  }
+  counts_ = std::move(recount_->counts);
+  recount_.reset();
+}
+
+}  // namespace kvorum::command

@@ -1,0 +1,68 @@
+// HistoryRecorder: maintains the event history while log entries are executed. It records changes,
+// and removes rows that are too old or exceed the size limit. Its decisions depend on the entry and
+// the state alone. Owned by the executor.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "base/clock.h"
+#include "base/event_id.h"
+#include "state/event.h"
+#include "state/history.h"
+#include "storage/store/store.h"
+
+namespace kvorum::command {
+
+// The maximum size of a row. A larger event has a row to itself.
+inline constexpr size_t kHistoryRowBytes = 64 << 10;
+// Limits on what is recorded for one entry, or one part of it, because a transaction must fit into
+// the engine's cache: the bytes, and the keys of a FLUSHALL. Changes beyond these limits are not
+// recorded, and the floor rises above them.
+inline constexpr uint64_t kHistoryEntryBytesMax = 64 << 20;
+inline constexpr uint64_t kHistoryFlushKeysMax = 1 << 20;
+
+// Whether an expire-due item at `now` would remove rows.
+bool history_due(const storage::HistoryState& history, UnixMillis now);
+
+class HistoryRecorder {
+ public:
+  // Call it before the first item of an entry or part. Discards anything that was not ended.
+  void begin(storage::Transaction& transaction, UnixMillis stamp);
+  // Whether events are recorded at the moment. add() checks this too.
+  bool recording() const { return recording_; }
+  void add(EventId id, const EventKind& kind, std::string_view key,
+           std::optional<std::string_view> value) {
+    if (recording_) record(id, kind, key, value);
+  }
+  // Does not record the changes of this revision.
+  void leave_gap();
+  // `last` is the id of the revision's last change.
+  void end_revision(EventId last);
+  void set_policy(uint64_t max_bytes, uint64_t max_age_ms);
+  // Lets end() remove up to `rows` more rows.
+  void trim_more(uint64_t rows);
+  // Call it after the last item of the entry or part.
+  void end();
+
+ private:
+  void record(EventId id, const EventKind& kind, std::string_view key,
+              std::optional<std::string_view> value);
+  void append_row();
+  void trim();
+  bool may_trim(EventId first, uint64_t removed, uint64_t freed) const;
+
+  storage::Transaction* transaction_ = nullptr;
+  UnixMillis stamp_ = 0;
+  storage::HistoryState state_;
+  HistoryRowWriter row_;
+  bool recording_ = false;
+  // For the current entry or part.
+  uint64_t rows_appended_ = 0;
+  uint64_t bytes_appended_ = 0;
+  EventId row_appended_;  // first event of the row appended last
+  uint64_t rows_to_trim_ = 0;
+};
+
+}  // namespace kvorum::command

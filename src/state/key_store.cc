@@ -1,0 +1,210 @@
+#include "state/key_store.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/feature_level.h"
+#include "state/database.h"
+
+namespace kvorum::command {
+namespace {
+
+using storage::KeyHeader;
+using storage::Record;
+
+// The first name after all spaces but the first. No marker ends with the highest byte.
+std::string after_marked(const Databases& databases) {
+  std::string name = databases.marker();
+  ++name.back();
+  return name;
+}
+
+// How many keys a random choice in a small part of the store may skip.
+constexpr uint64_t kRandomStepsMax = 1000;
+
+}  // namespace
+
+KeyStore::KeyStore(const DataView& view)
+    : view_(view.rows()), transaction_(nullptr), databases_(&view.databases()) {}
+
+KeyStore::KeyStore(storage::View& view)
+    : view_(view), transaction_(nullptr), own_(Databases::read(view)), databases_(&*own_) {}
+
+KeyStore::KeyStore(storage::Transaction& transaction)
+    : view_(transaction),
+      transaction_(&transaction),
+      own_(Databases::read(transaction)),
+      databases_(&*own_) {}
+
+std::string_view KeyStore::stored_name(std::string_view key) {
+  if (!databases_->moved() && !is_qualified(key)) [[likely]]
+    return key;
+  const auto [database, plain] = split_key(key);
+  name_ = databases_->stored_name(databases_->space_of(database), plain);
+  return name_;
+}
+
+std::optional<std::string> KeyStore::qualified_name(std::string_view stored) const {
+  const auto [space, plain] = databases_->split(stored);
+  const std::optional<uint32_t> database = databases_->database_of(space);
+  return database ? std::optional(qualify(*database, plain)) : std::nullopt;
+}
+
+void KeyStore::note_change(std::string_view stored, const KeyHeader* after) {
+  if (!databases_->is_marked(stored)) return;
+  const std::optional<KeyHeader> before = view_.header(stored);
+  const int64_t keys = (after != nullptr ? 1 : 0) - (before ? 1 : 0);
+  const int64_t expiring = (after != nullptr && after->deadline != 0 ? 1 : 0) -
+                           (before && before->deadline != 0 ? 1 : 0);
+  own_->count(stored, keys, expiring);
+  changed_ |= databases_->split(stored).database != 0 && (keys != 0 || expiring != 0);
+}
+
+void KeyStore::put(std::string_view key, const KeyHeader& header, std::string_view value) {
+  if (header.type != storage::ValueType::kString || split_key(key).database != 0) {
+    needed_level_ = kDataTypes;
+  }
+  const std::string_view name = stored_name(key);
+  note_change(name, &header);
+  transaction_->put(name, header, value);
+}
+
+size_t KeyStore::put_header(std::string_view key, const KeyHeader& header) {
+  const std::string_view name = stored_name(key);
+  note_change(name, &header);
+  return transaction_->put_header(name, header);
+}
+
+void KeyStore::erase(std::string_view key) {
+  erase_replaced(stored_name(key));
+}
+
+void KeyStore::erase_replaced(std::string_view stored) {
+  note_change(stored, nullptr);
+  transaction_->erase(stored);
+}
+
+void KeyStore::erase_all() {
+  transaction_->erase_all();
+  own_->reset();
+  changed_ = !own_->untouched();
+}
+
+void KeyStore::put_element(std::string_view row, std::string_view value) {
+  needed_level_ = kDataTypes;
+  transaction_->put_element(row, value);
+}
+
+Databases::Counts KeyStore::counts(uint32_t database) const {
+  const storage::AppliedState& state = view_.applied_state();
+  return databases_->counts(database, {state.key_count, state.expiring_count});
+}
+
+uint64_t KeyStore::exact_count(uint32_t database) {
+  if (databases_->recount_from() == nullptr) return counts(database).keys;
+  uint64_t keys = 0;
+  for_each(database, {}, [&keys](std::string_view, const Record&) {
+    ++keys;
+    return true;
+  });
+  return keys;
+}
+
+void KeyStore::for_each_in_space(uint32_t space, const storage::View::Visit& visit) {
+  if (space != 0) return view_.for_each(databases_->stored_name(space, {}), visit);
+  bool more = true;
+  const auto noting = [&](std::string_view name, const Record& record) {
+    return more = visit(name, record);
+  };
+  // The only names that are marked here.
+  view_.for_each(databases_->stored_name(0, databases_->marker()), noting);
+  if (!more) return;
+  bool passed_marked = false;
+  view_.for_each({}, [&](std::string_view name, const Record& record) {
+    passed_marked = databases_->is_marked(name);
+    return !passed_marked && noting(name, record);
+  });
+  if (passed_marked) view_.for_each_from(after_marked(*databases_), visit);
+}
+
+void KeyStore::for_each(uint32_t database, std::string_view prefix,
+                        const storage::View::Visit& visit) {
+  if (databases_->plain()) {
+    if (database == 0) view_.for_each(prefix, visit);
+    return;
+  }
+  const uint32_t space = databases_->space_of(database);
+  bool wanted = true;
+  const auto plain = [&](std::string_view name, const Record& record) {
+    wanted = visit(databases_->split(name).key, record);
+    return wanted;
+  };
+  // In space 0, only keys that begin with the marker are marked.
+  const std::string& marker = databases_->marker();
+  const std::string marked = databases_->stored_name(space, marker);
+  view_.for_each(marked.substr(0, marked.size() - marker.size()).append(prefix), plain);
+  if (space != 0 || !wanted) return;
+  bool passed_marked = false;
+  view_.for_each(prefix, [&](std::string_view name, const Record& record) {
+    passed_marked = databases_->is_marked(name);
+    return !passed_marked && visit(name, record);
+  });
+  if (!passed_marked) return;
+  view_.for_each_from(after_marked(*databases_), [&](std::string_view name, const Record& record) {
+    return name.starts_with(prefix) && visit(name, record);
+  });
+}
+
+void KeyStore::for_each_created_before(uint32_t database, std::optional<EventId> before,
+                                       const VisitCreated& visit) {
+  const uint32_t space = databases_->space_of(database);
+  view_.for_each_created_before(before, [&](EventId created, std::string_view name) {
+    const auto [found, key] = databases_->split(name);
+    return visit(created, found == space ? std::optional(key) : std::nullopt);
+  });
+}
+
+std::optional<std::string> KeyStore::random_key(uint32_t database, uint64_t random) {
+  const uint32_t space = databases_->space_of(database);
+  if (space == 0) {
+    std::optional<std::string> name = view_.random_key(random);
+    if (!name || !databases_->is_marked(*name)) return name;
+  }
+  // Another database's key was drawn, or few of the keys are in this one.
+  return early_key(database, random);
+}
+
+std::optional<std::string> KeyStore::early_key(uint32_t database, uint64_t random) {
+  const uint64_t keys = counts(database).keys;
+  if (keys == 0) return std::nullopt;
+  uint64_t steps = random % std::min(keys, kRandomStepsMax);
+  std::optional<std::string> chosen;
+  for_each(database, {}, [&](std::string_view key, const Record&) {
+    chosen = key;
+    return steps-- > 0;
+  });
+  return chosen;
+}
+
+void KeyStore::swap(uint32_t first, uint32_t second) {
+  needed_level_ = kDataTypes;
+  own_->swap(first, second);
+  changed_ = true;
+}
+
+uint32_t KeyStore::replace(uint32_t database) {
+  needed_level_ = kDataTypes;
+  changed_ = true;
+  return own_->replace(database);
+}
+
+void KeyStore::save() {
+  if (!std::exchange(changed_, false)) return;
+  if (own_->untouched()) {
+    if (transaction_->element(Databases::row())) transaction_->erase_element(Databases::row());
+  } else {
+    transaction_->put_element(Databases::row(), own_->encode());
+  }
+}
+
+}  // namespace kvorum::command

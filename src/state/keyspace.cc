@@ -1,0 +1,332 @@
+#include "state/keyspace.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "base/check.h"
+#include "base/splitmix64.h"
+#include "state/collection/due_work.h"
+#include "state/collection/elements.h"
+#include "state/collection/stored.h"
+#include "state/database.h"
+
+namespace kvorum::command {
+
+using storage::KeyHeader;
+using storage::Record;
+
+namespace {
+
+// Whether everything can be removed at once in little time.
+bool is_small(storage::View& view) {
+  constexpr uint64_t kKeysMax = 1000;
+  constexpr std::string_view kFirstBody = "\1";
+  bool has_bodies = false;
+  view.for_each_element(kFirstBody, [&](std::string_view, std::string_view) {
+    has_bodies = true;
+    return false;
+  });
+  return !has_bodies && view.applied_state().key_count <= kKeysMax;
+}
+
+}  // namespace
+
+Keyspace::Keyspace(storage::View& view, UnixMillis now, uint64_t random)
+    : view_(view),
+      transaction_(nullptr),
+      keys_(view),
+      now_(now),
+      random_(random),
+      value_bytes_max_(0),
+      events_(nullptr),
+      history_(nullptr) {}
+
+Keyspace::Keyspace(const DataView& view, UnixMillis now, uint64_t random, EventBatch* misses)
+    : view_(view.rows()),
+      transaction_(nullptr),
+      keys_(view),
+      now_(now),
+      random_(random),
+      value_bytes_max_(0),
+      events_(misses),
+      history_(nullptr) {
+  if (misses != nullptr) revision_ = view_.applied_state().revision + 1;
+}
+
+Keyspace::Keyspace(storage::Transaction& transaction, UnixMillis now, uint64_t random,
+                   uint64_t value_bytes_max, EventBatch* events, HistoryRecorder& history)
+    : view_(transaction),
+      transaction_(&transaction),
+      keys_(transaction),
+      now_(now),
+      random_(random),
+      value_bytes_max_(value_bytes_max),
+      events_(events),
+      history_(&history) {}
+
+uint64_t Keyspace::next_random() {
+  return splitmix64(write_random_ ? *write_random_ : random_);
+}
+
+std::optional<Record> Keyspace::find(std::string_view key, Miss miss) {
+  std::optional<Record> record = keys_.get(key);
+  if (record && due(record->header)) record.reset();
+  count_look(record.has_value(), key, miss);
+  return record;
+}
+
+std::optional<KeyHeader> Keyspace::find_header(std::string_view key, Miss miss) {
+  std::optional<KeyHeader> header = keys_.header(key);
+  if (header && due(*header)) header.reset();
+  count_look(header.has_value(), key, miss);
+  return header;
+}
+
+void Keyspace::count_look(bool found, std::string_view key, Miss miss) {
+  ++(found ? hits_ : misses_);
+  if (!found && miss == Miss::kTold) notify(events::kKeyMiss, key);
+}
+
+std::optional<Record> Keyspace::open(std::string_view key, Miss miss) {
+  std::optional<Record> record = keys_.get(key);
+  if (record && due(record->header)) {
+    expire(key);
+    record.reset();
+  }
+  if (!record && miss == Miss::kTold) notify(events::kKeyMiss, key);
+  return record;
+}
+
+std::optional<KeyHeader> Keyspace::open_header(std::string_view key) {
+  std::optional<KeyHeader> header = keys_.header(key);
+  if (header && due(*header)) {
+    expire(key);
+    return std::nullopt;
+  }
+  return header;
+}
+
+void Keyspace::put(std::string_view key, const Old& old, std::string_view value, const Put& put) {
+  CHECK(transaction_ != nullptr);
+  if (!old && put.announce_new) announce_new(key);
+  if (old) leave_value(keys_.stored_name(key), *old, Value::kRemoved);
+  if (put.type == storage::ValueType::kHash) reschedule(key, 0, due_of(value));
+  const EventId id = next_id();
+  const EventId last = put.announce_deadline ? next_id() : id;
+  KeyHeader header;
+  header.type = put.type;
+  header.created = created_for(key, old, id);
+  header.modified = last;
+  header.deadline = put.deadline;
+  keys_.put(key, header, value);
+  weigh(recorded(key).size() + value.size());
+  const bool is_string = put.type == storage::ValueType::kString;
+  emit(id, put.event, key, is_string ? std::optional(value) : std::nullopt);
+  if (put.announce_deadline) emit(last, events::kExpire, key);
+}
+
+void Keyspace::put_collection(std::string_view key, const Old& old, std::string_view stored,
+                              storage::ValueType type, EventId first) {
+  CHECK(transaction_ != nullptr);
+  KeyHeader header;
+  header.type = type;
+  header.created = created_for(key, old, first);
+  header.modified = last_change();
+  header.deadline = old ? old->deadline : 0;
+  keys_.put(key, header, stored);
+  weigh(recorded(key).size() + stored.size());
+}
+
+EventId Keyspace::tell(const EventKind& event, std::string_view key,
+                       std::optional<std::string_view> detail) {
+  const EventId id = next_id();
+  emit(id, event, key, detail);
+  return id;
+}
+
+void Keyspace::publish(ScriptMessage message) {
+  weigh(message.channel.size() + message.text.size());
+  script_.messages->push_back(std::move(message));
+}
+
+void Keyspace::put_element(std::string_view row, std::string_view value) {
+  CHECK(transaction_ != nullptr);
+  keys_.put_element(row, value);
+  weigh(row.size() + value.size());
+}
+
+void Keyspace::erase_element(std::string_view row) {
+  CHECK(transaction_ != nullptr);
+  transaction_->erase_element(row);
+  weigh(row.size());
+}
+
+void Keyspace::reschedule(std::string_view key, UnixMillis old, UnixMillis due) {
+  if (old == due) return;
+  const std::string name(keys_.stored_name(key));
+  if (old != 0) erase_element(expire_fields_row(name, old));
+  if (due != 0) put_element(expire_fields_row(name, due), {});
+}
+
+// The rows of a large collection are removed later, in steps.
+void Keyspace::leave_value(std::string_view stored_name, const KeyHeader& header, Value value) {
+  if (header.type == storage::ValueType::kString) return;
+  const std::optional<Record> record = view_.get(stored_name);
+  if (!record) return;
+  const auto large = read_large(record->value);
+  if (header.type == storage::ValueType::kHash) {
+    const UnixMillis due = due_of(record->value);
+    if (due != 0) erase_element(expire_fields_row(stored_name, due));
+  }
+  if (large && value == Value::kRemoved) abandon_body(*this, large->body);
+}
+
+void Keyspace::set_deadline(std::string_view key, const KeyHeader& old, UnixMillis deadline,
+                            EventKind event) {
+  CHECK(transaction_ != nullptr);
+  KeyHeader header = old;
+  header.modified = next_id();
+  header.deadline = deadline;
+  weigh(recorded(key).size() + keys_.put_header(key, header));
+  emit(header.modified, event, key);
+}
+
+void Keyspace::remove(std::string_view key, const KeyHeader& old, EventKind event, Value value) {
+  CHECK(transaction_ != nullptr);
+  leave_value(keys_.stored_name(key), old, value);
+  if (atomic_) created_before_.try_emplace(std::string(key), old.created);
+  keys_.erase(key);
+  weigh(recorded(key).size());
+  emit(next_id(), event, key);
+}
+
+// Ids must not depend on whether anyone wants the events, so the changes are counted without
+// visiting the keys.
+void Keyspace::change_many(uint64_t changes, const std::function<void()>& emit_each) {
+  if (changes > kHistoryFlushKeysMax) history_->leave_gap();
+  const uint64_t changes_before = changes_;
+  if (wants_events()) emit_each();
+  changes_ = changes_before + changes;
+}
+
+void Keyspace::clear() {
+  CHECK(transaction_ != nullptr);
+  // Older members have no spaces, and remove any number of keys at once.
+  const bool small = keys_.databases().early() || is_small(*transaction_);
+  for (uint32_t database = 0; database < kDatabases; ++database) {
+    if (!tell_cleared(database) || small) continue;
+    abandon_space(*this, keys_.replace(database));
+  }
+  if (small) keys_.erase_all();
+}
+
+void Keyspace::clear(uint32_t database) {
+  CHECK(transaction_ != nullptr);
+  if (keys_.databases().early()) return clear();
+  if (keys_.exact_count(database) == transaction_->applied_state().key_count) return clear();
+  if (tell_cleared(database)) abandon_space(*this, keys_.replace(database));
+}
+
+// Tells of the removal of each key. False: there is none, and a repair will not find any.
+bool Keyspace::tell_cleared(uint32_t database) {
+  const uint64_t keys = keys_.exact_count(database);
+  if (keys == 0) return keys_.databases().recount_from() != nullptr;
+  change_many(keys, [this, database] {
+    keys_.for_each(database, {}, [&](std::string_view key, const Record&) {
+      emit(next_id(), events::kFlushed, qualify(database, key));
+      return wants_events();
+    });
+  });
+  return true;
+}
+
+void Keyspace::swap(uint32_t first, uint32_t second) {
+  CHECK(transaction_ != nullptr);
+  change_many(2 * (keys_.exact_count(first) + keys_.exact_count(second)), [&] {
+    for (const uint32_t source : {first, second}) {
+      keys_.for_each(source, {}, [&](std::string_view key, const Record&) {
+        emit(next_id(), events::kSwapDb, qualify(first, key));
+        emit(next_id(), events::kSwapDb, qualify(second, key));
+        return wants_events();
+      });
+    }
+  });
+  keys_.swap(first, second);
+}
+
+void Keyspace::remove_replaced(const std::string& stored_name) {
+  const std::optional<KeyHeader> header = view_.header(stored_name);
+  if (!header) return;
+  leave_value(stored_name, *header, Value::kRemoved);
+  keys_.erase_replaced(stored_name);
+  weigh(stored_name.size());
+}
+
+void Keyspace::begin(uint64_t revision, bool atomic) {
+  revision_ = revision;
+  changes_ = 0;
+  bodies_ = 0;
+  atomic_ = atomic;
+  created_before_.clear();
+}
+
+void Keyspace::expire(std::string_view key) {
+  CHECK(transaction_ != nullptr);
+  if (const std::optional<KeyHeader> header = keys_.header(key)) {
+    leave_value(keys_.stored_name(key), *header, Value::kRemoved);
+  }
+  keys_.erase(key);
+  weigh(recorded(key).size());
+  ++expired_;
+  emit(next_id(), events::kExpired, key);
+}
+
+void Keyspace::expire_stored(const std::string& stored_name) {
+  if (keys_.erase_if_stray(stored_name)) return;
+  const std::optional<std::string> key = keys_.qualified_name(stored_name);
+  key ? expire(*key) : remove_replaced(stored_name);
+}
+
+void Keyspace::note_created(std::string_view key) {
+  std::optional<KeyHeader> header = find_header(key, Miss::kQuiet);
+  if (header) created_before_.try_emplace(std::string(key), header->created);
+}
+
+EventId Keyspace::next_id() {
+  ++changes_;
+  return last_change();
+}
+
+void Keyspace::weigh(size_t bytes) {
+  weight_ += bytes + kChangeOverhead;
+}
+
+EventId Keyspace::last_change() const {
+  // Changes that an id cannot count share the last one. Only a FLUSHALL could make so many.
+  const uint64_t change = std::min<uint64_t>(changes_ - 1, std::numeric_limits<uint32_t>::max());
+  return {revision_, static_cast<uint32_t>(change)};
+}
+
+void Keyspace::emit(EventId id, const EventKind& kind, std::string_view key,
+                    std::optional<std::string_view> value) {
+  history_->add(id, kind, recorded(key), value);
+  if (events_ != nullptr) events_->add(id, kind, key, value);
+}
+
+void Keyspace::notify(const EventKind& notice, std::string_view key) {
+  if (events_ == nullptr) return;
+  if (notice.notify == NotifyClass::kKeyMiss && !tells_misses_) return;
+  const uint64_t change = std::min<uint64_t>(changes_, std::numeric_limits<uint32_t>::max());
+  events_->add_notice({revision_, static_cast<uint32_t>(change)}, notice, key);
+}
+
+EventId Keyspace::created_for(std::string_view key, const Old& old, EventId id) const {
+  if (old) return old->created;
+  if (!created_before_.empty()) {
+    auto before = created_before_.find(key);
+    if (before != created_before_.end()) return before->second;
+  }
+  return id;
+}
+
+}  // namespace kvorum::command

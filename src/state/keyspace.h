@@ -1,0 +1,223 @@
+// Keyspace: the keys as command handlers see them, on a read's view or on the applier's
+// transaction. It hides due keys, gives every change its event id, maintains headers and emits
+// events. Time and random numbers come from its creator, never from the machine. Used by one
+// thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+#include "base/event_id.h"
+#include "state/event.h"
+#include "state/history_recorder.h"
+#include "state/key_store.h"
+#include "state/script_context.h"
+#include "state/work_limits.h"
+#include "storage/store/store.h"
+
+namespace kvorum::command {
+
+// Roughly what the engine keeps for a change besides its key and value.
+inline constexpr uint64_t kChangeOverhead = 128;
+
+class Keyspace {
+ public:
+  // For reads. `now` decides which keys are due; `random` seeds next_random(). `misses`, which may
+  // be null, collects notices of keys that were not found.
+  Keyspace(const DataView& view, UnixMillis now, uint64_t random, EventBatch* misses = nullptr);
+  Keyspace(storage::View& view, UnixMillis now, uint64_t random);
+  // For the applier. `now` is the entry's stamp, and `value_bytes_max` the limit that the entry
+  // contains. `events` may be null. `history` gets the same changes while it is recording. Call
+  // begin() before the first change.
+  Keyspace(storage::Transaction& transaction, UnixMillis now, uint64_t random,
+           uint64_t value_bytes_max, EventBatch* events, HistoryRecorder& history);
+  Keyspace(const Keyspace&) = delete;
+  Keyspace& operator=(const Keyspace&) = delete;
+
+  UnixMillis now() const { return now_; }
+  uint64_t value_bytes_max() const { return value_bytes_max_; }
+  const WorkLimits& work_limits() const { return work_limits_; }
+  void set_work_limits(const WorkLimits& limits) { work_limits_ = limits; }
+  ScriptContext& script() { return script_; }
+  // For a script that is executed from the log. The message counts as weight.
+  void publish(ScriptMessage message);
+  // The feature level of the replicated state (base/feature_level.h).
+  uint32_t feature_level() const { return view_.applied_state().configuration->level; }
+  uint64_t next_random();
+  // For element rows and the applied state. Keys have other names there: use keys().
+  storage::View& view() { return view_; }
+  // For iterating over keys. Includes due keys: see due().
+  KeyStore& keys() { return keys_; }
+  // The database that the current command runs in.
+  uint32_t database() const { return database_; }
+  void select(uint32_t database) { database_ = database; }
+  bool due(const storage::KeyHeader& header) const {
+    return header.deadline != 0 && header.deadline <= now_;
+  }
+
+  // Whether a key that is not found causes a `keymiss` notice. Redis sends one if the lookup counts
+  // as a read. The defaults are right for most commands.
+  enum class Miss : uint8_t { kTold, kQuiet };
+  // For commands that only read: a due key does not exist. The record's value is valid until the
+  // next call on this keyspace.
+  std::optional<storage::Record> find(std::string_view key, Miss miss = Miss::kTold);
+  std::optional<storage::KeyHeader> find_header(std::string_view key, Miss miss = Miss::kTold);
+  // For reads that may take long. Announces the next steps, of a few nanoseconds each. False: this
+  // exceeds the caller's limit, so stop and call leave_out() on the reply.
+  [[nodiscard]] bool spend(uint64_t steps) {
+    out_of_steps_ |= steps > steps_left_;
+    if (out_of_steps_) return false;
+    steps_left_ -= steps;
+    return true;
+  }
+  void allow(uint64_t steps) {
+    steps_left_ = steps;
+    out_of_steps_ = false;
+  }
+  uint64_t steps_left() const { return steps_left_; }
+  // Whether anything exceeded the limit since the last call of allow().
+  bool out_of_steps() const { return out_of_steps_; }
+  // How often find() and find_header() found a key, and how often not.
+  uint64_t hits() const { return hits_; }
+  uint64_t misses() const { return misses_; }
+  // For commands that write: a due key is removed first, with its `expired` event.
+  std::optional<storage::Record> open(std::string_view key, Miss miss = Miss::kQuiet);
+  std::optional<storage::KeyHeader> open_header(std::string_view key);
+
+  // Functions that change keys. `old` is the header that open() or open_header() returned for the
+  // key in the same command.
+  using Old = std::optional<storage::KeyHeader>;
+  struct Put {
+    storage::ValueType type = storage::ValueType::kString;
+    UnixMillis deadline = 0;
+    EventKind event;
+    bool announce_deadline = false;  // an `expire` event follows
+    bool announce_new = true;        // a `new` notice precedes it if the key did not exist
+  };
+  // `value` must not point into a record of this keyspace: copy it first.
+  void put(std::string_view key, const Old& old, std::string_view value, const Put& put);
+  // Puts a collection that was changed in place. Its elements' changes were told one by one, the
+  // first of them with the id `first`.
+  void put_collection(std::string_view key, const Old& old, std::string_view stored,
+                      storage::ValueType type, EventId first);
+  // Tells of the change of an element, and returns its id. The key must be put or removed later in
+  // the same command.
+  EventId tell(const EventKind& event, std::string_view key,
+               std::optional<std::string_view> detail);
+  void set_deadline(std::string_view key, const storage::KeyHeader& old, UnixMillis deadline,
+                    EventKind event);
+  // The key must exist. With kMoved, the value is put under another name afterwards.
+  enum class Value : uint8_t { kRemoved, kMoved };
+  void remove(std::string_view key, const storage::KeyHeader& old, EventKind event,
+              Value value = Value::kRemoved);
+  // Removes every key of all databases, or of one, due or not. Each is one change, in the order of
+  // keys. Large databases are only hidden, and removed later in steps.
+  void clear();
+  void clear(uint32_t database);
+  // Exchanges the keys of two databases. Each key is a change of its name in both of them.
+  void swap(uint32_t first, uint32_t second);
+  // Removes a key of a space that was replaced, which nobody can see any more (databases.h).
+  void remove_replaced(const std::string& stored_name);
+  // Sends the `new` notice even if the key exists. For commands that remove their target in Redis
+  // before they write it. put() must not announce the key again: see Put.
+  void announce_new(std::string_view key) { notify(events::kNewKey, key); }
+
+  // Element rows; see collection/body.h. Each body has an id that is never used again.
+  EventId new_body() { return {revision_, bodies_++}; }
+  void put_element(std::string_view row, std::string_view value);
+  void erase_element(std::string_view row);
+
+  // The earliest deadline among the fields of the hash at `key` has changed; 0: none has one.
+  void reschedule(std::string_view key, UnixMillis old, UnixMillis due);
+
+  // The number of keys that were removed because they were due.
+  uint64_t expired() const { return expired_; }
+
+  // For the executor, if no client of this node waits for the replies. Misses then cause no
+  // notices.
+  void ignore_misses() { tells_misses_ = false; }
+  // Begins a revision: the next changes are numbered <revision>-0, <revision>-1, …
+  // `atomic`: they come from several commands, but others see them as one change (EXEC).
+  void begin(uint64_t revision, bool atomic);
+  void make_atomic() { atomic_ = true; }
+  // Call this after the last change of a transaction.
+  void finish() { keys_.save(); }
+  bool changed() const { return changes_ > 0; }
+  uint64_t changes() const { return changes_; }
+  // The id of the last change since begin().
+  EventId last_change() const;
+  // The weight of all changes since this keyspace was created: about how many bytes a transaction
+  // needs to hold them. The same on every node.
+  uint64_t weight() const { return weight_; }
+  // What writes have removed and returned since this keyspace was created, in bytes. See
+  // may_return().
+  uint64_t returned_bytes() const { return returned_bytes_; }
+  void count_returned(uint64_t bytes) { returned_bytes_ += bytes; }
+  // True if the transaction cannot be committed.
+  bool failed() const { return transaction_->failed(); }
+  // Call these around each write. Its random numbers follow from its place among the changes. They
+  // must not depend on the reads before it, because only nodes with a waiting client execute those.
+  void begin_write() { write_random_ = revision_ + (changes_ << 32); }
+  void end_write() { write_random_.reset(); }
+  bool in_write() const { return write_random_.has_value(); }
+  // Removes a key that is due.
+  void expire(std::string_view key);
+  void expire_stored(const std::string& stored_name);
+  // Remembers when a key was created, since this atomic change may remove and recreate it. To
+  // everyone else the key exists all the time, so it keeps its place in the order of creation, and
+  // SCAN cannot miss it. remove() remembers its key itself; this is for the keys that clear()
+  // removes.
+  void note_created(std::string_view key);
+
+ private:
+  EventId next_id();
+  // Call this before a value is removed, replaced or moved to another name.
+  void leave_value(std::string_view stored_name, const storage::KeyHeader& header, Value value);
+  void change_many(uint64_t changes, const std::function<void()>& emit_each);
+  bool tell_cleared(uint32_t database);
+  void weigh(size_t bytes);
+  // Below the level of databases, the history and the weights have keys as older members do.
+  std::string_view recorded(std::string_view key) const {
+    return keys_.databases().early() ? shown_key(key) : key;
+  }
+  void emit(EventId id, const EventKind& kind, std::string_view key,
+            std::optional<std::string_view> value = std::nullopt);
+  void notify(const EventKind& notice, std::string_view key);
+  void count_look(bool found, std::string_view key, Miss miss);
+  bool wants_events() const { return events_ != nullptr || history_->recording(); }
+  EventId created_for(std::string_view key, const Old& old, EventId id) const;
+
+  storage::View& view_;
+  storage::Transaction* const transaction_;  // null for reads
+  KeyStore keys_;
+  uint32_t database_ = 0;
+  const UnixMillis now_;
+  uint64_t random_;  // for reads
+  std::optional<uint64_t> write_random_;
+  const uint64_t value_bytes_max_;
+  WorkLimits work_limits_;
+  ScriptContext script_;
+  EventBatch* const events_;
+  HistoryRecorder* const history_;  // null for reads
+  uint64_t revision_ = 0;
+  uint64_t changes_ = 0;
+  uint32_t bodies_ = 0;  // created by this revision
+  uint64_t weight_ = 0;
+  uint64_t returned_bytes_ = 0;
+  bool atomic_ = false;
+  bool tells_misses_ = true;
+  uint64_t hits_ = 0;
+  uint64_t misses_ = 0;
+  uint64_t expired_ = 0;
+  uint64_t steps_left_ = std::numeric_limits<uint64_t>::max();
+  bool out_of_steps_ = false;
+  std::map<std::string, EventId, std::less<>> created_before_;
+};
+
+}  // namespace kvorum::command
