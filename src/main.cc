@@ -18,12 +18,12 @@
 #include "config/secrets.h"
 #include "import/import.h"
 #include "maintenance/subcommands.h"
+#include "node/node.h"
+#include "node/process_signals.h"
+#include "node/recovery/force_new_cluster.h"
+#include "node/recovery/restore.h"
 #include "replica/logger.h"
 #include "server/commands/command_rows.h"
-#include "server/force_new_cluster.h"
-#include "server/node.h"
-#include "server/process_signals.h"
-#include "server/restore.h"
 
 namespace {
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "embedded/host_process.h"
+#include "node/node.h"
 #include "replica/logger.h"
-#include "server/node.h"
 #include "server/topology/topology.h"
 
 namespace kvorum::embedded {

@@ -1,5 +1,5 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 kvorum_module(kvorum_maintenance
   SOURCES ${sources}
-  DEPENDS kvorum_server kvorum_cli
+  DEPENDS kvorum_node kvorum_cli
 )

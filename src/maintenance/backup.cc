@@ -15,7 +15,7 @@
 #include "maintenance/retention.h"
 #include "maintenance/subcommands.h"
 #include "maintenance/verify.h"
-#include "server/data_folder.h"
+#include "node/folder/data_folder.h"
 
 namespace kvorum::maintenance {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "dns/responder.h"
+#include "frontend/dns/responder.h"
 
 namespace kvorum::dns {
 namespace {

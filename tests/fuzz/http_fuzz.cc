@@ -1,5 +1,5 @@
-// The parsers of src/http accept any input, and what they return survives a round trip. Requests
-// are framed in the same way however they arrive, and a body is never taken for a request.
+// The parsers of src/frontend/http accept any input, and what they return survives a round trip.
+// Requests are framed in the same way however they arrive, and a body is never taken for a request.
 
 #include <fmt/format.h>
 
@@ -7,10 +7,10 @@
 
 #include "base/check.h"
 #include "base/glob.h"
-#include "http/conditions.h"
-#include "http/cross_site.h"
-#include "http/json.h"
-#include "http/request_text.h"
+#include "frontend/http/conditions.h"
+#include "frontend/http/cross_site.h"
+#include "frontend/http/json.h"
+#include "frontend/http/request_text.h"
 #include "net/http_parser.h"
 
 namespace kvorum::http {

@@ -109,7 +109,7 @@ class Routes(WithNode):
 
     def test_the_dashboard_is_embedded(self):
         for path, kind in (("/", "html"), ("/dashboard.css", "css"), ("/dashboard.js", "js")):
-            files = sorted(harness.ROOT.glob(f"src/http/dashboard/*.{kind}"))
+            files = sorted(harness.ROOT.glob(f"src/frontend/http/dashboard/*.{kind}"))
             reply = self.web.ask(path)
             self.assertTrue(reply.body == b"".join(file.read_bytes() for file in files), path)
             self.assertIn("default-src 'none'", reply.headers["Content-Security-Policy"])

@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "server/restore.h"
+#include "node/recovery/restore.h"
 #include "tests/server/node_harness.h"
 
 namespace kvorum::server {

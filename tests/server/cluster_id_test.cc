@@ -1,4 +1,4 @@
-#include "server/cluster_id.h"
+#include "node/folder/cluster_id.h"
 
 #include <gtest/gtest.h>
 

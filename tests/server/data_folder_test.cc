@@ -1,4 +1,4 @@
-#include "server/data_folder.h"
+#include "node/folder/data_folder.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

@@ -17,8 +17,8 @@
 
 #include "config/config.h"
 #include "net/fd.h"
+#include "node/node.h"
 #include "resp/reply_parser.h"
-#include "server/node.h"
 
 namespace kvorum::server {
 

@@ -3,7 +3,7 @@ kvorum_module(sim
     machines.cc mutated_commands.cc network.cc node.cc queues.cc random_writes.cc reads.cc scripts.cc sim_store.cc simulation.cc
     watchers.cc workload.cc world.cc writes.cc
     accounts.cc registrations.cc
-  DEPENDS kvorum_server kvorum_fault_file_system command_testing
+  DEPENDS kvorum_node kvorum_fault_file_system command_testing
 )
 
 add_executable(sim_run run.cc)

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. `critical` means that clients get errors now.
-# src/http/METRICS.md explains the metrics, and tools/OPERATIONS.md the remedies.
+# src/frontend/http/METRICS.md explains the metrics, and tools/OPERATIONS.md the remedies.
 groups:
   - name: kvorum
     rules:

@@ -5,10 +5,10 @@
 #include "base/feature_level.h"
 #include "command/acl/permissions.h"
 #include "config/read_file.h"
+#include "node/peers/peers.h"
 #include "server/client/client_lines.h"
 #include "server/client/client_loop.h"
 #include "server/client/loop_group.h"
-#include "server/peers/peers.h"
 #include "server/session/authentication.h"
 #include "server/watch/watch_channel.h"
 

@@ -10,7 +10,7 @@
 #include <iterator>
 #include <map>
 
-#include "server/raft_settings.h"
+#include "node/raft_settings.h"
 #include "server/session/authentication.h"
 #include "server/topology/replication.h"
 

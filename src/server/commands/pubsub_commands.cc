@@ -7,12 +7,12 @@
 #include <vector>
 
 #include "net/connection.h"
+#include "node/peers/peers.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/client/dispatcher.h"
 #include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
-#include "server/peers/peers.h"
 #include "server/watch/watch_channel.h"
 #include "state/database.h"
 

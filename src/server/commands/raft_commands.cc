@@ -6,6 +6,7 @@
 #include <string>
 
 #include "net/connection.h"
+#include "node/peers/peers.h"
 #include "raft/configuration.h"
 #include "replica/backup.h"
 #include "replica/members/membership.h"
@@ -15,7 +16,6 @@
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/commands/command_rows.h"
-#include "server/peers/peers.h"
 
 namespace kvorum::server {
 

@@ -1,0 +1,57 @@
+// Lookup: fills the sections of an answer, following RFC 1034 4.3.2 and, for wildcards, RFC 4592.
+#pragma once
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "frontend/dns/catalog.h"
+#include "frontend/dns/message.h"
+
+namespace kvorum::dns {
+
+class Lookup {
+ public:
+  struct Outcome {
+    uint16_t code = 0;
+    bool truncated = false;
+    // The answer depends on a deadline that may have moved. A check has been requested.
+    bool uncertain = false;
+  };
+
+  Lookup(const Settings& settings, Message& message) : settings_(settings), message_(message) {}
+
+  Outcome answer(Catalog& catalog, const Query& query, Monotonic arrived, Monotonic now);
+  // Call this if the answer is sent.
+  void rotate();
+
+ private:
+  struct Place {
+    const NameNode* node = nullptr;  // the name or its wildcard
+    const NameNode* apex = nullptr;
+    const NameNode* delegation = nullptr;
+  };
+
+  Place locate(std::string_view name) const;
+  uint16_t follow(std::string_view name, uint16_t type);
+  bool add_answer(std::string_view name, const NameNode& node, uint16_t type);
+  bool add_set(std::string_view owner, const NameNode& node, uint16_t type);
+  void add_negative(std::string_view zone, const NameNode& apex);
+  void add_addresses();
+  // Nothing if it has expired.
+  std::optional<uint32_t> ttl_of(const std::set<const Source*>& sources);
+  std::optional<uint32_t> ttl_of(const Lifetime& lifetime);
+
+  const Settings& settings_;
+  Message& message_;
+  Catalog* catalog_ = nullptr;
+  Monotonic arrived_{0};
+  Monotonic now_{0};
+  bool uncertain_ = false;
+  const RecordSet* answered_ = nullptr;
+  std::vector<std::string_view> live_;  // the data of the last set
+  std::vector<std::string_view> targets_;
+  std::vector<std::string_view> aliases_;
+};
+
+}  // namespace kvorum::dns

@@ -1,0 +1,109 @@
+#include "frontend/dns/responder.h"
+
+#include "frontend/dns/knot.h"
+#include "frontend/dns/transfer.h"
+
+namespace kvorum::dns {
+
+namespace {
+
+// One round of checks may already be running, and an expiry takes two more to confirm.
+constexpr unsigned kDeferralsMax = 4;
+// Compression cannot point further, and the longest record still fits behind this.
+constexpr size_t kTransferMessageBytes = 16'000;
+
+uint16_t objection_to(const knot_pkt_t* query) {
+  if (query->opt_rr != nullptr && knot_edns_get_version(query->opt_rr) != 0)
+    return KNOT_RCODE_BADVERS;
+  if (knot_wire_get_opcode(query->wire) != KNOT_OPCODE_QUERY) return KNOT_RCODE_NOTIMPL;
+  if (knot_pkt_has_tsig(query)) return KNOT_RCODE_NOTAUTH;
+  return knot_pkt_qclass(query) == KNOT_CLASS_IN ? KNOT_RCODE_NOERROR : KNOT_RCODE_REFUSED;
+}
+
+}  // namespace
+
+bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now, std::string& out) {
+  using Cookie = Guard::Cookie;
+  using Verdict = Guard::Verdict;
+  if (request.bytes.size() < KNOT_WIRE_HEADER_SIZE || knot_wire_get_qr(octets_of(request.bytes)))
+    return true;
+  const bool parsed = query_.parse(request.bytes);
+  edns_ = parsed && knot_pkt_has_edns(query_.packet());
+  options_.clear();
+  const Cookie cookie = edns_ ? guard_.check_cookie(query_, request.peer, options_) : Cookie::kNone;
+  const bool exempt = request.tcp || cookie == Cookie::kValid || request.deferrals > 0;
+  const Verdict verdict = exempt ? Verdict::kAnswer : guard_.admit(request.peer, now);
+  if (verdict == Verdict::kDrop) return true;
+
+  begin(request);
+  uint16_t code = KNOT_RCODE_NOERROR;
+  if (!parsed || cookie == Cookie::kMalformed) {
+    code = KNOT_RCODE_FORMERR;
+  } else if (const uint16_t objection = objection_to(query_.packet())) {
+    code = objection;
+  } else if (verdict == Verdict::kChallenge && cookie == Cookie::kUnverified) {
+    code = KNOT_RCODE_BADCOOKIE;
+  } else if (verdict == Verdict::kChallenge) {
+    message_.set_truncated();
+  } else if (catalog == nullptr) {
+    code = KNOT_RCODE_SERVFAIL;
+  } else if (query_.type() == KNOT_RRTYPE_AXFR || query_.type() == KNOT_RRTYPE_IXFR ||
+             (query_.type() == KNOT_RRTYPE_SOA && step_for(request))) {
+    code = transfer(request, catalog->tree(), out);
+  } else {
+    const Lookup::Outcome outcome = lookup_.answer(*catalog, query_, request.arrived, now);
+    if (outcome.uncertain && request.deferrals < kDeferralsMax) return false;
+    if (outcome.truncated && !request.tcp) message_.set_truncated();
+    lookup_.rotate();
+    code = outcome.code;
+  }
+  const size_t before = out.size();
+  finish(request, code, out);
+  if (!request.tcp && cookie != Cookie::kValid && verdict == Verdict::kAnswer) {
+    guard_.count_answer(request.peer, out.size() - before, now);
+  }
+  return true;
+}
+
+void Responder::begin(const Request& request) {
+  const size_t udp_bytes = edns_ ? query_.udp_bytes_max() : size_t{KNOT_WIRE_MIN_PKTSIZE};
+  message_.begin_reply(query_, request.tcp ? kMessageBytesMax : udp_bytes,
+                       edns_ ? std::optional<std::string_view>(options_) : std::nullopt);
+}
+
+void Responder::finish(const Request& request, uint16_t code, std::string& out) {
+  const std::string_view bytes = message_.finish(code);
+  if (request.tcp) out += wire_u16(static_cast<uint16_t>(bytes.size()));
+  out += bytes;
+}
+
+std::optional<uint32_t> Responder::step_for(const Request& request) const {
+  return steps_ != nullptr ? steps_->step_for(query_.name(), request.peer) : std::nullopt;
+}
+
+uint16_t Responder::transfer(const Request& request, const NameTree& tree, std::string& out) {
+  if (!settings_.is_secondary(request.peer)) return KNOT_RCODE_REFUSED;
+  if (!request.tcp && query_.type() == KNOT_RRTYPE_AXFR) return KNOT_RCODE_REFUSED;
+  const NameNode* apex = tree.find(query_.name());
+  if (apex == nullptr || !apex->is_apex()) return KNOT_RCODE_NOTAUTH;
+  const auto emit = [&](std::string_view owner, uint16_t type, bool expires,
+                        std::string_view data) {
+    if (message_.size() > kTransferMessageBytes) {
+      finish(request, KNOT_RCODE_NOERROR, out);
+      begin(request);
+    }
+    message_.set_authoritative();
+    message_.add(owner, type, expires ? 0 : settings_.options.ttl_s, data);
+  };
+  const std::optional<uint32_t> known = query_.known_serial();
+  const bool follows = known && (*known == tree.serial() || is_newer(tree.serial(), *known));
+  const uint32_t serial = follows ? tree.serial() : step_for(request).value_or(tree.serial());
+  if (request.tcp && query_.type() != KNOT_RRTYPE_SOA) {
+    transfer_zone(settings_, tree, *apex, serial, known, emit);
+  } else {  // For IXFR, the SOA alone tells the secondary to use TCP (RFC 1995 2).
+    emit(apex->name, KNOT_RRTYPE_SOA, false, tree.soa(*apex, serial));
+  }
+  return KNOT_RCODE_NOERROR;
+}
+
+}  // namespace kvorum::dns

@@ -1,0 +1,49 @@
+// Responder: turns the bytes of a query into the bytes of its reply, without I/O.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "frontend/dns/guard.h"
+#include "frontend/dns/lookup.h"
+#include "frontend/dns/serial_steps.h"
+
+namespace kvorum::dns {
+
+struct Request {
+  std::string_view bytes;
+  const net::SocketAddress& peer;
+  bool tcp = false;
+  Monotonic arrived{0};
+  unsigned deferrals = 0;
+};
+
+class Responder {
+ public:
+  explicit Responder(const Settings& settings, const SerialSteps* steps = nullptr)
+      : settings_(settings),
+        steps_(steps),
+        guard_(settings.options.rate_limit),
+        lookup_(settings, message_) {}
+
+  // Appends the reply, if any, to `out`; for TCP, each message follows its length. Returns false to
+  // defer the request until the catalog's checks are done. Without a catalog, queries get SERVFAIL.
+  bool respond(const Request& request, Catalog* catalog, Monotonic now, std::string& out);
+
+ private:
+  void begin(const Request& request);
+  void finish(const Request& request, uint16_t code, std::string& out);
+  std::optional<uint32_t> step_for(const Request& request) const;
+  uint16_t transfer(const Request& request, const NameTree& tree, std::string& out);
+
+  const Settings& settings_;
+  const SerialSteps* steps_;
+  Guard guard_;
+  Query query_;
+  Message message_;
+  Lookup lookup_;
+  bool edns_ = false;
+  std::string options_;
+};
+
+}  // namespace kvorum::dns

@@ -1,0 +1,112 @@
+#include "frontend/dns/service.h"
+
+#include <pthread.h>
+
+#include "base/compartment.h"
+
+namespace kvorum::dns {
+
+namespace {
+
+constexpr std::chrono::milliseconds kTickPeriod{200};
+constexpr size_t kDeferredMax = 4096;
+
+}  // namespace
+
+Service::Service(Backend& backend, Settings settings)
+    : backend_(backend),
+      settings_(std::move(settings)),
+      feed_(loop_, settings_, backend, [this] { retry_deferred(); }),
+      steps_(settings_, backend),
+      responder_(settings_, &steps_),
+      notifier_(settings_, steps_),
+      tcp_(loop_, settings_.options.cache_bytes,
+           [this](const Request& request, std::string& out) {
+             const Monotonic now = clock_.monotonic();
+             const bool done = responder_.respond(request, usable_catalog(now), now, out);
+             feed_.start_checks();
+             return done;
+           }),
+      timer_(loop_, [this] { tick(); }) {
+  timer_.every(kTickPeriod);
+}
+
+Service::~Service() {
+  stop();
+}
+
+void Service::stop() {
+  if (!thread_.joinable()) return;
+  loop_.stop();
+  thread_.join();
+  tcp_.close_all();
+  deferred_.clear();
+  listeners_.clear();
+  sockets_.clear();
+}
+
+Status Service::listen(const net::Address& address) {
+  auto listener = net::Listener::open(
+      loop_, address, [this](net::Fd socket) { tcp_.accept(std::move(socket)); },
+      [this](const std::string& error) { backend_.warn(error); });
+  if (!listener) return tl::unexpected(listener.error());
+  Result<net::Fd> socket = net::bound_datagram_socket(address);
+  if (!socket) return tl::unexpected(socket.error());
+  listeners_.push_back(std::move(*listener));
+  sockets_.emplace_back(loop_, std::move(*socket),
+                        [this](auto& from, auto batch) { this->receive(from, batch); });
+  return ok();
+}
+
+void Service::start() {
+  thread_ = start_thread([this] { loop_.run(); });
+  pthread_setname_np(thread_.native_handle(), "dns");
+}
+
+Catalog* Service::usable_catalog(Monotonic now) {
+  return settings_.options.serve_stale || backend_.fresh(now) ? feed_.catalog() : nullptr;
+}
+
+void Service::receive(net::DatagramSocket& socket, std::span<const net::Datagram> batch) {
+  const Monotonic now = clock_.monotonic();
+  for (const auto& [bytes, path] : batch) {
+    notifier_.receive(path.peer, bytes, now);
+    answer(socket, path, {bytes, path.peer, false, now}, now);
+  }
+  feed_.start_checks();
+}
+
+void Service::answer(net::DatagramSocket& socket, const net::ReturnPath& path,
+                     const Request& request, Monotonic now) {
+  reply_.clear();
+  if (responder_.respond(request, usable_catalog(now), now, reply_)) {
+    if (!reply_.empty()) socket.reply(path, reply_);
+  } else if (deferred_.size() < kDeferredMax) {
+    deferred_.push_back(
+        {&socket, path, std::string(request.bytes), request.arrived, request.deferrals + 1});
+  }
+}
+
+void Service::retry_deferred() {
+  const Monotonic now = clock_.monotonic();
+  for (const auto& [socket, path, bytes, arrived, deferrals] : std::exchange(deferred_, {})) {
+    answer(*socket, path, {bytes, path.peer, false, arrived, deferrals}, now);
+  }
+  for (net::DatagramSocket& socket : sockets_) socket.flush();
+  tcp_.retry_deferred();
+  feed_.start_checks();
+}
+
+void Service::tick() {
+  tcp_.close_idle();
+  Catalog* catalog = usable_catalog(loop_.now());
+  if (catalog == nullptr) return;
+  const auto send = [this](const net::SocketAddress& peer, std::string_view bytes) {
+    for (net::DatagramSocket& socket : sockets_) {
+      if (socket.send_to(peer, bytes)) return;
+    }
+  };
+  notifier_.send_due(catalog->tree(), loop_.now(), send);
+}
+
+}  // namespace kvorum::dns

@@ -1,0 +1,65 @@
+// Service: the DNS port, with the thread and event loop that own everything else in this module.
+#pragma once
+
+#include <list>
+#include <memory>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "frontend/dns/feed.h"
+#include "frontend/dns/notifier.h"
+#include "frontend/dns/tcp_clients.h"
+#include "net/datagram_socket.h"
+#include "net/listener.h"
+
+namespace kvorum::dns {
+
+class Service {
+ public:
+  Service(Backend& backend, Settings settings);
+  ~Service();
+
+  // Opens UDP and TCP. Before start().
+  Status listen(const net::Address& address);
+  void start();
+  // Joins the thread and closes the port.
+  void stop();
+
+  net::EventLoop& loop() { return loop_; }
+  net::MemoryHolders& connections() { return tcp_; }
+
+ private:
+  struct Deferred {
+    net::DatagramSocket* socket;
+    net::ReturnPath path;
+    std::string bytes;
+    Monotonic arrived;
+    unsigned deferrals;
+  };
+
+  Catalog* usable_catalog(Monotonic now);
+  void receive(net::DatagramSocket& socket, std::span<const net::Datagram> batch);
+  void answer(net::DatagramSocket& socket, const net::ReturnPath& path, const Request& request,
+              Monotonic now);
+  void retry_deferred();
+  void tick();
+
+  Backend& backend_;
+  const Settings settings_;
+  SystemClock clock_;
+  net::EventLoop loop_;
+  Feed feed_;
+  SerialSteps steps_;
+  Responder responder_;
+  Notifier notifier_;
+  TcpClients tcp_;
+  net::Timer timer_;
+  std::list<net::DatagramSocket> sockets_;
+  std::vector<std::unique_ptr<net::Listener>> listeners_;
+  std::vector<Deferred> deferred_;
+  std::string reply_;
+  std::thread thread_;
+};
+
+}  // namespace kvorum::dns

@@ -1,0 +1,61 @@
+#include "frontend/dns/settings.h"
+
+#include <netinet/in.h>
+
+#include <algorithm>
+
+#include "frontend/dns/knot.h"
+#include "frontend/dns/records.h"
+
+namespace kvorum::dns {
+
+namespace {
+
+constexpr uint16_t kStandardPort = 53;
+constexpr uint32_t kRefreshSeconds = 60;
+constexpr uint32_t kRetrySeconds = 5;
+constexpr uint32_t kExpireSeconds = 86'400;
+
+}  // namespace
+
+Result<Settings> Settings::from(const Config& config) {
+  Settings settings;
+  settings.options = config.dns;
+  settings.service_prefix = config.services.prefix;
+  settings.domain = wire_name(config.dns.domain);
+  if (settings.domain.empty()) return fail("dns.domain must be a domain name");
+  settings.nameserver = wire_name(config.dns.nameserver);
+  if (settings.nameserver.empty()) return fail("dns.nameserver must be a domain name");
+  settings.default_soa = settings.nameserver + wire_name("nobody.invalid");
+  for (uint32_t number :
+       {0U, kRefreshSeconds, kRetrySeconds, kExpireSeconds, config.dns.negative_ttl_s}) {
+    settings.default_soa += wire_u32(number);
+  }
+  settings.zones = {settings.domain};
+  for (const std::string& zone : config.dns.zones) {
+    settings.zones.push_back(wire_name(zone));
+    if (settings.zones.back().empty()) return fail("dns.zones: '{}' is not a domain name", zone);
+  }
+  for (const std::string& text : config.dns.secondaries) {
+    const net::Address address =
+        net::parse_address(text).value_or(net::Address{text, kStandardPort, {}});
+    const auto resolved = net::resolve(address, true);
+    if (!resolved || address.is_unix())
+      return fail("dns.secondaries: write '{}' as ip or ip:port", text);
+    settings.secondaries.push_back(resolved->front());
+  }
+  return settings;
+}
+
+bool Settings::is_secondary(const net::SocketAddress& peer) const {
+  return std::ranges::find(secondaries, ip_of(peer), ip_of) != secondaries.end();
+}
+
+std::string_view ip_of(const net::SocketAddress& address) {
+  const std::string_view bytes = view_of(&address.storage, sizeof address.storage);
+  return address.family() == AF_INET
+             ? bytes.substr(offsetof(sockaddr_in, sin_addr), sizeof(in_addr))
+             : bytes.substr(offsetof(sockaddr_in6, sin6_addr), sizeof(in6_addr));
+}
+
+}  // namespace kvorum::dns

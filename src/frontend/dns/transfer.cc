@@ -1,0 +1,68 @@
+#include "frontend/dns/transfer.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "frontend/dns/knot.h"
+
+namespace kvorum::dns {
+
+namespace {
+
+void emit_node(const NameNode& node, const EmitRecord& emit) {
+  const bool is_alias = !node.is_apex() && node.sets.contains(KNOT_RRTYPE_CNAME);
+  for (const auto& [type, set] : node.sets) {
+    if (type == KNOT_RRTYPE_SOA || is_alias != (type == KNOT_RRTYPE_CNAME)) continue;
+    for (const auto& [data, sources] : set.members) {
+      emit(node.name, type, std::ranges::all_of(sources, &Source::expires), data);
+      if (is_alias) break;
+    }
+  }
+}
+
+void emit_difference(const NameTree& tree, const NameNode& apex, uint64_t known,
+                     const EmitRecord& emit) {
+  struct Span {
+    const JournalEntry* first;
+    const JournalEntry* last;
+  };
+  std::map<std::tuple<std::string_view, uint16_t, std::string_view>, Span> changed;
+  for (const JournalEntry& entry : tree.journal()) {
+    const auto& [owner, type, data] = entry.record;
+    if (entry.revision <= known || tree.closest(owner).apex() != &apex) continue;
+    changed.try_emplace({owner, type, data}, Span{&entry, &entry}).first->second.last = &entry;
+  }
+  for (const bool added : {false, true}) {
+    emit(apex.name, KNOT_RRTYPE_SOA, false,
+         tree.soa(apex, added ? tree.serial() : tree.serial_of(known)));
+    for (const auto& [record, span] : changed) {
+      const bool restored =
+          !span.first->added && span.last->added && span.first->expires == span.last->expires;
+      const JournalEntry& entry = added ? *span.last : *span.first;
+      if (restored || entry.added != added) continue;
+      emit(entry.record.owner, entry.record.type, entry.expires, entry.record.data);
+    }
+  }
+}
+
+}  // namespace
+
+void transfer_zone(const Settings& settings, const NameTree& tree, const NameNode& apex,
+                   uint32_t serial, std::optional<uint32_t> known_serial, const EmitRecord& emit) {
+  const std::string soa = tree.soa(apex, serial);
+  emit(apex.name, KNOT_RRTYPE_SOA, false, soa);
+  if (known_serial && !is_newer(serial, *known_serial)) return;
+  const uint32_t behind = serial - known_serial.value_or(0);
+  if (known_serial && serial == tree.serial() && behind <= tree.revision() - tree.journal_floor()) {
+    emit_difference(tree, apex, tree.revision() - behind, emit);
+  } else {
+    if (!apex.sets.contains(KNOT_RRTYPE_NS))
+      emit(apex.name, KNOT_RRTYPE_NS, false, settings.nameserver);
+    for (const auto& [name, node] : tree.nodes()) {
+      if (node.apex() == &apex) emit_node(node, emit);
+    }
+  }
+  emit(apex.name, KNOT_RRTYPE_SOA, false, soa);
+}
+
+}  // namespace kvorum::dns

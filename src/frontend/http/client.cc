@@ -1,0 +1,159 @@
+#include "frontend/http/client.h"
+
+#include <utility>
+
+#include "frontend/http/cross_site.h"
+#include "frontend/http/request_text.h"
+
+namespace kvorum::http {
+
+namespace {
+
+constexpr const char* kEventStream = "text/event-stream";
+constexpr const char* kContentPolicy =
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+    "img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+constexpr std::pair<std::string_view, int> kStatusOfError[] = {
+    {"NOAUTH ", 401},    {"WRONGPASS ", 401}, {"NOPERM ", 403},      {"DENIED ", 403},
+    {"COMPACTED ", 410}, {"LOADING ", 503},   {"CLUSTERDOWN ", 503}, {"TRYAGAIN ", 503},
+    {"STALE ", 503},     {"EXECABORT ", 503}, {"UNCERTAIN ", 504},   {"NOSPACE ", 507},
+};
+
+}  // namespace
+
+Client::Client(net::EventLoop& loop, net::HttpConnection& connection, Backend& backend,
+               std::span<const std::string> hosts)
+    : connection_(connection),
+      backend_(backend),
+      hosts_(hosts),
+      link_(
+          loop, backend, connection.endpoints(), [this](std::string_view why) { refuse(502, why); },
+          [this] { connection_.count_memory(); }),
+      timer_(loop, [this] { std::exchange(on_timeout_, nullptr)(); }) {}
+
+const Route* Client::choose_route(const net::HttpRequest& request) {
+  writes_ = request.method == "PUT" || request.method == "DELETE";
+  accepts_events_ = request.path.starts_with("/watch/") &&
+                    request.header("accept").find(kEventStream) != std::string_view::npos;
+  const Route* route = find_route(request.path);
+  if (route == nullptr) {
+    refuse(404, "ERR no such route");
+    return nullptr;
+  }
+  // The site that a link is on cannot read or operate the page that the link opens.
+  const bool follows_link =
+      route->access != Access::kLogin && request.header("sec-fetch-dest") == "document";
+  if (route->access != Access::kAnyHost && !is_own_host(request.header("host"), hosts_)) {
+    refuse(403, "ERR unknown host name; add it to http.hosts, or use an IP address");
+  } else if (is_cross_site(request) && !follows_link) {
+    refuse(403, "ERR requests from other web sites are not allowed");
+  } else if (std::string_view(route->methods).find(request.method) == std::string_view::npos) {
+    add_header("Allow", route->methods);
+    refuse(405, fmt::format("ERR wrong method; use {}", route->methods));
+  } else {
+    return route;
+  }
+  return nullptr;
+}
+
+// The complete request logs in again, because the user may change while the body arrives.
+void Client::on_upload(const net::HttpRequest& head) {
+  using Body = net::HttpConnection::Body;
+  const Route* route = choose_route(head);
+  if (route == nullptr) return;
+  if (route->access != Access::kLogin) return connection_.read_body(Body::kDiscard);
+  log_in(head.header("authorization"), [this] { connection_.read_body(Body::kKeep); });
+}
+
+void Client::on_request(net::HttpRequest request) {
+  const Route* route = choose_route(request);
+  if (route == nullptr) return;
+  if (route->access != Access::kLogin) return route->serve(*this, request);
+  const std::string authorization(request.header("authorization"));
+  log_in(authorization, [this, route, kept = std::move(request)] {
+    if (connection_.take_place()) return route->serve(*this, kept);
+    refuse(503, "TRYAGAIN all of http.max_connections are busy; try again, or raise it");
+  });
+}
+
+// Every request starts afresh, because a proxy may send those of several users on one connection.
+// Nothing is pipelined behind the login: after a wrong password it would run as the default user.
+void Client::log_in(std::string_view authorization, std::function<void()> then) {
+  Command hello{"HELLO", "3", "SETNAME", "http"};
+  if (!authorization.empty()) {
+    const std::optional<Credentials> given = parse_basic(authorization);
+    if (!given) return refuse(401, "NOAUTH malformed credentials; use HTTP Basic authentication");
+    hello.insert(hello.begin() + 2, {"AUTH", given->user, given->password});
+  }
+  link_.call({Command{"RESET"}, hello}, [this, next = std::move(then)](const resp::Value& value) {
+    if (value.text.starts_with("NOAUTH ")) return refuse(401, "NOAUTH Authentication required.");
+    if (value.is_error()) return pass_error(value, 503);
+    if (value.type == resp::Value::Type::kMap) next();
+  });
+}
+
+void Client::add_common_headers(const char* type) {
+  add_header("Content-Type", type);
+  add_header("Cache-Control", "no-store");
+  add_header("Content-Security-Policy", kContentPolicy);
+  add_header("Cross-Origin-Resource-Policy", "same-origin");
+  add_header("X-Content-Type-Options", "nosniff");
+}
+
+void Client::reply(int status, const char* type, std::string_view body) {
+  cancel_timeout();
+  collected_bytes_ = 0;
+  add_common_headers(type);
+  connection_.reply(status, body);
+}
+
+void Client::refuse(int status, std::string_view message) {
+  link_.close();
+  cancel_timeout();
+  // An EventSource gives up after any status but 200. It reconnects after a stream has ended.
+  if (accepts_events_ && status >= 500) {
+    if (!streaming_) begin_events();
+    stream(fmt::format(": {}\n\n", json_error(message)));
+  }
+  if (std::exchange(streaming_, false)) return connection_.end_stream();
+  if (!writes_) return reply(status, "application/json", json_error(message));
+  reply(status, "application/json",
+        fmt::format(R"({{"error":{},"maybe_written":{}}})", json_string(message),
+                    status == 502 || status == 504));
+}
+
+void Client::pass_error(const resp::Value& error, int status) {
+  // A discarded transaction has the status of its cause.
+  constexpr std::string_view kDiscarded = "EXECABORT Transaction discarded because of: ";
+  std::string_view cause = error.text;
+  if (cause.starts_with(kDiscarded)) cause.remove_prefix(kDiscarded.size());
+  for (const auto& [word, implied] : kStatusOfError) {
+    if (cause.starts_with(word)) status = implied;
+  }
+  refuse(status, error.text);
+}
+
+void Client::set_timeout(std::chrono::milliseconds delay, std::function<void()> then) {
+  on_timeout_ = std::move(then);
+  timer_.once(delay);
+}
+
+void Client::cancel_timeout() {
+  timer_.cancel();
+  on_timeout_ = nullptr;
+}
+
+void Client::begin_events() {
+  streaming_ = true;
+  add_common_headers(kEventStream);
+  add_header("X-Accel-Buffering", "no");  // nginx would hold events back
+  connection_.begin_stream();
+  stream("retry: 500\n\n");
+}
+
+void Client::stream(std::string_view bytes) {
+  if (!connection_.stream(bytes)) link_.pause();
+}
+
+}  // namespace kvorum::http

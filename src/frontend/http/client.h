@@ -1,0 +1,67 @@
+// Client: one HTTP connection as a route sees it, on the HTTP thread. Callbacks of its link may
+// refer to it, because they end with it. All others must hold a weak pointer.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+
+#include "frontend/http/node_link.h"
+#include "frontend/http/routes.h"
+#include "net/http_connection.h"
+#include "net/timer.h"
+
+namespace kvorum::http {
+
+class Client final : public net::HttpHandler, public std::enable_shared_from_this<Client> {
+ public:
+  Client(net::EventLoop& loop, net::HttpConnection& connection, Backend& backend,
+         std::span<const std::string> hosts);
+
+  Backend& backend() { return backend_; }
+  NodeLink& link() { return link_; }
+
+  void add_header(const char* name, const char* value) { connection_.add_header(name, value); }
+  void reply(int status, const char* type, std::string_view body);
+  // Replies {"error": message}, or ends the stream if one has begun. Closes the link.
+  void refuse(int status, std::string_view message);
+  // The same for an error reply of the node. `status` applies unless its first word implies one.
+  void pass_error(const resp::Value& error, int status);
+
+  // The size of the reply that the route has built so far. It counts as the client's memory.
+  void note_collected(size_t bytes) { collected_bytes_ = bytes; }
+
+  // Calls `then` unless the request ends first. Replaces the previous timeout.
+  void set_timeout(std::chrono::milliseconds delay, std::function<void()> then);
+
+  // Whether the request asks for server-sent events, as an EventSource does.
+  bool accepts_events() const { return accepts_events_; }
+  void begin_events();
+  // Pauses the link while the client is behind.
+  void stream(std::string_view bytes);
+
+ private:
+  void on_upload(const net::HttpRequest& head) override;
+  void on_request(net::HttpRequest request) override;
+  void on_stream_drained() override { link_.resume(); }
+  size_t held_bytes() const override { return link_.held_bytes() + collected_bytes_; }
+  // Refuses the request and returns null if no route may serve it.
+  const Route* choose_route(const net::HttpRequest& request);
+  void log_in(std::string_view authorization, std::function<void()> then);
+  void cancel_timeout();
+  void add_common_headers(const char* type);
+
+  net::HttpConnection& connection_;
+  Backend& backend_;
+  const std::span<const std::string> hosts_;
+  NodeLink link_;
+  net::Timer timer_;
+  std::function<void()> on_timeout_;
+  size_t collected_bytes_ = 0;
+  bool accepts_events_ = false;
+  bool writes_ = false;
+  bool streaming_ = false;
+};
+
+}  // namespace kvorum::http

@@ -1,0 +1,151 @@
+#include "frontend/http/json.h"
+
+#include <fmt/format.h>
+
+#include <cmath>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "frontend/http/request_text.h"
+
+namespace kvorum::http {
+
+namespace {
+
+// Stops at the first value that does not belong, so hostile input never becomes a tree.
+class CommandReader final : public nlohmann::json::json_sax_t {
+ public:
+  bool start_array(size_t) override {
+    if (++depth_ == 2) commands.emplace_back();
+    return depth_ <= 2;
+  }
+  bool end_array() override { return --depth_ == 0 || !commands.back().empty(); }
+  // The parser has checked that `text` is UTF-8.
+  bool string(std::string& text) override {
+    std::string bytes;
+    for (size_t i = 0; i < text.size(); ++i) {
+      const auto lead = static_cast<uint8_t>(text[i]);
+      if (lead > 0xc3) return false;
+      bytes.push_back(static_cast<char>(lead < 0x80 ? lead : lead << 6 | (text[++i] & 0x3f)));
+    }
+    return add(std::move(bytes));
+  }
+  bool number_integer(int64_t number) override { return add(std::to_string(number)); }
+  bool number_unsigned(uint64_t number) override { return add(std::to_string(number)); }
+
+  bool number_float(double, const std::string&) override { return false; }
+  bool null() override { return false; }
+  bool boolean(bool) override { return false; }
+  bool binary(binary_t&) override { return false; }
+  bool start_object(size_t) override { return false; }
+  bool key(std::string&) override { return false; }
+  bool end_object() override { return false; }
+  bool parse_error(size_t, const std::string&, const nlohmann::json::exception&) override {
+    return false;
+  }
+
+  std::vector<Command> commands;
+
+ private:
+  bool add(std::string argument) {
+    if (depth_ == 2) commands.back().push_back(std::move(argument));
+    return depth_ == 2;
+  }
+
+  int depth_ = 0;
+};
+
+void append_array(std::string& out, const std::vector<resp::Value>& elements) {
+  out += '[';
+  for (size_t i = 0; i < elements.size(); ++i) {
+    if (i > 0) out += ',';
+    append_json(out, elements[i]);
+  }
+  out += ']';
+}
+
+void append_object(std::string& out, const std::vector<resp::Value>& elements) {
+  out += '{';
+  for (size_t i = 0; i + 1 < elements.size(); i += 2) {
+    if (i > 0) out += ',';
+    const resp::Value& key = elements[i];
+    const bool is_text = key.type == resp::Value::Type::kBulk || !key.text.empty();
+    out.append(json_string(is_text ? key.text : resp::to_string(key))).append(":");
+    append_json(out, elements[i + 1]);
+  }
+  out += '}';
+}
+
+}  // namespace
+
+std::optional<std::vector<Command>> parse_commands(std::string_view json) {
+  CommandReader reader;
+  if (!nlohmann::json::sax_parse(json, &reader)) return std::nullopt;
+  return std::move(reader.commands);
+}
+
+std::string json_string(std::string_view bytes) {
+  constexpr std::string_view kHex = "0123456789abcdef";
+  std::string out = "\"";
+  for (char c : bytes) {
+    const auto byte = static_cast<uint8_t>(c);
+    if (byte < 0x20 || byte >= 0x7f) {
+      out.append({'\\', 'u', '0', '0', kHex[byte / 16U], kHex[byte % 16U]});
+      continue;
+    }
+    if (c == '"' || c == '\\') out += '\\';
+    out += c;
+  }
+  out += '"';
+  return out;
+}
+
+std::string json_text(std::string_view bytes) {
+  if (is_utf8(bytes)) return nlohmann::json(std::string(bytes)).dump();
+  return fmt::format(R"({{"base64":"{}"}})", encode_base64(bytes));
+}
+
+void append_item(std::string& items, std::string_view json) {
+  if (!items.empty()) items += ',';
+  items += json;
+}
+
+std::string json_error(std::string_view message) {
+  return fmt::format(R"({{"error":{}}})", json_string(message));
+}
+
+void append_json(std::string& out, const resp::Value& value) {
+  using Type = resp::Value::Type;
+  switch (value.type) {
+    case Type::kArray:
+    case Type::kSet:
+    case Type::kPush:
+      return append_array(out, value.elements);
+    case Type::kMap:
+      return append_object(out, value.elements);
+    case Type::kSimple:
+    case Type::kBulk:
+    case Type::kBigNumber:
+    case Type::kVerbatim:
+      out += json_string(value.text);
+      return;
+    case Type::kError:
+      out += json_error(value.text);
+      return;
+    case Type::kInteger:
+      out += std::to_string(value.integer);
+      return;
+    case Type::kReal:
+      out += fmt::format("{1}{0}{1}", value.real, std::isfinite(value.real) ? "" : "\"");
+      return;
+    case Type::kBoolean:
+      out += value.integer != 0 ? "true" : "false";
+      return;
+    case Type::kNull:
+    case Type::kNullArray:
+      out += "null";
+      return;
+  }
+}
+
+}  // namespace kvorum::http

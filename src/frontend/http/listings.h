@@ -1,0 +1,11 @@
+// /kv and /sd/prometheus: the keys under a prefix as JSON. HTTP.md has the formats.
+#pragma once
+
+#include "frontend/http/client.h"
+
+namespace kvorum::http {
+
+void serve_key_list(Client& client, const net::HttpRequest& request);
+void serve_prometheus_targets(Client& client, const net::HttpRequest& request);
+
+}  // namespace kvorum::http

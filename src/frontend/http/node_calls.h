@@ -1,0 +1,41 @@
+// The steps that routes share when they talk to the node. A step that fails refuses the request
+// and does not call `then`.
+#pragma once
+
+#include <functional>
+#include <initializer_list>
+#include <vector>
+
+#include "frontend/http/client.h"
+#include "frontend/http/request_text.h"
+
+namespace kvorum::http {
+
+using Replies = std::vector<resp::Value>;
+
+// Sends a pipeline. Fails at the first error reply, but later commands may still run.
+void call_all(Client& client, const std::vector<Command>& commands,
+              std::function<void(const Replies&)> then);
+
+// Parses the query, and applies db, consistency and max_stale_ms to the link. `names` are the
+// route's own parameters. Any other parameter is an error.
+void apply_query(Client& client, std::string_view text,
+                 std::initializer_list<std::string_view> names, std::function<void(Query)> then);
+
+// Reads up to `count` keys that start with `prefix`.
+Command fetch_page(std::string_view prefix, const std::optional<std::string>& after, size_t count);
+
+// Refers to one entry in a reply of FETCH or FETCHALL.
+struct FetchedKey {
+  const std::string& key;
+  const std::string& type;
+  const std::string& id;
+  int64_t ttl_ms;  // negative: none
+  const resp::Value& value;
+};
+
+std::vector<FetchedKey> fetched_keys(const resp::Value& reply);
+// The id of the newest change that the reply reflects.
+const std::string& fetched_id(const resp::Value& reply);
+
+}  // namespace kvorum::http

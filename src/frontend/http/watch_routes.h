@@ -1,0 +1,11 @@
+// /watch/<pattern> (HTTP.md) and /api/events (README.md): watches as streams and long polls.
+#pragma once
+
+#include "frontend/http/client.h"
+
+namespace kvorum::http {
+
+void serve_watch(Client& client, const net::HttpRequest& request);
+void serve_events(Client& client, const net::HttpRequest& request);
+
+}  // namespace kvorum::http

@@ -1,0 +1,2 @@
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+kvorum_module(kvorum_sentinel SOURCES ${sources} DEPENDS kvorum_server)

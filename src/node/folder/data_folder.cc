@@ -1,0 +1,320 @@
+#include "node/folder/data_folder.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "base/checked_lines.h"
+#include "base/crc32c.h"
+#include "base/damage.h"
+#include "base/parse_number.h"
+#include "base/replace_file.h"
+#include "node/folder/cluster_id.h"
+#include "node/folder/plain_file.h"
+#include "storage/store/store_folder.h"
+
+namespace kvorum::server {
+
+namespace {
+
+Result<std::string> read_text(int fd, const std::string& path) {
+  std::string text(4096, '\0');
+  ssize_t got = pread(fd, text.data(), text.size(), 0);
+  if (got < 0) return fail("can't read {}: {}", path, net::errno_text(errno));
+  text.resize(static_cast<size_t>(got));
+  return text;
+}
+
+// The content of a small file; nullopt if there is no such file.
+Result<std::optional<std::string>> read_if_there(const std::string& path) {
+  const Result<net::Fd> file = open_plain_file(path, O_RDONLY);
+  if (!file) return tl::unexpected(file.error());
+  if (!file->valid()) return std::nullopt;
+  return read_text(file->get(), path);
+}
+
+Result<net::Fd> take_lock(const std::string& path) {
+  Result<net::Fd> lock = open_plain_file(path, O_RDWR | O_CREAT);
+  if (!lock) return lock;
+  if (flock(lock->get(), LOCK_EX | LOCK_NB) != 0) {
+    std::string holder = read_text(lock->get(), path).value_or("");
+    holder.erase(holder.find_last_not_of('\n') + 1);
+    return fail(
+        "the data folder is in use by process {} ({} is locked): stop it, or choose another "
+        "folder with --data-dir",
+        holder.empty() ? "?" : holder, path);
+  }
+  // Only for people to read. The lock itself is what counts, even if the disk has no room for this.
+  const std::string pid = std::to_string(getpid()) + "\n";
+  if (ftruncate(lock->get(), 0) == 0) (void)!pwrite(lock->get(), pid.data(), pid.size(), 0);
+  return lock;
+}
+
+// Whether the folder is missing or contains no data.
+bool is_unused(const std::string& path) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(path, error), end; !error && at != end;
+       at.increment(error)) {
+    const std::string name = at->path().filename();
+    if (name != "lost+found" && name != "LOCK") return false;
+  }
+  return true;
+}
+
+// Only the owner may access what is in the folder.
+void make_private(const std::string& path) {
+  struct stat info {};
+  if (stat(path.c_str(), &info) != 0 || (info.st_mode & 077) == 0) return;
+  (void)!chmod(path.c_str(), info.st_mode & 0700);
+}
+
+// The format of <data>/session.
+std::string session_text(uint64_t session) {
+  const std::string number = std::to_string(session);
+  return fmt::format("{} {:08x}\n", number, crc32c(number));
+}
+
+// Two copies of a folder begin incarnations with the same number once in 2^36 cases. There is room
+// for 2^28 incarnations.
+uint64_t random_step() {
+  return 1 + (random_u64() >> 28);
+}
+
+// Also positive as a signed number, because clients parse ids that way.
+raft::NodeId new_node_id() {
+  return raft::NodeId((random_u64() >> 1) | 1);
+}
+
+tl::unexpected<Error> damaged(const std::string& path) {
+  return fail("{} is damaged (its checksum does not fit). {}", path, kDamageAdvice);
+}
+
+}  // namespace
+
+uint64_t random_u64() {
+  uint64_t value = 0;
+  CHECK(getrandom(&value, sizeof(value), 0) == sizeof(value), "getrandom failed");
+  return value;
+}
+
+std::string random_hex(size_t digits) {
+  std::string text;
+  while (text.size() < digits) text += fmt::format("{:016x}", random_u64());
+  text.resize(digits);
+  return text;
+}
+
+// The child of a fork() may have the file too, so closing it would not release the lock.
+DataFolder::~DataFolder() {
+  if (lock_.valid()) (void)flock(lock_.get(), LOCK_UN);
+}
+
+Result<DataFolder> DataFolder::lock(const std::string& path) {
+  if (Status made = storage::make_folder(path); !made) return tl::unexpected(made.error());
+  Result<net::Fd> lock = take_lock(path + "/LOCK");
+  if (!lock) return tl::unexpected(lock.error());
+  return DataFolder(path, std::move(*lock));
+}
+
+Result<DataFolder> DataFolder::open(const std::string& path, const ClusterToJoin& join) {
+  Result<DataFolder> folder = lock(path);
+  if (!folder) return folder;
+  Result<std::optional<std::string>> identity = read_if_there(path + "/identity");
+  if (!identity) return tl::unexpected(identity.error());
+  // A folder that contains other things as well may need to stay accessible, so only our parts of
+  // it are made private.
+  if (!*identity && is_unused(path)) make_private(path);
+  for (const std::string& part : {folder->wal_path(), folder->store_path()}) make_private(part);
+  const Status status = *identity ? folder->read_identity(**identity) : folder->make_identity(join);
+  if (!status) return tl::unexpected(status.error());
+  if (folder->unfinished_) {
+    return fail("'kvorum force-new-cluster' was interrupted on the data folder {}: run it again",
+                path);
+  }
+  Result<std::optional<std::string>> divergence = read_if_there(folder->divergence_path());
+  if (!divergence) return tl::unexpected(divergence.error());
+  folder->divergence_ = divergence->value_or("");
+  Result<std::optional<std::string>> stopped = read_if_there(folder->stopped_path());
+  if (!stopped) return tl::unexpected(stopped.error());
+  folder->why_stopped_ = stopped->value_or("");
+  return folder;
+}
+
+Result<DataFolder> DataFolder::open_existing(const std::string& path) {
+  std::error_code error;
+  if (!std::filesystem::exists(path + "/identity", error)) {
+    if (error) return fail("can't read {}: {}", path, error.message());
+    return fail("{} is not the data folder of a kvorum node: it has no file 'identity'", path);
+  }
+  Result<DataFolder> folder = lock(path);
+  if (!folder) return folder;
+  Result<std::optional<std::string>> identity = read_if_there(path + "/identity");
+  if (!identity) return tl::unexpected(identity.error());
+  if (Status s = folder->read_identity(identity->value_or("")); !s)
+    return tl::unexpected(s.error());
+  return folder;
+}
+
+Result<DataFolder> DataFolder::make(const std::string& path) {
+  if (!is_unused(path)) {
+    return fail("the folder {} is not empty, and nothing in it is overwritten: choose another one",
+                path);
+  }
+  Result<DataFolder> folder = lock(path);
+  if (!folder) return folder;
+  make_private(path);
+  folder->node_ = new_node_id();
+  folder->cluster_ = random_hex(kClusterDigits);
+  return folder;
+}
+
+Result<DataFolder> DataFolder::inspect(const std::string& path) {
+  DataFolder folder(path, net::Fd());
+  const Result<std::optional<std::string>> identity = read_if_there(path + "/identity");
+  if (!identity) return tl::unexpected(identity.error());
+  if (!*identity) return fail("{}/identity is missing. {}", path, kDamageAdvice);
+  if (Status s = folder.read_identity(**identity); !s) return tl::unexpected(s.error());
+  if (folder.unfinished_) return fail("'kvorum force-new-cluster' was interrupted: run it again");
+  if (auto number = folder.last_incarnation(); !number) return tl::unexpected(number.error());
+  if (auto promised = folder.promised_ms(); !promised) return tl::unexpected(promised.error());
+  return folder;
+}
+
+Status DataFolder::read_identity(const std::string& text) {
+  const std::string path = path_ + "/identity";
+  const NamedValues shown = named_values(text);
+  const auto format = shown.find("format");
+  unfinished_ = format != shown.end() && format->second == kUnfinishedFormat;
+  if (format == shown.end() || (format->second != kFormat && !unfinished_)) {
+    return fail("{} has format '{}', this kvorum reads {}: start the version that wrote it", path,
+                format == shown.end() ? "" : format->second, kFormat);
+  }
+  const std::optional<std::string_view> lines = without_checksum(text);
+  if (!lines) return damaged(path);
+  NamedValues values = named_values(*lines);
+  const uint64_t node = parse_number<uint64_t>(values["node"]).value_or(0);
+  if (node == 0 || values["cluster"].size() != kClusterDigits) {
+    return fail("{} is malformed", path);
+  }
+  node_ = raft::NodeId(node);
+  cluster_ = values["cluster"];
+  joined_ = values["began"] == "joined";
+  former_cluster_ = values["former"];
+  return ok();
+}
+
+Status DataFolder::set_divergence(const std::string& how) {
+  divergence_ = how;
+  if (!how.empty()) return replace_file(divergence_path(), how + "\n");
+  std::error_code error;
+  std::filesystem::remove(divergence_path(), error);
+  if (error) return fail("can't remove {}: {}", divergence_path(), error.message());
+  return ok();
+}
+
+Status DataFolder::note_stopped(const std::string& why) const {
+  return replace_file(stopped_path(), why + "\n");
+}
+
+// Includes incarnations of older versions, which may have run on the folder since.
+Result<uint64_t> DataFolder::last_incarnation() const {
+  uint64_t last = 0;
+  const std::string run_path = path_ + "/run";
+  Result<std::optional<std::string>> run = read_if_there(run_path);
+  if (!run) return tl::unexpected(run.error());
+  if (*run) {
+    const std::optional<std::string_view> lines = without_checksum(**run);
+    if (!lines || !parse_number(named_values(*lines)["number"], last)) return damaged(run_path);
+  }
+  const std::string session_path = path_ + "/session";
+  Result<std::optional<std::string>> session = read_if_there(session_path);
+  if (!session) return tl::unexpected(session.error());
+  if (*session) {
+    const std::string_view text = **session;
+    const uint64_t number = parse_number<uint64_t>(text.substr(0, text.find(' '))).value_or(0);
+    if (text != session_text(number)) return damaged(session_path);
+    last = std::max(last, number);
+  }
+  return last;
+}
+
+Result<replica::Incarnation> DataFolder::begin_incarnation(uint64_t least) {
+  const Result<uint64_t> last = last_incarnation();
+  if (!last) return tl::unexpected(last.error());
+  const uint64_t previous = std::max(*last, least);
+  const replica::Incarnation incarnation{previous + random_step(), previous};
+  const std::string text = with_checksum(fmt::format("number {}\n", incarnation.number));
+  if (Status s = replace_file(path_ + "/run", text); !s) return tl::unexpected(s.error());
+  if (Status s = replace_file(path_ + "/session", session_text(incarnation.number)); !s) {
+    return tl::unexpected(s.error());
+  }
+  return incarnation;
+}
+
+Result<uint64_t> DataFolder::promised_ms() const {
+  const std::string path = path_ + "/promise";
+  const Result<std::optional<std::string>> text = read_if_there(path);
+  if (!text) return tl::unexpected(text.error());
+  uint64_t ms = 0;
+  if (!*text) return ms;
+  const std::optional<std::string_view> lines = without_checksum(**text);
+  if (!lines || !parse_number(named_values(*lines)["ms"], ms)) return damaged(path);
+  return ms;
+}
+
+Status DataFolder::note_promise(uint64_t ms) const {
+  return replace_file(path_ + "/promise", with_checksum(fmt::format("ms {}\n", ms)));
+}
+
+Status DataFolder::make_identity(const ClusterToJoin& join) {
+  if (std::filesystem::exists(path_ + "/manifest")) {
+    return fail(
+        "{0} is a backup, not a data folder: 'kvorum restore {0} --data-dir <new folder>' "
+        "makes one from it",
+        path_);
+  }
+  for (const std::string& part : {wal_path(), store_path()}) {
+    if (std::filesystem::exists(part)) {
+      return fail(
+          "{} exists but {}/identity does not: this is not a whole kvorum folder, perhaps because "
+          "restoring it was interrupted. Choose an empty one, and restore a backup there or join",
+          part, path_);
+    }
+  }
+  node_ = new_node_id();
+  const Result<std::optional<std::string>> cluster = join ? join() : std::nullopt;
+  if (!cluster) return tl::unexpected(cluster.error());
+  joined_ = cluster->has_value();
+  cluster_ = cluster->value_or(founding_id(random_u64(), SystemClock().wall_ms()));
+  if (cluster_.size() != kClusterDigits) return fail("'{}' is no cluster id", cluster_);
+  is_new_ = true;
+  return save_identity();
+}
+
+Status DataFolder::write_identity(std::string_view format) const {
+  std::string text = fmt::format("format {}\ncluster {}\nnode {}\nbegan {}\n", format, cluster_,
+                                 node_, joined_ ? "joined" : "formed");
+  if (!former_cluster_.empty()) text += fmt::format("former {}\n", former_cluster_);
+  return replace_file(path_ + "/identity", with_checksum(std::move(text)));
+}
+
+Status DataFolder::begin_new_cluster() {
+  // If an earlier attempt was interrupted, the new cluster already has its id.
+  if (!unfinished_) {
+    former_cluster_ = std::exchange(cluster_, random_hex(kClusterDigits));
+    joined_ = false;
+    unfinished_ = true;
+  }
+  return write_identity(kUnfinishedFormat);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,94 @@
+#include "node/folder/recovered_log.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <iterator>
+#include <memory>
+#include <utility>
+
+#include "base/feature_level.h"
+#include "raft/configuration.h"
+#include "replica/members/feature_levels.h"
+#include "storage/store/store_folder.h"
+
+namespace kvorum::server {
+
+Status form_cluster(storage::Store& store, const raft::Member& self, bool hold_level) {
+  raft::Configuration configuration;
+  configuration.voters = {self.id};
+  configuration.members = {self};
+  if (!hold_level) configuration.level = kFeatureLevelMax;
+  std::unique_ptr<storage::Writer> writer = store.new_writer();
+  storage::Transaction& transaction = writer->begin();
+  transaction.set_configuration(configuration);
+  if (!transaction.commit()) return fail("the first write to the store failed");
+  Result<storage::AppliedState> saved = store.checkpoint();
+  if (!saved) return tl::unexpected(saved.error());
+  return ok();
+}
+
+Status forget_join(DataFolder folder) {
+  for (const std::string& path :
+       {folder.wal_path(), folder.store_path(), folder.path() + "/identity"}) {
+    // A folder that is only half removed would look damaged.
+    const std::string aside = folder.path() + "/forgotten";
+    std::error_code error;
+    std::filesystem::remove_all(aside, error);
+    if (!error) std::filesystem::rename(path, aside, error);
+    if (error) return fail("can't remove {}: {}; empty the data folder", path, error.message());
+    if (Status synced = storage::sync_path(folder.path()); !synced) return synced;
+    std::filesystem::remove_all(aside, error);
+  }
+  return ok();
+}
+
+Status check_log_level(const storage::WalRecovery& recovery, const std::string& folder) {
+  for (const raft::EntryPtr& entry : recovery.entries) {
+    if (entry->kind != raft::EntryKind::kConfiguration) continue;
+    Status supported =
+        replica::check_feature_level(raft::encoded_level(entry->data), "the data folder " + folder);
+    if (!supported) return supported;
+  }
+  return ok();
+}
+
+raft::Recovered recovered_from(storage::WalRecovery wal, const storage::AppliedState& applied) {
+  raft::Recovered recovered;
+  recovered.hard_state = wal.hard_state;
+  recovered.snapshot = {applied.applied, applied.stamp, *applied.configuration};
+  std::erase_if(wal.entries, [&](const raft::EntryPtr& entry) {
+    return entry->id.index <= applied.applied.index;
+  });
+  recovered.entries = std::move(wal.entries);
+  return recovered;
+}
+
+namespace {
+
+size_t newest_members(const raft::Recovered& recovered, const storage::AppliedState& state) {
+  size_t members = state.configuration->members.size();
+  for (const raft::EntryPtr& entry : recovered.entries) {
+    raft::Configuration configuration;
+    if (entry->kind != raft::EntryKind::kConfiguration) continue;
+    if (raft::decode(entry->data, configuration)) members = configuration.members.size();
+  }
+  return members;
+}
+
+}  // namespace
+
+raft::Index known_committed(const raft::Recovered& recovered, const storage::AppliedState& state) {
+  if (recovered.entries.empty()) return state.applied.index;
+  const raft::Index last = recovered.entries.back()->id.index;
+  if (newest_members(recovered, state) <= 1) return last;
+  return std::min(last, std::max(state.applied.index, recovered.hard_state.commit));
+}
+
+std::vector<raft::EntryPtr> entries_up_to(const raft::Recovered& recovered, raft::Index last) {
+  std::vector<raft::EntryPtr> entries;
+  std::ranges::copy_if(recovered.entries, std::back_inserter(entries),
+                       [last](const raft::EntryPtr& entry) { return entry->id.index <= last; });
+  return entries;
+}
+
+}  // namespace kvorum::server

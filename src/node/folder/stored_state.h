@@ -1,0 +1,41 @@
+// The opened contents of a data folder: the store at its last checkpoint, and the log after it. For
+// a starting node, and for tools that change a folder.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+
+#include "base/result.h"
+#include "config/config.h"
+#include "node/folder/data_folder.h"
+#include "storage/files/file_system.h"
+#include "storage/store/store.h"
+#include "storage/wal/wal.h"
+
+namespace kvorum::server {
+
+struct StoredState {
+  std::unique_ptr<storage::FileSystem> files;
+  std::unique_ptr<storage::Store> store;
+  std::unique_ptr<storage::Wal> wal;
+  storage::WalRecovery recovery;
+};
+
+// Whether the entries of `log` follow the store's last entry. They do not after a crash between the
+// two steps of installing a snapshot.
+bool continues(const storage::WalRecovery& log, raft::EntryId applied);
+
+storage::StoreOptions store_options(const DataFolder& folder, const Config& config);
+
+// How a running node handles a disk that fills up: see storage::StoreOptions and WalOptions.
+struct DiskCare {
+  std::function<bool()> disk_full = {};
+  const std::atomic<bool>* disk_low = nullptr;
+};
+
+// Repairs what a crash left behind. Fails with a message if the files are damaged.
+Result<StoredState> open_stored_state(const DataFolder& folder, const Config& config,
+                                      DiskCare care = {});
+
+}  // namespace kvorum::server

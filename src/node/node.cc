@@ -1,0 +1,587 @@
+#include "node/node.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <thread>
+#include <utility>
+
+#include "base/check.h"
+#include "base/compartment.h"
+#include "base/damage.h"
+#include "net/signals.h"
+#include "node/folder/recovered_log.h"
+#include "node/folder/stored_state.h"
+#include "node/peers/own_address.h"
+#include "node/ports/admission.h"
+#include "node/ports/dns_port.h"
+#include "node/ports/http_port.h"
+#include "node/process.h"
+#include "node/process_signals.h"
+#include "node/raft_settings.h"
+#include "raft/configuration.h"
+#include "replica/logger.h"
+#include "server/commands/command_rows.h"
+#include "server/rdb/rdb_exporter.h"
+#include "server/topology/topology_tracker.h"
+
+namespace kvorum::server {
+
+namespace {
+
+constexpr std::chrono::milliseconds kDiskPeriod{500};
+constexpr std::chrono::milliseconds kLookPeriod{500};
+// The maximum size of the file that reserves disk space. This space is part of
+// storage.min_free_bytes, and is freed when the disk is full.
+constexpr uint64_t kReserveBytesMax = 64 << 20;
+// How often a starting node checks whether it can serve clients.
+constexpr std::chrono::milliseconds kReadyPeriod{1};
+// After this time, clients of a starting node get an error instead of waiting.
+constexpr std::chrono::seconds kSilentStart{1};
+constexpr std::chrono::seconds kProgressPeriod{5};
+// Tells the service manager that the start takes at least another minute.
+constexpr std::string_view kMoreTime = "EXTEND_TIMEOUT_USEC=60000000";
+
+// An HTTP connection takes a socket and one end of a socket pair. The other end is a client.
+uint32_t room_for_clients(const Config& config) {
+  const uint32_t http = config.http.port == 0 ? 0 : 2 * config.http.max_connections;
+  const uint32_t others = http + DnsPort::descriptors(config);
+  const uint32_t room = make_room_for_clients(config.server.max_clients + others);
+  return room - std::min(room, others);
+}
+
+// If descriptors are scarce, the HTTP port gets at most half of them.
+void fit_http(Config& config) {
+  if (config.http.port == 0) return;
+  const uint32_t room = make_room_for_clients(4 * config.http.max_connections) / 4;
+  if (room >= config.http.max_connections) return;
+  log_warning("http.max_connections has been reduced to {}; increase 'ulimit -n' for more", room);
+  config.http.max_connections = room;
+}
+
+// As in Redis, the node serves fewer clients if the system's limit does not allow more.
+void fit_clients(Config& config) {
+  Config::Server& server = config.server;
+  const uint32_t room = room_for_clients(config);
+  if (room >= server.max_clients) return;
+  current_logger().log(
+      config.embedded ? spdlog::level::info : spdlog::level::warn,
+      "maxclients has been reduced from {} to {} to compensate for low ulimit. If you need higher "
+      "maxclients increase 'ulimit -n'",
+      server.max_clients, room);
+  server.max_clients = room;
+}
+
+std::string too_many_clients(const Config& config) {
+  const uint32_t room = room_for_clients(config);
+  if (room >= config.server.max_clients) return {};
+  return fmt::format(
+      "The operating system is not able to handle the specified number of clients, try with {}",
+      room);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
+                                         const GoOnWaiting& go_on) {
+  fit_http(config);
+  fit_clients(config);
+  // From now on this is the size that the engine really has, because other limits depend on it.
+  config.storage.cache_bytes = cache_bytes_of(config);
+  // This takes a while, once per process. Meanwhile folders and sockets can be opened.
+  std::jthread warm_up(&storage::Store::warm_up);
+  DataFolder::ClusterToJoin join;
+  if (!config.raft.join.empty()) join = [&] { return find_cluster(config, go_on); };
+  Result<DataFolder> folder = DataFolder::open(config.node.data_dir, join);
+  if (!folder) return tl::unexpected(folder.error());
+  std::unique_ptr<Node> node(new Node(config, config_file, std::move(*folder)));
+  const BeforeHalt stop_listening([&node] {
+    if (node) node->listeners_.clear();
+  });
+  if (Status s = node->certificates_.configure(node->config_); !s) return tl::unexpected(s.error());
+  Result<command::acl::StoredUsers> users = read_users_file(node->config_.acl.file, node->table_);
+  if (!users) return tl::unexpected(users.error());
+  const bool serves = node->folder_.divergence().empty();
+  if (Status s = serves ? node->open_listeners() : ok(); !s) return tl::unexpected(s.error());
+  if (Status s = node->open_peers(); !s) return tl::unexpected(s.error());
+  warm_up.join();
+  if (Status s = node->open_storage(); !s) return tl::unexpected(s.error());
+  // The cluster that it was about to join may have been given up since, so it asks its list again.
+  if (node->folder_.joined() && !node->folder_.is_new() && node->replayed_to_ == raft::Index() &&
+      !node->state_.has_peers.load() && listed_addresses(node->config_).size() > 1) {
+    DataFolder locked = std::move(node->folder_);
+    node.reset();
+    if (Status s = forget_join(std::move(locked)); !s) return tl::unexpected(s.error());
+    return open(std::move(config), std::move(config_file), go_on);
+  }
+  node->make_loops();
+  if (Status s = node->open_http(); !s) return tl::unexpected(s.error());
+  if (Status s = node->open_dns(); !s) return tl::unexpected(s.error());
+  node->services_->initial_users = std::move(*users);
+  node->publish_settings(node->config_);
+  node->settings_.check_with([raw = node.get()](const Config& wanted) {
+    if (std::string why = too_many_clients(wanted); !why.empty()) return why;
+    // This must be the last check, because it takes effect if it succeeds.
+    const Status loaded = raw->certificates_.configure(wanted);
+    return loaded ? std::string() : loaded.error().message;
+  });
+  node->settings_.observe([raw = node.get()](const Config& now) { raw->settings_changed(now); });
+  return node;
+}
+
+Node::Node(Config config, std::string config_file, DataFolder folder)
+    : config_(config),
+      settings_(std::move(config), std::move(config_file)),
+      folder_(std::move(folder)) {
+  if (!config_.embedded) net::ignore_sigpipe();
+  identity_ = {folder_.node(), folder_.cluster(), random_hex(40), clock_.wall_ms()};
+  add_all_rows(table_);
+  table_.add(cluster_commands(config_.server.mode));
+  history_table_.add(history_commands());
+}
+
+Node::~Node() = default;
+
+uint16_t Node::port() const {
+  for (const auto& listener : listeners_) {
+    if (listener->port() != 0) return listener->port();
+  }
+  return 0;
+}
+
+Status Node::open_listeners() {
+  net::ListenOptions options;
+  options.backlog = static_cast<int>(config_.server.tcp_backlog);
+  options.unix_mode = static_cast<mode_t>(config_.server.unix_socket_perm);
+  auto open = [&](const net::Address& address) -> Status {
+    const bool sentinel = !address.is_unix() && address.port == config_.sentinel.port;
+    const bool tls =
+        sentinel ? config_.sentinel.tls : !address.is_unix() && address.port == config_.tls.port;
+    const ClientPort port = sentinel ? ClientPort::kSentinel : ClientPort::kData;
+    auto listener = net::Listener::open(
+        control_, address,
+        [this, tls, port](net::Fd socket) { accept(std::move(socket), tls, port); },
+        [](const std::string& error) { log_warning("accept: {}", error); }, options);
+    if (!listener) return tl::unexpected(listener.error());
+    listeners_.push_back(std::move(*listener));
+    return ok();
+  };
+  for (const uint16_t port : {config_.server.port, config_.tls.port, config_.sentinel.port}) {
+    if (port == 0) continue;
+    for (std::string host : config_.server.bind) {
+      bool optional = host.starts_with('-');
+      if (optional) host.erase(0, 1);
+      net::Address address;
+      address.host = host;
+      address.port = port;
+      Status opened = open(address);
+      if (opened) continue;
+      if (!optional) return opened;
+      log_info("not listening on {}: {}", host, opened.error().message);
+    }
+  }
+  if (!config_.server.unix_socket.empty()) {
+    net::Address address;
+    address.path = config_.server.unix_socket;
+    if (Status opened = open(address); !opened) return opened;
+  }
+  if (listeners_.empty() && (!config_.embedded || config_.server.port != 0)) {
+    return fail(
+        "there is nothing to listen on: set server.port and server.bind, or "
+        "server.unix_socket");
+  }
+  return ok();
+}
+
+Status Node::open_dns() {
+  if (config_.dns.port == 0) return ok();
+  dns_ = std::make_unique<DnsPort>(*services_);
+  return dns_->listen();
+}
+
+Status Node::open_http() {
+  if (config_.http.port == 0) return ok();
+  http_ = std::make_unique<HttpPort>(*services_, certificates_, ready_);
+  return http_->listen();
+}
+
+Status Node::open_storage() {
+  disk_.begin();
+  Result<StoredState> stored = open_stored_state(folder_, config_,
+                                                 {.disk_full =
+                                                      [this] {
+                                                        disk_.wait_for_room();
+                                                        return true;
+                                                      },
+                                                  .disk_low = &state_.disk_tight});
+  if (!stored) return tl::unexpected(stored.error());
+  files_ = std::move(stored->files);
+  store_ = std::move(stored->store);
+  wal_ = std::move(stored->wal);
+  storage::WalRecovery& recovery = stored->recovery;
+  if (Status s = check_log_level(recovery, folder_.path()); !s) return s;
+  if (Status s = first_configuration(recovery); !s) return s;
+  const storage::AppliedState state = store_->applied_state();
+  state_.checkpoint_index.store(state.applied.index.value());
+  state_.checkpoint_unix_s.store(clock_.wall_ms() / 1000);
+  state_.key_count.store(state.key_count);
+  state_.expiring_count.store(state.expiring_count);
+  state_.revision.store(state.revision);
+  state_.applied_stamp.store(state.stamp);
+  state_.feature_level.store(state.configuration->level);
+  state_.applied_index.store(state.applied.index.value());
+  if (!folder_.divergence().empty()) {
+    state_.rebuild_from.store(std::max<uint64_t>(1, state.applied.index.value()));
+    log_error(
+        "this node's data differ from the majority's, so it serves no clients until the leader has "
+        "sent it theirs. Should the other members be lost, remove {} and start it again to use its "
+        "data as they are",
+        folder_.divergence_path());
+  }
+  log_info("node {} of cluster {}: {} keys at index {}, {} entries to replay", folder_.node(),
+           folder_.cluster(), state.key_count, state.applied.index, recovery.entries.size());
+  const storage::Proposer* own = state.find_proposer(folder_.node());
+  Result<replica::Incarnation> incarnation =
+      folder_.begin_incarnation(own != nullptr ? own->incarnation : 0);
+  if (!incarnation) return tl::unexpected(incarnation.error());
+  if (Status s = begin_promises(); !s) return s;
+  raft::Recovered recovered = recovered_from(std::move(recovery), state);
+  recovered.defends_ms = promised_ms_;
+  replayed_to_ = known_committed(recovered, state);
+  replay_reader_ = std::make_unique<replica::ReplayReader>(*store_, state_,
+                                                           entries_up_to(recovered, replayed_to_));
+  make_stages(std::move(recovered), *incarnation);
+  return ok();
+}
+
+// A leader's lease may still rest on what this node promised with a longer election timeout.
+Status Node::begin_promises() {
+  const Result<uint64_t> promised = folder_.promised_ms();
+  if (!promised) return tl::unexpected(promised.error());
+  promised_ms_ = *promised;
+  if (config_.raft.election_timeout_ms <= promised_ms_) return ok();
+  return folder_.note_promise(config_.raft.election_timeout_ms);
+}
+
+// If every promise of an earlier run has ended by now, it can be forgotten. Otherwise it is kept
+// for one more start.
+void Node::end_old_promises() {
+  if (config_.raft.election_timeout_ms >= promised_ms_) return;
+  if (clock_.monotonic() - opened_ <= std::chrono::milliseconds(promised_ms_)) return;
+  if (Status s = folder_.note_promise(config_.raft.election_timeout_ms); !s) {
+    log_warning("{}", s.error().message);
+  }
+}
+
+Status Node::open_peers() {
+  Result<std::unique_ptr<Peers>> peers =
+      Peers::open(config_, folder_, state_, certificates_,
+                  [this](const std::string& why) { end_for_good(why); });
+  if (!peers) return tl::unexpected(peers.error());
+  peers_ = std::move(*peers);
+  peers_->on_divergence(
+      [this](std::string how) {
+        divergence_ = std::move(how);
+        begin_again(Again::kDiverged);
+      },
+      [this] { begin_again(Again::kRebuilt); });
+  return ok();
+}
+
+// A store without a configuration belongs to a node that was never a member of a cluster.
+Status Node::first_configuration(const storage::WalRecovery& recovery) {
+  const raft::Configuration configuration = *store_->applied_state().configuration;
+  if (!configuration.voters.empty()) {
+    const bool member = raft::find_member(configuration.members, folder_.node()) != nullptr;
+    if (!member && !folder_.joined()) peers_->removed();
+    return ok();
+  }
+  if (folder_.joined()) {
+    if (!config_.raft.join.empty()) return ok();
+    return fail("this node was about to join cluster {}: start it with --join", folder_.cluster());
+  }
+  if (!recovery.entries.empty()) {
+    return fail(
+        "the write-ahead log in {} has entries but the store in {} is empty: it was removed or is "
+        "not mounted. Put it back; nothing was changed. {}",
+        folder_.wal_path(), folder_.store_path(), kDamageAdvice);
+  }
+  return form_cluster(*store_, peers_->self(), config_.raft.hold_feature_level);
+}
+
+// This is the only place that decides where each stage runs.
+void Node::make_stages(raft::Recovered recovered, replica::Incarnation incarnation) {
+  const raft::NodeId self = folder_.node();
+  const raft::HardState hard_state = recovered.hard_state;
+  raft_ = std::make_unique<replica::RaftStage>(
+      raft::Core(core_options(config_, self), std::move(recovered)), incarnation,
+      stage_options(config_), clock_, state_, loops_, *peers_, raft_waker_);
+  raft_waker_.attach(*raft_);
+  log_writer_ = std::make_unique<replica::LogWriter>(std::move(wal_), hard_state, disk_, clock_,
+                                                     state_, loops_, write_host_);
+  write_host_.host(*log_writer_);
+  applier_ =
+      std::make_unique<replica::Applier>(*store_, table_, clock_, state_, loops_, write_host_);
+  write_host_.host(*applier_);
+  snapshotter_ = std::make_unique<replica::Snapshotter>(*store_, clock_, state_, loops_,
+                                                        snapshotter_thread_.waker());
+  snapshotter_thread_.host(*snapshotter_);
+  raft_->attach(*log_writer_, *applier_);
+  log_writer_->attach(*raft_, *applier_);
+  applier_->attach(*raft_, *log_writer_, *snapshotter_);
+  peers_->attach(*raft_, *snapshotter_);
+  snapshotter_->attach(*raft_, *log_writer_);
+}
+
+void Node::make_loops() {
+  long_reads_ = std::make_unique<LongReads>(*store_, state_, clock_, settings_, loops_,
+                                            long_reads_thread_.waker());
+  long_reads_thread_.host(*long_reads_);
+  services_ = std::unique_ptr<NodeServices>(
+      new NodeServices{clock_, state_, table_, history_table_, settings_, *store_, *raft_,
+                       *snapshotter_, *peers_, loops_, *long_reads_, identity_,
+                       [this](ShutdownMode mode) { stop(mode); }, FailedLogins(random_u64())});
+  services_->sentinel_table = make_sentinel_table(table_);
+  topology_ = std::make_unique<TopologyTracker>(
+      *services_, [this](const SentinelEvent& event) { loops_.announce(event); });
+  for (uint32_t number = 0; number < config_.server.io_threads; ++number) {
+    loops_.add(std::make_unique<ClientLoop>(number, *services_));
+  }
+  // With a single loop, all writes come from it. While the disk is fast, it also runs the stages of
+  // the write path itself.
+  if (config_.server.io_threads == 1) {
+    ClientLoop& loop = loops_.loop(0);
+    loop.events().host(write_host_.helper(
+        {loop.events().waker(),
+         [this] { return !state_.loading.active() && log_writer_->quick() && applier_->quick(); },
+         [this, &loop] { return state_.leads_pending_batches && loop.events().asleep(); }}));
+  }
+}
+
+void Node::publish_settings(const Config& config) {
+  publish_slow_thresholds(state_, config);
+  const NotifyFlags flags = config.watch.notify_keyspace_events;
+  state_.notifies_misses.store(flags.active() && flags.has(NotifyFlags::kKeyMiss));
+  state_.notifies_new_keys.store(flags.active() && flags.has(NotifyFlags::kNewKey));
+}
+
+// Passes options to the parts that do not read the settings each time. It passes all of them,
+// whatever was changed: an option that is missing here would be accepted but have no effect.
+void Node::settings_changed(const Config& config) {
+  publish_settings(config);
+  set_log_level(config.log.level);
+  raft_->post(stage_options(config));
+  peers_->set_access(access_of(config));
+}
+
+Status Node::run(bool handle_signals) {
+  if (handle_signals) note_stop_signals();
+  Result<PidFile> pid_file = PidFile::write(config_.server.pid_file);
+  if (!pid_file) return tl::unexpected(pid_file.error());
+  running_since_ = clock_.monotonic();
+  write_host_.start();
+  snapshotter_thread_.start();
+  long_reads_thread_.start();
+  rdb_exporter_ = std::make_unique<RdbExporter>(*store_, settings_);
+  services_->rdb_exporter = rdb_exporter_.get();
+  peers_->start();
+  tick_timer_ = std::make_unique<net::Timer>(control_, [this] { tick(); });
+  tick_timer_->every(std::chrono::milliseconds(config_.raft.tick_ms));
+  disk_timer_ = std::make_unique<net::Timer>(control_, [this] { look_after_disk(); });
+  disk_timer_->every(kDiskPeriod);
+  look_timer_ = std::make_unique<net::Timer>(control_, [this] {
+    peers_->post_look();
+    certificates_.look(static_cast<int64_t>(clock_.wall_ms() / 1000));
+  });
+  look_timer_->every(kLookPeriod);
+  ready_timer_ = std::make_unique<net::Timer>(control_, [this] { become_ready(); });
+  ready_timer_->every(kReadyPeriod);
+  look_after_disk();
+  raft_->post(replica::RaftStage::Tick{});
+  if (http_) http_->start();
+  if (dns_) dns_->start();
+  control_.run();
+  shut_down();
+  if (handle_signals && begins_again()) exit_on_stop_signals();
+  // A node that was told to stop does not begin again, however late it was told.
+  if (take_stop_signal() || handing_over_until_ns_.load() != 0) again_.store(Again::kNo);
+  return ok();
+}
+
+// A leader hands over leadership first, so that clients notice no pause. Then the commands in
+// flight are answered. tick() does both, and ends the process.
+void Node::stop(ShutdownMode mode) {
+  shutdown_mode_.store(mode);
+  if (!state_.leader.load() || !state_.has_peers.load() || handing_over_until_ns_.load() != 0) {
+    return handing_over_until_ns_.store(1);
+  }
+  const auto patience = std::chrono::milliseconds(config_.raft.election_timeout_ms);
+  handing_over_until_ns_.store((clock_.monotonic() + patience).count());
+  auto done = [this](bool taken_over, const std::string&) {
+    // No other member can take over, so there is nothing to wait for.
+    if (!taken_over) handing_over_until_ns_.store(1);
+  };
+  raft_->post(replica::RaftStage::Change{replica::TransferLeadership{}, std::move(done)});
+}
+
+void Node::end_for_good(const std::string& message) {
+  removed_.store(true);
+  log_error("{}", message);
+  control_.stop();
+}
+
+void Node::begin_again(Again why) {
+  Again no = Again::kNo;
+  if (again_.compare_exchange_strong(no, why)) control_.stop();
+}
+
+// Stores the reason on disk, for the next start.
+void Node::note_divergence() {
+  if (!begins_again()) return;
+  const bool diverged = again_.load() == Again::kDiverged;
+  if (diverged) log_error("this node's data differ from the majority's: {}", divergence_);
+  if (!diverged) log_info("this node's data were replaced by the majority's");
+  if (Status noted = folder_.set_divergence(diverged ? divergence_ : ""); !noted) {
+    die(noted.error().message);
+  }
+}
+
+void Node::hand_over() {
+  const int64_t until = handing_over_until_ns_.load();
+  if (until == 0) return;
+  if (state_.leader.load() && clock_.monotonic().count() < until) return;
+  listeners_.clear();
+  if (!loops_started_ || loops_.wind_down(clock_.monotonic(), *settings_.snapshot())) {
+    control_.stop();
+  }
+}
+
+void Node::tick() {
+  raft_->post(replica::RaftStage::Tick{});
+  topology_->look();
+  certificates_.reload_if_requested();
+  if (take_stop_signal()) stop();
+  hand_over();
+  if (on_tick_) on_tick_();
+}
+
+// Whether clients may be served. A single node must be the leader and have applied its whole log. A
+// member of a cluster must have applied what it knew to be committed; everything else waits for a
+// leader.
+bool Node::caught_up() const {
+  if (state_.applied_index.load() < replayed_to_.value()) return false;
+  const bool alone = !state_.has_peers.load() && (!folder_.joined() || state_.leader.load());
+  if (!alone) return true;
+  return services_->topology()->leads() && state_.lease_until_ns.load() != 0 &&
+         state_.applied_index.load() >= state_.commit_index.load();
+}
+
+void Node::become_ready() {
+  if (peers_->listens_for_members()) return;
+  if (state_.rebuild_from.load() != 0) {
+    ready_timer_->cancel();
+    return notify_service_manager("READY=1");
+  }
+  topology_->look();
+  if (!caught_up()) {
+    if (state_.loading.active()) return tell_progress();
+    if (clock_.monotonic() - running_since_ >= kSilentStart) begin_to_load();
+    return;
+  }
+  ready_timer_->cancel();
+  replay_reader_.reset();
+  state_.loading.end();
+  open_to_clients();
+  ready_.store(true);
+  for (const auto& listener : listeners_) log_info("ready for clients on {}", listener->text());
+  notify_service_manager("READY=1");
+}
+
+// A short start goes unnoticed, because clients simply wait. In a long one they get an error.
+void Node::begin_to_load() {
+  const Monotonic now = clock_.monotonic();
+  state_.loading.begin(state_.checkpoint_index.load(), replayed_to_.value(), now, clock_.wall_ms());
+  progress_told_at_ = now;
+  open_to_clients();
+}
+
+void Node::tell_progress() {
+  const Monotonic now = clock_.monotonic();
+  if (now - progress_told_at_ < kProgressPeriod) return;
+  progress_told_at_ = now;
+  const replica::Loading::Progress progress =
+      state_.loading.progress(state_.applied_index.load(), now);
+  notify_service_manager(kMoreTime);
+  log_info("replaying the log: {} % done, about {} s left", progress.percent,
+           progress.left.count());
+}
+
+void Node::open_to_clients() {
+  if (std::exchange(loops_started_, true)) return;
+  loops_.start();
+  for (auto& [socket, port] : std::exchange(early_sockets_, {})) {
+    loops_.accept(std::move(socket), port);
+  }
+}
+
+void Node::accept(net::Fd fd, bool tls, ClientPort port) {
+  if (loops_.clients().load() >= settings_.snapshot()->server.max_clients) {
+    loops_.turned_away().fetch_add(1);
+    // A handshake would be too much work for a client that is not served.
+    if (!tls) turn_away(std::move(fd));
+    return;
+  }
+  net::Socket socket(std::move(fd), tls ? certificates_.for_clients().get() : nullptr);
+  loops_.clients().fetch_add(1);
+  if (loops_started_) return loops_.accept(std::move(socket), port);
+  early_sockets_.emplace_back(std::move(socket), port);
+}
+
+void Node::look_after_disk() {
+  const Config::Storage options = settings_.snapshot()->storage;
+  const storage::StoreStats stats = store_->stats();
+  state_.disk_free_bytes.store(stats.disk_bytes_free);
+  state_.disk_used_bytes.store(stats.file_bytes + state_.wal_bytes.load());
+  if (http_) http_->look(stats);
+  disk_.look(margin_.look(stats, options.min_free_bytes),
+             std::min(options.min_free_bytes, kReserveBytesMax));
+  // No checkpoint while the data must be replaced, because the log has to reach back to the
+  // snapshot that replaces them.
+  if (state_.rebuild_from.load() == 0) checkpoints_.look(options, *snapshotter_);
+  reclaimer_.look(stats, *snapshotter_);
+}
+
+// Stops the parts in reverse order. No new work is accepted, then work in progress is finished, and
+// then the checkpoint is taken.
+void Node::shut_down() {
+  notify_service_manager("STOPPING=1");
+  disk_.begin_to_stop();
+  tick_timer_.reset();
+  ready_timer_.reset();
+  disk_timer_.reset();
+  look_timer_.reset();
+  if (http_) http_->stop();
+  if (dns_) dns_->stop();
+  listeners_.clear();
+  early_sockets_.clear();
+  loops_.stop();
+  rdb_exporter_.reset();
+  long_reads_->stop();
+  long_reads_thread_.stop();
+  peers_->stop();
+  // The next start replays the rest.
+  replay_reader_.reset();
+  if (!ready_.load()) state_.loading.abandon();
+  write_host_.stop();
+  if (shutdown_mode_.load() == ShutdownMode::kCheckpoint && !begins_again()) {
+    snapshotter_->post_checkpoint([](Status taken) {
+      if (!taken) log_error("last checkpoint: {}", taken.error().message);
+    });
+  }
+  snapshotter_thread_.stop();
+  note_divergence();
+  end_old_promises();
+  log_info("stopped");
+}
+
+}  // namespace kvorum::server

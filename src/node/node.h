@@ -1,0 +1,168 @@
+// Node: a complete kvorum node, and the composition root. It creates every part in start order,
+// decides which thread runs each stage, and stops the parts in reverse order.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/result.h"
+#include "base/shared_host.h"
+#include "base/stage_thread.h"
+#include "base/waker.h"
+#include "command/table.h"
+#include "config/runtime_settings.h"
+#include "net/event_loop.h"
+#include "net/listener.h"
+#include "net/timer.h"
+#include "node/certificates.h"
+#include "node/folder/data_folder.h"
+#include "node/peers/first_start.h"
+#include "node/peers/peers.h"
+#include "replica/applier.h"
+#include "replica/disk_margin.h"
+#include "replica/disk_watch.h"
+#include "replica/log_writer.h"
+#include "replica/node_state.h"
+#include "replica/periodic_checkpoints.h"
+#include "replica/raft_stage.h"
+#include "replica/replay_reader.h"
+#include "replica/snapshotter.h"
+#include "replica/space_reclaimer.h"
+#include "server/client/long_reads.h"
+#include "server/client/loop_group.h"
+#include "server/node_services.h"
+#include "storage/store/store.h"
+
+namespace kvorum::server {
+
+class DnsPort;
+class HttpPort;
+class TopologyTracker;
+
+class Node {
+ public:
+  // Opens the data folder and the listening sockets, and recovers what the folder contains. Clients
+  // are only served after run(). `config_file` is what CONFIG REWRITE writes; it may be empty.
+  // With an empty folder and raft.join, it waits for other nodes: see find_cluster().
+  static Result<std::unique_ptr<Node>> open(Config config, std::string config_file = {},
+                                            const GoOnWaiting& go_on = {});
+  ~Node();
+
+  // Serves clients on the calling thread until stop() or, with `handle_signals`, SIGTERM or SIGINT.
+  // Also ends if the node is no longer a member. When it returns, everything acknowledged is on
+  // disk.
+  Status run(bool handle_signals);
+  // After run(): the node must be started again, with current_config(), in a new Node. Its data
+  // differ from the other members', or were replaced by theirs.
+  bool begins_again() const { return again_.load() != Again::kNo; }
+  // After run(): this node is no longer a member, and would end again on its data folder.
+  bool was_removed() const { return removed_.load(); }
+  Config current_config() const { return *settings_.snapshot(); }
+  // Any thread.
+  void stop(ShutdownMode mode = ShutdownMode::kCheckpoint);
+  // Whether clients are served. Any thread.
+  bool ready() const { return ready_.load(); }
+  // The TCP port for clients, even if port 0 was requested; 0 if there is none.
+  uint16_t port() const;
+  NodeServices& services() { return *services_; }
+  // Before run(). `observer` is called on its thread, every raft.tick_ms.
+  void on_tick(std::function<void()> observer) { on_tick_ = std::move(observer); }
+
+ private:
+  enum class Again : uint8_t { kNo, kDiverged, kRebuilt };
+
+  Node(Config config, std::string config_file, DataFolder folder);
+
+  Status open_listeners();
+  Status open_peers();
+  Status open_storage();
+  Status open_http();
+  Status open_dns();
+  Status first_configuration(const storage::WalRecovery& recovery);
+  Status begin_promises();
+  void end_old_promises();
+  void make_stages(raft::Recovered recovered, replica::Incarnation incarnation);
+  void make_loops();
+  void publish_settings(const Config& config);
+  void settings_changed(const Config& config);
+  void accept(net::Fd fd, bool tls, ClientPort port);
+  void tick();
+  void look_after_disk();
+  void become_ready();
+  bool caught_up() const;
+  void begin_to_load();
+  void tell_progress();
+  void open_to_clients();
+  void hand_over();
+  void end_for_good(const std::string& message);
+  void begin_again(Again why);
+  void note_divergence();
+  void shut_down();
+
+  const Config config_;  // as it was at the start
+  RuntimeSettings settings_;
+  DataFolder folder_;
+  Certificates certificates_;
+  SystemClock clock_;
+  replica::NodeState state_;
+  replica::DiskWatch disk_{folder_.path(), state_};
+  replica::DiskMargin margin_{state_};
+  replica::PeriodicCheckpoints checkpoints_{clock_, state_, disk_};
+  replica::SpaceReclaimer reclaimer_{clock_, state_};
+  NodeIdentity identity_;
+  command::CommandTable table_;
+  command::CommandTable history_table_;
+  std::unique_ptr<storage::FileSystem> files_;
+  std::unique_ptr<storage::Store> store_;
+  std::unique_ptr<storage::Wal> wal_;
+
+  // The control loop, on the thread that calls run(): accepts connections, ticks, handles signals.
+  net::EventLoop control_;
+  InlineWaker raft_waker_;
+  SharedHost write_host_{"log-writer"};
+  StageThread snapshotter_thread_{"snapshotter"};
+  StageThread long_reads_thread_{"long-reads"};
+
+  LoopGroup loops_;
+  std::unique_ptr<Peers> peers_;
+  std::unique_ptr<replica::RaftStage> raft_;
+  std::unique_ptr<replica::LogWriter> log_writer_;
+  std::unique_ptr<replica::Applier> applier_;
+  std::unique_ptr<replica::Snapshotter> snapshotter_;
+  std::unique_ptr<LongReads> long_reads_;
+  std::unique_ptr<RdbExporter> rdb_exporter_;
+  std::unique_ptr<NodeServices> services_;
+  std::unique_ptr<TopologyTracker> topology_;
+  std::unique_ptr<HttpPort> http_;  // null without http.port
+  std::unique_ptr<DnsPort> dns_;    // null without dns.port
+
+  std::vector<std::unique_ptr<net::Listener>> listeners_;
+  std::function<void()> on_tick_;
+  std::unique_ptr<net::Timer> tick_timer_;
+  std::unique_ptr<net::Timer> ready_timer_;
+  std::unique_ptr<net::Timer> disk_timer_;
+  std::unique_ptr<net::Timer> look_timer_;
+  // Accepted before the loops were started.
+  std::vector<std::pair<net::Socket, ClientPort>> early_sockets_;
+  bool loops_started_ = false;
+  std::unique_ptr<replica::ReplayReader> replay_reader_;  // while the node starts
+  raft::Index replayed_to_;  // clients are only served once the log is executed up to here
+  Monotonic running_since_{0};
+  Monotonic progress_told_at_{0};
+  std::atomic<bool> ready_{false};
+  std::atomic<ShutdownMode> shutdown_mode_{ShutdownMode::kCheckpoint};
+  // Until when a leader that is stopping waits for another one to take over (monotonic); 0 if it is
+  // not stopping.
+  std::atomic<int64_t> handing_over_until_ns_{0};
+  std::atomic<bool> removed_{false};
+  std::atomic<Again> again_{Again::kNo};
+  std::string divergence_;    // written before again_
+  uint64_t promised_ms_ = 0;  // by earlier runs, see DataFolder::promised_ms()
+  const Monotonic opened_ = clock_.monotonic();
+};
+
+}  // namespace kvorum::server

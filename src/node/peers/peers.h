@@ -1,0 +1,125 @@
+// Peers: this node's part in the cluster's network. It owns the links to other members, sends and
+// receives snapshots, and answers questions at the peer port. It carries messages between the raft
+// stage and the network, and decides nothing about consensus.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "config/config.h"
+#include "node/certificates.h"
+#include "node/folder/data_folder.h"
+#include "node/peers/joiner.h"
+#include "node/peers/second_cluster.h"
+#include "peer/network.h"
+#include "peer/snapshot_receiver.h"
+#include "peer/snapshot_sender.h"
+#include "replica/node_state.h"
+#include "replica/peer_gateway.h"
+#include "replica/raft_stage.h"
+#include "replica/snapshotter.h"
+
+namespace kvorum::server {
+
+class Peers final : public replica::PeerGateway, private peer::Handler {
+ public:
+  // `end` is called with a message for the operator if this node must stop and would do so again at
+  // every start: once, on any thread.
+  static Result<std::unique_ptr<Peers>> open(const Config& config, const DataFolder& folder,
+                                             const replica::NodeState& state,
+                                             const Certificates& certificates,
+                                             std::function<void(std::string)> end);
+  ~Peers() override;
+
+  // This node as the other members see it.
+  const raft::Member& self() const { return self_; }
+  // Any thread: whether the link from this node to a member is up.
+  bool reaches(raft::NodeId member) const;
+  // Any thread. See SecondClusterGuard.
+  bool listens_for_members() const { return guard_.listens_for_members(); }
+
+  void attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter);
+  // Call this if an option has changed that decides who may connect. One thread at a time.
+  void set_access(peer::Access access);
+  // Any thread: whether clients without a password may not do everything.
+  void set_users_required(bool required);
+  // Sets what PeerGateway's functions of the same names do, on any thread. Call this before
+  // start().
+  void on_divergence(std::function<void(std::string)> diverged, std::function<void()> rebuilt) {
+    on_diverged_ = std::move(diverged);
+    on_rebuilt_ = std::move(rebuilt);
+  }
+  void start();
+  // No more messages arrive after it returns. Call this before the raft stage ends.
+  void stop();
+  void broadcast(peer::Message message) { network_->post_send_all(std::move(message)); }
+  // Call this regularly. See Joiner.
+  void post_look() { joiner_->post_look(); }
+  // RAFT ADD: asks the node at this peer address for its identity, then has it added as a learner.
+  void post_add(std::string address, replica::AdminDone done) {
+    joiner_->post_add(std::move(address), std::move(done));
+  }
+
+  void send(raft::NodeId to, peer::Message message) override;
+  void level_is(uint32_t level) override { asker_.level_is(level); }
+  void members_changed(const std::vector<raft::Member>& members) override;
+  void send_snapshot(const raft::Member& member, raft::Index at_least) override;
+  void removed() override { leave("this node was removed from the cluster"); }
+  void diverged(std::string how) override { on_diverged_(std::move(how)); }
+  void rebuilt() override { on_rebuilt_(); }
+
+ private:
+  using Members = std::vector<raft::Member>;
+
+  Peers(const Config& config, const DataFolder& folder, const replica::NodeState& state,
+        const Certificates& certificates, std::function<void(std::string)> end);
+
+  void peer_message(raft::NodeId from, peer::Message message) override;
+  void peer_linked(raft::NodeId peer) override;
+  void peer_unlinked(raft::NodeId peer) override;
+  void peer_refused_us(raft::NodeId, std::string why) override { leave(why); }
+  void dialled_by_other_cluster(const peer::Greeting& greeting) override;
+  void snapshot_stream(raft::NodeId from, net::Socket socket, std::string already_read) override;
+  void outsider_request(std::vector<std::string> words,
+                        std::function<void(bool ok, std::string text)> answer) override;
+  std::string refusal_of(raft::NodeId from) override;
+  void peer_note(peer::NoteSeverity severity, std::string text) override;
+
+  // Runs on the receiver's thread, and blocks until the snapshot is installed.
+  Status install(replica::Snapshot snapshot);
+
+  std::string identification() const;
+  void explain_closed_port() const;
+  bool trusts_strangers() const;
+  void leave(const std::string& why);
+  void end(std::string message);
+  std::shared_ptr<const Members> members() const { return std::atomic_load(&members_); }
+
+  const DataFolder& folder_;
+  const std::vector<std::string> listed_;
+  const std::string instance_;  // distinguishes this process from one on a copy of its data folder
+  const replica::NodeState& state_;
+  const Certificates& certificates_;
+  const std::function<void(std::string)> on_end_;
+  std::function<void(std::string)> on_diverged_;
+  std::function<void()> on_rebuilt_;
+  raft::Member self_;
+  Asker asker_;
+  SecondClusterGuard guard_;
+  std::shared_ptr<const Members> members_;  // any thread, through std::atomic_load and _store
+  std::unique_ptr<peer::Network> network_;
+  std::unique_ptr<Addresses> addresses_;
+  std::unique_ptr<peer::SnapshotSender> sender_;
+  std::unique_ptr<peer::SnapshotReceiver> receiver_;
+  std::unique_ptr<Joiner> joiner_;
+  replica::RaftStage* raft_ = nullptr;
+  replica::Snapshotter* snapshotter_ = nullptr;
+  std::atomic<bool> users_required_{false};
+  std::atomic<bool> ended_{false};
+  std::atomic<bool> sending_{false};
+};
+
+}  // namespace kvorum::server

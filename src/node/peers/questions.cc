@@ -1,0 +1,95 @@
+#include "node/peers/questions.h"
+
+#include <algorithm>
+#include <sstream>
+#include <utility>
+
+#include "peer/network.h"
+
+namespace kvorum::server {
+
+namespace {
+
+constexpr std::chrono::milliseconds kAskTimeout{2000};
+// From this level on, every member proves that it knows the secret, and none sends it.
+constexpr uint32_t kProofLevel = 2;
+
+}  // namespace
+
+Introduction parse_introduction(const std::string& text) {
+  std::istringstream lines(text);
+  std::string first;
+  std::getline(lines, first);
+  Introduction introduction;
+  uint64_t id = 0;
+  std::istringstream(first) >> introduction.cluster >> id >> introduction.client_address;
+  introduction.node = raft::NodeId(id);
+  for (std::string peer_address; lines >> id >> peer_address;) {
+    introduction.links.push_back({raft::NodeId(id), peer_address, ""});
+  }
+  return introduction;
+}
+
+std::string links_text(const std::vector<raft::Member>& links) {
+  std::string text;
+  for (const raft::Member& link : links) {
+    if (!link.peer_address.empty()) text += fmt::format("{} {}\n", link.id, link.peer_address);
+  }
+  return text;
+}
+
+Asker::Asker(peer::Access access, const Certificates& certificates) : certificates_(certificates) {
+  set_access(std::move(access));
+}
+
+void Asker::set_access(peer::Access access) {
+  std::atomic_store(&access_, std::make_shared<const peer::Access>(std::move(access)));
+}
+
+void Asker::level_is(uint32_t level) {
+  const uint32_t known = level_.load();
+  // A configuration may be rolled back, but every member supports its level.
+  level_.store(known == kNoLevel ? level : std::max(known, level));
+}
+
+uint64_t Asker::oldest_version() const {
+  return level_.load() < kProofLevel ? 1 : peer::kProtocolVersion;
+}
+
+Result<std::string> Asker::ask(const std::string& address, const std::vector<std::string>& words,
+                               uint64_t oldest_version) const {
+  const auto access = this->access();
+  if (access->closed()) return fail("{}. To open it, {}", kWhyClosed, kHowToOpen);
+  return peer::ask_member(address, access->secret, words, kAskTimeout, oldest_version,
+                          certificates_.for_peers().get());
+}
+
+Result<std::string> Asker::ask(const std::string& address,
+                               const std::vector<std::string>& words) const {
+  return ask(address, words, peer::kProtocolVersion);
+}
+
+Result<std::string> Asker::ask_known_member(const std::string& address,
+                                            const std::vector<std::string>& words) const {
+  return ask(address, words, oldest_version());
+}
+
+Levels Asker::ask_levels(const std::string& address) const {
+  Levels levels;
+  std::istringstream(ask(address, {"level"}).value_or("")) >> levels.cluster >> levels.supported;
+  return levels;
+}
+
+Result<Introduction> Asker::meet(const std::string& address, const std::string& cluster,
+                                 const raft::Member& self) const {
+  Result<std::string> text =
+      ask_known_member(address, {"meet", cluster, fmt::format("{}", self.id), self.peer_address});
+  if (!text && text.error().message.starts_with(kUnknownQuestion)) {
+    text = ask_known_member(address, {"identify"});
+    if (text) *text += "\n" + ask_known_member(address, {"members"}).value_or("");
+  }
+  if (!text) return tl::unexpected(text.error());
+  return parse_introduction(*text);
+}
+
+}  // namespace kvorum::server

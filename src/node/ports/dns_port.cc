@@ -1,0 +1,82 @@
+#include "node/ports/dns_port.h"
+
+#include <utility>
+
+#include "frontend/dns/service.h"
+#include "node/ports/port_memory.h"
+#include "replica/logger.h"
+#include "server/client/loop_group.h"
+
+namespace kvorum::server {
+
+uint32_t DnsPort::descriptors(const Config& config) {
+  return config.dns.port == 0 ? 0 : dns::TcpClients::kConnectionsMax;
+}
+
+DnsPort::DnsPort(NodeServices& node) : node_(node), options_(node.settings.snapshot()->dns) {}
+
+DnsPort::~DnsPort() {
+  stop();
+}
+
+Status DnsPort::listen() {
+  Result<dns::Settings> settings = dns::Settings::from(*node_.settings.snapshot());
+  if (!settings) return tl::unexpected(settings.error());
+  service_ = std::make_unique<dns::Service>(static_cast<Backend&>(*this), std::move(*settings));
+  memory_ = std::make_unique<PortMemory>(node_, "DNS", service_->loop(), service_->connections());
+  bool listens = false;
+  for (const std::string& host : options_.bind) {
+    const bool optional = host.starts_with('-');
+    const net::Address address{host.substr(optional ? 1 : 0), options_.port, {}};
+    Status opened = service_->listen(address);
+    if (!opened && !optional) return opened;
+    if (!opened) continue;
+    log_info("DNS at {}", address.text());
+    listens = true;
+  }
+  if (!listens) return fail("the DNS port has no address to listen on: check dns.bind");
+  return ok();
+}
+
+void DnsPort::start() {
+  service_->start();
+}
+
+void DnsPort::stop() {
+  if (service_) service_->stop();
+}
+
+// This one client is admitted even beyond server.max_clients.
+void DnsPort::accept(net::Fd socket) {
+  // The client loops do not run while the data are being replaced.
+  if (node_.state.rebuild_from.load() != 0) return;
+  node_.loops.clients().fetch_add(1);
+  node_.loops.accept_relayed(std::move(socket), {"dns:0", "dns:0", true});
+}
+
+std::string DnsPort::password() const {
+  if (!options_.password.empty() || options_.user != "default") return options_.password;
+  return node_.settings.snapshot()->server.requirepass;
+}
+
+bool DnsPort::fresh(Monotonic now) const {
+  if (now.count() < node_.state.lease_until_ns.load()) return true;
+  const Monotonic confirmed(node_.state.up_to_date_ns.load());
+  return confirmed.count() != 0 &&
+         now - confirmed <= std::chrono::milliseconds(options_.max_stale_ms);
+}
+
+uint32_t DnsPort::serial_offset() const {
+  return node_.store.applied_state().serial_offset;
+}
+
+std::optional<uint64_t> DnsPort::revision_after(Monotonic time) const {
+  if (node_.state.up_to_date_ns.load() <= time.count()) return std::nullopt;
+  return node_.state.revision.load();
+}
+
+void DnsPort::warn(std::string_view message) {
+  log_warning("{}", message);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,47 @@
+// DnsPort: connects src/frontend/dns to this node. The control loop calls its public functions, and
+// the DNS thread calls the others.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "base/result.h"
+#include "config/config.h"
+#include "frontend/dns/backend.h"
+
+namespace kvorum::dns {
+class Service;
+}
+
+namespace kvorum::server {
+
+class PortMemory;
+struct NodeServices;
+
+class DnsPort final : private dns::Backend {
+ public:
+  // The number of file descriptors to set aside for this port.
+  static uint32_t descriptors(const Config& config);
+
+  explicit DnsPort(NodeServices& node);
+  ~DnsPort() override;
+
+  Status listen();
+  void start();
+  void stop();
+
+ private:
+  void accept(net::Fd socket) override;
+  std::string password() const override;
+  bool fresh(Monotonic now) const override;
+  uint32_t serial_offset() const override;
+  std::optional<uint64_t> revision_after(Monotonic time) const override;
+  void warn(std::string_view message) override;
+
+  NodeServices& node_;
+  const Config::Dns options_;
+  std::unique_ptr<dns::Service> service_;
+  std::unique_ptr<PortMemory> memory_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,136 @@
+#include "node/ports/http_port.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/ports/admission.h"
+#include "replica/logger.h"
+#include "replica/raft_stage.h"
+#include "server/client/loop_group.h"
+
+namespace kvorum::server {
+
+namespace {
+
+constexpr std::chrono::milliseconds kScrapePatience{500};
+constexpr std::chrono::seconds kAliveAfterLook{10};
+constexpr uint64_t kReadyWindowMsMin = 1000;
+
+net::HttpOptions http_options(const Config::Http& config, const Certificates& certificates) {
+  net::HttpOptions options;
+  options.connections_max = config.max_connections;
+  if (config.tls) options.tls = [&certificates] { return certificates.for_http(); };
+  return options;
+}
+
+}  // namespace
+
+HttpPort::HttpPort(NodeServices& node, const Certificates& certificates,
+                   const std::atomic<bool>& serving)
+    : node_(node),
+      certificates_(certificates),
+      serving_(serving),
+      config_(node.settings.snapshot()),
+      looked_at_(node.clock.monotonic()),
+      loops_(node.loops.size()),
+      service_(*this, http_options(config_->http, certificates), config_->http.hosts),
+      memory_(node, "HTTP", service_.loop(), service_.connections()),
+      scrape_timer_(service_.loop(), [this] { finish_scrapes(); }) {}
+
+Status HttpPort::listen() {
+  const Config::Http& options = config_->http;
+  if (!options.tls && options.auth_clients != ClientCertificates::kOff) {
+    return fail("http.auth_clients has no effect without TLS: set http.tls");
+  }
+  bool listens = false;
+  for (const std::string& host : options.bind) {
+    const bool optional = host.starts_with('-');
+    const net::Address address{host.substr(optional ? 1 : 0), options.port, {}};
+    Status opened = service_.listen(address);
+    if (!opened && !optional) return opened;
+    if (!opened) continue;
+    log_info("dashboard and metrics at {}://{}", options.tls ? "https" : "http", address.text());
+    listens = true;
+  }
+  if (!listens) return fail("the HTTP port has no address to listen on: check http.bind");
+  return ok();
+}
+
+// The HTTP thread must not post to the raft stage, because the thread that posts also runs it.
+void HttpPort::look(const storage::StoreStats& store) {
+  auto inspect = [this, store, config = node_.settings.snapshot()](const raft::CoreStatus& status) {
+    service_.post([this, store, config, status] {
+      samples_.store = store;
+      samples_.raft = status;
+      config_ = config;
+      looked_at_ = node_.clock.monotonic();
+    });
+  };
+  node_.raft.post(replica::RaftStage::Inspect{std::move(inspect)});
+}
+
+http::Health HttpPort::health() const {
+  const replica::NodeState& state = node_.state;
+  const Monotonic now = node_.clock.monotonic();
+  const std::chrono::milliseconds window(
+      std::max(kReadyWindowMsMin, 2 * config_->raft.election_timeout_ms));
+  const Monotonic confirmed(state.up_to_date_ns.load());
+  const bool current = now.count() < state.lease_until_ns.load() ||
+                       (confirmed.count() != 0 && now - confirmed < window);
+  const bool alive = now - looked_at_ < kAliveAfterLook;
+  const bool ready = alive && serving_.load() && current;
+  const bool leads = state.leader.load();
+  return {alive, ready, ready && leads, ready && !leads};
+}
+
+void HttpPort::scrape(Scraped done) {
+  scrapes_.push_back(std::move(done));
+  if (scrapes_.size() > 1) return;
+  scrape_timer_.once(kScrapePatience);
+  for (size_t number = 0; number < loops_.size(); ++number) {
+    if (std::exchange(loops_[number].asked, true)) continue;
+    node_.loops.loop(number).post_task([this, number](ClientLoop& loop) {
+      service_.post([this, number, stats = loop.collect_stats()] { loop_answered(number, stats); });
+    });
+  }
+}
+
+void HttpPort::loop_answered(size_t number, const LoopStats& stats) {
+  loops_[number] = {stats, false};
+  if (!scrapes_.empty() && std::ranges::none_of(loops_, &LoopSample::asked)) finish_scrapes();
+}
+
+void HttpPort::finish_scrapes() {
+  scrape_timer_.cancel();
+  const http::Health now = health();
+  samples_.ready = now.ready;
+  samples_.unresponsive_parts = now.alive ? 0 : 1;
+  samples_.certificates = certificates_.expiries();
+  samples_.loops = {};
+  for (const LoopSample& loop : loops_) {
+    samples_.loops.add(loop.stats);
+    samples_.unresponsive_parts += loop.asked ? 1 : 0;
+  }
+  const std::string text = metrics_text(node_, *config_, samples_);
+  for (const Scraped& done : std::exchange(scrapes_, {})) done(text);
+}
+
+bool HttpPort::may_write(const std::vector<std::string>& words) const {
+  const std::vector<std::string_view> args(words.begin(), words.end());
+  const command::CommandSpec* spec = node_.table.find(args);
+  return spec != nullptr && std::holds_alternative<command::Write>(spec->handler);
+}
+
+void HttpPort::accept(net::Fd socket, const net::Endpoints& client) {
+  // The client loops do not run while the data are being replaced.
+  if (node_.state.rebuild_from.load() != 0) return;
+  LoopGroup& loops = node_.loops;
+  if (loops.clients().load() >= config_->server.max_clients) {
+    loops.turned_away().fetch_add(1);
+    return turn_away(std::move(socket));
+  }
+  loops.clients().fetch_add(1);
+  loops.accept_relayed(std::move(socket), client);
+}
+
+}  // namespace kvorum::server

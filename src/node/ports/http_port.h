@@ -1,0 +1,54 @@
+// HttpPort: connects src/frontend/http to this node. The control loop calls its public functions;
+// everything else runs on the HTTP thread, which never waits for another thread or the disk.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <vector>
+
+#include "frontend/http/service.h"
+#include "node/ports/metrics.h"
+#include "node/ports/port_memory.h"
+
+namespace kvorum::server {
+
+class HttpPort final : private http::Backend {
+ public:
+  // `serving`: whether the node has finished its start.
+  HttpPort(NodeServices& node, const Certificates& certificates, const std::atomic<bool>& serving);
+  ~HttpPort() override { stop(); }
+
+  Status listen();
+  void start() { service_.start(); }
+  void stop() { service_.stop(); }
+  // Call this regularly. It samples the raft stage, and shows that the control loop is alive.
+  void look(const storage::StoreStats& store);
+
+ private:
+  struct LoopSample {
+    LoopStats stats;
+    bool asked = false;  // a loop that hangs is not asked again
+  };
+
+  http::Health health() const override;
+  std::string services_prefix() const override { return config_->services.prefix; }
+  void scrape(Scraped done) override;
+  bool may_write(const std::vector<std::string>& words) const override;
+  void accept(net::Fd socket, const net::Endpoints& client) override;
+  void loop_answered(size_t number, const LoopStats& stats);
+  void finish_scrapes();
+
+  NodeServices& node_;
+  const Certificates& certificates_;
+  const std::atomic<bool>& serving_;
+  std::shared_ptr<const Config> config_;  // as of the last look
+  Monotonic looked_at_;
+  MetricSamples samples_;
+  std::vector<LoopSample> loops_;
+  std::vector<Scraped> scrapes_;
+  http::Service service_;
+  PortMemory memory_;
+  net::Timer scrape_timer_;
+};
+
+}  // namespace kvorum::server

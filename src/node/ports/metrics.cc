@@ -1,0 +1,150 @@
+#include "node/ports/metrics.h"
+
+#include <algorithm>
+#include <map>
+
+#include "frontend/http/metrics_text.h"
+#include "raft/configuration.h"
+
+namespace kvorum::server {
+
+namespace {
+
+void process_metrics(http::MetricsText& out, const NodeIdentity& identity,
+                     const MetricSamples& samples) {
+  out.begin("build_info", "gauge", "The version and identity of this node.");
+  out.sample(fmt::format(R"(version="{}",node="{}",cluster_id="{}")", KVORUM_VERSION, identity.node,
+                         identity.cluster),
+             1);
+  out.gauge("start_time_seconds", identity.started_at / 1000, "Unix time of the start.");
+  out.gauge("ready", samples.ready, "Whether this node serves clients and is up to date.");
+  out.gauge("unresponsive_parts", samples.unresponsive_parts, "Parts whose metrics are outdated.");
+  out.begin("certificate_expiry_timestamp_seconds", "gauge", "When a certificate expires.");
+  for (const Certificates::Expiry& expiry : samples.certificates) {
+    out.sample(http::label("use", expiry.use),
+               static_cast<uint64_t>(std::max<int64_t>(expiry.unix_s, 0)));
+  }
+}
+
+std::string_view role_label(bool leads, const raft::CoreStatus& status) {
+  if (leads) return "leader";
+  if (raft::contains(status.configuration.learners, status.id)) return "learner";
+  const bool campaigns =
+      status.role == raft::Role::kCandidate || status.role == raft::Role::kPreCandidate;
+  return campaigns ? "candidate" : "follower";
+}
+
+void raft_metrics(http::MetricsText& out, const replica::NodeState& state,
+                  const raft::CoreStatus& status) {
+  const bool leads = state.leader;
+  out.gauge("raft_is_leader", leads, "Whether this node leads.");
+  out.gauge("raft_has_leader", state.leader_id != 0, "Whether this node knows a leader.");
+  out.gauge("raft_leader_id", state.leader_id, "The id of the leader, or 0.");
+  out.gauge("raft_term", state.term, "The current term.");
+  out.gauge("raft_commit_index", state.commit_index, "The last entry known to be committed.");
+  out.gauge("raft_applied_index", state.applied_index, "The last entry that was executed.");
+  out.gauge("raft_checkpoint_index", state.checkpoint_index, "The last entry in the checkpoint.");
+  out.begin("raft_role", "gauge", "1 for the role of this node.");
+  for (std::string_view role : {"leader", "follower", "candidate", "learner"}) {
+    out.sample(http::label("role", role), role == role_label(leads, status));
+  }
+  out.begin("raft_members", "gauge", "Members of the cluster.");
+  out.sample(http::label("kind", "voter"), status.configuration.voters.size());
+  out.sample(http::label("kind", "learner"), status.configuration.learners.size());
+  if (!leads) return;
+  out.begin("raft_member_lag_entries", "gauge", "Entries of the leader that a member lacks.");
+  for (const raft::PeerStatus& member : status.progress) {
+    if (member.id == status.id) continue;
+    out.sample(http::label("member", std::to_string(member.id.value())),
+               status.last.index.value() - member.match.value());
+  }
+}
+
+void storage_metrics(http::MetricsText& out, const replica::NodeState& state, const Config& config,
+                     const MetricSamples& samples) {
+  out.gauge("disk_used_bytes", state.disk_used_bytes, "Size of the store and the log.");
+  out.gauge("disk_free_bytes", state.disk_free_bytes, "Room on the disk of the store.");
+  out.gauge("wal_bytes", state.wal_bytes, "Size of the write-ahead log.");
+  out.gauge("writes_refused", state.refuses_writes(), "Whether the disk is too full for writes.");
+  out.gauge("last_checkpoint_timestamp_seconds", state.checkpoint_unix_s,
+            "Unix time of the last checkpoint, or of the start.");
+  out.gauge("cache_used_bytes", samples.store.cache_bytes_used + samples.loops.row_bytes,
+            "Data in the cache.");
+  out.gauge("cache_dirty_bytes", samples.store.cache_bytes_dirty, "Changed data in the cache.");
+  out.gauge("cache_max_bytes", config.storage.cache_bytes, "Size of the cache.");
+  out.gauge("keys", state.key_count, "Keys in all databases.");
+  out.gauge("expiring_keys", state.expiring_count, "Keys with a deadline.");
+  out.gauge("watch_history_bytes", state.history_bytes, "Size of the history of changes.");
+  out.counter("expired_keys_total", state.expired_keys, "Keys removed at their deadline.");
+  out.counter("wal_written_bytes_total", state.wal_appended_bytes, "Data appended to the log.");
+  out.counter("checkpoints_total", state.checkpoints, "Checkpoints taken.");
+}
+
+void client_metrics(http::MetricsText& out, const Config& config, const LoopStats& stats) {
+  out.gauge("clients", stats.clients, "Connected clients.");
+  out.gauge("clients_max", config.server.max_clients, "Maximum number of clients.");
+  out.gauge("blocked_clients", stats.blocked_clients, "Clients in a blocking command.");
+  out.gauge("watchers", stats.watchers, "Active watches.");
+  out.gauge("watchers_behind", stats.watchers_behind, "Watchers that are catching up.");
+  out.counter("commands_total", stats.commands, "Commands processed.");
+  out.counter("connections_total", stats.connections_accepted, "Connections accepted.");
+  out.counter("connections_rejected_total", stats.connections_rejected, "Connections refused.");
+  out.counter("clients_evicted_total", stats.closed_for_memory + stats.closed_for_output,
+              "Clients disconnected for their use of memory.");
+  out.counter("network_received_bytes_total", stats.input_bytes, "Data received from clients.");
+  out.counter("network_sent_bytes_total", stats.output_bytes, "Data sent to clients.");
+  out.counter("keyspace_hits_total", stats.keyspace_hits, "Lookups that found their key.");
+  out.counter("keyspace_misses_total", stats.keyspace_misses, "Lookups that found no key.");
+  out.counter("watch_events_total", stats.events_sent, "Changes sent to watchers.");
+  out.counter("watches_lost_total", stats.watches_lost, "Watches that missed compacted changes.");
+  out.counter("watchers_dropped_total", stats.watchers_dropped, "Stalled watchers disconnected.");
+}
+
+// Scripts can start an error with any text, even a key, so only our own words become labels.
+void error_metrics(http::MetricsText& out, const LoopStats& stats) {
+  std::map<std::string_view, uint64_t> counts;
+  for (const char* word :
+       {"ERR", "WRONGTYPE", "NOAUTH", "WRONGPASS", "NOPERM", "CLUSTERDOWN", "TRYAGAIN", "UNCERTAIN",
+        "LOADING", "COMPACTED", "EXECABORT", "NOSCRIPT", "NOSPACE", "other"}) {
+    counts[word] = 0;
+  }
+  for (const auto& [word, count] : stats.errors) {
+    counts[counts.contains(word) ? std::string_view(word) : "other"] += count;
+  }
+  out.begin("errors_total", "counter", "Error replies by their first word.");
+  for (const auto& [word, count] : counts) out.sample(http::label("error", word), count);
+}
+
+void duration_metrics(http::MetricsText& out, const replica::NodeState& state,
+                      const LoopStats& stats) {
+  const auto add = [&](std::string_view name, const DurationHistogram& times, const char* help) {
+    out.begin(name, "histogram", help);
+    out.durations({}, times.buckets(), times.sum_ns());
+  };
+  add("commit_duration_seconds", state.commit_times, "From proposing writes to their outcome.");
+  add("fsync_duration_seconds", state.sync_times, "Writing and syncing a frame of the log.");
+  add("apply_duration_seconds", state.apply_times, "Executing a log entry.");
+  add("watch_delivery_duration_seconds", state.delivery_times, "Passing changes to watchers.");
+  std::map<std::string_view, CommandStats> families;
+  for (const auto& [spec, calls] : stats.by_command) families[spec->group].add(calls);
+  out.begin("command_duration_seconds", "histogram", "Executing a command.");
+  for (const auto& [family, calls] : families) {
+    out.durations(http::label("family", family), calls.by_duration, calls.microseconds * 1000);
+  }
+}
+
+}  // namespace
+
+std::string metrics_text(const NodeServices& node, const Config& config,
+                         const MetricSamples& samples) {
+  http::MetricsText out;
+  process_metrics(out, node.identity, samples);
+  raft_metrics(out, node.state, samples.raft);
+  storage_metrics(out, node.state, config, samples);
+  client_metrics(out, config, samples.loops);
+  error_metrics(out, samples.loops);
+  duration_metrics(out, node.state, samples.loops);
+  return out.text();
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,28 @@
+// The node's metrics, as listed in src/frontend/http/METRICS.md. Writing them waits for nothing.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "node/certificates.h"
+#include "raft/core.h"
+#include "server/loop_stats.h"
+#include "server/node_services.h"
+
+namespace kvorum::server {
+
+// What is not in NodeState and had to be collected.
+struct MetricSamples {
+  LoopStats loops;
+  raft::CoreStatus raft;
+  storage::StoreStats store;
+  std::vector<Certificates::Expiry> certificates;
+  uint64_t unresponsive_parts = 0;
+  bool ready = false;
+};
+
+// `config` is only read for limits.
+std::string metrics_text(const NodeServices& node, const Config& config,
+                         const MetricSamples& samples);
+
+}  // namespace kvorum::server

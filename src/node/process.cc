@@ -1,0 +1,64 @@
+#include "node/process.h"
+
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <utility>
+
+#include "base/compartment.h"
+#include "net/fd.h"
+#include "node/folder/plain_file.h"
+#include "replica/logger.h"
+
+namespace kvorum::server {
+
+Result<PidFile> PidFile::write(const std::string& path) {
+  if (path.empty()) return PidFile({});
+  // Other users may read it.
+  const Result<net::Fd> file = open_plain_file(path, O_WRONLY | O_CREAT, 0644);
+  if (!file) return fail("pid file: {}", file.error().message);
+  const std::string pid = fmt::format("{}\n", getpid());
+  if (!file->valid() || ftruncate(file->get(), 0) != 0 ||
+      ::write(file->get(), pid.data(), pid.size()) != static_cast<ssize_t>(pid.size())) {
+    return fail("can't write the pid file {}: {}", path, net::errno_text(errno));
+  }
+  return PidFile(path);
+}
+
+PidFile::PidFile(PidFile&& other) noexcept : path_(std::exchange(other.path_, {})) {}
+
+PidFile::~PidFile() {
+  if (path_.empty()) return;
+  const Result<net::Fd> file = open_plain_file(path_, O_RDONLY);
+  std::array<char, 32> text{};
+  if (!file || !file->valid() || read(file->get(), text.data(), text.size() - 1) <= 0) return;
+  if (std::atol(text.data()) == getpid()) unlink(path_.c_str());
+}
+
+void notify_service_manager(std::string_view state) {
+  // The service is the host program, not the node inside it.
+  if (Compartment::current() != nullptr) return;
+  const char* target = std::getenv("NOTIFY_SOCKET");
+  if (target == nullptr || *target == '\0') return;
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  size_t length = std::strlen(target);
+  if (length >= sizeof(address.sun_path)) return;
+  std::memcpy(address.sun_path, target, length);
+  // A leading @ stands for the abstract namespace.
+  if (address.sun_path[0] == '@') address.sun_path[0] = '\0';
+  net::Fd socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + length);
+  if (!socket.valid() || sendto(socket.get(), state.data(), state.size(), MSG_NOSIGNAL,
+                                reinterpret_cast<sockaddr*>(&address), size) < 0) {
+    log_warning("could not notify the service manager: {}", net::errno_text(errno));
+  }
+}
+
+}  // namespace kvorum::server

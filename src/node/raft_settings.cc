@@ -1,0 +1,48 @@
+#include "node/raft_settings.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "node/folder/data_folder.h"
+
+namespace kvorum::server {
+
+peer::Access access_of(const Config& config) {
+  return {config.raft.secret, config.server.protected_mode, !config.server.requirepass.empty()};
+}
+
+replica::RaftStageOptions stage_options(const Config& config) {
+  replica::RaftStageOptions options;
+  options.tick = std::chrono::milliseconds(config.raft.tick_ms);
+  options.freshness_interval = std::chrono::milliseconds(config.raft.heartbeat_interval_ms);
+  options.request_timeout = std::chrono::milliseconds(config.server.request_timeout_ms);
+  options.expire_batch_max = config.expiry.max_batch;
+  options.value_bytes_max = config.storage.max_value_bytes;
+  options.history_bytes_max = config.watch.history.max_bytes;
+  options.history_age_max_ms = config.watch.history.max_age_s * 1000;
+  options.hold_feature_level = config.raft.hold_feature_level;
+  // Without a secret, a learner could belong to anybody.
+  options.promotes_learners = !access_of(config).closed();
+  options.check_interval = std::chrono::seconds(config.raft.check_interval_s);
+  return options;
+}
+
+raft::CoreOptions core_options(const Config& config, raft::NodeId id) {
+  auto ticks = [&](uint64_t ms) {
+    return static_cast<uint32_t>(std::max<uint64_t>(1, ms / config.raft.tick_ms));
+  };
+  raft::CoreOptions options;
+  options.id = id;
+  options.random_seed = random_u64();  // different at every start
+  options.tick_ms = static_cast<uint32_t>(config.raft.tick_ms);
+  options.election_timeout_ticks = ticks(config.raft.election_timeout_ms);
+  options.heartbeat_interval_ticks = ticks(config.raft.heartbeat_interval_ms);
+  options.lease_ticks = ticks(config.raft.election_timeout_ms - config.raft.clock_drift_ms);
+  if (config.raft.disk_stall_ms > 0) options.disk_stall_ticks = ticks(config.raft.disk_stall_ms);
+  options.uncommitted_bytes_max = config.raft.max_uncommitted_bytes;
+  options.tail_bytes_max = config.raft.max_tail_bytes;
+  options.catch_up_bytes_max = config.raft.max_catch_up_bytes;
+  return options;
+}
+
+}  // namespace kvorum::server

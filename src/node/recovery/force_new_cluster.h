@@ -1,0 +1,35 @@
+// kvorum force-new-cluster: one surviving member continues alone after a majority was lost
+// permanently.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "command/table.h"
+#include "config/config.h"
+#include "node/recovery/new_cluster.h"
+#include "raft/types.h"
+
+namespace kvorum::server {
+
+// What the operator has to know before the member in the data folder of `config` continues alone.
+struct SurvivorReport {
+  raft::NodeId node;
+  std::string cluster;
+  raft::Index last;       // of its log
+  raft::Index committed;  // as far as it knows
+  std::vector<raft::Member> others;
+  std::string text() const;
+};
+
+// Changes nothing. Fails if a node runs on the folder, or if another member still responds.
+Result<SurvivorReport> examine_survivor(const Config& config);
+
+// Makes the member the only one of a new cluster, with everything in its log. If this is
+// interrupted, no node starts on the folder until it is run again. Returns a message for the
+// operator.
+Result<std::string> force_new_cluster(const Config& config, const command::CommandTable& table,
+                                      RevisionsUsed used);
+
+}  // namespace kvorum::server

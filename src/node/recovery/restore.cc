@@ -1,0 +1,92 @@
+#include "node/recovery/restore.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <filesystem>
+
+#include "node/folder/data_folder.h"
+#include "node/folder/plain_file.h"
+#include "replica/backup.h"
+#include "storage/store/store_folder.h"
+
+namespace kvorum::server {
+
+namespace {
+
+raft::Configuration alone(raft::NodeId node, uint32_t level) {
+  raft::Configuration configuration;
+  configuration.level = level;
+  configuration.voters = {node};
+  // The node announces its addresses when it starts.
+  configuration.members = {{node, "", ""}};
+  return configuration;
+}
+
+// This empty file shows that a store and a log without an identity are only a restore's copy.
+std::string mark_of(const std::string& folder) {
+  return folder + "/restoring";
+}
+
+Status mark_unfinished(const std::string& folder) {
+  const Result<net::Fd> mark = open_plain_file(mark_of(folder), O_RDWR | O_CREAT);
+  return mark ? storage::sync_path(folder) : tl::unexpected(mark.error());
+}
+
+// The caller must hold the folder's lock.
+void remove_unfinished(const std::string& folder) {
+  std::error_code error;
+  for (const std::string& name : storage::names_in(folder).value_or(std::vector<std::string>())) {
+    if (name != "store" && name != "wal" && !name.starts_with("identity")) continue;
+    std::filesystem::remove_all(std::filesystem::path(folder) / name, error);
+    if (error) return;
+  }
+  std::filesystem::remove(mark_of(folder), error);
+}
+
+void remove_interrupted(const std::string& folder) {
+  const Result<net::Fd> lock = open_plain_file(folder + "/LOCK", O_RDONLY);
+  if (!lock || !lock->valid() || flock(lock->get(), LOCK_EX | LOCK_NB) != 0) return;
+  std::error_code error;
+  if (!std::filesystem::exists(mark_of(folder), error)) return;
+  if (!std::filesystem::exists(folder + "/identity", error) && !error) remove_unfinished(folder);
+}
+
+Result<std::string> fill(const DataFolder& folder, const Config& config,
+                         const replica::Backup& backup, const std::string& name,
+                         RevisionsUsed used) {
+  Status copied = mark_unfinished(folder.path());
+  if (copied) copied = replica::copy_backup_files(backup, folder.store_path());
+  if (!copied) return tl::unexpected(copied.error());
+  const auto state = storage::Store::verify(folder.store_path(), cache_bytes_of(config));
+  if (!state) return tl::unexpected(state.error());
+  Result<std::string> history = begin_cluster(
+      folder, config, *state, alone(folder.node(), state->configuration->level), used);
+  if (!history) return history;
+  return fmt::format(
+      "restored {} keys from {} to {}: node {} of the new cluster {}\n"
+      "Start it with --data-dir {}; other nodes join it with empty folders and --join.\n{}",
+      state->key_count, name, folder.path(), folder.node(), folder.cluster(), folder.path(),
+      *history);
+}
+
+}  // namespace
+
+Result<std::string> restore_backup(const std::string& backup, const Config& config,
+                                   RevisionsUsed used) {
+  const Result<replica::Backup> found = replica::read_backup(backup);
+  if (!found) return tl::unexpected(found.error());
+  remove_interrupted(config.node.data_dir);
+  const Result<DataFolder> folder = DataFolder::make(config.node.data_dir);
+  if (!folder) return tl::unexpected(folder.error());
+  Result<std::string> report = fill(*folder, config, *found, backup, used);
+  if (!report) {
+    remove_unfinished(folder->path());
+    return report;
+  }
+  std::error_code ignored;
+  std::filesystem::remove(mark_of(folder->path()), ignored);
+  return report;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,19 @@
+// kvorum restore: creates a new cluster of one node from a backup (backup.h).
+#pragma once
+
+#include <string>
+
+#include "base/result.h"
+#include "config/config.h"
+#include "node/recovery/new_cluster.h"
+
+namespace kvorum::server {
+
+// Creates the data folder of `config`, which must be missing or empty. Cluster and node get new
+// ids, and revisions jump ahead (storage/new_history.h). If this is interrupted, no node starts on
+// the folder, and it can be repeated. If it fails, the folder is left empty. Returns a message for
+// the operator.
+Result<std::string> restore_backup(const std::string& backup, const Config& config,
+                                   RevisionsUsed used = {});
+
+}  // namespace kvorum::server
