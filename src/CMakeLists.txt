@@ -12,8 +12,6 @@ add_subdirectory(frontend/sentinel)
 add_subdirectory(node)
 add_subdirectory(embedded)
 add_subdirectory(cli)
-add_subdirectory(import)
-add_subdirectory(maintenance)
 
 add_executable(kvorum main.cc)
 target_link_libraries(kvorum PRIVATE kvorum_node kvorum_cli kvorum_import kvorum_maintenance)

@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "base/parse_number.h"
+#include "cli/import/import.h"
+#include "cli/maintenance/subcommands.h"
 #include "cli/subcommands.h"
 #include "config/load.h"
 #include "config/secrets.h"
-#include "import/import.h"
-#include "maintenance/subcommands.h"
 #include "node/node.h"
 #include "node/process_signals.h"
 #include "node/recovery/force_new_cluster.h"

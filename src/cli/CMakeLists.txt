@@ -1,6 +1,6 @@
 find_package(CLI11 REQUIRED)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc register/*.cc watch/*.cc)
 # CLI11 takes longer to compile than the rest of the module, and its speed does not matter.
 set_source_files_properties(flags.cc PROPERTIES COMPILE_OPTIONS -O0)
 
@@ -9,3 +9,6 @@ kvorum_module(kvorum_cli
   DEPENDS kvorum_base kvorum_config kvorum_resp kvorum_net PkgConfig::LIBSSL PkgConfig::LIBCRYPTO
 )
 target_link_libraries(kvorum_cli PRIVATE CLI11::CLI11)
+
+add_subdirectory(import)
+add_subdirectory(maintenance)

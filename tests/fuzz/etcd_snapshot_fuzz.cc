@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "import/etcd/snapshot.h"
+#include "cli/import/etcd/snapshot.h"
 
 namespace kvorum::import::etcd {
 namespace {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "import/redis/contents.h"
-#include "import/redis/rdb_file.h"
+#include "cli/import/redis/contents.h"
+#include "cli/import/redis/rdb_file.h"
 #include "rdb/codec.h"
 
 namespace {

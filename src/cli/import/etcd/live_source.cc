@@ -1,0 +1,187 @@
+#include "cli/import/etcd/live_source.h"
+
+#include <algorithm>
+#include <sstream>
+#include <thread>
+
+namespace kvorum::import::etcd {
+
+namespace {
+
+constexpr cli::Millis kHeartbeatInterval{500};
+// etcd serves watches that are behind every 100 ms.
+constexpr cli::Millis kWatchWait{250};
+constexpr int kPassAttemptsMax = 5;
+
+}  // namespace
+
+std::optional<LiveSource::Position> LiveSource::Position::parse(const std::string& text) {
+  Position position;
+  std::istringstream in(text);
+  if (in >> position.cluster_id >> position.revision >> position.keys) return position;
+  return std::nullopt;
+}
+
+std::string LiveSource::Position::text() const {
+  return fmt::format("{} {} {}", cluster_id, revision, keys);
+}
+
+Status LiveSource::Position::check_precedes(const Head& head) const {
+  if (head.cluster_id == cluster_id && head.revision >= revision) return ok();
+  return fail("etcd was replaced or restored during the import; start again with --replace");
+}
+
+Status LiveSource::transfer(Target& target, Progress& progress, Report& report) {
+  position_ = Position::parse(target.position());
+  while (true) {
+    Mirror mirror(target, progress, report);
+    Status status = position_ ? ok() : copy(mirror, target.position());
+    if (status) status = follow(mirror, progress);
+    cluster_.end_watch();
+    if (status || !is_compacted(status.error())) return status;
+    progress.show("compacted", "etcd no longer has the revision that is needed; copying again");
+    position_.reset();
+  }
+}
+
+Status LiveSource::verify(Target& target, Progress& progress, Report& report) {
+  return run_pass(&Mirror::verify, target, progress, report);
+}
+
+Status LiveSource::finish(Target& target, Progress& progress, Report& report) {
+  return run_pass(&Mirror::start_ttls, target, progress, report);
+}
+
+Status LiveSource::run_pass(Status (Mirror::*pass)(View&), Target& target, Progress& progress,
+                            Report& report) {
+  for (int attempt = 0; attempt < kPassAttemptsMax; ++attempt) {
+    Mirror mirror(target, progress, report);
+    mirror.set_origin(position_->text());
+    Status status = (mirror.*pass)(cluster_.at(position_->revision));
+    if (status || !is_compacted(status.error())) return status;
+    status = transfer(target, progress, report);
+    if (!status) return status;
+  }
+  return fail("etcd compacts faster than its keys can be read; make it keep more history");
+}
+
+Status LiveSource::copy(Mirror& mirror, std::string stored_position) {
+  const auto head = cluster_.head();
+  if (!head) return tl::unexpected(head.error());
+  if (stored_position.starts_with(kNoRevision)) stored_position.erase(0, kNoRevision.size());
+  if (const auto origin = Position::parse(stored_position)) {
+    if (Status same = origin->check_precedes(*head); !same) return same;
+  }
+  mirror.set_origin(Position{head->cluster_id, head->revision, 0}.text());
+  const auto keys = mirror.copy(cluster_.at(head->revision));
+  if (!keys) return tl::unexpected(keys.error());
+  position_ = Position{head->cluster_id, head->revision, *keys};
+  return mirror.commit(position_->text());
+}
+
+Status LiveSource::follow(Mirror& mirror, Progress& progress) {
+  while (!once_ && !progress.stop_requested()) {
+    if (const auto silent = step(mirror, progress); !silent) return tl::unexpected(silent.error());
+  }
+  return catch_up(mirror, progress);
+}
+
+Status LiveSource::catch_up(Mirror& mirror, Progress& progress) {
+  if (Status status = heartbeat(); !status) return status;
+  const int64_t goal = newest_revision_;
+  cli::Deadline give_up = cli::now() + timeout_;
+  while (position_->revision < goal) {
+    const auto silent = step(mirror, progress);
+    if (!silent) return tl::unexpected(silent.error());
+    if (!*silent) {
+      give_up = cli::now() + timeout_;
+    } else if (cli::now() >= give_up) {
+      return fail("etcd's watch did not reach revision {}; run the import again", goal);
+    } else if (Status status = skip_if_unchanged(goal); !status) {
+      return status;
+    }
+  }
+  return ok();
+}
+
+Result<bool> LiveSource::step(Mirror& mirror, Progress& progress) {
+  if (!cluster_.watching() || cli::now() >= next_heartbeat_) {
+    if (Status status = heartbeat(); !status) return tl::unexpected(status.error());
+  }
+  const cli::Deadline end = cli::now() + kWatchWait;
+  auto changes = cluster_.changes(end);
+  const bool silent = changes && changes->empty();
+  if (changes) abandon_watch_ = cli::kNever;
+  while (changes && !changes->empty()) {
+    if (Status status = apply(*changes, mirror); !status) return tl::unexpected(status.error());
+    if (cli::now() >= end) break;
+    changes = cluster_.changes(cli::now());
+  }
+  Status status = mirror.empty() ? ok() : mirror.commit(position_->text());
+  if (status && !changes) status = recover_watch(changes.error(), progress);
+  if (!status) return tl::unexpected(status.error());
+  // Revisions outside the prefix never arrive.
+  const int64_t lag = silent && cluster_.has_prefix() ? 0 : newest_revision_ - position_->revision;
+  if (changes) progress.following(changes_, lag > 0 ? static_cast<uint64_t>(lag) : 0, "revisions");
+  return silent;
+}
+
+Status LiveSource::apply(Page changes, Mirror& mirror) {
+  const int64_t applied = position_->revision;
+  for (const KeyValue& change : changes) {
+    if (change.revision <= applied) continue;
+    // An etcd transaction is one revision, so a batch may end only between revisions.
+    if (change.revision != position_->revision && mirror.full()) {
+      if (Status status = mirror.commit(position_->text()); !status) return status;
+    }
+    if (change.version == 0) {
+      mirror.add({"DEL", std::string(change.key)});
+      --position_->keys;
+    } else {
+      mirror.add({"SET", std::string(change.key), std::string(change.value)});
+      if (change.version == 1) ++position_->keys;
+    }
+    position_->revision = change.revision;
+    ++changes_;
+  }
+  return ok();
+}
+
+Status LiveSource::heartbeat() {
+  const auto head = cluster_.head();
+  if (!head) return tl::unexpected(head.error());
+  if (Status same = position_->check_precedes(*head); !same) return same;
+  newest_revision_ = head->revision;
+  next_heartbeat_ = cli::now() + kHeartbeatInterval;
+  // The watch repeats our last revision. If it began at the next one, and etcd had compacted
+  // exactly there, it would omit the deletions of that revision without an error.
+  if (!cluster_.watching()) cluster_.start_watch(position_->revision);
+  return ok();
+}
+
+Status LiveSource::recover_watch(const Error& error, Progress& progress) {
+  if (is_compacted(error) || cli::now() >= abandon_watch_) return tl::unexpected(error);
+  abandon_watch_ = std::min<cli::Deadline>(abandon_watch_, cli::now() + timeout_);
+  progress.show("reconnecting", error.message);
+  cluster_.end_watch();
+  std::this_thread::sleep_for(kWatchWait);
+  return ok();
+}
+
+// A silent watch may be complete or merely slow, and in older versions of etcd the answer to a
+// progress request can overtake events. The keys tell: none may be newer, and none may be gone.
+Status LiveSource::skip_if_unchanged(int64_t revision) {
+  uint64_t keys = 0;
+  int64_t last_change = 0;
+  Status status = cluster_.at(revision).scan([&](Page page) {
+    keys += page.size();
+    for (const KeyValue& pair : page) last_change = std::max(last_change, pair.revision);
+    return ok();
+  });
+  if (status && keys == position_->keys && last_change <= position_->revision) {
+    position_->revision = revision;
+  }
+  return status;
+}
+
+}  // namespace kvorum::import::etcd

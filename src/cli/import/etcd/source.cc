@@ -1,0 +1,104 @@
+//   location := (("etcd://" | "etcds://") address {"," address} | file) ["?prefix=" bytes]
+#include "cli/import/etcd/source.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+
+#include "cli/import/etcd/live_source.h"
+#include "cli/import/etcd/snapshot.h"
+#include "net/fd.h"
+
+namespace kvorum::import {
+
+namespace etcd {
+namespace {
+
+class SnapshotSource final : public Source {
+ public:
+  SnapshotSource(std::shared_ptr<void> mapping, Snapshot snapshot)
+      : mapping_(std::move(mapping)), snapshot_(std::move(snapshot)) {}
+
+  bool fills_all_databases() const override { return false; }
+  Status transfer(Target& target, Progress& progress, Report& report) override {
+    const auto keys = Mirror(target, progress, report).copy(snapshot_);
+    return keys ? ok() : tl::unexpected(keys.error());
+  }
+  Status verify(Target& target, Progress& progress, Report& report) override {
+    return Mirror(target, progress, report).verify(snapshot_);
+  }
+  Status finish(Target& target, Progress& progress, Report& report) override {
+    return Mirror(target, progress, report).start_ttls(snapshot_);
+  }
+
+ private:
+  std::shared_ptr<void> mapping_;  // snapshot_ points into it
+  Snapshot snapshot_;
+};
+
+Result<std::unique_ptr<Source>> open_snapshot(const std::string& path, const std::string& prefix) {
+  const net::Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  struct stat file {};
+  if (!fd.valid() || ::fstat(fd.get(), &file) != 0) {
+    return fail("cannot open {}: {}", path, net::errno_text(errno));
+  }
+  const auto invalid = [&](std::string_view why) {
+    return fail("{} is not a valid etcd snapshot: {}; create one with `etcdctl snapshot save`",
+                path, why);
+  };
+  const auto size = static_cast<size_t>(file.st_size);
+  if (!S_ISREG(file.st_mode) || size == 0) return invalid("it is empty or not a regular file");
+  void* data = ::mmap(nullptr, size, PROT_READ, MAP_PRIVATE, fd.get(), 0);
+  if (data == MAP_FAILED) return fail("cannot read {}: {}", path, net::errno_text(errno));
+  std::shared_ptr<void> mapping(data, [size](void* start) { ::munmap(start, size); });
+  auto snapshot = Snapshot::parse({static_cast<const char*>(data), size}, prefix);
+  if (!snapshot) return invalid(snapshot.error().message);
+  return std::make_unique<SnapshotSource>(std::move(mapping), std::move(*snapshot));
+}
+
+// Removes the text up to and including the separator, and returns what came before it.
+std::string take_before(std::string_view& text, std::string_view separator) {
+  std::string part(text.substr(0, text.find(separator)));
+  text.remove_prefix(std::min(text.size(), part.size() + separator.size()));
+  return part;
+}
+
+Result<std::unique_ptr<Source>> open_cluster(std::string_view url, const std::string& prefix,
+                                             SourceOptions options) {
+  const std::string scheme = take_before(url, "://");
+  if (scheme != "etcd" && scheme != "etcds") {
+    return fail("cannot import from {}://; use redis://, rediss://, etcd:// or etcds://", scheme);
+  }
+  if (url.ends_with('/')) url.remove_suffix(1);
+  if (url.empty() || url.find_first_of("/?") != std::string_view::npos) {
+    return fail("the URL is malformed; write etcd://host:port[,host:port][?prefix=text]");
+  }
+  std::vector<net::Address> members;
+  while (!url.empty()) {
+    const auto member = net::parse_address(take_before(url, ","));
+    if (!member) return tl::unexpected(member.error());
+    members.push_back(*member);
+  }
+  if (scheme == "etcds") options.tls.enabled = true;
+  const auto tls = load_grpc_tls(options.tls);
+  if (!tls) return tl::unexpected(tls.error());
+  Cluster cluster(Client(std::move(members), *tls, options), prefix);
+  if (const auto head = cluster.head(); !head) return tl::unexpected(head.error());
+  return std::make_unique<LiveSource>(std::move(cluster), options);
+}
+
+}  // namespace
+}  // namespace etcd
+
+Result<std::unique_ptr<Source>> open_etcd_source(const SourceOptions& options) {
+  std::string_view rest = options.location;
+  const std::string place = etcd::take_before(rest, "?prefix=");
+  const std::string prefix(rest);
+  if (place.find("://") == std::string::npos) return etcd::open_snapshot(place, prefix);
+  return etcd::open_cluster(place, prefix, options);
+}
+
+}  // namespace kvorum::import

@@ -1,0 +1,157 @@
+#include "cli/import/import.h"
+
+#include <unistd.h>
+
+#include <charconv>
+#include <csignal>
+#include <cstdlib>
+
+#include "cli/import/etcd/source.h"
+#include "cli/import/redis/source.h"
+#include "config/read_file.h"
+
+namespace kvorum::import {
+namespace {
+
+struct ImportOptions {
+  cli::ClientOptions target;
+  SourceOptions source;
+  RedisOptions redis;
+  std::string password_file;
+  bool replace = false;
+  bool repair = false;
+  bool no_verify = false;
+};
+
+void add_import_flags(cli::Flags& flags, ImportOptions& options) {
+  SourceOptions& source = options.source;
+  flags.require("source", &source.location,
+                "redis[s]://[user:password@]host:port, etcd[s]://host:port, or an etcd snapshot");
+  flags.add("--once", &source.once, "Finish when caught up, instead of at SIGINT or SIGTERM");
+  flags.add("--replace", &options.replace, "Delete the data that the target already has");
+  flags.add("--no-verify", &options.no_verify, "Do not compare both sides at the end");
+  flags.add("--patience", &source.timeout, "How long either side may be unavailable");
+  flags.add("--scan", &options.redis.scan, "Redis: copy with SCAN and DUMP instead of PSYNC");
+  flags.add("--repair", &options.repair, "Redis: overwrite or delete the keys that differ");
+  flags.add("--source-lost", &options.redis.source_lost,
+            "Redis: finish an interrupted import without its source");
+  flags.add("--spool-dir", &options.redis.spool_dir, "Redis: folder for data not yet applied");
+  flags.add("--source-user", &source.user, "User to log in as at the source");
+  flags.add("--source-password-file", &options.password_file,
+            "File with the source's password; or set KVORUM_SOURCE_PASSWORD");
+  flags.add("--source-cacert", &source.tls.ca_file, "Authorities to trust for the source (PEM)");
+  flags.add("--source-cert", &source.tls.cert_file, "Client certificate for the source (PEM)");
+  flags.add("--source-key", &source.tls.key_file, "Private key of that certificate (PEM)");
+  options.target.add_to(flags);
+}
+
+std::string percent_decoded(std::string_view text) {
+  std::string decoded;
+  while (!text.empty()) {
+    uint8_t byte = 0;
+    const char* const start = text.data();
+    const bool escaped = text.size() >= 3 && text[0] == '%' &&
+                         std::from_chars(start + 1, start + 3, byte, 16).ptr == start + 3;
+    decoded += escaped ? static_cast<char>(byte) : text[0];
+    text.remove_prefix(escaped ? 3 : 1);
+  }
+  return decoded;
+}
+
+// Also removes them from the URL, which is printed and stored.
+Status read_credentials(const std::string& password_file, SourceOptions& source) {
+  if (const char* password = std::getenv("KVORUM_SOURCE_PASSWORD")) source.password = password;
+  if (!password_file.empty()) {
+    const auto content = config::read_file(password_file);
+    if (!content) return fail("--source-password-file: {}", content.error().message);
+    source.password = content->substr(0, content->find('\n'));
+  }
+  const size_t scheme_end = source.location.find("://");
+  const size_t at = source.location.rfind('@', source.location.find("?prefix="));
+  if (at == std::string::npos) return ok();
+  if (at < scheme_end || source.location.find(':') != scheme_end) {
+    const std::string path = source.location.substr(0, source.location.find("?prefix="));
+    if (::access(path.c_str(), F_OK) == 0) return ok();
+    return fail("the source is neither a file nor a URL; begin it with redis[s]:// or etcd[s]://");
+  }
+  const size_t start = scheme_end + 3;
+  const std::string credentials = source.location.substr(start, at - start);
+  source.location.erase(start, at + 1 - start);
+  const size_t colon = credentials.find(':');
+  if (colon != 0) source.user = percent_decoded(credentials.substr(0, colon));
+  if (colon != std::string::npos) source.password = percent_decoded(credentials.substr(colon + 1));
+  return ok();
+}
+
+Status check_combination(const ImportOptions& options) {
+  const RedisOptions& redis = options.redis;
+  if (!is_redis_url(options.source.location)) {
+    if (!redis.scan && !redis.source_lost) return ok();
+    return fail("--scan, --repair and --source-lost need a Redis URL");
+  }
+  if (options.target.db != 0) return fail("all databases of Redis are copied; omit --db");
+  if (redis.source_lost && (options.replace || redis.scan)) {
+    return fail("--source-lost cannot be combined with --replace, --scan or --repair");
+  }
+  return ok();
+}
+
+// An import from Redis postpones deadlines in all databases, so it cannot be replaced in just one.
+Status check_no_redis_import(Target& target) {
+  const auto source = target.unfinished_source(0);
+  if (!source) return tl::unexpected(source.error());
+  if (!is_redis_url(*source)) return ok();
+  return fail("an import of {} is unfinished; finish it, or empty the target with FLUSHALL",
+              *source);
+}
+
+Status import_into(Target& target, const ImportOptions& options, Report& report) {
+  const std::string& location = options.source.location;
+  const auto opened = is_redis_url(location) ? open_redis_source(options.source, options.redis)
+                                             : open_etcd_source(options.source);
+  if (!opened) return tl::unexpected(opened.error());
+  Source& source = **opened;
+  if (!source.fills_all_databases()) {
+    if (Status checked = check_no_redis_import(target); !checked) return checked;
+  }
+  ExistingData existing = options.replace ? ExistingData::kDelete : ExistingData::kRefuse;
+  if (options.repair) existing = ExistingData::kKeep;
+  if (Status claimed = target.claim(location, source.fills_all_databases(), existing); !claimed) {
+    return claimed;
+  }
+  Progress progress;
+  Status status = source.transfer(target, progress, report);
+  if (status && !options.no_verify) status = source.verify(target, progress, report);
+  if (status) status = source.finish(target, progress, report);
+  if (status) return target.release();
+  // An import that has written nothing must not claim data that clients write later.
+  if (!target.position().empty() || !target.release()) {
+    cli::report(fmt::format("the import is unfinished; the same command{} resumes it",
+                            options.replace ? " without --replace" : ""));
+  }
+  return status;
+}
+
+}  // namespace
+
+int run_import(const cli::Arguments& arguments) {
+  std::signal(SIGPIPE, SIG_IGN);
+  ImportOptions options;
+  cli::Flags flags("import", std::string(kSubcommand.summary));
+  add_import_flags(flags, options);
+  if (const auto status = flags.parse(arguments)) return *status;
+  if (options.repair) options.redis.scan = options.source.once = true;
+  if (options.redis.source_lost) options.no_verify = true;
+  auto client = read_credentials(options.password_file, options.source)
+                    .and_then([&] { return check_combination(options); })
+                    .and_then([&] { return cli::Client::create(options.target); });
+  if (!client) return flags.refuse(client.error().message);
+
+  Target target(std::move(*client), options.target.db, options.source.timeout);
+  Report report;
+  const Status imported = import_into(target, options, report);
+  cli::report(imported ? "finished: " + report.summary() : imported.error().message);
+  return imported && report.clean() ? 0 : 1;
+}
+
+}  // namespace kvorum::import

@@ -1,0 +1,232 @@
+//   reply    = "+CONTINUE" [" " id] CRLF command* | "+FULLRESYNC " id " " offset CRLF transfer
+//   transfer = ("$" size CRLF file | "$EOF:" mark:40 CRLF file mark:40) command*
+//
+// Redis sends line feeds while it prepares either line.
+#include "cli/import/redis/replication.h"
+
+#include <algorithm>
+#include <sstream>
+
+#include "base/parse_number.h"
+#include "cli/import/redis/deadlines.h"
+#include "cli/import/redis/pieces.h"
+#include "cli/import/redis/rdb_file.h"
+#include "cli/printing.h"
+#include "cli/subcommands.h"
+
+namespace kvorum::import::redis {
+
+namespace {
+
+constexpr cli::Millis kFollowInterval{200};
+constexpr size_t kReplyLineBytesMax = 1024;
+// These change no data. The writer forms its own transactions.
+constexpr std::string_view kIgnoredCommands[] = {"PING",    "REPLCONF", "MULTI",  "EXEC",
+                                                 "PUBLISH", "SPUBLISH", "PFCOUNT"};
+
+}  // namespace
+
+Status Replication::run() {
+  cli::Deadline deadline = cli::kNever;
+  while (true) {
+    unavailable_ = false;
+    Status status = connect();
+    if (status) status = synchronize();
+    const bool synchronized = status.has_value();
+    if (synchronized) status = follow();
+    const bool may_retry = unavailable_ || (spool_ && spool_->lost());
+    spool_.reset();
+    // A copy that breaks off is no progress, so it does not renew the patience.
+    if (synchronized || deadline == cli::kNever) deadline = cli::now() + context_.options.timeout;
+    if (status || !may_retry) return status;
+    const std::string& reason = status.error().message;
+    if (cli::now() >= deadline) return fail("the source is unavailable: {}", reason);
+    context_.progress.show("reconnecting to the source", reason);
+    // The first attempt is immediate, because the source's backlog is filling up.
+    if (!synchronized) cli::wait_readable({}, cli::now() + kFollowInterval);
+  }
+}
+
+Status Replication::connect() {
+  auto file = Spool::create_file(context_.redis_options.spool_dir);
+  if (!file) return tl::unexpected(file.error());
+  unavailable_ = true;
+  auto transport = context_.server.connect();
+  if (!transport) return tl::unexpected(transport.error());
+  // Valkey sends fields with deadlines only to replicas of version 9. Redis refuses that option.
+  const Requests greeting{{"REPLCONF", "capa", "eof", "capa", "psync2"},
+                          {"REPLCONF", "version", "9.0.0"}};
+  const auto greeted = context_.server.exchange(*transport, greeting);
+  if (!greeted) return tl::unexpected(greeted.error());
+  if (greeted->front().is_error()) {
+    unavailable_ = false;
+    return fail("the source refuses replicas ({}); add --scan", greeted->front().text);
+  }
+  Request request{"PSYNC", "?", "-1"};
+  if (position_.phase == Phase::kFollowing) {
+    request = {"PSYNC", position_.replication_id, std::to_string(position_.offset + 1)};
+  }
+  const cli::Millis timeout = context_.options.timeout;
+  Status sent = transport->write(cli::encode_request(request), cli::now() + timeout);
+  if (!sent) return sent;
+  unavailable_ = false;
+  spool_ = std::make_unique<Spool>(std::move(*transport), std::move(*file), timeout);
+  return ok();
+}
+
+Result<std::string> Replication::read_line() {
+  std::string line;
+  while (!line.ends_with("\r\n")) {
+    const auto byte = spool_->read(1, cli::kNever);
+    if (!byte) return tl::unexpected(byte.error());
+    if (line.empty() && *byte == "\n") {
+      context_.progress.show("waiting", "the source is preparing its data");
+    } else {
+      line += *byte;
+    }
+    if (line.size() > kReplyLineBytesMax) return fail("the reply to PSYNC is invalid; add --scan");
+  }
+  return line.substr(0, line.size() - 2);
+}
+
+Status Replication::synchronize() {
+  const auto line = read_line();
+  if (!line) return tl::unexpected(line.error());
+  std::istringstream words(*line);
+  std::string kind;
+  std::string id;
+  uint64_t offset = 0;
+  words >> kind >> id >> offset;
+  const bool following = position_.phase == Phase::kFollowing;
+  if (kind == "+CONTINUE" && following) {
+    if (!id.empty()) position_.replication_id = id;
+    return ok();
+  }
+  if (kind != "+FULLRESYNC" || !words) {
+    unavailable_ = kind == "-LOADING" || kind == "-NOMASTERLINK" || kind == "-BUSY";
+    return fail("the source refuses PSYNC ({}); add --scan", cli::printable(*line));
+  }
+  // If Redis has restarted without its data, kvorum may have the only copy.
+  if (following && id != position_.replication_id) {
+    return fail(
+        "the source has restarted or dropped its backlog; add --replace to copy it again, "
+        "or --source-lost to keep what kvorum has");
+  }
+  if (following) cli::report("the source lacks the missed changes; raise its repl-backlog-size");
+  return copy(id, offset);
+}
+
+Status Replication::copy(const std::string& replication_id, uint64_t offset) {
+  const auto header = read_line();
+  if (!header) return tl::unexpected(header.error());
+  spool_->acknowledge(0);
+  if (!context_.target.position().empty()) {
+    cli::report("starting the copy again");
+    Status cleared = context_.writer.flush().and_then([&] { return context_.target.clear(); });
+    if (!cleared) return cleared;
+  }
+  position_ = {.replication_id = replication_id, .offset = offset};
+  if (Status copied = copy_keys(); !copied) return copied;
+  const std::string mark = header->starts_with("$EOF:") ? header->substr(5) : "";
+  for (const char expected : mark) {
+    const auto byte = spool_->read(1, cli::kNever);
+    if (!byte) return tl::unexpected(byte.error());
+    if (!byte->starts_with(expected)) return fail("the RDB file has an invalid end; add --scan");
+  }
+  position_.phase = Phase::kFollowing;
+  return context_.writer.flush();
+}
+
+Status Replication::copy_keys() {
+  Writer& writer = context_.writer;
+  RdbFile file([this](size_t bytes_max) { return spool_->read(bytes_max, cli::kNever); });
+  for (uint64_t keys = 0; writer.status();) {
+    context_.progress.copying(keys);
+    auto item = file.next();
+    if (!item) return tl::unexpected(item.error());
+    // The first item shows that we can read this version of the file.
+    if (context_.target.position().empty()) {
+      Status begun = context_.target.clear_if_replacing().and_then([&] { return writer.flush(); });
+      if (!begun) return begun;
+    }
+    switch (item->kind) {
+      case RdbItem::Kind::kKey: {
+        Contents contents{.value = decode_body(std::move(item->body)), .deadline = item->deadline};
+        if (!contents.value) contents.problem = "a module's type, or an unknown encoding";
+        postpone_deadlines(contents, position_);
+        write_key(writer, item->db, item->name, contents);
+        ++keys;
+        break;
+      }
+      case RdbItem::Kind::kLibrary:
+        writer.add(0, {"FUNCTION", "LOAD", item->body});
+        break;
+      case RdbItem::Kind::kModuleData:
+        context_.report.not_copied("data of the module " + item->name, "kvorum has no modules");
+        break;
+      case RdbItem::Kind::kEnd:
+        position_.db = item->db;
+        return ok();
+    }
+  }
+  return writer.status();
+}
+
+Status Replication::follow() {
+  resp::ReplyParser parser;
+  uint64_t received = position_.offset;
+  goal_.reset();
+  while (!finished()) {
+    spool_->acknowledge(position_.offset);
+    const auto bytes = spool_->read(kBatchBytesMax, cli::now() + kFollowInterval);
+    if (!bytes) return tl::unexpected(bytes.error());
+    parser.feed(*bytes);
+    received += bytes->size();
+    Status status = apply_commands(parser, received);
+    if (status) status = measure_lag();
+    if (!status) return status;
+  }
+  return ok();
+}
+
+Status Replication::measure_lag() {
+  if (cli::now() < next_measurement_) return ok();
+  // The request to stop must precede the offset that we stop at.
+  const bool stopping = context_.options.once || context_.progress.stop_requested();
+  const auto offset = spool_->connected() ? context_.server.replication_offset() : position_.offset;
+  if (!offset) return tl::unexpected(offset.error());
+  // Without the connection, the offset may belong to a server that has restarted.
+  if (!spool_->connected()) return ok();
+  if (stopping && !goal_) goal_ = *offset;
+  context_.progress.following(changes_, *offset - std::min(*offset, position_.offset), "bytes");
+  next_measurement_ = cli::now() + kFollowInterval;
+  return ok();
+}
+
+Status Replication::apply_commands(resp::ReplyParser& parser, uint64_t received) {
+  while (!finished()) {
+    auto value = parser.next();
+    if (!value) return fail("the replication stream is invalid: {}", value.error().message);
+    if (!*value) break;
+    Request command;
+    for (resp::Value& word : (*value)->elements) command.push_back(std::move(word.text));
+    position_.offset = received - parser.buffered();
+    if (Status applied = apply(std::move(command)); !applied) return applied;
+  }
+  return context_.writer.flush();
+}
+
+Status Replication::apply(Request command) {
+  if (command.empty()) return fail("the replication stream contains an empty command");
+  postpone_deadlines(command, position_);
+  if (command[0] == "SELECT") {
+    if (!parse_number(command.back(), position_.db))
+      return fail("the source sent an invalid SELECT");
+  } else if (std::ranges::count(kIgnoredCommands, command[0]) == 0) {
+    ++changes_;
+    context_.writer.add(position_.db, std::move(command));
+  }
+  return context_.writer.status();
+}
+
+}  // namespace kvorum::import::redis

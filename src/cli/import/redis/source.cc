@@ -1,0 +1,125 @@
+#include "cli/import/redis/source.h"
+
+#include "cli/import/redis/comparison.h"
+#include "cli/import/redis/deadlines.h"
+#include "cli/import/redis/replication.h"
+
+namespace kvorum::import {
+namespace redis {
+namespace {
+
+constexpr cli::Millis kPauseBetweenScans{500};
+
+class RedisSource final : public Source {
+ public:
+  RedisSource(SourceOptions options, RedisOptions redis_options)
+      : options_(std::move(options)), redis_options_(std::move(redis_options)) {}
+
+  Status open() {
+    if (redis_options_.source_lost) return ok();
+    return server_.open(options_);
+  }
+
+  bool fills_all_databases() const override { return true; }
+
+  Status transfer(Target& target, Progress& progress, Report& report) override {
+    const auto position = Position::parse(target.position());
+    if (!position) return tl::unexpected(position.error());
+    Writer writer(target, *position);
+    if (redis_options_.source_lost) return finish_without_source(target, writer, progress, report);
+    if (Status fits = check_databases(writer); !fits) return fits;
+    Status status = redis_options_.scan ? scan_until_stopped(target, writer, progress)
+                                        : replicate(target, writer, progress, report);
+    if (!status || !writer.position().needs_repair) return status;
+    writer.make_refusals_final(report);
+    return Comparison(server_, target, progress).repair(writer).map([&](uint64_t keys) {
+      progress.show("last scan", fmt::format("{} keys differed", keys));
+    });
+  }
+
+  Status verify(Target& target, Progress& progress, Report& report) override {
+    return Comparison(server_, target, progress).verify(report);
+  }
+
+ private:
+  Status check_databases(Writer& writer) {
+    const auto used = server_.used_databases();
+    if (!used) return tl::unexpected(used.error());
+    return used->empty() ? ok() : writer.check_database(*used->rbegin());
+  }
+
+  Status check_scan_allowed() {
+    const auto replies = server_.read({{"SCAN", "0"}});
+    if (!replies) return tl::unexpected(replies.error());
+    const resp::Value& reply = replies->front();
+    if (reply.is_error()) return fail("the source refuses SCAN: {}", reply.text);
+    return ok();
+  }
+
+  // A repair deletes what the source lacks, so it must not meet one that has restarted empty.
+  Status enter(Phase phase, Position& position) {
+    const auto run_id = server_.pin_process();
+    if (!run_id) return tl::unexpected(run_id.error());
+    const bool known = position.phase == Phase::kFinishing || position.phase == Phase::kScanning;
+    if (known && *run_id != position.replication_id) return fail("{}", kSourceRestarted);
+    position.replication_id = *run_id;
+    position.phase = phase;
+    return ok();
+  }
+
+  Status replicate(Target& target, Writer& writer, Progress& progress, Report& report) {
+    if (writer.position().phase != Phase::kFinishing) {
+      Replication replication(
+          {options_, redis_options_, server_, target, writer, progress, report});
+      if (Status followed = replication.run(); !followed) return followed;
+    } else {
+      writer.position().needs_repair = true;  // the source may have changed since the interruption
+    }
+    if (Status entered = enter(Phase::kFinishing, writer.position()); !entered) return entered;
+    return restore_deadlines(target, writer, progress);
+  }
+
+  // The repair that follows is the last scan.
+  Status scan_until_stopped(Target& target, Writer& writer, Progress& progress) {
+    if (Status entered = enter(Phase::kScanning, writer.position()); !entered) return entered;
+    Status ready = check_scan_allowed().and_then([&] { return target.clear_if_replacing(); });
+    if (!ready) return ready;
+    writer.position().needs_repair = true;
+    for (uint64_t changes = 0; !options_.once && !progress.stop_requested();) {
+      const auto different = Comparison(server_, target, progress).repair(writer);
+      if (!different) return tl::unexpected(different.error());
+      changes += *different;
+      progress.following(changes, *different, "keys");
+      cli::wait_readable({}, cli::now() + kPauseBetweenScans);
+    }
+    return ok();
+  }
+
+  Status finish_without_source(Target& target, Writer& writer, Progress& progress, Report& report) {
+    Position& position = writer.position();
+    if (position.phase == Phase::kCopying) position.needs_repair = true;
+    if (position.needs_repair) report.not_copied(options_.location, "the copy may be incomplete");
+    position.phase = Phase::kFinishing;
+    return restore_deadlines(target, writer, progress);
+  }
+
+  SourceOptions options_;
+  RedisOptions redis_options_;
+  Server server_;
+};
+
+}  // namespace
+}  // namespace redis
+
+bool is_redis_url(std::string_view location) {
+  return location.starts_with("redis://") || location.starts_with("rediss://");
+}
+
+Result<std::unique_ptr<Source>> open_redis_source(const SourceOptions& options,
+                                                  const RedisOptions& redis_options) {
+  auto source = std::make_unique<redis::RedisSource>(options, redis_options);
+  if (const Status opened = source->open(); !opened) return tl::unexpected(opened.error());
+  return std::unique_ptr<Source>(std::move(source));
+}
+
+}  // namespace kvorum::import

@@ -1,0 +1,114 @@
+#include "cli/import/redis/spool.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+
+#include "cli/import/redis/server.h"
+
+namespace kvorum::import::redis {
+
+namespace {
+
+constexpr cli::Millis kAcknowledgeInterval{100};
+constexpr cli::Millis kSpoolPollInterval{5};
+constexpr uint64_t kSpoolChunkBytes = uint64_t{1} << 20;
+
+}  // namespace
+
+Result<net::Fd> Spool::create_file(const std::string& folder) {
+  std::string path = folder + "/kvorum-import-XXXXXX";
+  net::Fd file(::mkstemp(path.data()));
+  if (!file.valid()) {
+    return fail("cannot create a file in {}: {}; choose another --spool-dir", folder,
+                net::errno_text(errno));
+  }
+  ::unlink(path.c_str());
+  return file;
+}
+
+Spool::Spool(cli::Transport transport, net::Fd file, cli::Millis timeout)
+    : transport_(std::move(transport)), file_(std::move(file)), timeout_(timeout) {
+  thread_ = std::thread([this] {
+    outcome_ = drain();
+    ended_ = true;
+  });
+}
+
+Spool::~Spool() {
+  stopping_ = true;
+  thread_.join();
+}
+
+void Spool::acknowledge(uint64_t offset) {
+  acknowledged_ = static_cast<int64_t>(offset);
+}
+
+Status Spool::drain() {
+  Monotonic last_input = cli::now();
+  cli::Deadline next_acknowledgement = last_input;
+  while (!stopping_) {
+    const auto bytes = transport_.read(next_acknowledgement);
+    if (!bytes) return tl::unexpected(bytes.error());
+    if (Status appended = append(*bytes); !appended) return appended;
+    const Monotonic now = cli::now();
+    if (!bytes->empty()) last_input = now;
+    if (now - last_input > timeout_) return fail("the source is silent");
+    if (now < next_acknowledgement) continue;
+    next_acknowledgement = now + kAcknowledgeInterval;
+    if (acknowledged_ < 0) continue;
+    const Request request{"REPLCONF", "ACK", std::to_string(acknowledged_.load())};
+    if (Status sent = transport_.write(cli::encode_request(request), now + timeout_); !sent)
+      return sent;
+  }
+  return ok();
+}
+
+Status Spool::append(std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t count = ::write(file_.get(), bytes.data(), bytes.size());
+    disk_failed_ = count < 0;
+    if (disk_failed_) return fail("cannot write to --spool-dir: {}", net::errno_text(errno));
+    written_ += static_cast<uint64_t>(count);
+    bytes.remove_prefix(static_cast<size_t>(count));
+  }
+  return ok();
+}
+
+Result<std::string_view> Spool::read(size_t bytes_max, cli::Deadline deadline) {
+  if (unread_.empty()) {
+    if (const Status filled = refill(deadline); !filled) return tl::unexpected(filled.error());
+  }
+  const std::string_view bytes = unread_.substr(0, bytes_max);
+  unread_.remove_prefix(bytes.size());
+  return bytes;
+}
+
+Status Spool::refill(cli::Deadline deadline) {
+  while (written_ == loaded_) {
+    if (ended_ && written_ == loaded_) {
+      lost_ = !disk_failed_;
+      return outcome_;
+    }
+    if (cli::now() >= deadline) return ok();
+    cli::wait_readable({}, cli::now() + kSpoolPollInterval);
+  }
+  buffer_.resize(std::min(written_ - loaded_, kSpoolChunkBytes - loaded_ % kSpoolChunkBytes));
+  if (::pread(file_.get(), buffer_.data(), buffer_.size(), static_cast<off_t>(loaded_)) !=
+      std::ssize(buffer_)) {
+    return fail("cannot read from --spool-dir: {}", net::errno_text(errno));
+  }
+  loaded_ += buffer_.size();
+  unread_ = buffer_;
+  if (loaded_ % kSpoolChunkBytes == 0) {
+    // On a file system without holes, the space is only freed at the end.
+    ::fallocate(file_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                static_cast<off_t>(loaded_ - kSpoolChunkBytes), kSpoolChunkBytes);
+  }
+  return ok();
+}
+
+}  // namespace kvorum::import::redis

@@ -1,0 +1,44 @@
+// Source: a database that `kvorum import` copies from. Main thread only.
+// The importer claims the target, calls transfer(), verify() and finish(), and releases the target.
+#pragma once
+
+#include <string>
+
+#include "base/result.h"
+#include "cli/import/progress.h"
+#include "cli/import/report.h"
+#include "cli/import/target.h"
+#include "cli/transport.h"
+
+namespace kvorum::import {
+
+struct SourceOptions {
+  std::string location;  // a URL without user and password, or a file
+  std::string user;
+  std::string password;
+  cli::TlsFiles tls;
+  cli::Millis timeout{60000};  // how long the source may be silent, or unreachable
+  bool once = false;           // stop when caught up, without waiting for a signal
+};
+
+class Source {
+ public:
+  virtual ~Source() = default;
+
+  // True if the source fills all databases and the functions, false if only the one given by --db.
+  virtual bool fills_all_databases() const = 0;
+
+  // Copies the data, or resumes at target.position() if that is not empty, and follows changes.
+  // Once progress.stop_requested() or `once` is true, it applies what the source has at that moment
+  // and returns. Reconnects to the source when necessary. A failure leaves the import resumable.
+  // Must call target.clear_if_replacing().
+  virtual Status transfer(Target& target, Progress& progress, Report& report) = 0;
+
+  // Compares both sides key by key, in both directions. Differences go to the report.
+  virtual Status verify(Target& target, Progress& progress, Report& report) = 0;
+
+  // The last step, with or without verification: for changes that would disturb the comparison.
+  virtual Status finish(Target&, Progress&, Report&) { return ok(); }
+};
+
+}  // namespace kvorum::import

@@ -1,0 +1,320 @@
+//   state = owner "-" sequence "\n" source "\n" position
+#include "cli/import/target.h"
+
+#include <algorithm>
+#include <random>
+#include <utility>
+
+#include "base/parse_number.h"
+#include "cli/subcommands.h"
+
+namespace kvorum::import {
+namespace {
+
+constexpr cli::Millis kTargetRetryPause{200};
+// Longer than a node's default request timeout, after which it replies with an error.
+constexpr cli::Millis kTargetReplyTimeout{20000};
+constexpr int kClaimAttemptsMax = 10;
+
+bool is_error_among(const resp::Value& reply, std::initializer_list<std::string_view> codes) {
+  constexpr std::string_view kAborted = "EXECABORT Transaction discarded because of: ";
+  std::string_view text = reply.text;
+  if (text.starts_with(kAborted)) text.remove_prefix(kAborted.size());
+  return reply.is_error() &&
+         std::ranges::any_of(codes, [&](std::string_view code) { return text.starts_with(code); });
+}
+
+Status expect_no_error(const Replies& replies) {
+  const auto error = std::ranges::find_if(replies, &resp::Value::is_error);
+  if (error != replies.end()) return fail("kvorum replied: {}", error->text);
+  return ok();
+}
+
+std::string source_in(const std::string& state) {
+  const size_t start = state.find('\n') + 1;
+  return state.substr(start, state.find('\n', start) - start);
+}
+
+}  // namespace
+
+size_t request_bytes(const Request& request) {
+  constexpr size_t kFramingBytes = 16;
+  size_t bytes = 0;
+  for (const std::string& word : request) bytes += kFramingBytes + word.size();
+  return bytes;
+}
+
+Target::Target(cli::Client client, uint64_t db, cli::Millis patience)
+    : client_(std::move(client)), db_(db), patience_(patience) {
+  std::random_device random;
+  owner_ = fmt::format("{:08x}{:08x}", random(), random());
+}
+
+Status Target::claim(const std::string& source, bool all_databases, ExistingData existing) {
+  source_ = source;
+  all_databases_ = all_databases;
+  // Without permission for CONFIG, the default limit is assumed.
+  const auto limit = read({{"CONFIG", "GET", "proto-max-bulk-len"}});
+  if (!limit) return tl::unexpected(limit.error());
+  if (const Replies& pair = limit->front().elements; pair.size() == 2) {
+    request_bytes_max_ = parse_number<uint64_t>(pair[1].text).value_or(request_bytes_max_);
+  }
+  claim_deferred_ = existing == ExistingData::kDelete;
+  return claim_deferred_ ? ok() : claim_now(existing);
+}
+
+Status Target::clear_if_replacing() {
+  if (!claim_deferred_) return ok();
+  Status claimed = claim_now(ExistingData::kDelete);
+  claim_deferred_ = !claimed;
+  return claimed;
+}
+
+Result<std::string> Target::unfinished_source(uint64_t db) {
+  const auto found = read({{"SELECT", std::to_string(db)}, {"GET", std::string(kStateKey)}});
+  return found.and_then(expect_no_error).map([&] { return source_in(found->back().text); });
+}
+
+Status Target::claim_now(ExistingData existing) {
+  // The last write of an importer that was killed may still be on its way.
+  for (int attempt = 1;; ++attempt) {
+    overtaken_ = false;
+    Status claimed = try_claim(existing);
+    if (claimed || !overtaken_ || attempt == kClaimAttemptsMax) return claimed;
+  }
+}
+
+Status Target::try_claim(ExistingData existing) {
+  const auto found = read({{"GET", std::string(kStateKey)}});
+  if (Status valid = found.and_then(expect_no_error); !valid) return valid;
+  state_ = found->front().text;
+  if (existing == ExistingData::kDelete) return clear();
+  const std::string rest = state_.substr(state_.find('\n') + 1);
+  if (rest.starts_with(source_ + "\n")) {
+    position_ = rest.substr(source_.size() + 1);
+    cli::report("resuming an unfinished import");
+    return commit_without_errors({}, next_state(position_));
+  }
+  position_.clear();
+  if (!state_.empty()) {
+    return fail("an import of {} is unfinished; resume it, or discard it with --replace",
+                source_in(state_));
+  }
+  const Result<bool> empty = is_empty();
+  if (!empty) return tl::unexpected(empty.error());
+  if (!*empty && existing == ExistingData::kRefuse) {
+    return fail("the target is not empty; add --replace to delete its data first");
+  }
+  return commit_without_errors({}, next_state(position_));
+}
+
+Result<bool> Target::is_empty() {
+  Requests requests{{"DBSIZE"}};
+  if (all_databases_) {
+    const auto count = database_count();
+    if (!count) return tl::unexpected(count.error());
+    requests.push_back({"FUNCTION", "LIST"});
+    for (uint64_t db = 0; db < *count; ++db) {
+      requests.push_back({"SELECT", std::to_string(db)});
+      requests.push_back({"DBSIZE"});
+    }
+  }
+  const auto replies = read(requests);
+  return replies.and_then(expect_no_error).map([&] {
+    return std::ranges::all_of(*replies, [](const resp::Value& reply) {
+      return reply.integer == 0 && reply.elements.empty();
+    });
+  });
+}
+
+Result<uint64_t> Target::database_count() {
+  for (uint64_t db = 1; database_count_ == 0; ++db) {
+    const auto replies = read({{"SELECT", std::to_string(db)}});
+    if (!replies) return tl::unexpected(replies.error());
+    if (replies->front().is_error()) database_count_ = db;
+  }
+  return database_count_;
+}
+
+Requests Target::clearing_requests() const {
+  if (all_databases_) return {{"FLUSHALL"}, {"FUNCTION", "FLUSH"}};
+  return {{"FLUSHDB"}};
+}
+
+Status Target::clear() {
+  position_.clear();
+  return commit_without_errors(clearing_requests(), next_state(position_));
+}
+
+Status Target::release() {
+  return claim_deferred_ ? ok() : commit_without_errors({}, State());
+}
+
+Target::State Target::next_state(const std::string& position) {
+  return fmt::format("{}-{}\n{}\n{}", owner_, ++sequence_, source_, position);
+}
+
+Result<std::vector<Refusal>> Target::write(const Requests& requests, const std::string& position) {
+  auto written = try_write(requests, position);
+  if (!written) return tl::unexpected(written.error());
+  if (*written) return std::move(**written);
+  const Status skipped = commit_without_errors({}, next_state(position));
+  if (!skipped) return tl::unexpected(skipped.error());
+  position_ = position;
+  std::vector<Refusal> refusals;
+  for (size_t i = 0; i < requests.size(); ++i) {
+    refusals.push_back({i, "too much for one transaction; raise storage.max_value_bytes"});
+  }
+  return refusals;
+}
+
+Result<std::optional<std::vector<Refusal>>> Target::try_write(const Requests& requests,
+                                                              const std::string& position) {
+  std::vector<Refusal> refusals;
+  Requests accepted = requests;
+  const auto refuse = [&](size_t index, const std::string& error) {
+    refusals.push_back({index, error});
+    accepted[index] = {"PING"};  // keeps the indexes of the others
+  };
+  for (size_t i = 0; i < requests.size(); ++i) {
+    // The node would close the connection.
+    if (request_bytes(requests[i]) >= request_bytes_max_) {
+      refuse(i, "larger than server.max_bulk_bytes");
+    }
+  }
+  while (true) {
+    const auto replies = commit(accepted, next_state(position));
+    if (!replies) return tl::unexpected(replies.error());
+    reply_lost_ = replies->empty();
+    if (reply_lost_) break;
+    const bool aborted = replies->back().is_error();
+    const Replies& results = aborted ? *replies : replies->back().elements;
+    const size_t refused_before = refusals.size();
+    for (size_t i = 0; i < std::min(requests.size(), results.size()); ++i) {
+      if (!results[i].is_error()) continue;
+      if (aborted && (accepted[i][0] == "PING" || accepted[i][0] == "SELECT")) return std::nullopt;
+      refuse(i, results[i].text);
+    }
+    if (!aborted) break;
+    if (refusals.size() == refused_before) return std::nullopt;
+  }
+  position_ = position;
+  return refusals;
+}
+
+Status Target::commit_without_errors(const Requests& requests, const State& next) {
+  const auto replies = commit(requests, next);
+  if (Status queued = replies.and_then(expect_no_error); !queued) return queued;
+  return replies->empty() ? ok() : expect_no_error(replies->back().elements);
+}
+
+// MULTI is confirmed before any write is sent. If it failed, the writes would run unguarded.
+Result<Target::State> Target::begin() {
+  const std::string key(kStateKey);
+  const auto replies = read({{"WATCH", key}, {"GET", key}, {"MULTI"}});
+  return replies.and_then(expect_no_error).map([&] { return (*replies)[1].text; });
+}
+
+Result<Replies> Target::commit(const Requests& requests, const State& next) {
+  // The state key is absent while the requests run, so SWAPDB cannot move it.
+  Requests transaction{{"DEL", std::string(kStateKey)}};
+  transaction.insert(transaction.end(), requests.begin(), requests.end());
+  transaction.push_back({"SELECT", std::to_string(db_)});
+  if (!next.empty()) transaction.push_back({"SET", std::string(kStateKey), next});
+  transaction.push_back({"EXEC"});
+
+  const cli::Deadline deadline = cli::now() + patience_;
+  for (bool sent = false;; sent = true) {
+    const Result<State> found = begin();
+    if (!found) return tl::unexpected(found.error());
+    if (*found != state_) {
+      client_.disconnect();  // discards the transaction
+      overtaken_ = !sent || *found != next;
+      if (overtaken_) return fail("another importer has taken over, or {} was changed", kStateKey);
+      state_ = next;
+      return Replies();
+    }
+    auto replies = exchange(transaction);
+    if (!replies) {
+      const Status paused = pause_after(replies.error(), deadline);
+      if (!paused) return tl::unexpected(paused.error());
+      continue;
+    }
+    for (const resp::Value& reply : *replies) {
+      if (is_error_among(reply, {"NOSPACE", "NOPERM"})) {
+        return fail("kvorum replied: {}", reply.text);
+      }
+    }
+    if (replies->back().is_null()) continue;  // perhaps an earlier attempt has just committed
+    if (Replies& results = replies->back().elements; !results.empty()) {
+      results.erase(results.begin());
+      state_ = next;
+    }
+    replies->erase(replies->begin());
+    return replies;
+  }
+}
+
+Result<Replies> Target::read(const Requests& requests) {
+  Requests pipeline{{"CLIENT", "CONSISTENCY", "LINEARIZABLE"}, {"SELECT", std::to_string(db_)}};
+  const auto prefix = std::ssize(pipeline);
+  pipeline.insert(pipeline.end(), requests.begin(), requests.end());
+  const cli::Deadline deadline = cli::now() + patience_;
+  while (true) {
+    auto replies = client_.connect().and_then([&] { return exchange(pipeline); });
+    const Status usable = replies ? expect_no_error({replies->begin(), replies->begin() + prefix})
+                                  : pause_after(replies.error(), deadline);
+    if (!usable) return tl::unexpected(usable.error());
+    if (!replies) continue;
+    replies->erase(replies->begin(), replies->begin() + prefix);
+    return replies;
+  }
+}
+
+Status Target::scan(uint64_t db, const VisitKeys& visit) {
+  std::string cursor = "0";
+  do {
+    const auto replies = read({{"SELECT", std::to_string(db)}, {"SCAN", cursor, "COUNT", "500"}});
+    if (Status valid = replies.and_then(expect_no_error); !valid) return valid;
+    const Replies& page = replies->back().elements;
+    if (page.size() != 2) return fail("kvorum sent an unexpected reply to SCAN");
+    cursor = page[0].text;
+    std::vector<std::string> keys;
+    for (const resp::Value& key : page[1].elements) {
+      if (db != db_ || key.text != kStateKey) keys.push_back(key.text);
+    }
+    if (keys.empty()) continue;
+    if (Status visited = visit(keys); !visited) return visited;
+  } while (cursor != "0");
+  return ok();
+}
+
+// Never connects, because a new connection would not be inside the transaction.
+Result<Replies> Target::exchange(const Requests& requests) {
+  for (const Request& request : requests) {
+    if (const Status sent = client_.send(request); !sent) return tl::unexpected(sent.error());
+  }
+  Replies replies;
+  while (replies.size() < requests.size()) {
+    auto reply = client_.receive(cli::now() + kTargetReplyTimeout);
+    if (!reply) return tl::unexpected(reply.error());
+    if (!*reply ||
+        is_error_among(**reply, {"CLUSTERDOWN", "LOADING", "STALE", "TRYAGAIN", "UNCERTAIN"})) {
+      client_.disconnect();
+      return fail("{}", *reply ? (*reply)->text : "no reply in time");
+    }
+    replies.push_back(std::move(**reply));
+  }
+  return replies;
+}
+
+Status Target::pause_after(const Error& error, cli::Deadline deadline) const {
+  if (client_.rejected() || cli::now() >= deadline) {
+    return fail("the target is unavailable: {}", error.message);
+  }
+  cli::report("waiting for the target: " + error.message);
+  cli::wait_readable({}, cli::now() + kTargetRetryPause);
+  return ok();
+}
+
+}  // namespace kvorum::import

@@ -1,0 +1,184 @@
+// `kvorum backup`: asks the local node for backups, verifies them, and removes old ones.
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <csignal>
+#include <utility>
+
+#include "cli/child.h"
+#include "cli/client.h"
+#include "cli/maintenance/contents.h"
+#include "cli/maintenance/retention.h"
+#include "cli/maintenance/subcommands.h"
+#include "cli/maintenance/verify.h"
+#include "cli/printing.h"
+#include "config/config.h"
+#include "node/folder/data_folder.h"
+
+namespace kvorum::maintenance {
+namespace {
+
+namespace fs = std::filesystem;
+
+// A little longer than the node waits for its disk.
+constexpr std::chrono::minutes kBackupPatience{61};
+// Doubles with each failure, up to --every.
+constexpr cli::Millis kFirstRetry{1000};
+
+struct BackupPlan {
+  cli::Millis every{0};
+  uint64_t keep = 0;
+  std::string name = "auto";
+  std::string dir;
+};
+
+class BackupSchedule {
+ public:
+  BackupSchedule(BackupPlan plan, cli::Client& client) : plan_(std::move(plan)), client_(client) {}
+
+  int run() {
+    cli::Millis retry = kFirstRetry;
+    while (!stopping_) {
+      const cli::Deadline next = cli::now() + plan_.every;
+      const Status taken = take_one();
+      // The node may restart before the next backup.
+      client_.disconnect();
+      if (!taken) cli::report(taken.error().message);
+      if (plan_.every.count() == 0 || misconfigured_ || client_.rejected()) return taken ? 0 : 1;
+      retry = std::min(retry, plan_.every);
+      const cli::Deadline until = taken ? next : cli::now() + retry;
+      retry = taken ? kFirstRetry : 2 * retry;
+      do {
+        wait(until);
+      } while (!stopping_ && cli::now() < until);
+    }
+    return 0;
+  }
+
+ private:
+  // Ends early with a signal, or with input from the node.
+  void wait(cli::Deadline until) {
+    if (!stopping_) cli::wait_readable({signals_.fd(), client_.fd()}, until);
+    while (const auto signal = signals_.next()) stopping_ |= cli::asks_to_stop(*signal);
+  }
+
+  Status refusal_in(const resp::Value& reply) {
+    if (!reply.is_error()) return ok();
+    const bool elsewhere = reply.text.find("node.backup_dir") != std::string::npos;
+    misconfigured_ =
+        elsewhere || reply.text.starts_with("NOAUTH") || reply.text.starts_with("NOPERM");
+    if (elsewhere) return fail("the node uses another folder: pass it with --dir ({})", reply.text);
+    return fail("the node refused: {}", reply.text);
+  }
+
+  Status read_option(const std::string& name, std::string& value) {
+    const auto reply = client_.call({"CONFIG", "GET", name});
+    if (!reply) return tl::unexpected(reply.error());
+    if (reply->is_error()) return refusal_in(*reply);
+    if (reply->elements.size() != 2) return fail("the server has no option {}", name);
+    value = reply->elements[1].text;
+    return ok();
+  }
+
+  Result<fs::path> next_folder() {
+    Config config;
+    config.node.backup_dir = plan_.dir;
+    if (plan_.dir.empty()) {
+      Status read = read_option("node.backup_dir", config.node.backup_dir);
+      if (read) read = read_option("dir", config.node.data_dir);
+      if (!read) return tl::unexpected(read.error());
+    }
+    std::string time = utc_text(SystemClock().wall_ms());
+    std::erase(time, ':');
+    return fs::path(backup_folder_of(config)) /
+           fmt::format("{}-{}-{}", plan_.name, time, server::random_hex(8));
+  }
+
+  // Given a whole path, the node confirms that it means the same folder. With --dir it may know the
+  // folder by another path, for example in a container.
+  Status request(const fs::path& folder) {
+    Status sent = client_.connect();
+    if (sent)
+      sent = client_.send({"RAFT", "BACKUP", plan_.dir.empty() ? folder : folder.filename()});
+    if (!sent) return sent;
+    for (const cli::Deadline end = cli::now() + kBackupPatience; cli::now() < end; wait(end)) {
+      const auto reply = client_.receive(cli::now());
+      if (!reply) return tl::unexpected(reply.error());
+      if (const auto& value = *reply) return refusal_in(*value);
+      if (stopping_) break;
+    }
+    return fail("stopped waiting for {}: remove it if the node still writes it", folder.string());
+  }
+
+  Result<replica::Backup> create_verified(const fs::path& folder) {
+    if (Status written = request(folder); !written) return tl::unexpected(written.error());
+    // More attempts would fill the node's disk with backups that nobody removes.
+    if (::access(folder.c_str(), R_OK | W_OK | X_OK) != 0) {
+      misconfigured_ = true;
+      return fail(
+          "the node wrote a backup, but {} is not accessible: run this on the node's machine, "
+          "as its user, and check --dir",
+          folder.string());
+    }
+    Result<replica::Backup> backup = replica::read_backup(folder);
+    if (!backup) return backup;
+    if (const auto store = verify_backup(*backup); !store) return tl::unexpected(store.error());
+    return backup;
+  }
+
+  Status take_one() {
+    const Result<fs::path> folder = next_folder();
+    if (!folder) return tl::unexpected(folder.error());
+    const Result<replica::Backup> backup = create_verified(*folder);
+    if (!backup) {
+      std::error_code ignored;
+      fs::remove_all(*folder, ignored);
+      return tl::unexpected(backup.error());
+    }
+    (void)cli::print_line(fmt::format("verified {}: {} keys", folder->string(), backup->keys));
+    Status added = add_to_series(*folder, {plan_.name, backup->cluster}, plan_.keep);
+    if (added || plan_.every.count() == 0) return added;
+    // The backup is good, so the next one is not due any earlier.
+    cli::report(added.error().message);
+    return ok();
+  }
+
+  const BackupPlan plan_;
+  cli::Client& client_;
+  cli::Signals signals_;
+  bool stopping_ = false;
+  bool misconfigured_ = false;  // trying again would not help
+};
+
+}  // namespace
+
+int run_backup(const cli::Arguments& arguments) {
+  cli::Flags flags(
+      "backup",
+      "Takes a backup and verifies it. Run it on the node's machine, as the node's user.");
+  BackupPlan plan;
+  cli::ClientOptions options;
+  flags.add("--every", &plan.every, "Repeat at this interval instead of exiting");
+  flags.add("--keep", &plan.keep, "Number of backups to keep; 0 keeps all");
+  flags.add("--name", &plan.name, "Prefix of the backups' names; --keep counts each separately");
+  flags.add("--dir", &plan.dir, "Path of the node's backup folder; by default the node is asked");
+  options.add_to(flags);
+  if (const std::optional<int> status = flags.parse(arguments)) return *status;
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '-' || c == '_';
+  };
+  if (plan.name.empty() || !std::ranges::all_of(plan.name, is_plain)) {
+    return flags.refuse("--name must consist of letters, digits, - and _");
+  }
+  if (options.nodes.find(',') != std::string::npos) {
+    return flags.refuse("--nodes must name only the local node");
+  }
+  Result<cli::Client> client = cli::Client::create(options);
+  if (!client) return flags.refuse(client.error().message);
+  std::signal(SIGPIPE, SIG_IGN);
+  return BackupSchedule(std::move(plan), *client).run();
+}
+
+}  // namespace kvorum::maintenance

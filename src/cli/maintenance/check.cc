@@ -1,0 +1,226 @@
+// `kvorum check`: judges a folder with the code that a starting node uses, but changes nothing.
+
+#include <sys/file.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <optional>
+
+#include "base/damage.h"
+#include "cli/maintenance/contents.h"
+#include "cli/maintenance/subcommands.h"
+#include "cli/maintenance/verify.h"
+#include "node/folder/data_folder.h"
+#include "node/folder/plain_file.h"
+#include "node/folder/stored_state.h"
+#include "replica/entry_execution.h"
+#include "server/commands/command_rows.h"
+#include "storage/store/read_only_files.h"
+#include "storage/store/store_folder.h"
+#include "storage/wal/wal_recovery.h"
+
+namespace kvorum::maintenance {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr int kDamagedStatus = 1;
+constexpr int kNotCheckedStatus = 2;
+
+bool is_present(const fs::path& path) {
+  std::error_code error;
+  return fs::exists(path, error);
+}
+
+std::vector<std::string> names_if_any(const fs::path& folder) {
+  return storage::names_in(folder).value_or(std::vector<std::string>());
+}
+
+bool has_file_ending(const fs::path& folder, std::string_view suffix) {
+  return std::ranges::any_of(names_if_any(folder),
+                             [suffix](const std::string& name) { return name.ends_with(suffix); });
+}
+
+// Keeps nodes out of the data folder that `folder` is, or is a part of.
+Result<net::Fd> lock_out_nodes(const fs::path& folder) {
+  std::error_code error;
+  for (const fs::path& data : {folder, fs::absolute(folder, error).parent_path(), folder / ".."}) {
+    if (!is_present(data / "LOCK")) continue;
+    Result<net::Fd> lock = server::open_plain_file(data / "LOCK", O_RDONLY);
+    if (!lock || ::flock(lock->get(), LOCK_SH | LOCK_NB) == 0) return lock;
+    return fail("{} is in use: stop the node, or check a backup of it", folder.string());
+  }
+  return net::Fd();
+}
+
+// A missing permission must not be reported as damage.
+Status require_readable(const fs::path& folder) {
+  if (auto names = storage::names_in(folder); !names) return tl::unexpected(names.error());
+  for (const fs::path& part : {folder, folder / "wal", folder / "store"}) {
+    for (const std::string& name : names_if_any(part)) {
+      const std::string path = part / name;
+      if (name == "lost+found" || ::access(path.c_str(), R_OK) == 0 || errno != EACCES) continue;
+      return fail("no permission to read {}: run this as the node's user", path);
+    }
+  }
+  return ok();
+}
+
+struct Shown {
+  bool keys = false;
+  bool entries = false;
+  uint64_t from = 0;
+};
+
+class FolderCheck {
+ public:
+  explicit FolderCheck(Shown shown) : shown_(shown) {}
+  bool found_damage() const { return damaged_; }
+
+  // Fails if the folder could not be checked.
+  Status run(const fs::path& folder) {
+    if (Status readable = require_readable(folder); !readable) return readable;
+    const Result<net::Fd> lock = lock_out_nodes(folder);
+    if (!lock) return tl::unexpected(lock.error());
+    if (is_present(folder / "identity") || is_present(folder / "wal")) {
+      check_data_folder(folder);
+    } else if (is_present(folder / "manifest") || is_present(folder / "store")) {
+      check_backup(folder);
+    } else if (has_file_ending(folder, ".wal")) {
+      check_log(folder, nullptr);
+    } else if (has_file_ending(folder, ".wt")) {
+      show_keys(report_store(verify_store(folder)).get());
+    } else {
+      return fail("{} is not a data folder, log, store, snapshot or backup", folder.string());
+    }
+    return ok();
+  }
+
+ private:
+  void report_damage(std::string_view part, std::string_view message) {
+    damaged_ = true;
+    fmt::print("{}: DAMAGED: {}\n", part, message);
+  }
+
+  void report_missing(std::string_view part, const fs::path& folder) {
+    report_damage(part,
+                  fmt::format("the files in {} are missing. {}", folder.string(), kDamageAdvice));
+  }
+
+  void check_data_folder(const fs::path& folder) {
+    check_identity(folder);
+    // After a crash while a snapshot was installed, the node continues with the old store.
+    const bool swapping = !is_present(folder / "store") && is_present(folder / "store.old");
+    const fs::path store = folder / (swapping ? "store.old" : "store");
+    std::unique_ptr<storage::FrozenStore> intact;
+    if (has_file_ending(store, ".wt")) {
+      intact = report_store(verify_store(store));
+    } else {
+      report_missing("store", store);
+    }
+    check_log(folder / "wal", intact.get());
+    show_keys(intact.get());
+  }
+
+  void check_identity(const fs::path& folder) {
+    const auto data = server::DataFolder::inspect(folder);
+    if (!data) return report_damage("identity", data.error().message);
+    fmt::print("identity: node {} of cluster {}\n", data->node(), data->cluster());
+    if (!is_present(data->divergence_path())) return;
+    report_damage("data", "they differ from the majority's. Start the node: it will replace them");
+  }
+
+  void check_backup(const fs::path& folder) {
+    const Result<replica::Backup> backup = replica::read_backup(folder);
+    if (!backup) return report_damage("manifest", backup.error().message);
+    fmt::print("manifest: backup of cluster {}, taken {}\n", backup->cluster,
+               utc_text(backup->taken_ms));
+    show_keys(report_store(verify_backup(*backup)).get());
+  }
+
+  // Returns the store if it is intact.
+  std::unique_ptr<storage::FrozenStore> report_store(VerifiedStore store) {
+    if (!store) {
+      report_damage("store", store.error().message);
+      return nullptr;
+    }
+    report_state("store", **store);
+    return std::move(*store);
+  }
+
+  static void report_state(std::string_view part, storage::FrozenStore& store) {
+    const storage::AppliedState state = store.view().applied_state();
+    fmt::print("{}: {} keys at entry {}, revision {}\n", part, state.key_count, state.applied.index,
+               state.revision);
+  }
+
+  void show_keys(storage::FrozenStore* store) const {
+    if (shown_.keys && store != nullptr) print_keys(store->view());
+  }
+
+  // The changes stay in memory.
+  void execute_log(const storage::WalRecovery& log, storage::FrozenStore& store) {
+    if (log.entries.empty() || !server::continues(log, store.view().applied_state().applied))
+      return;
+    command::CommandTable table;
+    server::add_all_rows(table);
+    if (const Status known = replica::check_executable(table, log.entries); !known) {
+      return report_damage("log", known.error().message);
+    }
+    store.change(
+        [&](storage::Writer& writer) { replica::execute_entries(table, log.entries, writer); });
+    report_state("store and log", store);
+  }
+
+  void check_log(const fs::path& folder, storage::FrozenStore* store) {
+    std::optional<raft::Index> applied;
+    if (store != nullptr) applied = store->view().applied_state().applied.index;
+    if (!has_file_ending(folder, ".wal")) return report_missing("log", folder);
+    if (shown_.entries || shown_.from != 0) print_log(folder, shown_.from);
+    const auto files = storage::make_read_only_file_system();
+    // Without a store, the log may begin anywhere.
+    const auto log =
+        storage::wal::recover_log(*files, folder, applied.value_or(raft::Index(INT64_MAX)));
+    if (!log) return report_damage("log", log.error().message);
+    fmt::print("log: ends with entry {}, term {}\n", log->last.index, log->last.term);
+    if (log->recovery.torn_bytes > 0) {
+      fmt::print(
+          "log: a torn tail of {} bytes follows. This write was interrupted and never "
+          "acknowledged. The node removes it when it starts\n",
+          log->recovery.torn_bytes);
+    }
+    if (applied && log->last.index < *applied) {
+      fmt::print(
+          "log: it ends before the store, as after a crash while a snapshot was installed. "
+          "The node continues from the store. If segments were removed, put them back first\n");
+    }
+    if (store != nullptr) execute_log(log->recovery, *store);
+  }
+
+  const Shown shown_;
+  bool damaged_ = false;
+};
+
+}  // namespace
+
+int run_check(const cli::Arguments& arguments) {
+  cli::Flags flags("check",
+                   "Verifies files without changing them. Exit status: 0 if they are intact, 1 if "
+                   "they are damaged, 2 if they could not be checked.");
+  std::string folder;
+  Shown shown;
+  flags.require("folder", &folder, "A data folder, log, store, snapshot or backup");
+  flags.add("--keys", &shown.keys, "Print the keys; for a data folder, after executing its log");
+  flags.add("--entries", &shown.entries, "Print the log's entries with their commands");
+  flags.add("--from", &shown.from, "Print the log's entries from this index on");
+  if (const std::optional<int> status = flags.parse(arguments)) return *status;
+  FolderCheck check(shown);
+  if (const Status checked = check.run(storage::without_trailing_slash(folder)); !checked) {
+    cli::report(checked.error().message);
+    return kNotCheckedStatus;
+  }
+  fmt::print("{} is {}\n", folder, check.found_damage() ? "damaged" : "intact");
+  return check.found_damage() ? kDamagedStatus : 0;
+}
+
+}  // namespace kvorum::maintenance

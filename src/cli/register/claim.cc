@@ -1,0 +1,193 @@
+#include "cli/register/claim.h"
+
+#include <sys/eventfd.h>
+
+#include <algorithm>
+#include <cerrno>
+
+#include "base/check.h"
+#include "base/event_id.h"
+#include "cli/subcommands.h"
+
+namespace kvorum::cli {
+
+namespace {
+
+constexpr int kRenewalsPerTtl = 4;
+// After a failure, and between looks at a lock that has another owner.
+constexpr Millis kClaimPauseMax{250};
+
+Deadline after_short_pause(Millis ttl) {
+  return now() + std::min(kClaimPauseMax, ttl / 20);
+}
+
+// The cluster starts counting after the request was sent. The last tenth is a reserve for
+// differences between clocks, and for the time that SIGKILL takes.
+Deadline end_of_safe_use(Monotonic sent, Millis ttl) {
+  return sent + ttl - ttl / 10;
+}
+
+// From a reply to FETCH: the id of the key's last change, if the key has this value.
+std::optional<EventId> id_of_value(const resp::Value& reply, const std::string& value) {
+  if (reply.elements.size() != 2 || reply.elements[1].elements.empty()) return std::nullopt;
+  const auto& entry = reply.elements[1].elements[0].elements;
+  if (entry.size() < 5 || entry[4].text != value) return std::nullopt;
+  return EventId::parse(entry[2].text);
+}
+
+}  // namespace
+
+Doorbell::Doorbell() : fd_(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {
+  CHECK(fd_.valid(), "{}", net::errno_text(errno));
+}
+
+void Doorbell::ring() {
+  ::eventfd_write(fd(), 1);
+}
+
+void Doorbell::clear() {
+  eventfd_t rings = 0;
+  ::eventfd_read(fd(), &rings);
+}
+
+Claim::Claim(Client client, ClaimTerms terms, Doorbell& changed)
+    : terms_(std::move(terms)),
+      changed_(changed),
+      client_(std::move(client)),
+      thread_([this] { run(); }) {}
+
+Claim::~Claim() {
+  finish();
+  thread_.join();
+}
+
+void Claim::want(bool wanted) {
+  if (wanted_.exchange(wanted) != wanted) instructed_.ring();
+}
+
+void Claim::finish() {
+  finish_by_ = std::min(finish_by_.load(), now() + terms_.removal_timeout);
+  instructed_.ring();
+}
+
+void Claim::run() {
+  while (finish_by_.load() == kNever && !denied_) {
+    const Deadline next = step(wanted_, kNever);
+    changed_.ring();
+    wait_readable({instructed_.fd()}, next);
+    instructed_.clear();
+  }
+  while (may_exist_ && !denied_ && now() < finish_by_.load()) {
+    const Deadline next = step(false, finish_by_);
+    if (may_exist_) wait_readable({}, next);
+  }
+  if (may_exist_ && !denied_) report_once("could not be removed, and is left to expire");
+  finished_ = true;
+  changed_.ring();
+}
+
+Deadline Claim::step(bool wanted, Deadline deadline) {
+  const Result<Deadline> next = [&] {
+    if (!wanted) return remove(deadline);
+    if (!terms_.is_lock) return keep_registered();
+    return fencing_token_ == 0 ? acquire_lock() : extend_lock();
+  }();
+  if (next) return *next;
+  report_once(next.error().message);
+  return after_short_pause(terms_.ttl);
+}
+
+Result<Deadline> Claim::keep_registered() {
+  const Monotonic sent = now();
+  const auto renewed = renew();
+  if (!renewed) return tl::unexpected(renewed.error());
+  may_exist_ = true;
+  // A key that was already there may have a longer TTL or none, which RENEW would keep.
+  if (!*renewed || !ever_held_) {
+    if (!wanted_ || finish_by_.load() != kNever) return now();
+    // GET makes it an error to replace a key of another type, such as a hash of instances.
+    const auto set =
+        call({"SET", terms_.key, terms_.value, "GET", "PX", std::to_string(terms_.ttl.count())});
+    if (!set) return tl::unexpected(set.error());
+    last_report_.clear();
+  }
+  ever_held_ = true;
+  report_once("registered");
+  return sent + terms_.ttl / kRenewalsPerTtl;
+}
+
+// A SET whose reply was lost or UNCERTAIN may have taken the lock at an unknown time. So the reply
+// to SET is never relied on: only a successful RENEW proves ownership and starts the count.
+Result<Deadline> Claim::acquire_lock() {
+  const auto owner = call({"GET", terms_.key});
+  if (!owner) return tl::unexpected(owner.error());
+  if (owner->is_null()) {
+    may_exist_ = true;
+    const auto set =
+        call({"SET", terms_.key, terms_.value, "NX", "PX", std::to_string(terms_.ttl.count())});
+    if (!set) return tl::unexpected(set.error());
+  } else if (owner->text != terms_.value) {
+    report_once("waiting for the lock, which is held by " + resp::to_string(*owner));
+    return after_short_pause(terms_.ttl);
+  }
+  const Monotonic sent = now();
+  const auto renewed = renew();
+  if (!renewed) return tl::unexpected(renewed.error());
+  const auto fetched = call({"FETCH", terms_.key});
+  if (!fetched) return tl::unexpected(fetched.error());
+  const auto id = id_of_value(*fetched, terms_.value);
+  const Deadline next = sent + terms_.ttl / kRenewalsPerTtl;
+  if (!*renewed || !id || now() > next) return after_short_pause(terms_.ttl);
+  ever_held_ = true;
+  report_once("holding the lock");
+  safe_until_ = end_of_safe_use(sent, terms_.ttl);
+  fencing_token_ = id->revision;
+  return next;
+}
+
+Result<Deadline> Claim::extend_lock() {
+  const Monotonic sent = now();
+  if (sent >= safe_until()) return kNever;
+  const auto renewed = renew();
+  if (!renewed) return tl::unexpected(renewed.error());
+  if (!*renewed || now() >= safe_until()) {
+    safe_until_ = Deadline(0);
+    return kNever;
+  }
+  safe_until_ = end_of_safe_use(sent, terms_.ttl);
+  report_once("holding the lock");
+  return sent + terms_.ttl / kRenewalsPerTtl;
+}
+
+Result<Deadline> Claim::remove(Deadline deadline) {
+  if (!may_exist_) return kNever;
+  const auto removed = call({"DELIFEQ", terms_.key, terms_.value}, deadline);
+  if (!removed) return tl::unexpected(removed.error());
+  may_exist_ = false;
+  if (removed->integer == 1) report_once(terms_.is_lock ? "released" : "deregistered");
+  return kNever;
+}
+
+Result<bool> Claim::renew() {
+  const auto reply = call({"RENEW", terms_.key, terms_.value, std::to_string(terms_.ttl.count())});
+  if (!reply) return tl::unexpected(reply.error());
+  return reply->integer == 1;
+}
+
+Result<resp::Value> Claim::call(const Request& request, Deadline deadline) {
+  auto reply = client_.call(request, std::min(deadline, now() + terms_.removal_timeout));
+  if (reply && !reply->is_error()) return reply;
+  const std::string& why = reply ? reply->text : reply.error().message;
+  const bool refused = client_.rejected() || why.starts_with("NOAUTH") ||
+                       why.starts_with("NOPERM") || why.starts_with("WRONGTYPE");
+  if (refused && !ever_held_) denied_ = true;
+  client_.disconnect();
+  return fail("{}", why);
+}
+
+void Claim::report_once(const std::string& message) {
+  if (message != last_report_) report(fmt::format("{}: {}", terms_.key, message));
+  last_report_ = message;
+}
+
+}  // namespace kvorum::cli

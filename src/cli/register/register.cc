@@ -1,0 +1,59 @@
+// The command line of `kvorum register`.
+
+#include "cli/register/registrar.h"
+#include "cli/subcommands.h"
+
+namespace kvorum::cli {
+
+namespace {
+
+void add_register_flags(Flags& flags, RegisterOptions& options) {
+  flags.add("name", &options.name, "<service>/<instance>; optional with --lock");
+  flags.add("value", &options.value, "Usually the instance's <address>:<port>");
+  flags.add("--prefix", &options.prefix, "Put in front of the name to form the key");
+  flags.add("--ttl", &options.ttl, "How long the registration and the lock last without a renewal");
+  flags.add("--check", &options.check.line,
+            "Shell command that succeeds if the service is healthy");
+  flags.add("--check-interval", &options.check.interval, "Pause between checks");
+  flags.add("--check-timeout", &options.check.timeout, "A check that takes longer has failed");
+  flags.add("--lock", &options.lock, "Run and register only while holding the lock with this key");
+  flags.add("--drain", &options.drain, "Pause between deregistering and stopping the command");
+  flags.add("--grace", &options.grace, "How long the command may take to stop before it is killed");
+  flags.add_command(&options.command);
+  options.client.add_to(flags);
+}
+
+Status check_register_options(const RegisterOptions& options) {
+  const bool named = !options.name.empty();
+  if (named == options.value.empty() || (!named && options.lock.empty())) {
+    return fail("give a name and a value, or --lock, or both");
+  }
+  if (!named && !options.check.line.empty()) {
+    return fail("--check controls a registration; give a name and a value");
+  }
+  if (named && options.lock == options.prefix + options.name) {
+    return fail("the lock and the registration need different keys");
+  }
+  if (options.ttl < std::chrono::seconds(1)) return fail("--ttl must be at least 1s");
+  if (options.check.interval == Millis(0) || options.check.timeout == Millis(0)) {
+    return fail("--check-interval and --check-timeout must be greater than zero");
+  }
+  return ok();
+}
+
+}  // namespace
+
+int run_register(const Arguments& arguments) {
+  RegisterOptions options;
+  Flags flags("register", "Keeps a service registered while it is running and healthy.");
+  add_register_flags(flags, options);
+  if (const auto status = flags.parse(arguments)) return *status;
+  if (const Status valid = check_register_options(options); !valid) {
+    return flags.refuse(valid.error().message);
+  }
+  Registrar registrar(std::move(options));
+  if (const Status ready = registrar.prepare(); !ready) return flags.refuse(ready.error().message);
+  return registrar.run();
+}
+
+}  // namespace kvorum::cli

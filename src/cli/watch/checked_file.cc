@@ -1,0 +1,109 @@
+#include "cli/watch/checked_file.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <utility>
+
+#include "base/replace_file.h"
+#include "cli/child.h"
+#include "cli/subcommands.h"
+#include "net/fd.h"
+
+namespace kvorum::cli {
+
+namespace {
+
+constexpr std::string_view kJournalRestore = "restore\n";
+constexpr std::string_view kJournalRemove = "remove\n";
+constexpr std::string_view kJournalExec = "exec\n";
+
+Status remove_if_present(const std::string& path) {
+  if (unlink(path.c_str()) == 0 || errno == ENOENT) return ok();
+  return fail("{}: {}", path, std::strerror(errno));
+}
+
+}  // namespace
+
+Result<std::optional<std::string>> read_if_present(const std::string& path) {
+  const net::Fd file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (file.get() < 0 && errno == ENOENT) return std::nullopt;
+  if (file.get() < 0) return fail("{}: {}", path, std::strerror(errno));
+  std::string text;
+  std::array<char, 16384> buffer{};
+  while (const ssize_t bytes = read(file.get(), buffer.data(), buffer.size())) {
+    if (bytes < 0) return fail("{}: {}", path, std::strerror(errno));
+    text.append(buffer.data(), static_cast<size_t>(bytes));
+  }
+  return text;
+}
+
+CheckedFile::CheckedFile(CheckedFileOptions options) : options_(std::move(options)) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::canonical(options_.path, error);
+  if (error) path = options_.path;
+  options_.path = path.string();
+  journal_ = path.replace_filename("." + path.filename().string() + ".kvorum").string();
+}
+
+Status CheckedFile::recover() {
+  const auto journal = read_if_present(journal_);
+  if (!journal) return tl::unexpected(journal.error());
+  if (!*journal) return ok();
+  const std::string& text = **journal;
+  if (text == kJournalRemove) return put_back(std::nullopt);
+  exec_due_ = true;  // the reader may have loaded the unchecked file in the meantime
+  return text.starts_with(kJournalRestore) ? put_back(text.substr(kJournalRestore.size())) : ok();
+}
+
+Status CheckedFile::update(const std::string& text) {
+  if (Status status = recover(); !status) return status;
+  const auto old_text = read_if_present(options_.path);
+  if (!old_text) return tl::unexpected(old_text.error());
+  // While only --exec is being repeated, do not expose the same bad text again and again.
+  if (*old_text != text && !(exec_due_ && rejected_ == text)) {
+    if (Status status = replace(*old_text, text); !status) return status;
+  }
+  if (!exec_due_) return ok();
+  if (Status status = run(options_.exec); !status) return status;
+  exec_due_ = false;
+  return remove_if_present(journal_);
+}
+
+Status CheckedFile::replace(const std::optional<std::string>& old_text, const std::string& text) {
+  const std::string undo =
+      old_text ? std::string(kJournalRestore) + *old_text : std::string(kJournalRemove);
+  if (Status status = replace_file(journal_, undo); !status) return status;
+  if (Status status = replace_file(options_.path, text); !status) return status;
+  if (const Status checked = run(options_.check); !checked) {
+    rejected_ = text;
+    if (Status status = put_back(old_text); !status) return status;
+    report(fmt::format("{}, so {} stays as it was", checked.error().message, options_.path));
+    return ok();
+  }
+  rejected_.reset();
+  exec_due_ = true;
+  report(fmt::format("updated {}", options_.path));
+  return replace_file(journal_, kJournalExec);
+}
+
+Status CheckedFile::put_back(const std::optional<std::string>& old_text) {
+  Status status =
+      old_text ? replace_file(options_.path, *old_text) : remove_if_present(options_.path);
+  if (!status) return status;
+  return exec_due_ ? replace_file(journal_, kJournalExec) : remove_if_present(journal_);
+}
+
+Status CheckedFile::run(const std::string& line) const {
+  if (line.empty()) return ok();
+  const Result<int> status = run_shell(line, options_.timeout, {{"KVORUM_FILE", options_.path}});
+  if (!status) return tl::unexpected(status.error());
+  if (*status != 0) return fail("`{}` failed with status {}", line, *status);
+  return ok();
+}
+
+}  // namespace kvorum::cli

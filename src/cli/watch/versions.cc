@@ -1,0 +1,163 @@
+// `kvorum log` and `kvorum rollback`: the versions of a key, from the history of changes.
+
+#include <algorithm>
+#include <array>
+#include <ctime>
+
+#include "base/event_id.h"
+#include "base/parse_number.h"
+#include "cli/printing.h"
+#include "cli/subcommands.h"
+#include "cli/watch/feed.h"
+
+namespace kvorum::cli {
+
+namespace {
+
+// Longer than usual, because the node may have to scan its whole history.
+constexpr Millis kHistoryTimeout{10000};
+
+// If one of these events has a value, it is the key's whole string.
+constexpr std::string_view kStringEvents[] = {"set",         "append",  "setrange", "incrby",
+                                              "incrbyfloat", "setbit",  "pfadd",    "rename_to",
+                                              "copy_to",     "move_to", "restore"};
+constexpr std::string_view kRemovalEvents[] = {"del", "expired", "rename_from", "move_from"};
+
+struct KeyVersion {
+  std::string id;
+  std::string event;
+  uint64_t time_ms = 0;
+  std::optional<std::string> value;
+};
+
+std::string history_name(const std::string& key) {
+  return fmt::format("__watch__:{}", literal_pattern(key));
+}
+
+Result<std::vector<KeyVersion>> read_versions(Client& client, const Request& range,
+                                              Millis timeout) {
+  const Result<resp::Value> reply = client.call_with_retries(range, now() + 2 * timeout);
+  if (!reply) return tl::unexpected(reply.error());
+  if (reply->text.starts_with("COMPACTED ")) {
+    return fail("this version is no longer in the history ({})", reply->text);
+  }
+  if (reply->is_error()) return fail("{}", reply->text);
+  std::vector<KeyVersion> versions;
+  for (const resp::Value& entry : reply->elements) {
+    if (entry.elements.size() != 2) return fail("the node sent a malformed history");
+    KeyVersion& version = versions.emplace_back();
+    version.id = entry.elements[0].text;
+    const std::vector<resp::Value>& fields = entry.elements[1].elements;
+    for (size_t i = 0; i + 1 < fields.size(); i += 2) {
+      const std::string& text = fields[i + 1].text;
+      if (fields[i].text == "event") version.event = text;
+      if (fields[i].text == "time") version.time_ms = parse_number<uint64_t>(text).value_or(0);
+      if (fields[i].text == "value") version.value = text;
+    }
+  }
+  return versions;
+}
+
+std::string utc_time(uint64_t time_ms) {
+  const auto seconds = static_cast<time_t>(time_ms / 1000);
+  std::tm parts{};
+  gmtime_r(&seconds, &parts);
+  std::array<char, 64> text{};
+  std::strftime(text.data(), text.size(), "%FT%T", &parts);
+  return fmt::format("{}.{:03}Z", text.data(), time_ms % 1000);
+}
+
+Status list_versions(Client& client, const std::string& key, uint32_t count, Millis timeout) {
+  const std::string asked = std::to_string(uint64_t{count} + 1);
+  const auto versions = read_versions(
+      client, {"XREVRANGE", history_name(key), "+", "-", "COUNT", asked, "WITHTIMES"}, timeout);
+  if (!versions) return tl::unexpected(versions.error());
+  if (versions->empty()) return fail("the history contains no change of {}", printable(key));
+  for (size_t i = 0; i < std::min<size_t>(count, versions->size()); ++i) {
+    const KeyVersion& version = (*versions)[i];
+    std::string line =
+        fmt::format("{} {} {}", version.id, utc_time(version.time_ms), version.event);
+    if (version.value) line.append(" ").append(*version.value);
+    if (Status status = print_line(printable(line)); !status) return status;
+  }
+  if (versions->size() > count) report("there are older changes: raise --count to see them");
+  return ok();
+}
+
+// `versions` is the wanted change, and the key's next one in the same revision if there is one.
+// Both commands fail on a collection, which no later rollback could bring back.
+Result<Request> restoring_request(const std::string& key, const std::vector<KeyVersion>& versions) {
+  const KeyVersion& version = versions[0];
+  if (std::ranges::count(kRemovalEvents, version.event) > 0) return Request{"GETDEL", key};
+  if (std::ranges::count(kStringEvents, version.event) == 0 || !version.value) {
+    return fail(
+        "{} ({}) does not contain a whole value: choose a change of a string, or a deletion",
+        version.id, version.event);
+  }
+  if (versions.size() > 1 && versions[1].event == "expire") {
+    return fail("{} had a time to live, which the history does not record: use SET to restore it",
+                version.id);
+  }
+  return Request{"SET", key, *version.value, "GET"};
+}
+
+Status restore_version(Client& client, const std::string& key, EventId id, Millis timeout) {
+  const auto versions = read_versions(
+      client,
+      {"XRANGE", history_name(key), id.to_string(), std::to_string(id.revision), "COUNT", "2"},
+      timeout);
+  if (!versions) return tl::unexpected(versions.error());
+  if (versions->empty() || versions->front().id != id.to_string()) {
+    return fail("the history contains no change {} of {}: see `kvorum log`", id, printable(key));
+  }
+  const Result<Request> request = restoring_request(key, *versions);
+  if (!request) return tl::unexpected(request.error());
+  // Sent only once, because a repetition could overwrite somebody's later change.
+  const Result<resp::Value> reply = client.call(*request);
+  if (!reply) return fail("{}; `kvorum log` shows whether the key changed", reply.error().message);
+  if (!reply->is_error()) return print_line(fmt::format("restored {} to {}", printable(key), id));
+  if (!reply->text.starts_with("WRONGTYPE")) return fail("{}", reply->text);
+  return fail("{} is now a collection, which would be lost: delete it first", printable(key));
+}
+
+int reported_exit_status(const Status& status) {
+  if (!status) report(status.error().message);
+  return status ? 0 : 1;
+}
+
+}  // namespace
+
+int run_log(const Arguments& arguments) {
+  Flags flags("log", "Lists the changes of a key with their ids and times, newest first.");
+  std::string key;
+  uint64_t count = 100;
+  ClientOptions options;
+  options.timeout = kHistoryTimeout;
+  flags.require("key", &key, "The key, not a pattern");
+  flags.add("--count", &count, "Maximum number of changes to list");
+  options.add_to(flags);
+  if (const std::optional<int> status = flags.parse(arguments)) return *status;
+  Result<Client> client = Client::create(options);
+  if (!client) return flags.refuse(client.error().message);
+  const auto limited = static_cast<uint32_t>(std::min<uint64_t>(count, UINT32_MAX));
+  return reported_exit_status(list_versions(*client, key, limited, options.timeout));
+}
+
+int run_rollback(const Arguments& arguments) {
+  Flags flags("rollback", "Restores the value that a key had after one of its changes.");
+  std::string key;
+  std::string id_text;
+  ClientOptions options;
+  options.timeout = kHistoryTimeout;
+  flags.require("key", &key, "The key, not a pattern");
+  flags.require("id", &id_text, "An id that `kvorum log` lists for this key");
+  options.add_to(flags);
+  if (const std::optional<int> status = flags.parse(arguments)) return *status;
+  const std::optional<EventId> id = EventId::parse(id_text);
+  if (!id) return flags.refuse(fmt::format("'{}' is not an id such as 42-0", id_text));
+  Result<Client> client = Client::create(options);
+  if (!client) return flags.refuse(client.error().message);
+  return reported_exit_status(restore_version(*client, key, *id, options.timeout));
+}
+
+}  // namespace kvorum::cli

@@ -1,0 +1,116 @@
+// `kvorum watch`: its command line, and the loop that drives a Watcher across fail-overs.
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "cli/child.h"
+#include "cli/subcommands.h"
+#include "cli/watch/watcher.h"
+
+namespace kvorum::cli {
+
+namespace {
+
+constexpr Millis kWatchReconnectPause{200};
+
+void add_watch_flags(Flags& flags, WatchOptions& options) {
+  flags.require("pattern", &options.pattern, "The keys to watch, such as 'conf/*'");
+  flags.add("--json", &options.json, "Print one JSON object per line");
+  flags.add("--unicode", &options.unicode, "Print changes with the escapes of Python's strings");
+  flags.add("--after", &options.after, "Print the changes after this id, not only new ones");
+  flags.add("--state", &options.state_file, "Save the position in this file, and resume from it");
+  flags.add("--copy", &options.copy, "Print the whole value of one key whenever it changes");
+  flags.add("--template", &options.template_file, "Render this Mustache template");
+  flags.add("--to", &options.file.path, "The file to render");
+  flags.add("--check", &options.file.check, "Shell command that must accept the new file");
+  flags.add("--exec", &options.file.exec, "Shell command to run after the file has changed");
+  flags.add("--command-timeout", &options.file.timeout, "Time limit for --check and for --exec");
+  flags.add("--env", &options.env, "Run the program after -- with the values in its environment");
+  flags.add("--env-prefix", &options.env_prefix, "Prefix for the names of these variables");
+  flags.add("--grace", &options.grace, "Time for the program to exit before it is killed");
+  flags.add_command(&options.command);
+}
+
+Status validate_watch(const WatchOptions& options) {
+  const bool renders = !options.template_file.empty();
+  const bool resumes = !options.after.empty() || !options.state_file.empty();
+  if (int{renders} + int{resumes} + int{options.copy} + int{options.env} > 1) {
+    return fail("choose only one of --template, --env, --copy, and --after or --state");
+  }
+  if (renders == options.file.path.empty()) return fail("--template and --to need each other");
+  std::error_code missing;
+  if (std::filesystem::equivalent(options.template_file, options.file.path, missing)) {
+    return fail("--to would overwrite the template: choose another file");
+  }
+  if (!renders && !(options.file.check.empty() && options.file.exec.empty())) {
+    return fail("--check and --exec need --template");
+  }
+  if (options.env == options.command.empty()) {
+    return fail("--env and a program after -- need each other");
+  }
+  if (!options.env && !options.env_prefix.empty()) return fail("--env-prefix needs --env");
+  if (options.json && (renders || options.env)) {
+    return fail("--json cannot be combined with --template or --env");
+  }
+  if (options.unicode && (renders || options.env || options.copy)) {
+    return fail("--unicode cannot be combined with --template, --env or --copy");
+  }
+  return ok();
+}
+
+Result<std::unique_ptr<Watcher>> make_watcher(const WatchOptions& options) {
+  if (options.copy) return make_copy_printer(options);
+  if (options.env) return make_program_watcher(options);
+  return options.template_file.empty() ? make_change_printer(options) : make_file_watcher(options);
+}
+
+Status advance_watch(Feed& feed, Watcher& watcher) {
+  if (!feed.subscribed()) {
+    const Result<std::string> after = watcher.begin(feed);
+    if (!after) return tl::unexpected(after.error());
+    return feed.subscribe(*after);
+  }
+  const Result<std::optional<Change>> change = feed.next();
+  if (!change) return tl::unexpected(change.error());
+  return *change ? watcher.take(feed, **change) : ok();
+}
+
+int drive_watch(Feed& feed, Watcher& watcher) {
+  Signals signals;
+  while (!watcher.exit_status()) {
+    const Status status = advance_watch(feed, watcher);
+    if (!status && !feed.recover(status.error())) return 1;
+    if (watcher.exit_status()) break;
+    const Deadline due = status ? feed.due() : now() + kWatchReconnectPause;
+    wait_readable({feed.fd(), signals.fd(), watcher.fd()}, std::min(due, watcher.due()));
+    if (const std::optional<int> number = signals.next()) {
+      watcher.take_signal(*number);
+    } else {
+      watcher.maintain();
+    }
+  }
+  return *watcher.exit_status();
+}
+
+}  // namespace
+
+int run_watch(const Arguments& arguments) {
+  Flags flags("watch", "Follows keys: prints their changes, renders a file, or runs a program.");
+  WatchOptions options;
+  ClientOptions client_options;
+  add_watch_flags(flags, options);
+  client_options.add_to(flags);
+  if (const std::optional<int> status = flags.parse(arguments)) return *status;
+  if (const Status valid = validate_watch(options); !valid) {
+    return flags.refuse(valid.error().message);
+  }
+  Result<Client> client = Client::create(client_options);
+  if (!client) return flags.refuse(client.error().message);
+  const Result<std::unique_ptr<Watcher>> watcher = make_watcher(options);
+  if (!watcher) return flags.refuse(watcher.error().message);
+  Feed feed(std::move(*client), options.copy ? literal_pattern(options.pattern) : options.pattern);
+  return drive_watch(feed, **watcher);
+}
+
+}  // namespace kvorum::cli

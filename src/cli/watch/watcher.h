@@ -1,0 +1,65 @@
+// Watcher: one mode of `kvorum watch`, driven by the loop in watch.cc. Main thread only.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "cli/watch/checked_file.h"
+#include "cli/watch/feed.h"
+
+namespace kvorum::cli {
+
+struct WatchOptions {
+  std::string pattern;  // with `copy`, a key
+  bool json = false;
+  bool unicode = false;
+  std::string after;
+  std::string state_file;
+  bool copy = false;
+  std::string template_file;
+  CheckedFileOptions file;
+  bool env = false;
+  std::string env_prefix;
+  Millis grace{10000};
+  std::vector<std::string> command;
+};
+
+class Watcher {
+ public:
+  virtual ~Watcher() = default;
+
+  // Called whenever the feed has no subscription. Returns the id after which the next one begins.
+  // This and take() fail only if the feed does.
+  virtual Result<std::string> begin(Feed& feed) = 0;
+  // By default, any change ends the subscription, so that begin() reads the keys again. Changes
+  // that arrive meanwhile cost only one more read.
+  virtual Status take(Feed& feed, const Change& change);
+  // By default, ends the watch if the signal asks for it.
+  virtual void take_signal(int number);
+
+  // Work that does not need a node. Called in every turn of the loop, and at the latest when fd()
+  // is readable or at due().
+  virtual void maintain() {}
+  virtual int fd() const { return -1; }
+  virtual Deadline due() const { return kNever; }
+
+  std::optional<int> exit_status() const { return exit_status_; }
+
+ protected:
+  void finish(int status) { exit_status_ = status; }
+  void give_up(const Error& error);
+
+ private:
+  std::optional<int> exit_status_;
+};
+
+// The options must outlive the watcher.
+Result<std::unique_ptr<Watcher>> make_change_printer(const WatchOptions& options);
+std::unique_ptr<Watcher> make_copy_printer(const WatchOptions& options);
+Result<std::unique_ptr<Watcher>> make_file_watcher(const WatchOptions& options);
+std::unique_ptr<Watcher> make_program_watcher(const WatchOptions& options);
+
+}  // namespace kvorum::cli
