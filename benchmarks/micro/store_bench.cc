@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "benchmarks/bench_folder.h"
+#include "benchmarks/micro/bench_folder.h"
 #include "storage/store/store.h"
 
 namespace kvorum::storage {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "benchmarks/bench_folder.h"
+#include "benchmarks/micro/bench_folder.h"
 #include "command/batch.h"
 #include "command/executor.h"
 #include "command/families.h"

@@ -9,7 +9,7 @@
 #include <iostream>
 
 #include "base/splitmix64.h"
-#include "benchmarks/latency_histogram.h"
+#include "benchmarks/load/latency_histogram.h"
 
 namespace kvorum::benchmarks {
 namespace {

@@ -1,5 +1,5 @@
 // In place of load_etcd.cc where nghttp2 is not installed.
-#include "benchmarks/load_target.h"
+#include "benchmarks/load/load_target.h"
 
 namespace kvorum::benchmarks {
 

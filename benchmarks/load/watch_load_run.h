@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
-#include "benchmarks/latency_histogram.h"
-#include "benchmarks/watch_load_check.h"
-#include "benchmarks/watch_load_target.h"
+#include "benchmarks/load/latency_histogram.h"
+#include "benchmarks/load/watch_load_check.h"
+#include "benchmarks/load/watch_load_target.h"
 
 namespace kvorum::benchmarks {
 

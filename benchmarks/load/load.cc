@@ -16,8 +16,8 @@
 
 #include "base/check.h"
 #include "base/splitmix64.h"
-#include "benchmarks/cpu_time.h"
-#include "benchmarks/load_target.h"
+#include "benchmarks/load/cpu_time.h"
+#include "benchmarks/load/load_target.h"
 
 namespace kvorum::benchmarks {
 namespace {

@@ -1,4 +1,4 @@
-#include "benchmarks/load_sockets.h"
+#include "benchmarks/load/load_sockets.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

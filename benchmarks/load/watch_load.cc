@@ -12,7 +12,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "benchmarks/watch_load_run.h"
+#include "benchmarks/load/watch_load_run.h"
 
 namespace kvorum::benchmarks {
 namespace {

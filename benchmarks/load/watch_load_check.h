@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "benchmarks/watch_load_target.h"
+#include "benchmarks/load/watch_load_target.h"
 
 namespace kvorum::benchmarks {
 

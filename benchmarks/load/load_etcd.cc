@@ -5,10 +5,10 @@
 #include <deque>
 
 #include "base/check.h"
-#include "benchmarks/grpc_connection.h"
-#include "benchmarks/load_sockets.h"
-#include "benchmarks/load_target.h"
-#include "benchmarks/protobuf.h"
+#include "benchmarks/load/grpc_connection.h"
+#include "benchmarks/load/load_sockets.h"
+#include "benchmarks/load/load_target.h"
+#include "benchmarks/load/protobuf.h"
 
 namespace kvorum::benchmarks {
 namespace {

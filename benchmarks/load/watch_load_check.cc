@@ -1,4 +1,4 @@
-#include "benchmarks/watch_load_check.h"
+#include "benchmarks/load/watch_load_check.h"
 
 #include <algorithm>
 #include <cstring>

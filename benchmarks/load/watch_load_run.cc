@@ -1,4 +1,4 @@
-#include "benchmarks/watch_load_run.h"
+#include "benchmarks/load/watch_load_run.h"
 
 #include <fmt/format.h>
 
@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/splitmix64.h"
-#include "benchmarks/cpu_time.h"
+#include "benchmarks/load/cpu_time.h"
 
 namespace kvorum::benchmarks {
 namespace {

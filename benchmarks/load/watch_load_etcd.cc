@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "base/check.h"
-#include "benchmarks/grpc_connection.h"
-#include "benchmarks/load_sockets.h"
-#include "benchmarks/protobuf.h"
-#include "benchmarks/watch_load_target.h"
+#include "benchmarks/load/grpc_connection.h"
+#include "benchmarks/load/load_sockets.h"
+#include "benchmarks/load/protobuf.h"
+#include "benchmarks/load/watch_load_target.h"
 
 namespace kvorum::benchmarks {
 namespace {

@@ -5,8 +5,8 @@
 #include <optional>
 
 #include "base/check.h"
-#include "benchmarks/load_sockets.h"
-#include "benchmarks/load_target.h"
+#include "benchmarks/load/load_sockets.h"
+#include "benchmarks/load/load_target.h"
 #include "resp/reply_parser.h"
 
 namespace kvorum::benchmarks {

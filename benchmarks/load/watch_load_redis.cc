@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "benchmarks/load_sockets.h"
-#include "benchmarks/watch_load_target.h"
+#include "benchmarks/load/load_sockets.h"
+#include "benchmarks/load/watch_load_target.h"
 #include "resp/reply_parser.h"
 
 namespace kvorum::benchmarks {

@@ -1,5 +1,5 @@
 // In place of watch_load_etcd.cc where nghttp2 is not installed.
-#include "benchmarks/watch_load_target.h"
+#include "benchmarks/load/watch_load_target.h"
 
 namespace kvorum::benchmarks {
 

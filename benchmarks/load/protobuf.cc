@@ -1,4 +1,4 @@
-#include "benchmarks/protobuf.h"
+#include "benchmarks/load/protobuf.h"
 
 namespace kvorum::benchmarks {
 namespace {

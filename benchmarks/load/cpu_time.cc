@@ -1,4 +1,4 @@
-#include "benchmarks/cpu_time.h"
+#include "benchmarks/load/cpu_time.h"
 
 #include <sys/resource.h>
 

@@ -1,4 +1,4 @@
-#include "benchmarks/grpc_connection.h"
+#include "benchmarks/load/grpc_connection.h"
 
 #include <algorithm>
 #include <array>
