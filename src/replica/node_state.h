@@ -78,7 +78,7 @@ struct NodeState {
   // Lower than the configured limit while the event history is what fills the disk.
   std::atomic<uint64_t> history_bytes_allowed{std::numeric_limits<uint64_t>::max()};
 
-  // See src/frontend/http/METRICS.md. Noted once for a batch, never for each command.
+  // See docs/reference/metrics.md. Noted once for a batch, never for each command.
   DurationHistogram commit_times;
   DurationHistogram sync_times;
   DurationHistogram apply_times;

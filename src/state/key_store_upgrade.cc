@@ -1,4 +1,4 @@
-// The part of KeyStore that takes over the keys of earlier versions. See DATABASES.md.
+// The part of KeyStore that takes over the keys of earlier versions (docs/reference/databases.md).
 
 #include <utility>
 #include <vector>

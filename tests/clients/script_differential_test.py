@@ -2,7 +2,7 @@
 """Scripts and functions compared with a real redis-server, byte by byte and in both protocols. Most
 cases are in script_cases/. KVORUM_SEED=n selects other random scripts.
 
-The differences in src/script/SCRIPTS.md are excluded, and so is what changed from Redis 7.0 to 7.2.
+The differences in docs/guides/scripts.md are excluded, as is what changed from Redis 7.0 to 7.2.
 """
 
 import contextlib

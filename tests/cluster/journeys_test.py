@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The examples of src/server/WATCHES.md, in a cluster whose leader fails meanwhile: a service
+"""The examples of docs/guides/watches.md, in a cluster whose leader fails meanwhile: a service
 registry, configuration, a cache, a lock and an election. Also tests `kvorum watch`."""
 
 import json

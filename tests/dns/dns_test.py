@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The DNS port as described in src/frontend/dns/DNS.md, seen through dig and dnspython."""
+"""The DNS port as described in docs/guides/dns.md, seen through dig and dnspython."""
 
 import contextlib
 import itertools

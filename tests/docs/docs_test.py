@@ -14,7 +14,7 @@ import unittest
 import page as docs
 from page import ROOT, Mismatch, Page, harness, matches
 
-COMMANDS_PAGE = "src/command/COMMANDS.md"
+COMMANDS_PAGE = "docs/reference/commands.md"
 
 
 def text_of(path):
@@ -59,11 +59,11 @@ class Contents(unittest.TestCase):
         self.assertEqual({name for name in known if "|" not in name}, named)
 
     def test_the_plot_shows_what_the_benchmarks_record(self):
-        loader = importlib.machinery.SourceFileLoader("plot", str(ROOT / "benchmarks/comparison"))
+        loader = importlib.machinery.SourceFileLoader("plot", str(ROOT / "benchmarks/scenarios/comparison"))
         plot = importlib.util.module_from_spec(importlib.util.spec_from_loader("plot", loader))
         loader.exec_module(plot)
-        why = "the numbers have changed; this draws the plot again: benchmarks/comparison"
-        self.assertTrue(plot.svg() == text_of("benchmarks/comparison.svg"), why)
+        why = "the numbers have changed; this draws the plot again: benchmarks/scenarios/comparison"
+        self.assertTrue(plot.svg() == text_of("docs/comparison.svg"), why)
 
 
 class WrongPages(unittest.TestCase):

@@ -152,6 +152,7 @@ TOP_LEVEL = {
     "tests",
     "tools",
     "benchmarks",
+    "docs",
 }
 
 RULES = []

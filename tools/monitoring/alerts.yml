@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. `critical` means that clients get errors now.
-# src/frontend/http/METRICS.md explains the metrics, and tools/OPERATIONS.md the remedies.
+# docs/reference/metrics.md explains the metrics, and docs/operations/ the remedies.
 groups:
   - name: kvorum
     rules:
@@ -117,4 +117,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.file }} on {{ $labels.instance }} has less than 14 days left"
-          description: Renew the certificate. The node needs no restart; see tools/TLS.md.
+          description: Renew the certificate. The node needs no restart; see docs/operations/tls.md.

@@ -8,7 +8,7 @@ install(FILES completion.bash
 install(FILES completion.zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions RENAME _kvorum)
 install(FILES ${PROJECT_SOURCE_DIR}/config/kvorum.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/kvorum)
 install(DIRECTORY ../monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/kvorum)
-install(FILES copyright ../OPERATIONS.md ../CLUSTER.md ../TLS.md ../MIGRATION.md TYPE DOC)
+install(FILES copyright TYPE DOC)
 install(CODE "
   set(kvorum_binary \"$<TARGET_FILE:kvorum>\")
   set(kvorum_bindir \"${CMAKE_INSTALL_BINDIR}\")

@@ -13,7 +13,7 @@
 
 namespace kvorum::cli {
 
-// A message of a watch (src/server/WATCHES.md). A subscription that is refused as too old ends with
+// A message of a watch (docs/guides/watches.md). A subscription refused as too old ends with
 // the event "compacted", whose id is the oldest one to resume from.
 struct Change {
   std::string id;

@@ -1,4 +1,4 @@
-// Turns keys into the text of a file, or into environment variables, as CONFIGURATION.md describes.
+// Turns keys into a file's text or environment variables (docs/guides/configuration-centre.md).
 // No I/O.
 #pragma once
 

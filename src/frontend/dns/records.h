@@ -1,4 +1,4 @@
-// Turns keys and values into records, as DNS.md describes. Throughout this module, names are in
+// Turns keys and values into records (docs/guides/dns.md). Throughout this module, names are in
 // wire format (RFC 1035 3.1), uncompressed and in lower case.
 #pragma once
 

@@ -10,7 +10,7 @@
 
 namespace kvorum::http {
 
-// The answers of the probes: see METRICS.md.
+// The answers of the probes: see docs/reference/metrics.md.
 struct Health {
   bool alive = false;
   bool ready = false;

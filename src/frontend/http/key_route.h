@@ -1,4 +1,4 @@
-// /kv/<key>: reads and writes one string. HTTP.md describes the headers.
+// /kv/<key>: reads and writes one string. docs/guides/http.md describes the headers.
 #pragma once
 
 #include "frontend/http/client.h"

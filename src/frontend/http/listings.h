@@ -1,4 +1,4 @@
-// /kv and /sd/prometheus: the keys under a prefix as JSON. HTTP.md has the formats.
+// /kv and /sd/prometheus: the keys under a prefix as JSON. docs/guides/http.md has the formats.
 #pragma once
 
 #include "frontend/http/client.h"

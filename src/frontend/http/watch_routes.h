@@ -1,4 +1,4 @@
-// /watch/<pattern> (HTTP.md) and /api/events (README.md): watches as streams and long polls.
+// /watch/<pattern> (docs/guides/http.md), /api/events (README.md): watch streams and long polls.
 #pragma once
 
 #include "frontend/http/client.h"

@@ -1,4 +1,4 @@
-// The node's metrics, as listed in src/frontend/http/METRICS.md. Writing them waits for nothing.
+// The node's metrics, as listed in docs/reference/metrics.md. Writing them waits for nothing.
 #pragma once
 
 #include <string>
