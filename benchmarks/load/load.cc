@@ -158,11 +158,6 @@ class Load {
 
 std::optional<int> parse(int argc, char** argv, Options& options) {
   CLI::App app("Sends requests over many connections in one thread; prints JSON.");
-  const auto print_protocols = [] {
-    fmt::print("redis{}\n", speaks_etcd() ? " etcd" : "");
-    throw CLI::Success();
-  };
-  app.add_flag_callback("--protocols", print_protocols, "prints what it can speak");
   app.add_flag("--etcd", options.etcd, "the endpoints are etcd's; else Redis protocol");
   app.add_option("--endpoints", options.target.endpoints, "<address>:<port>,…")
       ->delimiter(',')
@@ -197,7 +192,6 @@ int run(int argc, char** argv) {
   Options options;
   if (const auto code = parse(argc, argv, options)) return *code;
   const auto target = options.etcd ? connect_etcd(options.target) : connect_redis(options.target);
-  if (target == nullptr) die("built without nghttp2, which etcd needs");
   Load load(options, *target);
   const nlohmann::json result =
       options.fill ? nlohmann::json{{"seconds", load.fill()}} : load.measure();

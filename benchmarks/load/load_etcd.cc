@@ -3,12 +3,13 @@
 //   RangeRequest    key = 1, serializable = 7
 //   RangeResponse   kvs = 2, each of them a KeyValue: value = 5
 #include <deque>
+#include <protozero/pbf_reader.hpp>
+#include <protozero/pbf_writer.hpp>
 
 #include "base/check.h"
 #include "benchmarks/load/grpc_connection.h"
 #include "benchmarks/load/load_sockets.h"
 #include "benchmarks/load/load_target.h"
-#include "benchmarks/load/protobuf.h"
 
 namespace kvorum::benchmarks {
 namespace {
@@ -34,15 +35,17 @@ class EtcdTarget : public Target, private GrpcConnection::Listener {
 
   void put(size_t connection, std::string_view key, std::string_view value) override {
     request_.clear();
-    add_bytes_field(request_, 1, key);
-    add_bytes_field(request_, 2, value);
+    protozero::pbf_writer request(request_);
+    request.add_bytes(1, key.data(), key.size());
+    request.add_bytes(2, value.data(), value.size());
     send(connection, kPut, Operation::kPut);
   }
 
   void get(size_t connection, std::string_view key) override {
     request_.clear();
-    add_bytes_field(request_, 1, key);
-    if (serializable_) add_varint_field(request_, 7, 1);
+    protozero::pbf_writer request(request_);
+    request.add_bytes(1, key.data(), key.size());
+    if (serializable_) request.add_bool(7, true);
     send(connection, kRange, Operation::kGet);
   }
 
@@ -72,9 +75,10 @@ class EtcdTarget : public Target, private GrpcConnection::Listener {
 
   void on_message(size_t connection, uint64_t operation, std::string_view message) override {
     if (operation != static_cast<uint64_t>(Operation::kGet)) return;
-    const auto pair = find_bytes(message, 2);
-    const auto value = pair ? find_bytes(*pair, 5) : std::nullopt;
-    found_[connection] = value && value->size() == value_bytes_;
+    protozero::pbf_reader response(message.data(), message.size());
+    if (!response.next(2)) return;
+    protozero::pbf_reader pair = response.get_message();
+    found_[connection] = pair.next(5) && pair.get_view().size() == value_bytes_;
   }
 
   void on_end(size_t connection, uint64_t operation, std::string_view error) override {
@@ -98,10 +102,6 @@ class EtcdTarget : public Target, private GrpcConnection::Listener {
 };
 
 }  // namespace
-
-bool speaks_etcd() {
-  return true;
-}
 
 std::unique_ptr<Target> connect_etcd(const TargetOptions& options) {
   return std::make_unique<EtcdTarget>(options);

@@ -56,8 +56,6 @@ class Target {
 
 // Connected when they return.
 std::unique_ptr<Target> connect_redis(const TargetOptions& options);
-// False when the program was built without nghttp2; then the next returns null.
-bool speaks_etcd();
 std::unique_ptr<Target> connect_etcd(const TargetOptions& options);
 
 }  // namespace kvorum::benchmarks

@@ -26,12 +26,7 @@ struct Options {
 
 std::optional<int> parse(int argc, char** argv, Options& options) {
   CLI::App app("Measures watches over many connections in one thread; prints JSON.");
-  const auto print_protocols = [] {
-    fmt::print("redis{}\n", speaks_etcd() ? " etcd" : "");
-    throw CLI::Success();
-  };
   WatchLoadOptions& load = options.load;
-  app.add_flag_callback("--protocols", print_protocols, "prints what it can speak");
   app.add_flag("--etcd", load.etcd, "the endpoint is etcd's; else kvorum's");
   app.add_flag("--idle", options.idle, "watches, writes nothing, until its input ends");
   app.add_option("--endpoint", load.target.endpoint, "<address>:<port>")->required();

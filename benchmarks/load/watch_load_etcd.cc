@@ -6,12 +6,13 @@
 //   KeyValue             mod_revision = 3, value = 5
 //   PutRequest           key = 1, value = 2
 #include <deque>
+#include <protozero/pbf_reader.hpp>
+#include <protozero/pbf_writer.hpp>
 #include <vector>
 
 #include "base/check.h"
 #include "benchmarks/load/grpc_connection.h"
 #include "benchmarks/load/load_sockets.h"
-#include "benchmarks/load/protobuf.h"
 #include "benchmarks/load/watch_load_target.h"
 
 namespace kvorum::benchmarks {
@@ -35,22 +36,24 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
 
   void watch(size_t watcher, std::string_view key, bool prefix) override {
     std::string create;
-    add_bytes_field(create, 1, key);
+    protozero::pbf_writer range(create);
+    range.add_bytes(1, key.data(), key.size());
     if (prefix) {
       std::string end(key);  // the first key that does not begin so; keys end with ASCII here
       ++end.back();
-      add_bytes_field(create, 2, end);
+      range.add_bytes(2, end);
     }
     request_.clear();
-    add_bytes_field(request_, 1, create);
+    protozero::pbf_writer{request_}.add_message(1, create);
     connections_[watcher].call(kWatch, request_, 0, GrpcConnection::Request::kOpen);
     send_output(watcher);
   }
 
   void put(size_t writer, std::string_view key, std::string_view value, uint32_t tag) override {
     request_.clear();
-    add_bytes_field(request_, 1, key);
-    add_bytes_field(request_, 2, value);
+    protozero::pbf_writer request(request_);
+    request.add_bytes(1, key.data(), key.size());
+    request.add_bytes(2, value.data(), value.size());
     const size_t connection = watchers_ + writer;
     connections_[connection].call(kPut, request_, tag, GrpcConnection::Request::kWhole);
     unsent_[connection] = true;
@@ -84,22 +87,33 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
 
   void on_message(size_t connection, uint64_t /*tag*/, std::string_view message) override {
     if (connection >= watchers_) return;  // a PutResponse
-    while (const auto field = take_field(message)) {
-      if (field->number == 3 && field->varint == 1) listener_.on_watching(connection);
-      if (field->number == 4 && field->varint == 1) die("etcd canceled a watch");
-      if (field->number == 11) on_event(connection, field->bytes);
+    for (protozero::pbf_reader response(message.data(), message.size()); response.next();) {
+      if (response.tag() == 3) {
+        if (response.get_bool()) listener_.on_watching(connection);
+      } else if (response.tag() == 4) {
+        if (response.get_bool()) die("etcd canceled a watch");
+      } else if (response.tag() == 11) {
+        on_event(connection, response.get_message());
+      } else {
+        response.skip();
+      }
     }
   }
 
-  void on_event(size_t watcher, std::string_view event) {
+  void on_event(size_t watcher, protozero::pbf_reader event) {
     ChangeId id;
-    std::string_view value;
-    auto pair = find_bytes(event, 2).value_or(std::string_view{});
-    while (const auto field = take_field(pair)) {
-      if (field->number == 3) id.revision = field->varint;
-      if (field->number == 5) value = field->bytes;
+    protozero::data_view value;
+    protozero::pbf_reader pair = event.next(2) ? event.get_message() : protozero::pbf_reader();
+    while (pair.next()) {
+      if (pair.tag() == 3) {
+        id.revision = pair.get_uint64();
+      } else if (pair.tag() == 5) {
+        value = pair.get_view();
+      } else {
+        pair.skip();
+      }
     }
-    listener_.on_change(watcher, id, value, received_at_);
+    listener_.on_change(watcher, id, {value.data(), value.size()}, received_at_);
   }
 
   void on_end(size_t connection, uint64_t tag, std::string_view error) override {
@@ -119,10 +133,6 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
 };
 
 }  // namespace
-
-bool speaks_etcd() {
-  return true;
-}
 
 std::unique_ptr<WatchTarget> connect_etcd(const WatchTargetOptions& options,
                                           WatchListener& listener) {

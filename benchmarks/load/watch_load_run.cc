@@ -33,10 +33,8 @@ void announce(std::string_view what) {
 }
 
 std::unique_ptr<WatchTarget> connect(const WatchLoadOptions& options, WatchListener& listener) {
-  auto target = options.etcd ? connect_etcd(options.target, listener)
-                             : connect_redis(options.target, listener);
-  if (target == nullptr) die("built without nghttp2, which etcd needs");
-  return target;
+  return options.etcd ? connect_etcd(options.target, listener)
+                      : connect_redis(options.target, listener);
 }
 
 }  // namespace

@@ -66,8 +66,6 @@ class WatchTarget {
 // Connected when they return.
 std::unique_ptr<WatchTarget> connect_redis(const WatchTargetOptions& options,
                                            WatchListener& listener);
-// False when the program was built without nghttp2; then the next returns null.
-bool speaks_etcd();
 std::unique_ptr<WatchTarget> connect_etcd(const WatchTargetOptions& options,
                                           WatchListener& listener);
 

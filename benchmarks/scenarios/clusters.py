@@ -236,8 +236,6 @@ def program_of(options):
     missing = [name for name in ("etcd", "redis-server") if shutil.which(name) is None]
     if not program.exists():
         missing.append(str(program))
-    elif "etcd" not in subprocess.check_output([program, "--protocols"], text=True):
-        missing.append(f"{program} built with nghttp2")
     if missing:
         sys.exit(f"benchmarks/run --nodes {options.nodes} needs {', '.join(missing)}.\n{INSTALL}")
     return program
