@@ -5,7 +5,7 @@
 #include "rdb/packed_numbers.h"
 #include "rdb/types.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 constexpr size_t kVersionBytes = 2;
@@ -124,4 +124,4 @@ Result<std::vector<std::string>> decode_libraries(std::string_view payload) {
   return sources;
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

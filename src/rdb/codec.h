@@ -14,7 +14,7 @@
 #include "base/result.h"
 #include "rdb/value.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 
 // What surrounds the bytes of a string in its payload, at most.
 inline constexpr size_t kFrameBytesMax = 20;
@@ -42,4 +42,4 @@ std::string encode_libraries(const std::vector<std::string>& sources);
 // The error is a reply of Redis.
 Result<std::vector<std::string>> decode_libraries(std::string_view payload);
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

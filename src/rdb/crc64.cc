@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 constexpr uint64_t kPolynomial = 0x95ac9329ac4bc9b5;  // reflected
@@ -45,4 +45,4 @@ uint64_t crc64(std::string_view bytes, uint64_t crc) {
   return crc;
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <string_view>
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 
 // To continue a checksum, pass that of the preceding bytes as `crc`.
 uint64_t crc64(std::string_view bytes, uint64_t crc = 0);
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

@@ -15,7 +15,7 @@
 #include "rdb/types.h"
 #include "rdb/ziplist.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 // Redis' limit for the deadline of a field.
@@ -117,4 +117,4 @@ void write(const Hash& hash, std::string& out) {
   }
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

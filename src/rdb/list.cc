@@ -10,7 +10,7 @@
 #include "rdb/types.h"
 #include "rdb/ziplist.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 enum NodeKind : uint8_t { kPlain = 1, kPacked = 2 };
@@ -80,4 +80,4 @@ void write(const List& list, std::string& out) {
   out.append(nodes);
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

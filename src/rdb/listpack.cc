@@ -6,7 +6,7 @@
 
 #include "rdb/packed_numbers.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 constexpr size_t kListpackFrameBytes = 7;  // head and end
@@ -155,4 +155,4 @@ void ListpackWriter::finish(std::string& out) {
   *this = ListpackWriter();
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

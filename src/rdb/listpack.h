@@ -9,7 +9,7 @@
 
 #include "rdb/reader.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 
 //   listpack = bytes:u32le count:u16le entry* 0xff       `bytes` of the listpack; 65535: many
 //   entry    = element size                              of the element; see append_size()
@@ -37,4 +37,4 @@ class ListpackWriter {
   size_t count_ = 0;
 };
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

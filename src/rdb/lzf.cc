@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 // The longest copy produces 264 bytes from 3.
@@ -37,4 +37,4 @@ std::optional<std::string> lzf_decompress(std::string_view compressed, size_t by
   return out;
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

@@ -13,10 +13,10 @@
 #include <string>
 #include <string_view>
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 
 // nullopt if the result does not have exactly this size. Allocates no more than 88 times the size
 // of `compressed`.
 std::optional<std::string> lzf_decompress(std::string_view compressed, size_t bytes);
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

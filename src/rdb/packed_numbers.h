@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 
 inline int64_t read_signed(ByteReader& reader, int bytes) {
   uint64_t number = 0;
@@ -19,4 +19,4 @@ inline void write_signed(int64_t number, int bytes, std::string& out) {
   for (int i = 0; i < bytes; ++i) out.push_back(static_cast<char>(number >> (8 * i)));
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

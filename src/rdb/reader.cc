@@ -6,7 +6,7 @@
 
 #include "rdb/lzf.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 constexpr uint8_t kLength32 = 0x80;
@@ -129,4 +129,4 @@ void write_string(std::string_view bytes, std::string& out) {
   out.append(bytes);
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

@@ -15,7 +15,7 @@
 
 #include "base/bytes.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 
 class Reader {
  public:
@@ -61,4 +61,4 @@ bool are_distinct(const std::vector<std::string_view>& names);
 void write_length(uint64_t length, std::string& out);
 void write_string(std::string_view bytes, std::string& out);
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

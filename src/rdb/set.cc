@@ -7,7 +7,7 @@
 #include "rdb/types.h"
 #include "rdb/ziplist.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 std::vector<std::string> read_members(Type type, Reader& reader) {
@@ -34,4 +34,4 @@ void write(const Set& set, std::string& out) {
   for (const std::string& member : set.members) write_string(member, out);
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

@@ -16,7 +16,7 @@
 #include "rdb/types.h"
 #include "rdb/ziplist.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 constexpr double kNotANumber = std::numeric_limits<double>::quiet_NaN();
@@ -109,4 +109,4 @@ void write(const SortedSet& set, std::string& out) {
   }
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

@@ -13,7 +13,7 @@
 #include "rdb/stream_nodes.h"
 #include "rdb/types.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 constexpr uint64_t kUnknown = std::numeric_limits<uint64_t>::max();
@@ -166,4 +166,4 @@ void write(const Stream& stream, std::string& out) {
   for (const Group& group : stream.groups) write_group(group, out);
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

@@ -5,7 +5,7 @@
 
 #include "rdb/listpack.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 // Redis' default limits.
@@ -176,4 +176,4 @@ void write_stream_nodes(const std::vector<StreamEntry>& entries, std::string& ou
   out.append(nodes);
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

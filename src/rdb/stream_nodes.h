@@ -9,7 +9,7 @@
 #include "rdb/reader.h"
 #include "rdb/value.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 
 // Both numbers are big-endian, so that the bytes sort like the ids.
 void append_id(StreamId id, std::string& out);
@@ -26,4 +26,4 @@ StreamId read_raw_id(Reader& reader);
 std::vector<StreamEntry> read_stream_nodes(Reader& reader);
 void write_stream_nodes(const std::vector<StreamEntry>& entries, std::string& out);
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

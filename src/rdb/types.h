@@ -8,7 +8,7 @@
 #include "rdb/reader.h"
 #include "rdb/value.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 
 enum class Type : uint8_t {
   kString = 0,
@@ -52,4 +52,4 @@ void write(const Stream& stream, std::string& out);
 inline constexpr size_t kListpackElementsMax = 128;
 inline constexpr size_t kListpackElementBytesMax = 64;
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

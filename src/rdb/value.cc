@@ -1,6 +1,6 @@
 #include "rdb/value.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 using VisitString = std::function<void(std::string_view)>;
@@ -47,4 +47,4 @@ void for_each_string(const Value& value, const std::function<void(std::string_vi
   std::visit([&visit](const auto& typed) { visit_strings(typed, visit); }, value);
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

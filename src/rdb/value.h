@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 
 using String = std::string;
 
@@ -100,4 +100,4 @@ using Value = std::variant<String, List, Set, Hash, SortedSet, Stream>;
 // Every string in the value: elements, names, …
 void for_each_string(const Value& value, const std::function<void(std::string_view)>& visit);
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

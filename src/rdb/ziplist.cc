@@ -4,7 +4,7 @@
 
 #include "rdb/packed_numbers.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 namespace {
 
 constexpr uint8_t kPackedEnd = 0xff;
@@ -121,4 +121,4 @@ std::vector<std::string> read_intset(Reader& reader) {
   return elements;
 }
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

@@ -6,7 +6,7 @@
 
 #include "rdb/reader.h"
 
-namespace kvorum::command::rdb {
+namespace kvorum::rdb {
 
 // Each reads a string that contains the elements. Numbers become strings of decimal digits.
 
@@ -27,4 +27,4 @@ std::vector<std::string> read_zipmap(Reader& reader);
 //   intset = bytes:u32le count:u32le number*      each number has 2, 4 or 8 `bytes`; ascending
 std::vector<std::string> read_intset(Reader& reader);
 
-}  // namespace kvorum::command::rdb
+}  // namespace kvorum::rdb

@@ -111,7 +111,7 @@ void function_restore(Keyspace& keys, Args args, ReplyWriter& reply) {
     }
     policy = is_word(args[3], "flush") ? LoadPolicy::kFlush : LoadPolicy::kReplace;
   }
-  const auto libraries = command::rdb::decode_libraries(args[2]).and_then(compile_libraries);
+  const auto libraries = rdb::decode_libraries(args[2]).and_then(compile_libraries);
   if (!libraries) return reply.error(libraries.error().message);
   write_status(store_libraries(keys, *libraries, policy), reply);
 }
@@ -145,7 +145,7 @@ void function_dump(Keyspace& keys, Args, ReplyWriter& reply) {
   for (const std::string& name : Catalog(keys).library_names()) {
     if (!keys.spend(sources.emplace_back(source_of(keys, name)).size())) return reply.leave_out();
   }
-  reply.bulk(command::rdb::encode_libraries(sources));
+  reply.bulk(rdb::encode_libraries(sources));
 }
 
 void write_function(const Function& function, ReplyWriter& reply) {

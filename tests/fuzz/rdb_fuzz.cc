@@ -18,6 +18,7 @@ namespace {
 
 using namespace kvorum::command;
 namespace fixture = kvorum::command::testing;
+namespace rdb = kvorum::rdb;
 
 // The format in which we write streams does not contain this time.
 void forget_active_times(rdb::Value& value) {

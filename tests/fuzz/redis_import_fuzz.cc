@@ -13,6 +13,7 @@
 namespace {
 
 using namespace kvorum::import::redis;
+namespace rdb = kvorum::rdb;
 
 void compare_with_copy(const RdbItem& item) {
   const Contents original{.value = decode_body(item.body)};

@@ -101,7 +101,7 @@ Status RdbExporter::send(const RdbExport& job, const Spool& spool) const {
     auto part = spool.read(offset, std::min<uint64_t>(left, kExportPartBytes));
     if (!part) return tl::unexpected(part.error());
     offset += part->size();
-    crc = command::rdb::crc64(*part, crc);
+    crc = rdb::crc64(*part, crc);
     if (Status drained = wait_until_drained(job); !drained) return drained;
     job.deliver(RdbExport::Part::kMore, std::move(*part));
   }

@@ -47,7 +47,7 @@ class RdbFileWriter {
   }
 
  private:
-  using Type = command::rdb::Type;
+  using Type = rdb::Type;
   static constexpr char kLibrary = '\xf5';
   static constexpr char kDeadline = '\xfc';
   static constexpr char kSelect = '\xfe';
@@ -59,9 +59,9 @@ class RdbFileWriter {
     std::string stored;  // a copy, because reading elements invalidates the record
   };
 
-  void add_length(uint64_t length) { command::rdb::write_length(length, out_); }
+  void add_length(uint64_t length) { rdb::write_length(length, out_); }
   bool add_string(std::string_view bytes) {
-    command::rdb::write_string(bytes, out_);
+    rdb::write_string(bytes, out_);
     return spool_.spill();
   }
 
@@ -78,7 +78,7 @@ class RdbFileWriter {
     switch (key.header.type) {
       case storage::ValueType::kString:
         begin_key(key, Type::kString);
-        return command::rdb::write_string(key.stored, out_);
+        return rdb::write_string(key.stored, out_);
       case storage::ValueType::kList:
         return add_list(key);
       case storage::ValueType::kSet:
@@ -112,7 +112,7 @@ class RdbFileWriter {
     begin_key(key, Type::kSortedSet);
     add_length(set.count());
     set.for_each({}, [&](std::string_view member, double score) {
-      command::rdb::write_string(member, out_);
+      rdb::write_string(member, out_);
       ByteWriter(out_).u64_le(std::bit_cast<uint64_t>(score));
       return spool_.spill();
     });

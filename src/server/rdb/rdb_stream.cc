@@ -37,12 +37,12 @@ class RdbStreamWriter {
     return bytes;
   }
 
-  void add_length(uint64_t length) { command::rdb::write_length(length, out_); }
+  void add_length(uint64_t length) { rdb::write_length(length, out_); }
   void add_id(Id id) {
     add_length(id.ms);
     add_length(id.seq);
   }
-  void add_raw_id(Id id) { command::rdb::append_id({id.ms, id.seq}, out_); }
+  void add_raw_id(Id id) { rdb::append_id({id.ms, id.seq}, out_); }
 
   // The number of nodes comes first, but is known last.
   void add_entries(command::Stream& stream) {
@@ -71,10 +71,10 @@ class RdbStreamWriter {
   // Appends the nodes without the number in front of them.
   void add_batch() {
     std::string encoded;
-    command::rdb::write_stream_nodes(batch_, encoded);
-    const uint64_t count = command::rdb::Reader(encoded, 0).length();
+    rdb::write_stream_nodes(batch_, encoded);
+    const uint64_t count = rdb::Reader(encoded, 0).length();
     std::string prefix;
-    command::rdb::write_length(count, prefix);
+    rdb::write_length(count, prefix);
     out_.append(encoded, prefix.size());
     nodes_ += count;
     batch_.clear();
@@ -82,7 +82,7 @@ class RdbStreamWriter {
   }
 
   void add_group(std::string_view name, command::StreamGroup& group) {
-    command::rdb::write_string(name, out_);
+    rdb::write_string(name, out_);
     add_id(group.last());
     add_length(static_cast<uint64_t>(group.read().value_or(-1)));
     add_length(group.pending());
@@ -95,7 +95,7 @@ class RdbStreamWriter {
     add_length(group.consumers());
     group.for_each_consumer([&](uint32_t number, const command::StreamConsumer& consumer) {
       if (!spool_.spill()) return;
-      command::rdb::write_string(consumer.name, out_);
+      rdb::write_string(consumer.name, out_);
       ByteWriter(out_).u64_le(consumer.seen);
       add_length(consumer.pending);
       group.for_each_pending_of(number, {}, [&](Id id, const command::PendingEntry&) {
@@ -107,7 +107,7 @@ class RdbStreamWriter {
 
   Spool& spool_;
   std::string& out_;
-  std::vector<command::rdb::StreamEntry> batch_;
+  std::vector<rdb::StreamEntry> batch_;
   size_t batch_bytes_ = 0;
   uint64_t nodes_ = 0;
 };

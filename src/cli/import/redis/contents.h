@@ -10,8 +10,6 @@
 
 namespace kvorum::import::redis {
 
-namespace rdb = command::rdb;
-
 struct Contents {
   std::optional<rdb::Value> value{};  // nothing if the key is missing or unreadable
   uint64_t deadline = 0;              // in Unix milliseconds; 0: none

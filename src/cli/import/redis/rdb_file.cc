@@ -16,7 +16,7 @@ namespace kvorum::import::redis {
 
 namespace {
 
-using command::rdb::Type;
+using rdb::Type;
 
 constexpr uint64_t kModuleValue = 7;
 // command/rdb does not know these, so they are converted to types that it does.
@@ -194,13 +194,13 @@ void RdbFile::drop_producers() {
 
 //   hash = count:length (name:string value:string deadline:i64le)*       -1: no deadline
 void RdbFile::convert_valkey_hash() {
-  command::rdb::Hash hash;
+  rdb::Hash hash;
   for (uint64_t count = length(); count > 0 && !error_; --count) {
     hash.fields.push_back({string(), string(), little_endian(8)});
     if (hash.fields.back().deadline == UINT64_MAX) hash.fields.back().deadline = 0;
   }
   taken_.clear();
-  command::rdb::write(hash, taken_);
+  rdb::write(hash, taken_);
 }
 
 // Each field starts with a tag from 1 to 5: signed, unsigned, float, double, string. 0 ends them.
@@ -245,7 +245,7 @@ void RdbFile::skip_string() {
 std::string RdbFile::string() {
   taken_.clear();
   skip_string();
-  command::rdb::Reader reader(taken_, command::rdb::memory_bytes_max(taken_.size()));
+  rdb::Reader reader(taken_, rdb::memory_bytes_max(taken_.size()));
   std::string text = reader.string();
   if (!reader.done()) reject("invalid string");
   return text;
