@@ -1,8 +1,9 @@
 # The label `long` is for tests that `tools/test` leaves to `tools/test --all`.
-set(modules base resp config raft storage net command script peer replica server fuzz tidy sim clients programs cluster
+set(modules base resp config raft storage net command state rdb script peer replica server node
+  fuzz tidy sim clients programs cluster
   topology hostile http dns cli import maintenance embedded docs packaging process)
 if(KVORUM_SANITIZE MATCHES thread)
-  list(REMOVE_ITEM modules resp config script fuzz sim)  # no thread there, nothing to find
+  list(REMOVE_ITEM modules resp config state rdb script fuzz sim)  # no thread there, nothing to find
 endif()
 foreach(module ${modules})
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)

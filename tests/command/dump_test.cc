@@ -5,7 +5,7 @@
 #include "base/feature_level.h"
 #include "command_fixture.h"
 #include "rdb/reader.h"
-#include "rdb_payloads.h"
+#include "tests/rdb/rdb_payloads.h"
 
 namespace kvorum::command::testing {
 

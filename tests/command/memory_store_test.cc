@@ -6,7 +6,7 @@
 #include <random>
 
 #include "command_fixture.h"
-#include "tests/storage/store_testing.h"
+#include "tests/storage/store/store_testing.h"
 
 namespace kvorum::command::testing {
 namespace {

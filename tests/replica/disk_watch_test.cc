@@ -6,8 +6,8 @@
 #include <filesystem>
 #include <thread>
 
-#include "tests/storage/small_disk.h"
-#include "tests/storage/store_testing.h"
+#include "tests/storage/store/small_disk.h"
+#include "tests/storage/store/store_testing.h"
 
 namespace kvorum::replica {
 namespace {

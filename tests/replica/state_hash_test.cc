@@ -6,7 +6,7 @@
 #include <set>
 
 #include "tests/command/memory_store.h"
-#include "tests/storage/store_testing.h"
+#include "tests/storage/store/store_testing.h"
 
 namespace kvorum::replica {
 namespace {

@@ -1,3 +1,4 @@
+# tests/node adds its tests to this program.
 file(GLOB tests CONFIGURE_DEPENDS *_test.cc)
 kvorum_test(server_test
   SOURCES node_harness.cc ../command/redis_process.cc ${tests}

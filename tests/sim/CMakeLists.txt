@@ -1,8 +1,6 @@
+file(GLOB parts CONFIGURE_DEPENDS clients/*.cc cluster/*.cc)
 kvorum_module(sim
-  SOURCES campaign.cc connections.cc consumers.cc disk.cc faults.cc incidents.cc judge.cc lifetimes.cc members.cc
-    machines.cc mutated_commands.cc network.cc node.cc queues.cc random_writes.cc reads.cc scripts.cc sim_store.cc simulation.cc
-    watchers.cc workload.cc world.cc writes.cc
-    accounts.cc registrations.cc
+  SOURCES campaign.cc faults.cc incidents.cc judge.cc simulation.cc world.cc ${parts}
   DEPENDS kvorum_node kvorum_fault_file_system command_testing
 )
 

@@ -3,7 +3,7 @@
 #include <cerrno>
 #include <string>
 
-#include "tests/sim/connections.h"
+#include "tests/sim/cluster/connections.h"
 #include "tests/sim/simulation.h"
 
 namespace kvorum::sim {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "tests/sim/connections.h"
+#include "tests/sim/cluster/connections.h"
 #include "tests/sim/simulation.h"
 
 namespace kvorum::sim {

@@ -1,9 +1,9 @@
 // The simulated store must behave like the real one in every way that the simulation relies on.
-#include "tests/sim/sim_store.h"
+#include "tests/sim/cluster/sim_store.h"
 
 #include <gtest/gtest.h>
 
-#include "tests/storage/store_testing.h"
+#include "tests/storage/store/store_testing.h"
 
 namespace kvorum::sim {
 namespace {

@@ -4,8 +4,8 @@
 #include <array>
 
 #include "base/feature_level.h"
-#include "tests/sim/connections.h"
-#include "tests/sim/mutated_commands.h"
+#include "tests/sim/cluster/connections.h"
+#include "tests/sim/cluster/mutated_commands.h"
 
 namespace kvorum::sim {
 

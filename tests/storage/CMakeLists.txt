@@ -4,13 +4,13 @@ kvorum_module(kvorum_fault_file_system
   DEPENDS kvorum_storage
 )
 
-file(GLOB wal_tests CONFIGURE_DEPENDS wal_*test.cc *file_system_test.cc)
+file(GLOB wal_tests CONFIGURE_DEPENDS wal/*.cc files/*.cc)
 kvorum_test(wal_test
-  SOURCES ${wal_tests} wal_testing.cc
+  SOURCES ${wal_tests}
   DEPENDS kvorum_fault_file_system
 )
 
-file(GLOB store_tests CONFIGURE_DEPENDS store_*test.cc)
+file(GLOB store_tests CONFIGURE_DEPENDS store/*.cc)
 kvorum_test(store_test
   SOURCES ${store_tests}
   DEPENDS kvorum_storage

@@ -1,0 +1,297 @@
+#include "tests/sim/cluster/connections.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/feature_level.h"
+#include "replica/members/feature_levels.h"
+#include "state/database.h"
+#include "tests/sim/simulation.h"
+
+namespace kvorum::sim {
+
+using server::Session;
+
+namespace {
+
+constexpr size_t kBatchBytesMax = 2000;
+constexpr size_t kInFlightBytesMax = 100'000;
+constexpr uint64_t kValueBytesMax = 8 << 20;
+constexpr Time kTurnDelayMax = kMillisecond / 5;
+constexpr std::chrono::milliseconds kLookAfterPeriod{100};
+// RaftStageOptions::request_timeout, plus what slow clocks and stages may add.
+constexpr Time kAnswerTimeMax = 3 * kSecond;
+
+}  // namespace
+
+Monotonic ReadClock::monotonic() const {
+  return node_.read_clock();
+}
+UnixMillis ReadClock::wall_ms() const {
+  return node_.clock().wall_ms();
+}
+uint64_t ReadClock::wall_us() const {
+  return node_.clock().wall_us();
+}
+
+Connections::Connections(Simulation& simulation, Node& node, replica::RaftStage& raft)
+    : simulation_(simulation),
+      world_(simulation.world()),
+      node_(node),
+      raft_(raft),
+      clock_(node),
+      pending_reads_(*this),
+      writes_(0, raft, kBatchBytesMax, kInFlightBytesMax, kValueBytesMax),
+      reader_(node.store(), node.state()) {
+  constexpr std::array kConsistencies = {Consistency::kLinearizable, Consistency::kLease,
+                                         Consistency::kEventual, Consistency::kEventual};
+  for (const Consistency consistency : kConsistencies) {
+    Session& session = connections_.emplace_back(std::make_unique<Connection>())->session;
+    session.id = connections_.size();
+    session.slot = static_cast<uint32_t>(connections_.size() - 1);
+    session.consistency = consistency;
+  }
+  connections_.back()->session.max_stale_ms = 1 + world_.random(800);
+}
+
+Connections::~Connections() = default;
+
+Monotonic Connections::now() const {
+  return node_.clock().monotonic();
+}
+
+void Connections::start() {
+  look_after();
+}
+
+void Connections::look_after() {
+  post([this] { pending_reads_.look_after(now(), node_.options().stage.request_timeout); });
+  const auto period = static_cast<Time>(std::chrono::microseconds(kLookAfterPeriod).count());
+  node_.when_awake(period, [this] { look_after(); });
+}
+
+void Connections::ask() {
+  Connection& connection = *connections_[world_.random(connections_.size())];
+  for (uint64_t left = 1 + world_.random(3); left > 0; --left) {
+    Request request;
+    if (world_.chance(50)) {
+      request.write = simulation_.writes().draw(node_);
+    } else {
+      request.read = simulation_.reads().draw(node_);
+    }
+    receive(connection, std::move(request));
+  }
+}
+
+void Connections::read_under_lease() {
+  Session session;
+  session.consistency = Consistency::kLease;
+  session.input.command_end = 1;
+  const Read read = simulation_.reads().draw(node_);
+  if (may_read(session)) simulation_.reads().run(node_, session, reader_, users_, read);
+  reader_.finish_turn();
+}
+
+void Connections::read_for(Time duration) {
+  if (duration < kMillisecond) return;
+  Request request;
+  request.read = simulation_.reads().draw(node_);
+  receive(*connections_.front(), std::move(request));
+  node_.when_awake(kMillisecond, [this, duration] { read_for(duration - kMillisecond); });
+}
+
+void Connections::receive(Connection& connection, Request request) {
+  Session& session = connection.session;
+  request.end = ++session.input.received;
+  connection.input.push_back(std::move(request));
+  // The mutation: a read point is only valid for the input that existed when it arrived.
+  const bool forgets = simulation_.mutation() == Mutation::kInputEndsReadPoint;
+  if (forgets && session.read_point.request != 0) session.read_point.asked_for = 0;
+  resume(session);
+}
+
+void Connections::post(std::function<void()> message) {
+  inbox_.push_back(std::move(message));
+  schedule_turn();
+}
+
+void Connections::schedule_turn() {
+  if (std::exchange(turn_scheduled_, true)) return;
+  node_.when_awake(world_.random(kTurnDelayMax), [this] { turn(); });
+}
+
+// Like a turn of a client loop.
+void Connections::turn() {
+  turn_scheduled_ = false;
+  for (const std::function<void()>& message : std::exchange(inbox_, {})) message();
+  for (const auto& connection : connections_) {
+    if (std::exchange(connection->attend, false)) run_commands(*connection);
+  }
+  writes_.flush();
+  pending_reads_.finish_turn();
+  reader_.finish_turn();
+}
+
+void Connections::run_commands(Connection& connection) {
+  Session& session = connection.session;
+  while (!connection.input.empty()) {
+    Request& request = connection.input.front();
+    session.input.command_end = request.end;
+    if (!run(connection, request)) return;
+    connection.input.pop_front();
+  }
+}
+
+// False if it must wait. Replies must keep the order of requests, so only writes may follow pending
+// writes.
+bool Connections::run(Connection& connection, Request& request) {
+  if (request.write) return run_write(connection, request);
+  Session& session = connection.session;
+  if (session.writes_in_flight > 0) return false;
+  begin(request);
+  if (!may_read(session)) {
+    if (session.input.command_end > session.read_point.refused_to) {
+      pending_reads_.request(session, now());
+      return false;
+    }
+    simulation_.reads().refused(node_, request.read, session.read_point.refusal);
+  } else if (server::staleness(session, node_.state(), clock_).empty()) {
+    simulation_.reads().run(node_, session, reader_, users_, request.read);
+  }
+  check_time(request);
+  return true;
+}
+
+void Connections::begin(Request& request) const {
+  if (request.begun) return;
+  request.begun = world_.now();
+  request.time_paused = node_.time_paused();
+}
+
+bool Connections::run_write(Connection& connection, Request& request) {
+  Session& session = connection.session;
+  if (node_.state().refuses_writes()) {
+    if (session.writes_in_flight > 0) return false;
+    simulation_.writes().answered(node_, *request.write, "-NOSPACE the disk is full\r\n");
+    return true;
+  }
+  if (writes_.congested()) return false;
+  const std::vector<Words> commands = simulation_.writes().commands_of(*request.write);
+  if (is_too_early(commands)) {
+    if (session.writes_in_flight > 0) return false;
+    simulation_.writes().too_early(*request.write);
+    return true;
+  }
+  begin(request);
+  if (simulation_.hazards().scripts && node_.state().feature_level.load() >= kWorkLimits) {
+    writes_.set_work_limits(work_limits_at(node_.id()));
+  }
+  const server::WriteTarget target{session.slot, session.id, false, commands.size() > 1, nullptr};
+  connection.writes.push_back(request);
+  ++session.writes_in_flight;
+  if (request.write->task && simulation_.mutation() != Mutation::kUnrestrictedScripts) {
+    writes_.restrict_scripts(request.write->task->permissions);
+  }
+  if (commands.size() > 1) {
+    writes_.add_transaction(target, session.protocol, {}, commands, {});
+  } else {
+    const std::vector<std::string_view> args(commands[0].begin(), commands[0].end());
+    writes_.add(target, session.protocol, args);
+  }
+  return true;
+}
+
+bool Connections::is_too_early(const std::vector<Words>& commands) const {
+  return std::ranges::any_of(commands, [this](const Words& command) {
+    const std::vector<std::string_view> args(command.begin(), command.end());
+    // Like SELECT.
+    const bool other_database = command::is_qualified(args[0]);
+    if (other_database && node_.state().feature_level.load() < kDataTypes) return true;
+    return !replica::too_early(*simulation_.table().find(args), args, node_.state()).empty();
+  });
+}
+
+bool Connections::may_read(const Session& session) const {
+  return server::may_read(session, node_.state(), clock_) ||
+         (session.consistency == Consistency::kLease && lease_covers_mutated());
+}
+
+bool Connections::lease_covers_mutated() const {
+  const replica::NodeState& state = node_.state();
+  if (simulation_.mutation() == Mutation::kLeaseAheadOfApplied) {
+    return now().count() < state.lease_until_ns.load();
+  }
+  if (simulation_.mutation() != Mutation::kLeaseTwiceAsLong) return false;
+  const MemberOptions& options = node_.options();
+  const auto length = std::chrono::nanoseconds(options.core.lease_ticks * options.stage.tick);
+  return now().count() < last_lease_ + length.count() &&
+         state.applied_index.load() >= state.commit_index.load();
+}
+
+void Connections::batch_done(replica::BatchOutcome outcome) {
+  auto shared = std::make_shared<replica::BatchOutcome>(std::move(outcome));
+  post([this, shared] {
+    writes_.complete(std::move(*shared),
+                     [this](const server::WriteTarget& target, const server::WriteReply& reply) {
+                       deliver(target, reply);
+                     });
+  });
+}
+
+void Connections::deliver(const server::WriteTarget& target, const server::WriteReply& reply) {
+  Connection& connection = *connections_[target.slot];
+  const Request request = std::move(connection.writes.front());
+  connection.writes.pop_front();
+  --connection.session.writes_in_flight;
+  simulation_.writes().answered(node_, *request.write, reply.bytes);
+  check_time(request);
+  resume(connection.session);
+}
+
+void Connections::read_granted(uint64_t context, bool granted, raft::Index index) {
+  post([this, context, granted, index] {
+    pending_reads_.answered(context, granted, index);
+    const bool waits = simulation_.mutation() != Mutation::kReadBeforeApplied;
+    pending_reads_.applied(waits ? raft::Index(node_.state().applied_index.load()) : index);
+  });
+}
+
+void Connections::applied_moved() {
+  if (int64_t until = node_.state().lease_until_ns.load(); until > 0) last_lease_ = until;
+  const raft::Index applied(node_.state().applied_index.load());
+  if (pending_reads_.awaits(applied)) post([this, applied] { pending_reads_.applied(applied); });
+}
+
+void Connections::ask(uint64_t context, bool lease) {
+  raft_.post(replica::RaftStage::Read{0, context, lease});
+}
+
+Session* Connections::find(uint32_t slot, uint64_t) {
+  return &connections_[slot]->session;
+}
+
+void Connections::resume(Session& session) {
+  connections_[session.slot]->attend = true;
+  schedule_turn();
+}
+
+// Every request must be answered in time, whatever goes wrong.
+void Connections::check_time(const Request& request) const {
+  const Time time_paused = node_.time_paused() - request.time_paused;
+  const Time took = world_.now() - *request.begun;
+  if (took <= kAnswerTimeMax + time_paused) return;
+  world_.violated("n{} took {} ms to answer a request", node_.id(), took / kMillisecond);
+}
+
+std::string Connections::unanswered() const {
+  std::string text;
+  for (const auto& connection : connections_) {
+    const size_t open = connection->input.size() + connection->writes.size();
+    if (open == 0) continue;
+    text += fmt::format("{} requests of connection {} to n{}; ", open, connection->session.id,
+                        node_.id());
+  }
+  return text;
+}
+
+}  // namespace kvorum::sim

@@ -1,0 +1,110 @@
+// Connections: the clients of one incarnation of a node. Their commands take the same path as in a
+// client loop, from the parsed command to the reply, through the same code: sessions, read rules,
+// read points, write batches, the reader of the store. Only the sockets are missing.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/client/local_reader.h"
+#include "server/client/read_rules.h"
+#include "server/client/waiting/pending_reads.h"
+#include "server/client/write_batcher.h"
+#include "server/session/session.h"
+#include "tests/sim/clients/reads.h"
+#include "tests/sim/clients/writes.h"
+#include "tests/sim/world.h"
+
+namespace kvorum::sim {
+
+// The clock used for reads. A mutation makes it lag behind the node's clock.
+class ReadClock final : public Clock {
+ public:
+  explicit ReadClock(const Node& node) : node_(node) {}
+  Monotonic monotonic() const override;
+  UnixMillis wall_ms() const override;
+  uint64_t wall_us() const override;
+
+ private:
+  const Node& node_;
+};
+
+class Connections final : public server::PendingReadsHost {
+ public:
+  Connections(Simulation& simulation, Node& node, replica::RaftStage& raft);
+  ~Connections() override;
+  // Starts accepting commands.
+  void start();
+
+  // Sends random commands on some connection.
+  void ask();
+  // Sends a read that only runs if the leader holds its lease.
+  void read_under_lease();
+  // Sends a read every millisecond on one connection, without waiting for the answers.
+  void read_for(Time duration);
+
+  // Called by the stages.
+  void batch_done(replica::BatchOutcome outcome);
+  void read_granted(uint64_t context, bool granted, raft::Index index);
+  void applied_moved();
+
+  // Describes unanswered requests; empty if there are none.
+  std::string unanswered() const;
+
+ private:
+  struct Request {
+    std::optional<Write> write;
+    Read read;         // unless it is a write
+    uint64_t end = 0;  // position of its end in the input
+    // When the request before it had been answered or this one was accepted, and for how long the
+    // node had been paused until then.
+    std::optional<Time> begun = std::nullopt;
+    Time time_paused = 0;
+  };
+  struct Connection {
+    server::Session session;
+    std::deque<Request> input;
+    std::deque<Request> writes;  // pending
+    bool attend = false;
+  };
+
+  void ask(uint64_t context, bool lease) override;
+  server::Session* find(uint32_t slot, uint64_t session_id) override;
+  void resume(server::Session& session) override;
+
+  void receive(Connection& connection, Request request);
+  void post(std::function<void()> message);
+  void schedule_turn();
+  void turn();
+  void look_after();
+  void run_commands(Connection& connection);
+  bool run(Connection& connection, Request& request);
+  bool run_write(Connection& connection, Request& request);
+  bool is_too_early(const std::vector<Words>& commands) const;
+  void begin(Request& request) const;
+  bool may_read(const server::Session& session) const;
+  bool lease_covers_mutated() const;
+  void deliver(const server::WriteTarget& target, const server::WriteReply& reply);
+  void check_time(const Request& request) const;
+  Monotonic now() const;
+
+  Simulation& simulation_;
+  World& world_;
+  Node& node_;
+  replica::RaftStage& raft_;
+  const ReadClock clock_;
+  server::PendingReads pending_reads_;
+  server::WriteBatcher writes_;
+  server::LocalReader reader_;
+  KnownUsers users_;
+  std::vector<std::unique_ptr<Connection>> connections_;
+  std::vector<std::function<void()>> inbox_;
+  bool turn_scheduled_ = false;
+  int64_t last_lease_ = 0;  // used by a mutation
+};
+
+}  // namespace kvorum::sim
