@@ -114,6 +114,19 @@ enum Flag : uint32_t {
   // write.
   kFlagScript = 1 << 15,
   kFlagChangesUsers = 1 << 16,  // only in the log; clients neither see nor send it
+
+  // COMMAND does not report the following.
+  // Changes the login or the protocol, or does not have exactly one reply. So it only works on a
+  // Redis connection.
+  kFlagNeedsConnection = 1 << 17,
+  kFlagSetsSession = 1 << 18,      // changes how the connection's later commands run
+  kFlagWhileSubscribed = 1 << 19,  // a RESP2 subscriber may send it
+  kFlagNeverQueued = 1 << 20,      // runs immediately, even between MULTI and EXEC
+  kFlagPops = 1 << 21,             // removes or delivers values, which arrive only in its reply
+  kFlagPublishes = 1 << 22,
+  // A local command that reads the store, but that @read must not grant (SYNC).
+  kFlagReadsStore = 1 << 23,
+  kFlagFreesSpace = 1 << 24,  // only removes, although it has no kFlagWrite
 };
 
 // The positions of the keys among the arguments, as COMMAND reports them. last < 0 counts from the
@@ -169,8 +182,26 @@ struct CommandSpec {
   uint32_t value_frame_bytes = 0;
 };
 
+// Whether the row has any of these flags.
+constexpr bool has_flag(const CommandSpec& spec, uint32_t flags) {
+  return (spec.flags & flags) != 0;
+}
 constexpr bool runs_script(const CommandSpec& spec) {
-  return (spec.flags & kFlagScript) != 0;
+  return has_flag(spec, kFlagScript);
+}
+constexpr bool is_pop(const CommandSpec& spec) {
+  return has_flag(spec, kFlagPops);
+}
+// Such a command must not be sent on a connection that several callers share.
+constexpr bool changes_connection(const CommandSpec& spec) {
+  return has_flag(spec, kFlagNeedsConnection | kFlagSetsSession);
+}
+// Whether it runs when its log entry is applied.
+constexpr bool is_write(const CommandSpec& spec) {
+  return std::holds_alternative<Write>(spec.handler);
+}
+constexpr bool is_local(const CommandSpec& spec) {
+  return std::holds_alternative<Local>(spec.handler);
 }
 
 }  // namespace kvorum::command

@@ -16,35 +16,6 @@ namespace {
 
 using command::CommandSpec;
 
-// Links are shared and reused, so nothing may change their state.
-bool changes_connection(const CommandSpec& spec) {
-  static constexpr std::string_view kNames[] = {"auth",
-                                                "hello",
-                                                "reset",
-                                                "quit",
-                                                "select",
-                                                "readonly",
-                                                "readwrite",
-                                                "monitor",
-                                                "sync",
-                                                "psync",
-                                                "replconf",
-                                                "multi",
-                                                "exec",
-                                                "discard",
-                                                "watch",
-                                                "unwatch",
-                                                "client|reply",
-                                                "client|tracking",
-                                                "client|caching",
-                                                "client|consistency",
-                                                "client|no-evict",
-                                                "client|setname"};
-  return std::holds_alternative<command::Local>(spec.handler) &&
-         (spec.name.ends_with("subscribe") ||
-          std::ranges::find(kNames, spec.name) != std::end(kNames));
-}
-
 // A session closes its connection if it gets such a command.
 bool is_too_long(command::Args words, const Config::Server& limits) {
   constexpr size_t kFrameBytesMax = 16;

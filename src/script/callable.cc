@@ -76,11 +76,11 @@ constexpr command::CommandSpec kOwnRows[] = {
      .handler = command::Read{call_select}},
     {.name = "publish",
      .arity = 3,
-     .flags = command::kFlagFast | command::kFlagPubSub,
+     .flags = command::kFlagFast | command::kFlagPubSub | command::kFlagPublishes,
      .handler = command::Write{call_publish<false>}},
     {.name = "spublish",
      .arity = 3,
-     .flags = command::kFlagFast | command::kFlagPubSub,
+     .flags = command::kFlagFast | command::kFlagPubSub | command::kFlagPublishes,
      .handler = command::Write{call_publish<true>}},
 };
 

@@ -109,10 +109,6 @@ class CommandHost final : public Host {
   }
 
  private:
-  static bool is_write(const CommandSpec& spec) {
-    return std::holds_alternative<command::Write>(spec.handler);
-  }
-
   // An older member does not know the commands of a later level either.
   const CommandSpec* find_row(Args args) const {
     const CommandSpec* spec =

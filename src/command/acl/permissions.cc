@@ -57,7 +57,7 @@ std::optional<Denial> check_keys(const Patterns& allowed, const CommandSpec& spe
 
 std::optional<Denial> check_channels(const Patterns& allowed, const CommandSpec& spec, Args args) {
   if (allowed.all || (spec.flags & kFlagPubSub) == 0) return std::nullopt;
-  const bool publishes = spec.name.ends_with("publish");
+  const bool publishes = has_flag(spec, kFlagPublishes);
   const bool by_pattern = spec.name == "psubscribe";
   const bool may_watch = by_pattern || spec.name == "subscribe";
   if (!publishes && !may_watch && spec.name != "ssubscribe") return std::nullopt;

@@ -309,7 +309,7 @@ constexpr CommandSpec kStringBasicRows[] = {
      .handler = Write{.run = getset, .returns = returned_string}},
     {.name = "getdel",
      .arity = 2,
-     .flags = kFlagWrite | kFlagFast,
+     .flags = kFlagWrite | kFlagFast | kFlagPops,
      .keys = kOneKey,
      .key_flags = "RW access delete",
      .group = "string",

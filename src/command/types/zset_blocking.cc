@@ -51,7 +51,7 @@ template <ZPopEnd kEnd>
 constexpr CommandSpec bzpop_row(std::string_view name, std::string_view summary) {
   return {.name = name,
           .arity = -3,
-          .flags = kFlagWrite | kFlagNoScript | kFlagBlocking | kFlagFast,
+          .flags = kFlagWrite | kFlagNoScript | kFlagBlocking | kFlagFast | kFlagPops,
           .keys = {1, -2, 1},
           .key_flags = "RW access delete",
           .group = "sorted-set",
@@ -71,7 +71,7 @@ constexpr CommandSpec kZsetBlockingRows[] = {
         "bzpopmax", "Removes the element with the highest score and gives it, once there is one"),
     {.name = "bzmpop",
      .arity = -5,
-     .flags = kFlagWrite | kFlagBlocking | kFlagMovableKeys,
+     .flags = kFlagWrite | kFlagBlocking | kFlagMovableKeys | kFlagPops,
      .key_count_at = 2,
      .key_flags = "RW access delete",
      .group = "sorted-set",

@@ -6,7 +6,7 @@ bool disk_admits(const replica::NodeState& state, const command::CommandSpec& sp
   if (!state.refuses_writes()) return true;
   if (state.log_blocked.load() || runs_script(spec)) return false;
   const uint32_t flags = spec.flags & (command::kFlagWrite | command::kFlagDenyOom);
-  return flags == command::kFlagWrite || spec.name == "script|flush";
+  return flags == command::kFlagWrite || has_flag(spec, command::kFlagFreesSpace);
 }
 
 bool disk_admits(const replica::NodeState& state, const command::ScriptTrace& tried) {

@@ -31,35 +31,21 @@ namespace {
 
 using command::CommandSpec;
 
-bool is_write(const CommandSpec& spec) {
-  return std::holds_alternative<command::Write>(spec.handler);
-}
 // Whether the client waits if there is nothing for the write.
 bool is_blocking(const CommandSpec& spec, command::Args args) {
   if (!is_write(spec)) return false;
   const command::Blocking* blocking = std::get<command::Write>(spec.handler).blocking;
   return blocking != nullptr && (blocking->waits == nullptr || blocking->waits(args));
 }
-bool is_local(const CommandSpec& spec) {
-  return std::holds_alternative<command::Local>(spec.handler);
-}
-bool has_flag(const CommandSpec& spec, command::Flag flag) {
-  return (spec.flags & flag) != 0;
-}
-// MIGRATE reads keys, and removes them later.
-bool migrates(const CommandSpec& spec) {
-  return is_local(spec) && has_flag(spec, command::kFlagWrite);
-}
 // Whether a local command reads the store, and so depends on the session's consistency level.
 bool reads_store(const CommandSpec& spec) {
-  // SYNC is not flagged as read-only, because then any user with +@read could run it.
-  if (is_local(spec) && spec.name == "sync") return true;
-  return migrates(spec) || (is_local(spec) && has_flag(spec, command::kFlagReadOnly));
+  return is_local(spec) &&
+         has_flag(spec, command::kFlagWrite | command::kFlagReadOnly | command::kFlagReadsStore);
 }
 
 // Whether CLIENT PAUSE WRITE delays the command.
 bool waits_for_writes(const CommandSpec& spec) {
-  return is_write(spec) || migrates(spec) || spec.name == "publish" || spec.name == "spublish";
+  return is_write(spec) || has_flag(spec, command::kFlagWrite | command::kFlagPublishes);
 }
 
 // As in Redis, except for subscriptions: they would report changes from before the start.
@@ -80,13 +66,6 @@ bool is_http(std::string_view name) {
   return same_word(name, "post") || same_word(name, "host:");
 }
 
-bool allowed_while_subscribed(std::string_view name) {
-  static constexpr std::string_view kAllowed[] = {"subscribe",    "unsubscribe", "psubscribe",
-                                                  "punsubscribe", "ssubscribe",  "sunsubscribe",
-                                                  "ping",         "quit",        "reset"};
-  return std::ranges::find(kAllowed, name) != std::end(kAllowed);
-}
-
 }  // namespace
 
 Dispatcher::Dispatcher(ClientLoop& loop, LoopContext& context)
@@ -102,11 +81,7 @@ Dispatcher::Dispatcher(ClientLoop& loop, LoopContext& context)
       exec_(node_.table.find_name("exec")),
       watch_(node_.table.find_name("watch")),
       auth_(node_.table.find_name("auth")),
-      hello_(node_.table.find_name("hello")) {
-  for (std::string_view name : {"multi", "exec", "discard", "watch", "quit", "reset"}) {
-    never_queued_.push_back(node_.table.find_name(name));
-  }
-}
+      hello_(node_.table.find_name("hello")) {}
 
 command::ArgumentLimits Dispatcher::limits() const {
   const Config::Storage& storage = context_.config().storage;
@@ -247,7 +222,7 @@ std::string Dispatcher::refusal(const Session& session, const Row& row) const {
     return std::string(kNoSpace);
   }
   if (session.protocol == resp::Protocol::kResp2 && session.subscribed() &&
-      !allowed_while_subscribed(spec.name)) {
+      !has_flag(spec, command::kFlagWhileSubscribed)) {
     return subscriber_refusal(spec);
   }
   if (session.monitor &&
@@ -300,8 +275,7 @@ bool Dispatcher::needs_current_users(const Session& session, const Row& row) con
 }
 
 bool Dispatcher::queues(const Session& session, const Row& row) const {
-  return session.transaction.open &&
-         std::ranges::find(never_queued_, row.spec) == never_queued_.end();
+  return session.transaction.open && !has_flag(*row.spec, command::kFlagNeverQueued);
 }
 
 Verdict Dispatcher::queue(Session& session, const Row& row) {

@@ -156,8 +156,6 @@ class Dispatcher {
   const command::CommandSpec* const watch_;
   const command::CommandSpec* const auth_;
   const command::CommandSpec* const hello_;
-  // Commands that run immediately, even between MULTI and EXEC.
-  std::vector<const command::CommandSpec*> never_queued_;
 };
 
 }  // namespace kvorum::server

@@ -20,12 +20,6 @@ bool waits_for_pop(const WriteTarget& target) {
 
 }  // namespace
 
-bool is_pop(const command::CommandSpec& spec) {
-  const auto* write = std::get_if<command::Write>(&spec.handler);
-  if (write == nullptr || (write->handles == nullptr && write->returns == nullptr)) return false;
-  return write->blocking != nullptr || spec.key_flags == "RW access delete";
-}
-
 WriteBatcher::WriteBatcher(uint32_t loop, replica::RaftStage& raft, size_t entry_bytes_max,
                            size_t in_flight_bytes_max, uint64_t value_bytes_max)
     : loop_(loop),

@@ -45,9 +45,6 @@ struct WriteTarget {
   bool pops = false;       // a transaction that contains a pop
 };
 
-// Whether a command removes or delivers values, and its reply is the only place where they arrive.
-bool is_pop(const command::CommandSpec& spec);
-
 struct WriteReply {
   std::string_view bytes;
   // True if `bytes` is an error for the whole batch: nothing was executed, or the outcome is

@@ -61,6 +61,7 @@ inline constexpr LocalFamily kServerAdmin{"server", "@admin @slow @dangerous",
                                           command::kFlagAdmin | command::kFlagNoScript};
 inline constexpr LocalFamily kConnectionPlain{"connection", "@slow @connection",
                                               command::kFlagNoScript | kLoadingStale};
+inline constexpr LocalFamily kConnectionSetting = kConnectionPlain.with(command::kFlagSetsSession);
 inline constexpr LocalFamily kConnectionAdmin{
     "connection", "@admin @slow @dangerous @connection",
     command::kFlagAdmin | command::kFlagNoScript | kLoadingStale};

@@ -86,23 +86,28 @@ void readwrite(ClientContext& client, Args) {
 
 constexpr LocalFamily kFast{"connection", "@fast @connection", command::kFlagFast};
 constexpr LocalFamily kAlways = kFast.with(kLoadingStale);
-constexpr LocalFamily kUnknown = kAlways.with(command::kFlagNoScript | command::kFlagNoAuth);
+constexpr LocalFamily kUnknown =
+    kAlways.with(command::kFlagNoScript | command::kFlagNoAuth | command::kFlagNeedsConnection);
+constexpr LocalFamily kEnding =
+    kUnknown.with(command::kFlagWhileSubscribed | command::kFlagNeverQueued);
 constexpr LocalFamily kGreeting =
     kUnknown.with(command::kFlagSkipMonitor | command::kFlagNoSlowlog);
-constexpr LocalFamily kCluster{"cluster", kAlways.categories, kAlways.flags};
+constexpr LocalFamily kCluster{"cluster", kAlways.categories,
+                               kAlways.flags | command::kFlagSetsSession};
 
 constexpr CommandSpec kConnectionRows[] = {
-    local_row(kFast, "ping", -1, "1.0.0", "O(1)", "Ping the server", "[message]", ping),
+    local_row(kFast.with(command::kFlagWhileSubscribed), "ping", -1, "1.0.0", "O(1)",
+              "Ping the server", "[message]", ping),
     local_row(kAlways, "echo", 2, "1.0.0", "O(1)", "Echo the given string", "message", echo),
     local_row(kGreeting, "auth", -2, "1.0.0",
               "O(N) where N is the number of passwords defined for the user",
               "Authenticate to the server", "[username] password", auth),
     local_row(kGreeting, "hello", -1, "6.0.0", "O(1)", "Handshake with the server",
               "[protover [AUTH username password] [SETNAME clientname]]", hello),
-    local_row(kAlways, "select", 2, "1.0.0", "O(1)",
+    local_row(kAlways.with(command::kFlagSetsSession), "select", 2, "1.0.0", "O(1)",
               "Change the selected database for the current connection", "index", select),
-    local_row(kUnknown, "quit", -1, "1.0.0", "O(1)", "Close the connection", "", quit),
-    local_row(kUnknown, "reset", 1, "6.2.0", "O(1)", "Reset the connection", "", reset),
+    local_row(kEnding, "quit", -1, "1.0.0", "O(1)", "Close the connection", "", quit),
+    local_row(kEnding, "reset", 1, "6.2.0", "O(1)", "Reset the connection", "", reset),
     local_row(kCluster, "readonly", 1, "3.0.0", "O(1)",
               "Read from this node at once, perhaps not the newest state", "", readonly),
     local_row(kCluster, "readwrite", 1, "3.0.0", "O(1)", "Read with the default consistency again",

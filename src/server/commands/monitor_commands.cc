@@ -19,8 +19,9 @@ void monitor(ClientContext& client, command::Args) {
 }
 
 constexpr command::CommandSpec kMonitorRows[] = {
-    local_row(kServerAdmin.with(kLoadingStale), "monitor", 1, "1.0.0", "O(1)",
-              "Show every command that the node receives, as it comes", "", monitor),
+    local_row(kServerAdmin.with(kLoadingStale | command::kFlagNeedsConnection), "monitor", 1,
+              "1.0.0", "O(1)", "Show every command that the node receives, as it comes", "",
+              monitor),
 };
 
 }  // namespace

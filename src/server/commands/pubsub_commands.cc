@@ -297,12 +297,14 @@ void pubsub_help(ClientContext& client, Args) {
 }
 
 constexpr LocalFamily kPubSub{"pubsub", "@pubsub @slow",
-                              command::kFlagPubSub | command::kFlagNoScript | kLoadingStale};
+                              command::kFlagPubSub | command::kFlagNoScript | kLoadingStale |
+                                  command::kFlagNeedsConnection | command::kFlagWhileSubscribed};
 
 constexpr LocalFamily kCounts{"pubsub", "@pubsub @slow", command::kFlagPubSub | kLoadingStale};
 
-constexpr LocalFamily kPublish{"pubsub", "@pubsub @fast",
-                               command::kFlagPubSub | command::kFlagFast | kLoadingStale};
+constexpr LocalFamily kPublish{
+    "pubsub", "@pubsub @fast",
+    command::kFlagPubSub | command::kFlagFast | kLoadingStale | command::kFlagPublishes};
 
 constexpr CommandSpec kPubSubRows[] = {
     local_row(kPubSub, "subscribe", -2, "2.0.0",

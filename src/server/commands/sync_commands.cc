@@ -44,14 +44,16 @@ void send_rdb_file(ClientContext& client, command::Args args) {
 }
 
 constexpr command::CommandSpec kSyncRows[] = {
-    local_row(kServerAdmin.with(kLoadingStale), "replconf", -1, "3.0.0", "O(1)",
-              "Choose what SYNC sends", "[option value [option value ...]]", configure_sync),
-    local_row(kServerAdmin.with(command::kFlagNoMulti), "sync", 1, "1.0.0",
-              "O(N) where N is the size of the data", "Send all data as an RDB file", "",
-              send_rdb_file),
-    local_row(kServerAdmin.with(command::kFlagNoMulti), "psync", -3, "2.8.0", "O(1)",
-              "Tell a Redis replica that it can't follow this node", "replicationid offset:integer",
-              refuse_replica),
+    local_row(kServerAdmin.with(kLoadingStale | command::kFlagNeedsConnection), "replconf", -1,
+              "3.0.0", "O(1)", "Choose what SYNC sends", "[option value [option value ...]]",
+              configure_sync),
+    local_row(kServerAdmin.with(command::kFlagNoMulti | command::kFlagNeedsConnection |
+                                command::kFlagReadsStore),
+              "sync", 1, "1.0.0", "O(N) where N is the size of the data",
+              "Send all data as an RDB file", "", send_rdb_file),
+    local_row(kServerAdmin.with(command::kFlagNoMulti | command::kFlagNeedsConnection), "psync", -3,
+              "2.8.0", "O(1)", "Tell a Redis replica that it can't follow this node",
+              "replicationid offset:integer", refuse_replica),
 };
 
 }  // namespace

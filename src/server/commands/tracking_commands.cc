@@ -256,13 +256,13 @@ void trackinginfo(ClientContext& client, Args) {
 }
 
 constexpr CommandSpec kTrackingRows[] = {
-    local_row(kConnectionPlain, "client|tracking", -3, "6.0.0",
+    local_row(kConnectionSetting, "client|tracking", -3, "6.0.0",
               "O(1), and O(N*log(N)) with N prefixes",
               "Choose whether the current connection is told when what it read changes",
               "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] "
               "[OPTOUT] [NOLOOP]",
               tracking),
-    local_row(kConnectionPlain, "client|caching", 3, "6.0.0", "O(1)",
+    local_row(kConnectionSetting, "client|caching", 3, "6.0.0", "O(1)",
               "Choose whether the keys of the next command are tracked", "<YES | NO>", caching),
     local_row(kConnectionPlain, "client|getredir", 2, "6.0.0", "O(1)",
               "Get the ID of the client that invalidations are redirected to", "", getredir),

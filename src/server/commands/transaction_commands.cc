@@ -41,10 +41,14 @@ void unwatch(ClientContext& client, Args) {
   client.reply().ok();
 }
 
-constexpr LocalFamily kTransaction{"transactions", "@fast @transaction",
-                                   command::kFlagNoScript | command::kFlagFast | kLoadingStale};
-constexpr LocalFamily kExec{"transactions", "@slow @transaction",
-                            command::kFlagNoScript | command::kFlagNoSlowlog | kLoadingStale};
+constexpr uint32_t kTransactionFlags =
+    command::kFlagNoScript | command::kFlagSetsSession | kLoadingStale;
+constexpr LocalFamily kUnwatch{"transactions", "@fast @transaction",
+                               kTransactionFlags | command::kFlagFast};
+constexpr LocalFamily kTransaction = kUnwatch.with(command::kFlagNeverQueued);
+constexpr LocalFamily kExec{
+    "transactions", "@slow @transaction",
+    kTransactionFlags | command::kFlagNoSlowlog | command::kFlagNeverQueued};
 constexpr LocalFamily kWatch{
     kTransaction.group, kTransaction.categories, kTransaction.flags, {1, -1, 1}};
 
@@ -58,7 +62,7 @@ constexpr CommandSpec kTransactionRows[] = {
     local_row(kWatch, "watch", -2, "2.2.0", "O(1) for every key.",
               "Watch the given keys to determine execution of the MULTI/EXEC block",
               "key [key ...]", watch),
-    local_row(kTransaction, "unwatch", 1, "2.2.0", "O(1)", "Forget about all watched keys", "",
+    local_row(kUnwatch, "unwatch", 1, "2.2.0", "O(1)", "Forget about all watched keys", "",
               unwatch),
 };
 
