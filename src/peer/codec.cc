@@ -505,7 +505,7 @@ std::string encode_command(const std::vector<std::string>& words) {
     sizes[i] = words[i].size();
   }
   char* command = nullptr;
-  const int size =
+  const auto size =
       redisFormatCommandArgv(&command, static_cast<int>(words.size()), texts.data(), sizes.data());
   CHECK(size >= 0, "out of memory for a frame");
   std::string frame(command, static_cast<size_t>(size));

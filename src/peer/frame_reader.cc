@@ -1,9 +1,9 @@
 #include "peer/frame_reader.h"
 
 #include <hiredis/hiredis.h>
-#include <hiredis/read.h>
 
 #include <algorithm>
+#include <climits>
 #include <cstdint>
 #include <utility>
 
@@ -14,172 +14,152 @@ namespace kvorum::peer {
 
 namespace {
 
-// Limits for a status or error line, and for a header with its number.
+// Limits for a status or error line, and for a header with its number. They include the CRLF.
 constexpr size_t kLineBytesMax = 4096;
 constexpr size_t kHeaderBytesMax = 24;
 constexpr size_t kSmallestBulkBytes = 6;  // "$0\r\n\r\n"
 constexpr size_t kReservedWordsMax = 1024;
+// hiredis moves all its unread input after each KiB that it has read, so it gets little at a time.
+constexpr size_t kFeedBytes = 4096;
 
-// hiredis builds its replies through these functions, directly in the Frame that privdata points
-// to. hiredis only needs a non-null address as the object; the Frame owns everything.
-Frame& frame_of(const redisReadTask* task) {
-  return *static_cast<Frame*>(task->privdata);
-}
-
-void* add_string(const redisReadTask* task, char* text, size_t size) {
-  Frame& frame = frame_of(task);
-  if (task->type == REDIS_REPLY_STATUS) frame.kind = Frame::Kind::kStatus;
-  if (task->type == REDIS_REPLY_ERROR) frame.kind = Frame::Kind::kError;
-  if (task->type == REDIS_REPLY_STRING && task->parent == nullptr) frame.kind = Frame::Kind::kText;
-  frame.words.emplace_back(text, size);
-  return &frame;
-}
-
-void* add_array(const redisReadTask* task, int count) {
-  Frame& frame = frame_of(task);
-  frame.words.reserve(std::min(static_cast<size_t>(count), kReservedWordsMax));
-  return &frame;
-}
-
-// Measured frames contain neither of these. Returning null makes hiredis fail.
-void* refuse_integer(const redisReadTask*, long long) {
-  return nullptr;
-}
-void* refuse_nil(const redisReadTask*) {
-  return nullptr;
-}
-void free_nothing(void*) {}
-
-redisReplyObjectFunctions kBuildFrame{add_string, add_array, refuse_integer, refuse_nil,
-                                      free_nothing};
-
-// The line that starts at `from`, without its end; nothing if it is incomplete. `bytes_max` limits
-// its length including the end.
-Result<std::optional<std::string_view>> line_at(std::string_view input, size_t from,
-                                                size_t bytes_max) {
-  const std::string_view rest = input.substr(from, bytes_max);
-  const size_t end = rest.find("\r\n");
-  if (end != std::string_view::npos) return rest.substr(0, end);
-  if (rest.size() == bytes_max) return fail("a line of more than {} bytes", bytes_max);
-  return std::nullopt;
-}
-
-Result<size_t> parse_size(std::string_view digits) {
-  const std::optional<size_t> size = parse_number<size_t>(digits);
-  if (!size) return fail("a length that is not a decimal number");
-  return *size;
-}
+constexpr std::string_view kFrameTooLong = "a frame of more than {} bytes";
+constexpr std::string_view kLineTooLong = "a line of more than {} bytes";
+constexpr std::string_view kNotABulk = "a word that is not a bulk string";
 
 }  // namespace
+
+// hiredis only needs a non-null address as the object that it has built; null makes it fail. The
+// types of the parameters depend on its version.
+struct FrameReader::Callbacks {
+  static void* string(const redisReadTask* task, char* text, size_t size) {
+    auto* reader = static_cast<FrameReader*>(task->privdata);
+    return reader->take_string(task->type, {text, size}) ? reader : nullptr;
+  }
+  template <class Count>
+  static void* array(const redisReadTask* task, Count count) {
+    auto* reader = static_cast<FrameReader*>(task->privdata);
+    return reader->take_count(static_cast<size_t>(count)) ? reader : nullptr;
+  }
+  template <class... Value>
+  static void* refuse(const redisReadTask*, Value...) {
+    return nullptr;
+  }
+#if HIREDIS_MAJOR >= 1
+  static inline redisReplyObjectFunctions table{string, array,  refuse, refuse,
+                                                refuse, refuse, nullptr};
+#else
+  static inline redisReplyObjectFunctions table{string, array, refuse, refuse, nullptr};
+#endif
+};
 
 void FrameReader::FreeReader::operator()(redisReader* reader) const {
   redisReaderFree(reader);
 }
 
 FrameReader::FrameReader(FrameLimits limits)
-    : limits_(limits), reader_(redisReaderCreateWithFunctions(&kBuildFrame)) {
+    : limits_(limits), reader_(redisReaderCreateWithFunctions(&Callbacks::table)) {
   CHECK(reader_ != nullptr, "out of memory");
+  reader_->privdata = this;
 }
 
 FrameReader::~FrameReader() = default;
 
 Result<std::optional<Frame>> FrameReader::next(std::string_view input) {
-  const auto whole = measure(input);
-  if (!whole) return tl::unexpected(whole.error());
-  if (!*whole) return std::nullopt;
-  frame_bytes_ = std::exchange(measured_, 0);
-  auto frame = parse(input.substr(0, frame_bytes_));
-  if (!frame) return tl::unexpected(frame.error());
-  return std::optional<Frame>(std::move(*frame));
+  CHECK(input.size() >= fed_, "input was taken back");
+  if (!input.empty() && std::string_view("*$+-").find(input.front()) == std::string_view::npos) {
+    return fail("a frame that starts with byte {}", static_cast<uint8_t>(input.front()));
+  }
+  while (true) {
+    void* complete = nullptr;
+    if (fed_ > parsed_ && redisReaderGetReply(reader_.get(), &complete) != REDIS_OK) {
+      return fail("{}", explain_failure(input[parsed_]));
+    }
+    if (complete != nullptr) break;
+    const Result<size_t> needed = input_needed(input.substr(parsed_, fed_ - parsed_));
+    if (!needed) return tl::unexpected(needed.error());
+    wanted_bytes_ = *needed;
+    if (input.size() < *needed) return std::nullopt;
+    const std::string_view piece = input.substr(fed_, std::max(*needed - fed_, kFeedBytes));
+    CHECK(redisReaderFeed(reader_.get(), piece.data(), piece.size()) == REDIS_OK, "out of memory");
+    fed_ += piece.size();
+  }
+  frame_bytes_ = std::exchange(parsed_, 0);
+  fed_ -= frame_bytes_;
+  return std::optional<Frame>(std::exchange(frame_, {}));
 }
 
-bool FrameReader::want(size_t bytes) {
-  wanted_bytes_ = bytes;
-  return false;
-}
-
-Result<bool> FrameReader::measure(std::string_view input) {
-  if (measured_ == 0) {
-    auto begun = measure_start(input);
-    if (!begun || !*begun) return begun;
+bool FrameReader::take_count(size_t count) {
+  if (parsed_ > 0 || count > INT_MAX) return false;  // hiredis 0.14 refuses such counts itself
+  const size_t end = offset_of(reader_->buf + reader_->pos);
+  if (count == 0 || count > limits_.words_max) {
+    refusal_ = fmt::format("a frame of {} words; 1 to {} are allowed", count, limits_.words_max);
+  } else if (!fits(end, count)) {
+    refusal_ = fmt::format(kFrameTooLong, limits_.bytes_max);
   }
-  while (bulks_left_ > 0) {
-    auto bulk = measure_bulk(input);
-    if (!bulk || !*bulk) return bulk;
-  }
+  if (!refusal_.empty()) return false;
+  frame_.words.reserve(std::min(count, kReservedWordsMax));
+  words_left_ = count;
+  parsed_ = end;
   return true;
 }
 
-Result<bool> FrameReader::measure_start(std::string_view input) {
-  if (input.empty()) return want(1);
-  switch (input.front()) {
-    case '+':
-    case '-': {
-      const auto line = line_at(input, 1, kLineBytesMax);
-      if (!line) return tl::unexpected(line.error());
-      if (!*line) return want(input.size() + 1);
-      if ((*line)->find_first_of(std::string_view("\r\n\0", 3)) != std::string_view::npos) {
-        return fail("a line with a control character in it");
-      }
-      measured_ = 1 + (*line)->size() + 2;
-      return true;
+// `text` is in hiredis' buffer, where two more bytes follow it. hiredis does not check them.
+bool FrameReader::take_string(int type, std::string_view text) {
+  const char* const after = text.data() + text.size();
+  const size_t end = offset_of(after) + 2;
+  if (type == REDIS_REPLY_STRING) {
+    if (parsed_ == 0) frame_.kind = Frame::Kind::kText;
+    if (words_left_ > 0) --words_left_;
+    if (!fits(end, words_left_)) {
+      refusal_ = fmt::format(kFrameTooLong, limits_.bytes_max);
+    } else if (std::string_view(after, 2) != "\r\n") {
+      refusal_ = "a word that is longer than its header says";
     }
-    case '$':
-      bulks_left_ = 1;
-      return true;
-    case '*': {
-      const auto line = line_at(input, 1, kHeaderBytesMax);
-      if (!line) return tl::unexpected(line.error());
-      if (!*line) return want(input.size() + 1);
-      const auto count = parse_size(**line);
-      if (!count) return tl::unexpected(count.error());
-      if (*count == 0 || *count > limits_.words_max) {
-        return fail("a frame of {} words; 1 to {} are allowed", *count, limits_.words_max);
-      }
-      bulks_left_ = *count;
-      measured_ = 1 + (*line)->size() + 2;
-      return true;
-    }
-    default:
-      return fail("a frame that starts with byte {}", static_cast<uint8_t>(input.front()));
+  } else {
+    if (parsed_ > 0 || text.find_first_of("\r\n\0", 0, 3) != std::string_view::npos) return false;
+    frame_.kind = type == REDIS_REPLY_STATUS ? Frame::Kind::kStatus : Frame::Kind::kError;
+    if (text.size() + 2 > kLineBytesMax) refusal_ = fmt::format(kLineTooLong, kLineBytesMax);
   }
-}
-
-Result<bool> FrameReader::measure_bulk(std::string_view input) {
-  const size_t after = (bulks_left_ - 1) * kSmallestBulkBytes;
-  if (measured_ + kSmallestBulkBytes + after > limits_.bytes_max) {
-    return fail("a frame of more than {} bytes", limits_.bytes_max);
-  }
-  if (input.size() <= measured_) return want(measured_ + kSmallestBulkBytes + after);
-  if (input[measured_] != '$') return fail("a word that is not a bulk string");
-  const auto line = line_at(input, measured_ + 1, kHeaderBytesMax);
-  if (!line) return tl::unexpected(line.error());
-  if (!*line) return want(input.size() + 1);
-  const auto size = parse_size(**line);
-  if (!size) return tl::unexpected(size.error());
-  const size_t begin = measured_ + 1 + (*line)->size() + 2;
-  // Compared in this order so that nothing overflows.
-  if (*size > limits_.bytes_max || begin + *size + 2 + after > limits_.bytes_max) {
-    return fail("a frame of more than {} bytes", limits_.bytes_max);
-  }
-  const size_t end = begin + *size + 2;
-  if (input.size() < end) return want(end + after);
-  if (input.substr(end - 2, 2) != "\r\n") return fail("a word that is longer than its header says");
-  measured_ = end;
-  --bulks_left_;
+  if (!refusal_.empty()) return false;
+  frame_.words.emplace_back(text);
+  parsed_ = end;
   return true;
 }
 
-Result<Frame> FrameReader::parse(std::string_view bytes) {
-  Frame frame;
-  reader_->privdata = &frame;
-  void* reply = nullptr;
-  if (redisReaderFeed(reader_.get(), bytes.data(), bytes.size()) != REDIS_OK ||
-      redisReaderGetReply(reader_.get(), &reply) != REDIS_OK || reply == nullptr) {
-    return fail("a frame that hiredis can't read: {}", reader_->errstr);
+size_t FrameReader::offset_of(const char* buffered) const {
+  return fed_ - static_cast<size_t>(reader_->buf + reader_->len - buffered);
+}
+
+bool FrameReader::fits(size_t end, size_t words_left) const {
+  return end + words_left * kSmallestBulkBytes <= limits_.bytes_max;
+}
+
+// hiredis waits for the rest of `part`, and would do so whatever its length. Returns the length of
+// input with which it can continue.
+Result<size_t> FrameReader::input_needed(std::string_view part) const {
+  if (part.empty()) return fed_ + 1;
+  if (parsed_ > 0 && part.front() != '$') return fail(kNotABulk);
+  const size_t header_end = part.find("\r\n");
+  if (header_end == std::string_view::npos) {
+    const size_t max = part.front() == '+' || part.front() == '-' ? kLineBytesMax : kHeaderBytesMax;
+    if (part.size() > max) return fail(kLineTooLong, max);
+    return fed_ + 1;
   }
-  reader_->privdata = nullptr;
-  return frame;
+  // hiredis has accepted the header of a bulk string, so the size is below 2^63.
+  const size_t size = parse_number<size_t>(part.substr(1, header_end - 1)).value_or(0);
+  const size_t end = parsed_ + header_end + 2 + size + 2;
+  if (!fits(end, std::max<size_t>(words_left_, 1) - 1)) {
+    return fail(kFrameTooLong, limits_.bytes_max);
+  }
+  return std::max(end, fed_ + 1);
+}
+
+// hiredis' own messages depend on its version.
+std::string FrameReader::explain_failure(char part_type) const {
+  if (!refusal_.empty()) return refusal_;
+  if (parsed_ > 0 && part_type != '$') return std::string(kNotABulk);
+  if (part_type == '+' || part_type == '-') return "a line with a control character in it";
+  return "a length that is not a decimal number";
 }
 
 }  // namespace kvorum::peer

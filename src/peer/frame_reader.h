@@ -1,6 +1,6 @@
-// FrameReader: splits the input of one connection into frames, which hiredis' reader parses. The
-// shape and size of a frame are checked using its headers before any memory is allocated for it:
-// anything nested, null, negative or too large is refused. Any thread.
+// FrameReader: splits the input of one connection into frames. hiredis (0.14 or 1.x) parses them,
+// and the reader refuses anything nested, null, negative or too large. Memory is only allocated for
+// bytes that have arrived, never for a length that a header claims. Any thread.
 #pragma once
 
 #include <cstddef>
@@ -43,8 +43,8 @@ class FrameReader {
   void set_limits(FrameLimits limits) { limits_ = limits; }
 
   // The first frame in `input`, which is `frame_bytes()` long; nothing while it is incomplete.
-  // Until it is complete, the input of every call must start with that of the previous call. After
-  // an error the stream can't be continued.
+  // The reader reads ahead: `input` must start with the input of the previous call, without the
+  // frame that it returned. After an error the stream can't be continued.
   Result<std::optional<Frame>> next(std::string_view input);
   size_t frame_bytes() const { return frame_bytes_; }
   // After an incomplete frame: the minimum length of input that completes it.
@@ -54,19 +54,26 @@ class FrameReader {
   struct FreeReader {
     void operator()(redisReader* reader) const;
   };
+  struct Callbacks;
 
-  // True if the frame is complete.
-  Result<bool> measure(std::string_view input);
-  Result<bool> measure_start(std::string_view input);
-  Result<bool> measure_bulk(std::string_view input);
-  Result<Frame> parse(std::string_view bytes);
-  bool want(size_t bytes);
+  // hiredis calls these for each part of the frame. False refuses the frame.
+  bool take_count(size_t count);
+  bool take_string(int type, std::string_view text);
+  size_t offset_of(const char* buffered) const;
+  // Whether the frame can stay within its limit if `words_left` more words follow `end`.
+  bool fits(size_t end, size_t words_left) const;
+  Result<size_t> input_needed(std::string_view part) const;
+  std::string explain_failure(char part_type) const;
 
   FrameLimits limits_;
   std::unique_ptr<redisReader, FreeReader> reader_;
-  // How much of the current frame has been checked, and how many bulk strings it still needs.
-  size_t measured_ = 0;
-  size_t bulks_left_ = 0;
+  Frame frame_;
+  size_t words_left_ = 0;  // that the frame's header has announced
+  std::string refusal_;    // why a count or string was refused
+  // Offsets in the input: frame_ contains everything before parsed_, and hiredis has everything
+  // before fed_.
+  size_t parsed_ = 0;
+  size_t fed_ = 0;
   size_t frame_bytes_ = 0;
   size_t wanted_bytes_ = 0;
 };

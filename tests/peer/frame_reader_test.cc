@@ -87,7 +87,7 @@ TEST(FrameReader, NeverWantsMoreThanTheFrameHas) {
 
 TEST(FrameReader, RefusesLengthsBeforeTheirBytesCome) {
   EXPECT_EQ(error_of("*1\r\n$9223372036854775807\r\n"), "a frame of more than 200 bytes");
-  EXPECT_EQ(error_of("*1\r\n$18446744073709551615\r\n"), "a frame of more than 200 bytes");
+  EXPECT_EQ(error_of("*1\r\n$18446744073709551615\r\n"), "a length that is not a decimal number");
   EXPECT_EQ(error_of("*1\r\n$18446744073709551616\r\n"), "a length that is not a decimal number");
   EXPECT_EQ(error_of("*1\r\n$200\r\n"), "a frame of more than 200 bytes");
   EXPECT_EQ(error_of("*2\r\n$183\r\n"), "a frame of more than 200 bytes");
@@ -99,7 +99,9 @@ TEST(FrameReader, RefusesLengthsBeforeTheirBytesCome) {
 TEST(FrameReader, RefusesCountsBeforeTheirWordsCome) {
   EXPECT_EQ(error_of("*9\r\n"), "a frame of 9 words; 1 to 8 are allowed");
   EXPECT_EQ(error_of("*0\r\n"), "a frame of 0 words; 1 to 8 are allowed");
-  EXPECT_EQ(error_of("*2147483648\r\n"), "a frame of 2147483648 words; 1 to 8 are allowed");
+  EXPECT_EQ(error_of("*2147483647\r\n"), "a frame of 2147483647 words; 1 to 8 are allowed");
+  EXPECT_EQ(error_of("*2147483648\r\n"), "a length that is not a decimal number");
+  EXPECT_EQ(error_of("*4294967297\r\n"), "a length that is not a decimal number");
   EXPECT_EQ(error_of("*8\r\n", {.bytes_max = 40, .words_max = 8}), "a frame of more than 40 bytes");
 }
 
@@ -114,6 +116,64 @@ TEST(FrameReader, RefusesWhatIsNoFlatArrayOfBulkStrings) {
   EXPECT_EQ(error_of(":1\r\n"), "a frame that starts with byte 58");
   EXPECT_EQ(error_of("GET / HTTP/1.1\r\n"), "a frame that starts with byte 71");
   EXPECT_EQ(error_of("+a\rb\r\n"), "a line with a control character in it");
+}
+
+// hiredis 1.x knows more types than 0.14.
+TEST(FrameReader, RefusesEveryOtherTypeWhetherItIsCompleteOrNot) {
+  for (const std::string part :
+       {"+a\r\n", "-a\r\n", ":1\r\n", "*0\r\n", "*-1\r\n", ",1.5\r\n", "_\r\n", "#t\r\n", "(1\r\n",
+        "=5\r\ntxt:a\r\n", "%1\r\n", "~1\r\n", ">1\r\n", "|1\r\n", "!1\r\na\r\n"}) {
+    for (size_t size = 1; size <= part.size(); ++size) {
+      EXPECT_EQ(error_of("*1\r\n" + part.substr(0, size)), "a word that is not a bulk string")
+          << part;
+    }
+    if (part.find_first_of("+-*") == 0) continue;
+    EXPECT_EQ(error_of(part), "a frame that starts with byte " + std::to_string(int{part[0]}));
+  }
+}
+
+TEST(FrameReader, AppliesItsLimitsToFramesThatArriveAtOnce) {
+  EXPECT_EQ(error_of("$192\r\n" + std::string(192, 'x') + "\r\n"), "a frame");
+  EXPECT_EQ(error_of("$193\r\n" + std::string(193, 'x') + "\r\n"),
+            "a frame of more than 200 bytes");
+  EXPECT_EQ(error_of("-" + std::string(4094, 'x') + "\r\n"), "a frame");
+  EXPECT_EQ(error_of("-" + std::string(4095, 'x') + "\r\n"), "a line of more than 4096 bytes");
+}
+
+TEST(FrameReader, AppliesNewLimitsToInputThatItHasReadAhead) {
+  const std::string input = "+OK\r\n$300\r\n" + std::string(300, 'x') + "\r\n";
+  FrameReader reader(kTightLimits);
+  ASSERT_TRUE(reader.next(input).value().has_value());
+  reader.set_limits({.bytes_max = 400, .words_max = 1});
+  EXPECT_EQ(reader.next(input.substr(reader.frame_bytes())).value().value().words.at(0).size(),
+            300u);
+}
+
+TEST(FrameReader, ReadsLongStreamsOfSmallAndLargeWords) {
+  std::vector<std::string> sent;
+  std::string stream;
+  for (size_t size = 0; size < 200'000; size += 1 + size / 8) {
+    stream += "*2\r\n";
+    for (const std::string& word : {std::string(size, '\r'), std::to_string(size)}) {
+      stream += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+      sent.push_back(word);
+    }
+  }
+  for (const size_t piece : {size_t{1000}, size_t{70'000}, stream.size()}) {
+    FrameReader reader({.bytes_max = 201'000, .words_max = 2});
+    std::vector<std::string> received;
+    for (size_t begin = 0, end = 0; begin < stream.size();) {
+      const auto frame = reader.next(std::string_view(stream).substr(begin, end - begin)).value();
+      if (frame) {
+        begin += reader.frame_bytes();
+        received.insert(received.end(), frame->words.begin(), frame->words.end());
+      } else {
+        ASSERT_LT(end, stream.size());
+        end += piece;
+      }
+    }
+    EXPECT_TRUE(received == sent) << piece;
+  }
 }
 
 TEST(FrameReader, RefusesLinesWithoutEnd) {
