@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/logger.h"
 #include "config/notify_flags.h"
 
 namespace kvorum {
@@ -25,7 +26,6 @@ enum class Consistency : uint8_t { kLease, kLinearizable, kEventual };
 enum class ServerMode : uint8_t { kStandalone, kCluster };
 enum class DebugCommand : uint8_t { kNo, kLocal, kYes };
 enum class ClientCertificates : uint8_t { kOff, kOptional, kRequired };
-enum class LogLevel : uint8_t { kTrace, kDebug, kInfo, kWarning, kError, kCritical, kOff };
 enum class LogFormat : uint8_t { kText, kJson };
 
 struct Config {

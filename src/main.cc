@@ -18,11 +18,11 @@
 #include "cli/subcommands.h"
 #include "config/load.h"
 #include "config/secrets.h"
+#include "node/logger_setup.h"
 #include "node/node.h"
 #include "node/process_signals.h"
 #include "node/recovery/force_new_cluster.h"
 #include "node/recovery/restore.h"
-#include "replica/logger.h"
 #include "server/commands/command_rows.h"
 
 namespace {

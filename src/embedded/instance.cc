@@ -5,9 +5,10 @@
 #include <csignal>
 #include <utility>
 
+#include "base/logger.h"
 #include "embedded/host_process.h"
+#include "node/logger_setup.h"
 #include "node/node.h"
-#include "replica/logger.h"
 #include "server/topology/topology.h"
 
 namespace kvorum::embedded {

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/logger.h"
 #include "node/process_signals.h"
-#include "replica/logger.h"
 
 namespace kvorum::server {
 

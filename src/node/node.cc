@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/compartment.h"
 #include "base/damage.h"
+#include "base/logger.h"
 #include "net/signals.h"
 #include "node/folder/recovered_log.h"
 #include "node/folder/stored_state.h"
@@ -20,7 +21,6 @@
 #include "node/process_signals.h"
 #include "node/raft_settings.h"
 #include "raft/configuration.h"
-#include "replica/logger.h"
 #include "server/commands/command_rows.h"
 #include "server/rdb/rdb_exporter.h"
 #include "server/topology/topology_tracker.h"
@@ -64,11 +64,11 @@ void fit_clients(Config& config) {
   Config::Server& server = config.server;
   const uint32_t room = room_for_clients(config);
   if (room >= server.max_clients) return;
-  current_logger().log(
-      config.embedded ? spdlog::level::info : spdlog::level::warn,
+  log_line(
+      config.embedded ? LogLevel::kInfo : LogLevel::kWarning,
       "maxclients has been reduced from {} to {} to compensate for low ulimit. If you need higher "
       "maxclients increase 'ulimit -n'",
-      server.max_clients, room);
+      fmt::make_format_args(server.max_clients, room));
   server.max_clients = room;
 }
 

@@ -12,9 +12,9 @@
 #include <utility>
 
 #include "base/compartment.h"
+#include "base/logger.h"
 #include "net/fd.h"
 #include "node/folder/plain_file.h"
-#include "replica/logger.h"
 
 namespace kvorum::server {
 

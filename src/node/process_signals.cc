@@ -6,9 +6,9 @@
 #include <csignal>
 #include <utility>
 
+#include "base/logger.h"
 #include "net/signals.h"
-#include "replica/log_file.h"
-#include "replica/logger.h"
+#include "node/logger_setup.h"
 
 namespace kvorum::server {
 

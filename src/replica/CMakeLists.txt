@@ -1,5 +1,5 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc members/*.cc)
 kvorum_module(kvorum_replica
   SOURCES ${sources}
-  DEPENDS kvorum_base kvorum_config kvorum_raft kvorum_storage kvorum_command kvorum_peer spdlog::spdlog
+  DEPENDS kvorum_base kvorum_config kvorum_raft kvorum_storage kvorum_command kvorum_peer
 )

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/compartment.h"
 #include "base/disk.h"
-#include "replica/logger.h"
+#include "base/logger.h"
 
 namespace kvorum::replica {
 
@@ -98,7 +98,7 @@ void DiskWatch::end_if_stopping() const {
       "next "
       "start replays the write-ahead log",
       folder_);
-  current_logger().flush();
+  flush_logger();
   if (Compartment* compartment = Compartment::current()) {
     compartment->fail("the disk was full when the node stopped; nothing is lost");
   }

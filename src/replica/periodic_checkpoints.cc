@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "replica/logger.h"
+#include "base/logger.h"
 #include "replica/snapshotter.h"
 
 namespace kvorum::replica {

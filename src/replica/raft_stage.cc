@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/logger.h"
 #include "command/batch.h"
 #include "raft/configuration.h"
 #include "replica/applier.h"
 #include "replica/log_writer.h"
-#include "replica/logger.h"
 #include "replica/members/feature_levels.h"
 #include "state/history_recorder.h"
 

@@ -5,7 +5,7 @@
 #include <limits>
 #include <utility>
 
-#include "replica/logger.h"
+#include "base/logger.h"
 #include "replica/snapshotter.h"
 
 namespace kvorum::replica {

@@ -15,7 +15,7 @@
 #include <fstream>
 #include <utility>
 
-#include "replica/logger.h"
+#include "base/logger.h"
 
 namespace kvorum::server {
 

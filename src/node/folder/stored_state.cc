@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/compartment.h"
-#include "replica/logger.h"
+#include "base/logger.h"
 
 namespace kvorum::server {
 

@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/logger.h"
 #include "net/address.h"
 #include "node/folder/data_folder.h"
 #include "node/peers/own_address.h"
@@ -12,7 +13,6 @@
 #include "node/process.h"
 #include "node/raft_settings.h"
 #include "peer/network.h"
-#include "replica/logger.h"
 #include "replica/members/feature_levels.h"
 #include "replica/members/founding.h"
 

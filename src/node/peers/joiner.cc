@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/feature_level.h"
+#include "base/logger.h"
 #include "raft/configuration.h"
-#include "replica/logger.h"
 
 namespace kvorum::server {
 

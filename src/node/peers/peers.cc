@@ -5,12 +5,12 @@
 
 #include "base/clock.h"
 #include "base/feature_level.h"
+#include "base/logger.h"
 #include "base/parse_number.h"
 #include "node/peers/own_address.h"
 #include "node/raft_settings.h"
 #include "peer/handshake.h"
 #include "raft/configuration.h"
-#include "replica/logger.h"
 
 namespace kvorum::server {
 

@@ -1,7 +1,7 @@
 #include "node/peers/second_cluster.h"
 
+#include "base/logger.h"
 #include "node/folder/cluster_id.h"
-#include "replica/logger.h"
 
 namespace kvorum::server {
 

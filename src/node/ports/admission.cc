@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/compartment.h"
-#include "replica/logger.h"
+#include "base/logger.h"
 
 namespace kvorum::server {
 

@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "base/logger.h"
 #include "frontend/dns/service.h"
 #include "node/ports/port_memory.h"
-#include "replica/logger.h"
 #include "server/client/loop_group.h"
 
 namespace kvorum::server {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/logger.h"
 #include "node/ports/admission.h"
-#include "replica/logger.h"
 #include "replica/raft_stage.h"
 #include "server/client/loop_group.h"
 

@@ -6,10 +6,10 @@
 #include <string_view>
 #include <utility>
 
+#include "base/logger.h"
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "raft/configuration.h"
-#include "replica/logger.h"
 #include "replica/members/membership.h"
 
 namespace kvorum::replica {

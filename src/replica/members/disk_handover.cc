@@ -2,8 +2,8 @@
 
 #include <chrono>
 
+#include "base/logger.h"
 #include "raft/configuration.h"
-#include "replica/logger.h"
 
 namespace kvorum::replica {
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/feature_level.h"
+#include "base/logger.h"
 #include "base/parse_number.h"
 #include "raft/configuration.h"
-#include "replica/logger.h"
 
 namespace kvorum::replica {
 

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/logger.h"
 #include "base/splitmix64.h"
 #include "command/batch.h"
 #include "raft/configuration.h"
-#include "replica/logger.h"
 
 namespace kvorum::replica {
 

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/compartment.h"
+#include "base/logger.h"
 #include "net/connection_set.h"
-#include "replica/logger.h"
 #include "replica/raft_stage.h"
 #include "server/client/loop_group.h"
 #include "server/client/slow_notes.h"

@@ -6,11 +6,11 @@
 
 #include "base/check.h"
 #include "base/feature_level.h"
+#include "base/logger.h"
 #include "base/splitmix64.h"
 #include "command/executable.h"
 #include "command/parse.h"
 #include "net/connection.h"
-#include "replica/logger.h"
 #include "replica/members/feature_levels.h"
 #include "replica/raft_stage.h"
 #include "server/client/client_loop.h"

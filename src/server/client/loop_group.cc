@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "replica/logger.h"
+#include "base/logger.h"
 #include "server/topology/topology.h"
 
 namespace kvorum::server {

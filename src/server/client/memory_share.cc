@@ -3,8 +3,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/logger.h"
 #include "net/connection_set.h"
-#include "replica/logger.h"
 #include "server/client/client_loop.h"
 #include "server/client/loop_group.h"
 #include "server/session/authentication.h"

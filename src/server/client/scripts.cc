@@ -3,8 +3,8 @@
 
 #include <variant>
 
+#include "base/logger.h"
 #include "net/connection.h"
-#include "replica/logger.h"
 #include "server/client/client_loop.h"
 #include "server/client/disk_admission.h"
 #include "server/client/dispatcher.h"

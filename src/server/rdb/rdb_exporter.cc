@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/logger.h"
 #include "rdb/crc64.h"
-#include "replica/logger.h"
 #include "server/rdb/rdb_file.h"
 #include "storage/store/frozen_store.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "replica/logger.h"
+#include "base/logger.h"
 
 namespace kvorum::server {
 

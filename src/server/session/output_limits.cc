@@ -4,7 +4,7 @@
 #include <chrono>
 #include <limits>
 
-#include "replica/logger.h"
+#include "base/logger.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {

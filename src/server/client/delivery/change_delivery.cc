@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "replica/logger.h"
+#include "base/logger.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/waiting/blocked_reads.h"
 #include "server/client/waiting/blocked_writes.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "base/logger.h"
 #include "command/acl/user.h"
-#include "replica/logger.h"
 #include "server/client/hello.h"
 #include "server/client/text.h"
 #include "server/client/users.h"

@@ -1,39 +1,17 @@
-#include "replica/logger.h"
+#include "node/logger_setup.h"
 
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/spdlog.h>
 
 #include <memory>
 #include <string>
 
-#include "base/compartment.h"
-#include "replica/log_file.h"
-
 namespace kvorum {
 
 namespace {
-
-spdlog::level::level_enum level_of(LogLevel level) {
-  switch (level) {
-    case LogLevel::kTrace:
-      return spdlog::level::trace;
-    case LogLevel::kDebug:
-      return spdlog::level::debug;
-    case LogLevel::kInfo:
-      return spdlog::level::info;
-    case LogLevel::kWarning:
-      return spdlog::level::warn;
-    case LogLevel::kError:
-      return spdlog::level::err;
-    case LogLevel::kCritical:
-      return spdlog::level::critical;
-    case LogLevel::kOff:
-      break;
-  }
-  return spdlog::level::off;
-}
 
 // `%*`: the message as the content of a JSON string (RFC 8259, 7).
 class JsonMessage final : public spdlog::custom_flag_formatter {
@@ -83,7 +61,7 @@ Result<std::shared_ptr<spdlog::logger>> make_logger(const Config::Log& options) 
   auto logger = std::make_shared<spdlog::logger>("kvorum", std::move(sink));
   logger->set_formatter(make_formatter(options.format));
   logger->flush_on(spdlog::level::info);
-  logger->set_level(level_of(options.level));
+  set_log_level(*logger, options.level);
   return logger;
 }
 
@@ -100,15 +78,6 @@ Status reopen_log_file(const Config::Log& options) {
     auto& sink = static_cast<spdlog::sinks::dist_sink_mt&>(*spdlog::default_logger()->sinks()[0]);
     sink.set_sinks(reopened->sinks());
   });
-}
-
-spdlog::logger& current_logger() {
-  const Compartment* compartment = Compartment::current();
-  return compartment != nullptr ? compartment->logger() : *spdlog::default_logger_raw();
-}
-
-void set_log_level(LogLevel level) {
-  current_logger().set_level(level_of(level));
 }
 
 }  // namespace kvorum
