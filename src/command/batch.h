@@ -45,8 +45,6 @@ namespace kvorum::command {
 // value_bytes_max is the size up to which a value may grow (APPEND, SETRANGE). It is part of the
 // entry because a node's own configuration must not decide what a command does.
 
-inline constexpr uint64_t kValueBytesMaxDefault = 8 << 20;
-
 // A key watched by a transaction, which only runs if the key's last change is still `modified`
 // ({0,0}: the key does not exist). A due key counts as nonexistent.
 struct Watched {

@@ -36,16 +36,6 @@ struct ReachedRevision {
 // part also ends a row of the history, so it must be the same on every node.
 inline constexpr uint64_t kPartWeightMax = 4 << 20;
 
-// The maximum weight of a transaction, in values of the maximum size. Transactions are never split.
-inline constexpr uint64_t kTransactionValuesMax = 4;
-
-// Limits on the reads of a transaction that also writes, since all other writes wait for it: the
-// bytes of strings in its replies, and the steps of Keyspace::spend (about 20 ms).
-constexpr uint64_t transaction_reply_bytes_max(uint64_t value_bytes_max) {
-  return kTransactionValuesMax * std::max(value_bytes_max, kValueBytesMaxDefault);
-}
-inline constexpr uint64_t kTransactionStepsMax = 4 << 20;
-
 enum class Executed : uint8_t {
   kDone,
   kPart,    // commit, then execute the entry again in a new transaction to continue

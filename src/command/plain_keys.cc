@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/feature_level.h"
 #include "command/executable.h"
+#include "command/qualified_command.h"
 #include "state/database.h"
 
 namespace kvorum::command {

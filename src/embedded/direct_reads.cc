@@ -6,6 +6,7 @@
 #include "base/splitmix64.h"
 #include "base/standard_numbers.h"
 #include "command/executable.h"
+#include "command/qualified_command.h"
 #include "server/client/local_reader.h"
 #include "server/client/read_rules.h"
 #include "server/client/transaction_reads.h"

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "command/parse.h"
+#include "command/qualified_command.h"
 #include "config/options.h"
 #include "state/database.h"
 

@@ -9,6 +9,7 @@
 #include "command/executable.h"
 #include "command/executor.h"
 #include "command/handled_value.h"
+#include "command/qualified_command.h"
 #include "resp/quoting.h"
 #include "script/callable.h"
 #include "state/database.h"

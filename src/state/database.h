@@ -9,12 +9,8 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
 #include <string_view>
-#include <vector>
-
-#include "command/spec.h"
 
 namespace kvorum::command {
 
@@ -39,23 +35,5 @@ QualifiedKey split_key(std::string_view qualified);
 inline std::string_view shown_key(std::string_view qualified) {
   return is_qualified(qualified) ? split_key(qualified).key : qualified;
 }
-
-// The positions of the keys among the arguments, ascending.
-std::vector<size_t> key_positions(const CommandSpec& spec, Args args);
-
-// A qualified command as its client sent it. Arguments that are not keys stay as they are.
-std::vector<std::string_view> shown_command(const CommandSpec& spec, Args args);
-
-// A command whose name and keys are qualified. Refers to the original arguments for everything
-// else.
-class QualifiedCommand {
- public:
-  // The arguments are valid until the next call.
-  Args set(const CommandSpec& spec, Args args, uint32_t database);
-
- private:
-  std::vector<std::string> changed_;
-  std::vector<std::string_view> args_;
-};
 
 }  // namespace kvorum::command

@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "command/acl/denial.h"
-#include "command/spec.h"
+#include "state/denial.h"
 
 namespace kvorum::command {
 
+struct CommandSpec;
 namespace acl {
 struct User;
 }

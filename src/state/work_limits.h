@@ -2,6 +2,7 @@
 // at the same point, so a batch contains the limits of the node that received its writes.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 namespace kvorum::command {
@@ -15,5 +16,17 @@ struct WorkLimits {
 
   bool operator==(const WorkLimits&) const = default;
 };
+
+inline constexpr uint64_t kValueBytesMaxDefault = 8 << 20;
+
+// The maximum weight of a transaction, in values of the maximum size. Transactions are never split.
+inline constexpr uint64_t kTransactionValuesMax = 4;
+
+// Limits on the reads of a transaction that also writes, since all other writes wait for it: the
+// bytes of strings in its replies, and the steps of Keyspace::spend (about 20 ms).
+constexpr uint64_t transaction_reply_bytes_max(uint64_t value_bytes_max) {
+  return kTransactionValuesMax * std::max(value_bytes_max, kValueBytesMaxDefault);
+}
+inline constexpr uint64_t kTransactionStepsMax = 4 << 20;
 
 }  // namespace kvorum::command

@@ -9,6 +9,7 @@
 #include "base/feature_level.h"
 #include "command/executable.h"
 #include "command/families.h"
+#include "command/qualified_command.h"
 #include "memory_store.h"
 #include "resp/reply_parser.h"
 #include "script/commands.h"

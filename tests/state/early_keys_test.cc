@@ -3,6 +3,7 @@
 
 #include "base/feature_level.h"
 #include "command/plain_keys.h"
+#include "command/qualified_command.h"
 #include "state/collection/due_work.h"
 #include "state/database.h"
 #include "tests/command/command_fixture.h"

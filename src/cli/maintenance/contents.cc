@@ -8,6 +8,7 @@
 #include "command/batch.h"
 #include "command/executable.h"
 #include "command/families.h"
+#include "command/qualified_command.h"
 #include "script/commands.h"
 #include "state/database.h"
 #include "state/key_store.h"

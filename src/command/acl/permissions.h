@@ -3,8 +3,8 @@
 
 #include <optional>
 
-#include "command/acl/denial.h"
 #include "command/acl/user.h"
+#include "state/denial.h"
 
 namespace kvorum::command::acl {
 

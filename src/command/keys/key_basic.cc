@@ -11,6 +11,11 @@ using storage::Record;
 
 namespace {
 
+// For Write::handles: all of the value at args[1].
+std::optional<HandledValue> copied_value(Args args) {
+  return HandledValue{.key = args[1], .elements_max = UINT64_MAX};
+}
+
 enum class IfTargetExists : uint8_t { kReplace, kRefuse };
 
 // The value of a key that exists. Copied as late as possible, because the target may prevent the

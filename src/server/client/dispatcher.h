@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "command/qualified_command.h"
 #include "command/spec.h"
 #include "server/client/client_context.h"
 #include "server/client/local_reader.h"

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
-#include "command/acl/denial.h"
 #include "command/acl/stored_users.h"
 #include "server/client/client_context.h"
 #include "server/session/account.h"
+#include "state/denial.h"
 
 namespace kvorum::server {
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "command/executor.h"
+#include "state/work_limits.h"
 
 namespace kvorum::command {
 namespace {

@@ -1,7 +1,6 @@
 #include "state/collection/copy.h"
 
 #include <iterator>
-#include <limits>
 #include <map>
 
 #include "state/collection/bulk_change.h"
@@ -56,10 +55,6 @@ std::optional<std::string> copy_collection(Keyspace& keys, std::string_view stor
     return true;
   });
   return write_large(*large);
-}
-
-std::optional<HandledValue> copied_value(Args args) {
-  return HandledValue{.key = args[1], .elements_max = std::numeric_limits<uint64_t>::max()};
 }
 
 }  // namespace kvorum::command

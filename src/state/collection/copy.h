@@ -5,7 +5,6 @@
 #include <string>
 #include <string_view>
 
-#include "command/spec.h"
 #include "resp/reply_writer.h"
 #include "state/keyspace.h"
 
@@ -15,8 +14,5 @@ namespace kvorum::command {
 // error reply was written.
 std::optional<std::string> copy_collection(Keyspace& keys, std::string_view stored,
                                            resp::ReplyWriter& reply);
-
-// For Write::handles: all of the value at args[1].
-std::optional<HandledValue> copied_value(Args args);
 
 }  // namespace kvorum::command

@@ -123,7 +123,7 @@ StreamWriter::StreamWriter(Keyspace& keys, std::string_view stored) : Stream(key
   if (!body_) body_.emplace(keys, keys.new_body());
 }
 
-void StreamWriter::put(StreamId id, Args fields) {
+void StreamWriter::put(StreamId id, std::span<const std::string_view> fields) {
   std::string row;
   ByteWriter(row).varint(fields.size());
   for (const std::string_view word : fields) append_packed(row, word);
@@ -162,7 +162,7 @@ StreamEdit::StreamEdit(Keyspace& keys, std::string_view key,
       edit_(keys, key, storage::ValueType::kStream,
             record ? Keyspace::Old(record->header) : std::nullopt) {}
 
-void StreamEdit::add(StreamId id, Args fields) {
+void StreamEdit::add(StreamId id, std::span<const std::string_view> fields) {
   put(id, fields);
   std::string detail = id.to_string();
   for (const std::string_view word : fields) {

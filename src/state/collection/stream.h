@@ -6,10 +6,10 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
-#include "command/spec.h"
 #include "state/collection/body.h"
 #include "state/collection/edit.h"
 #include "state/collection/stream_id.h"
@@ -77,7 +77,7 @@ class StreamWriter : public Stream {
   StreamWriter(Keyspace& keys, std::string_view stored);
 
   // `id` must be greater than the last one. `fields` are names and values.
-  void put(StreamId id, Args fields);
+  void put(StreamId id, std::span<const std::string_view> fields);
   // `last` must not be lower than an entry.
   void put_ids(StreamId last, uint64_t added, StreamId max_deleted);
 
@@ -95,7 +95,7 @@ class StreamEdit : public StreamWriter {
   StreamEdit(Keyspace& keys, std::string_view key, const std::optional<storage::Record>& record);
 
   // See put().
-  void add(StreamId id, Args fields);
+  void add(StreamId id, std::span<const std::string_view> fields);
   // Returns whether the entry existed.
   bool remove(StreamId id);
   // Returns how many entries it removed. If these and those that remain are very many, it only
