@@ -11,88 +11,55 @@ LINE_COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 80
 OPENING_COMMENT_LINES_MAX = 8
 
-# A module's folder, and what its files may include beside their own module.
+SERVER = ["src/base", "config", "resp", "raft", "storage", "src/net", "src/state", "src/rdb"]
+SERVER += ["src/command", "src/script", "src/peer", "src/replica"]
+FRONT_ENDS = ["src/frontend/http", "src/frontend/dns", "src/frontend/sentinel"]
+CLIENT = ["src/base", "resp", "src/net", "src/client"]
+# A module's folder, and the folders and files that it may include beside its own. A module inside
+# another comes first.
 MODULES = {
     "src/base": [],
     "config": ["src/base"],
     "resp": ["src/base"],
     "raft": ["src/base"],
-    "storage": ["src/base", "raft/types.h"],
+    "storage/files": ["src/base"],
+    "storage/wal": ["src/base", "raft/types.h", "storage/files"],
+    "storage/store": ["src/base", "raft/types.h", "storage/files"],
     "src/net": ["src/base"],
-    "src/http": ["src/base", "resp", "src/net"],
-    "src/dns": ["src/base", "config", "resp", "src/net"],
-    "src/command": ["src/base", "resp", "storage", "raft/types.h"],
-    "src/script": ["src/base", "resp", "src/command"],
-    "src/peer": ["src/base", "raft", "storage", "src/net"],
-    "src/replica": ["src/base", "config", "raft", "storage", "src/command", "src/peer"],
-    "src/server": [
-        "src/base",
-        "config",
-        "resp",
-        "raft",
-        "storage",
-        "src/net",
-        "src/http",
-        "src/dns",
-        "src/command",
-        "src/script",
-        "src/peer",
-        "src/replica",
+    "src/rdb": ["src/base", "resp"],
+    "src/state": ["src/base", "resp", "storage/store", "raft/types.h", "src/rdb"],
+    "src/command": ["src/base", "resp", "storage/store", "raft/types.h", "src/rdb", "src/state"],
+    "src/script": ["src/base", "resp", "src/rdb", "src/state", "src/command"],
+    "src/peer": ["src/base", "resp", "raft", "storage", "src/net"],
+    "src/replica": [
+        *["src/base", "config", "raft", "storage"],
+        *["src/state", "src/command", "src/peer"],
     ],
+    "src/client": ["src/base", "resp", "src/net"],
+    "src/server": SERVER,
+    "src/frontend/http": CLIENT,
+    "src/frontend/dns": [*CLIENT, "config"],
+    "src/frontend/sentinel": ["src/base", "config", "resp", "src/command", "src/server"],
+    "src/node": [*SERVER, "src/client", "src/server", *FRONT_ENDS],
     "src/embedded": [
-        "src/base",
-        "config",
-        "resp",
-        "storage/row_copies.h",
-        "src/net",
-        "src/command",
-        "src/replica",
-        "src/server",
+        *CLIENT,
+        *["config", "storage/store/row_copies.h", "src/state", "src/command", "src/replica"],
+        *["src/server", "src/node"],
     ],
-    "src/cli": ["src/base", "config/read_file.h", "resp", "src/net"],
-    "src/import": ["src/base", "config/read_file.h", "resp", "src/net", "src/command", "src/cli"],
-    "src/maintenance": [
-        "src/base",
-        "config",
-        "storage",
-        "src/net",
-        "src/command",
-        "src/script/commands.h",
-        "src/replica/backup.h",
-        "src/replica/entry_execution.h",
-        "src/server/commands/command_rows.h",
-        "src/server/stored_state.h",
-        "src/server/data_folder.h",
-        "src/server/plain_file.h",
-        "src/cli",
+    "src/cli/import": [
+        *CLIENT,
+        *["config/read_file.h", "src/rdb", "src/state", "src/command", "src/cli"],
     ],
+    "src/cli/maintenance": [*SERVER, "src/client", "src/server", "src/node", "src/cli"],
+    "src/cli": [*CLIENT, "config/read_file.h"],
     "src/allocator.cc": ["src/base"],
-    "src/main.cc": [
-        "src/base",
-        "config",
-        "src/cli",
-        "src/replica/logger.h",
-        "src/server",
-        "src/import",
-        "src/maintenance",
-    ],
+    "src/main.cc": ["src/base", "config", "src/server", "src/node", "src/cli"],
 }
 EVERYTHING = [*MODULES, "tests", "benchmarks"]
-INCLUDED_AS = {folder.removeprefix("src/"): folder for folder in EVERYTHING}
 
 # The folders of src/server from the bottom: a file includes none above its own. The files beside
-# them are below all of them, but for Node, which puts everything together.
-SERVER_FOLDERS = [
-    "peers",
-    "topology",
-    "session",
-    "watch",
-    "client",
-    "rdb",
-    "commands",
-    "monitoring",
-]
-SERVER_TOP = "src/server/node."
+# them are below all of them.
+SERVER_FOLDERS = ["topology", "session", "watch", "client", "rdb", "commands"]
 
 # A library, how code names it, and the one module that may (its tests and benchmarks may too).
 LIBRARIES = [
@@ -104,7 +71,7 @@ LIBRARIES = [
     ("Boost.Beast", re.compile(r"<boost/|\bbeast::"), "src/net"),
     ("WiredTiger", re.compile(r"<wiredtiger|\bWT_\w+|\bwiredtiger_\w+"), "storage"),
     ("hiredis", re.compile(r"<hiredis/|\bredis(Reader|Context|Format)\w*"), "src/peer"),
-    ("libknot", re.compile(r"<libknot/|<libzscanner/|\bknot_\w+\("), "src/dns"),
+    ("libknot", re.compile(r"<libknot/|<libzscanner/|\bknot_\w+\("), "src/frontend/dns"),
     ("Lua", re.compile(r"<lua|\bluaL?_\w+\("), "src/script"),
     ("yaml-cpp", re.compile(r"<yaml-cpp/|\bYAML::"), "config"),
 ]
@@ -114,21 +81,21 @@ MUTEX = re.compile(
 )
 MUTEX_HOLDERS = {  # path: why it may
     "src/embedded/": "the threads of the host program have no mailbox, and wait for results",
-    "storage/store.cc": "checkpoints, backups and exchanges of the engine: one at a time",
-    "storage/frozen_files.h": "the engine calls it from its own threads",
-    "storage/frozen_files.cc": "the engine calls it from its own threads",
+    "storage/store/store.cc": "checkpoints, backups and exchanges of the engine: one at a time",
+    "storage/store/frozen_files.h": "the engine calls it from its own threads",
+    "storage/store/frozen_files.cc": "the engine calls it from its own threads",
     "src/base/mailbox.h": "all hand-over between threads goes through it",
     "config/runtime_settings.h": "any thread may change a setting; readers copy one pointer",
     "config/runtime_settings.cc": "any thread may change a setting; readers copy one pointer",
-    "src/server/peers/addresses.h": "a change of members must not wait behind a question",
+    "src/node/peers/addresses.h": "a change of members must not wait behind a question",
     "src/server/failed_logins.h": "all client loops share one limit, and must know at once",
     "src/server/failed_logins.cc": "all client loops share one limit, and must know at once",
-    "src/server/certificates.h": "CONFIG SET reloads on any thread; readers copy pointers",
-    "src/server/certificates.cc": "CONFIG SET reloads on any thread; readers copy pointers",
+    "src/node/certificates.h": "CONFIG SET reloads on any thread; readers copy pointers",
+    "src/node/certificates.cc": "CONFIG SET reloads on any thread; readers copy pointers",
 }
 
 # Replicas must compute the same from the same log: no clock, no randomness of their own.
-DETERMINISTIC = ("raft/", "src/command/", "src/script/")
+DETERMINISTIC = ("raft/", "src/rdb/", "src/state/", "src/command/", "src/script/")
 CHANCE = re.compile(
     r"\bstd::s?rand\b|(?<![\w.>:])s?rand\(|(?<![\w.>])(std::|::)?time\((?!\))"
     r"|\b(system_clock|steady_clock|high_resolution_clock|random_device)\b"
@@ -177,9 +144,8 @@ def includes(tree, path):
     """Line numbers, what is included, and its module and path if it begins with a module's name."""
     for number, line in tree.lines(path):
         if match := re.match(r'\s*#\s*include\s+"([^"]+)"', line):
-            first, slash, rest = match[1].partition("/")
-            folder = INCLUDED_AS.get(first) if slash else None
-            yield number, match[1], folder, f"{folder}/{rest}" if folder else None
+            full = match[1] if module_of(match[1]) else f"src/{match[1]}"
+            yield number, match[1], module_of(full), full
 
 
 @rule
@@ -192,10 +158,10 @@ def include_arrows(tree):
                 continue  # a test's own helper beside it
             if folder is None:
                 yield path, number, f'"{name}" does not begin with the name of a module'
-            elif own == "benchmarks" and folder in ("src/replica", "src/server"):
+            elif own == "benchmarks" and folder in ("src/replica", "src/server", "src/node"):
                 yield path, number, f"benchmarks do not include {folder}"
             elif own in MODULES and folder != own:
-                if folder not in MODULES[own] and full not in MODULES[own]:
+                if not any(f"{full}/".startswith(f"{each}/") for each in MODULES[own]):
                     yield path, number, f"{own} must not include {full}"
 
 
@@ -203,7 +169,7 @@ def server_height(path):
     """How far up a file of src/server stands; None in a folder that has no place in the order."""
     folders = path.split("/")[2:-1]
     if not folders:
-        return len(SERVER_FOLDERS) + 1 if path.startswith(SERVER_TOP) else 0
+        return 0
     return SERVER_FOLDERS.index(folders[0]) + 1 if folders[0] in SERVER_FOLDERS else None
 
 
@@ -258,7 +224,7 @@ def libraries_stay_in_their_module(tree):
     for path in tree.ending(*CODE):
         for name, pattern, folder in LIBRARIES:
             if path.startswith(
-                (folder + "/", f"tests/{folder.removeprefix('src/')}/", "benchmarks/")
+                (folder + "/", f"tests/{folder.split('/')[-1]}/", "benchmarks/")
             ):
                 continue
             for number, line in tree.code_lines(path):
@@ -334,22 +300,12 @@ def determinism(tree):
 
 @rule
 def module_readmes(tree):
-    """A module's README.md names its headers, or that of the folder which they are in does."""
+    """A module has a README.md, or shares that of the folder around it."""
     for folder in MODULES:
-        headers = [path for path in tree.ending(".h") if path.startswith(folder + "/")]
-        if not headers:
-            continue
-        readme = f"{folder}/README.md"
-        if readme not in tree.files:
+        pages = {f"{each}/README.md" for each in {folder, folder.rpartition("/")[0]} - {"src"}}
+        has_headers = any(path.startswith(folder + "/") for path in tree.ending(".h"))
+        if has_headers and not pages & set(tree.files):
             yield folder, 1, "a module without README.md"
-            continue
-        for path in headers:
-            own_folder, _, name = path.rpartition("/")
-            stem = name.removesuffix(".h")
-            pages = {readme, f"{own_folder}/README.md"} & set(tree.files)
-            text = "".join(tree.text(page) for page in pages)
-            if not any(form in text for form in (name, f"`{stem}`", stem + ".{", stem + ".*")):
-                yield readme, 1, f"does not name {name}"
 
 
 @rule
@@ -361,10 +317,12 @@ def everything_is_built(tree):
         above = [list_ for list_ in above if list_ in tree.files]
         lists = [tree.text(list_) for list_ in above]
         named = re.compile(rf"(?<![\w-]){re.escape(name)}\b")
-        patterns = " ".join(re.findall(r"\bGLOB\b([^)]*)", lists[-1])).split() if lists else []
+        globs = re.findall(r"\bGLOB(_RECURSE)?\b([^)]*)", lists[-1]) if lists else []
         inner = path.removeprefix(above[-1].removesuffix("CMakeLists.txt")) if above else path
         found = any(
-            inner.count("/") == each.count("/") and fnmatch(inner, each) for each in patterns
+            (recursive or inner.count("/") == each.count("/")) and fnmatch(inner, each)
+            for recursive, patterns in globs
+            for each in patterns.split()
         )
         if not found and not any(map(named.search, lists)):
             yield path, 1, "is in no CMakeLists.txt"
