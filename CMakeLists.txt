@@ -45,6 +45,11 @@ target_compile_options(kvorum_options INTERFACE -Wall -Wextra -Wpedantic -Wconve
 target_compile_options(kvorum_options INTERFACE -ffp-contract=off)
 target_compile_definitions(kvorum_options INTERFACE KVORUM_VERSION="${PROJECT_VERSION}")
 if(KVORUM_SANITIZE)
+  # The compilers do not agree on macros for this.
+  target_compile_definitions(kvorum_options INTERFACE KVORUM_SANITIZE)
+  if(KVORUM_SANITIZE MATCHES thread)
+    target_compile_definitions(kvorum_options INTERFACE KVORUM_SANITIZE_THREAD)
+  endif()
   # GCC sees uninitialized reads in what it instrumented itself.
   target_compile_options(kvorum_options INTERFACE -fsanitize=${KVORUM_SANITIZE} -O1 -g1
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
@@ -104,9 +109,9 @@ function(kvorum_test name)
   if(KVORUM_SANITIZE)
     math(EXPR ARG_TIMEOUT "2 * ${ARG_TIMEOUT}")
   endif()
-  # The longest begin first, so that all cores end together.
+  # The longest begin first, so that all cores end together. tools/test counts 2 for a busy core.
   set_tests_properties(${test} PROPERTIES
-    TIMEOUT ${ARG_TIMEOUT} COST ${ARG_TIMEOUT} LABELS "unit;${ARG_LABELS}"
+    TIMEOUT ${ARG_TIMEOUT} COST ${ARG_TIMEOUT} PROCESSORS 2 LABELS "unit;${ARG_LABELS}"
     ENVIRONMENT "${KVORUM_TEST_ENVIRONMENT}")
 endfunction()
 

@@ -28,7 +28,7 @@ __attribute__((visibility("default"))) int kvorum_use_files(WT_CONNECTION* conne
 }
 }
 
-#ifdef __SANITIZE_THREAD__
+#ifdef KVORUM_SANITIZE_THREAD
 extern "C" {
 void __tsan_acquire(void* address);
 void __tsan_release(void* address);
@@ -50,12 +50,12 @@ struct OpenFile : WT_FILE_HANDLE {
 
 // The engine passes open files from thread to thread, but ThreadSanitizer cannot see how.
 void will_pass([[maybe_unused]] void* file) {
-#ifdef __SANITIZE_THREAD__
+#ifdef KVORUM_SANITIZE_THREAD
   __tsan_release(file);
 #endif
 }
 void was_passed([[maybe_unused]] void* file) {
-#ifdef __SANITIZE_THREAD__
+#ifdef KVORUM_SANITIZE_THREAD
   __tsan_acquire(file);
 #endif
 }

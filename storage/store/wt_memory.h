@@ -1,7 +1,7 @@
 // Keeps ThreadSanitizer from reporting races in memory that the engine synchronizes.
 #pragma once
 
-#ifdef __SANITIZE_THREAD__
+#ifdef KVORUM_SANITIZE_THREAD
 extern "C" {
 void AnnotateIgnoreWritesBegin(const char* file, int line);
 void AnnotateIgnoreWritesEnd(const char* file, int line);
@@ -14,7 +14,7 @@ namespace kvorum::storage {
 // object of this type exists, ThreadSanitizer ignores what this thread does to that
 // memory.
 struct EnginesMemory {
-#ifdef __SANITIZE_THREAD__
+#ifdef KVORUM_SANITIZE_THREAD
   EnginesMemory() {
     AnnotateIgnoreWritesBegin(__FILE__, __LINE__);
   }

@@ -175,7 +175,7 @@ TEST(Failure, ADamagedStoreIsNotOpenedAndLeavesNoPortOpen) {
 }
 
 // The sanitizers need descriptors themselves.
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#ifndef KVORUM_SANITIZE
 TEST(Failure, OpeningSucceedsOnceThereAreEnoughDescriptors) {
   in_child_process([] {
     const Folder folder;

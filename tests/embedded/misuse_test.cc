@@ -118,7 +118,7 @@ TEST(Misuse, AForkedChildKeepsNeitherTheFolderNorThePort) {
 }
 
 // The allocators of the sanitizers may be locked in the child.
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#ifndef KVORUM_SANITIZE
 TEST(Misuse, AForkedChildGetsErrors) {
   const TestNode node;
   const auto blocked = node.execute({"BLPOP", "jobs", "0"});

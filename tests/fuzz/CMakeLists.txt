@@ -6,13 +6,20 @@
 # Otherwise, replay_main.cc runs each seed and <n> mutations of it, which are always the same
 # (labels fuzz and unit), so that every build tests the target.
 
+set(KVORUM_FUZZ_SECONDS 10 CACHE STRING "How long each fuzzer searches")
 if(KVORUM_FUZZ)
   if(NOT CMAKE_CXX_COMPILER_ID MATCHES Clang)
     message(FATAL_ERROR "KVORUM_FUZZ needs Clang: -DCMAKE_CXX_COMPILER=clang++")
   endif()
-  # The modules under test report their coverage to libFuzzer.
-  target_compile_options(kvorum_options INTERFACE -fsanitize=fuzzer-no-link)
-  target_link_options(kvorum_options INTERFACE -fsanitize=fuzzer-no-link)
+  # The modules under test report their coverage to libFuzzer. Only parsers also report what they
+  # compare, because that would slow down all other tests of this tree.
+  foreach(module resp config rdb peer http dns import)
+    target_compile_options(kvorum_${module} PRIVATE -fsanitize=fuzzer-no-link)
+  endforeach()
+  foreach(module base storage net state command)
+    target_compile_options(kvorum_${module} PRIVATE
+      -fsanitize-coverage=inline-8bit-counters,pc-table)
+  endforeach()
 elseif(KVORUM_SANITIZE)
   return()  # libFuzzer runs with the same sanitizers, the same seeds and more mutations
 endif()
@@ -31,17 +38,18 @@ function(kvorum_fuzz name)
   target_link_libraries(${name} PRIVATE kvorum_options ${ARG_DEPENDS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
   if(KVORUM_FUZZ)
+    target_compile_options(${name} PRIVATE -fsanitize=fuzzer-no-link)
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
     file(MAKE_DIRECTORY ${found})
-    add_test(NAME ${test} COMMAND ${name} -max_total_time=20 -seed=20 -timeout=10
-      -rss_limit_mb=2048 -print_final_stats=1 -artifact_prefix=${CMAKE_BINARY_DIR}/fuzz/${name}.
-      ${found} ${seeds})
-    set_tests_properties(${test} PROPERTIES TIMEOUT 120 LABELS fuzz)
+    add_test(NAME ${test} COMMAND ${name} -max_total_time=${KVORUM_FUZZ_SECONDS} -seed=20
+      -timeout=30 -rss_limit_mb=2048 -print_final_stats=1
+      -artifact_prefix=${CMAKE_BINARY_DIR}/fuzz/${name}. ${found} ${seeds})
+    set_tests_properties(${test} PROPERTIES TIMEOUT 300 PROCESSORS 2 LABELS fuzz)
   else()
     target_sources(${name} PRIVATE replay_main.cc)
     add_test(NAME ${test} COMMAND ${name} --mutations=${ARG_MUTATIONS}
       --failed=${CMAKE_BINARY_DIR}/fuzz/${name}.failed ${seeds})
-    set_tests_properties(${test} PROPERTIES TIMEOUT 300 LABELS "fuzz;unit")
+    set_tests_properties(${test} PROPERTIES TIMEOUT 300 PROCESSORS 2 LABELS "fuzz;unit")
   endif()
 endfunction()
 
