@@ -1,4 +1,4 @@
-# The label `long` is for tests that `tools/test` leaves to `tools/test --all`.
+# Labels: `tools/test` leaves `long` to `tools/test --all`, which leaves `release` to `--release`.
 set(modules base resp config raft storage net command state rdb script peer replica server node
   fuzz tidy sim clients programs cluster
   topology hostile http dns cli import maintenance embedded docs packaging process)
