@@ -10,6 +10,7 @@
 #include "base/compartment.h"
 #include "base/damage.h"
 #include "base/logger.h"
+#include "frontend/sentinel/sentinel_port.h"
 #include "net/signals.h"
 #include "node/folder/recovered_log.h"
 #include "node/folder/stored_state.h"
@@ -138,6 +139,7 @@ Node::Node(Config config, std::string config_file, DataFolder folder)
   add_all_rows(table_);
   table_.add(cluster_commands(config_.server.mode));
   history_table_.add(history_commands());
+  if (config_.sentinel.port != 0) sentinel_ = std::make_unique<SentinelPort>(config_, table_);
 }
 
 Node::~Node() = default;
@@ -157,10 +159,10 @@ Status Node::open_listeners() {
     const bool sentinel = !address.is_unix() && address.port == config_.sentinel.port;
     const bool tls =
         sentinel ? config_.sentinel.tls : !address.is_unix() && address.port == config_.tls.port;
-    const ClientPort port = sentinel ? ClientPort::kSentinel : ClientPort::kData;
+    const PortPolicy* port = sentinel ? &sentinel_->policy() : &kDataPort;
     auto listener = net::Listener::open(
         control_, address,
-        [this, tls, port](net::Fd socket) { accept(std::move(socket), tls, port); },
+        [this, tls, port](net::Fd socket) { accept(std::move(socket), tls, *port); },
         [](const std::string& error) { log_warning("accept: {}", error); }, options);
     if (!listener) return tl::unexpected(listener.error());
     listeners_.push_back(std::move(*listener));
@@ -341,9 +343,10 @@ void Node::make_loops() {
       new NodeServices{clock_, state_, table_, history_table_, settings_, *store_, *raft_,
                        *snapshotter_, *peers_, loops_, *long_reads_, identity_,
                        [this](ShutdownMode mode) { stop(mode); }, FailedLogins(random_u64())});
-  services_->sentinel_table = make_sentinel_table(table_);
-  topology_ = std::make_unique<TopologyTracker>(
-      *services_, [this](const SentinelEvent& event) { loops_.announce(event); });
+  const TopologyTracker::Published announce = [this](const Topology& before, const Topology& now) {
+    sentinel_->announce(before, now, loops_);
+  };
+  topology_ = std::make_unique<TopologyTracker>(*services_, sentinel_ ? announce : nullptr);
   for (uint32_t number = 0; number < config_.server.io_threads; ++number) {
     loops_.add(std::make_unique<ClientLoop>(number, *services_));
   }
@@ -520,11 +523,11 @@ void Node::open_to_clients() {
   if (std::exchange(loops_started_, true)) return;
   loops_.start();
   for (auto& [socket, port] : std::exchange(early_sockets_, {})) {
-    loops_.accept(std::move(socket), port);
+    loops_.accept(std::move(socket), *port);
   }
 }
 
-void Node::accept(net::Fd fd, bool tls, ClientPort port) {
+void Node::accept(net::Fd fd, bool tls, const PortPolicy& port) {
   if (loops_.clients().load() >= settings_.snapshot()->server.max_clients) {
     loops_.turned_away().fetch_add(1);
     // A handshake would be too much work for a client that is not served.
@@ -534,7 +537,7 @@ void Node::accept(net::Fd fd, bool tls, ClientPort port) {
   net::Socket socket(std::move(fd), tls ? certificates_.for_clients().get() : nullptr);
   loops_.clients().fetch_add(1);
   if (loops_started_) return loops_.accept(std::move(socket), port);
-  early_sockets_.emplace_back(std::move(socket), port);
+  early_sockets_.emplace_back(std::move(socket), &port);
 }
 
 void Node::look_after_disk() {

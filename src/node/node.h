@@ -41,6 +41,7 @@ namespace kvorum::server {
 
 class DnsPort;
 class HttpPort;
+class SentinelPort;
 class TopologyTracker;
 
 class Node {
@@ -89,7 +90,7 @@ class Node {
   void make_loops();
   void publish_settings(const Config& config);
   void settings_changed(const Config& config);
-  void accept(net::Fd fd, bool tls, ClientPort port);
+  void accept(net::Fd fd, bool tls, const PortPolicy& port);
   void tick();
   void look_after_disk();
   void become_ready();
@@ -116,6 +117,7 @@ class Node {
   NodeIdentity identity_;
   command::CommandTable table_;
   command::CommandTable history_table_;
+  std::unique_ptr<SentinelPort> sentinel_;  // null without sentinel.port
   std::unique_ptr<storage::FileSystem> files_;
   std::unique_ptr<storage::Store> store_;
   std::unique_ptr<storage::Wal> wal_;
@@ -147,7 +149,7 @@ class Node {
   std::unique_ptr<net::Timer> disk_timer_;
   std::unique_ptr<net::Timer> look_timer_;
   // Accepted before the loops were started.
-  std::vector<std::pair<net::Socket, ClientPort>> early_sockets_;
+  std::vector<std::pair<net::Socket, const PortPolicy*>> early_sockets_;
   bool loops_started_ = false;
   std::unique_ptr<replica::ReplayReader> replay_reader_;  // while the node starts
   raft::Index replayed_to_;  // clients are only served once the log is executed up to here

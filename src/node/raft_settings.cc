@@ -7,10 +7,6 @@
 
 namespace kvorum::server {
 
-peer::Access access_of(const Config& config) {
-  return {config.raft.secret, config.server.protected_mode, !config.server.requirepass.empty()};
-}
-
 replica::RaftStageOptions stage_options(const Config& config) {
   replica::RaftStageOptions options;
   options.tick = std::chrono::milliseconds(config.raft.tick_ms);

@@ -2,13 +2,12 @@
 #pragma once
 
 #include "config/config.h"
-#include "peer/access.h"
 #include "raft/core.h"
 #include "replica/raft_stage.h"
+#include "server/peer_services.h"
 
 namespace kvorum::server {
 
-peer::Access access_of(const Config& config);
 replica::RaftStageOptions stage_options(const Config& config);
 raft::CoreOptions core_options(const Config& config, raft::NodeId id);
 

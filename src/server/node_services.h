@@ -29,7 +29,7 @@ namespace kvorum::server {
 
 class LongReads;
 class LoopGroup;
-class Peers;
+class PeerServices;
 class RdbExporter;
 struct Topology;
 
@@ -53,7 +53,7 @@ struct NodeServices {
   storage::Store& store;
   replica::RaftStage& raft;
   replica::Snapshotter& snapshotter;
-  Peers& peers;
+  PeerServices& peers;
   LoopGroup& loops;
   LongReads& long_reads;
   const NodeIdentity& identity;
@@ -66,8 +66,6 @@ struct NodeServices {
   command::acl::StoredUsers initial_users{};
   // Set before the loops start.
   RdbExporter* rdb_exporter = nullptr;
-  // The commands of the Sentinel port. Set before the loops start.
-  command::CommandTable sentinel_table{};
 
   // Any thread. Never null once the loops run.
   std::shared_ptr<const Topology> topology() const { return std::atomic_load(&latest_topology); }

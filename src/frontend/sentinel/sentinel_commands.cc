@@ -1,11 +1,10 @@
-// The commands of the Sentinel port. None of them reaches the data or changes the cluster.
+#include "frontend/sentinel/sentinel_commands.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "base/check.h"
 #include "server/client/client_loop.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
@@ -22,6 +21,20 @@ using InstanceFields = std::initializer_list<std::pair<std::string_view, std::st
 
 const std::string& master_name_of(ClientContext& client) {
   return client.loop().config().sentinel.master_name;
+}
+
+struct OtherSentinel {
+  const Topology::Member* member;
+  net::Address address;
+};
+
+std::vector<OtherSentinel> other_sentinels(ClientContext& client, const Topology& topology) {
+  std::vector<OtherSentinel> found;
+  for (const Topology::Member& member : topology.members) {
+    const auto address = sentinel_address(client.loop().config(), member.client);
+    if (member.id != topology.self && address) found.push_back({&member, *address});
+  }
+  return found;
 }
 
 // The fields that masters, replicas and Sentinels have in common, followed by `more`.
@@ -54,7 +67,7 @@ void sentinel_master(ClientContext& client, const Topology& topology) {
                   {"role-reported", "master"},
                   {"config-epoch", std::to_string(topology.term)},
                   {"num-slaves", std::to_string(topology.replicas().size())},
-                  {"num-other-sentinels", std::to_string(topology.other_sentinels().size())},
+                  {"num-other-sentinels", std::to_string(other_sentinels(client, topology).size())},
                   {"quorum", std::to_string(topology.quorum)}});
 }
 
@@ -74,10 +87,10 @@ void sentinel_replicas(ClientContext& client, const Topology& topology) {
 }
 
 void sentinel_sentinels(ClientContext& client, const Topology& topology) {
-  const auto others = topology.other_sentinels();
+  const auto others = other_sentinels(client, topology);
   client.reply().array(others.size());
-  for (const Topology::Member* member : others) {
-    write_instance(client.reply(), *member, "sentinel", member->name, *member->sentinel, {});
+  for (const auto& [member, address] : others) {
+    write_instance(client.reply(), *member, "sentinel", member->name, address, {});
   }
 }
 
@@ -150,7 +163,7 @@ void sentinel_info(ClientContext& client, Args args) {
         "master0:name={},status={},address={},slaves={},sentinels={}\r\n",
         text.empty() ? "" : "\r\n", master_name_of(client), master != nullptr ? "ok" : "odown",
         master != nullptr ? master->client.text() : "?:0", topology->replicas().size(),
-        topology->other_sentinels().size() + 1);
+        other_sentinels(client, *topology).size() + 1);
   }
   client.reply().verbatim("txt", text);
 }
@@ -190,17 +203,22 @@ void sentinel_help(ClientContext& client, Args) {
 
 }  // namespace
 
-command::CommandTable make_sentinel_table(const command::CommandTable& data_table) {
-  command::CommandTable table;
-  table.add(kSentinelRows);
-  for (std::string_view name : {"ping", "auth", "hello", "quit", "reset", "subscribe",
-                                "unsubscribe", "psubscribe", "punsubscribe", "client", "client|id",
-                                "client|setname", "client|getname", "client|setinfo"}) {
-    const CommandSpec* shared = data_table.find_name(name);
-    CHECK(shared != nullptr, "{}", name);
-    table.add({shared, 1});
+std::span<const CommandSpec> sentinel_commands() {
+  return kSentinelRows;
+}
+
+std::optional<net::Address> sentinel_address(const Config& config, const net::Address& client) {
+  const std::string prefix = client.text() + "=";
+  for (std::string_view pair : config.sentinel.advertise) {
+    if (!pair.starts_with(prefix)) continue;
+    const Result<net::Address> address = net::parse_address(pair.substr(prefix.size()));
+    return address ? std::optional(*address) : std::nullopt;
   }
-  return table;
+  const bool tls = config.sentinel.tls || config.server.port == 0;
+  const int port =
+      client.port + config.sentinel.port - (tls ? config.tls.port : config.server.port);
+  if (port <= 0 || port > UINT16_MAX) return std::nullopt;
+  return net::Address{client.host, static_cast<uint16_t>(port), {}};
 }
 
 }  // namespace kvorum::server

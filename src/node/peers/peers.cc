@@ -223,7 +223,7 @@ void Peers::peer_unlinked(raft::NodeId peer) {
 // Without a secret or a certificate, the dialler has proved nothing. It counts only if it could
 // also stop this node as a client.
 void Peers::dialled_by_other_cluster(const peer::Greeting& greeting) {
-  if (trusts_strangers() && users_required_.load()) return;
+  if (bypasses_users()) return;
   if (std::optional<std::string> why = guard_.dialled_by(greeting)) end(std::move(*why));
 }
 
@@ -264,7 +264,7 @@ void Peers::outsider_request(std::vector<std::string> words,
     return answer(true, identification() + "\n" + links_text(addresses_->links()));
   }
   if (is("add", 4) || is("add", 5)) {
-    if (users_required_.load() && trusts_strangers()) {
+    if (bypasses_users()) {
       return answer(false, "ERR this cluster has users: set raft.secret or tls.peers on all nodes");
     }
     return raft_->post(

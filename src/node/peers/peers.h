@@ -21,10 +21,11 @@
 #include "replica/peer_gateway.h"
 #include "replica/raft_stage.h"
 #include "replica/snapshotter.h"
+#include "server/peer_services.h"
 
 namespace kvorum::server {
 
-class Peers final : public replica::PeerGateway, private peer::Handler {
+class Peers final : public replica::PeerGateway, public PeerServices, private peer::Handler {
  public:
   // `end` is called with a message for the operator if this node must stop and would do so again at
   // every start: once, on any thread.
@@ -36,16 +37,12 @@ class Peers final : public replica::PeerGateway, private peer::Handler {
 
   // This node as the other members see it.
   const raft::Member& self() const { return self_; }
-  // Any thread: whether the link from this node to a member is up.
-  bool reaches(raft::NodeId member) const;
   // Any thread. See SecondClusterGuard.
   bool listens_for_members() const { return guard_.listens_for_members(); }
 
   void attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter);
   // Call this if an option has changed that decides who may connect. One thread at a time.
   void set_access(peer::Access access);
-  // Any thread: whether clients without a password may not do everything.
-  void set_users_required(bool required);
   // Sets what PeerGateway's functions of the same names do, on any thread. Call this before
   // start().
   void on_divergence(std::function<void(std::string)> diverged, std::function<void()> rebuilt) {
@@ -55,11 +52,13 @@ class Peers final : public replica::PeerGateway, private peer::Handler {
   void start();
   // No more messages arrive after it returns. Call this before the raft stage ends.
   void stop();
-  void broadcast(peer::Message message) { network_->post_send_all(std::move(message)); }
   // Call this regularly. See Joiner.
   void post_look() { joiner_->post_look(); }
-  // RAFT ADD: asks the node at this peer address for its identity, then has it added as a learner.
-  void post_add(std::string address, replica::AdminDone done) {
+
+  bool reaches(raft::NodeId member) const override;
+  void set_users_required(bool required) override;
+  void broadcast(peer::Message message) override { network_->post_send_all(std::move(message)); }
+  void post_add(std::string address, replica::AdminDone done) override {
     joiner_->post_add(std::move(address), std::move(done));
   }
 
@@ -94,6 +93,8 @@ class Peers final : public replica::PeerGateway, private peer::Handler {
   std::string identification() const;
   void explain_closed_port() const;
   bool trusts_strangers() const;
+  // Whether the peer port would let a stranger do what the client port does not.
+  bool bypasses_users() const { return users_required_.load() && trusts_strangers(); }
   void leave(const std::string& why);
   void end(std::string message);
   std::shared_ptr<const Members> members() const { return std::atomic_load(&members_); }

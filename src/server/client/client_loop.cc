@@ -32,15 +32,12 @@ constexpr std::string_view kProtected =
     "other machines set a password (requirepass), or switch protected-mode off with CONFIG SET "
     "protected-mode no from a connection on this machine, or in the configuration file.\r\n";
 
-// The Sentinel port is usually open to clients without a password.
-constexpr size_t kSentinelRequestBytesMax = 16 << 10;
-
 resp::RequestLimits request_limits(const Config& config, const Session& session) {
   resp::RequestLimits limits;
   limits.bulk_bytes_max = config.server.max_bulk_bytes;
   limits.request_bytes_max = config.server.max_command_bytes;
-  if (session.on_sentinel_port()) {
-    limits.bulk_bytes_max = limits.request_bytes_max = kSentinelRequestBytesMax;
+  if (session.port->request_bytes_max) {
+    limits.bulk_bytes_max = limits.request_bytes_max = *session.port->request_bytes_max;
   }
   return limits;
 }
@@ -233,7 +230,7 @@ void ClientLoop::handle(Accepted& message) {
   net::Connection& connection =
       events().connections().add(std::move(message.socket), *client, options);
   if (message.relayed) connection.stand_in_for(std::move(message.relayed));
-  Session& session = add_session(std::move(client), connection, message.session_id, message.port);
+  Session& session = add_session(std::move(client), connection, message.session_id, *message.port);
   if (!is_protected(session)) return;
   connection.out().append(kProtected);
   ++context_.stats.connections_rejected;
@@ -243,11 +240,11 @@ void ClientLoop::handle(Accepted& message) {
 // Sessions
 
 Session& ClientLoop::add_session(std::unique_ptr<Client> client, net::Connection& connection,
-                                 uint64_t session_id, ClientPort port) {
+                                 uint64_t session_id, const PortPolicy& port) {
   Session& session = client->session;
   sessions().add(std::move(client), session_id);
   session.connection = &connection;
-  session.port = port;
+  session.port = &port;
   session.parser = resp::RequestParser(request_limits(config(), session));
   session.address = connection.peer();
   session.local_address = connection.local();
@@ -262,7 +259,7 @@ Session& ClientLoop::add_embedded(std::shared_ptr<net::LocalPeer> peer, uint64_t
   net::Connection& connection = events().connections().add(std::move(peer), *client);
   connection.stand_in_for(
       std::make_unique<const net::Endpoints>(net::Endpoints{"embedded:0", "embedded:0", true}));
-  Session& session = add_session(std::move(client), connection, session_id, ClientPort::kEmbedded);
+  Session& session = add_session(std::move(client), connection, session_id, kEmbeddedPort);
   session.no_evict = true;
   return session;
 }
@@ -396,7 +393,7 @@ void ClientLoop::on_closed(Session& session) {
   subscribers_.unsubscribe_all(session);
   monitors_.set(session, false);
   memory_.count_queued(session, 0);
-  if (!session.embedded()) node().loops.clients().fetch_sub(1);
+  if (!session.port->in_process) node().loops.clients().fetch_sub(1);
   sessions().remove(session);
 }
 
@@ -441,7 +438,7 @@ void ClientLoop::look_after(Session& session) {
   const Monotonic idle_limit = std::chrono::seconds(config().server.idle_timeout_s);
   const Monotonic active_at = std::max(session.connection->active_at(), session.waited_until);
   const bool idle = idle_limit.count() > 0 && now() - active_at > idle_limit;
-  if (idle && !session.embedded() && !session.subscribed() && !session.monitor &&
+  if (idle && !session.port->in_process && !session.subscribed() && !session.monitor &&
       !session.owes_reply()) {
     session.close_now();
   }

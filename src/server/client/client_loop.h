@@ -57,7 +57,7 @@ class ClientLoop final : public Stage {
     net::Socket socket;
     uint64_t session_id = 0;
     std::unique_ptr<const net::Endpoints> relayed = {};  // the HTTP client behind the socket
-    ClientPort port = ClientPort::kData;
+    const PortPolicy* port = &kDataPort;
   };
   struct ReadGranted {
     uint64_t context = 0;
@@ -149,7 +149,7 @@ class ClientLoop final : public Stage {
   void handle(std::unique_ptr<LongRead>& read);
 
   Session& add_session(std::unique_ptr<Client> client, net::Connection& connection,
-                       uint64_t session_id, ClientPort port);
+                       uint64_t session_id, const PortPolicy& port);
   size_t on_input(Session& session, std::string_view input);
   bool on_input_end(Session& session);
   void on_drained(Session& session);

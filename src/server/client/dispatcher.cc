@@ -115,8 +115,8 @@ const CommandSpec* Dispatcher::find_row(command::Args args) const {
 }
 
 Verdict Dispatcher::run(Session& session, command::Args args) {
-  const bool sentinel = session.on_sentinel_port();
-  Row row{sentinel ? node_.sentinel_table.find(args) : find_row(args), args};
+  const bool on_data = session.port->serves_data();
+  Row row{on_data ? find_row(args) : session.port->own_commands->find(args), args};
   if (row.spec == nullptr && is_http(args[0])) {
     log_warning("client {} {} closed: it speaks HTTP, perhaps a cross-protocol attack", session.id,
                 session.address);
@@ -136,11 +136,11 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   }
   if (const auto denial = loop_.users().check(session, *row.spec, args))
     return deny(session, row, *denial);
-  if (!sentinel && needs_current_users(session, row)) {
+  if (on_data && needs_current_users(session, row)) {
     return session.writes_in_flight > 0 ? Verdict::kWait : hold_read(session, row);
   }
   row.args = qualified_.set(*row.spec, args, database_of(session));
-  if (!sentinel && paused(*row.spec, session)) {
+  if (on_data && paused(*row.spec, session)) {
     loop_.waits().wait_for_unpause(session);
     return Verdict::kWait;
   }
@@ -154,8 +154,7 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
     after_command(session, row);
     return Verdict::kDone;
   }
-  if (!sentinel && node_.monitors.load(std::memory_order_relaxed) > 0)
-    return run_shown(session, row);
+  if (on_data && node_.monitors.load(std::memory_order_relaxed) > 0) return run_shown(session, row);
   Verdict verdict = run_row(session, row);
   if (verdict == Verdict::kDone) after_command(session, row);
   return verdict;
@@ -205,7 +204,7 @@ void Dispatcher::end_caching(Session& session, const CommandSpec* spec) {
 
 std::string Dispatcher::refusal(const Session& session, const Row& row) const {
   const command::CommandTable& table =
-      session.on_sentinel_port() ? node_.sentinel_table : node_.table;
+      session.port->serves_data() ? node_.table : *session.port->own_commands;
   std::string error = table.refusal(row.spec, row.args);
   if (!error.empty()) return error;
   const CommandSpec& spec = *row.spec;

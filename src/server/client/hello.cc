@@ -72,8 +72,8 @@ std::string_view refusal(const Session& session, const Users& users, const Hello
 void describe_server(ClientContext& client) {
   // The reply is in the protocol that HELLO has just chosen.
   resp::ReplyWriter reply(client.reply().buffer(), client.session().protocol);
-  const bool sentinel = client.session().on_sentinel_port();
-  reply.map(sentinel ? 6 : 7);
+  const std::string_view own_mode = client.session().port->mode;
+  reply.map(own_mode.empty() ? 7 : 6);
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
@@ -83,8 +83,8 @@ void describe_server(ClientContext& client) {
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(client.session().id));
   reply.bulk("mode");
-  if (sentinel) {
-    reply.bulk("sentinel");
+  if (!own_mode.empty()) {
+    reply.bulk(own_mode);
   } else {
     reply.bulk(client.loop().config().server.mode == ServerMode::kCluster ? "cluster"
                                                                           : "standalone");

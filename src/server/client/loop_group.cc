@@ -4,7 +4,6 @@
 #include <chrono>
 
 #include "base/logger.h"
-#include "server/topology/topology.h"
 
 namespace kvorum::server {
 
@@ -43,9 +42,9 @@ void LoopGroup::stop() {
   for (auto& loop : loops_) loop->stop();
 }
 
-void LoopGroup::accept(net::Socket socket, ClientPort port) {
+void LoopGroup::accept(net::Socket socket, const PortPolicy& port) {
   uint64_t id = next_session_id();
-  loop_of(id).post(ClientLoop::Accepted{std::move(socket), id, nullptr, port});
+  loop_of(id).post(ClientLoop::Accepted{std::move(socket), id, nullptr, &port});
 }
 
 void LoopGroup::accept_relayed(net::Fd socket, const net::Endpoints& client) {
@@ -100,9 +99,10 @@ void LoopGroup::published(std::string channel, std::string message, bool shard) 
   });
 }
 
-void LoopGroup::announce(const SentinelEvent& event) {
-  post_all(
-      [event](ClientLoop& loop) { loop.subscribers().announce(event.channel, event.message); });
+void LoopGroup::announce(std::string channel, std::string message) {
+  post_all([channel = std::move(channel), message = std::move(message)](ClientLoop& loop) {
+    loop.subscribers().announce(channel, message);
+  });
 }
 
 void LoopGroup::slow(replica::SlowNote note) {

@@ -17,8 +17,6 @@
 
 namespace kvorum::server {
 
-struct SentinelEvent;
-
 class LoopGroup final : public replica::ClientGateway {
  public:
   // Loops are added after construction, because the stages that they post to need the LoopGroup
@@ -39,7 +37,7 @@ class LoopGroup final : public replica::ClientGateway {
   uint64_t next_session_id() { return next_session_id_.fetch_add(1, std::memory_order_relaxed); }
   // Passes a new connection to the next loop. Any thread. Connections are numbered (CLIENT ID) in
   // the order of these calls.
-  void accept(net::Socket socket, ClientPort port);
+  void accept(net::Socket socket, const PortPolicy& port);
   // The same for a socket that carries the commands of an HTTP client.
   void accept_relayed(net::Fd socket, const net::Endpoints& client);
 
@@ -53,8 +51,8 @@ class LoopGroup final : public replica::ClientGateway {
   // order.
   void post_all(ClientLoop::Task task) { everywhere_.post(std::move(task)); }
 
-  // Sends a message to the subscribers of the Sentinel port. Any thread.
-  void announce(const SentinelEvent& event);
+  // Sends a message to the subscribers with PortPolicy::hears_announcements. Any thread.
+  void announce(std::string channel, std::string message);
 
   // Runs `ask` on every loop, then passes the answers, in the order of the loops, to `finish` on
   // the loop that asked. With a single loop, all of this happens before the call returns.

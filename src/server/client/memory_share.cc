@@ -14,7 +14,7 @@ namespace kvorum::server {
 namespace {
 
 Holder::Kind kind_of(const Session& session) {
-  if (must_authenticate(session) || session.on_sentinel_port()) return Holder::Kind::kStranger;
+  if (must_authenticate(session) || session.port->always_stranger) return Holder::Kind::kStranger;
   return session.no_evict ? Holder::Kind::kProtected : Holder::Kind::kClient;
 }
 

@@ -5,10 +5,10 @@
 #include "base/feature_level.h"
 #include "command/acl/permissions.h"
 #include "config/read_file.h"
-#include "node/peers/peers.h"
 #include "server/client/client_lines.h"
 #include "server/client/client_loop.h"
 #include "server/client/loop_group.h"
+#include "server/peer_services.h"
 #include "server/session/authentication.h"
 #include "server/watch/watch_channel.h"
 
@@ -18,8 +18,8 @@ namespace acl = command::acl;
 
 namespace {
 
-// Its command table is what limits a Sentinel connection. It may see no key.
-std::shared_ptr<const Account> make_sentinel_account(const std::string& password) {
+// For PortPolicy::Login::kPassword. It may see no key.
+std::shared_ptr<const Account> make_port_account(std::string_view password) {
   auto account = std::make_shared<Account>();
   account->user = acl::open_user();
   account->user.any_password = password.empty();
@@ -91,7 +91,7 @@ std::shared_ptr<const Account> Users::make_account(std::string_view stored) cons
 void Users::update_sessions() {
   std::map<std::shared_ptr<const Account>, bool> has_lost;
   loop_.sessions().for_each([&](Session& session) {
-    if (session.port != ClientPort::kData) return;
+    if (session.port->login != PortPolicy::Login::kUsers) return;
     const std::shared_ptr<const Account> before = session.account;
     std::shared_ptr<const Account> now = find(before->user.name);
     if (now == before) return;
@@ -139,7 +139,7 @@ std::shared_ptr<const Account> Users::find(std::string_view name) const {
 }
 
 bool Users::are_protected(const Session& session) const {
-  if (session.on_sentinel_port()) return !session.account->is_open();
+  if (uses_port_password(session)) return !session.account->is_open();
   return accounts_.size() > 1 || !find(acl::kDefaultUser)->is_open();
 }
 
@@ -151,16 +151,15 @@ bool Users::knows_the_cluster() const {
 }
 
 void Users::admit(Session& session) {
-  if (session.embedded()) {
+  if (session.port->login == PortPolicy::Login::kNone) {
     session.account = make_account(acl::encode(acl::open_user()));
     session.authenticated = true;
     return;
   }
-  if (session.on_sentinel_port()) {
-    if (sentinel_account_ == nullptr) {
-      sentinel_account_ = make_sentinel_account(loop_.config().sentinel.password);
-    }
-    session.account = sentinel_account_;
+  if (uses_port_password(session)) {
+    std::shared_ptr<const Account>& account = port_accounts_[session.port];
+    if (account == nullptr) account = make_port_account(session.port->password);
+    session.account = account;
     session.authenticated = false;
     return;
   }
@@ -183,7 +182,7 @@ void Users::confirm(Session& session) {
 // An unknown name takes as long as a wrong password.
 bool Users::is_right(const Session& session, std::string_view name,
                      std::string_view password) const {
-  if (session.on_sentinel_port()) return session.account->user.accepts(password);
+  if (uses_port_password(session)) return session.account->user.accepts(password);
   const std::shared_ptr<const Account> account = find(name);
   return account != nullptr ? account->user.accepts(password) : acl::User().accepts(password);
 }
@@ -193,7 +192,7 @@ bool Users::log_in(Session& session, std::string_view name, std::string_view pas
     note_denial(session, name, {acl::Denial::Reason::kLogin, "AUTH"});
     return false;
   }
-  if (session.on_sentinel_port()) {
+  if (uses_port_password(session)) {
     session.authenticated = true;
     session.parser.set_authenticated(true);
     return true;

@@ -72,9 +72,9 @@ class Users {
   bool replicated_ = false;  // otherwise they are the initial ones
 
   Accounts accounts_;
-  std::shared_ptr<const Account> sentinel_account_;  // null until it is needed
-  Monotonic next_try_{0};                            // to replicate the initial users
-  std::atomic<size_t> denials_queued_{0};            // on their way to loop 0
+  std::map<const PortPolicy*, std::shared_ptr<const Account>> port_accounts_;  // made when needed
+  Monotonic next_try_{0};                  // to replicate the initial users
+  std::atomic<size_t> denials_queued_{0};  // on their way to loop 0
 };
 
 }  // namespace kvorum::server

@@ -40,7 +40,7 @@ void WindDown::begin() {
 bool WindDown::is_served(const Session& session) const {
   if (session.writes_in_flight > 0 || blocked_writes_.is_trying(session)) return false;
   if (session.deferred && !session.blocked && !session.long_read) return false;
-  return session.embedded() || has_received_all(*session.connection);
+  return session.port->in_process || has_received_all(*session.connection);
 }
 
 void WindDown::look() {
@@ -50,7 +50,7 @@ void WindDown::look() {
     if (session.stops_node || only_listens(session) || session.connection->closed()) return;
     if (!is_served(session)) {
       done = false;
-    } else if (!session.embedded()) {
+    } else if (!session.port->in_process) {
       session.close_when_flushed();
     }
   });

@@ -32,9 +32,6 @@ std::span<const command::CommandSpec> raft_commands();
 void add_all_rows(command::CommandTable& table);
 std::span<const command::CommandSpec> cluster_commands(ServerMode mode);
 
-// For NodeServices::sentinel_table. It shares the rows about the connection with `data_table`.
-command::CommandTable make_sentinel_table(const command::CommandTable& data_table);
-
 // The reply to HELP, from the subcommands among `rows`.
 void write_help(std::span<const command::CommandSpec> rows, std::string_view container,
                 resp::ReplyWriter& reply);

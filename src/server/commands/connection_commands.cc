@@ -41,7 +41,7 @@ void echo(ClientContext& client, Args args) {
 void auth(ClientContext& client, Args args) {
   if (args.size() > 3) return client.reply().error("ERR syntax error");
   Users& users = client.loop().users();
-  if (args.size() == 2 && !client.session().on_sentinel_port() &&
+  if (args.size() == 2 && !uses_port_password(client.session()) &&
       users.find(command::acl::kDefaultUser)->user.any_password) {
     return client.reply().error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "

@@ -10,7 +10,7 @@
 #include <iterator>
 #include <map>
 
-#include "node/raft_settings.h"
+#include "server/peer_services.h"
 #include "server/session/authentication.h"
 #include "server/topology/replication.h"
 

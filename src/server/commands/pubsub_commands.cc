@@ -7,12 +7,12 @@
 #include <vector>
 
 #include "net/connection.h"
-#include "node/peers/peers.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/client/dispatcher.h"
 #include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
+#include "server/peer_services.h"
 #include "server/watch/watch_channel.h"
 #include "state/database.h"
 
@@ -118,10 +118,7 @@ std::string_view refusal(ClientContext& client, const std::vector<Subscription>&
     bytes += cost_of(subscription.name);
     compared += is_compared(subscription) ? 1 : 0;
   }
-  constexpr size_t kSentinelBytesMax = 32 << 10;
-  if (session.on_sentinel_port() && bytes > kSentinelBytesMax) {
-    return "ERR too many subscriptions for a connection of the Sentinel port";
-  }
+  if (bytes > session.port->subscription_bytes_max) return session.port->too_many_subscriptions;
   // What was allowed before remains allowed after the limits were lowered.
   const Config::Server& limits = client.loop().config().server;
   if (bytes > std::max<size_t>(limits.max_subscription_bytes, session.subscription_bytes)) {
@@ -148,7 +145,7 @@ void subscribe(ClientContext& client, Args args) {
     subscription.name = arg;
     // If one name is refused, the whole command is.
     const bool watch = kKind != SubscriptionKind::kShardChannel && is_watch_channel(arg) &&
-                       !session.on_sentinel_port();
+                       session.port->serves_data();
     if (watch && !fill_watch(client, subscription)) return;
   }
   const std::string_view refused = refusal(client, wanted);

@@ -6,7 +6,6 @@
 #include <string>
 
 #include "net/connection.h"
-#include "node/peers/peers.h"
 #include "raft/configuration.h"
 #include "replica/backup.h"
 #include "replica/members/membership.h"
@@ -16,6 +15,7 @@
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/commands/command_rows.h"
+#include "server/peer_services.h"
 
 namespace kvorum::server {
 
@@ -84,7 +84,7 @@ void status(ClientContext& client, Args) {
 
 // A change shows once it is committed. Until then, the cluster may still need the old voters.
 void write_members(resp::ReplyWriter& reply, const raft::CoreStatus& status,
-                   std::string_view report, const Peers& peers) {
+                   std::string_view report, const PeerServices& peers) {
   const std::vector<raft::Member> members = replica::members_to_show(status);
   reply.array(members.size());
   for (const raft::Member& member : members) {

@@ -150,7 +150,7 @@ void carry_out(ClientLoop& loop, Session& session, const Request& request,
 std::optional<uint32_t> slot_of(ClientLoop& loop, uint64_t id) {
   std::optional<uint32_t> slot;
   loop.sessions().for_each([&](Session& session) {
-    if (session.id == id && !session.on_sentinel_port()) slot = session.slot;
+    if (session.id == id && session.port->serves_data()) slot = session.slot;
   });
   return slot;
 }

@@ -22,6 +22,11 @@ inline bool must_authenticate(const Session& session) {
   return !session.authenticated && !session.account->is_open();
 }
 
+// Whether it logs in with the password of its port, instead of as a user.
+inline bool uses_port_password(const Session& session) {
+  return session.port->login == PortPolicy::Login::kPassword;
+}
+
 // As in Redis, a connection keeps receiving what it asked for while no password was required.
 inline bool is_admitted(const Session& session) {
   return session.let_in || !must_authenticate(session);

@@ -15,13 +15,10 @@ namespace {
 // of replies, and 1 KiB.
 constexpr size_t kStrangerOutputMax = (16 << 10) + 1024;
 
-// The Sentinel port is usually open to clients without a password, and its replies are short.
-constexpr OutputBufferLimit kSentinelOutputLimit{.hard_bytes = 256 << 10};
-
 }  // namespace
 
 const OutputBufferLimit& OutputLimits::of(const Session& session) const {
-  if (session.on_sentinel_port()) return kSentinelOutputLimit;
+  if (session.port->output_limit) return *session.port->output_limit;
   const Config::Server& server = loop_.config().server;
   // These clients receive messages that they did not request one by one.
   const bool listens =

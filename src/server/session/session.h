@@ -18,6 +18,7 @@
 #include "resp/protocol.h"
 #include "resp/request_parser.h"
 #include "server/session/account.h"
+#include "server/session/port_policy.h"
 #include "server/session/subscription.h"
 #include "server/session/tracking_state.h"
 #include "server/session/watched_keys.h"
@@ -31,10 +32,6 @@ namespace kvorum::server {
 
 // CLIENT REPLY. kSkipNext becomes kSkip for one command.
 enum class ReplyMode : uint8_t { kOn, kOff, kSkipNext, kSkip };
-
-// Connections of the Sentinel port have their own commands, password and channels. The program that
-// a node is embedded in needs no port and no password, and may do everything.
-enum class ClientPort : uint8_t { kData, kSentinel, kEmbedded };
 
 // When a login may be answered.
 enum class LoginTurn : uint8_t { kNow, kLater, kNever };
@@ -121,9 +118,7 @@ struct Session {
   net::Connection* connection = nullptr;
   resp::RequestParser parser;
   resp::Protocol protocol = resp::Protocol::kResp2;
-  ClientPort port = ClientPort::kData;
-  bool embedded() const { return port == ClientPort::kEmbedded; }
-  bool on_sentinel_port() const { return port == ClientPort::kSentinel; }
+  const PortPolicy* port = &kDataPort;
 
   uint32_t database = 0;
 

@@ -3,12 +3,10 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "config/config.h"
 #include "net/address.h"
 #include "raft/types.h"
 
@@ -19,7 +17,6 @@ struct Topology {
     raft::NodeId id;
     std::string name;  // see member_name()
     net::Address client;
-    std::optional<net::Address> sentinel;
     uint64_t offset = 0;  // the last log index that it is known to have
     uint64_t silent_ms = 0;
     bool voter = false;
@@ -32,7 +29,6 @@ struct Topology {
   const Member* master() const { return find(leader); }
   std::vector<const Member*> replicas() const;
   std::vector<const Member*> live_replicas() const;
-  std::vector<const Member*> other_sentinels() const;
 
   raft::NodeId self;
   raft::NodeId leader;  // kNoNode if there is none, or if this node does not hear from it
@@ -45,19 +41,5 @@ inline constexpr std::string_view kNoMaster = "CLUSTERDOWN there is no leader, t
 
 // The 40 hexadecimal digits by which clients know a member. They survive restarts.
 std::string member_name(std::string_view cluster, raft::NodeId id);
-
-// The Sentinel address of the member with this client address: the one in sentinel.advertise, or
-// else the same host with the distance that this node has between its own two ports.
-std::optional<net::Address> sentinel_address(const Config& config, const net::Address& client);
-
-struct SentinelEvent {
-  std::string_view channel;
-  std::string message;
-};
-
-// The messages that announce a change. `last_master` is the latest master up to `before`.
-std::vector<SentinelEvent> sentinel_events(const Topology& before, const Topology& now,
-                                           const std::optional<net::Address>& last_master,
-                                           std::string_view master_name);
 
 }  // namespace kvorum::server

@@ -17,11 +17,11 @@ constexpr uint64_t kElectionTimeoutsUntilDown = 3;
 
 }  // namespace
 
-TopologyTracker::TopologyTracker(NodeServices& node, Announce announce)
+TopologyTracker::TopologyTracker(NodeServices& node, Published published)
     : node_(node),
-      announce_(std::move(announce)),
+      published_(std::move(published)),
       config_(node.settings.snapshot()),
-      asks_leader_(config_->sentinel.port != 0 || config_->server.mode == ServerMode::kCluster),
+      asks_leader_(published_ != nullptr || config_->server.mode == ServerMode::kCluster),
       down_after_(std::max(std::chrono::milliseconds(1000),
                            std::chrono::milliseconds(kElectionTimeoutsUntilDown *
                                                      config_->raft.election_timeout_ms))) {
@@ -66,18 +66,12 @@ void TopologyTracker::update(const raft::CoreStatus& status) {
     member.id = configured.id;
     member.name = member_name(node_.identity.cluster, member.id);
     member.client = *client;
-    member.sentinel = sentinel_address(*config_, *client);
     member.voter = raft::is_voter(status.configuration, member.id);
     set_health(member, status, *before, now->leader);
   }
   // First, so that a client that reacts to a message finds the new state.
   node_.publish_topology(now);
-  if (config_->sentinel.port == 0) return;
-  for (const SentinelEvent& event :
-       sentinel_events(*before, *now, last_master_, config_->sentinel.master_name)) {
-    announce_(event);
-  }
-  if (const Topology::Member* master = now->master()) last_master_ = master->client;
+  if (published_) published_(*before, *now);
 }
 
 // A learner starts no election, so its core may remember a leader that is long gone.

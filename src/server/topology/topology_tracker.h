@@ -1,6 +1,5 @@
-// TopologyTracker: publishes this node's Topology, and sends the Sentinel messages about its
-// changes. The control thread decides when to look. The work is done in callbacks of the raft
-// stage, which run one at a time.
+// TopologyTracker: publishes this node's Topology, and reports its changes. The control thread
+// decides when to look. The work is done in callbacks of the raft stage, which run one at a time.
 #pragma once
 
 #include <atomic>
@@ -18,8 +17,9 @@ namespace kvorum::server {
 
 class TopologyTracker {
  public:
-  using Announce = std::function<void(const SentinelEvent&)>;
-  TopologyTracker(NodeServices& node, Announce announce);
+  using Published = std::function<void(const Topology& before, const Topology& now)>;
+  // `published` may be null. It is called after every look, also if nothing has changed.
+  TopologyTracker(NodeServices& node, Published published);
 
   // Call this at every tick, on the control thread.
   void look();
@@ -34,9 +34,9 @@ class TopologyTracker {
                   raft::NodeId leader) const;
 
   NodeServices& node_;
-  const Announce announce_;
+  const Published published_;
   const std::shared_ptr<const Config> config_;
-  // Only Sentinel and Cluster clients ask a follower about the health of other members.
+  // Only Cluster clients and `published_` need a follower to know the health of other members.
   const bool asks_leader_;
   const std::chrono::milliseconds down_after_;
   std::atomic<bool> asking_{false};
@@ -49,7 +49,6 @@ class TopologyTracker {
   raft::NodeId followed_;
   Monotonic heard_at_{0};
   std::string report_;  // from `followed_`, see report_on_members()
-  std::optional<net::Address> last_master_;
 };
 
 }  // namespace kvorum::server

@@ -19,7 +19,7 @@ void Subscribers::subscribe(Subscription& subscription) {
   Session& session = *subscription.session;
   session.subscription_bytes += cost_of(subscription.name);
   session.compared_patterns += is_compared(subscription) ? 1 : 0;
-  if (session.on_sentinel_port()) return sentinel_.subscribe(subscription);
+  if (session.port->hears_announcements) return announcements_.subscribe(subscription);
   if (subscription.watch) {
     // First, so that whatever is not in the view comes live, or leaves a gap that is noticed.
     feed_.watch(subscription);
@@ -37,7 +37,7 @@ void Subscribers::unsubscribe(Subscription& subscription) {
   Session& session = *subscription.session;
   session.subscription_bytes -= cost_of(subscription.name);
   session.compared_patterns -= is_compared(subscription) ? 1 : 0;
-  if (session.on_sentinel_port()) return sentinel_.unsubscribe(subscription);
+  if (session.port->hears_announcements) return announcements_.unsubscribe(subscription);
   if (subscription.watch) {
     feed_.unwatch(subscription);
   } else {
@@ -107,7 +107,7 @@ size_t Subscribers::publish(std::string_view channel, std::string_view message, 
 }
 
 void Subscribers::announce(std::string_view channel, std::string_view message) {
-  sentinel_.publish(channel, [&](Subscription& each) { send(each, channel, message); });
+  announcements_.publish(channel, [&](Subscription& each) { send(each, channel, message); });
 }
 
 void Subscribers::send(const Subscription& subscription, std::string_view channel,

@@ -38,7 +38,7 @@ class Subscribers {
 
   // Sends to this loop's subscribers of the channel. Returns their number.
   size_t publish(std::string_view channel, std::string_view message, bool shard);
-  // Sends to the subscribers on the Sentinel port, which publish() never reaches.
+  // Sends to the subscribers with PortPolicy::hears_announcements. publish() never reaches them.
   void announce(std::string_view channel, std::string_view message);
   void send(const Subscription& subscription, std::string_view channel, std::string_view message);
 
@@ -59,7 +59,7 @@ class Subscribers {
   LocalReader& reader_;
   OutputLimits& output_;
   WatchFeed feed_;
-  PubSub sentinel_;
+  PubSub announcements_;
   std::array<bool, 2> needs_changes_{};  // by ChangeReader
   size_t awaited_keys_ = 0;
   bool listens_to_all_ = false;  // to the changes of all keys, not only of watched ones

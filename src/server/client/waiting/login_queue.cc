@@ -10,6 +10,7 @@
 #include "server/client/hello.h"
 #include "server/client/text.h"
 #include "server/client/users.h"
+#include "server/session/authentication.h"
 
 namespace kvorum::server {
 
@@ -34,8 +35,8 @@ LoginTurn LoginQueue::ask(Session& session, const Users& users, command::Args ar
   const std::string hash = command::acl::hash_password(given->password);
   FailedLogins::Login login{session.address, std::nullopt, hash,
                             users.is_right(session, given->user, given->password)};
-  if (session.on_sentinel_port()) {
-    login.user = "sentinel port";  // it has one password for all names, and no user has a space
+  if (uses_port_password(session)) {
+    login.user = "port password";  // it is one password for all names, and no user has a space
   } else if (users.find(given->user) != nullptr) {
     login.user = given->user;
   }

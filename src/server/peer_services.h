@@ -1,0 +1,34 @@
+// PeerServices: what commands need from the links to the other members. The node implements it.
+// Any thread may call it.
+#pragma once
+
+#include <string>
+
+#include "config/config.h"
+#include "peer/access.h"
+#include "peer/messages.h"
+#include "raft/types.h"
+#include "replica/members/administration.h"
+
+namespace kvorum::server {
+
+class PeerServices {
+ public:
+  virtual ~PeerServices() = default;
+
+  // Whether the link from this node to a member is up.
+  virtual bool reaches(raft::NodeId member) const = 0;
+  // Whether clients without a password may not do everything.
+  virtual void set_users_required(bool required) = 0;
+  // Sends to all other members.
+  virtual void broadcast(peer::Message message) = 0;
+  // RAFT ADD: asks the node at this peer address for its identity, then has it added as a learner.
+  virtual void post_add(std::string address, replica::AdminDone done) = 0;
+};
+
+// Who may connect to the peer port.
+inline peer::Access access_of(const Config& config) {
+  return {config.raft.secret, config.server.protected_mode, !config.server.requirepass.empty()};
+}
+
+}  // namespace kvorum::server
