@@ -1,8 +1,8 @@
 # Debian's static libraries become one object file. In it, calls of these functions go to
 # kvorum_lua_<name> instead (lua_imports.cc, lua_math.cc). The rest of the program is not affected.
 set(redirected
-  malloc realloc free memcpy memcmp strcoll strtod strtoul __sprintf_chk __longjmp_chk
-  fpconv_g_fmt lua_next lua_rawgeti lua_topointer lua_tointeger luaL_addlstring
+  malloc realloc free memcpy memcmp strcoll strtod strtoul __isoc23_strtoul __sprintf_chk
+  __longjmp_chk fpconv_g_fmt lua_next lua_rawgeti lua_topointer lua_tointeger luaL_addlstring
   stdin stdout stderr acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
 # The libraries io, os, package and debug are not even linked.
 set(opened base string table math cjson bit)

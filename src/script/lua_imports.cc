@@ -92,9 +92,20 @@ double kvorum_lua_strtod(const char* text, char** end) {
   return canonical(number);
 }
 
+// Only glibc 2.38 and later take "0b" as a prefix in base 2. Here the number ends after the 0.
 unsigned long kvorum_lua_strtoul(const char* text, char** end, int base) {
   charge(std::strlen(text));
-  return std::strtoul(text, end, base);
+  const unsigned long number = std::strtoul(text, end, base);
+  if (base != 2) return number;
+  const auto unread = *end - std::find_if(text, static_cast<const char*>(*end),
+                                          [](char c) { return c == 'b' || c == 'B'; });
+  *end -= unread;
+  return unread == 0 ? number : 0;
+}
+
+// The name that an archive uses if it was compiled as C23.
+unsigned long kvorum_lua_isoc23_strtoul(const char* text, char** end, int base) {
+  return kvorum_lua_strtoul(text, end, base);
 }
 
 int kvorum_lua_sprintf_chk(char* text, int, size_t size, const char* format, ...) {

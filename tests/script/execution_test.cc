@@ -104,6 +104,12 @@ TEST_F(ScriptTest, TheHeapAndTheStepsAreThoseOfEarlierVersions) {
   EXPECT_EQ(too_few, 15479U);
 }
 
+TEST_F(ScriptTest, BinaryNumbersHaveNoPrefixWithAnyCLibrary) {
+  EXPECT_EQ(eval("return tostring(tonumber('0b101', 2))"), "\"nil\"");
+  EXPECT_EQ(eval("return tostring(tonumber(' +0B1', 2))"), "\"nil\"");
+  EXPECT_EQ(eval("return {tonumber(' 101 ', 2), tonumber('0b1', 16)}"), "[5, 177]");
+}
+
 TEST_F(ScriptTest, AValueMayEqualItsKeyInAnotherDatabase) {
   EXPECT_EQ(
       eval("redis.call('select', 1) redis.call('set', 'a', 'a') return redis.call('get', 'a')"),
