@@ -13,27 +13,45 @@ fail() {
   exit 1
 }
 
-require_debian_12() {
-  local system
-  system=$(. /etc/os-release 2>/dev/null && echo "${ID:-?} ${VERSION_ID:-?}") || system=unknown
-  [[ $system == "debian 12" ]] ||
-    fail "this installs packages of Debian 12 and here is '$system'; elsewhere install the" \
-      "equivalents of tools/packages, then: cmake --preset release && cmake --build --preset release"
+apt_log=$root/build/apt.log
+
+# The distribution and its version, such as "debian 12".
+system_name() {
+  # shellcheck source=/dev/null
+  (. "${KVORUM_OS_RELEASE:-/etc/os-release}" && echo "${ID:-linux} ${VERSION_ID:-}") 2>/dev/null ||
+    uname -s
+}
+
+is_tested_system() { [[ $(system_name) == "debian "1[23] ]]; }
+
+# listed_packages <group>...: a line for each package, with the command that may stand in for it.
+listed_packages() {
+  awk -v groups=" $* " 'index(groups, " " $1 " ") { print $2, $3 }' tools/packages
 }
 
 # missing_packages <group>...: the packages of these groups that are not installed.
 missing_packages() {
-  local group package command
-  while read -r group package command; do
-    [[ " $* " == *" $group "* ]] || continue
+  local package command
+  while read -r package command; do
     if [[ -n $command ]] && command -v "$command" >/dev/null; then continue; fi
     [[ $(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null) == installed ]] ||
       echo "$package"
-  done < <(grep -v '^#' tools/packages)
+  done < <(listed_packages "$@")
+}
+
+# offered_packages <package>...: those that apt can install.
+offered_packages() {
+  LC_ALL=C apt-cache policy "$@" |
+    awk '/^[^ ]/ { name = $1 } /Candidate: [0-9]/ { print substr(name, 1, length(name) - 1) }'
 }
 
 as_root() {
-  if [[ $EUID -eq 0 ]]; then "$@"; else sudo "$@"; fi
+  if [[ $(id -u) -eq 0 ]]; then "$@"; else sudo "$@"; fi
+}
+
+# sudo asks for a password on the terminal, so its prompt does not end up in the log.
+apt_get() {
+  as_root env DEBIAN_FRONTEND=noninteractive apt-get -q "$@" </dev/null >>"$apt_log" 2>&1
 }
 
 # Debian starts and enables the service of a server package; the tests bring up their own servers,
@@ -45,8 +63,7 @@ apt_install() {
     as_root chmod 755 $policy
     denied=yes
   fi
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$@" \
-    </dev/null || status=$?
+  apt_get install -y --no-install-recommends "$@" || status=$?
   if [[ $denied == yes ]]; then as_root rm -f $policy; fi
   for service in redis-server etcd haproxy nsd pdns prometheus prometheus-redis-exporter; do
     package=" $service(-server)? "
@@ -57,23 +74,46 @@ apt_install() {
   return $status
 }
 
-# install_packages <group>...: asks apt only for what is missing, and refreshes its lists only when
-# they turn out to be absent or too old to serve that.
+# install_with_apt <package>...: refreshes apt's lists only when they turn out to be absent or too
+# old. An untested system may lack some packages; the build or a test then says if they are needed.
+install_with_apt() {
+  local wanted=("$@") unknown
+  if [[ $(id -u) -ne 0 ]] && ! command -v sudo >/dev/null; then
+    fail "packages are missing, and installing them needs root. There is no sudo, so run this as" \
+      "root, then try again: apt-get update && apt-get install $*"
+  fi
+  say "installing $*"
+  as_root true || fail "sudo failed. Run this as root, then try again: apt-get install $*"
+  mkdir -p "${apt_log%/*}"
+  : >"$apt_log"
+  say "apt's output is in $apt_log"
+  if apt_install "$@"; then return 0; fi
+  say "refreshing the package lists"
+  apt_get update || true # one broken source must not keep us from the others
+  if ! is_tested_system; then
+    mapfile -t wanted < <(offered_packages "$@")
+    unknown=$(printf '%s\n' "$@" | grep -vxFf <(printf '%s\n' "${wanted[@]}") | xargs) || true
+    if [[ -n $unknown ]]; then say "apt does not offer $unknown; trying without"; fi
+  fi
+  if ! apt_install "${wanted[@]}"; then
+    tail -n 5 "$apt_log" >&2
+    fail "apt-get could not install the packages; its whole output is in $apt_log"
+  fi
+}
+
+# install_packages <group>...: installs what is missing, or names what is needed if there is no apt.
 install_packages() {
   local missing
-  require_debian_12
+  [[ $(uname -m) == x86_64 ]] ||
+    say "kvorum supports only x86-64, and this is $(uname -m); trying anyway"
+  is_tested_system || say "kvorum is tested on Debian 12 and 13, and this is $(system_name); trying"
+  if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
+    say "there is no apt, so nothing is installed. You need what Debian has in these packages:"
+    listed_packages "$@" | cut -d ' ' -f 1 | xargs | fold -s -w 90 | sed 's/^/        /'
+    return 0
+  fi
   mapfile -t missing < <(missing_packages "$@")
-  if [[ ${#missing[@]} -eq 0 ]]; then return 0; fi
-  if [[ $EUID -ne 0 ]] && ! command -v sudo >/dev/null; then
-    fail "packages are missing, and installing them needs root. There is no sudo, so run this as" \
-      "root, then try again: apt-get install ${missing[*]}"
-  fi
-  say "installing ${missing[*]}"
-  if ! apt_install "${missing[@]}"; then
-    say "refreshing the package lists"
-    as_root apt-get update -q </dev/null
-    apt_install "${missing[@]}" || fail "apt-get could not install ${missing[*]}"
-  fi
+  if [[ ${#missing[@]} -gt 0 ]]; then install_with_apt "${missing[@]}"; fi
 }
 
 # One compiler for each core, and 1 GiB of memory for each compiler.
