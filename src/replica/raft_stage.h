@@ -15,14 +15,14 @@
 #include "base/mailbox.h"
 #include "base/waker.h"
 #include "raft/core.h"
-#include "replica/batch_order.h"
-#include "replica/cluster_time.h"
+#include "replica/consensus/batch_order.h"
+#include "replica/consensus/cluster_time.h"
+#include "replica/consensus/pending_batches.h"
 #include "replica/members/administration.h"
 #include "replica/members/disk_handover.h"
 #include "replica/members/known_incarnations.h"
 #include "replica/node_state.h"
 #include "replica/peer_gateway.h"
-#include "replica/pending_batches.h"
 #include "replica/stage_messages.h"
 
 namespace kvorum::replica {

@@ -1,5 +1,5 @@
 // The cluster time, on cores that the test drives and with clocks that are wrong.
-#include "replica/cluster_time.h"
+#include "replica/consensus/cluster_time.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "replica/cluster_time.h"
+#include "replica/consensus/cluster_time.h"
 
 #include <algorithm>
 #include <utility>

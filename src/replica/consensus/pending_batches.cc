@@ -1,4 +1,4 @@
-#include "replica/pending_batches.h"
+#include "replica/consensus/pending_batches.h"
 
 #include <utility>
 

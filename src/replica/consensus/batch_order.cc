@@ -1,4 +1,4 @@
-#include "replica/batch_order.h"
+#include "replica/consensus/batch_order.h"
 
 namespace kvorum::replica {
 
