@@ -1,17 +1,26 @@
-// The part of the raft stage that has due keys removed and the event history trimmed.
+#include "replica/consensus/upkeep.h"
+
 #include <algorithm>
 
-#include "base/feature_level.h"
 #include "command/batch.h"
-#include "replica/raft_stage.h"
 #include "state/history.h"
+#include "state/history_recorder.h"
 
 namespace kvorum::replica {
 
+// The limits of the event history are decided before the first write of the term.
+void Upkeep::begin_to_lead() {
+  if (led_term_ == core_.term() || !core_.leader_ready() || !order_.known() || !time_.known()) {
+    return;
+  }
+  led_term_ = core_.term();
+  propose();
+}
+
 // Expiry and changes of the event history are entries in the log, so only a leader proposes them,
 // one entry at a time. They continue when the disk is nearly full, because they free space.
-void RaftStage::propose_upkeep() {
-  if (upkeep_in_flight_ || !order_.known() || !time_.known() || !core_.leader_ready() ||
+void Upkeep::propose() {
+  if (in_flight_ || !order_.known() || !time_.known() || !core_.leader_ready() ||
       state_.log_blocked.load()) {
     return;
   }
@@ -29,31 +38,17 @@ void RaftStage::propose_upkeep() {
   if (batch.empty()) return;
   auto id = core_.propose(batch.take(), now);
   if (!id) return;
-  upkeep_in_flight_ = *id;
+  in_flight_ = *id;
 }
 
 // Returns whether there are due keys that the log has not removed yet.
-bool RaftStage::has_due() const {
+bool Upkeep::has_due() const {
   const UnixMillis first = state_.first_deadline.load(std::memory_order_relaxed);
   return first != 0 && first <= time_.now();
 }
 
-// The follower's state may still have keys that this leader's clients saw expire, so the reply
-// carries the leader's time. Older versions expect a note, which may be lost.
-void RaftStage::add_time(raft::Envelope& envelope) {
-  auto* reply = std::get_if<raft::ReadIndexReply>(&envelope.message);
-  if (reply == nullptr || !reply->granted || !time_.known()) return;
-  if (core_.configuration().level >= kReadsCarryTime) {
-    reply->time = time_.now();
-  } else {
-    time_.tell(envelope.to);
-  }
-}
-
-void RaftStage::take_time(const raft::Envelope& envelope) {
-  const auto* reply = std::get_if<raft::ReadIndexReply>(&envelope.message);
-  if (reply == nullptr || reply->time == 0) return;
-  if (envelope.from == core_.leader() && envelope.term == core_.term()) time_.follow(reply->time);
+void Upkeep::leader_changed() {
+  if (core_.role() != raft::Role::kLeader) in_flight_.reset();
 }
 
 }  // namespace kvorum::replica

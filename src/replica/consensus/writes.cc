@@ -1,18 +1,11 @@
-// The part of the raft stage that handles batches: from this node's clients to the leader, into the
-// log, and back to the clients once they are executed.
-#include <map>
-#include <optional>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
+#include "replica/consensus/writes.h"
 
-#include "base/check.h"
+#include <map>
+
 #include "command/batch.h"
 #include "raft/configuration.h"
 #include "raft/limits.h"
 #include "replica/applier.h"
-#include "replica/raft_stage.h"
 
 namespace kvorum::replica {
 
@@ -36,24 +29,36 @@ constexpr uint64_t kRefusedPauseTicks = 2;
 
 }  // namespace
 
-void RaftStage::handle(Propose& message) {
-  if (message.data.size() + command::kIdentityBytes > raft::kEntryDataBytesMax) {
-    return refuse(message.origin, kTooLong);
+void Writes::add(BatchOrigin origin, std::string data, const Applier& applier) {
+  if (data.size() + command::kIdentityBytes > raft::kEntryDataBytesMax) {
+    return refuse(origin, kTooLong);
   }
-  pending_batches_.add(std::move(message.origin), applier_->loggable(std::move(message.data)),
-                       ticks_ + ticks_of(options_.request_timeout));
+  pending_batches_.add(std::move(origin), applier.loggable(std::move(data)),
+                       ticks_.after(options_.request_timeout));
 }
 
-void RaftStage::handle(Withdraw& message) {
-  withdrawals_.push_back(std::move(message));
+// What was sent to a former leader may be lost.
+void Writes::leader_changed() {
+  pending_batches_.lost();
+  order_.begin_term(core_.term());
+  paused_until_tick_ = 0;
+}
+
+void Writes::linked(raft::NodeId peer) {
+  if (peer == core_.leader()) pending_batches_.lost();
+}
+
+void Writes::send() {
+  propose_held();
+  send_pending_batches();
 }
 
 // What can be sent at once is not withdrawn: a client that only closes its side of the connection,
 // or has a very short timeout, still gets what there is.
-void RaftStage::send_pending_batches() {
+void Writes::send_pending_batches() {
   if (pending_batches_.empty()) return withdrawals_.clear();
   pending_batches_.send([this](const std::string& data) { return send_batch(data); },
-                        [this](const BatchOrigin& origin) { refuse(origin, kBusy); }, ticks_);
+                        [this](const BatchOrigin& origin) { refuse(origin, kBusy); }, ticks_.now());
   // A batch is rewritten once, however many of its clients have left.
   std::map<std::pair<uint32_t, uint64_t>, std::vector<Withdraw>> by_batch;
   for (Withdraw& each : std::exchange(withdrawals_, {})) {
@@ -69,7 +74,7 @@ void RaftStage::send_pending_batches() {
   }
 }
 
-Sent RaftStage::send_batch(const std::string& data) {
+Sent Writes::send_batch(const std::string& data) {
   if (core_.role() == raft::Role::kLeader) {
     if (!time_.known()) return Sent::kLater;
     const command::BatchIdentity identity = *command::identity_of(data);
@@ -80,7 +85,7 @@ Sent RaftStage::send_batch(const std::string& data) {
     if (proposed) return Sent::kTaken;
     return proposed.error() == raft::ProposeError::kBusy ? Sent::kRefused : Sent::kLater;
   }
-  if (core_.leader() == raft::kNoNode || ticks_ < hold_batches_until_tick_) return Sent::kLater;
+  if (core_.leader() == raft::kNoNode || ticks_.now() < paused_until_tick_) return Sent::kLater;
   // This node has not received any entries yet. The snapshot that it will get may contain the
   // write, but not its reply.
   if (core_.commit_index() == raft::Index()) return Sent::kLater;
@@ -88,23 +93,23 @@ Sent RaftStage::send_batch(const std::string& data) {
   return Sent::kTaken;
 }
 
-void RaftStage::propose_held() {
+void Writes::propose_held() {
   if (core_.role() != raft::Role::kLeader || !time_.known()) return;
   order_.release([this](const command::BatchIdentity& identity, const std::string& data) {
     return propose(data, identity).has_value();
   });
 }
 
-void RaftStage::from_peer(raft::NodeId from, peer::ForwardedBatch& batch) {
+void Writes::forwarded(raft::NodeId from, peer::ForwardedBatch& batch, const Applier& applier) {
   const std::optional<command::BatchIdentity> identity = command::identity_of(batch.data);
-  if (!identity || identity->node != from || !applier_->can_execute(batch.data)) return;
+  if (!identity || identity->node != from || !applier.can_execute(batch.data)) return;
   if (raft::find_member(core_.configuration().members, from) == nullptr) return;
   if (take_forwarded(*identity, std::move(batch.data))) return;
   peers_.send(from, peer::BatchRefused{identity->incarnation, identity->sequence});
 }
 
 // Returns false if the batch's node must send it again.
-bool RaftStage::take_forwarded(const command::BatchIdentity& identity, std::string data) {
+bool Writes::take_forwarded(const command::BatchIdentity& identity, std::string data) {
   if (core_.role() != raft::Role::kLeader || !time_.known()) return false;
   const Turn turn = order_.turn_of(identity);
   if (turn == Turn::kKnown) return true;
@@ -112,47 +117,45 @@ bool RaftStage::take_forwarded(const command::BatchIdentity& identity, std::stri
   return propose(std::move(data), identity).has_value();
 }
 
-void RaftStage::from_peer(raft::NodeId from, peer::BatchRefused& refused) {
+void Writes::refused_by(raft::NodeId from, const peer::BatchRefused& refused) {
   if (from != core_.leader()) return;
   pending_batches_.lost_from(refused.incarnation, refused.sequence);
-  hold_batches_until_tick_ = ticks_ + kRefusedPauseTicks;
+  paused_until_tick_ = ticks_.now() + kRefusedPauseTicks;
 }
 
-tl::expected<void, raft::ProposeError> RaftStage::propose(std::string data,
-                                                          const command::BatchIdentity& identity) {
+tl::expected<void, raft::ProposeError> Writes::propose(std::string data,
+                                                       const command::BatchIdentity& identity) {
   auto id = core_.propose(std::move(data), time_.now());
   if (!id) return tl::unexpected(id.error());
   order_.proposed(identity, id->index);
   return {};
 }
 
-std::optional<BatchOrigin> RaftStage::origin_of(const raft::Entry& entry) {
+std::optional<BatchOrigin> Writes::origin_of(const raft::Entry& entry) {
   if (pending_batches_.empty() || entry.kind != raft::EntryKind::kCommands) return std::nullopt;
   std::optional<command::BatchIdentity> identity = command::identity_of(entry.data);
   if (!identity) return std::nullopt;
   return pending_batches_.hand_over(*identity, entry.id.index);
 }
 
-void RaftStage::executed(raft::EntryId last, std::vector<storage::Proposer> proposers) {
-  const storage::Proposer* own = storage::find_proposer(proposers, pending_batches_.node());
-  if (own != nullptr && incarnations_.forgotten(own->incarnation))
-    die(explain_old_folder(own->node));
+void Writes::executed(raft::EntryId last, std::vector<storage::Proposer> proposers) {
   if (!pending_batches_.empty()) {
+    const storage::Proposer* own = storage::find_proposer(proposers, pending_batches_.node());
     pending_batches_.executed(last.index, own != nullptr ? *own : storage::Proposer{},
                               [this](const BatchOrigin& origin) { refuse(origin, kReplyLost); });
   }
   order_.executed(last, std::move(proposers));
 }
 
-void RaftStage::look_after_pending_batches() {
+void Writes::tick() {
   if (pending_batches_.empty()) return;
-  if (pending_batches_.overdue(ticks_, ticks_of(options_.resend))) pending_batches_.lost();
+  if (pending_batches_.overdue(ticks_.now(), ticks_.of(options_.resend))) pending_batches_.lost();
   pending_batches_.expire(
-      ticks_, [this](const BatchOrigin& origin) { refuse(origin, kNoLeaderToWrite); },
+      ticks_.now(), [this](const BatchOrigin& origin) { refuse(origin, kNoLeaderToWrite); },
       [this](const BatchOrigin& origin) { refuse(origin, kUncertain); });
 }
 
-void RaftStage::refuse(const BatchOrigin& origin, std::string_view error) {
+void Writes::refuse(const BatchOrigin& origin, std::string_view error) {
   clients_.batch_done(origin.loop, {origin.batch, {}, std::string(error)});
 }
 

@@ -1,0 +1,61 @@
+#include "replica/consensus/read_requests.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/feature_level.h"
+
+namespace kvorum::replica {
+
+void ReadRequests::ask(std::optional<uint32_t> loop, uint64_t context, bool lease) {
+  const uint64_t core_context = ++last_read_context_;
+  pending_reads_.push_back({core_context, loop, context, clock_.monotonic()});
+  core_.read_index(core_context, lease);
+}
+
+void ReadRequests::answer(uint64_t core_context, bool granted, raft::Index index) {
+  auto found = std::find_if(
+      pending_reads_.begin(), pending_reads_.end(),
+      [core_context](const PendingRead& read) { return read.core_context == core_context; });
+  if (found == pending_reads_.end()) return;
+  const PendingRead read = *found;
+  pending_reads_.erase(found);
+  if (granted && !freshness_) freshness_ = {index, read.asked};
+  if (read.loop) clients_.read_granted(*read.loop, read.context, granted, index);
+}
+
+// Finds out how current this node is, for MAXSTALE. Only the answer to a question of this node
+// proves the maximum age of its state: a message from the leader may have been delayed for any
+// length of time.
+void ReadRequests::tick() {
+  const bool lease = state_.lease_until_ns.load(std::memory_order_relaxed) != 0;
+  if (lease || freshness_ || core_.leader() == raft::kNoNode) return;
+  if (ticks_.now() - freshness_asked_tick_ < ticks_.of(options_.freshness_interval)) return;
+  freshness_asked_tick_ = ticks_.now();
+  ask(std::nullopt, 0, true);
+}
+
+std::optional<Monotonic> ReadRequests::take_freshness() {
+  if (!freshness_ || state_.applied_index.load() < freshness_->index.value()) return std::nullopt;
+  return std::exchange(freshness_, std::nullopt)->asked;
+}
+
+// The follower's state may still have keys that this leader's clients saw expire, so the reply
+// carries the leader's time. Older versions expect a note, which may be lost.
+void ReadRequests::add_time(raft::Envelope& envelope) {
+  auto* reply = std::get_if<raft::ReadIndexReply>(&envelope.message);
+  if (reply == nullptr || !reply->granted || !time_.known()) return;
+  if (core_.configuration().level >= kReadsCarryTime) {
+    reply->time = time_.now();
+  } else {
+    time_.tell(envelope.to);
+  }
+}
+
+void ReadRequests::take_time(const raft::Envelope& envelope) {
+  const auto* reply = std::get_if<raft::ReadIndexReply>(&envelope.message);
+  if (reply == nullptr || reply->time == 0) return;
+  if (envelope.from == core_.leader() && envelope.term == core_.term()) time_.follow(reply->time);
+}
+
+}  // namespace kvorum::replica

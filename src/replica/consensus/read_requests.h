@@ -1,0 +1,71 @@
+// ReadRequests: the requests for a read index that the core has not answered yet. Client loops make
+// them for their reads, and a follower makes its own to learn how current it is. Owned by the raft
+// stage.
+#pragma once
+
+#include <deque>
+#include <optional>
+
+#include "raft/core.h"
+#include "replica/consensus/cluster_time.h"
+#include "replica/consensus/ticks.h"
+#include "replica/node_state.h"
+#include "replica/stage_messages.h"
+
+namespace kvorum::replica {
+
+class ReadRequests {
+ public:
+  ReadRequests(raft::Core& core, const RaftStageOptions& options, const Ticks& ticks,
+               const Clock& clock, const NodeState& state, ClusterTime& time,
+               ClientGateway& clients)
+      : core_(core),
+        options_(options),
+        ticks_(ticks),
+        clock_(clock),
+        state_(state),
+        time_(time),
+        clients_(clients) {}
+
+  // `loop` gets the answer together with `context`. With `lease`, the leader lease is sufficient.
+  void ask(std::optional<uint32_t> loop, uint64_t context, bool lease);
+  void answer(uint64_t core_context, bool granted, raft::Index index);
+
+  void tick();
+  void leader_changed() { freshness_.reset(); }
+  // A moment at which everything that was committed is now applied here. Each is returned once.
+  std::optional<Monotonic> take_freshness();
+
+  // Called for every message that the core sends, and for every one that it is about to receive.
+  void add_time(raft::Envelope& envelope);
+  void take_time(const raft::Envelope& envelope);
+
+ private:
+  struct PendingRead {
+    uint64_t core_context = 0;
+    std::optional<uint32_t> loop;  // empty: the stage itself asked, to know how current it is
+    uint64_t context = 0;
+    Monotonic asked{0};
+  };
+  // The leader granted a read point that was requested at `asked`. Once `index` is applied here,
+  // this node has everything that was committed at that moment.
+  struct Freshness {
+    raft::Index index;
+    Monotonic asked{0};
+  };
+
+  raft::Core& core_;
+  const RaftStageOptions& options_;
+  const Ticks& ticks_;
+  const Clock& clock_;
+  const NodeState& state_;
+  ClusterTime& time_;
+  ClientGateway& clients_;
+
+  std::deque<PendingRead> pending_reads_;
+  uint64_t last_read_context_ = 0;
+  std::optional<Freshness> freshness_;
+  uint64_t freshness_asked_tick_ = 0;
+};
+
+}  // namespace kvorum::replica

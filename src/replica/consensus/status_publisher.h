@@ -1,0 +1,45 @@
+// StatusPublisher: writes the core's role, commit index and lease to NodeState, where all threads
+// read them. A lease is only published if reads under it see every acknowledged write. Owned by the
+// raft stage.
+#pragma once
+
+#include "raft/core.h"
+#include "replica/consensus/cluster_time.h"
+#include "replica/consensus/read_requests.h"
+#include "replica/consensus/ticks.h"
+#include "replica/consensus/writes.h"
+#include "replica/members/administration.h"
+#include "replica/node_state.h"
+
+namespace kvorum::replica {
+
+class StatusPublisher {
+ public:
+  StatusPublisher(const raft::Core& core, const Ticks& ticks, const Clock& clock, NodeState& state,
+                  const ClusterTime& time, const Writes& writes, ReadRequests& reads,
+                  const Administration& administration)
+      : core_(core),
+        ticks_(ticks),
+        clock_(clock),
+        state_(state),
+        time_(time),
+        writes_(writes),
+        reads_(reads),
+        administration_(administration) {}
+
+  void publish();
+
+ private:
+  const raft::Core& core_;
+  const Ticks& ticks_;
+  const Clock& clock_;
+  NodeState& state_;
+  const ClusterTime& time_;
+  const Writes& writes_;
+  ReadRequests& reads_;
+  const Administration& administration_;
+
+  raft::Index ready_at_;  // the commit index when this leader became ready; 0: not yet
+};
+
+}  // namespace kvorum::replica

@@ -1,0 +1,92 @@
+// Writes: brings batches into the log. Those of this node's clients go to the leader, again if they
+// may have been lost, and their clients get an error if they are not executed. A leader proposes
+// its own batches and forwarded ones in the order of their proposers. Owned by the raft stage.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "raft/core.h"
+#include "replica/consensus/batch_order.h"
+#include "replica/consensus/cluster_time.h"
+#include "replica/consensus/pending_batches.h"
+#include "replica/consensus/ticks.h"
+#include "replica/peer_gateway.h"
+#include "replica/stage_messages.h"
+
+namespace kvorum::replica {
+
+class Applier;
+
+class Writes {
+ public:
+  // Nobody waits for these items of a proposed batch any more (PendingBatches::withdraw). `unsent`,
+  // which may be empty, is called if they certainly have no effect.
+  struct Withdraw {
+    uint32_t loop = 0;
+    uint64_t batch = 0;
+    std::set<size_t> items;
+    std::function<void()> unsent;
+  };
+
+  Writes(raft::Core& core, uint64_t incarnation, const RaftStageOptions& options,
+         const Ticks& ticks, const ClusterTime& time, ClientGateway& clients, PeerGateway& peers)
+      : core_(core),
+        options_(options),
+        ticks_(ticks),
+        time_(time),
+        clients_(clients),
+        peers_(peers),
+        pending_batches_(core.status().id, incarnation) {}
+
+  bool has_pending() const { return !pending_batches_.empty(); }
+  const BatchOrder& order() const { return order_; }
+
+  // These take effect at the next send().
+  void add(BatchOrigin origin, std::string data, const Applier& applier);
+  void announce_incarnation() { pending_batches_.announce(); }
+  void withdraw(Withdraw items) { withdrawals_.push_back(std::move(items)); }
+  // Proposes or forwards every batch whose turn has come.
+  void send();
+
+  // From other members.
+  void forwarded(raft::NodeId from, peer::ForwardedBatch& batch, const Applier& applier);
+  void refused_by(raft::NodeId from, const peer::BatchRefused& refused);
+
+  void leader_changed();
+  void linked(raft::NodeId peer);
+  // Marks overdue batches as lost, and gives up those whose deadline has passed.
+  void tick();
+  // Called for each committed entry before it is executed. Returns who gets its replies.
+  std::optional<BatchOrigin> origin_of(const raft::Entry& entry);
+  // Entries up to `last` were executed; `proposers` is what the state machine remembers.
+  void executed(raft::EntryId last, std::vector<storage::Proposer> proposers);
+
+ private:
+  void propose_held();
+  void send_pending_batches();
+  Sent send_batch(const std::string& data);
+  bool take_forwarded(const command::BatchIdentity& identity, std::string data);
+  tl::expected<void, raft::ProposeError> propose(std::string data,
+                                                 const command::BatchIdentity& identity);
+  void refuse(const BatchOrigin& origin, std::string_view error);
+
+  raft::Core& core_;
+  const RaftStageOptions& options_;
+  const Ticks& ticks_;
+  const ClusterTime& time_;
+  ClientGateway& clients_;
+  PeerGateway& peers_;
+
+  PendingBatches pending_batches_;
+  std::vector<Withdraw> withdrawals_;  // since the last send()
+  BatchOrder order_;
+  uint64_t paused_until_tick_ = 0;  // set when the leader refuses a batch
+};
+
+}  // namespace kvorum::replica

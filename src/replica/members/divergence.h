@@ -1,0 +1,57 @@
+// Divergence: rebuilds a node whose state differs from the majority's. The node's log is right, so
+// it stays a member and a voter. Only the state that it made from the log is replaced:
+//
+// 1. The leader accuses it (see StateCheck). A leader that is wrong itself hands over first.
+// 2. It restarts without serving clients, and asks the leader for a snapshot.
+// 3. The snapshot replaces its state. It restarts again and executes the later entries of its log.
+//
+// Owned by the raft stage.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "raft/core.h"
+#include "replica/consensus/ticks.h"
+#include "replica/node_state.h"
+#include "replica/peer_gateway.h"
+#include "replica/stage_messages.h"
+
+namespace kvorum::replica {
+
+class Applier;
+
+class Divergence {
+ public:
+  Divergence(raft::Core& core, const Ticks& ticks, const NodeState& state, PeerGateway& peers)
+      : core_(core), ticks_(ticks), state_(state), peers_(peers), self_(core.status().id) {}
+
+  // If this is true, no other node may be given this node's state.
+  bool has_wrong_state() const;
+
+  // For the leader. `member` may be this node.
+  void accuse(raft::NodeId member, std::string how);
+  // Ignores notes about other things.
+  //   note = "diverged" how       from the leader: your state differs
+  //        | "rebuild" index      to the leader: I need a snapshot that reaches this index
+  void heard(raft::NodeId from, const std::vector<std::string>& note);
+  void tick();
+  // A leader that is being rebuilt hands over immediately, because all clients' writes wait for
+  // that.
+  void leader_changed() { next_step_tick_ = 0; }
+  // Has the applier replace the state, and moves from both arguments. Returns false and leaves them
+  // alone if the snapshot has another purpose, or if the log does not hold all that it contains.
+  bool rebuild(Snapshot& snapshot, Completion& done, Applier& applier);
+
+ private:
+  raft::Core& core_;
+  const Ticks& ticks_;
+  const NodeState& state_;
+  PeerGateway& peers_;
+  const raft::NodeId self_;
+
+  std::string difference_;  // how this node's state differs from the majority's; empty: it does not
+  uint64_t next_step_tick_ = 0;
+};
+
+}  // namespace kvorum::replica
