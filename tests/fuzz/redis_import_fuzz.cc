@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "cli/import/redis/contents.h"
-#include "cli/import/redis/rdb_file.h"
+#include "rdb/file_reader.h"
 #include "rdb/codec.h"
 
 namespace {

@@ -7,10 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/bytes.h"
 #include "base/logger.h"
 #include "rdb/crc64.h"
-#include "server/rdb/rdb_file.h"
+#include "command/keys/export.h"
 #include "storage/store/frozen_store.h"
 
 namespace kvorum::server {

@@ -10,7 +10,7 @@
 #include "base/parse_number.h"
 #include "cli/import/redis/deadlines.h"
 #include "cli/import/redis/pieces.h"
-#include "cli/import/redis/rdb_file.h"
+#include "rdb/file_reader.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
 

@@ -3,7 +3,7 @@
 //
 // command/rdb describes lengths, strings and values. The checksum is not checked, because the keys
 // have been written by the time it arrives.
-#include "cli/import/redis/rdb_file.h"
+#include "rdb/file_reader.h"
 
 #include <algorithm>
 

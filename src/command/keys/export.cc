@@ -1,4 +1,4 @@
-#include "server/rdb/rdb_file.h"
+#include "command/keys/export.h"
 
 #include <bit>
 
