@@ -9,10 +9,7 @@ namespace kvorum::rdb {
 namespace {
 
 constexpr size_t kVersionBytes = 2;
-constexpr size_t kFooterBytes = kVersionBytes + sizeof(uint64_t);
-constexpr uint8_t kWrittenVersion = 10;  // Redis 7.0
-constexpr uint8_t kNewestVersion = 12;   // Redis 7.4
-constexpr uint8_t kLibraryType = 245;
+constexpr size_t kFooterBytes = kVersionBytes + kChecksumBytes;
 
 // An empty string is a value, but an empty collection is not.
 template <class Collection>
@@ -63,7 +60,7 @@ std::optional<Value> read_value(Type type, Reader& reader) {
 
 bool has_footer(std::string_view payload) {
   if (payload.size() < kFooterBytes) return false;
-  const std::string_view checked = payload.substr(0, payload.size() - sizeof(uint64_t));
+  const std::string_view checked = payload.substr(0, payload.size() - kChecksumBytes);
   ByteReader version(checked.substr(checked.size() - kVersionBytes));
   return static_cast<uint16_t>(read_signed(version, kVersionBytes)) <= kNewestVersion &&
          get_u64_le(payload.data() + checked.size()) == crc64(checked);
@@ -71,14 +68,19 @@ bool has_footer(std::string_view payload) {
 
 void write_footer(std::string& payload) {
   write_signed(kWrittenVersion, kVersionBytes, payload);
-  ByteWriter(payload).u64_le(crc64(payload));
+  write_checksum(crc64(payload), payload);
 }
 
 }  // namespace
 
 void write(const String& string, std::string& out) {
-  out.push_back(static_cast<char>(Type::kString));
+  write_type(Type::kString, out);
   write_string(string, out);
+}
+
+void write_library(std::string_view source, std::string& out) {
+  ByteWriter(out).u8(kFunctionLibrary);
+  write_string(source, out);
 }
 
 bool is_intact(std::string_view payload) {
@@ -86,9 +88,16 @@ bool is_intact(std::string_view payload) {
 }
 
 std::optional<Value> decode(std::string_view payload) {
-  if (!is_intact(payload)) return std::nullopt;
-  payload.remove_suffix(kFooterBytes);
-  Reader reader(payload, memory_bytes_max(payload.size()));
+  return is_intact(payload) ? decode_unchecked(payload) : std::nullopt;
+}
+
+std::optional<Value> decode_unchecked(std::string_view payload) {
+  if (payload.size() <= kFooterBytes) return std::nullopt;
+  return decode_body(payload.substr(0, payload.size() - kFooterBytes));
+}
+
+std::optional<Value> decode_body(std::string_view body) {
+  Reader reader(body, memory_bytes_max(body.size()));
   const auto type = static_cast<Type>(reader.u8());
   std::optional<Value> value = read_value(type, reader);
   return reader.done() ? std::move(value) : std::nullopt;
@@ -103,10 +112,7 @@ std::string encode(const Value& value) {
 
 std::string encode_libraries(const std::vector<std::string>& sources) {
   std::string payload;
-  for (const std::string& source : sources) {
-    payload.push_back(static_cast<char>(kLibraryType));
-    write_string(source, payload);
-  }
+  for (const std::string& source : sources) write_library(source, payload);
   write_footer(payload);
   return payload;
 }
@@ -117,7 +123,7 @@ Result<std::vector<std::string>> decode_libraries(std::string_view payload) {
   Reader reader(payload, memory_bytes_max(payload.size()));
   std::vector<std::string> sources;
   while (!reader.done()) {
-    if (reader.u8() != kLibraryType) return fail("ERR given type is not a function");
+    if (reader.u8() != kFunctionLibrary) return fail("ERR given type is not a function");
     sources.push_back(reader.string());
     if (!reader.claim(kElementBytes)) return fail("ERR Failed loading library payload");
   }

@@ -32,6 +32,10 @@ constexpr size_t memory_bytes_max(size_t payload_bytes) {
 
 // nullopt if the payload is not intact, its value is empty or inconsistent, or takes more memory.
 std::optional<Value> decode(std::string_view payload);
+// Ignores version and checksum: newer servers still use the known encodings for most values.
+std::optional<Value> decode_unchecked(std::string_view payload);
+// Of a type and a value without anything after them.
+std::optional<Value> decode_body(std::string_view body);
 
 // A hash with deadlines can only be read by Redis 7.4 and later. A consumer's `active_ms` is lost.
 // Only a stream may be empty.

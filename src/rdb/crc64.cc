@@ -45,4 +45,8 @@ uint64_t crc64(std::string_view bytes, uint64_t crc) {
   return crc;
 }
 
+void write_checksum(uint64_t crc, std::string& out) {
+  ByteWriter(out).u64_le(crc);
+}
+
 }  // namespace kvorum::rdb

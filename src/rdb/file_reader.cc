@@ -1,40 +1,21 @@
-//   file   = ("REDIS" digit:4 | "VALKEY" digit:3) record* kEndOfFile checksum:8
-//   record = type:u8 key:string value | opcode:u8 operands
-//
-// command/rdb describes lengths, strings and values. The checksum is not checked, because the keys
-// have been written by the time it arrives.
 #include "rdb/file_reader.h"
 
 #include <algorithm>
 
 #include "base/parse_number.h"
-#include "cli/printing.h"
 #include "rdb/codec.h"
+#include "rdb/crc64.h"
 #include "rdb/types.h"
 
-namespace kvorum::import::redis {
+namespace kvorum::rdb {
 
 namespace {
 
-using rdb::Type;
-
 constexpr uint64_t kModuleValue = 7;
-// command/rdb does not know these, so they are converted to types that it does.
+// RESTORE does not accept these, so they are converted to types that it accepts.
 constexpr uint64_t kValkeyExpiringHash = 22;
 constexpr uint64_t kStreamWithProducers = 26;
 constexpr uint64_t kStreamWithReleasedEntries = 27;
-
-enum Opcode : uint8_t {
-  kFunctionLibrary = 245,
-  kModuleAuxiliary = 247,
-  kIdleTime = 248,
-  kFrequency = 249,
-  kAuxiliary = 250,
-  kTableSizes = 251,
-  kDeadlineMillis = 252,
-  kSelectDatabase = 254,
-  kEndOfFile = 255,
-};
 
 // In the notation of skip(): `head` occurs once, then a count and that many times `element`.
 struct ValueLayout {
@@ -71,27 +52,27 @@ std::string module_name(uint64_t id) {
 
 }  // namespace
 
-Result<RdbItem> RdbFile::next() {
+Result<FileItem> FileReader::next() {
   if (!started_) {
     const std::string_view magic = take(9);
     valkey_ = magic.starts_with("VALKEY");
-    if (!magic.starts_with("REDIS") && !valkey_) reject("unknown format");
+    if (!magic.starts_with(kFileMagic) && !valkey_) reject("unknown format");
     started_ = true;
   }
-  RdbItem item;
+  FileItem item;
   for (bool complete = false; !complete && !error_;) complete = read_record(item);
   if (error_) return tl::unexpected(*error_);
   return item;
 }
 
-bool RdbFile::read_record(RdbItem& item) {
+bool FileReader::read_record(FileItem& item) {
   taken_.clear();
-  switch (const uint64_t code = little_endian(1)) {
+  switch (const uint64_t code = u8()) {
     case kFunctionLibrary:
-      item = {.kind = RdbItem::Kind::kLibrary, .body = string()};
+      item = {.kind = FileItem::Kind::kLibrary, .body = string()};
       return true;
     case kModuleAuxiliary:
-      item = {.kind = RdbItem::Kind::kModuleData, .name = module_name(length())};
+      item = {.kind = FileItem::Kind::kModuleData, .name = module_name(length())};
       skip_module_fields();
       return true;
     case kIdleTime:
@@ -107,13 +88,13 @@ bool RdbFile::read_record(RdbItem& item) {
       skip("ll");
       return false;
     case kDeadlineMillis:
-      item.deadline = little_endian(8);
+      item.deadline = u64_le();
       return false;
     case kSelectDatabase:
       db_ = length();
       return false;
     case kEndOfFile:
-      skip("8");
+      take(kChecksumBytes);  // too late to check it: the caller has used the keys
       item.db = stream_db_;
       return true;
     default:
@@ -122,24 +103,24 @@ bool RdbFile::read_record(RdbItem& item) {
   }
 }
 
-void RdbFile::read_auxiliary() {
+void FileReader::read_auxiliary() {
   const std::string name = string();
   const std::string value = string();
   if (name == "repl-stream-db") stream_db_ = parse_number<uint64_t>(value).value_or(0);
 }
 
-void RdbFile::read_key(uint64_t type, RdbItem& item) {
-  item.kind = RdbItem::Kind::kKey;
+void FileReader::read_key(uint64_t type, FileItem& item) {
+  item.kind = FileItem::Kind::kKey;
   item.db = db_;
   item.name = string();
   taken_.assign(1, static_cast<char>(type));
   if (!skip_value(type)) {
-    reject(fmt::format("the key {} has the unknown encoding {}", cli::printable(item.name), type));
+    reject(fmt::format("the key {} has the unknown encoding {}", item.name, type));
   }
   item.body.swap(taken_);
 }
 
-bool RdbFile::skip_value(uint64_t type) {
+bool FileReader::skip_value(uint64_t type) {
   const auto known = static_cast<Type>(type);
   const auto* layout = std::ranges::find(kValueLayouts, known, &ValueLayout::type);
   if (layout != std::end(kValueLayouts)) {
@@ -162,7 +143,7 @@ bool RdbFile::skip_value(uint64_t type) {
   return true;
 }
 
-void RdbFile::skip_stream(uint64_t type) {
+void FileReader::skip_stream(uint64_t type) {
   const auto version = static_cast<Type>(type);
   skip_counted("ss");
   skip(version >= Type::kStream2 ? "llllllll" : "lll");
@@ -181,7 +162,7 @@ void RdbFile::skip_stream(uint64_t type) {
 }
 
 // What XADD with IDMP remembers to recognize duplicates.
-void RdbFile::drop_producers() {
+void FileReader::drop_producers() {
   const size_t end = taken_.size();
   skip("ll");
   for (uint64_t producers = length(); producers > 0 && !error_; --producers) {
@@ -193,18 +174,18 @@ void RdbFile::drop_producers() {
 }
 
 //   hash = count:length (name:string value:string deadline:i64le)*       -1: no deadline
-void RdbFile::convert_valkey_hash() {
-  rdb::Hash hash;
+void FileReader::convert_valkey_hash() {
+  Hash hash;
   for (uint64_t count = length(); count > 0 && !error_; --count) {
-    hash.fields.push_back({string(), string(), little_endian(8)});
+    hash.fields.push_back({string(), string(), u64_le()});
     if (hash.fields.back().deadline == UINT64_MAX) hash.fields.back().deadline = 0;
   }
   taken_.clear();
-  rdb::write(hash, taken_);
+  write(hash, taken_);
 }
 
 // Each field starts with a tag from 1 to 5: signed, unsigned, float, double, string. 0 ends them.
-void RdbFile::skip_module_fields() {
+void FileReader::skip_module_fields() {
   constexpr std::string_view kLayoutByTag = "ll48s";
   while (const uint64_t tag = length()) {
     if (tag > kLayoutByTag.size()) return reject("invalid data of a module");
@@ -213,7 +194,7 @@ void RdbFile::skip_module_fields() {
 }
 
 // In a layout, `s` is a string, `l` a length, and a digit that many bytes.
-void RdbFile::skip(std::string_view layout) {
+void FileReader::skip(std::string_view layout) {
   for (const char part : layout) {
     if (part == 's') {
       skip_string();
@@ -225,15 +206,15 @@ void RdbFile::skip(std::string_view layout) {
   }
 }
 
-void RdbFile::skip_counted(std::string_view layout) {
+void FileReader::skip_counted(std::string_view layout) {
   for (uint64_t count = length(); count > 0 && !error_; --count) skip(layout);
 }
 
-void RdbFile::skip_string() {
-  const uint64_t first = little_endian(1);
-  if (first >= 0xc0 && first <= 0xc2) {
-    take(uint64_t{1} << (first - 0xc0));
-  } else if (first == 0xc3) {
+void FileReader::skip_string() {
+  const uint8_t first = u8();
+  if (const int size = number_string_bytes(first); size > 0) {
+    take(static_cast<uint64_t>(size));
+  } else if (first == kCompressedString) {
     const uint64_t compressed = length();
     length();
     take(compressed);
@@ -242,40 +223,34 @@ void RdbFile::skip_string() {
   }
 }
 
-std::string RdbFile::string() {
+std::string FileReader::string() {
   taken_.clear();
   skip_string();
-  rdb::Reader reader(taken_, rdb::memory_bytes_max(taken_.size()));
+  Reader reader(taken_, memory_bytes_max(taken_.size()));
   std::string text = reader.string();
   if (!reader.done()) reject("invalid string");
   return text;
 }
 
-uint64_t RdbFile::length() {
-  return length_after(little_endian(1));
+uint64_t FileReader::length() {
+  return length_after(u8());
 }
 
-uint64_t RdbFile::length_after(uint64_t first) {
-  if (first < 0x40) return first;
-  if (first < 0x80) return (first - 0x40) << 8 | little_endian(1);
-  if (first > 0x81) reject("invalid length");
-  uint64_t number = 0;
-  for (const char byte : take(first == 0x80 ? 4 : 8)) {
-    number = number << 8 | static_cast<uint8_t>(byte);
-  }
-  return number;
+uint64_t FileReader::length_after(uint8_t first) {
+  const std::optional<uint64_t> length = read_length(first, [this](size_t n) { return take(n); });
+  if (!length) reject("invalid length");
+  return length.value_or(0);
 }
 
-uint64_t RdbFile::little_endian(size_t size) {
-  const std::string_view bytes = take(size);
-  uint64_t number = 0;
-  for (size_t i = 0; i < bytes.size(); ++i) {
-    number |= uint64_t{static_cast<uint8_t>(bytes[i])} << (8 * i);
-  }
-  return number;
+uint8_t FileReader::u8() {
+  return ByteReader(take(1)).u8();
 }
 
-std::string_view RdbFile::take(uint64_t size) {
+uint64_t FileReader::u64_le() {
+  return ByteReader(take(sizeof(uint64_t))).u64_le();
+}
+
+std::string_view FileReader::take(uint64_t size) {
   const size_t start = taken_.size();
   while (size > 0 && !error_) {
     const auto bytes = read_(size);
@@ -291,8 +266,10 @@ std::string_view RdbFile::take(uint64_t size) {
   return error_ ? std::string_view() : std::string_view(taken_).substr(start);
 }
 
-void RdbFile::reject(const std::string& reason) {
-  if (!error_) error_ = Error{"cannot read the source's RDB file: " + reason + "; add --scan"};
+void FileReader::reject(const std::string& reason) {
+  if (error_) return;
+  error_ = Error{reason};
+  malformed_ = true;
 }
 
-}  // namespace kvorum::import::redis
+}  // namespace kvorum::rdb

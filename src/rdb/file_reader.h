@@ -1,6 +1,6 @@
-// RdbFile: splits an RDB file into its keys while it arrives. Main thread only.
-// It only finds the end of each value, and leaves decoding to command/rdb. Memory use follows the
-// bytes received for one key. It never reads beyond the end of the file.
+// FileReader: splits an RDB file (README.md) into its keys while it arrives. It only finds the end
+// of each value, and leaves the rest to decode_body(). Memory use follows the bytes received for
+// one key. It never reads beyond the end of the file. One thread.
 #pragma once
 
 #include <cstdint>
@@ -11,9 +11,9 @@
 
 #include "base/result.h"
 
-namespace kvorum::import::redis {
+namespace kvorum::rdb {
 
-struct RdbItem {
+struct FileItem {
   enum class Kind : uint8_t { kKey, kLibrary, kModuleData, kEnd };
 
   Kind kind = Kind::kEnd;
@@ -23,20 +23,24 @@ struct RdbItem {
   uint64_t deadline = 0;  // in Unix milliseconds; 0: none
 };
 
-class RdbFile {
+class FileReader {
  public:
   // Returns at most `bytes_max` bytes, and none only at the end of the input.
   using Read = std::function<Result<std::string_view>(size_t bytes_max)>;
-  explicit RdbFile(Read read) : read_(std::move(read)) {}
+  explicit FileReader(Read read) : read_(std::move(read)) {}
 
-  Result<RdbItem> next();
+  Result<FileItem> next();
+  // True if next() has failed because of the file's contents, rather than with an error of `read`.
+  // The message may then contain any bytes.
+  bool malformed() const { return malformed_; }
 
  private:
   // After a failure, these return zero or an empty string.
   std::string_view take(uint64_t size);
-  uint64_t little_endian(size_t size);
+  uint8_t u8();
+  uint64_t u64_le();
   uint64_t length();
-  uint64_t length_after(uint64_t first);
+  uint64_t length_after(uint8_t first);
   std::string string();
   void skip_string();
   void skip(std::string_view layout);
@@ -47,18 +51,19 @@ class RdbFile {
   void skip_module_fields();
   bool skip_value(uint64_t type);
   void read_auxiliary();
-  void read_key(uint64_t type, RdbItem& item);
+  void read_key(uint64_t type, FileItem& item);
   // True if the item is complete.
-  bool read_record(RdbItem& item);
+  bool read_record(FileItem& item);
   void reject(const std::string& reason);
 
   Read read_;
   std::string taken_;
   std::optional<Error> error_;
+  bool malformed_ = false;
   bool started_ = false;
   bool valkey_ = false;
   uint64_t db_ = 0;
   uint64_t stream_db_ = 0;
 };
 
-}  // namespace kvorum::import::redis
+}  // namespace kvorum::rdb

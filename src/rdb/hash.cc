@@ -13,6 +13,7 @@
 #include "base/parse_number.h"
 #include "rdb/listpack.h"
 #include "rdb/types.h"
+#include "rdb/value_writer.h"
 #include "rdb/ziplist.h"
 
 namespace kvorum::rdb {
@@ -66,21 +67,6 @@ Hash read_any_hash(Type type, Reader& reader) {
   }
 }
 
-void write_expiring(const Hash& hash, std::string& out) {
-  uint64_t first = kDeadlineMax;
-  for (const Field& field : hash.fields) {
-    if (field.deadline != 0) first = std::min(first, field.deadline);
-  }
-  out.push_back(static_cast<char>(Type::kExpiringHash));
-  ByteWriter(out).u64_le(first);
-  write_length(hash.fields.size(), out);
-  for (const Field& field : hash.fields) {
-    write_length(field.deadline == 0 ? 0 : field.deadline - first + 1, out);
-    write_string(field.name, out);
-    write_string(field.value, out);
-  }
-}
-
 }  // namespace
 
 Hash read_hash(Type type, Reader& reader) {
@@ -96,25 +82,26 @@ Hash read_hash(Type type, Reader& reader) {
 
 void write(const Hash& hash, std::string& out) {
   bool small = hash.fields.size() <= kListpackElementsMax;
+  uint64_t earliest = 0;
   for (const Field& field : hash.fields) {
-    if (field.deadline != 0) return write_expiring(hash, out);
+    if (field.deadline != 0) {
+      earliest = std::min(earliest == 0 ? kDeadlineMax : earliest, field.deadline);
+    }
     small &= std::max(field.name.size(), field.value.size()) <= kListpackElementBytesMax;
   }
-  if (small) {
+  if (small && earliest == 0) {
     ListpackWriter listpack;
     for (const Field& field : hash.fields) {
       listpack.add(field.name);
       listpack.add(field.value);
     }
-    out.push_back(static_cast<char>(Type::kHashListpack));
+    write_type(Type::kHashListpack, out);
     return listpack.finish(out);
   }
-  out.push_back(static_cast<char>(Type::kHash));
-  write_length(hash.fields.size(), out);
-  for (const Field& field : hash.fields) {
-    write_string(field.name, out);
-    write_string(field.value, out);
-  }
+  write_type(hash_type(earliest), out);
+  ValueWriter writer(out);
+  writer.begin_fields(hash.fields.size(), earliest);
+  for (const Field& field : hash.fields) writer.field(field.name, field.value, field.deadline);
 }
 
 }  // namespace kvorum::rdb

@@ -75,7 +75,7 @@ void write(const List& list, std::string& out) {
     ++count;
   }
   finish_node();
-  out.push_back(static_cast<char>(Type::kListOfNodes));
+  write_type(Type::kListOfNodes, out);
   write_length(count, out);
   out.append(nodes);
 }

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,29 @@
 #include "base/bytes.h"
 
 namespace kvorum::rdb {
+
+// What the first byte of a length or a string can be.
+inline constexpr uint8_t kLength14 = 0x40;
+inline constexpr uint8_t kLength32 = 0x80;
+inline constexpr uint8_t kLength64 = 0x81;
+inline constexpr uint8_t kNumberString = 0xc0;
+inline constexpr uint8_t kCompressedString = 0xc3;
+
+// The size of the number that follows the first byte of a string; 0 if it is not a number.
+constexpr int number_string_bytes(uint8_t first) {
+  return first >= kNumberString && first < kCompressedString ? 1 << (first - kNumberString) : 0;
+}
+
+// `take(n)` returns the next n bytes. nullopt if no length begins with `first`.
+template <class Take>
+std::optional<uint64_t> read_length(uint8_t first, const Take& take) {
+  if (first < kLength14) return first;
+  if (first > kLength64) return std::nullopt;
+  uint64_t length = first < kLength32 ? uint64_t{first} - kLength14 : 0;
+  const size_t size = first < kLength32 ? 1 : first == kLength32 ? 4 : 8;
+  for (const char byte : take(size)) length = length << 8 | static_cast<uint8_t>(byte);
+  return length;
+}
 
 class Reader {
  public:
@@ -44,7 +68,6 @@ class Reader {
 
  private:
   uint64_t length_after(uint8_t first);
-  std::string encoded_string(uint8_t encoding);
   std::string compressed_string();
 
   ByteReader in_;
@@ -59,6 +82,8 @@ inline constexpr size_t kElementBytes = 32;
 bool are_distinct(const std::vector<std::string_view>& names);
 
 void write_length(uint64_t length, std::string& out);
+// The one form that has the same size for all lengths.
+void write_wide_length(uint64_t length, std::string& out);
 void write_string(std::string_view bytes, std::string& out);
 
 }  // namespace kvorum::rdb

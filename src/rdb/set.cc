@@ -5,6 +5,7 @@
 //   kSetListpack = listpack
 #include "rdb/listpack.h"
 #include "rdb/types.h"
+#include "rdb/value_writer.h"
 #include "rdb/ziplist.h"
 
 namespace kvorum::rdb {
@@ -29,9 +30,10 @@ Set read_set(Type type, Reader& reader) {
 
 // Redis chooses its own encoding when it reads this one. Redis 7.0 does not know kSetListpack.
 void write(const Set& set, std::string& out) {
-  out.push_back(static_cast<char>(Type::kSet));
-  write_length(set.members.size(), out);
-  for (const std::string& member : set.members) write_string(member, out);
+  write_type(Type::kSet, out);
+  ValueWriter writer(out);
+  writer.count(set.members.size());
+  for (const std::string& member : set.members) writer.element(member);
 }
 
 }  // namespace kvorum::rdb

@@ -3,9 +3,8 @@
 //   kSortedSetText     = count:length (member:string text)*
 //   text               = n:u8 digits | 254 | 255                           254: inf, 255: -inf
 //   kSortedSet         = count:length (member:string score:f64le)*         in any order
-//   kSortedSetZiplist  = ziplist                                           members and scores in
-//   turn kSortedSetListpack = listpack                                          members and scores
-//   in turn
+//   kSortedSetZiplist  = ziplist                                  members and scores in turn
+//   kSortedSetListpack = listpack                                 members and scores in turn
 #include <algorithm>
 #include <bit>
 #include <charconv>
@@ -14,6 +13,7 @@
 
 #include "rdb/listpack.h"
 #include "rdb/types.h"
+#include "rdb/value_writer.h"
 #include "rdb/ziplist.h"
 
 namespace kvorum::rdb {
@@ -98,15 +98,13 @@ void write(const SortedSet& set, std::string& out) {
       listpack.add(scored.member);
       listpack.add(format_score(scored.score));
     }
-    out.push_back(static_cast<char>(Type::kSortedSetListpack));
+    write_type(Type::kSortedSetListpack, out);
     return listpack.finish(out);
   }
-  out.push_back(static_cast<char>(Type::kSortedSet));
-  write_length(set.members.size(), out);
-  for (const Scored& scored : set.members) {
-    write_string(scored.member, out);
-    ByteWriter(out).u64_le(std::bit_cast<uint64_t>(scored.score));
-  }
+  write_type(Type::kSortedSet, out);
+  ValueWriter writer(out);
+  writer.count(set.members.size());
+  for (const Scored& scored : set.members) writer.scored(scored.member, scored.score);
 }
 
 }  // namespace kvorum::rdb

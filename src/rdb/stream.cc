@@ -8,26 +8,19 @@
 //              consumers:length consumer*
 //   consumer = name:string seen:i64le [kStream3 active:i64le] pending:length id:16*
 #include <algorithm>
-#include <limits>
 
 #include "rdb/stream_nodes.h"
 #include "rdb/types.h"
+#include "rdb/value_writer.h"
 
 namespace kvorum::rdb {
 namespace {
-
-constexpr uint64_t kUnknown = std::numeric_limits<uint64_t>::max();
 
 StreamId read_id(Reader& reader) {
   StreamId id;
   id.ms = reader.length();
   id.seq = reader.length();
   return id;
-}
-
-void write_id(StreamId id, std::string& out) {
-  write_length(id.ms, out);
-  write_length(id.seq, out);
 }
 
 int64_t read_time(Reader& reader) {
@@ -90,7 +83,7 @@ Group read_group(Type type, const Stream& stream, Reader& reader) {
   group.last_delivered = read_id(reader);
   if (type == Type::kStream1) {
     group.entries_read = estimate_read(stream, group.last_delivered);
-  } else if (const uint64_t read = reader.length(); read != kUnknown) {
+  } else if (const uint64_t read = reader.length(); read != kUnknownEntriesRead) {
     group.entries_read = read;
   }
   std::vector<GroupPending> pending = read_pending(reader);
@@ -104,28 +97,20 @@ Group read_group(Type type, const Stream& stream, Reader& reader) {
   return group;
 }
 
-void write_group(const Group& group, std::string& out) {
-  write_string(group.name, out);
-  write_id(group.last_delivered, out);
-  write_length(group.entries_read.value_or(kUnknown), out);
+void write_group(const Group& group, ValueWriter& writer) {
+  writer.group(group.name, group.last_delivered, group.entries_read);
   std::vector<Pending> pending;
   for (const Consumer& consumer : group.consumers) {
     pending.insert(pending.end(), consumer.pending.begin(), consumer.pending.end());
   }
   std::ranges::sort(pending, {}, &Pending::id);
-  write_length(pending.size(), out);
-  ByteWriter writer(out);
-  for (const Pending& entry : pending) {
-    append_id(entry.id, out);
-    writer.u64_le(static_cast<uint64_t>(entry.delivered_ms));
-    write_length(entry.deliveries, out);
-  }
-  write_length(group.consumers.size(), out);
+  writer.count(pending.size());
+  for (const Pending& entry : pending) writer.pending(entry);
+  writer.count(group.consumers.size());
   for (const Consumer& consumer : group.consumers) {
-    write_string(consumer.name, out);
-    writer.u64_le(static_cast<uint64_t>(consumer.seen_ms));
-    write_length(consumer.pending.size(), out);
-    for (const Pending& entry : consumer.pending) append_id(entry.id, out);
+    writer.consumer(consumer.name, consumer.seen_ms);
+    writer.count(consumer.pending.size());
+    for (const Pending& entry : consumer.pending) writer.pending_id(entry.id);
   }
 }
 
@@ -155,15 +140,18 @@ Stream read_stream(Type type, Reader& reader) {
 }
 
 void write(const Stream& stream, std::string& out) {
-  out.push_back(static_cast<char>(Type::kStream2));
-  write_stream_nodes(stream.entries, out);
-  write_length(stream.entries.size(), out);
-  write_id(stream.last_id, out);
-  write_id(stream.entries.empty() ? StreamId() : stream.entries.front().id, out);
-  write_id(stream.max_deleted_id, out);
-  write_length(stream.entries_added, out);
-  write_length(stream.groups.size(), out);
-  for (const Group& group : stream.groups) write_group(group, out);
+  write_type(Type::kStream2, out);
+  ValueWriter writer(out);
+  std::string nodes;
+  writer.count(write_stream_nodes(stream.entries, nodes));
+  out.append(nodes);
+  writer.totals({.entries = stream.entries.size(),
+                 .last_id = stream.last_id,
+                 .first_id = stream.entries.empty() ? StreamId() : stream.entries.front().id,
+                 .max_deleted_id = stream.max_deleted_id,
+                 .entries_added = stream.entries_added,
+                 .groups = stream.groups.size()});
+  for (const Group& group : stream.groups) write_group(group, writer);
 }
 
 }  // namespace kvorum::rdb

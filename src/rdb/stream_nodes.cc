@@ -164,16 +164,14 @@ std::vector<StreamEntry> read_stream_nodes(Reader& reader) {
   return entries;
 }
 
-void write_stream_nodes(const std::vector<StreamEntry>& entries, std::string& out) {
-  std::string nodes;
+uint64_t write_stream_nodes(std::span<const StreamEntry> entries, std::string& out) {
   uint64_t count = 0;
-  for (std::span<const StreamEntry> rest = entries; !rest.empty(); ++count) {
-    const size_t size = node_entries(rest);
-    write_node(rest.first(size), nodes);
-    rest = rest.subspan(size);
+  for (; !entries.empty(); ++count) {
+    const size_t size = node_entries(entries);
+    write_node(entries.first(size), out);
+    entries = entries.subspan(size);
   }
-  write_length(count, out);
-  out.append(nodes);
+  return count;
 }
 
 }  // namespace kvorum::rdb

@@ -2,6 +2,7 @@
 // of their node, and do not repeat them.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +25,7 @@ StreamId read_raw_id(Reader& reader);
 
 // Reads the number of nodes, and all nodes.
 std::vector<StreamEntry> read_stream_nodes(Reader& reader);
-void write_stream_nodes(const std::vector<StreamEntry>& entries, std::string& out);
+// Writes only the nodes, and returns their number.
+uint64_t write_stream_nodes(std::span<const StreamEntry> entries, std::string& out);
 
 }  // namespace kvorum::rdb

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "rdb/reader.h"
 #include "rdb/value.h"
@@ -34,11 +35,41 @@ enum class Type : uint8_t {
   kExpiringHashListpack = 25,
 };
 
+// What else a record of a file can begin with.
+enum Opcode : uint8_t {
+  kFunctionLibrary = 245,
+  kModuleAuxiliary = 247,
+  kIdleTime = 248,
+  kFrequency = 249,
+  kAuxiliary = 250,
+  kTableSizes = 251,
+  kDeadlineMillis = 252,
+  kSelectDatabase = 254,
+  kEndOfFile = 255,
+};
+
+inline constexpr std::string_view kFileMagic = "REDIS";
+inline constexpr uint8_t kWrittenVersion = 10;  // Redis 7.0
+inline constexpr uint8_t kNewestVersion = 12;   // Redis 7.4
+
+// In place of the number of entries that a group has read.
+inline constexpr uint64_t kUnknownEntriesRead = UINT64_MAX;
+
+// For a hash that is written field by field. `earliest` is 0 if no field has a deadline.
+constexpr Type hash_type(uint64_t earliest) {
+  return earliest == 0 ? Type::kHash : Type::kExpiringHash;
+}
+
 List read_list(Type type, Reader& reader);
 Set read_set(Type type, Reader& reader);
 Hash read_hash(Type type, Reader& reader);
 SortedSet read_sorted_set(Type type, Reader& reader);
 Stream read_stream(Type type, Reader& reader);
+
+inline void write_type(Type type, std::string& out) {
+  out.push_back(static_cast<char>(type));
+}
+void write_library(std::string_view source, std::string& out);
 
 // Append the type and the value.
 void write(const String& string, std::string& out);

@@ -7,29 +7,31 @@
 
 #include "base/check.h"
 #include "cli/import/redis/contents.h"
-#include "rdb/file_reader.h"
 #include "rdb/codec.h"
+#include "rdb/file_reader.h"
 
 namespace {
 
 using namespace kvorum::import::redis;
 namespace rdb = kvorum::rdb;
 
-void compare_with_copy(const RdbItem& item) {
-  const Contents original{.value = decode_body(item.body)};
+void compare_with_copy(const rdb::FileItem& item) {
+  const Contents original{.value = rdb::decode_body(item.body)};
   if (!original.value) return;
-  CHECK(difference(original, {.value = decode_dump(rdb::encode(*original.value))}, 0, 0).empty());
+  CHECK(difference(original, {.value = rdb::decode_unchecked(rdb::encode(*original.value))}, 0, 0)
+            .empty());
   CHECK(!difference(original, {.value = rdb::List()}, 0, 0).empty());
 }
 
 std::vector<std::string> items_in(std::string_view input, size_t step) {
-  RdbFile file([&](size_t bytes_max) -> kvorum::Result<std::string_view> {
+  rdb::FileReader file([&](size_t bytes_max) -> kvorum::Result<std::string_view> {
     const std::string_view bytes = input.substr(0, std::min(step, bytes_max));
     input.remove_prefix(bytes.size());
     return bytes;
   });
   std::vector<std::string> items;
-  for (auto item = file.next(); item && item->kind != RdbItem::Kind::kEnd; item = file.next()) {
+  for (auto item = file.next(); item && item->kind != rdb::FileItem::Kind::kEnd;
+       item = file.next()) {
     if (step == 1) compare_with_copy(*item);
     items.push_back(key_label(item->db, item->name) + item->body);
   }

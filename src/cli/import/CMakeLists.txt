@@ -2,7 +2,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc etcd/*.cc redis/*.cc)
 
 kvorum_module(kvorum_import
   SOURCES ${sources}
-  DEPENDS kvorum_base kvorum_config kvorum_resp kvorum_net kvorum_command kvorum_cli
+  DEPENDS kvorum_base kvorum_config kvorum_resp kvorum_net kvorum_rdb kvorum_command kvorum_cli
 )
 
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)

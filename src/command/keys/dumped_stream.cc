@@ -42,11 +42,20 @@ rdb::StreamEntry dumped_entry(StreamId id, std::string_view fields) {
   return entry;
 }
 
+std::optional<uint64_t> dumped_entries_read(const StreamGroup& group) {
+  const std::optional<int64_t> read = group.read();
+  return read ? std::optional(static_cast<uint64_t>(*read)) : std::nullopt;
+}
+
+rdb::Pending dumped_pending(StreamId id, const PendingEntry& entry) {
+  return {dumped_id(id), static_cast<int64_t>(entry.delivered), entry.deliveries};
+}
+
 rdb::Group dumped_group(std::string_view name, StreamGroup& group, DumpAllowance& allowance) {
   rdb::Group dumped;
   dumped.name = name;
   dumped.last_delivered = dumped_id(group.last());
-  if (group.read()) dumped.entries_read = static_cast<uint64_t>(*group.read());
+  dumped.entries_read = dumped_entries_read(group);
   std::map<uint32_t, size_t> places;
   group.for_each_consumer([&](uint32_t number, const StreamConsumer& consumer) {
     if (!allowance.take(consumer.name.size())) return;
@@ -60,11 +69,30 @@ rdb::Group dumped_group(std::string_view name, StreamGroup& group, DumpAllowance
   group.for_each_pending({}, [&](StreamId id, const PendingEntry& entry) {
     const auto place = places.find(entry.consumer);
     if (place == places.end() || !allowance.take(kPendingBytes)) return false;
-    dumped.consumers[place->second].pending.push_back(
-        {dumped_id(id), static_cast<int64_t>(entry.delivered), entry.deliveries});
+    dumped.consumers[place->second].pending.push_back(dumped_pending(id, entry));
     return true;
   });
   return dumped;
+}
+
+void export_group(std::string_view name, StreamGroup& group, rdb::FileWriter& file) {
+  rdb::ValueWriter& value = file.value();
+  value.group(name, dumped_id(group.last()), dumped_entries_read(group));
+  value.count(group.pending());
+  group.for_each_pending({}, [&](StreamId id, const PendingEntry& entry) {
+    value.pending(dumped_pending(id, entry));
+    return file.spill();
+  });
+  value.count(group.consumers());
+  group.for_each_consumer([&](uint32_t number, const StreamConsumer& consumer) {
+    if (!file.spill()) return;
+    value.consumer(consumer.name, static_cast<int64_t>(consumer.seen));
+    value.count(consumer.pending);
+    group.for_each_pending_of(number, {}, [&](StreamId id, const PendingEntry&) {
+      value.pending_id(dumped_id(id));
+      return file.spill();
+    });
+  });
 }
 
 void put_group(StreamWriter& stream, const rdb::Group& group) {
@@ -100,6 +128,26 @@ rdb::Stream read_stream(Keyspace& keys, std::string_view stored, DumpAllowance& 
     if (allowance.take(name.size())) dumped.groups.push_back(dumped_group(name, group, allowance));
   });
   return dumped;
+}
+
+void export_stream(Keyspace& keys, std::string_view stored, rdb::FileWriter& file) {
+  Stream stream(keys, stored);
+  file.begin_entries();
+  stream.for_each({}, kStreamIdMax, [&](StreamId id, std::string_view fields) {
+    file.entry(dumped_entry(id, fields), fields.size());
+    return file.spill();
+  });
+  file.end_entries();
+  const Stream::Head& head = stream.head();
+  file.value().totals({.entries = head.length,
+                       .last_id = dumped_id(head.last),
+                       .first_id = dumped_id(head.first),
+                       .max_deleted_id = dumped_id(head.max_deleted),
+                       .entries_added = head.added,
+                       .groups = head.groups});
+  StreamGroup::for_each(stream, [&](std::string_view name, StreamGroup& group) {
+    if (file.spill()) export_group(name, group, file);
+  });
 }
 
 std::string new_stream(Keyspace& keys, const rdb::Stream& stream) {

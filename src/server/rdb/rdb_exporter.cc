@@ -8,8 +8,9 @@
 #include <vector>
 
 #include "base/logger.h"
-#include "rdb/crc64.h"
 #include "command/keys/export.h"
+#include "rdb/crc64.h"
+#include "script/catalog.h"
 #include "storage/store/frozen_store.h"
 
 namespace kvorum::server {
@@ -23,6 +24,14 @@ constexpr uint64_t kExportCacheBytes = 32 << 20;
 constexpr uint64_t kExportDiskMarginBytes = 64 << 20;
 constexpr int kExportPatienceMs = 60'000;
 constexpr int kExportPollMs = 100;
+
+void export_libraries(command::Keyspace& keys, rdb::FileWriter& file) {
+  script::Catalog catalog(keys);
+  for (const std::string& name : catalog.library_names()) {
+    if (const auto library = catalog.library(name)) file.library(library->source);
+    if (!file.spill()) return;
+  }
+}
 
 }  // namespace
 
@@ -57,13 +66,11 @@ bool RdbExporter::drain() {
 }
 
 void RdbExporter::run(const RdbExport& job) {
-  Spool spool(settings_.snapshot()->node.data_dir,
-              [&](uint64_t bytes) { return may_grow(job, bytes); });
-  const Status converted = convert(job, spool);
-  const Status sent = converted ? send(job, spool) : converted;
-  if (sent) return log_info("sent an RDB file of {} bytes", spool.size() + sizeof(uint64_t));
+  const Result<Spool> spool = convert(job);
+  const Status sent = spool ? send(job, *spool) : Status(tl::unexpected(spool.error()));
+  if (sent) return log_info("sent an RDB file of {} bytes", spool->bytes + rdb::kChecksumBytes);
   log_warning("an RDB file was not sent: {}", sent.error().message);
-  job.deliver(converted ? RdbExport::Part::kBroken : RdbExport::Part::kError,
+  job.deliver(spool ? RdbExport::Part::kBroken : RdbExport::Part::kError,
               "ERR " + sent.error().message);
 }
 
@@ -76,7 +83,21 @@ Status RdbExporter::may_grow(const RdbExport& job, uint64_t bytes) {
   return fail("the node's disk has no room for the RDB file: free some space, or ask another node");
 }
 
-Status RdbExporter::convert(const RdbExport& job, Spool& spool) {
+Status RdbExporter::write(const RdbExport& job, Spool& spool, uint64_t offset,
+                          std::string_view bytes) {
+  const bool appends = offset == spool.bytes;
+  if (appends) {
+    if (Status allowed = may_grow(job, bytes.size()); !allowed) return allowed;
+    spool.bytes += bytes.size();
+  }
+  Status written = spool.file.write(offset, bytes);
+  // A large backlog of dirty pages would delay the syncs of the write-ahead log.
+  if (written && appends) written = spool.file.write_out();
+  if (!written) return fail("can't write a temporary file: {}", written.error().message);
+  return ok();
+}
+
+Result<RdbExporter::Spool> RdbExporter::convert(const RdbExport& job) {
   if (auto taken = store_.checkpoint(); !taken) return tl::unexpected(taken.error());
   const auto source = store_.open_backup();
   if (!source) return fail("{}: try again later, or ask another node", source.error().message);
@@ -86,27 +107,38 @@ Status RdbExporter::convert(const RdbExport& job, Spool& spool) {
                                  kExportCacheBytes + uint64_t{4} * config->storage.max_value_bytes);
   if (!frozen) return tl::unexpected(frozen.error());
   command::Keyspace keys((*frozen)->view(), std::max(job.now, (*source)->applied_state().stamp), 0);
-  if (write_rdb_file(keys, job.functions_only, spool) == RdbVersion::kRedis74) {
+  auto created = net::TemporaryFile::create(config->node.data_dir);
+  if (!created) {
+    return fail("can't create a temporary file in {}: {}", config->node.data_dir,
+                created.error().message);
+  }
+  Spool spool{*std::move(created)};
+  rdb::FileWriter file(
+      [&](uint64_t offset, std::string_view bytes) { return write(job, spool, offset, bytes); });
+  export_libraries(keys, file);
+  if (!job.functions_only) command::export_keys(keys, file);
+  if (file.needs_newest_version()) {
     log_warning("the RDB file needs Redis 7.4 or later, because hash fields have times to live");
   }
-  return spool.flush();
+  if (const Status finished = file.finish(); !finished) return tl::unexpected(finished.error());
+  return spool;
 }
 
 Status RdbExporter::send(const RdbExport& job, const Spool& spool) const {
   uint64_t crc = 0;
-  job.deliver(RdbExport::Part::kMore, fmt::format("${}\r\n", spool.size() + sizeof(crc)));
-  for (uint64_t offset = 0; offset < spool.size();) {
-    const uint64_t left = spool.size() - offset;
-    auto part = spool.read(offset, std::min<uint64_t>(left, kExportPartBytes));
-    if (!part) return tl::unexpected(part.error());
-    offset += part->size();
-    crc = rdb::crc64(*part, crc);
+  job.deliver(RdbExport::Part::kMore, fmt::format("${}\r\n", spool.bytes + rdb::kChecksumBytes));
+  for (uint64_t offset = 0; offset < spool.bytes; offset += kExportPartBytes) {
+    std::string part(std::min<uint64_t>(spool.bytes - offset, kExportPartBytes), '\0');
+    if (const Status read = spool.file.read(offset, part); !read) {
+      return fail("can't read a temporary file: {}", read.error().message);
+    }
+    crc = rdb::crc64(part, crc);
     if (Status drained = wait_until_drained(job); !drained) return drained;
-    job.deliver(RdbExport::Part::kMore, std::move(*part));
+    job.deliver(RdbExport::Part::kMore, std::move(part));
   }
   if (Status drained = wait_until_drained(job); !drained) return drained;
   std::string checksum;
-  ByteWriter(checksum).u64_le(crc);
+  rdb::write_checksum(crc, checksum);
   job.deliver(RdbExport::Part::kLast, std::move(checksum));
   return ok();
 }

@@ -12,11 +12,10 @@
 #include "base/stage_thread.h"
 #include "config/runtime_settings.h"
 #include "net/fd.h"
+#include "net/temporary_file.h"
 #include "storage/store/store.h"
 
 namespace kvorum::server {
-
-class Spool;
 
 // Shared by the exporter and a client's loop.
 struct RdbExport {
@@ -45,10 +44,17 @@ class RdbExporter final : public Stage {
   bool drain() override;
 
  private:
+  // An RDB file without its checksum.
+  struct Spool {
+    net::TemporaryFile file;
+    uint64_t bytes = 0;
+  };
+
   bool is_wanted(const RdbExport& job) const { return !stopping_.load() && !job.cancelled.load(); }
   void run(const RdbExport& job);
   Status may_grow(const RdbExport& job, uint64_t bytes);
-  Status convert(const RdbExport& job, Spool& spool);
+  Status write(const RdbExport& job, Spool& spool, uint64_t offset, std::string_view bytes);
+  Result<Spool> convert(const RdbExport& job);
   Status send(const RdbExport& job, const Spool& spool) const;
   Status wait_until_drained(const RdbExport& job) const;
 

@@ -1,10 +1,8 @@
 #include "cli/import/redis/contents.h"
 
-#include <algorithm>
+#include <fmt/format.h>
 
-#include "base/bytes.h"
-#include "rdb/codec.h"
-#include "rdb/crc64.h"
+#include <algorithm>
 
 namespace kvorum::import::redis {
 
@@ -73,18 +71,6 @@ void normalize(Contents& contents, uint64_t now) {
 
 std::string key_label(uint64_t db, std::string_view key) {
   return fmt::format("{} (database {})", key, db);
-}
-
-std::optional<rdb::Value> decode_body(std::string body) {
-  body.append(2, '\0');  // the version
-  ByteWriter(body).u64_le(rdb::crc64(body));
-  return rdb::decode(body);
-}
-
-std::optional<rdb::Value> decode_dump(std::string_view payload) {
-  constexpr size_t kFooterBytes = 10;
-  if (payload.size() <= kFooterBytes) return std::nullopt;
-  return decode_body(std::string(payload.substr(0, payload.size() - kFooterBytes)));
 }
 
 std::string difference(Contents source, Contents target, uint64_t now, uint64_t tolerance_ms) {

@@ -19,11 +19,6 @@ struct Contents {
 // How messages name a key.
 std::string key_label(uint64_t db, std::string_view key);
 
-// Decodes a type and a value.
-std::optional<rdb::Value> decode_body(std::string body);
-// Ignores the payload's version: newer servers still use the known encodings for most values.
-std::optional<rdb::Value> decode_dump(std::string_view payload);
-
 // Describes how they differ; empty if they do not. Keys and fields that expire by `now` count as
 // missing, and the deadlines of the keys may be `tolerance_ms` apart.
 std::string difference(Contents source, Contents target, uint64_t now, uint64_t tolerance_ms);

@@ -74,7 +74,7 @@ void postpone_restore(Request& command, Position& position) {
     postpone_argument(command[2], absolute ? kAbsoluteMillis : kRelativeMillis, position);
   }
   if (!absolute) command.emplace_back("ABSTTL");
-  Contents contents{.value = decode_dump(command[3])};
+  Contents contents{.value = rdb::decode_unchecked(command[3])};
   postpone_deadlines(contents, position);
   if (contents.value) command[3] = rdb::encode(*contents.value);
 }

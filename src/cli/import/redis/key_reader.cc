@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/parse_number.h"
+#include "rdb/codec.h"
 
 namespace kvorum::import::redis {
 
@@ -90,7 +91,7 @@ Result<std::vector<Contents>> KeyReader::read(const std::vector<std::string>& ke
   for (size_t i = 0; i < keys.size(); ++i) {
     const resp::Value& dump = (*dumps)[i];
     if (dump.is_null()) continue;
-    if (!dump.is_error()) found[i].value = decode_dump(dump.text);
+    if (!dump.is_error()) found[i].value = rdb::decode_unchecked(dump.text);
     if (!found[i].value) found[i].value = read_in_pages(keys[i]);
     if (!status_) return tl::unexpected(status_.error());
     if (!problem_.empty()) found[i] = {.problem = std::exchange(problem_, {})};

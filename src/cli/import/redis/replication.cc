@@ -10,9 +10,10 @@
 #include "base/parse_number.h"
 #include "cli/import/redis/deadlines.h"
 #include "cli/import/redis/pieces.h"
-#include "rdb/file_reader.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
+#include "rdb/codec.h"
+#include "rdb/file_reader.h"
 
 namespace kvorum::import::redis {
 
@@ -139,10 +140,14 @@ Status Replication::copy(const std::string& replication_id, uint64_t offset) {
 
 Status Replication::copy_keys() {
   Writer& writer = context_.writer;
-  RdbFile file([this](size_t bytes_max) { return spool_->read(bytes_max, cli::kNever); });
+  rdb::FileReader file([this](size_t bytes_max) { return spool_->read(bytes_max, cli::kNever); });
   for (uint64_t keys = 0; writer.status();) {
     context_.progress.copying(keys);
     auto item = file.next();
+    if (!item && file.malformed()) {
+      return fail("cannot read the source's RDB file: {}; add --scan",
+                  cli::printable(item.error().message));
+    }
     if (!item) return tl::unexpected(item.error());
     // The first item shows that we can read this version of the file.
     if (context_.target.position().empty()) {
@@ -150,21 +155,22 @@ Status Replication::copy_keys() {
       if (!begun) return begun;
     }
     switch (item->kind) {
-      case RdbItem::Kind::kKey: {
-        Contents contents{.value = decode_body(std::move(item->body)), .deadline = item->deadline};
+      case rdb::FileItem::Kind::kKey: {
+        Contents contents{.value = rdb::decode_body(std::exchange(item->body, {})),
+                          .deadline = item->deadline};
         if (!contents.value) contents.problem = "a module's type, or an unknown encoding";
         postpone_deadlines(contents, position_);
         write_key(writer, item->db, item->name, contents);
         ++keys;
         break;
       }
-      case RdbItem::Kind::kLibrary:
+      case rdb::FileItem::Kind::kLibrary:
         writer.add(0, {"FUNCTION", "LOAD", item->body});
         break;
-      case RdbItem::Kind::kModuleData:
+      case rdb::FileItem::Kind::kModuleData:
         context_.report.not_copied("data of the module " + item->name, "kvorum has no modules");
         break;
-      case RdbItem::Kind::kEnd:
+      case rdb::FileItem::Kind::kEnd:
         position_.db = item->db;
         return ok();
     }

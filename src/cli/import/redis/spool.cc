@@ -1,11 +1,6 @@
 #include "cli/import/redis/spool.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
-#include <cstdlib>
 
 #include "cli/import/redis/server.h"
 
@@ -19,18 +14,16 @@ constexpr uint64_t kSpoolChunkBytes = uint64_t{1} << 20;
 
 }  // namespace
 
-Result<net::Fd> Spool::create_file(const std::string& folder) {
-  std::string path = folder + "/kvorum-import-XXXXXX";
-  net::Fd file(::mkstemp(path.data()));
-  if (!file.valid()) {
+Result<net::TemporaryFile> Spool::create_file(const std::string& folder) {
+  auto file = net::TemporaryFile::create(folder);
+  if (!file) {
     return fail("cannot create a file in {}: {}; choose another --spool-dir", folder,
-                net::errno_text(errno));
+                file.error().message);
   }
-  ::unlink(path.c_str());
   return file;
 }
 
-Spool::Spool(cli::Transport transport, net::Fd file, cli::Millis timeout)
+Spool::Spool(cli::Transport transport, net::TemporaryFile file, cli::Millis timeout)
     : transport_(std::move(transport)), file_(std::move(file)), timeout_(timeout) {
   thread_ = std::thread([this] {
     outcome_ = drain();
@@ -68,13 +61,10 @@ Status Spool::drain() {
 }
 
 Status Spool::append(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t count = ::write(file_.get(), bytes.data(), bytes.size());
-    disk_failed_ = count < 0;
-    if (disk_failed_) return fail("cannot write to --spool-dir: {}", net::errno_text(errno));
-    written_ += static_cast<uint64_t>(count);
-    bytes.remove_prefix(static_cast<size_t>(count));
-  }
+  const Status written = file_.write(written_, bytes);
+  disk_failed_ = !written;
+  if (disk_failed_) return fail("cannot write to --spool-dir: {}", written.error().message);
+  written_ += bytes.size();
   return ok();
 }
 
@@ -97,17 +87,12 @@ Status Spool::refill(cli::Deadline deadline) {
     cli::wait_readable({}, cli::now() + kSpoolPollInterval);
   }
   buffer_.resize(std::min(written_ - loaded_, kSpoolChunkBytes - loaded_ % kSpoolChunkBytes));
-  if (::pread(file_.get(), buffer_.data(), buffer_.size(), static_cast<off_t>(loaded_)) !=
-      std::ssize(buffer_)) {
-    return fail("cannot read from --spool-dir: {}", net::errno_text(errno));
+  if (const Status read = file_.read(loaded_, buffer_); !read) {
+    return fail("cannot read from --spool-dir: {}", read.error().message);
   }
   loaded_ += buffer_.size();
   unread_ = buffer_;
-  if (loaded_ % kSpoolChunkBytes == 0) {
-    // On a file system without holes, the space is only freed at the end.
-    ::fallocate(file_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-                static_cast<off_t>(loaded_ - kSpoolChunkBytes), kSpoolChunkBytes);
-  }
+  if (loaded_ % kSpoolChunkBytes == 0) file_.discard(loaded_ - kSpoolChunkBytes, kSpoolChunkBytes);
   return ok();
 }
 

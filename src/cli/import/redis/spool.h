@@ -9,15 +9,16 @@
 #include <thread>
 
 #include "cli/transport.h"
+#include "net/temporary_file.h"
 
 namespace kvorum::import::redis {
 
 class Spool {
  public:
-  static Result<net::Fd> create_file(const std::string& folder);
+  static Result<net::TemporaryFile> create_file(const std::string& folder);
 
   // The connection counts as lost after `timeout` of silence.
-  Spool(cli::Transport transport, net::Fd file, cli::Millis timeout);
+  Spool(cli::Transport transport, net::TemporaryFile file, cli::Millis timeout);
   ~Spool();
 
   // Up to `bytes_max` bytes, valid until the next call. Empty if none arrive before the deadline.
@@ -35,7 +36,7 @@ class Spool {
   Status refill(cli::Deadline deadline);
 
   cli::Transport transport_;
-  const net::Fd file_;
+  const net::TemporaryFile file_;
   const cli::Millis timeout_;
   std::atomic<uint64_t> written_ = 0;
   std::atomic<int64_t> acknowledged_ = -1;
