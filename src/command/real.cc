@@ -1,103 +1,109 @@
 #include "command/real.h"
 
-#include <algorithm>
-#include <cctype>
-#include <limits>
-#include <utility>
+#include <gmp.h>
+#include <mpfr.h>
 
-#include "command/big_natural.h"
+#include <algorithm>
+#include <cstdlib>
+
 #include "command/parse.h"
 
 namespace kvorum::command {
 
 namespace {
 
-constexpr size_t kMantissaBits = 64;
+constexpr mpfr_prec_t kMantissaBits = 64;
 constexpr int64_t kExponentMin = -16445;
 constexpr int64_t kExponentMax = 16320;
 constexpr size_t kLongest = 5120;
 // Beyond the exponent of any number, whatever digits precede it.
 constexpr int64_t kExponentFar = 1'000'000;
 constexpr size_t kPlaces = 17;
+constexpr uint64_t kPlacesScale = 100'000'000'000'000'000;
+static_assert(sizeof(long) == sizeof(uint64_t), "mantissas are passed to MPFR as `long`");
 
-// The number nearest to n / m * 2^exponent, which is not zero. nullopt if it is out of range.
-std::optional<Real> nearest(BigNatural n, BigNatural m, int64_t exponent, bool negative) {
-  const auto digits = static_cast<int64_t>(n.bits()) - static_cast<int64_t>(m.bits());
-  int64_t last = std::max(exponent + digits - static_cast<int64_t>(kMantissaBits), kExponentMin);
-  if (exponent >= last) n <<= static_cast<size_t>(exponent - last);
-  if (exponent < last) m <<= static_cast<size_t>(last - exponent);
-  m <<= kMantissaBits;
-  if (n >= m) {
-    m <<= 1;
-    ++last;
+class BigInteger {
+ public:
+  BigInteger() { mpz_init(value_); }
+  ~BigInteger() { mpz_clear(value_); }
+  BigInteger(const BigInteger&) = delete;
+  BigInteger& operator=(const BigInteger&) = delete;
+
+  mpz_ptr get() { return value_; }
+
+ private:
+  mpz_t value_;
+};
+
+// Its exponent has MPFR's default range, which nothing here exceeds.
+class BigFloat {
+ public:
+  explicit BigFloat(mpfr_prec_t bits = kMantissaBits) { mpfr_init2(value_, bits); }
+  explicit BigFloat(const Real& real) : BigFloat() {
+    mpfr_set_ui_2exp(value_, real.mantissa, real.exponent, MPFR_RNDN);
+    if (real.negative) mpfr_neg(value_, value_, MPFR_RNDN);
   }
-  uint64_t quotient = 0;
-  for (size_t i = 0; i < kMantissaBits; ++i) {
-    n <<= 1;
-    quotient <<= 1;
-    if (n < m) continue;
-    n -= m;
-    quotient |= 1;
+  ~BigFloat() { mpfr_clear(value_); }
+  BigFloat(const BigFloat&) = delete;
+  BigFloat& operator=(const BigFloat&) = delete;
+
+  mpfr_ptr get() { return value_; }
+
+ private:
+  mpfr_t value_;
+};
+
+// `number` is not zero, and MPFR has returned `ternary` when it rounded it. nullopt if it is out of
+// range.
+std::optional<Real> to_real(mpfr_ptr number, int ternary) {
+  if (mpfr_get_exp(number) - kMantissaBits < kExponentMin) {
+    // The range belongs to the thread, and scripts rely on its default.
+    const mpfr_exp_t before = mpfr_get_emin();
+    mpfr_set_emin(kExponentMin + 1);  // MPFR's mantissas are in [0.5, 1)
+    mpfr_subnormalize(number, mpfr_check_range(number, ternary, MPFR_RNDN), MPFR_RNDN);
+    mpfr_set_emin(before);
+    if (mpfr_zero_p(number)) return std::nullopt;
   }
-  n <<= 1;
-  const auto half = n <=> m;
-  if (half > 0 || (half == 0 && quotient % 2 == 1)) {
-    if (++quotient == 0) {
-      quotient = uint64_t{1} << (kMantissaBits - 1);
-      ++last;
-    }
-  }
-  if (quotient == 0 || last > kExponentMax) return std::nullopt;
-  return Real{negative, false, quotient, static_cast<int>(last)};
+  const int64_t exponent = std::max(mpfr_get_exp(number) - kMantissaBits, kExponentMin);
+  if (exponent > kExponentMax) return std::nullopt;
+  const bool negative = mpfr_signbit(number);
+  mpfr_abs(number, number, MPFR_RNDN);
+  mpfr_mul_2si(number, number, -exponent, MPFR_RNDN);
+  return Real{negative, false, mpfr_get_ui(number, MPFR_RNDN), static_cast<int>(exponent)};
 }
 
-// Parses what follows an optional sign.
-class Parser {
+// Parses what follows an optional sign. MPFR's own parser accepts more, and depends on the locale.
+class RealParser {
  public:
-  Parser(std::string_view text, bool negative) : rest_(text), negative_(negative) {}
+  explicit RealParser(std::string_view text) : rest_(text) {}
 
   std::optional<Real> parse() {
-    if (is_word(rest_, "inf") || is_word(rest_, "infinity")) return Real{negative_, true, 0, 0};
+    if (is_word(rest_, "inf") || is_word(rest_, "infinity")) return Real{.infinite = true};
     const bool hex = rest_.size() > 2 && rest_[0] == '0' && (rest_[1] | 0x20) == 'x';
     if (hex) rest_.remove_prefix(2);
-    const uint32_t base = hex ? 16 : 10;
-    if (!take_digits(base)) return std::nullopt;
+    if (!take_digits(hex)) return std::nullopt;
     int64_t exponent = 0;
     if (!rest_.empty() && !take_exponent(hex ? 'p' : 'e', exponent)) return std::nullopt;
-    if (digits_.is_zero()) return Real{negative_, false, 0, 0};
+    if (mpz_sgn(digits_.get()) == 0) return Real{};
     return hex ? from_hex(exponent - 4 * places_) : from_decimal(exponent - places_);
   }
 
  private:
-  static int digit_of(char c) {
-    if (c >= '0' && c <= '9') return c - '0';
-    const char lower = static_cast<char>(c | 0x20);
-    return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : 16;
-  }
-
-  bool take_digits(uint32_t base) {
-    bool any = false;
+  bool take_digits(bool hex) {
+    std::string digits;
     bool point = false;
-    // Take several digits at a time, since the total time is quadratic in the number of steps.
-    uint32_t group = 0;
-    uint32_t scale = 1;
     for (; !rest_.empty(); rest_.remove_prefix(1)) {
-      if (rest_[0] == '.' && !point) {
+      const char c = rest_[0];
+      if (c == '.' && !point) {
         point = true;
         continue;
       }
-      const int digit = digit_of(rest_[0]);
-      if (digit >= static_cast<int>(base)) break;
-      group = group * base + static_cast<uint32_t>(digit);
-      scale *= base;
-      if (scale > std::numeric_limits<uint32_t>::max() / base) {
-        digits_.multiply_add(std::exchange(scale, 1), std::exchange(group, 0));
-      }
-      any = true;
+      const bool letter = (c | 0x20) >= 'a' && (c | 0x20) <= 'f';
+      if ((c < '0' || c > '9') && !(hex && letter)) break;
+      digits.push_back(c);
       if (point) ++places_;
     }
-    digits_.multiply_add(scale, group);
-    return any;
+    return !digits.empty() && mpz_set_str(digits_.get(), digits.c_str(), hex ? 16 : 10) == 0;
   }
 
   bool take_exponent(char letter, int64_t& exponent) {
@@ -115,30 +121,26 @@ class Parser {
   }
 
   std::optional<Real> from_hex(int64_t exponent) {
-    if (std::abs(exponent) > kExponentFar / 2) return std::nullopt;
-    return nearest(std::move(digits_), BigNatural(1), exponent, negative_);
+    BigFloat number;
+    return to_real(number.get(), mpfr_set_z_2exp(number.get(), digits_.get(), exponent, MPFR_RNDN));
   }
 
   std::optional<Real> from_decimal(int64_t exponent) {
     // At most kLongest digits precede it.
     if (std::abs(exponent) > 3 * static_cast<int64_t>(kLongest)) return std::nullopt;
-    BigNatural divisor(1);
-    if (exponent > 0) digits_.scale_by_ten(static_cast<size_t>(exponent));
-    if (exponent < 0) divisor.scale_by_ten(static_cast<size_t>(-exponent));
-    return nearest(std::move(digits_), std::move(divisor), 0, negative_);
+    BigFloat exact(static_cast<mpfr_prec_t>(mpz_sizeinbase(digits_.get(), 2)));
+    mpfr_set_z(exact.get(), digits_.get(), MPFR_RNDN);
+    BigInteger power;
+    mpz_ui_pow_ui(power.get(), 10, static_cast<uint64_t>(std::abs(exponent)));
+    const auto scale = exponent < 0 ? mpfr_div_z : mpfr_mul_z;
+    BigFloat number;
+    return to_real(number.get(), scale(number.get(), exact.get(), power.get(), MPFR_RNDN));
   }
 
   std::string_view rest_;
-  const bool negative_;
-  BigNatural digits_;
+  BigInteger digits_;
   int64_t places_ = 0;  // digits after the point
 };
-
-BigNatural scaled(const Real& value, int exponent) {
-  BigNatural number(value.mantissa);
-  number <<= static_cast<size_t>(value.exponent - exponent);
-  return number;
-}
 
 }  // namespace
 
@@ -146,50 +148,31 @@ std::optional<Real> parse_real(std::string_view text) {
   if (text.empty() || text.size() >= kLongest) return std::nullopt;
   const bool negative = text[0] == '-';
   if (negative || text[0] == '+') text.remove_prefix(1);
-  return Parser(text, negative).parse();
+  std::optional<Real> real = RealParser(text).parse();
+  if (real) real->negative = negative;
+  return real;
 }
 
 std::optional<Real> add(const Real& a, const Real& b) {
   if (a.infinite || b.infinite) return std::nullopt;
   if (a.mantissa == 0) return b;
   if (b.mantissa == 0) return a;
-  const int exponent = std::min(a.exponent, b.exponent);
-  BigNatural sum = scaled(a, exponent);
-  BigNatural other = scaled(b, exponent);
-  bool negative = a.negative;
-  if (a.negative == b.negative) {
-    sum += other;
-  } else {
-    if (sum < other) {
-      std::swap(sum, other);
-      negative = b.negative;
-    }
-    sum -= other;
-  }
-  if (sum.is_zero()) return Real{};
-  return nearest(std::move(sum), BigNatural(1), exponent, negative);
+  BigFloat sum(a);
+  const int ternary = mpfr_add(sum.get(), sum.get(), BigFloat(b).get(), MPFR_RNDN);
+  return mpfr_zero_p(sum.get()) ? Real{} : to_real(sum.get(), ternary);
 }
 
 std::string format_real(const Real& value) {
-  BigNatural scaled(value.mantissa);
-  scaled.scale_by_ten(kPlaces);
-  if (value.exponent >= 0) {
-    scaled <<= static_cast<size_t>(value.exponent);
-  } else {
-    const auto shift = static_cast<size_t>(-value.exponent);
-    BigNatural whole = scaled;
-    whole >>= shift;
-    BigNatural cut = whole;
-    cut <<= shift;
-    scaled -= cut;
-    BigNatural half(1);
-    half <<= shift - 1;
-    const auto order = scaled <=> half;
-    if (order > 0 || (order == 0 && whole.is_odd())) whole += BigNatural(1);
-    scaled = std::move(whole);
-  }
-  if (scaled.is_zero()) return "0";
-  std::string text = scaled.decimal();
+  BigFloat exact(2 * kMantissaBits);
+  mpfr_set_ui_2exp(exact.get(), value.mantissa, value.exponent, MPFR_RNDN);
+  mpfr_mul_ui(exact.get(), exact.get(), kPlacesScale, MPFR_RNDN);
+  BigInteger scaled;
+  mpfr_get_z(scaled.get(), exact.get(), MPFR_RNDN);
+  if (mpz_sgn(scaled.get()) == 0) return "0";
+  // The estimate can be one too large, and GMP asks for room for a sign and a terminator.
+  std::string text(mpz_sizeinbase(scaled.get(), 10) + 2, '\0');
+  mpz_get_str(text.data(), 10, scaled.get());
+  text.resize(text.find('\0'));
   if (text.size() <= kPlaces) text.insert(0, kPlaces + 1 - text.size(), '0');
   text.insert(text.size() - kPlaces, 1, '.');
   text.erase(text.find_last_not_of('0') + 1);

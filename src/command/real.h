@@ -1,5 +1,5 @@
 // Real: a floating-point number like an x86 processor's `long double`, with 64 bits of mantissa and
-// 15 of exponent. It is computed with integers, so that INCRBYFLOAT has the same result on every
+// 15 of exponent. It is computed with MPFR, so that INCRBYFLOAT has the same result on every
 // processor: that of redis-server on x86-64.
 #pragma once
 

@@ -8,7 +8,6 @@ set(redirected
 set(opened base string table math cjson bit)
 
 find_path(LUA_INCLUDE lua5.1/lua.hpp REQUIRED)
-pkg_check_modules(MPFR REQUIRED IMPORTED_TARGET mpfr)
 foreach(name lua5.1-cjson lua5.1-bitop lua5.1)
   find_library(ARCHIVE_${name} lib${name}.a REQUIRED)
   list(APPEND archives ${ARCHIVE_${name}})

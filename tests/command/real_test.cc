@@ -2,6 +2,7 @@
 #include "command/real.h"
 
 #include <gtest/gtest.h>
+#include <mpfr.h>
 
 #include <array>
 #include <cfloat>
@@ -38,6 +39,26 @@ TEST(Real, RefusesWhatIsNoNumber) {
   }
   EXPECT_EQ(sum("inf", "1"), "not finite");
   EXPECT_EQ(sum("1.1e4932", "1.1e4932"), "not finite");
+}
+
+uint64_t mantissa_of(std::string_view text) {
+  return parse_real(text).value_or(Real()).mantissa;
+}
+
+TEST(Real, RoundsOnceAtBothEndsOfTheRange) {
+  EXPECT_FALSE(parse_real("0x1p-16446"));
+  EXPECT_EQ(mantissa_of("0x1.00000000000000001p-16446"), 1U);
+  EXPECT_EQ(mantissa_of("0x2.8p-16445"), 2U);
+  EXPECT_EQ(mantissa_of("0x2.80000000000000001p-16445"), 3U);
+  EXPECT_EQ(mantissa_of("0x3.7ffffffffffffffffp-16445"), 3U);
+  EXPECT_EQ(mantissa_of("0xffffffffffffffff.7p16320"), UINT64_MAX);
+  EXPECT_FALSE(parse_real("0xffffffffffffffff.8p16320"));
+}
+
+TEST(Real, LeavesTheExponentRangeOfItsThreadAlone) {
+  const mpfr_exp_t before = mpfr_get_emin();
+  EXPECT_EQ(mantissa_of("4e-4951"), 1U);
+  EXPECT_EQ(mpfr_get_emin(), before);
 }
 
 // Only on processors that have the format themselves.
