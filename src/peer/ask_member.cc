@@ -51,13 +51,16 @@ class Caller {
     return ok();
   }
 
-  Result<Frame> call(std::string_view command) {
+  tl::expected<Frame, AskError> call(std::string_view command) {
     while (true) {
       auto frame = reader_.next(input_);
       if (!frame) return fail("{} is not the peer port of a kvorum node", address_);
       if (*frame) {
         input_.erase(0, reader_.frame_bytes());
         return std::move(**frame);
+      }
+      if (clock_.monotonic() >= deadline_) {
+        return tl::unexpected(AskError({fmt::format("{} did not answer in time", address_)}, true));
       }
       if (Status s = exchange(command); !s) return tl::unexpected(s.error());
     }
@@ -74,7 +77,6 @@ class Caller {
   }
   // Waits once, then receives if there is input, and otherwise sends from `unsent`.
   Status exchange(std::string_view& unsent) {
-    if (clock_.monotonic() >= deadline_) return fail("{} did not answer in time", address_);
     pollfd entry{socket_.fd(), socket_.events(!unsent.empty()), 0};
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(time_left());
     if (::poll(&entry, 1, static_cast<int>(wait.count())) <= 0) return ok();
@@ -100,10 +102,9 @@ class Caller {
   std::string input_;
 };
 
-Result<std::string> ask_once(const std::string& address, const std::string& secret,
-                             const std::vector<std::string>& words,
-                             std::chrono::milliseconds timeout, uint64_t version,
-                             const net::TlsContext* tls, bool& met_version_1) {
+AskResult ask_once(const std::string& address, const std::string& secret,
+                   const std::vector<std::string>& words, std::chrono::milliseconds timeout,
+                   uint64_t version, const net::TlsContext* tls, bool& met_version_1) {
   Caller caller(address, timeout);
   if (const auto connected = caller.connect(tls); !connected) {
     return tl::unexpected(connected.error());
@@ -132,10 +133,9 @@ bool is_node_at(const std::string& address, std::chrono::milliseconds timeout) {
   return caller.connect(nullptr) && caller.call(DiallerHandshake("").greeting()).has_value();
 }
 
-Result<std::string> ask_member(const std::string& address, const std::string& secret,
-                               const std::vector<std::string>& words,
-                               std::chrono::milliseconds timeout, uint64_t oldest_version,
-                               const net::TlsContext* tls) {
+AskResult ask_member(const std::string& address, const std::string& secret,
+                     const std::vector<std::string>& words, std::chrono::milliseconds timeout,
+                     uint64_t oldest_version, const net::TlsContext* tls) {
   bool met_version_1 = false;
   auto answer = ask_once(address, secret, words, timeout, kProtocolVersion, tls, met_version_1);
   if (!met_version_1 || oldest_version > 1) return answer;

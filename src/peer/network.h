@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/result.h"
@@ -127,14 +128,20 @@ class Network final {
   std::shared_ptr<Impl> impl_;
 };
 
+struct AskError : Error {
+  AskError(Error error, bool late = false) : Error(std::move(error)), timed_out(late) {}
+
+  bool timed_out;  // the connection was made, but the answer did not come in time
+};
+using AskResult = tl::expected<std::string, AskError>;
+
 // Asks the node at `address` (host:port of its peer port) one question from outside the cluster.
 // Blocks the calling thread for up to `timeout` for each protocol version; resolving a host name
 // may take longer. Returns the text of the answer, or why there is none.
-Result<std::string> ask_member(const std::string& address, const std::string& secret,
-                               const std::vector<std::string>& words,
-                               std::chrono::milliseconds timeout,
-                               uint64_t oldest_version = kProtocolVersion,
-                               const net::TlsContext* tls = nullptr);
+AskResult ask_member(const std::string& address, const std::string& secret,
+                     const std::vector<std::string>& words, std::chrono::milliseconds timeout,
+                     uint64_t oldest_version = kProtocolVersion,
+                     const net::TlsContext* tls = nullptr);
 
 // True if a node answers at `address`, even with a refusal or a demand for TLS. Blocks like
 // ask_member().

@@ -18,10 +18,10 @@ constexpr std::chrono::milliseconds kLong = kPatience;
 class AskMember : public ::testing::Test {
  protected:
   // Asks on another thread while this one answers.
-  Result<std::string> ask(const std::vector<std::string>& words,
-                          const std::function<void(TestNode&)>& answer) {
+  AskResult ask(const std::vector<std::string>& words,
+                const std::function<void(TestNode&)>& answer) {
     a.start();
-    Result<std::string> result;
+    AskResult result;
     std::thread asker([&] { result = ask_member(a.address(), "secret", words, kLong); });
     if (a.wait([](const Seen& seen) { return seen.answer != nullptr; })) answer(a);
     asker.join();
@@ -69,6 +69,7 @@ TEST_F(AskMember, GivesUpInTime) {
     const auto answer = ask_member(a.address(), "secret", {"x"}, time);
     ASSERT_FALSE(answer.has_value());
     EXPECT_EQ(answer.error().message, a.address() + " did not answer in time");
+    EXPECT_TRUE(answer.error().timed_out);
     a.with([&](Seen& seen) { answer_late = seen.answer; });
   }
   // An answer that comes too late, or after the network has been destroyed, must do no harm.
@@ -136,6 +137,7 @@ TEST_F(AskMember, IsToldWhenTheMemberClosesWithoutAnAnswer) {
   server.join();
   ASSERT_FALSE(answer.has_value());
   EXPECT_EQ(answer.error().message, other.address() + " closed the connection without an answer");
+  EXPECT_FALSE(answer.error().timed_out);
 }
 
 }  // namespace

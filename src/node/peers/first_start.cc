@@ -73,13 +73,14 @@ std::vector<std::string> machines_behind(const std::string& listed) {
 // A node with a list stays empty until the cluster has a leader: the operator may yet give that
 // cluster up, and continue with a survivor.
 Founding::Answer ask_whether_empty(const Asker& asker, const std::string& address, bool has_list) {
-  Result<std::string> text = asker.ask(address, {"empty"});
+  Answered<std::string> text = asker.ask(address, {"empty"});
   if (text) {
     if (auto empty = replica::decode_empty(*text)) return {address, std::move(*empty)};
     return {address, Founding::Silent{fmt::format("{} gave a malformed answer", address)}};
   }
-  const std::string why = text.error().message;
-  if (why.starts_with(kUnknownQuestion) || (why.starts_with("CLUSTERDOWN") && !has_list)) {
+  using Kind = QuestionError::Kind;
+  const Kind why = text.error().kind;
+  if (why == Kind::kUnknownQuestion || (why == Kind::kNoLeader && !has_list)) {
     text = asker.ask(address, {"cluster"});
   }
   if (text) return {address, Founding::InCluster{*text}};

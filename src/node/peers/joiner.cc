@@ -50,7 +50,7 @@ bool Joiner::drain() {
 }
 
 void Joiner::add(Add& request) {
-  const Result<std::string> answer = context_.asker.ask(request.address, {"identify"});
+  const Answered<std::string> answer = context_.asker.ask(request.address, {"identify"});
   if (!answer) return request.done(false, "ERR " + answer.error().message);
   const Introduction other = parse_introduction(*answer);
   if (other.cluster != context_.cluster) {
@@ -90,7 +90,7 @@ void Joiner::search(bool joins) {
     const std::optional<std::string> address =
         context_.addresses.with_book([](AddressBook& book) { return book.next_address(); });
     if (!address) return;
-    const Result<Introduction> other =
+    const Answered<Introduction> other =
         context_.asker.meet(*address, context_.cluster, context_.self);
     if (!other) {
       if (joins) trouble_at(*address, other.error().message);
@@ -116,28 +116,28 @@ void Joiner::other_cluster_at(const std::string& address, const std::string& clu
 
 // Returns whether the cluster has answered.
 bool Joiner::ask_to_be_added(const std::string& address) {
+  using Kind = QuestionError::Kind;
   replica::AddMember request{context_.self, std::nullopt};
   // Members that do not know levels would mistake a request with a level for another one.
   if (context_.asker.ask_levels(address).cluster > 0) request.supported_level = kFeatureLevelMax;
-  Result<std::string> added = context_.asker.ask(address, encode(request));
+  Answered<std::string> added = context_.asker.ask(address, encode(request));
   // The node that was asked is joining too, and does not know the cluster's level yet.
-  if (!added && !request.supported_level &&
-      added.error().message.starts_with("ERR the cluster is at feature level")) {
+  if (!added && !request.supported_level && added.error().kind == Kind::kLevelNeeded) {
     request.supported_level = kFeatureLevelMax;
     added = context_.asker.ask(address, encode(request));
   }
   told_to_be_member_ = added.has_value();
   if (added) return true;
-  const std::string& why = added.error().message;
-  if (why == replica::removed_before(context_.self.id)) {
+  const QuestionError& why = added.error();
+  if (why.kind == Kind::kRemoved) {
     leave("this node was removed from the cluster");
-  } else if (why.ends_with("did not answer in time")) {
+  } else if (why.kind == Kind::kTimedOut) {
     trouble_at(address,
-               why + ", perhaps because the cluster has no leader: see RAFT MEMBERS there");
+               why.message + ", perhaps because the cluster has no leader: see RAFT MEMBERS there");
   } else {
-    trouble_at(address, why);
+    trouble_at(address, why.message);
   }
-  return why.starts_with("ERR");
+  return why.is_refusal();
 }
 
 void Joiner::trouble_at(const std::string& address, const std::string& why) {
@@ -162,7 +162,7 @@ bool Joiner::own_address_is_taken() {
     return member.id != context_.self.id && member.peer_address == address;
   });
   if (!shared) return false;
-  const Result<std::string> there = context_.asker.ask_known_member(address, {"identify"});
+  const Answered<std::string> there = context_.asker.ask_known_member(address, {"identify"});
   const raft::NodeId node = there ? parse_introduction(*there).node : raft::kNoNode;
   if (node == context_.self.id) return false;
   if (warnings_.insert("own address").second) {

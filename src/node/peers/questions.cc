@@ -4,7 +4,8 @@
 #include <sstream>
 #include <utility>
 
-#include "peer/network.h"
+#include "replica/members/administration.h"
+#include "replica/members/feature_levels.h"
 
 namespace kvorum::server {
 
@@ -14,7 +15,29 @@ constexpr std::chrono::milliseconds kAskTimeout{2000};
 // From this level on, every member proves that it knows the secret, and none sends it.
 constexpr uint32_t kProofLevel = 2;
 
+bool says_removed(const std::string& text) {
+  std::string word;
+  uint64_t node = 0;
+  std::istringstream(text) >> word >> word >> node;
+  return text == replica::removed_before(raft::NodeId(node));
+}
+
+QuestionError::Kind kind_of_failure(const peer::AskError& error) {
+  using Kind = QuestionError::Kind;
+  const std::string& text = error.message;
+  if (error.timed_out) return Kind::kTimedOut;
+  if (text.starts_with("CLUSTERDOWN")) return Kind::kNoLeader;
+  if (text.starts_with(kUnknownQuestion)) return Kind::kUnknownQuestion;
+  if (text.starts_with(replica::kTooOldToJoin)) return Kind::kLevelNeeded;
+  if (!text.starts_with("ERR")) return Kind::kUnavailable;
+  return says_removed(text) ? Kind::kRemoved : Kind::kRefused;
+}
+
 }  // namespace
+
+QuestionError classify_failure(peer::AskError error) {
+  return {kind_of_failure(error), std::move(error.message)};
+}
 
 Introduction parse_introduction(const std::string& text) {
   std::istringstream lines(text);
@@ -56,21 +79,25 @@ uint64_t Asker::oldest_version() const {
   return level_.load() < kProofLevel ? 1 : peer::kProtocolVersion;
 }
 
-Result<std::string> Asker::ask(const std::string& address, const std::vector<std::string>& words,
-                               uint64_t oldest_version) const {
+Answered<std::string> Asker::ask(const std::string& address, const std::vector<std::string>& words,
+                                 uint64_t oldest_version) const {
   const auto access = this->access();
-  if (access->closed()) return fail("{}. To open it, {}", kWhyClosed, kHowToOpen);
+  if (access->closed()) {
+    return tl::unexpected(
+        QuestionError{.message = fmt::format("{}. To open it, {}", kWhyClosed, kHowToOpen)});
+  }
   return peer::ask_member(address, access->secret, words, kAskTimeout, oldest_version,
-                          certificates_.for_peers().get());
+                          certificates_.for_peers().get())
+      .map_error(classify_failure);
 }
 
-Result<std::string> Asker::ask(const std::string& address,
-                               const std::vector<std::string>& words) const {
+Answered<std::string> Asker::ask(const std::string& address,
+                                 const std::vector<std::string>& words) const {
   return ask(address, words, peer::kProtocolVersion);
 }
 
-Result<std::string> Asker::ask_known_member(const std::string& address,
-                                            const std::vector<std::string>& words) const {
+Answered<std::string> Asker::ask_known_member(const std::string& address,
+                                              const std::vector<std::string>& words) const {
   return ask(address, words, oldest_version());
 }
 
@@ -80,11 +107,11 @@ Levels Asker::ask_levels(const std::string& address) const {
   return levels;
 }
 
-Result<Introduction> Asker::meet(const std::string& address, const std::string& cluster,
-                                 const raft::Member& self) const {
-  Result<std::string> text =
+Answered<Introduction> Asker::meet(const std::string& address, const std::string& cluster,
+                                   const raft::Member& self) const {
+  Answered<std::string> text =
       ask_known_member(address, {"meet", cluster, fmt::format("{}", self.id), self.peer_address});
-  if (!text && text.error().message.starts_with(kUnknownQuestion)) {
+  if (!text && text.error().kind == QuestionError::Kind::kUnknownQuestion) {
     text = ask_known_member(address, {"identify"});
     if (text) *text += "\n" + ask_known_member(address, {"members"}).value_or("");
   }

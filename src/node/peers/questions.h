@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "node/certificates.h"
 #include "peer/access.h"
+#include "peer/network.h"
 #include "raft/types.h"
 
 namespace kvorum::server {
@@ -35,6 +36,29 @@ inline constexpr std::string_view kWhyClosed =
 inline constexpr std::string_view kHowToOpen =
     "give all members the same long random secret, with CONFIG SET raft.secret and CONFIG REWRITE "
     "on each of them, or in their configuration";
+
+// Why a question has no answer.
+struct QuestionError {
+  enum class Kind {
+    kTimedOut,
+    kNoLeader,
+    kUnavailable,  // unreachable, not ready, or anything else that may pass
+    // The node has refused the question itself.
+    kUnknownQuestion,
+    kLevelNeeded,  // "add" named no feature level, or one that is too low
+    kRemoved,      // "add" named a node that was removed
+    kRefused,
+  };
+  Kind kind = Kind::kUnavailable;
+  std::string message;
+
+  bool is_refusal() const { return kind >= Kind::kUnknownQuestion; }
+};
+template <class T>
+using Answered = tl::expected<T, QuestionError>;
+
+// On the wire, an error is only a text. No other function decides by its wording.
+QuestionError classify_failure(peer::AskError error);
 
 struct Levels {
   uint32_t cluster = 0;
@@ -65,18 +89,19 @@ class Asker {
 
   // For questions to or from a node that has yet to join. They always use proofs, whatever the
   // cluster's level is.
-  Result<std::string> ask(const std::string& address, const std::vector<std::string>& words) const;
-  Result<std::string> ask_known_member(const std::string& address,
-                                       const std::vector<std::string>& words) const;
+  Answered<std::string> ask(const std::string& address,
+                            const std::vector<std::string>& words) const;
+  Answered<std::string> ask_known_member(const std::string& address,
+                                         const std::vector<std::string>& words) const;
   // Both are 0 if the node does not answer, or does not know levels.
   Levels ask_levels(const std::string& address) const;
   // Asks who is at `address`, and tells it where `self` is.
-  Result<Introduction> meet(const std::string& address, const std::string& cluster,
-                            const raft::Member& self) const;
+  Answered<Introduction> meet(const std::string& address, const std::string& cluster,
+                              const raft::Member& self) const;
 
  private:
-  Result<std::string> ask(const std::string& address, const std::vector<std::string>& words,
-                          uint64_t oldest_version) const;
+  Answered<std::string> ask(const std::string& address, const std::vector<std::string>& words,
+                            uint64_t oldest_version) const;
 
   static constexpr uint32_t kNoLevel = UINT32_MAX;  // this node is not a member yet
 

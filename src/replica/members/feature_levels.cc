@@ -21,9 +21,9 @@ Status check_feature_level(uint32_t level, const std::string& whose) {
 std::string too_old_to_join(raft::NodeId node, uint32_t supported, uint32_t level) {
   if (supported >= level) return {};
   return fmt::format(
-      "ERR the cluster is at feature level {}, and node {} runs a version of kvorum that supports "
-      "only {}: upgrade it before it joins",
-      level, node, supported);
+      "{} {}, and node {} runs a version of kvorum that supports only {}: upgrade it before it "
+      "joins",
+      kTooOldToJoin, level, node, supported);
 }
 
 std::string too_early(const command::CommandSpec& spec, command::Args args,

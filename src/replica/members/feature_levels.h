@@ -22,6 +22,8 @@ namespace kvorum::replica {
 // host:port".
 Status check_feature_level(uint32_t level, const std::string& whose);
 // Why a node that supports `supported` can't join a cluster at `level`; empty when it can.
+// Nodes of all versions recognize this answer by its start.
+inline constexpr std::string_view kTooOldToJoin = "ERR the cluster is at feature level";
 std::string too_old_to_join(raft::NodeId node, uint32_t supported, uint32_t level);
 
 // The error of a node that has just joined. It learns the cluster's level from its first snapshot.
