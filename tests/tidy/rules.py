@@ -53,7 +53,7 @@ MODULES = {
     "src/cli/maintenance": [*SERVER, "src/client", "src/server", "src/node", "src/cli"],
     "src/cli": [*CLIENT, "config/read_file.h"],
     "src/allocator.cc": ["src/base"],
-    "src/main.cc": ["src/base", "config", "src/server", "src/node", "src/cli"],
+    "src/main.cc": ["config", "src/cli"],
 }
 EVERYTHING = [*MODULES, "tests", "benchmarks"]
 

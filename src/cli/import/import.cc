@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <charconv>
-#include <csignal>
 #include <cstdlib>
 
 #include "cli/import/etcd/source.h"
@@ -135,9 +134,8 @@ Status import_into(Target& target, const ImportOptions& options, Report& report)
 }  // namespace
 
 int run_import(const cli::Arguments& arguments) {
-  std::signal(SIGPIPE, SIG_IGN);
   ImportOptions options;
-  cli::Flags flags("import", std::string(kSubcommand.summary));
+  cli::Flags flags("import", std::string(kSummary));
   add_import_flags(flags, options);
   if (const auto status = flags.parse(arguments)) return *status;
   if (options.repair) options.redis.scan = options.source.once = true;

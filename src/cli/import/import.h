@@ -7,7 +7,7 @@ namespace kvorum::import {
 
 int run_import(const cli::Arguments& arguments);
 
-inline constexpr cli::Subcommand kSubcommand = {
-    "import", " <source>", "Copy the data of Redis or etcd, and follow their changes", run_import};
+inline constexpr std::string_view kSummary =
+    "Copy the data of Redis or etcd, and follow their changes";
 
 }  // namespace kvorum::import

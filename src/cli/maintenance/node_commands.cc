@@ -1,0 +1,169 @@
+#include "cli/maintenance/node_commands.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <string_view>
+#include <utility>
+
+#include "base/logger.h"
+#include "base/parse_number.h"
+#include "config/load.h"
+#include "node/logger_setup.h"
+#include "node/node.h"
+#include "node/process_signals.h"
+#include "node/recovery/force_new_cluster.h"
+#include "node/recovery/restore.h"
+#include "server/commands/command_rows.h"
+
+namespace kvorum::maintenance {
+
+namespace {
+
+struct NodeCall {
+  config::Startup startup;            // from the options of a node
+  std::vector<std::string> operands;  // in front of them
+  bool yes = false;                   // --yes was given
+  server::RevisionsUsed revisions_used;
+};
+
+struct NodeCommand {
+  int (*run)(NodeCall call);
+  size_t operand_count = 0;
+  bool takes_revision = false;  // --revision-above
+  bool takes_yes = false;
+};
+
+// A node that is no member any more. It would end the same way at every start.
+constexpr int kRemovedStatus = 3;
+
+int run_until_stopped(NodeCall call) {
+  if (Status set_up = set_up_logger(call.startup.config.log); !set_up) {
+    fmt::print(stderr, "kvorum: {}\n", set_up.error().message);
+    return 1;
+  }
+  const server::SignalThread signals(call.startup.config.log);
+  server::exit_on_stop_signals();
+  // A node whose data are to be replaced by the other members' begins anew without them.
+  for (bool again = true; again;) {
+    auto node = server::Node::open(call.startup.config, call.startup.file);
+    const Status ended = node ? (*node)->run(true) : tl::unexpected(node.error());
+    if (!ended) {
+      log_error("{}", ended.error().message);
+      return 1;
+    }
+    if ((*node)->was_removed()) return kRemovedStatus;
+    again = (*node)->begins_again();
+    call.startup.config = (*node)->current_config();
+  }
+  return 0;
+}
+
+// A tool's last words; its exit code.
+int end_with(const Result<std::string>& report) {
+  if (report) {
+    fmt::print("{}", *report);
+    return 0;
+  }
+  fmt::print(stderr, "kvorum: {}\n", report.error().message);
+  return 1;
+}
+
+// What a tool finds out of the ordinary goes to standard error, wherever the node's log goes.
+void log_warnings() {
+  Config::Log options;
+  options.level = LogLevel::kWarning;
+  (void)set_up_logger(options);
+}
+
+int restore(NodeCall call) {
+  log_warnings();
+  return end_with(
+      server::restore_backup(call.operands[0], call.startup.config, call.revisions_used));
+}
+
+int force_new_cluster(NodeCall call) {
+  log_warnings();
+  if (call.yes) {
+    command::CommandTable table;
+    server::add_all_rows(table);
+    return end_with(server::force_new_cluster(call.startup.config, table, call.revisions_used));
+  }
+  const auto report = server::examine_survivor(call.startup.config);
+  if (!report) return end_with(tl::unexpected(report.error()));
+  fmt::print("{}", report->text());
+  return end_with(fail(
+      "nothing was changed. To make this node the only member of a new cluster, because a majority "
+      "of the members is lost for good, run the same command with --yes"));
+}
+
+// Removes --revision-above and its value from the arguments.
+Status take_revisions_used(std::vector<const char*>& arguments, NodeCall& call) {
+  constexpr std::string_view kFlag = "--revision-above";
+  const auto flag = std::ranges::find_if(arguments, [kFlag](std::string_view argument) {
+    return argument.substr(0, argument.find('=')) == kFlag;
+  });
+  if (flag == arguments.end()) return ok();
+  auto end = flag + 1;
+  std::string_view value = std::string_view(*flag).substr(kFlag.size());
+  if (!value.empty()) {
+    value.remove_prefix(1);
+  } else if (end != arguments.end()) {
+    value = *end++;
+  }
+  call.revisions_used = parse_number<uint64_t>(value);
+  if (!call.revisions_used || *call.revisions_used > server::kRevisionsUsedMax) {
+    return fail("{} needs a revision up to {}, not '{}'", kFlag, server::kRevisionsUsedMax, value);
+  }
+  arguments.erase(flag, end);
+  return ok();
+}
+
+int carry_out(const NodeCommand& command, NodeCommandLine line) {
+  server::hold_signals();
+  std::vector<const char*>& arguments = line.arguments;
+  NodeCall call;
+  if (command.takes_revision) {
+    if (Status s = take_revisions_used(arguments, call); !s)
+      return refuse_command_line(s.error().message);
+  }
+  auto next = arguments.begin() + 1;  // behind the program's name
+  while (next != arguments.end() && **next != '-') {
+    call.operands.emplace_back(*next);
+    next = arguments.erase(next);
+  }
+  const auto is_yes = [](std::string_view argument) { return argument == "--yes"; };
+  if (command.takes_yes) call.yes = std::erase_if(arguments, is_yes) > 0;
+  call.startup = config::start_up(static_cast<int>(arguments.size()), arguments.data(),
+                                  KVORUM_VERSION, line.more_help);
+  fmt::print("{}", call.startup.output);
+  fmt::print(stderr, "{}", call.startup.errors);
+  if (!call.startup.run) return call.startup.exit_code;
+  if (call.operands.size() != command.operand_count) {
+    return refuse_command_line(fmt::format("expected: kvorum {} [<flags>]", line.synopsis));
+  }
+  return command.run(std::move(call));
+}
+
+}  // namespace
+
+int run_node(NodeCommandLine line) {
+  return carry_out({.run = run_until_stopped}, std::move(line));
+}
+
+int run_restore(NodeCommandLine line) {
+  return carry_out({.run = restore, .operand_count = 1, .takes_revision = true}, std::move(line));
+}
+
+int run_force_new_cluster(NodeCommandLine line) {
+  return carry_out({.run = force_new_cluster, .takes_revision = true, .takes_yes = true},
+                   std::move(line));
+}
+
+int refuse_command_line(const std::string& why) {
+  fmt::print(stderr, "kvorum: {}\nkvorum: 'kvorum --help' lists subcommands and flags\n", why);
+  return 2;
+}
+
+}  // namespace kvorum::maintenance
