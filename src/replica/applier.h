@@ -48,7 +48,7 @@ class Applier final : public Stage {
   void post_apply(std::vector<CommittedEntry> entries);
   // Replaces the state machine's state with the snapshot, then tells the raft stage.
   void post_install(Snapshot snapshot, Completion done);
-  // The same for a node whose log continues after the snapshot (see divergence.cc). The node then
+  // The same for a node whose log continues after the snapshot (see Divergence). The node then
   // restarts and executes the later entries.
   void post_rebuild(Snapshot snapshot, Completion done);
 

@@ -15,7 +15,7 @@ KEYS_OF_A_KIND = 12  # at the same time, and as many fields
 FIELD = "x" * 100  # with this, the elements of a hash with many fields are rows of their own
 LOOK_EVERY_SECONDS = 0.05
 
-# The cluster's time runs at most 1 % fast and 10 % slow (src/replica/cluster_time.cc).
+# The cluster's time runs at most 1 % fast and 10 % slow (replica/consensus/cluster_time.cc).
 FASTER_PART = 0.01
 SLOWER_PART = 0.1
 # While a node is unreachable, a clock that is behind can slow the cluster's time down, or hide how
