@@ -19,7 +19,7 @@ inline constexpr uint32_t kDataTypes = 4;
 inline constexpr uint32_t kWorkLimits = 5;
 inline constexpr uint32_t kScripts = 5;
 inline constexpr uint32_t kUsers = 5;
-// Keys from below level 4 stay visible, whatever they begin with (docs/reference/databases.md).
+// Keys from below level 4 stay visible, whatever they begin with (docs/internals/databases.md).
 inline constexpr uint32_t kEarlyKeysKept = 6;
 inline constexpr uint32_t kShortCursors = 6;  // SCAN's cursors are exact in a double
 

@@ -64,7 +64,7 @@ class KeyStore {
   void save();
 
   // Prepares the keys for the level kEarlyKeysKept, which the state is about to reach
-  // (docs/reference/databases.md). It may leave a repair to due work.
+  // (docs/internals/databases.md). It may leave a repair to due work.
   void upgrade();
   // Does a part of the repair that takes about as long as changing `rows_max` rows.
   void repair(uint64_t rows_max);

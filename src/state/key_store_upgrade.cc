@@ -1,4 +1,4 @@
-// The part of KeyStore that takes over the keys of earlier versions (docs/reference/databases.md).
+// The part of KeyStore that takes over the keys of earlier versions (docs/internals/databases.md).
 
 #include <utility>
 #include <vector>

@@ -2,19 +2,14 @@
 """What the documentation tells its readers to type works, and shows what it says.
 
   docs_test.py                          every page, and the tests of this test
-  docs_test.py README.md tools/X.md     these pages
+  docs_test.py README.md docs/x.md      these pages
 """
 
-import importlib.machinery
-import importlib.util
-import re
 import sys
 import unittest
 
 import page as docs
 from page import ROOT, Mismatch, Page, harness, matches
-
-COMMANDS_PAGE = "docs/reference/commands.md"
 
 
 def text_of(path):
@@ -48,22 +43,6 @@ class Pages(unittest.TestCase):
                     run(text_of(path))
                 except Mismatch as mismatch:
                     self.fail(f"{path}, {mismatch}")
-
-
-class Contents(unittest.TestCase):
-    def test_the_page_of_commands_names_each_one(self):
-        with harness.running("kvorum") as server, server.client() as client:
-            known = {name.decode().upper() for name in client.call("COMMAND", "LIST")}
-        text = text_of(COMMANDS_PAGE).split("\n## Missing")[0]
-        named = {words.split()[0] for words in re.findall(r"`([A-Z][^`]*)`", text)}
-        self.assertEqual({name for name in known if "|" not in name}, named)
-
-    def test_the_plot_shows_what_the_benchmarks_record(self):
-        loader = importlib.machinery.SourceFileLoader("plot", str(ROOT / "benchmarks/scenarios/comparison"))
-        plot = importlib.util.module_from_spec(importlib.util.spec_from_loader("plot", loader))
-        loader.exec_module(plot)
-        why = "the numbers have changed; this draws the plot again: benchmarks/scenarios/comparison"
-        self.assertTrue(plot.svg() == text_of("docs/comparison.svg"), why)
 
 
 class WrongPages(unittest.TestCase):

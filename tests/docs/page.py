@@ -7,7 +7,7 @@ or shows an error fails the test. HTML comments, which readers don't see, say th
 
   <!-- docs: run COMMAND -->     runs this first, such as what starts the node that a page is about
   <!-- docs: skip -->            the next block is not run
-  <!-- docs: needs PROGRAM -->   the same where this program is not installed
+  <!-- docs: needs PROGRAM -->   the same without this program, which fails if CI=true
   <!-- docs: repeat -->          the next block is run again until it shows what the page shows
   <!-- docs: terminal NAME -->   the next `sh` block runs in its own terminal and does not end;
                                  the next `text` block is what that terminal has shown last
@@ -35,7 +35,7 @@ sys.path.insert(0, str(ROOT / "tests/clients"))
 import harness  # noqa: E402
 
 BLOCK_SECONDS = 60
-SHOWN_PORTS = [6379, 6380, *range(7001, 7006), *range(9001, 9004)]
+SHOWN_PORTS = [6379, 6380, *range(7001, 7006), 8600, *range(9001, 9004), 9379]
 PR_SET_CHILD_SUBREAPER = 36
 NODE_MODULES = os.environ.get("KVORUM_NODE_MODULES", str(ROOT / "build/clients/node_modules"))
 PROGRAMS = {"python": [sys.executable, "-"], "js": ["node", "-"]}
@@ -205,6 +205,8 @@ class Page:
                         notes[name] = value
                     elif name == "needs":
                         if shutil.which(value, path=self.environment["PATH"]) is None:
+                            if os.environ.get("CI") == "true":
+                                raise Mismatch(f"{value} is not installed")
                             notes["skip"] = value
                     else:
                         raise Mismatch(f"there is no directive '{name}'")

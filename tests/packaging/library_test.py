@@ -14,6 +14,7 @@ import threading
 from service import BUILD_TREE, WAIT_SECONDS, harness, run
 
 HERE = pathlib.Path(__file__).resolve().parent
+LIBRARY_PAGE = "docs/guides/library.md"
 EXAMPLES = harness.ROOT / "tools/examples"
 WARNINGS = "-Wall -Wextra -Wpedantic -Wconversion -Werror"
 WRITES_PER_STEP = 30
@@ -153,8 +154,8 @@ def check_languages(checks):
 
 def check_readme(checks, stack):
     source = (EXAMPLES / "member.cc").read_text()
-    blocks = re.findall(r"(?s)```cpp\n(.*?)```", (harness.ROOT / "README.md").read_text())
-    checks.contains("the README shows member.cc", blocks, source)
+    blocks = re.findall(r"(?s)```cpp\n(.*?)```", (harness.ROOT / LIBRARY_PAGE).read_text())
+    checks.contains("the guide shows member.cc", blocks, source)
     checks.that("in at most 25 lines", source.count("\n") <= 25)
     members, join = [], []
     for name in "abc":
