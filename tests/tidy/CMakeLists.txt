@@ -12,7 +12,18 @@ endfunction()
 
 kvorum_tidy(tidy.rules tidy.py)
 kvorum_tidy(tidy.rules_themselves tidy_test.py)
+kvorum_tidy(tidy.exempt linters.py exempt)
 kvorum_tidy(tidy.clang_format clang_format.py)
+kvorum_tidy(tidy.linters_themselves linters_test.py)
+set_tests_properties(tidy.linters_themselves PROPERTIES LABELS "tidy;long")
+foreach(linter eslint flake8 mypy shellcheck)
+  kvorum_tidy(tidy.${linter} linters.py ${linter})
+  set_tests_properties(tidy.${linter} PROPERTIES LABELS "tidy;long")
+endforeach()
+
+# It keeps all cores busy. tools/test has two slots for each, so one test that waits runs beside it.
+cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+math(EXPR slots "2 * ${cores} - 1")
 kvorum_tidy(tidy.clang_tidy clang_tidy.py ${CMAKE_BINARY_DIR})
-# It keeps all cores busy by itself.
-set_tests_properties(tidy.clang_tidy PROPERTIES TIMEOUT 1500 RUN_SERIAL TRUE LABELS "tidy;long")
+set_tests_properties(tidy.clang_tidy PROPERTIES
+  TIMEOUT 2400 COST 10000 PROCESSORS ${slots} LABELS "tidy;long")
