@@ -4,5 +4,20 @@ endif()
 kvorum_process_test(packaging.install SCRIPT install_test.py LABELS packaging)
 kvorum_process_test(packaging.compose SCRIPT compose_test.py LABELS packaging)
 kvorum_process_test(packaging.quickstart SCRIPT quickstart_test.py LABELS packaging)
-kvorum_process_test(packaging.debian SCRIPT debian_test.py TIMEOUT 900 LABELS packaging long)
 kvorum_process_test(packaging.library SCRIPT library_test.py TIMEOUT 600 LABELS packaging long)
+kvorum_process_test(packaging.package SCRIPT outside_test.py SECONDS 20 LOAD 2 ARGUMENTS package
+  LABELS packaging long)
+
+# These build everything again, or download a system.
+kvorum_process_test(packaging.clone SCRIPT outside_test.py SECONDS 200 LOAD 3 TIMEOUT 1800
+  ARGUMENTS clone LABELS packaging release)
+kvorum_process_test(packaging.debian SCRIPT debian_test.py SECONDS 70 LOAD 2 TIMEOUT 1800
+  LABELS packaging release)
+foreach(suite bookworm trixie)
+  foreach(user root sudo)
+    kvorum_process_test(packaging.${suite}_${user} SCRIPT systems_test.py TIMEOUT 5400
+      ARGUMENTS ${suite} ${user} LABELS packaging release)
+    # It runs a whole tools/test, whose free ports must not be taken by ours.
+    set_tests_properties(packaging.${suite}_${user} PROPERTIES RUN_SERIAL TRUE)
+  endforeach()
+endforeach()

@@ -5,40 +5,13 @@ The test runs itself in private mount and process namespaces, and keeps the root
 However it ends, the kernel discards its files, mounts and processes.
 """
 
-import os
-import pathlib
-import platform
 import re
-import subprocess
 import sys
-import tempfile
 
-from service import BUILD_TREE, harness, node, run, settings, write_everything
+from roots import HOST_SUITE, bootstrap, in_namespaces
+from service import build_package, harness, node, run, settings, write_everything
 
-UNSHARE = "unshare --mount --propagation private --pid --fork --kill-child --mount-proc".split()
 CONFIGURATION = "etc/kvorum/kvorum.yaml"
-DOWNLOAD_ATTEMPTS = 3
-
-
-def skip(reason):
-    print(f"skipped: {reason}")
-    sys.exit(harness.SKIPPED)
-
-
-def apt_mirror(suite):
-    """Returns apt's mirror, and puts its proxy into the environment."""
-    query = ["apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)"]
-    sources = run(*query, f"Release: {suite}", "Component: main")
-    mirrors = re.findall(r"^(?:https?|file):\S+", sources, re.MULTILINE)
-    if not mirrors:
-        skip(f"apt has no mirror of {suite} that debootstrap can use")
-    for scheme in ("http", "https"):
-        setting = run("apt-config", "shell", "proxy", f"Acquire::{scheme}::Proxy")
-        if proxy := re.search(r"'(http.*)'", setting):
-            os.environ[f"{scheme}_proxy"] = proxy[1]
-    # Other vendors name their suites after Debian's, too.
-    official = run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian").split()
-    return next((mirror for mirror in mirrors if mirror in official), mirrors[0])
 
 
 def dependencies(package):
@@ -49,21 +22,6 @@ def dependencies(package):
         provider = dict.fromkeys(provided, name) | provider | {name: name}
     names = [each.split()[0] for each in run("dpkg-deb", "-f", package, "Depends").split(",")]
     return [provider.get(name, name) for name in names]
-
-
-def bootstrap(root, package):
-    """Creates a minimal system with nothing added but the package's declared dependencies."""
-    suite = platform.freedesktop_os_release()["VERSION_CODENAME"]
-    command = ["debootstrap", "--variant=minbase", f"--include={','.join(dependencies(package))}"]
-    command += [suite, root, apt_mirror(suite)]
-    for _ in range(DOWNLOAD_ATTEMPTS - 1):
-        try:
-            return run(*command)
-        except RuntimeError as error:
-            if "Extracting" in str(error):
-                raise
-            print(error)
-    return run(*command)
 
 
 def next_version(package, folder):
@@ -156,19 +114,11 @@ class System:
         self.check_data("a purge")
 
 
-def test_in_namespace(folder):
-    os.umask(0o022)
-    os.environ["LC_ALL"] = "C"
-    os.environ.pop("TMPDIR", None)
-    try:
-        run("mount", "-t", "tmpfs", "tmpfs", folder)
-        run("mknod", folder / "null", "c", "1", "3")
-    except RuntimeError as error:
-        skip(f"mounts or device files are not permitted here: {error}")
-    run("cpack", "--config", BUILD_TREE / "CPackConfig.cmake", "-B", folder)
-    (package,) = folder.glob("*.deb")
+def test(folder):
+    run("mount", "-t", "tmpfs", "tmpfs", folder)
+    package = build_package(folder)
     system = System(folder / "root")
-    bootstrap(system.root, package)
+    bootstrap(system.root, HOST_SUITE, dependencies(package))
     system.install(package)
     system.upgrade(next_version(package, folder / "next"))
     system.remove()
@@ -177,19 +127,5 @@ def test_in_namespace(folder):
     return system.checks.finish()
 
 
-def main():
-    if os.getpid() == 1 and len(sys.argv) == 2:
-        return test_in_namespace(pathlib.Path(sys.argv[1]))
-    if os.geteuid() != 0:
-        skip("debootstrap needs root")
-    os.environ["PATH"] += ":/usr/sbin:/sbin"
-    harness.require_program("debootstrap")
-    if subprocess.call([*UNSHARE, "chroot", "/", "true"]) != 0:
-        skip("namespaces or chroot are not permitted here")
-    with tempfile.TemporaryDirectory(prefix="kvorum-test-") as folder:
-        command = [*UNSHARE, sys.executable, "-B", __file__, folder]
-        return subprocess.call(command, preexec_fn=harness.die_with_parent)
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(in_namespaces(test))

@@ -27,6 +27,12 @@ def run(*command):
     return done.stdout.strip()
 
 
+def build_package(folder):
+    run("cpack", "--config", BUILD_TREE / "CPackConfig.cmake", "-B", folder)
+    (package,) = folder.glob("*.deb")
+    return package
+
+
 def settings(unit, name):
     """All values of a setting in a unit file, in order."""
     return re.findall(rf"^{name}=(.*)$", unit.read_text(), re.MULTILINE)

@@ -8,7 +8,8 @@ install(FILES completion.bash
 install(FILES completion.zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions RENAME _kvorum)
 install(FILES ${PROJECT_SOURCE_DIR}/config/kvorum.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/kvorum)
 install(DIRECTORY ../monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/kvorum)
-install(FILES copyright TYPE DOC)
+install(FILES copyright ${PROJECT_SOURCE_DIR}/README.md TYPE DOC)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs TYPE DOC)
 install(CODE "
   set(kvorum_binary \"$<TARGET_FILE:kvorum>\")
   set(kvorum_bindir \"${CMAKE_INSTALL_BINDIR}\")

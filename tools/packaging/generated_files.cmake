@@ -1,7 +1,19 @@
 # Writes the systemd unit and the man page. This runs during the installation because both contain
-# paths, and `cmake --install --prefix` and cpack choose the prefix only then.
+# paths, and `cmake --install --prefix` and cpack choose the prefix only then. Also adapts the manual.
 
 get_filename_component(kvorum_prefix "${CMAKE_INSTALL_PREFIX}/" ABSOLUTE)
+
+# The source is not installed, so the manual's links to it become text.
+cmake_path(ABSOLUTE_PATH kvorum_docdir BASE_DIRECTORY "${kvorum_prefix}" OUTPUT_VARIABLE manual)
+file(GLOB_RECURSE pages "$ENV{DESTDIR}${manual}/docs/*.md")
+set(in_source "(benchmarks|config|raft|resp|src|storage|tests|tools|\\.ci)(/[^)#]*)?")
+foreach(page IN LISTS pages ITEMS "$ENV{DESTDIR}${manual}/README.md")
+  file(READ "${page}" text)
+  string(REGEX REPLACE "\\[([^][]*)\\]\\((\\.\\./)*(${in_source})(#[^)]*)?\\)"
+    "\\1 (in the source: `\\3`)" text "${text}")
+  file(WRITE "${page}" "${text}")
+endforeach()
+
 # cpack installs into a staging folder, which must not appear in the files.
 set(kvorum_final_prefix "${kvorum_prefix}")
 if(CPACK_PACKAGING_INSTALL_PREFIX)
