@@ -21,7 +21,7 @@
 #include "server/client/delivery/change_delivery.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/delivery/subscribers.h"
-#include "server/client/dispatcher.h"
+#include "server/client/dispatch/dispatcher.h"
 #include "server/client/long_reads.h"
 #include "server/client/memory_share.h"
 #include "server/client/migrations.h"

@@ -14,7 +14,7 @@
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
-#include "server/client/dispatcher.h"
+#include "server/client/dispatch/dispatcher.h"
 #include "server/client/loop_group.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"

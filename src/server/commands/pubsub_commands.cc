@@ -9,7 +9,7 @@
 #include "net/connection.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
-#include "server/client/dispatcher.h"
+#include "server/client/dispatch/dispatcher.h"
 #include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
 #include "server/peer_services.h"

@@ -1,7 +1,7 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH.
 
 #include "server/client/client_context.h"
-#include "server/client/dispatcher.h"
+#include "server/client/dispatch/dispatcher.h"
 #include "server/commands/command_rows.h"
 
 namespace kvorum::server {

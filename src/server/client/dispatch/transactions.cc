@@ -8,7 +8,7 @@
 #include "net/connection.h"
 #include "server/client/client_loop.h"
 #include "server/client/disk_admission.h"
-#include "server/client/dispatcher.h"
+#include "server/client/dispatch/dispatcher.h"
 #include "server/client/transaction_reads.h"
 #include "server/client_memory.h"
 #include "state/database.h"

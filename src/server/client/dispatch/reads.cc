@@ -8,7 +8,7 @@
 #include "command/executable.h"
 #include "net/connection.h"
 #include "server/client/client_loop.h"
-#include "server/client/dispatcher.h"
+#include "server/client/dispatch/dispatcher.h"
 #include "server/client/read_rules.h"
 #include "server/client/transaction_reads.h"
 #include "server/client_memory.h"

@@ -1,4 +1,4 @@
-#include "server/client/dispatcher.h"
+#include "server/client/dispatch/dispatcher.h"
 
 #include <algorithm>
 #include <utility>
