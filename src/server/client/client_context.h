@@ -15,7 +15,6 @@
 namespace kvorum::server {
 
 class ClientLoop;
-class Dispatcher;
 
 // Long enough for a large backup.
 inline constexpr std::chrono::hours kDiskPatience{1};
@@ -64,13 +63,11 @@ class Deferred {
 
 class ClientContext {
  public:
-  ClientContext(Session& session, ClientLoop& loop, Dispatcher& dispatcher, NodeServices& node,
-                resp::ReplyWriter& reply)
-      : session_(session), loop_(loop), dispatcher_(dispatcher), node_(node), reply_(reply) {}
+  ClientContext(Session& session, ClientLoop& loop, NodeServices& node, resp::ReplyWriter& reply)
+      : session_(session), loop_(loop), node_(node), reply_(reply) {}
 
   Session& session() { return session_; }
   ClientLoop& loop() { return loop_; }
-  Dispatcher& dispatcher() { return dispatcher_; }
   NodeServices& node() { return node_; }
   resp::ReplyWriter& reply() { return reply_; }
 
@@ -88,7 +85,6 @@ class ClientContext {
  private:
   Session& session_;
   ClientLoop& loop_;
-  Dispatcher& dispatcher_;
   NodeServices& node_;
   resp::ReplyWriter& reply_;
 };

@@ -7,11 +7,13 @@
 #include <utility>
 
 #include "base/compartment.h"
+#include "base/feature_level.h"
 #include "base/logger.h"
 #include "net/connection_set.h"
 #include "replica/raft_stage.h"
 #include "server/client/loop_group.h"
 #include "server/client/slow_notes.h"
+#include "server/client/transaction_reads.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {
@@ -85,16 +87,29 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
       reads_(context_),
       pending_reads_(reads_),
       waits_(context_, pending_reads_),
-      dispatcher_(*this, context_),
-      users_(*this, dispatcher_),
+      reader_(node.store, node.state),
+      writes_(number, node.raft, replica::kEntryBytesMax, config().server.max_inflight_bytes,
+              config().storage.max_value_bytes),
+      answers_(*this, context_),
+      holds_(node, waits_, answers_),
+      short_reads_(context_, reader_, answers_),
+      read_commands_(*this, context_, answers_, holds_, short_reads_),
+      write_commands_(*this, context_, writes_, answers_, holds_),
+      script_commands_(*this, node, answers_, holds_, short_reads_, read_commands_,
+                       write_commands_),
+      transaction_replies_(*this, node, answers_, write_commands_),
+      transactions_(*this, context_, answers_, short_reads_, transaction_replies_),
+      dispatcher_(*this, context_, answers_, holds_, read_commands_, write_commands_,
+                  script_commands_, transactions_),
+      users_(*this),
       changes_(context_, output_limits_, subscribers_, tracking_, streams_, blocked_reads_,
                blocked_writes_),
-      subscribers_(context_, dispatcher_.reader(), output_limits_, changes_),
-      tracking_(context_, dispatcher_.reader(), dispatcher_.writes(), output_limits_, subscribers_),
-      streams_(context_, dispatcher_.reader(), subscribers_),
-      blocked_reads_(context_, dispatcher_.reader(), subscribers_),
-      blocked_writes_(context_, dispatcher_.reader(), dispatcher_.writes(), subscribers_),
-      migrations_(context_, dispatcher_.reader(), dispatcher_.writes()),
+      subscribers_(context_, reader_, output_limits_, changes_),
+      tracking_(context_, reader_, writes_, output_limits_, subscribers_),
+      streams_(context_, reader_, subscribers_),
+      blocked_reads_(context_, reader_, subscribers_),
+      blocked_writes_(context_, reader_, writes_, subscribers_),
+      migrations_(context_, reader_, writes_),
       replica_waits_(context_.events, node.state),
       wind_down_(context_, blocked_writes_),
       housekeeping_(context_.events, [this] { housekeeping(); }),
@@ -152,10 +167,9 @@ bool ClientLoop::drain() {
 }
 
 void ClientLoop::handle(replica::BatchOutcome& outcome) {
-  WriteBatcher& writes = dispatcher_.writes();
-  node().state.commit_times.note(writes.age(outcome.batch));
-  if (!outcome.slow.empty()) note_slow_writes(context_, writes, outcome);
-  writes.complete(std::move(outcome), [this](const WriteTarget& target, const WriteReply& reply) {
+  node().state.commit_times.note(writes_.age(outcome.batch));
+  if (!outcome.slow.empty()) note_slow_writes(context_, writes_, outcome);
+  writes_.complete(std::move(outcome), [this](const WriteTarget& target, const WriteReply& reply) {
     if (target.blocked != 0) return blocked_writes_.tried(target.blocked, reply);
     if (target.migration != 0) return migrations_.removed(target.migration, reply);
     if (target.deferral != 0) {
@@ -165,7 +179,11 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
     }
     Session* session = sessions().find(target.slot, target.session_id);
     if (session == nullptr) return;
-    dispatcher_.write_done(*session, target, reply);
+    if (target.transaction) {
+      transaction_replies_.write_done(*session, target, reply);
+    } else {
+      write_commands_.done(*session, target, reply);
+    }
     session->waited_until = now();
     output_limits_.check(*session);
     if (session->writes_in_flight > 0) return;
@@ -173,7 +191,7 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
       session->connection->process_again();
     }
   });
-  if (writes.congested()) return;
+  if (writes_.congested()) return;
   waits_.resume_writes();
   blocked_writes_.resume();
 }
@@ -211,14 +229,32 @@ void ClientLoop::handle(DeferredReply& message) {
   Session* session = sessions().find(message.session);
   const bool waits = session != nullptr && session->deferred && session->deferral == message.number;
   if (!waits) return;
-  dispatcher_.deferred_done(*session, message.reply);
+  session->deferred = session->blocked = false;
+  if (session->running) {
+    transaction_replies_.deferred_done(*session, message.reply);
+  } else if (!session->deferred_silent) {
+    session->connection->out().append(message.reply);
+  }
   session->resume(now());
 }
 
 void ClientLoop::handle(std::unique_ptr<LongRead>& read) {
   Session* session = sessions().find(read->session);
   if (session == nullptr) return;
-  dispatcher_.long_read_done(*session, *read);
+  begin_commands();
+  session->deferred = false;
+  session->long_read.reset();
+  if (read->is_transaction) {
+    transaction_replies_.long_read_done(*session, *read);
+  } else {
+    const QueuedCommand& command = read->commands.commands.front();
+    const std::vector<std::string_view> args(command.args.begin(), command.args.end());
+    if (read->commands.scripts.wants_to_write) {
+      script_commands_.send_long(*session, {command.spec, args}, read->commands.scripts);
+    } else {
+      read_commands_.long_read_done(*session, {command.spec, args}, *read);
+    }
+  }
   output_limits_.check(*session);
   session->resume(now());
 }
@@ -311,6 +347,15 @@ void ClientLoop::apply_settings(Session& session) {
   session.parser.set_authenticated(!must_authenticate(session));
 }
 
+// Before commands that arrived together.
+void ClientLoop::begin_commands() {
+  answers_.forget_lap();
+  writes_.set_reply_bytes_max(pending_bytes_max_of(config()));
+  if (node().state.feature_level.load(std::memory_order_relaxed) >= kWorkLimits) {
+    writes_.set_work_limits(work_limits_of(config()));
+  }
+}
+
 size_t ClientLoop::run_commands(Session& session, std::string_view input) {
   if (wind_down_.begun()) return input.size();
   size_t consumed = 0;
@@ -320,7 +365,7 @@ size_t ClientLoop::run_commands(Session& session, std::string_view input) {
   };
   session.input.received = session.input.next + input.size();
   apply_settings(session);
-  dispatcher_.begin_commands();
+  begin_commands();
   pacing_.begin(session, input.size());
   const size_t unsent_before = session.connection->output_bytes();
   size_t until_check = pacing_.output_until_check(session, unsent_before);
@@ -328,7 +373,7 @@ size_t ClientLoop::run_commands(Session& session, std::string_view input) {
   int look_ahead_at = 0;
   while (!session.deferred && !session.closing && !session.resting) {
     std::string_view rest = input.substr(consumed);
-    if (ran == look_ahead_at) look_ahead_at += dispatcher_.reader().look_ahead(rest);
+    if (ran == look_ahead_at) look_ahead_at += reader_.look_ahead(rest);
     resp::ParseResult parsed = session.parser.next(rest, args_);
     if (parsed.status == resp::ParseStatus::kIncomplete) {
       consume(parsed.consumed);
@@ -350,7 +395,7 @@ size_t ClientLoop::run_commands(Session& session, std::string_view input) {
       if (!pacing_.may_continue(session, unsent_before)) ran = kCommandsEach;
       until_check = pacing_.output_until_check(session, unsent_before);
     }
-    const bool rests = dispatcher_.has_read_enough() && consumed < input.size();
+    const bool rests = short_reads_.has_read_enough() && consumed < input.size();
     if (ran >= kCommandsEach || rests) pacing_.rest(session, input.size() - consumed);
   }
   // A command that asked for the end (CLIENT KILL of oneself) may still be answered later.
@@ -370,8 +415,8 @@ bool ClientLoop::on_input_end(Session& session) {
   replica_waits_.unblock(session.id, Unblock::kTimeout);
   blocked_reads_.unblock(session.id, Unblock::kTimeout);
   blocked_writes_.unblock(session.id, Unblock::kTimeout);
-  if (session.writes_in_flight > 0) dispatcher_.writes().withdraw_pops(session.id);
-  // A blocking command that has not begun yet may end now (Dispatcher::times_out).
+  if (session.writes_in_flight > 0) writes_.withdraw_pops(session.id);
+  // A blocking command that has not begun yet may end now (Holds::times_out).
   if (session.connection->input_bytes() > 0) session.connection->process_again();
   if (!session.owes_reply() && !session.resting) session.close_when_flushed();
   return true;
@@ -388,7 +433,7 @@ void ClientLoop::on_closed(Session& session) {
   replica_waits_.drop(session);
   blocked_reads_.drop(session);
   blocked_writes_.drop(session);
-  if (session.writes_in_flight > 0) dispatcher_.writes().withdraw_pops(session.id);
+  if (session.writes_in_flight > 0) writes_.withdraw_pops(session.id);
   tracking_.stop(session);
   subscribers_.unsubscribe_all(session);
   monitors_.set(session, false);
@@ -408,9 +453,10 @@ void ClientLoop::finish_turn() {
   tracking_.finish_turn();
   blocked_reads_.finish_turn();
   blocked_writes_.finish_turn();
-  if (!dispatcher_.writes().finish_turn()) events().look_again();
+  if (!writes_.finish_turn()) events().look_again();
   pending_reads_.finish_turn();
-  dispatcher_.finish_turn();
+  short_reads_.finish_turn();
+  reader_.finish_turn();
 }
 
 void ClientLoop::housekeeping() {
@@ -423,7 +469,7 @@ void ClientLoop::housekeeping() {
   changes_.mark_progress();
   if (blocked_reads_.blocked() + blocked_writes_.blocked() > 0) {
     // If the view is lost, the next period looks again.
-    static_cast<void>(dispatcher_.reader().look(
+    static_cast<void>(reader_.look(
         [this](const command::DataView& view) { changes_.notice_swaps(view.databases()); }));
   }
   events().connections().trim();
@@ -469,7 +515,7 @@ LoopStats ClientLoop::collect_stats() {
   stats.events_queued = queued_events_.load();
   stats.blocked_clients = streams_.blocked() + replica_waits_.blocked() + blocked_reads_.blocked() +
                           blocked_writes_.blocked();
-  stats.row_bytes = dispatcher_.reader().reader().row_bytes();
+  stats.row_bytes = reader_.reader().row_bytes();
   tracking_.count(stats);
   sessions().for_each([&](const Session& session) {
     ++stats.clients;

@@ -96,6 +96,9 @@ class ClientLoop final : public Stage {
   Monotonic now() const { return context_.now(); }
   const Config& config() const { return context_.config(); }
   SessionTable& sessions() { return context_.sessions; }
+  LocalReader& reader() { return reader_; }
+  WriteBatcher& writes() { return writes_; }
+  Transactions& transactions() { return transactions_; }
   OutputLimits& output_limits() { return output_limits_; }
   MemoryShare& memory() { return memory_; }
   Users& users() { return users_; }
@@ -155,6 +158,7 @@ class ClientLoop final : public Stage {
   void on_drained(Session& session);
   void on_closed(Session& session);
   void apply_settings(Session& session);
+  void begin_commands();
   size_t run_commands(Session& session, std::string_view input);
   bool is_protected(const Session& session) const;
 
@@ -174,6 +178,16 @@ class ClientLoop final : public Stage {
   Reads reads_;
   PendingReads pending_reads_;
   Waits waits_;
+  LocalReader reader_;
+  WriteBatcher writes_;
+  Answers answers_;
+  Holds holds_;
+  ShortReads short_reads_;
+  ReadCommands read_commands_;
+  WriteCommands write_commands_;
+  ScriptCommands script_commands_;
+  TransactionReplies transaction_replies_;
+  Transactions transactions_;
   Dispatcher dispatcher_;
   Users users_;
   ChangeDelivery changes_;

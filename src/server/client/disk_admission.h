@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "command/spec.h"
 #include "replica/node_state.h"
@@ -13,6 +14,9 @@ namespace kvorum::server {
 // How many words a connection's writes under way may have while the disk is nearly full. Each may
 // change a page, and the applier can only take a checkpoint between entries, so they must be short.
 inline constexpr size_t kWordsWhileShortMax = 512;
+
+inline constexpr std::string_view kNoSpace =
+    "NOSPACE the disk is full: delete data or add space; until then, writes are refused";
 
 // For a command that is logged. A script needs room, because it is unknown what it will do.
 bool disk_admits(const replica::NodeState& state, const command::CommandSpec& spec);

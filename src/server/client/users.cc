@@ -7,6 +7,7 @@
 #include "config/read_file.h"
 #include "server/client/client_lines.h"
 #include "server/client/client_loop.h"
+#include "server/client/disk_admission.h"
 #include "server/client/loop_group.h"
 #include "server/peer_services.h"
 #include "server/session/authentication.h"
@@ -51,7 +52,7 @@ void Users::refresh() {
   const uint64_t version = loop_.node().state.users_version.load();
   if (version == version_ && loop_.config().server.requirepass == requirepass_) return;
   acl::StoredUsers stored;
-  LocalReader& reader = dispatcher_.reader();
+  LocalReader& reader = loop_.reader();
   do {
     reader.finish_turn();  // the version is published before the applied index
   } while (!reader.look(
@@ -254,7 +255,7 @@ void Users::send_initial() {
   if (replicated_ || loop_.node().initial_users.empty()) return;
   std::vector<std::string_view> args{"users", "INITIAL"};
   for (const auto& [name, user] : loop_.node().initial_users) args.push_back(user);
-  dispatcher_.writes().add({}, resp::Protocol::kResp2, args);
+  loop_.writes().add({}, resp::Protocol::kResp2, args);
 }
 
 void Users::look_after() {
@@ -279,9 +280,8 @@ void Users::change(ClientContext& client, std::string_view kind,
   send_initial();
   Session& session = client.session();
   session.defer();
-  dispatcher_.writes().add(
-      {.slot = session.slot, .session_id = session.id, .deferral = session.deferral},
-      session.protocol, args);
+  loop_.writes().add({.slot = session.slot, .session_id = session.id, .deferral = session.deferral},
+                     session.protocol, args);
 }
 
 }  // namespace kvorum::server

@@ -22,7 +22,7 @@ Result<command::acl::StoredUsers> read_users_file(const std::string& path,
 
 class Users {
  public:
-  Users(ClientLoop& loop, Dispatcher& dispatcher) : loop_(loop), dispatcher_(dispatcher) {}
+  explicit Users(ClientLoop& loop) : loop_(loop) {}
 
   // Call this before commands run or changes are delivered. Cheap if nothing has changed.
   void refresh();
@@ -64,7 +64,6 @@ class Users {
   void send_initial();
 
   ClientLoop& loop_;
-  Dispatcher& dispatcher_;
   // What the accounts were made of.
   std::optional<uint64_t> version_;
   std::string requirepass_;

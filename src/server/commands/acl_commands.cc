@@ -154,7 +154,7 @@ void acl_dryrun(ClientContext& client, Args args) {
   if (pretended.account == nullptr)
     return reply.error(fmt::format("ERR User '{}' not found", args[2]));
   const Args call = args.subspan(3);
-  const command::CommandSpec* spec = client.dispatcher().find_row(call);
+  const command::CommandSpec* spec = find_row(client.node(), call);
   if (spec == nullptr) return reply.error(fmt::format("ERR Command '{}' not found", call[0]));
   const std::string malformed = client.node().table.refusal(spec, call);
   if (!malformed.empty()) return reply.error(malformed);

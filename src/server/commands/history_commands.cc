@@ -14,7 +14,6 @@
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
-#include "server/client/dispatch/dispatcher.h"
 #include "server/client/loop_group.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
@@ -47,7 +46,7 @@ std::optional<std::string> target_of(ClientContext& client, std::string_view nam
 }
 
 EventId last_change(ClientContext& client) {
-  return client.dispatcher().reader().view().applied_state().history.last;
+  return client.loop().reader().view().applied_state().history.last;
 }
 
 // For a read that starts at `id`: the id after which the history must be complete. A read from the

@@ -9,7 +9,6 @@
 #include "net/connection.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
-#include "server/client/dispatch/dispatcher.h"
 #include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
 #include "server/peer_services.h"
@@ -94,8 +93,7 @@ bool fill_watch(ClientContext& client, Subscription& subscription) {
     client.reply().error("ERR watches are switched off here (watch.enabled)");
     return false;
   }
-  const storage::HistoryState& history =
-      client.dispatcher().reader().view().applied_state().history;
+  const storage::HistoryState& history = client.loop().reader().view().applied_state().history;
   if (channel->after && *channel->after < history.floor) {
     client.reply().error(fmt::format("COMPACTED oldest id is {}", history.floor));
     return false;

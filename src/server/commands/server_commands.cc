@@ -33,7 +33,7 @@ void info(ClientContext& client, Args args) {
   NodeServices& node = client.node();
   request.databases.resize(command::kDatabases);
   // Counts from a view that was lost are still good enough to show.
-  static_cast<void>(client.dispatcher().reader().look([&request](const command::DataView& view) {
+  static_cast<void>(client.loop().reader().look([&request](const command::DataView& view) {
     const command::KeyStore keys(view);
     for (uint32_t i = 0; i < command::kDatabases; ++i) request.databases[i] = keys.counts(i);
   }));

@@ -1,7 +1,7 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH.
 
 #include "server/client/client_context.h"
-#include "server/client/dispatch/dispatcher.h"
+#include "server/client/client_loop.h"
 #include "server/commands/command_rows.h"
 
 namespace kvorum::server {
@@ -19,7 +19,7 @@ void multi(ClientContext& client, Args) {
 }
 
 void exec(ClientContext& client, Args) {
-  client.dispatcher().execute_transaction(client);
+  client.loop().transactions().execute(client);
 }
 
 void discard(ClientContext& client, Args) {
@@ -33,7 +33,7 @@ void watch(ClientContext& client, Args args) {
   if (client.session().transaction.open) {
     return client.reply().error("ERR WATCH inside MULTI is not allowed");
   }
-  client.dispatcher().watch(client, args.subspan(1));
+  client.loop().transactions().watch(client, args.subspan(1));
 }
 
 void unwatch(ClientContext& client, Args) {

@@ -77,7 +77,7 @@ void start_rdb_download(ClientContext& client) {
   const auto job = std::make_shared<RdbExport>();
   const auto download = std::make_shared<RdbDownload>(loop, session, job);
   job->functions_only = session.rdb.functions_only;
-  job->now = client.dispatcher().reader().now(loop.now());
+  job->now = client.loop().reader().now(loop.now());
   job->drained = net::Fd(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   job->deliver = [&loop, weak = std::weak_ptr<RdbDownload>(download)](RdbExport::Part part,
                                                                       std::string bytes) {

@@ -1,14 +1,15 @@
-// The part of Dispatcher that implements MULTI, EXEC and WATCH.
+#include "server/client/dispatch/transactions.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
-#include <variant>
+#include <vector>
 
-#include "base/check.h"
-#include "net/connection.h"
+#include "command/executable.h"
+#include "command/parse.h"
 #include "server/client/client_loop.h"
 #include "server/client/disk_admission.h"
-#include "server/client/dispatch/dispatcher.h"
+#include "server/client/select.h"
 #include "server/client/transaction_reads.h"
 #include "server/client_memory.h"
 #include "state/database.h"
@@ -18,7 +19,7 @@ namespace kvorum::server {
 namespace {
 
 bool changes_data(const QueuedCommand& command) {
-  return std::holds_alternative<command::Write>(command.spec->handler);
+  return is_write(*command.spec);
 }
 
 std::vector<std::vector<std::string>> data_commands(const std::vector<QueuedCommand>& commands) {
@@ -31,17 +32,31 @@ std::vector<std::vector<std::string>> data_commands(const std::vector<QueuedComm
 
 }  // namespace
 
+std::string abort_transaction(Session& session, std::string_view why) {
+  session.end_transaction();
+  if (why.starts_with("ERR ")) why.remove_prefix(4);
+  return fmt::format("EXECABORT Transaction discarded because of: {}", why);
+}
+
+Transactions::Transactions(ClientLoop& loop, LoopContext& context, Answers& answers,
+                           ShortReads& short_reads, TransactionReplies& replies)
+    : loop_(loop),
+      context_(context),
+      answers_(answers),
+      short_reads_(short_reads),
+      replies_(replies),
+      exec_(context.node.table.find_name("exec")) {}
+
 // WATCH notes the last change of each key. It is compared when EXEC's log entry is applied, so the
 // check holds no matter how long the client takes and which node it is connected to.
-void Dispatcher::watch(ClientContext& client, command::Args keys) {
+void Transactions::watch(ClientContext& client, command::Args keys) {
   Session& session = client.session();
   if (std::string error = watch_refusal(session, keys); !error.empty()) {
     session.watch_refused = true;
     return client.reply().error(error);
   }
   std::vector<EventId> changes(keys.size());
-  const bool whole = reader_.look([&](const command::DataView& view) {
-    command::Keyspace keyspace(view, reader_.now(lap()), next_random());
+  const bool whole = short_reads_.inspect([&](command::Keyspace& keyspace) {
     for (size_t i = 0; i < keys.size(); ++i) changes[i] = last_change(keyspace, keys[i]);
   });
   if (!whole) {
@@ -55,7 +70,7 @@ void Dispatcher::watch(ClientContext& client, command::Args keys) {
 }
 
 // The watched keys are part of EXEC's log entry, so their size is limited.
-std::string Dispatcher::watch_refusal(const Session& session, command::Args keys) const {
+std::string Transactions::watch_refusal(const Session& session, command::Args keys) const {
   constexpr size_t kKeysMax = 10'000;  // each takes some microseconds
   if (session.watched.size() + keys.size() > kKeysMax) {
     return fmt::format("ERR a client can watch at most {} keys", kKeysMax);
@@ -70,40 +85,71 @@ std::string Dispatcher::watch_refusal(const Session& session, command::Args keys
   return "ERR the watched keys are larger than server.max_command_bytes";
 }
 
-bool Dispatcher::will_abort(const Session& session) {
-  return session.transaction.broken || session.watch_refused;
+void Transactions::queue(Session& session, const Call& call, bool logs_in) {
+  if (const std::string error = add_to_queue(session, call, logs_in); !error.empty()) {
+    answers_.refuse(session, call, error);
+    return;
+  }
+  resp::ReplyWriter(answers_.output(session), session.protocol).simple("QUEUED");
 }
 
-// Ends the transaction. Returns the error with the reason, in Redis' words.
-std::string Dispatcher::abort_transaction(Session& session, std::string_view why) {
-  session.end_transaction();
-  if (why.starts_with("ERR ")) why.remove_prefix(4);
-  return fmt::format("EXECABORT Transaction discarded because of: {}", why);
+// Returns why the command cannot be queued; empty if it was.
+std::string Transactions::add_to_queue(Session& session, const Call& call, bool logs_in) {
+  QueuedTransaction& transaction = session.transaction;
+  std::string excess;
+  if (resp::ReplyWriter error(excess, resp::Protocol::kResp2);
+      !command::within_limits(*call.spec, call.args, limits(), error)) {
+    return excess.substr(1, excess.find('\r') - 1);
+  }
+  // As in Redis, invalid arguments are only found when the command runs, and the other commands run
+  // nevertheless.
+  size_t bytes = 0;
+  for (std::string_view arg : call.args) bytes += arg.size() + sizeof(std::string);
+  if (transaction.bytes + session.watched.bytes() + bytes >
+      context_.config().server.max_command_bytes) {
+    return "ERR transaction is larger than server.max_command_bytes";
+  }
+  // Failed logins could not be delayed there.
+  if (logs_in && std::exchange(transaction.logs_in, true) && loop_.users().are_protected(session)) {
+    return "ERR a transaction can log in only once";
+  }
+  if (call.spec->name == "select") {
+    const std::optional<int64_t> selected = command::parse_integer(call.args[1]);
+    std::string refusal =
+        select_refusal(context_.config(), context_.node.state, selected.value_or(-1));
+    if (refusal.empty()) {
+      transaction.database = static_cast<uint32_t>(*selected);
+    } else if (refusal != command::errors::kNoDatabase) {
+      // The next commands are queued for one database, so it must be certain now which one it is.
+      return refusal;
+    }
+  }
+  transaction.bytes += bytes;
+  transaction.commands.push_back({call.spec, {call.args.begin(), call.args.end()}});
+  return {};
 }
 
-// False if EXEC has to wait.
-bool Dispatcher::has_room_for_transaction(Session& session) {
-  if (writes_.congested()) return false;
+bool Transactions::has_room(Session& session) {
+  if (loop_.writes().congested()) return false;
   QueuedTransaction& transaction = session.transaction;
   if (!transaction.open || will_abort(session) ||
       std::ranges::none_of(transaction.commands, changes_data)) {
     return true;
   }
   if (!transaction.handled) {
-    const bool whole = reader_.look([&](const command::DataView& view) {
-      command::Keyspace keys(view, reader_.now(lap()), next_random());
+    const bool whole = short_reads_.inspect([&](command::Keyspace& keys) {
       transaction.handled = handled_by(keys, transaction.commands, limits().value_bytes_max);
     });
     // The executor enforces the limits as well.
     if (!whole) transaction.handled = HandledByTransaction{};
   }
-  return transaction.handled->too_much || writes_.has_room_for(transaction.handled->bytes);
+  return transaction.handled->too_much || loop_.writes().has_room_for(transaction.handled->bytes);
 }
 
 // Why a transaction that writes cannot be sent; empty if it can.
-std::string Dispatcher::transaction_refusal(const Session& session) const {
+std::string Transactions::send_refusal(const Session& session) const {
   for (const QueuedCommand& queued : session.transaction.commands) {
-    if (changes_data(queued) && !disk_admits(node_.state, *queued.spec)) {
+    if (changes_data(queued) && !disk_admits(context_.node.state, *queued.spec)) {
       return "NOSPACE the disk is full";
     }
   }
@@ -120,7 +166,7 @@ std::string Dispatcher::transaction_refusal(const Session& session) const {
       command::transaction_reply_bytes_max(limits().value_bytes_max));
 }
 
-void Dispatcher::execute_transaction(ClientContext& client) {
+void Transactions::execute(ClientContext& client) {
   Session& session = client.session();
   if (!session.transaction.open) return client.reply().error("ERR EXEC without MULTI");
   if (will_abort(session)) {
@@ -128,133 +174,69 @@ void Dispatcher::execute_transaction(ClientContext& client) {
     return client.reply().error("EXECABORT Transaction discarded because of previous errors.");
   }
   const bool writes = std::ranges::any_of(session.transaction.commands, changes_data);
-  if (std::string why = writes ? transaction_refusal(session) : ""; !why.empty()) {
+  if (std::string why = writes ? send_refusal(session) : ""; !why.empty()) {
     return client.reply().error(abort_transaction(session, why));
   }
   QueuedTransaction transaction = std::exchange(session.transaction, {});
   RunningTransaction running;
   running.commands = std::move(transaction.commands);
-  running.scripts.with_arguments = wants_script_arguments(session);
+  running.scripts.with_arguments = answers_.wants_script_arguments(session);
   for (const QueuedCommand& queued : running.commands) {
-    ++stats_.by_command[queued.spec].calls;  // EXEC's duration includes theirs
+    ++context_.stats.by_command[queued.spec].calls;  // EXEC's duration includes theirs
   }
-  if (writes) return send_transaction(session, std::move(running), transaction.handled->bytes);
-  read_transaction(client, std::move(running));
+  if (writes) return send(session, std::move(running), transaction.handled->bytes);
+  read(client, std::move(running));
 }
 
-void Dispatcher::send_transaction(Session& session, RunningTransaction running,
-                                  uint64_t handled_bytes) {
+void Transactions::send(Session& session, RunningTransaction running, uint64_t handled_bytes) {
   ++session.writes_in_flight;
   std::vector<std::vector<std::string>> commands = data_commands(running.commands);
-  if (running.scripts.with_arguments) writes_.want_script_arguments();
+  if (running.scripts.with_arguments) loop_.writes().want_script_arguments();
   if (std::ranges::any_of(running.commands,
                           [](const auto& queued) { return runs_script(*queued.spec); })) {
-    writes_.restrict_scripts(session.account->permissions);
+    loop_.writes().restrict_scripts(session.account->permissions);
   }
   WriteTarget target{session.slot, session.id, session.silent(), true, exec_};
   target.pops = std::ranges::any_of(running.commands,
                                     [](const auto& queued) { return is_pop(*queued.spec); });
-  writes_.add_transaction(target, session.protocol, session.watched.take(), commands,
-                          data_protocols(session, loop_.users(), running.commands), handled_bytes);
+  loop_.writes().add_transaction(target, session.protocol, session.watched.take(), commands,
+                                 data_protocols(session, loop_.users(), running.commands),
+                                 handled_bytes);
   session.unwatch();
   bool all_on_data = commands.size() == running.commands.size();
   // Tracking needs the commands once the reply has arrived, to note which keys were read.
   if (!all_on_data || session.tracking != nullptr) session.running = std::move(running);
 }
 
-void Dispatcher::write_done(Session& session, const WriteTarget& target, const WriteReply& reply) {
-  CHECK(session.writes_in_flight > 0, "a reply for a session that waits for none");
-  --session.writes_in_flight;
-  if (target.script != 0 && reply.scripts != nullptr) {
-    writing_scripts_.note(target.script, *reply.scripts, reply.bytes);
-  }
-  if (!target.transaction) {
-    CommandStats& stats = stats_.by_command[target.spec];
-    stats.note_call(reply.elapsed);
-    if (reply.bytes.starts_with('-')) ++stats.failed;
-  }
-  bool ran = !reply.failed && !reply.element_ends.empty();
-  if (!target.transaction || !session.running || !ran) {
-    if (target.transaction && session.running) {
-      session.running.reset();
-      session.end_skipping();
-    }
-    if (!target.silent) session.connection->out().append(reply.bytes);
-    if (reply.bytes.starts_with('-')) stats_.note_error(reply.bytes);
-    if (reply.scripts != nullptr) report_scripts(session, *reply.scripts, reply.reached);
-    if (session.tracking == nullptr) return;
-    loop_.tracking().note_answered(session, reply.write);
-    if (target.script != 0) end_caching(session, target.spec);
+// Reads for an EXEC that changes nothing.
+void Transactions::read(ClientContext& client, RunningTransaction running) {
+  Session& session = client.session();
+  std::vector<resp::Protocol> protocols = data_protocols(session, loop_.users(), running.commands);
+  std::vector<command::Watched> watched = session.watched.take();
+  session.unwatch();
+  bool unchanged = false;
+  uint64_t revision = 0;
+  using Looked = ShortReads::Looked;
+  const Looked looked = short_reads_.read(session, [&](command::Keyspace& keys) {
+    revision = keys.view().applied_state().revision;
+    unchanged = read_unless_changed(keys, watched, limits(), running, session.protocol,
+                                    short_reads_.reply_bytes_here(), protocols);
+  });
+  if (looked == Looked::kTooLong || running.cut) {
+    short_reads_.misses().forget();
+    auto long_read = std::make_unique<LongRead>();
+    long_read->is_transaction = true;
+    long_read->commands = std::move(running);
+    long_read->watched = std::move(watched);
+    long_read->protocols = std::move(protocols);
+    if (!short_reads_.pass_on(session, std::move(long_read)))
+      client.reply().error(kTooManyLongReads);
     return;
   }
-  session.running->write = reply.write;
-  session.running->reached = reply.reached;
-  if (reply.scripts != nullptr) session.running->scripts = *reply.scripts;
-  size_t begin = reply.bytes.find('\n') + 1;
-  for (size_t end : reply.element_ends) {
-    session.running->data_replies.emplace_back(reply.bytes.substr(begin, end - begin));
-    begin = end;
-  }
-  for (uint64_t changes : reply.element_changes) {
-    session.running->data_seen.push_back(seen_after(reply.reached, changes));
-  }
-  if (continue_transaction(session)) session.end_skipping();
-}
-
-// Assembles the array of EXEC's reply. The replies to commands on data are already known. Local
-// commands run one by one, and if one replies later, the transaction waits for it. Replies that
-// CLIENT REPLY suppresses are left out, even if this cuts the array short, as in Redis. True once
-// the reply is complete.
-bool Dispatcher::continue_transaction(Session& session) {
-  RunningTransaction& running = *session.running;
-  if (running.next == 0 && !session.silent()) {
-    resp::ReplyWriter(running.reply, session.protocol).array(running.commands.size());
-  }
-  while (running.next < running.commands.size()) {
-    const QueuedCommand& queued = running.commands[running.next++];
-    if (on_data(queued)) {
-      const size_t number = running.next_data_reply++;
-      // Free it immediately, because it may be large and is copied into the reply.
-      const std::string text = std::move(running.data_replies[number]);
-      if (!session.silent()) running.reply.append(text);
-      if (session.tracking != nullptr) note_read(session, queued, running.data_seen[number]);
-      continue;
-    }
-    std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-    std::string dropped;
-    resp::ReplyWriter reply(session.silent() ? dropped : running.reply, session.protocol);
-    // The user may have changed since the command was queued.
-    if (const auto denial = loop_.users().check(session, *queued.spec, args)) {
-      reply.error("NOPERM " + denial->text(session.account->user.name));
-      continue;
-    }
-    ClientContext client(session, loop_, *this, node_, reply);
-    std::get<command::Local>(queued.spec->handler).run(client, args);
-    if (session.deferred) return false;
-  }
-  session.connection->send(std::move(running.reply));
-  report_scripts(session, running.scripts, running.reached);
-  const WriteReference write = running.write;
-  session.running.reset();
-  if (session.tracking == nullptr) return true;
-  loop_.tracking().note_transaction_answered(session, write);
-  end_caching(session, exec_);
-  return true;
-}
-
-void Dispatcher::note_read(Session& session, const QueuedCommand& queued, EventId seen) {
-  std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-  loop_.tracking().note_read(session, *queued.spec, args, seen);
-}
-
-void Dispatcher::deferred_done(Session& session, std::string_view reply) {
-  session.deferred = session.blocked = false;
-  if (!session.running) {
-    if (!session.deferred_silent) session.connection->out().append(reply);
-    return;
-  }
-  if (!session.deferred_silent) session.running->reply.append(reply);
-  if (continue_transaction(session)) session.end_skipping();
+  short_reads_.misses().tell();
+  if (looked == Looked::kViewLost) return client.reply().error(kViewLost);
+  if (!unchanged) return client.reply().null_array();
+  replies_.read_done(session, std::move(running), revision);
 }
 
 }  // namespace kvorum::server

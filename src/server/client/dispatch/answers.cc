@@ -1,0 +1,92 @@
+#include "server/client/dispatch/answers.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/logger.h"
+#include "server/client/client_loop.h"
+#include "server/client/slow_notes.h"
+#include "server/client/transaction_reads.h"
+
+namespace kvorum::server {
+
+namespace {
+
+void log_script_line(const command::ScriptTrace::LogLine& line) {
+  using enum command::ScriptTrace::LogLine::Level;
+  if (line.level == kWarning) return log_warning("script: {}", line.text);
+  if (line.level == kNotice) return log_info("script: {}", line.text);
+  log_debug("script: {}", line.text);
+}
+
+}  // namespace
+
+Verdict Answers::refuse(Session& session, const Call& call, std::string_view error) {
+  if (session.transaction.open) session.transaction.broken = true;
+  if (call.spec != nullptr) ++stats_.by_command[call.spec].rejected;
+  std::string& out = output(session);
+  size_t before = out.size();
+  resp::ReplyWriter(out, session.protocol).error(error);
+  stats_.note_error(std::string_view(out).substr(before));
+  ++stats_.commands;
+  session.end_skipping();
+  if (session.tracking != nullptr) end_caching(session, call.spec);
+  return Verdict::kDone;
+}
+
+void Answers::account(Session& session, const Call& call, std::string_view reply) {
+  const Monotonic ended = node_.clock.monotonic();
+  account(session, call, reply, ended - std::exchange(lap_, ended));
+}
+
+void Answers::account(Session& session, const Call& call, std::string_view reply,
+                      Monotonic elapsed) {
+  CommandStats& stats = stats_.by_command[call.spec];
+  stats.note_call(elapsed);
+  if (reply.starts_with('-')) {
+    ++stats.failed;
+    stats_.note_error(reply);
+  }
+  if (elapsed.count() >= node_.state.slow_command_ns.load(std::memory_order_relaxed)) {
+    note_slow_command(context_, session, *call.spec, call.args, elapsed);
+  }
+}
+
+bool Answers::wants_script_arguments(const Session& session) const {
+  return session.tracking != nullptr || node_.monitors.load(std::memory_order_relaxed) > 0;
+}
+
+void Answers::account_scripts(Session& session, const command::ScriptTrace& trace,
+                              const command::ReachedRevision& reached) {
+  for (const command::ScriptTrace::LogLine& line : trace.log) log_script_line(line);
+  for (const command::acl::Denial& denial : trace.denials) {
+    loop_.users().note_denial(session, session.account->user.name, denial, "lua");
+  }
+  for (const command::ScriptTrace::Call& call : trace.calls) {
+    // Scripts have rows of their own for local commands.
+    const bool is_ours = !call.spec->group.empty();
+    CommandStats& stats =
+        stats_.by_command[is_ours ? call.spec : node_.table.find_name(call.spec->name)];
+    ++stats_.commands;
+    ++stats.calls;  // the script's duration includes theirs
+    stats.failed += call.failed ? 1 : 0;
+    if (call.args.empty()) continue;
+    const std::vector<std::string_view> args(call.args.begin(), call.args.end());
+    if (node_.monitors.load(std::memory_order_relaxed) > 0) {
+      loop_.monitors().show(call.database, "lua", *call.spec, args);
+    }
+    if (session.tracking != nullptr) {
+      loop_.tracking().note_read(session, *call.spec, args, seen_after(reached, call.changes));
+    }
+  }
+}
+
+void end_caching(Session& session, const command::CommandSpec* spec) {
+  if (session.transaction.open || session.running || session.long_read) return;
+  if (spec != nullptr && spec->name.starts_with("client|")) return;
+  // A script in the log reports its reads later.
+  if (spec != nullptr && runs_script(*spec) && session.writes_in_flight > 0) return;
+  session.tracking->caching = false;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,67 @@
+// Answers: what is common to the ends of all commands of a client loop: where the reply goes,
+// refusals, the time that a command took, the counters and the slow log. Used by the loop's thread
+// only.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "net/connection.h"
+#include "server/client/client_context.h"
+#include "server/client/dispatch/call.h"
+#include "server/session/loop_context.h"
+
+namespace kvorum::server {
+
+class Answers {
+ public:
+  Answers(ClientLoop& loop, LoopContext& context)
+      : loop_(loop), context_(context), node_(context.node), stats_(context.stats) {}
+
+  // Where the reply is written. If CLIENT REPLY suppresses it, this is an empty buffer that the
+  // next call clears.
+  std::string& output(Session& session) {
+    if (!session.silent()) return session.connection->out();
+    dropped_.clear();
+    return dropped_;
+  }
+  // Answers with an error, which also breaks an open transaction. Always kDone.
+  Verdict refuse(Session& session, const Call& call, std::string_view error);
+  // The same, but only after the replies to the session's writes: replies keep their order.
+  Verdict refuse_in_turn(Session& session, const Call& call, std::string_view error) {
+    return session.writes_in_flight > 0 ? Verdict::kWait : refuse(session, call, error);
+  }
+
+  // When the current command began. Call this before it runs.
+  Monotonic lap() {
+    if (lap_ == Monotonic(0)) lap_ = node_.clock.monotonic();
+    return lap_;
+  }
+  // Time has passed since the previous command.
+  void forget_lap() { lap_ = Monotonic(0); }
+  // Counts a command that has run since lap(), or for `elapsed`.
+  void account(Session& session, const Call& call, std::string_view reply);
+  void account(Session& session, const Call& call, std::string_view reply, Monotonic elapsed);
+
+  // Whether account_scripts() needs the arguments of the commands that scripts call.
+  bool wants_script_arguments(const Session& session) const;
+  // Counts, shows and tracks what scripts did. Call this after the reply was written.
+  void account_scripts(Session& session, const command::ScriptTrace& trace,
+                       const command::ReachedRevision& reached);
+
+ private:
+  ClientLoop& loop_;
+  const LoopContext& context_;
+  NodeServices& node_;
+  LoopStats& stats_;
+  // When the previous command ended, which is also when the current one began. So many small
+  // commands need only one clock reading each. 0 if unknown.
+  Monotonic lap_{0};
+  std::string dropped_;
+};
+
+// Call this after a command of a session that tracks keys. CLIENT CACHING applies to the next
+// command other than CLIENT, or to the next transaction.
+void end_caching(Session& session, const command::CommandSpec* spec);
+
+}  // namespace kvorum::server

@@ -1,0 +1,24 @@
+// What the parts of this folder pass to each other: a command with its row, and what became of it.
+#pragma once
+
+#include <cstdint>
+
+#include "command/table.h"
+#include "config/config.h"
+
+namespace kvorum::server {
+
+struct Call {
+  const command::CommandSpec* spec = nullptr;  // null for an unknown command
+  command::Args args;
+};
+
+// kWait: nothing happened. The command stays in the input and is tried again when the session is
+// resumed.
+enum class Verdict : uint8_t { kDone, kWait };
+
+inline command::ArgumentLimits argument_limits(const Config& config) {
+  return {config.storage.max_key_bytes, config.storage.max_value_bytes};
+}
+
+}  // namespace kvorum::server

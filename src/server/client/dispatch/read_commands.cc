@@ -1,0 +1,119 @@
+#include "server/client/dispatch/read_commands.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "command/executable.h"
+#include "server/client/client_loop.h"
+
+namespace kvorum::server {
+
+Verdict ReadCommands::run(Session& session, const Call& call) {
+  if (const std::optional<Verdict> held = holds_.before_read(session, call)) return *held;
+  Attempt tried = attempt(session, call, nullptr);
+  return finish(session, call, tried);
+}
+
+ReadCommands::Attempt ReadCommands::attempt(Session& session, const Call& call,
+                                            command::ScriptTrace* trace) {
+  answers_.lap();
+  std::string& out = answers_.output(session);
+  Attempt tried{{out, session.protocol, out.size() + short_reads_.reply_bytes_here()}, out.size()};
+  tried.ran =
+      command::admissible(*call.spec, call.args, argument_limits(context_.config()), tried.reply);
+  if (!tried.ran) return tried;
+  tried.looked = short_reads_.read(session, [&](command::Keyspace& keys) {
+    out.resize(tried.reply_at);
+    if (trace != nullptr) {
+      trace->begin(answers_.wants_script_arguments(session));
+      keys.script().trace = trace;
+    }
+    command::run_read(command::read_of(*call.spec), keys, call.args, tried.reply);
+    tried.hits = keys.hits();
+    tried.misses = keys.misses();
+  });
+  return tried;
+}
+
+void ReadCommands::take_back(Attempt& tried) {
+  tried.reply.buffer().resize(tried.reply_at);
+  short_reads_.misses().forget();
+}
+
+Verdict ReadCommands::finish(Session& session, const Call& call, Attempt& tried) {
+  if (tried.ran) {
+    if (!tried.is_whole()) {
+      take_back(tried);
+      if (tried.looked != ShortReads::Looked::kViewLost) return run_long(session, call);
+      tried.reply.error(kViewLost);
+    }
+    context_.stats.keyspace_hits += tried.hits;
+    context_.stats.keyspace_misses += tried.misses;
+    short_reads_.misses().tell();
+  }
+  const std::string& out = tried.reply.buffer();
+  const size_t at = tried.reply_at;
+  if (is_null_reply(std::string_view(out).substr(at))) wait_for_more(session, call, at);
+  answers_.account(session, call, std::string_view(out).substr(std::min(at, out.size())));
+  if (session.tracking != nullptr) {
+    loop_.tracking().note_read(session, *call.spec, call.args,
+                               last_change_of(loop_.reader().revision()));
+  }
+  return Verdict::kDone;
+}
+
+// The read has found nothing. If it may wait for something, its reply, which begins at `reply_at`,
+// is taken back. False: it does not wait.
+bool ReadCommands::wait_for_more(Session& session, const Call& call, size_t reply_at) {
+  const command::WaitingRead* waiting = command::read_of(*call.spec).waiting;
+  if (waiting == nullptr || session.input_ended) return false;
+  const std::optional<uint64_t> timeout_ms = waiting->timeout_ms(call.args);
+  if (!timeout_ms) return false;
+  std::string& out = answers_.output(session);
+  out.resize(std::min(reply_at, out.size()));
+  std::vector<std::string> args;
+  const bool whole = loop_.reader().look([&](const command::DataView& view) {
+    command::Keyspace keys(view, loop_.reader().now(answers_.lap()), 0);
+    args = waiting->resumed(keys, call.args);
+  });
+  resp::ReplyWriter reply(out, session.protocol);
+  if (!whole) {
+    reply.error(kViewLost);
+    return true;
+  }
+  ClientContext client(session, loop_, loop_.node(), reply);
+  loop_.blocked_reads().start(client, *call.spec, std::move(args), *timeout_ms);
+  return true;
+}
+
+Verdict ReadCommands::run_long(Session& session, const Call& call) {
+  auto read = std::make_unique<LongRead>();
+  read->commands.commands.push_back({call.spec, {call.args.begin(), call.args.end()}});
+  read->commands.scripts.with_arguments = answers_.wants_script_arguments(session);
+  if (short_reads_.pass_on(session, std::move(read))) return Verdict::kDone;
+  return answers_.refuse(session, call, kTooManyLongReads);
+}
+
+void ReadCommands::long_read_done(Session& session, const Call& call, LongRead& read) {
+  std::string text;
+  if (const std::string_view refusal = refusal_of(read); !refusal.empty()) {
+    resp::ReplyWriter(text, session.protocol).error(refusal);
+  } else {
+    text = std::move(read.commands.data_replies.front());
+  }
+  context_.stats.keyspace_hits += read.hits;
+  context_.stats.keyspace_misses += read.misses;
+  answers_.account(session, call, text, read.elapsed);
+  const bool waits =
+      is_null_reply(text) && wait_for_more(session, call, answers_.output(session).size());
+  if (!waits && !session.silent()) session.connection->send(std::move(text));
+  answers_.account_scripts(session, read.commands.scripts, {read.revision});
+  if (session.tracking != nullptr) {
+    loop_.tracking().note_read(session, *call.spec, call.args, last_change_of(read.revision));
+    end_caching(session, call.spec);
+  }
+  session.end_skipping();
+}
+
+}  // namespace kvorum::server

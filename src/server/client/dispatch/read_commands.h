@@ -1,0 +1,57 @@
+// ReadCommands: runs a command that only reads, outside of transactions, and answers it: now, after
+// LongReads has run it, or when there is something for it (XREAD BLOCK). Used by the loop's thread
+// only.
+#pragma once
+
+#include <cstdint>
+
+#include "resp/reply_writer.h"
+#include "server/client/dispatch/holds.h"
+#include "server/client/dispatch/short_reads.h"
+
+namespace kvorum::server {
+
+class ReadCommands {
+ public:
+  // A read whose reply is in the session's output, but may still be taken back.
+  struct Attempt {
+    resp::ReplyWriter reply;
+    size_t reply_at = 0;
+    bool ran = false;  // otherwise the reply is an error about the arguments
+    ShortReads::Looked looked = ShortReads::Looked::kWhole;
+    uint64_t hits = 0;
+    uint64_t misses = 0;
+
+    bool is_whole() const { return looked == ShortReads::Looked::kWhole && !reply.incomplete(); }
+  };
+
+  ReadCommands(ClientLoop& loop, LoopContext& context, Answers& answers, Holds& holds,
+               ShortReads& short_reads)
+      : loop_(loop),
+        context_(context),
+        answers_(answers),
+        holds_(holds),
+        short_reads_(short_reads) {}
+
+  Verdict run(Session& session, const Call& call);
+
+  // The steps of run() after Holds::before_read, for scripts: attempt(), and then either finish()
+  // or take_back(). `trace` may be null.
+  Attempt attempt(Session& session, const Call& call, command::ScriptTrace* trace);
+  Verdict finish(Session& session, const Call& call, Attempt& tried);
+  void take_back(Attempt& tried);
+
+  void long_read_done(Session& session, const Call& call, LongRead& read);
+
+ private:
+  Verdict run_long(Session& session, const Call& call);
+  bool wait_for_more(Session& session, const Call& call, size_t reply_at);
+
+  ClientLoop& loop_;
+  LoopContext& context_;
+  Answers& answers_;
+  Holds& holds_;
+  ShortReads& short_reads_;
+};
+
+}  // namespace kvorum::server

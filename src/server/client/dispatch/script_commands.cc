@@ -1,0 +1,108 @@
+#include "server/client/dispatch/script_commands.h"
+
+#include <string>
+
+#include "command/executable.h"
+#include "server/client/client_loop.h"
+#include "server/client/disk_admission.h"
+
+namespace kvorum::server {
+
+// A read has to wait for the writes before it, and perhaps for a read point. A script that has
+// written before is spared both if it can be. Nor should stale data make it decide not to write.
+Verdict ScriptCommands::run(Session& session, const Call& call) {
+  const bool pipelined = session.writes_in_flight > 0;
+  const bool eventual = session.consistency == Consistency::kEventual;
+  const WritingScripts& recent = writes_.recent_scripts();
+  if (is_write(*call.spec) && recent.contains(call.args) && !node_.state.refuses_writes()) {
+    const bool sends =
+        pipelined || eventual || recent.keeps_writing(call.args) ||
+        (!may_read(session, node_.state, node_.clock) && wants_to_write(session, call));
+    if (sends) return writes_.run(session, call);
+  }
+  return pipelined ? Verdict::kWait : try_as_read(session, call);
+}
+
+// Tries the script on this node's data, however old they are. Its reply is dropped.
+bool ScriptCommands::wants_to_write(const Session& session, const Call& call) {
+  command::ScriptTrace trace;
+  std::string unused;
+  resp::ReplyWriter dropped(unused, resp::Protocol::kResp2, 0);
+  short_reads_.read(session, [&](command::Keyspace& keys) {
+    keys.script().trace = &trace;
+    command::run_read(command::read_of(*call.spec), keys, call.args, dropped);
+  });
+  short_reads_.misses().forget();
+  return trace.wants_to_write;
+}
+
+Verdict ScriptCommands::try_as_read(Session& session, const Call& call) {
+  if (const std::optional<Verdict> held = holds_.before_read(session, call)) return *held;
+  ReadCommands::Attempt tried = reads_.attempt(session, call, &trace_);
+  const Need need = tried.ran ? need_of(session, call) : Need::kNothing;
+  if (need == Need::kNothing) {
+    if (!tried.is_whole()) trace_.begin(false);
+    return reads_.finish(session, call, tried);
+  }
+  reads_.take_back(tried);
+  const bool admitted = disk_admits(node_.state, trace_);
+  trace_.begin(false);
+  if (need == Need::kStore) return store(session, call);
+  return admitted ? writes_.run(session, call) : answers_.refuse_in_turn(session, call, kNoSpace);
+}
+
+ScriptCommands::Need ScriptCommands::need_of(const Session& session, const Call& call) const {
+  if (trace_.wants_to_write) return Need::kSend;
+  if (!trace_.not_stored && !trace_.not_found) return Need::kNothing;
+  const bool writes_work = node_.state.leader_id.load() != 0 && !node_.state.refuses_writes();
+  if (!writes_work) return Need::kNothing;
+  if (trace_.not_stored) {
+    const bool tried = session.script_stored_at == session.input.command_end;
+    return tried ? Need::kNothing : Need::kStore;
+  }
+  // It may have been loaded on another node a moment ago.
+  const bool may_lag = session.consistency == Consistency::kEventual && is_write(*call.spec);
+  return may_lag ? Need::kSend : Need::kNothing;
+}
+
+// After EVAL, clients expect EVALSHA to work. The command runs again once that is so. Only an
+// eventual read does not wait, because it must work without a majority.
+Verdict ScriptCommands::store(Session& session, const Call& call) {
+  const bool waits = session.consistency != Consistency::kEventual;
+  const uint64_t handled = call.args[1].size();
+  WriteBatcher& batcher = loop_.writes();
+  const bool has_room = !batcher.congested() && batcher.has_room_for(handled);
+  if (waits && !has_room) {
+    loop_.waits().wait_for_writes(session);
+    return Verdict::kWait;
+  }
+  session.script_stored_at = session.input.command_end;
+  const std::string_view args[] = {"script", "cache", call.args[1]};
+  const WriteTarget target{session.slot, waits ? session.id : 0, true, false,
+                           node_.table.find(args)};
+  if (has_room) batcher.add(target, session.protocol, args, handled);
+  if (!waits) return try_as_read(session, call);
+  ++session.writes_in_flight;
+  return Verdict::kWait;
+}
+
+// The command has left the input, so it cannot wait for room. Long reads end one at a time.
+void ScriptCommands::send_long(Session& session, const Call& call,
+                               const command::ScriptTrace& tried) {
+  size_t bytes = 0;
+  for (std::string_view arg : call.args) bytes += arg.size() + sizeof(uint32_t);
+  const bool too_long = bytes > kWriteBytesMax;
+  if (too_long || !disk_admits(node_.state, tried)) {
+    answers_.refuse(session, call, too_long ? kTooLongToWrite : kNoSpace);
+    return;
+  }
+  writes_.send_now(session, call);
+  session.end_skipping();
+}
+
+void ScriptCommands::account_trace(Session& session) {
+  answers_.account_scripts(session, trace_, {loop_.reader().revision()});
+  trace_.begin(false);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,53 @@
+// ScriptCommands: decides where a script runs. It is tried as a read. If it wants to write, it is
+// sent to the log, and begins again there. That is correct for any script. Used by the loop's
+// thread only.
+#pragma once
+
+#include <cstdint>
+
+#include "server/client/dispatch/read_commands.h"
+#include "server/client/dispatch/write_commands.h"
+
+namespace kvorum::server {
+
+class ScriptCommands {
+ public:
+  ScriptCommands(ClientLoop& loop, const NodeServices& node, Answers& answers, Holds& holds,
+                 ShortReads& short_reads, ReadCommands& reads, WriteCommands& writes)
+      : loop_(loop),
+        node_(node),
+        answers_(answers),
+        holds_(holds),
+        short_reads_(short_reads),
+        reads_(reads),
+        writes_(writes) {}
+
+  Verdict run(Session& session, const Call& call);
+  // Call this after every command: it may have run a script on the loop's view.
+  void after_command(Session& session) {
+    if (trace_.steps > 0) account_trace(session);
+  }
+  // For a script that LongReads has tried, and that wants to write.
+  void send_long(Session& session, const Call& call, const command::ScriptTrace& tried);
+
+ private:
+  // What must go through the log for a script that was tried on a view: its source, or its call.
+  enum class Need : uint8_t { kNothing, kStore, kSend };
+
+  bool wants_to_write(const Session& session, const Call& call);
+  Verdict try_as_read(Session& session, const Call& call);
+  Need need_of(const Session& session, const Call& call) const;
+  Verdict store(Session& session, const Call& call);
+  void account_trace(Session& session);
+
+  ClientLoop& loop_;
+  const NodeServices& node_;
+  Answers& answers_;
+  Holds& holds_;
+  ShortReads& short_reads_;
+  ReadCommands& reads_;
+  WriteCommands& writes_;
+  command::ScriptTrace trace_;  // of the script that ran last on the loop's view
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,62 @@
+#include "server/client/dispatch/short_reads.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/splitmix64.h"
+#include "server/client/loop_group.h"
+#include "server/client/transaction_reads.h"
+#include "server/client_memory.h"
+
+namespace kvorum::server {
+
+namespace {
+
+constexpr std::string_view kLongReadOverdue =
+    "TRYAGAIN other reads of very many elements took longer than server.request_timeout_ms; "
+    "nothing was read, try again or read less at once";
+
+}  // namespace
+
+std::string_view refusal_of(const LongRead& read) {
+  if (read.outcome == LongRead::Outcome::kViewLost) return kViewLost;
+  return read.outcome == LongRead::Outcome::kOverdue ? kLongReadOverdue : std::string_view();
+}
+
+ShortReads::ShortReads(const LoopContext& context, LocalReader& reader, Answers& answers)
+    : context_(context),
+      reader_(reader),
+      answers_(answers),
+      misses_(context.node.state, context.node.loops),
+      random_(context.node.clock.wall_us() + context.number) {}
+
+void ShortReads::set_limits(command::Keyspace& keys, const Session& session) {
+  keys.set_work_limits(work_limits_of(context_.config()));
+  keys.script().user = session.account->restricted();
+  budget_.limit(keys);
+}
+
+uint64_t ShortReads::next_random() {
+  return splitmix64(random_);
+}
+
+size_t ShortReads::reply_bytes_here() const {
+  constexpr size_t kBytesMax = 4 << 20;
+  return std::min(kBytesMax, reply_bytes_max(context_.config()));
+}
+
+bool ShortReads::pass_on(Session& session, std::unique_ptr<LongRead> read) {
+  auto waits = std::make_shared<const bool>(true);
+  read->loop = context_.number;
+  read->session = session.reference();
+  read->client = waits;
+  read->account = session.account;
+  read->since = context_.node.clock.monotonic();
+  read->protocol = session.protocol;
+  if (!context_.node.long_reads.post(std::move(read))) return false;
+  session.defer();
+  session.long_read = std::move(waits);
+  return true;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,120 @@
+#include "server/client/dispatch/transaction_replies.h"
+
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/check.h"
+#include "server/client/client_loop.h"
+#include "server/client/dispatch/short_reads.h"
+#include "server/client/transaction_reads.h"
+
+namespace kvorum::server {
+
+TransactionReplies::TransactionReplies(ClientLoop& loop, const NodeServices& node, Answers& answers,
+                                       WriteCommands& writes)
+    : loop_(loop), answers_(answers), writes_(writes), exec_(node.table.find_name("exec")) {}
+
+bool TransactionReplies::read_done(Session& session, RunningTransaction running,
+                                   uint64_t revision) {
+  running.data_seen.assign(running.data_replies.size(), last_change_of(revision));
+  running.reached = {revision};
+  session.running = std::move(running);
+  return assemble(session);
+}
+
+void TransactionReplies::long_read_done(Session& session, LongRead& read) {
+  std::string text;
+  resp::ReplyWriter reply(text, session.protocol);
+  if (const std::string_view refusal = refusal_of(read); !refusal.empty()) {
+    reply.error(refusal);
+  } else if (read.outcome == LongRead::Outcome::kChanged) {
+    reply.null_array();
+  }
+  const std::string_view name = exec_->name;
+  answers_.account(session, {exec_, {&name, 1}}, text, read.elapsed);
+  if (text.empty()) {
+    if (read_done(session, std::move(read.commands), read.revision)) session.end_skipping();
+    return;
+  }
+  if (!session.silent()) session.connection->out().append(text);
+  if (session.tracking != nullptr) end_caching(session, exec_);
+  session.end_skipping();
+}
+
+void TransactionReplies::write_done(Session& session, const WriteTarget& target,
+                                    const WriteReply& reply) {
+  const bool ran = !reply.failed && !reply.element_ends.empty();
+  if (session.running && !ran) {
+    session.running.reset();
+    session.end_skipping();
+  }
+  if (!session.running) return writes_.done(session, target, reply);
+  CHECK(session.writes_in_flight > 0, "a reply for a session that waits for none");
+  --session.writes_in_flight;
+  session.running->write = reply.write;
+  session.running->reached = reply.reached;
+  if (reply.scripts != nullptr) session.running->scripts = *reply.scripts;
+  size_t begin = reply.bytes.find('\n') + 1;
+  for (size_t end : reply.element_ends) {
+    session.running->data_replies.emplace_back(reply.bytes.substr(begin, end - begin));
+    begin = end;
+  }
+  for (uint64_t changes : reply.element_changes) {
+    session.running->data_seen.push_back(seen_after(reply.reached, changes));
+  }
+  if (assemble(session)) session.end_skipping();
+}
+
+void TransactionReplies::deferred_done(Session& session, std::string_view reply) {
+  if (!session.deferred_silent) session.running->reply.append(reply);
+  if (assemble(session)) session.end_skipping();
+}
+
+// Assembles the array of EXEC's reply. The replies to commands on data are already known. Local
+// commands run one by one, and if one replies later, the transaction waits for it. Replies that
+// CLIENT REPLY suppresses are left out, even if this cuts the array short, as in Redis. True once
+// the reply is complete.
+bool TransactionReplies::assemble(Session& session) {
+  RunningTransaction& running = *session.running;
+  if (running.next == 0 && !session.silent()) {
+    resp::ReplyWriter(running.reply, session.protocol).array(running.commands.size());
+  }
+  while (running.next < running.commands.size()) {
+    const QueuedCommand& queued = running.commands[running.next++];
+    if (on_data(queued)) {
+      const size_t number = running.next_data_reply++;
+      // Free it immediately, because it may be large and is copied into the reply.
+      const std::string text = std::move(running.data_replies[number]);
+      if (!session.silent()) running.reply.append(text);
+      if (session.tracking != nullptr) note_read(session, queued, running.data_seen[number]);
+      continue;
+    }
+    std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+    std::string dropped;
+    resp::ReplyWriter reply(session.silent() ? dropped : running.reply, session.protocol);
+    // The user may have changed since the command was queued.
+    if (const auto denial = loop_.users().check(session, *queued.spec, args)) {
+      reply.error("NOPERM " + denial->text(session.account->user.name));
+      continue;
+    }
+    ClientContext client(session, loop_, loop_.node(), reply);
+    std::get<command::Local>(queued.spec->handler).run(client, args);
+    if (session.deferred) return false;
+  }
+  session.connection->send(std::move(running.reply));
+  answers_.account_scripts(session, running.scripts, running.reached);
+  const WriteReference write = running.write;
+  session.running.reset();
+  if (session.tracking == nullptr) return true;
+  loop_.tracking().note_transaction_answered(session, write);
+  end_caching(session, exec_);
+  return true;
+}
+
+void TransactionReplies::note_read(Session& session, const QueuedCommand& queued, EventId seen) {
+  std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+  loop_.tracking().note_read(session, *queued.spec, args, seen);
+}
+
+}  // namespace kvorum::server

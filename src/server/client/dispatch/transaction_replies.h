@@ -1,0 +1,37 @@
+// TransactionReplies: assembles the reply of EXEC (Session::running). It takes the replies to the
+// commands on data from a view, a long read or the log, and runs the local commands between them.
+// Used by the loop's thread only.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "server/client/dispatch/write_commands.h"
+#include "server/client/long_reads.h"
+
+namespace kvorum::server {
+
+class TransactionReplies {
+ public:
+  TransactionReplies(ClientLoop& loop, const NodeServices& node, Answers& answers,
+                     WriteCommands& writes);
+
+  // `running` has the replies to its commands on data, which were read at `revision`. False if the
+  // rest of the reply is still to come.
+  bool read_done(Session& session, RunningTransaction running, uint64_t revision);
+  void long_read_done(Session& session, LongRead& read);
+  void write_done(Session& session, const WriteTarget& target, const WriteReply& reply);
+  // The reply to a local command of the running transaction has arrived.
+  void deferred_done(Session& session, std::string_view reply);
+
+ private:
+  bool assemble(Session& session);
+  void note_read(Session& session, const QueuedCommand& queued, EventId seen);
+
+  ClientLoop& loop_;
+  Answers& answers_;
+  WriteCommands& writes_;
+  const command::CommandSpec* const exec_;
+};
+
+}  // namespace kvorum::server
