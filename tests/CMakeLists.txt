@@ -1,5 +1,5 @@
 # Labels: `tools/test` leaves `long` to `tools/test --all`, which leaves `release` to `--release`.
-set(modules base resp config raft storage net command state rdb script peer replica server node
+set(modules base resp config raft storage net command state rdb script peer replica client server node
   fuzz tidy sim clients programs cluster
   topology hostile http dns cli import maintenance embedded docs packaging process)
 if(KVORUM_SANITIZE MATCHES thread)

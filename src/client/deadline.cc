@@ -1,11 +1,11 @@
-#include "cli/deadline.h"
+#include "client/deadline.h"
 
 #include <poll.h>
 
 #include <algorithm>
 #include <vector>
 
-namespace kvorum::cli {
+namespace kvorum::client {
 
 namespace {
 
@@ -37,4 +37,4 @@ bool wait_writable(int fd, Deadline deadline) {
   return poll_until({fd}, POLLOUT, deadline);
 }
 
-}  // namespace kvorum::cli
+}  // namespace kvorum::client

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 
-namespace kvorum::cli {
+namespace kvorum::client {
 
 using Millis = std::chrono::milliseconds;
 // For example `now() + Millis(500)`.
@@ -21,4 +21,4 @@ Monotonic now();
 bool wait_readable(std::initializer_list<int> fds, Deadline deadline);
 bool wait_writable(int fd, Deadline deadline);
 
-}  // namespace kvorum::cli
+}  // namespace kvorum::client

@@ -1,4 +1,4 @@
-#include "frontend/http/node_link.h"
+#include "client/local_link.h"
 
 #include <sys/socket.h>
 
@@ -6,14 +6,11 @@
 #include <utility>
 
 #include "net/connection_set.h"
-#include "resp/reply_writer.h"
+#include "resp/request_writer.h"
 
-namespace kvorum::http {
+namespace kvorum::client {
 
 namespace {
-
-constexpr size_t kReplyBytesMax = 8 << 20;
-constexpr resp::ReplyLimits kReplyLimits{.values_max = 1 << 18};
 
 // Receives the last call of a connection that its link has given up. It has no state.
 class Abandoned final : public net::ConnectionHandler {
@@ -22,125 +19,112 @@ class Abandoned final : public net::ConnectionHandler {
   void on_closed(net::Connection&, net::CloseReason) override {}
 };
 
-std::string encode_commands(const std::vector<Command>& commands) {
-  std::string bytes;
-  resp::ReplyWriter writer(bytes, resp::Protocol::kResp2);
-  for (const Command& command : commands) {
-    writer.array(command.size());
-    for (const std::string& argument : command) writer.bulk(argument);
-  }
-  return bytes;
-}
-
 }  // namespace
 
-NodeLink::NodeLink(net::EventLoop& loop, Backend& backend, net::Endpoints client, OnLost on_lost,
-                   std::function<void()> on_read)
-    : loop_(loop),
-      backend_(backend),
-      client_(std::move(client)),
-      on_lost_(std::move(on_lost)),
-      on_read_(std::move(on_read)) {}
-
-NodeLink::~NodeLink() {
-  close();
+void LocalLink::call(std::span<const Request> requests, OnValue on_reply, size_t reply_bytes_max) {
+  awaited_.push_back({requests.size(), std::move(on_reply)});
+  reply_bytes_max_ = reply_bytes_max;
+  send(requests);
 }
 
-void NodeLink::call(const std::vector<Command>& commands, OnValue on_reply) {
-  on_value_ = std::move(on_reply);
-  replies_missing_ = commands.size();
-  writes_ = std::ranges::any_of(commands, [&](const auto& one) { return backend_.may_write(one); });
+void LocalLink::subscribe(const Request& request, OnValue on_message) {
+  on_message_ = std::move(on_message);
+  send({&request, 1});
+}
+
+void LocalLink::send(std::span<const Request> requests) {
   reply_bytes_ = 0;
-  if (connection_ == nullptr) return connect(encode_commands(commands));
-  connection_->send(encode_commands(commands));
-}
-
-void NodeLink::subscribe(const Command& command, OnValue on_value) {
-  subscribed_ = true;
-  call({command}, std::move(on_value));
-}
-
-void NodeLink::connect(std::string_view first_bytes) {
+  std::string first;
+  std::string& out = is_open() ? connection_->out() : first;
+  for (const Request& request : requests) resp::append_request(out, request);
+  if (is_open()) return;
   int ends[2];
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) {
-    return lose("ERR the node has run out of sockets; try again later");
+    return lose(ErrorKind::kNodeFailed, "ERR the node has run out of sockets; try again later",
+                Written::kNothing);
   }
   // The node may refuse the client at once. A write after that would fail and hide its reason.
-  const ssize_t sent = send(ends[0], first_bytes.data(), first_bytes.size(), MSG_NOSIGNAL);
-  first_bytes.remove_prefix(static_cast<size_t>(std::max<ssize_t>(sent, 0)));
-  parser_.emplace(kReplyLimits);
+  const ssize_t sent = ::send(ends[0], first.data(), first.size(), MSG_NOSIGNAL);
+  first.erase(0, static_cast<size_t>(std::max<ssize_t>(sent, 0)));
+  parser_.emplace(limits_);
   connection_ = &loop_.connections().add(net::Fd(ends[0]), *this);
-  if (!first_bytes.empty()) connection_->out().append(first_bytes);
-  backend_.accept(net::Fd(ends[1]), client_);
+  if (!first.empty()) connection_->send(std::move(first));
+  owner_.connect_link(net::Fd(ends[1]));
 }
 
-void NodeLink::pause() {
-  if (connection_ != nullptr) connection_->pause_reading();
+void LocalLink::set_paused(bool paused) {
+  if (is_open()) paused ? connection_->pause_reading() : connection_->resume_reading();
 }
 
-void NodeLink::resume() {
-  if (connection_ != nullptr) connection_->resume_reading();
-}
-
-void NodeLink::close() {
+void LocalLink::close() {
   // Never destroyed, because an embedded node may still run during exit().
   static Abandoned& abandoned = *new Abandoned();
-  replies_missing_ = 0;
-  subscribed_ = false;
-  on_value_ = nullptr;
+  awaited_.clear();
+  on_message_ = nullptr;
   parser_.reset();
-  if (connection_ == nullptr) return;
+  if (!is_open()) return;
   connection_->set_handler(abandoned);
   std::exchange(connection_, nullptr)->close_now();
 }
 
-size_t NodeLink::held_bytes() const {
-  if (connection_ == nullptr || !parser_) return 0;
-  const size_t replies = replies_missing_ > 0 ? reply_bytes_ : 0;
+size_t LocalLink::held_bytes() const {
+  if (!is_open() || !parser_) return 0;
+  const size_t replies = awaits_reply() ? reply_bytes_ : 0;
   return connection_->held_bytes() + std::max(replies, parser_->buffered());
 }
 
-size_t NodeLink::on_input(net::Connection& connection, std::string_view input) {
-  if (!subscribed_) reply_bytes_ += input.size();
-  if (reply_bytes_ > kReplyBytesMax && !writes_) {
-    lose("ERR the replies are too long for HTTP; ask for less");
+size_t LocalLink::on_input(net::Connection& connection, std::string_view input) {
+  if (!on_message_) reply_bytes_ += input.size();
+  if (reply_bytes_ > reply_bytes_max_) {
+    lose(ErrorKind::kReplyTooLong, "the replies are too long");
   } else {
     parser_->feed(input);
     deliver_values(connection);
   }
-  on_read_();
+  owner_.on_link_read();
   return input.size();
 }
 
-void NodeLink::deliver_values(const net::Connection& connection) {
-  while (connection_ == &connection) {
+void LocalLink::deliver_values(const net::Connection& connection) {
+  while (true) {
     const Result<std::optional<resp::Value>> next = parser_->next();
-    if (!next) return lose("ERR a reply is too complex for HTTP; ask for less");
+    if (!next) return lose(ErrorKind::kReplyTooComplex, "a key has too many elements");
     if (!*next) return;
-    const resp::Value& value = **next;
+    deliver(connection, **next);
+    if (connection_ != &connection) return;
     // A parser keeps the memory of its largest reply.
-    if (parser_->buffered() == 0) parser_.emplace(kReplyLimits);
-    if (!subscribed_) {
-      if (value.type == resp::Value::Type::kPush) continue;
-      if (replies_missing_ == 0) return close();
-      --replies_missing_;
-    }
-    // The callback may install its successor.
-    OnValue running = std::exchange(on_value_, nullptr);
-    running(value);
-    if (!on_value_ && replies_missing_ > 0) on_value_ = std::move(running);
+    if (!awaits_reply() && parser_->buffered() == 0) parser_.emplace(limits_);
   }
 }
 
-void NodeLink::on_closed(net::Connection&, net::CloseReason) {
+// A callback is moved out while it runs, because it may close the link or replace itself.
+void LocalLink::deliver(const net::Connection& connection, const resp::Value& value) {
+  const bool is_push = value.type == resp::Value::Type::kPush;
+  if (!is_push && awaits_reply()) {
+    OnValue running = std::exchange(awaited_.front().on_reply, nullptr);
+    const bool is_last = --awaited_.front().replies == 0;
+    if (is_last) awaited_.pop_front();
+    running(value);
+    if (!is_last && connection_ == &connection) awaited_.front().on_reply = std::move(running);
+  } else if (on_message_) {
+    OnValue running = std::exchange(on_message_, nullptr);
+    running(value);
+    if (!on_message_ && connection_ == &connection) on_message_ = std::move(running);
+  } else if (!is_push) {
+    close();
+  }
+}
+
+void LocalLink::on_closed(net::Connection&, net::CloseReason) {
   connection_ = nullptr;
-  lose("UNCERTAIN the node closed the connection; check whether the commands took effect");
+  lose(ErrorKind::kNodeFailed,
+       "UNCERTAIN the node closed the connection; check whether the commands took effect");
 }
 
-void NodeLink::lose(std::string_view why) {
-  const bool awaited = replies_missing_ > 0;
+void LocalLink::lose(ErrorKind kind, const char* message, Written written) {
+  const bool expected = awaits_reply() || on_message_;
   close();
-  if (awaited) on_lost_(why);
+  if (expected) owner_.on_link_lost({{message}, kind, written});
 }
 
-}  // namespace kvorum::http
+}  // namespace kvorum::client

@@ -1,63 +1,78 @@
-// NodeLink: an HTTP client's RESP connection to its own node, over a socket pair. It connects when
-// it is needed, and again after it was closed. Callbacks may call anything on it, but must not
-// destroy it.
+// LocalLink: the transport of a front end to its own node: RESP3 over a socket pair, on one event
+// loop. It connects when it is needed, and again after it was closed. Callbacks may call anything
+// on it, but must not destroy it.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <optional>
-#include <string_view>
-#include <vector>
+#include <span>
 
-#include "frontend/http/backend.h"
-#include "frontend/http/json.h"
+#include "client/error.h"
+#include "client/fetch.h"
 #include "net/connection.h"
 
-namespace kvorum::http {
+namespace kvorum::client {
 
-class NodeLink final : private net::ConnectionHandler {
+class LocalLink final : private net::ConnectionHandler {
  public:
   using OnValue = std::function<void(const resp::Value&)>;
-  using OnLost = std::function<void(std::string_view why)>;
 
-  // `on_read` is called after input has been handled, when held_bytes() may have changed.
-  NodeLink(net::EventLoop& loop, Backend& backend, net::Endpoints client, OnLost on_lost,
-           std::function<void()> on_read);
-  ~NodeLink() override;
-  NodeLink(const NodeLink&) = delete;
-  NodeLink& operator=(const NodeLink&) = delete;
+  class Owner {
+   public:
+    virtual ~Owner() = default;
+    // Hands the other end of the socket pair to the node.
+    virtual void connect_link(net::Fd socket) = 0;
+    // The link has closed while a reply or a message was expected.
+    virtual void on_link_lost(const Error& error) = 0;
+    // Input has been handled, so held_bytes() may have changed.
+    virtual void on_link_read() {}
+  };
 
-  // Calls `on_reply` for each command and drops pushes. The replies together are limited in size,
-  // unless a command writes: its reply may be all that is left of a value. Earlier commands must
-  // have been answered.
-  void call(const std::vector<Command>& commands, OnValue on_reply);
-  // Calls `on_value` for everything that arrives, until the link is closed.
-  void subscribe(const Command& command, OnValue on_value);
-  void pause();
-  void resume();
+  LocalLink(net::EventLoop& loop, Owner& owner, resp::ReplyLimits limits = {})
+      : loop_(loop), owner_(owner), limits_(limits) {}
+  ~LocalLink() override { close(); }
+  LocalLink(const LocalLink&) = delete;
+  LocalLink& operator=(const LocalLink&) = delete;
+
+  // Sends one or more requests, and calls `on_reply` for each. Without a subscription, pushes are
+  // dropped, and the input from now on is limited to `reply_bytes_max`.
+  void call(std::span<const Request> requests, OnValue on_reply, size_t reply_bytes_max = SIZE_MAX);
+  // Calls `on_message` for everything that no call awaits, until the link is closed.
+  void subscribe(const Request& request, OnValue on_message);
+  void set_paused(bool paused);
   // No callback follows.
   void close();
-  // Unsent commands, and the replies of a call or a message that is not complete yet.
+
+  bool is_open() const { return connection_ != nullptr; }
+  bool awaits_reply() const { return !awaited_.empty(); }
+  // Only while it is open.
+  Monotonic active_at() const { return connection_->active_at(); }
+  // Unsent requests, and the replies of a call or a message that is not complete yet.
   size_t held_bytes() const;
 
  private:
+  struct Awaited {
+    size_t replies = 0;
+    OnValue on_reply;
+  };
+
   size_t on_input(net::Connection& connection, std::string_view input) override;
   void on_closed(net::Connection& connection, net::CloseReason reason) override;
-  void connect(std::string_view first_bytes);
+  void send(std::span<const Request> requests);
   void deliver_values(const net::Connection& connection);
-  void lose(std::string_view why);
+  void deliver(const net::Connection& connection, const resp::Value& value);
+  void lose(ErrorKind kind, const char* message, Written written = Written::kMaybe);
 
   net::EventLoop& loop_;
-  Backend& backend_;
-  const net::Endpoints client_;
-  const OnLost on_lost_;
-  const std::function<void()> on_read_;
+  Owner& owner_;
+  const resp::ReplyLimits limits_;
   net::Connection* connection_ = nullptr;
   std::optional<resp::ReplyParser> parser_;
-  OnValue on_value_;
-  size_t replies_missing_ = 0;
+  std::deque<Awaited> awaited_;
+  OnValue on_message_;
   size_t reply_bytes_ = 0;
-  bool writes_ = false;  // a command of the current call
-  bool subscribed_ = false;
+  size_t reply_bytes_max_ = SIZE_MAX;
 };
 
-}  // namespace kvorum::http
+}  // namespace kvorum::client

@@ -1,4 +1,4 @@
-#include "cli/transport.h"
+#include "client/transport.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -11,7 +11,7 @@
 
 #include "net/tls.h"
 
-namespace kvorum::cli {
+namespace kvorum::client {
 
 namespace {
 
@@ -77,7 +77,7 @@ Status Transport::connect(const net::Address& address, const TlsClientContext& t
                           Deadline deadline) {
   const auto candidates = net::resolve(address, false);
   if (!candidates) return tl::unexpected(candidates.error());
-  Error error{"the host has no address"};
+  kvorum::Error error{"the host has no address"};
   auto untried = std::ssize(*candidates);
   for (const net::SocketAddress& candidate : *candidates) {
     // An address that does not answer must leave time for the others.
@@ -156,4 +156,4 @@ Result<bool> Transport::wait_to_repeat(ssize_t result, bool writing, Deadline de
   return writing ? wait_writable(fd(), deadline) : wait_readable({fd()}, deadline);
 }
 
-}  // namespace kvorum::cli
+}  // namespace kvorum::client

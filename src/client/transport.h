@@ -8,14 +8,14 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "cli/deadline.h"
+#include "client/deadline.h"
 #include "net/address.h"
 #include "net/fd.h"
 
 struct ssl_ctx_st;
 struct ssl_st;
 
-namespace kvorum::cli {
+namespace kvorum::client {
 
 struct TlsFiles {
   bool enabled = false;  // implied by any file
@@ -49,4 +49,4 @@ class Transport {
   std::shared_ptr<ssl_st> ssl_;
 };
 
-}  // namespace kvorum::cli
+}  // namespace kvorum::client

@@ -1,5 +1,5 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-kvorum_module(kvorum_embedded SOURCES ${sources} DEPENDS kvorum_node)
+kvorum_module(kvorum_embedded SOURCES ${sources} DEPENDS kvorum_client kvorum_node)
 target_include_directories(kvorum_embedded PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 if(NOT KVORUM_SANITIZE)
   add_subdirectory(library)

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "resp/request_writer.h"
 #include "server/client/loop_group.h"
 
 namespace kvorum::embedded {
@@ -20,9 +21,7 @@ constexpr resp::ReplyLimits kOwnReplies{.depth_max = 1024,
 }  // namespace
 
 Request& Request::add(command::Args words) {
-  resp::ReplyWriter writer(bytes, resp::Protocol::kResp2);
-  writer.array(words.size());
-  for (std::string_view word : words) writer.bulk(word);
+  resp::append_request(bytes, words);
   ++commands;
   return *this;
 }

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "client/error.h"
 #include "replica/members/feature_levels.h"
 #include "server/client/read_rules.h"
 #include "server/client/select.h"
@@ -33,22 +34,15 @@ bool is_plain_read(const CommandSpec& spec) {
          spec.group != "stream";
 }
 
-// A script chooses its own errors, so their first word does not show that the node has refused it.
-bool was_not_run(std::string_view error) {
-  static constexpr std::string_view kPhrases[] = {"; nothing was written", "; nothing was read",
-                                                  "so nothing was done", "NOSPACE the disk is full",
-                                                  "NOSCRIPT No matching script"};
-  return std::ranges::any_of(kPhrases, [error](std::string_view phrase) {
-    return error.find(phrase) != std::string_view::npos;
-  });
-}
-
 // For commands that keep what they wrote before an error.
 Done with_partial_errors(Done done) {
   return [done = std::move(done)](Outcome outcome) {
     const bool refused =
         !outcome.ok() && outcome.code != KVORUM_UNCERTAIN && outcome.code != KVORUM_CLOSED;
-    if (refused && !was_not_run(outcome.reply.text)) outcome.code = KVORUM_PARTIAL;
+    if (refused && client::classify(outcome.reply.text, client::Execution::kStepwise).written !=
+                       client::Written::kNothing) {
+      outcome.code = KVORUM_PARTIAL;
+    }
     done(std::move(outcome));
   };
 }

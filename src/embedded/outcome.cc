@@ -2,7 +2,21 @@
 
 #include <utility>
 
+#include "client/error.h"
+
 namespace kvorum::embedded {
+
+namespace {
+
+int code_of_error(const client::Error& error) {
+  if (error.written == client::Written::kMaybe) return KVORUM_UNCERTAIN;
+  if (error.of_transaction) return KVORUM_REFUSED;
+  if (error.kind == client::ErrorKind::kCompacted) return KVORUM_COMPACTED;
+  const bool passes = error.is_temporary() || error.kind == client::ErrorKind::kOutOfSpace;
+  return passes ? KVORUM_UNAVAILABLE : KVORUM_REFUSED;
+}
+
+}  // namespace
 
 Outcome failure(int code, std::string message) {
   return {code, {.type = resp::Value::Type::kError, .text = std::move(message)}};
@@ -10,16 +24,7 @@ Outcome failure(int code, std::string message) {
 
 Outcome outcome_of(resp::Value reply) {
   if (!reply.is_error()) return {KVORUM_OK, std::move(reply)};
-  static constexpr std::pair<std::string_view, int> kCodes[] = {
-      {"UNCERTAIN ", KVORUM_UNCERTAIN},     {"COMPACTED ", KVORUM_COMPACTED},
-      {"CLUSTERDOWN ", KVORUM_UNAVAILABLE}, {"TRYAGAIN ", KVORUM_UNAVAILABLE},
-      {"STALE ", KVORUM_UNAVAILABLE},       {"LOADING ", KVORUM_UNAVAILABLE},
-      {"NOSPACE ", KVORUM_UNAVAILABLE},
-  };
-  for (const auto& [word, code] : kCodes) {
-    if (reply.text.starts_with(word)) return {code, std::move(reply)};
-  }
-  return {KVORUM_REFUSED, std::move(reply)};
+  return {code_of_error(client::classify(reply.text)), std::move(reply)};
 }
 
 resp::Value text_value(std::string_view text) {

@@ -21,7 +21,6 @@ struct Outcome {
 using Done = std::function<void(Outcome)>;
 
 Outcome failure(int code, std::string message);
-// The code follows from the first word of an error.
 Outcome outcome_of(resp::Value reply);
 
 resp::Value text_value(std::string_view text);

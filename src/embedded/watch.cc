@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "embedded/promise.h"
-#include "server/watch/watch_channel.h"
+#include "resp/request_writer.h"
 
 namespace kvorum::embedded {
 
@@ -12,12 +12,6 @@ namespace {
 constexpr size_t kEventBytesMax = 1 << 20;
 // Then other callbacks get their turn.
 constexpr int kEventsPerDelivery = 256;
-
-std::string_view take_word(std::string_view& text) {
-  const std::string_view word = text.substr(0, text.find(' '));
-  text.remove_prefix(std::min(text.size(), word.size() + 1));
-  return word;
-}
 
 size_t memory_of(const resp::Value& event) {
   size_t bytes = sizeof(event);
@@ -28,7 +22,9 @@ size_t memory_of(const resp::Value& event) {
 }  // namespace
 
 Watch::Watch(WatchRequest request, std::shared_ptr<Callbacks> callbacks)
-    : callbacks_(std::move(callbacks)), request_(std::move(request)) {}
+    : callbacks_(std::move(callbacks)),
+      request_(std::move(request)),
+      follower_({request_.pattern}, request_.after.empty() ? "now" : request_.after) {}
 
 // From the node
 
@@ -43,49 +39,46 @@ void Watch::resume(Links& links) {
   const std::shared_ptr<Link> link =
       links.open({request_.database, Consistency::kEventual}, calling(&Watch::received));
   link_ = link;
-  const std::string name = fmt::format(
-      "__watch__@{}:{}", request_.after.empty() ? "now" : request_.after, request_.pattern);
+  const Request subscription{resp::encode_request(follower_.subscription()), 1};
   lock.unlock();
-  link->send(Request().add({"psubscribe", name}), calling(&Watch::confirmed));
+  link->send(subscription, calling(&Watch::confirmed));
 }
 
 void Watch::confirmed(const Outcome& outcome) {
   if (!outcome.ok()) return received(outcome);
   const std::lock_guard lock(mutex_);
   // A watch from now on starts with its first message, which has the id to resume from.
-  started_ = !request_.after.empty();
+  started_ |= !request_.after.empty();
   changed_.notify_all();
 }
 
 void Watch::received(const Outcome& outcome) {
-  const std::vector<resp::Value>& parts = outcome.reply.elements;
-  if (outcome.ok()) return add_event(parts.at(2).text, parts.at(3).text);
   std::unique_lock lock(mutex_);
-  // resume() tries again. It may already have replaced the link that reports this.
-  if (started_ && outcome.code == KVORUM_UNAVAILABLE) return link_->close();
+  if (!outcome.ok()) {
+    // resume() tries again. It may already have replaced the link that reports this.
+    if (started_ && outcome.code == KVORUM_UNAVAILABLE) return link_->close();
+    lock.unlock();
+    return end(outcome);
+  }
+  const auto step = follower_.take(outcome.reply);
+  if (end_ || !step || !step->event) return;
+  if (step->event->kind != client::Event::Kind::kLost) return add_event(*step->event);
   lock.unlock();
-  end(outcome);
+  end(failure(KVORUM_COMPACTED,
+              fmt::format("COMPACTED the changes after {} were deleted before they were read",
+                          step->event->id)));
 }
 
-void Watch::add_event(std::string_view channel, std::string_view message) {
-  const std::string_view kind = take_word(message);
-  const std::string_view id = take_word(message);
-  if (kind == "lost") {
-    return end(failure(
-        KVORUM_COMPACTED,
-        fmt::format("COMPACTED the changes after {} were deleted before they were read", id)));
-  }
-  const bool is_change = kind != "sync";
-  const std::lock_guard lock(mutex_);
-  if (end_) return;
-  request_.after = id;
+// The caller holds the lock.
+void Watch::add_event(const client::Event& event) {
   if (!std::exchange(started_, true)) changed_.notify_all();
-  if (!is_change && !request_.sync) return;
-  resp::Value event{.type = resp::Value::Type::kArray};
-  const std::string_view key = is_change ? channel.substr(server::kWatchPrefix.size()) : "";
-  for (std::string_view part : {kind, id, key, message}) event.elements.push_back(text_value(part));
-  event_bytes_ += memory_of(event);
-  events_.push_back(std::move(event));
+  if (event.kind == client::Event::Kind::kSync && !request_.sync) return;
+  resp::Value parts{.type = resp::Value::Type::kArray};
+  for (std::string_view part : {event.name, event.id, event.key, event.value.value_or("")}) {
+    parts.elements.push_back(text_value(part));
+  }
+  event_bytes_ += memory_of(parts);
+  events_.push_back(std::move(parts));
   if (event_bytes_ >= kEventBytesMax) link_->set_paused(true);
   announce();
 }

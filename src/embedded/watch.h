@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "client/follower.h"
 #include "embedded/callbacks.h"
 #include "embedded/link.h"
 
@@ -43,16 +44,17 @@ class Watch : public std::enable_shared_from_this<Watch> {
   void resume(Links& links);
   void confirmed(const Outcome& outcome);
   void received(const Outcome& outcome);
-  void add_event(std::string_view channel, std::string_view message);
+  void add_event(const client::Event& event);
   void end(const Outcome& why);
   void announce();
   void deliver();
 
   const std::shared_ptr<Callbacks> callbacks_;
+  const WatchRequest request_;
 
   std::mutex mutex_;
   std::condition_variable changed_;
-  WatchRequest request_;  // `after` follows the messages
+  client::Follower follower_;
   std::shared_ptr<Link> link_;
   std::deque<resp::Value> events_;
   size_t event_bytes_ = 0;

@@ -25,6 +25,10 @@ std::string_view take_until(std::string_view& text, char separator) {
   return part;
 }
 
+Change change_of(const std::string& key, std::string_view message) {
+  return change_of_event(client::Event::parse(std::string(client::kChangeChannel) + key, message));
+}
+
 void check_reply(std::string_view query, std::string_view reply) {
   constexpr size_t kHeaderBytes = 12;
   static Query parsed;
@@ -55,12 +59,12 @@ void run(std::string_view input) {
   for (std::string_view events = take_until(input, '|'); !events.empty();) {
     std::string_view event = take_until(events, ';');
     keys.emplace_back(take_until(event, ' '));
-    catalog.apply(change_of_event(keys.back(), event));
+    catalog.apply(change_of(keys.back(), event));
   }
   for (const bool tcp : {false, true}) {
     ask(responder, catalog, {input, settings.secondaries[0], tcp, std::chrono::seconds(1)});
   }
-  for (const std::string& key : keys) catalog.apply(change_of_event(key, "del 100-0"));
+  for (const std::string& key : keys) catalog.apply(change_of(key, "del 100-0"));
   CHECK(catalog.tree().bytes() == bytes_before);
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/glob.h"
+#include "client/event.h"
 #include "frontend/http/conditions.h"
 #include "frontend/http/cross_site.h"
 #include "frontend/http/json.h"
@@ -40,7 +41,7 @@ void check_query(const std::string& input) {
   CHECK(parse_query(format_query(query)) == query);
   (void)path_argument(input);
   CHECK(path_argument("/kv/+" + escaped) == "+q=" + input);
-  const LiteralPrefix prefix = literal_prefix(prefix_pattern(input));
+  const LiteralPrefix prefix = literal_prefix(client::prefix_pattern(input));
   CHECK(prefix.is_prefix() && prefix.text == input);
 }
 

@@ -142,7 +142,7 @@ int run_import(const cli::Arguments& arguments) {
   if (options.redis.source_lost) options.no_verify = true;
   auto client = read_credentials(options.password_file, options.source)
                     .and_then([&] { return check_combination(options); })
-                    .and_then([&] { return cli::Client::create(options.target); });
+                    .and_then([&] { return options.target.make_client(); });
   if (!client) return flags.refuse(client.error().message);
 
   Target target(std::move(*client), options.target.db, options.source.timeout);

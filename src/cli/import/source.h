@@ -5,10 +5,11 @@
 #include <string>
 
 #include "base/result.h"
+#include "cli/deadline.h"
 #include "cli/import/progress.h"
 #include "cli/import/report.h"
 #include "cli/import/target.h"
-#include "cli/transport.h"
+#include "client/transport.h"
 
 namespace kvorum::import {
 
@@ -16,7 +17,7 @@ struct SourceOptions {
   std::string location;  // a URL without user and password, or a file
   std::string user;
   std::string password;
-  cli::TlsFiles tls;
+  client::TlsFiles tls;
   cli::Millis timeout{60000};  // how long the source may be silent, or unreachable
   bool once = false;           // stop when caught up, without waiting for a signal
 };

@@ -16,12 +16,10 @@ constexpr cli::Millis kTargetRetryPause{200};
 constexpr cli::Millis kTargetReplyTimeout{20000};
 constexpr int kClaimAttemptsMax = 10;
 
-bool is_error_among(const resp::Value& reply, std::initializer_list<std::string_view> codes) {
-  constexpr std::string_view kAborted = "EXECABORT Transaction discarded because of: ";
-  std::string_view text = reply.text;
-  if (text.starts_with(kAborted)) text.remove_prefix(kAborted.size());
-  return reply.is_error() &&
-         std::ranges::any_of(codes, [&](std::string_view code) { return text.starts_with(code); });
+bool ends_import(const resp::Value& reply) {
+  if (!reply.is_error()) return false;
+  const client::ErrorKind kind = client::classify(reply.text).kind;
+  return kind == client::ErrorKind::kOutOfSpace || kind == client::ErrorKind::kDenied;
 }
 
 Status expect_no_error(const Replies& replies) {
@@ -44,7 +42,7 @@ size_t request_bytes(const Request& request) {
   return bytes;
 }
 
-Target::Target(cli::Client client, uint64_t db, cli::Millis patience)
+Target::Target(client::Remote client, uint64_t db, cli::Millis patience)
     : client_(std::move(client)), db_(db), patience_(patience) {
   std::random_device random;
   owner_ = fmt::format("{:08x}{:08x}", random(), random());
@@ -241,9 +239,7 @@ Result<Replies> Target::commit(const Requests& requests, const State& next) {
       continue;
     }
     for (const resp::Value& reply : *replies) {
-      if (is_error_among(reply, {"NOSPACE", "NOPERM"})) {
-        return fail("kvorum replied: {}", reply.text);
-      }
+      if (ends_import(reply)) return fail("kvorum replied: {}", reply.text);
     }
     if (replies->back().is_null()) continue;  // perhaps an earlier attempt has just committed
     if (Replies& results = replies->back().elements; !results.empty()) {
@@ -290,26 +286,30 @@ Status Target::scan(uint64_t db, const VisitKeys& visit) {
 }
 
 // Never connects, because a new connection would not be inside the transaction.
-Result<Replies> Target::exchange(const Requests& requests) {
+client::Expected<Replies> Target::exchange(const Requests& requests) {
   for (const Request& request : requests) {
-    if (const Status sent = client_.send(request); !sent) return tl::unexpected(sent.error());
+    if (const auto sent = client_.send(request); !sent) return tl::unexpected(sent.error());
   }
   Replies replies;
   while (replies.size() < requests.size()) {
     auto reply = client_.receive(cli::now() + kTargetReplyTimeout);
     if (!reply) return tl::unexpected(reply.error());
-    if (!*reply ||
-        is_error_among(**reply, {"CLUSTERDOWN", "LOADING", "STALE", "TRYAGAIN", "UNCERTAIN"})) {
+    if (!*reply) {
       client_.disconnect();
-      return fail("{}", *reply ? (*reply)->text : "no reply in time");
+      return tl::unexpected(client::Error{
+          {"no reply in time"}, client::ErrorKind::kNodeFailed, client::Written::kMaybe});
+    }
+    if ((*reply)->is_error() && client::classify((*reply)->text).is_temporary()) {
+      client_.disconnect();
+      return tl::unexpected(client::classify((*reply)->text));
     }
     replies.push_back(std::move(**reply));
   }
   return replies;
 }
 
-Status Target::pause_after(const Error& error, cli::Deadline deadline) const {
-  if (client_.rejected() || cli::now() >= deadline) {
+Status Target::pause_after(const client::Error& error, cli::Deadline deadline) const {
+  if (error.kind == client::ErrorKind::kRejected || cli::now() >= deadline) {
     return fail("the target is unavailable: {}", error.message);
   }
   cli::report("waiting for the target: " + error.message);

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "cli/client.h"
+#include "cli/client_options.h"
 
 namespace kvorum::import {
 
@@ -41,7 +41,7 @@ enum class ExistingData : uint8_t { kRefuse, kDelete, kKeep };
 class Target {
  public:
   // `patience` is how long the cluster may be unavailable.
-  Target(cli::Client client, uint64_t db, cli::Millis patience);
+  Target(client::Remote client, uint64_t db, cli::Millis patience);
 
   // Takes over an unfinished import of `source`, or starts a new one. With kDelete, nothing
   // changes before clear_if_replacing().
@@ -85,15 +85,15 @@ class Target {
   Result<bool> is_empty();
   Requests clearing_requests() const;
   State next_state(const std::string& position);
-  Result<Replies> exchange(const Requests& requests);
-  Status pause_after(const Error& error, cli::Deadline deadline) const;
+  client::Expected<Replies> exchange(const Requests& requests);
+  Status pause_after(const client::Error& error, cli::Deadline deadline) const;
   // Opens a transaction that depends on the state key, and returns the key's value.
   Result<State> begin();
   // The replies to the requests, then the reply to EXEC; none if it committed but they were lost.
   Result<Replies> commit(const Requests& requests, const State& next);
   Status commit_without_errors(const Requests& requests, const State& next);
 
-  cli::Client client_;
+  client::Remote client_;
   uint64_t db_;
   cli::Millis patience_;
   uint64_t database_count_ = 0;  // 0: not known yet

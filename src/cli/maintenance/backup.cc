@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "cli/child.h"
-#include "cli/client.h"
+#include "cli/client_options.h"
 #include "cli/maintenance/contents.h"
 #include "cli/maintenance/retention.h"
 #include "cli/maintenance/subcommands.h"
@@ -36,7 +36,8 @@ struct BackupPlan {
 
 class BackupSchedule {
  public:
-  BackupSchedule(BackupPlan plan, cli::Client& client) : plan_(std::move(plan)), client_(client) {}
+  BackupSchedule(BackupPlan plan, client::Remote& client)
+      : plan_(std::move(plan)), client_(client) {}
 
   int run() {
     cli::Millis retry = kFirstRetry;
@@ -46,7 +47,7 @@ class BackupSchedule {
       // The node may restart before the next backup.
       client_.disconnect();
       if (!taken) cli::report(taken.error().message);
-      if (plan_.every.count() == 0 || misconfigured_ || client_.rejected()) return taken ? 0 : 1;
+      if (plan_.every.count() == 0 || misconfigured_) return taken ? 0 : 1;
       retry = std::min(retry, plan_.every);
       const cli::Deadline until = taken ? next : cli::now() + retry;
       retry = taken ? kFirstRetry : 2 * retry;
@@ -64,19 +65,17 @@ class BackupSchedule {
     while (const auto signal = signals_.next()) stopping_ |= cli::asks_to_stop(*signal);
   }
 
-  Status refusal_in(const resp::Value& reply) {
-    if (!reply.is_error()) return ok();
-    const bool elsewhere = reply.text.find("node.backup_dir") != std::string::npos;
-    misconfigured_ =
-        elsewhere || reply.text.starts_with("NOAUTH") || reply.text.starts_with("NOPERM");
-    if (elsewhere) return fail("the node uses another folder: pass it with --dir ({})", reply.text);
-    return fail("the node refused: {}", reply.text);
+  Status failed(const client::Error& error) {
+    const bool elsewhere = error.kind == client::ErrorKind::kOutsideBackupFolder;
+    misconfigured_ = elsewhere || error.lacks_access();
+    if (elsewhere)
+      return fail("the node uses another folder: pass it with --dir ({})", error.message);
+    return fail("{}{}", error.is_reply() ? "the node refused: " : "", error.message);
   }
 
   Status read_option(const std::string& name, std::string& value) {
     const auto reply = client_.call({"CONFIG", "GET", name});
-    if (!reply) return tl::unexpected(reply.error());
-    if (reply->is_error()) return refusal_in(*reply);
+    if (!reply) return failed(reply.error());
     if (reply->elements.size() != 2) return fail("the server has no option {}", name);
     value = reply->elements[1].text;
     return ok();
@@ -99,14 +98,16 @@ class BackupSchedule {
   // Given a whole path, the node confirms that it means the same folder. With --dir it may know the
   // folder by another path, for example in a container.
   Status request(const fs::path& folder) {
-    Status sent = client_.connect();
+    auto sent = client_.connect();
     if (sent)
       sent = client_.send({"RAFT", "BACKUP", plan_.dir.empty() ? folder : folder.filename()});
-    if (!sent) return sent;
+    if (!sent) return failed(sent.error());
     for (const cli::Deadline end = cli::now() + kBackupPatience; cli::now() < end; wait(end)) {
       const auto reply = client_.receive(cli::now());
       if (!reply) return tl::unexpected(reply.error());
-      if (const auto& value = *reply) return refusal_in(*value);
+      if (const auto& value = *reply) {
+        return value->is_error() ? failed(client::classify(value->text)) : ok();
+      }
       if (stopping_) break;
     }
     return fail("stopped waiting for {}: remove it if the node still writes it", folder.string());
@@ -146,7 +147,7 @@ class BackupSchedule {
   }
 
   const BackupPlan plan_;
-  cli::Client& client_;
+  client::Remote& client_;
   cli::Signals signals_;
   bool stopping_ = false;
   bool misconfigured_ = false;  // trying again would not help
@@ -175,7 +176,7 @@ int run_backup(const cli::Arguments& arguments) {
   if (options.nodes.find(',') != std::string::npos) {
     return flags.refuse("--nodes must name only the local node");
   }
-  Result<cli::Client> client = cli::Client::create(options);
+  Result<client::Remote> client = options.make_client();
   if (!client) return flags.refuse(client.error().message);
   std::signal(SIGPIPE, SIG_IGN);
   return BackupSchedule(std::move(plan), *client).run();

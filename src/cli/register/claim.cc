@@ -29,10 +29,9 @@ Deadline end_of_safe_use(Monotonic sent, Millis ttl) {
 
 // From a reply to FETCH: the id of the key's last change, if the key has this value.
 std::optional<EventId> id_of_value(const resp::Value& reply, const std::string& value) {
-  if (reply.elements.size() != 2 || reply.elements[1].elements.empty()) return std::nullopt;
-  const auto& entry = reply.elements[1].elements[0].elements;
-  if (entry.size() < 5 || entry[4].text != value) return std::nullopt;
-  return EventId::parse(entry[2].text);
+  const Result<client::Page> page = client::Page::parse(reply);
+  if (!page || page->entries.empty() || page->entries[0].value.text != value) return std::nullopt;
+  return EventId::parse(page->entries[0].id);
 }
 
 }  // namespace
@@ -50,7 +49,7 @@ void Doorbell::clear() {
   ::eventfd_read(fd(), &rings);
 }
 
-Claim::Claim(Client client, ClaimTerms terms, Doorbell& changed)
+Claim::Claim(client::Remote client, ClaimTerms terms, Doorbell& changed)
     : terms_(std::move(terms)),
       changed_(changed),
       client_(std::move(client)),
@@ -133,7 +132,7 @@ Result<Deadline> Claim::acquire_lock() {
   const Monotonic sent = now();
   const auto renewed = renew();
   if (!renewed) return tl::unexpected(renewed.error());
-  const auto fetched = call({"FETCH", terms_.key});
+  const auto fetched = call(client::fetch(terms_.key));
   if (!fetched) return tl::unexpected(fetched.error());
   const auto id = id_of_value(*fetched, terms_.value);
   const Deadline next = sent + terms_.ttl / kRenewalsPerTtl;
@@ -176,13 +175,12 @@ Result<bool> Claim::renew() {
 
 Result<resp::Value> Claim::call(const Request& request, Deadline deadline) {
   auto reply = client_.call(request, std::min(deadline, now() + terms_.removal_timeout));
-  if (reply && !reply->is_error()) return reply;
-  const std::string& why = reply ? reply->text : reply.error().message;
-  const bool refused = client_.rejected() || why.starts_with("NOAUTH") ||
-                       why.starts_with("NOPERM") || why.starts_with("WRONGTYPE");
+  if (reply) return std::move(*reply);
+  const client::Error& error = reply.error();
+  const bool refused = error.lacks_access() || error.kind == client::ErrorKind::kWrongType;
   if (refused && !ever_held_) denied_ = true;
   client_.disconnect();
-  return fail("{}", why);
+  return tl::unexpected(error);
 }
 
 void Claim::report_once(const std::string& message) {

@@ -9,7 +9,7 @@
 #include <string>
 #include <thread>
 
-#include "cli/client.h"
+#include "cli/client_options.h"
 #include "net/fd.h"
 
 namespace kvorum::cli {
@@ -37,7 +37,7 @@ struct ClaimTerms {
 class Claim {
  public:
   // Rings `changed` when the result of an accessor below may have changed.
-  Claim(Client client, ClaimTerms terms, Doorbell& changed);
+  Claim(client::Remote client, ClaimTerms terms, Doorbell& changed);
   // Calls finish() and waits for the thread.
   ~Claim();
 
@@ -79,7 +79,7 @@ class Claim {
   std::atomic<Deadline> safe_until_ = Deadline(0);
 
   // Used only by the thread.
-  Client client_;
+  client::Remote client_;
   bool may_exist_ = false;  // set before a write is sent, because its reply can get lost
   bool ever_held_ = false;
   std::string last_report_;

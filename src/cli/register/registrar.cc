@@ -49,7 +49,7 @@ Status Registrar::open_claim(std::optional<Claim>& claim, std::string key, std::
   // A node that hangs must leave enough of the TTL to renew through another one.
   ClientOptions impatient = options_.client;
   impatient.timeout = std::min(impatient.timeout, options_.ttl / 6);
-  auto client = Client::create(impatient);
+  auto client = impatient.make_client();
   if (!client) return tl::unexpected(client.error());
   ClaimTerms terms{std::move(key), std::move(value), options_.ttl, removal_timeout(options_),
                    is_lock};

@@ -5,41 +5,32 @@
 
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 
-#include "base/result.h"
-#include "cli/client.h"
+#include "cli/client_options.h"
+#include "cli/watch/key_values.h"
+#include "client/follower.h"
 
 namespace kvorum::cli {
 
-// A message of a watch (docs/guides/watches.md). A subscription refused as too old ends with
-// the event "compacted", whose id is the oldest one to resume from.
-struct Change {
-  std::string id;
-  std::string event;
-  std::string key{};
-  std::optional<std::string> value{};
-};
-
-// The pattern that matches only this key.
-std::string literal_pattern(std::string_view key);
-
 class Feed {
  public:
-  Feed(Client client, std::string pattern)
-      : client_(std::move(client)), pattern_(std::move(pattern)) {}
+  Feed(client::Remote remote, client::Follower follower)
+      : client_(std::move(remote)), follower_(std::move(follower)) {}
 
-  // Only while not subscribed. An error reply is a failure.
+  // Both only while not subscribed. An error reply is a failure. The next subscription begins after
+  // what read() returns.
   Result<resp::Value> call(const Request& request);
+  Result<KeyValues> read(const Request& fetch);
 
-  // `after` is an id or "now".
-  Status subscribe(std::string_view after);
+  Status subscribe();
   // Discards the messages that were not taken yet.
   Status unsubscribe();
   bool subscribed() const { return subscribed_; }
-  // Does not block. Fails if the node has been silent for too long.
-  Result<std::optional<Change>> next();
+  // Does not block. Fails if the node has been silent for too long. The event is valid until the
+  // next call. A subscription that is refused as too old ends with a kLost event.
+  Result<std::optional<client::Event>> next();
+  const std::string& position() const { return follower_.position(); }
 
   // next() has something to do when this descriptor is readable, or at this time.
   int fd() const { return client_.fd(); }
@@ -50,10 +41,12 @@ class Feed {
   bool recover(const Error& error);
 
  private:
-  tl::unexpected<Error> refusal(const std::string& reply);
+  tl::unexpected<Error> failed(const client::Error& error);
 
-  Client client_;
-  std::string pattern_;
+  client::Remote client_;
+  client::Follower follower_;
+  resp::Value message_;
+  std::string lost_after_;
   Deadline silent_at_{};
   std::string reported_;  // the last failure, so that it is not repeated
   bool subscribed_ = false;

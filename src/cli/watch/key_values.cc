@@ -2,19 +2,16 @@
 
 namespace kvorum::cli {
 
-Result<KeyValues> KeyValues::parse(const resp::Value& reply) {
-  const auto malformed = [] { return fail("the node sent a malformed list of keys"); };
-  if (reply.elements.size() != 2) return malformed();
-  KeyValues values;
-  values.id = reply.elements[0].text;
-  for (const resp::Value& entry : reply.elements[1].elements) {
-    if (entry.elements.size() < 5) return malformed();
-    KeyValue& value = values.keys[entry.elements[0].text];
-    value.type = entry.elements[1].text;
-    value.text = entry.elements[4].text;
-    for (const resp::Value& element : entry.elements[4].elements) {
-      if (element.elements.size() >= 2) {
-        value.fields[element.elements[0].text] = element.elements[1].text;
+KeyValues KeyValues::of(const client::Page& page) {
+  KeyValues values{page.id, {}};
+  for (const client::Entry& entry : page.entries) {
+    KeyValue& value = values.keys[entry.key];
+    value.type = entry.type;
+    value.text = entry.value.text;
+    for (const resp::Value& element : entry.value.elements) {
+      if (entry.type == "hash") {
+        const client::Field field(element);
+        value.fields[field.name] = field.value;
       } else {
         value.members.insert(element.text);
       }

@@ -5,8 +5,7 @@
 #include <set>
 #include <string>
 
-#include "base/result.h"
-#include "resp/reply_parser.h"
+#include "client/fetch.h"
 
 namespace kvorum::cli {
 
@@ -18,8 +17,7 @@ struct KeyValue {
 };
 
 struct KeyValues {
-  // From a reply to FETCH or FETCHALL.
-  static Result<KeyValues> parse(const resp::Value& reply);
+  static KeyValues of(const client::Page& page);
 
   std::string id;
   std::map<std::string, KeyValue> keys;

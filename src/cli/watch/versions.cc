@@ -6,9 +6,10 @@
 
 #include "base/event_id.h"
 #include "base/parse_number.h"
+#include "cli/client_options.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
-#include "cli/watch/feed.h"
+#include "client/event.h"
 
 namespace kvorum::cli {
 
@@ -31,17 +32,16 @@ struct KeyVersion {
 };
 
 std::string history_name(const std::string& key) {
-  return fmt::format("__watch__:{}", literal_pattern(key));
+  return fmt::format("{}{}", client::kChangeChannel, client::literal_pattern(key));
 }
 
-Result<std::vector<KeyVersion>> read_versions(Client& client, const Request& range,
+Result<std::vector<KeyVersion>> read_versions(client::Remote& client, const Request& range,
                                               Millis timeout) {
-  const Result<resp::Value> reply = client.call_with_retries(range, now() + 2 * timeout);
-  if (!reply) return tl::unexpected(reply.error());
-  if (reply->text.starts_with("COMPACTED ")) {
-    return fail("this version is no longer in the history ({})", reply->text);
+  const auto reply = client.call_with_retries(range, now() + 2 * timeout);
+  if (!reply && reply.error().kind == client::ErrorKind::kCompacted) {
+    return fail("this version is no longer in the history ({})", reply.error().message);
   }
-  if (reply->is_error()) return fail("{}", reply->text);
+  if (!reply) return tl::unexpected(reply.error());
   std::vector<KeyVersion> versions;
   for (const resp::Value& entry : reply->elements) {
     if (entry.elements.size() != 2) return fail("the node sent a malformed history");
@@ -67,7 +67,8 @@ std::string utc_time(uint64_t time_ms) {
   return fmt::format("{}.{:03}Z", text.data(), time_ms % 1000);
 }
 
-Status list_versions(Client& client, const std::string& key, uint32_t count, Millis timeout) {
+Status list_versions(client::Remote& client, const std::string& key, uint32_t count,
+                     Millis timeout) {
   const std::string asked = std::to_string(uint64_t{count} + 1);
   const auto versions = read_versions(
       client, {"XREVRANGE", history_name(key), "+", "-", "COUNT", asked, "WITHTIMES"}, timeout);
@@ -101,7 +102,7 @@ Result<Request> restoring_request(const std::string& key, const std::vector<KeyV
   return Request{"SET", key, *version.value, "GET"};
 }
 
-Status restore_version(Client& client, const std::string& key, EventId id, Millis timeout) {
+Status restore_version(client::Remote& client, const std::string& key, EventId id, Millis timeout) {
   const auto versions = read_versions(
       client,
       {"XRANGE", history_name(key), id.to_string(), std::to_string(id.revision), "COUNT", "2"},
@@ -113,10 +114,12 @@ Status restore_version(Client& client, const std::string& key, EventId id, Milli
   const Result<Request> request = restoring_request(key, *versions);
   if (!request) return tl::unexpected(request.error());
   // Sent only once, because a repetition could overwrite somebody's later change.
-  const Result<resp::Value> reply = client.call(*request);
-  if (!reply) return fail("{}; `kvorum log` shows whether the key changed", reply.error().message);
-  if (!reply->is_error()) return print_line(fmt::format("restored {} to {}", printable(key), id));
-  if (!reply->text.starts_with("WRONGTYPE")) return fail("{}", reply->text);
+  const auto reply = client.call(*request);
+  if (reply) return print_line(fmt::format("restored {} to {}", printable(key), id));
+  const client::Error& error = reply.error();
+  if (!error.is_reply())
+    return fail("{}; `kvorum log` shows whether the key changed", error.message);
+  if (error.kind != client::ErrorKind::kWrongType) return tl::unexpected(error);
   return fail("{} is now a collection, which would be lost: delete it first", printable(key));
 }
 
@@ -137,7 +140,7 @@ int run_log(const Arguments& arguments) {
   flags.add("--count", &count, "Maximum number of changes to list");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
-  Result<Client> client = Client::create(options);
+  Result<client::Remote> client = options.make_client();
   if (!client) return flags.refuse(client.error().message);
   const auto limited = static_cast<uint32_t>(std::min<uint64_t>(count, UINT32_MAX));
   return reported_exit_status(list_versions(*client, key, limited, options.timeout));
@@ -155,7 +158,7 @@ int run_rollback(const Arguments& arguments) {
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
   const std::optional<EventId> id = EventId::parse(id_text);
   if (!id) return flags.refuse(fmt::format("'{}' is not an id such as 42-0", id_text));
-  Result<Client> client = Client::create(options);
+  Result<client::Remote> client = options.make_client();
   if (!client) return flags.refuse(client.error().message);
   return reported_exit_status(restore_version(*client, key, *id, options.timeout));
 }

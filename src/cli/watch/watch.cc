@@ -59,21 +59,19 @@ Status validate_watch(const WatchOptions& options) {
   return ok();
 }
 
-Result<std::unique_ptr<Watcher>> make_watcher(const WatchOptions& options) {
+Result<std::unique_ptr<Watcher>> make_watcher(const WatchOptions& options,
+                                              const std::string& position) {
   if (options.copy) return make_copy_printer(options);
   if (options.env) return make_program_watcher(options);
-  return options.template_file.empty() ? make_change_printer(options) : make_file_watcher(options);
+  if (!options.template_file.empty()) return make_file_watcher(options);
+  return make_change_printer(options, position);
 }
 
 Status advance_watch(Feed& feed, Watcher& watcher) {
-  if (!feed.subscribed()) {
-    const Result<std::string> after = watcher.begin(feed);
-    if (!after) return tl::unexpected(after.error());
-    return feed.subscribe(*after);
-  }
-  const Result<std::optional<Change>> change = feed.next();
-  if (!change) return tl::unexpected(change.error());
-  return *change ? watcher.take(feed, **change) : ok();
+  if (!feed.subscribed()) return watcher.begin(feed).and_then([&] { return feed.subscribe(); });
+  const Result<std::optional<client::Event>> event = feed.next();
+  if (!event) return tl::unexpected(event.error());
+  return *event ? watcher.take(feed, **event) : ok();
 }
 
 int drive_watch(Feed& feed, Watcher& watcher) {
@@ -105,11 +103,15 @@ int run_watch(const Arguments& arguments) {
   if (const Status valid = validate_watch(options); !valid) {
     return flags.refuse(valid.error().message);
   }
-  Result<Client> client = Client::create(client_options);
+  Result<client::Remote> client = client_options.make_client();
   if (!client) return flags.refuse(client.error().message);
-  const Result<std::unique_ptr<Watcher>> watcher = make_watcher(options);
+  const Result<std::string> position = first_position(options);
+  if (!position) return flags.refuse(position.error().message);
+  const Result<std::unique_ptr<Watcher>> watcher = make_watcher(options, *position);
   if (!watcher) return flags.refuse(watcher.error().message);
-  Feed feed(std::move(*client), options.copy ? literal_pattern(options.pattern) : options.pattern);
+  const std::string pattern =
+      options.copy ? client::literal_pattern(options.pattern) : options.pattern;
+  Feed feed(std::move(*client), client::Follower({pattern}, *position));
   return drive_watch(feed, **watcher);
 }
 

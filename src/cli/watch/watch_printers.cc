@@ -13,20 +13,20 @@ namespace kvorum::cli {
 
 namespace {
 
-std::string change_as_json(const Change& change, bool unicode) {
+std::string change_as_json(const client::Event& change, bool unicode) {
   const auto quoted = [unicode](std::string_view bytes) {
     std::string text;
     resp::append_quoted(text, unicode ? printable_unicode(bytes) : printable(bytes));
     return text;
   };
   return fmt::format(R"({{"id": {}, "event": {}, "key": {}{}}})", quoted(change.id),
-                     quoted(change.event), quoted(change.key),
+                     quoted(change.name), quoted(change.key),
                      change.value ? R"(, "value": )" + quoted(*change.value) : "");
 }
 
-std::string change_as_text(const Change& change, bool unicode) {
-  std::string line = fmt::format("{} {}", change.id, change.event);
-  if (change.event != "lost") line.append(" ").append(change.key);
+std::string change_as_text(const client::Event& change, bool unicode) {
+  std::string line = fmt::format("{} {}", change.id, change.name);
+  if (change.kind != client::Event::Kind::kLost) line.append(" ").append(change.key);
   if (change.value) line.append(" ").append(*change.value);
   if (!unicode) return printable(line);
   return printable_unicode(line.substr(0, line.find_last_not_of(' ') + 1));
@@ -37,18 +37,15 @@ class ChangePrinter final : public Watcher {
   ChangePrinter(const WatchOptions& options, std::string last)
       : options_(options), last_(std::move(last)) {}
 
-  Result<std::string> begin(Feed&) override { return last_; }
-
-  Status take(Feed&, const Change& change) override {
-    Status status = print(change.event == "compacted" ? Change{last_, "lost"} : change);
-    if (status && change.event != "lost") status = remember(change.id);
+  Status take(Feed& feed, const client::Event& event) override {
+    const Status status = print(event).and_then([&] { return remember(feed.position()); });
     if (!status) give_up(status.error());
     return ok();
   }
 
  private:
-  Status print(const Change& change) const {
-    if (change.event == "sync") return ok();
+  Status print(const client::Event& change) const {
+    if (change.kind == client::Event::Kind::kSync) return ok();
     return print_line(options_.json ? change_as_json(change, options_.unicode)
                                     : change_as_text(change, options_.unicode));
   }
@@ -126,17 +123,15 @@ class CopyPrinter final : public Watcher {
  public:
   explicit CopyPrinter(const WatchOptions& options) : key_(options.pattern), json_(options.json) {}
 
-  Result<std::string> begin(Feed& feed) override {
-    const Result<resp::Value> reply = feed.call({"FETCH", key_});
-    if (!reply) return tl::unexpected(reply.error());
-    Result<KeyValues> values = KeyValues::parse(*reply);
+  Status begin(Feed& feed) override {
+    Result<KeyValues> values = feed.read(client::fetch(key_));
     if (!values) return tl::unexpected(values.error());
     const KeyValue& value = values->keys[key_];
     const Result<ShownElements> elements = read_elements(feed, key_, value);
     if (!elements) return tl::unexpected(elements.error());
     // Only a stream can exist without elements.
     print(values->id, elements->empty() && value.type != "stream" ? "none" : value.type, *elements);
-    return values->id;
+    return ok();
   }
 
  private:
@@ -172,7 +167,7 @@ class CopyPrinter final : public Watcher {
 
 }  // namespace
 
-Result<std::unique_ptr<Watcher>> make_change_printer(const WatchOptions& options) {
+Result<std::string> first_position(const WatchOptions& options) {
   std::string last = options.after.empty() ? "now" : options.after;
   if (!options.state_file.empty()) {
     const auto state = read_if_present(options.state_file);
@@ -183,7 +178,11 @@ Result<std::unique_ptr<Watcher>> make_change_printer(const WatchOptions& options
   if (last != "now" && !EventId::parse(last)) {
     return fail("'{}' is not an id such as 42-0: check --after and --state", printable(last));
   }
-  return std::make_unique<ChangePrinter>(options, last);
+  return last;
+}
+
+std::unique_ptr<Watcher> make_change_printer(const WatchOptions& options, std::string position) {
+  return std::make_unique<ChangePrinter>(options, std::move(position));
 }
 
 std::unique_ptr<Watcher> make_copy_printer(const WatchOptions& options) {

@@ -13,24 +13,18 @@ namespace kvorum::cli {
 
 namespace {
 
-Result<KeyValues> fetch_matching(Feed& feed, const std::string& pattern) {
-  const Result<resp::Value> reply = feed.call({"FETCHALL", pattern});
-  if (!reply) return tl::unexpected(reply.error());
-  return KeyValues::parse(*reply);
-}
-
 class FileWatcher final : public Watcher {
  public:
   FileWatcher(std::string pattern, std::string source, CheckedFile file)
       : pattern_(std::move(pattern)), source_(std::move(source)), file_(std::move(file)) {}
 
-  Result<std::string> begin(Feed& feed) override {
-    const Result<KeyValues> values = fetch_matching(feed, pattern_);
+  Status begin(Feed& feed) override {
+    const Result<KeyValues> values = feed.read(client::fetch_all(pattern_));
     if (!values) return tl::unexpected(values.error());
     text_ = render_template(source_, *values).value();  // validated at the start
     pause_ = kPauseMin;
     update();
-    return values->id;
+    return ok();
   }
 
   void maintain() override {
@@ -63,12 +57,12 @@ class ProgramWatcher final : public Watcher {
  public:
   explicit ProgramWatcher(const WatchOptions& options) : options_(options) {}
 
-  Result<std::string> begin(Feed& feed) override {
-    const Result<KeyValues> values = fetch_matching(feed, options_.pattern);
+  Status begin(Feed& feed) override {
+    const Result<KeyValues> values = feed.read(client::fetch_all(options_.pattern));
     if (!values) return tl::unexpected(values.error());
     Environment environment = render_environment(*values, options_.pattern, options_.env_prefix);
     if (!child_ || environment != environment_) restart(std::move(environment));
-    return values->id;
+    return ok();
   }
 
   void take_signal(int number) override {
@@ -103,10 +97,10 @@ class ProgramWatcher final : public Watcher {
 
 }  // namespace
 
-Status Watcher::take(Feed& feed, const Change& change) {
+Status Watcher::take(Feed& feed, const client::Event& event) {
   // As a failure, this is followed by a pause. Otherwise we could read in a tight loop.
-  if (change.event == "compacted") return fail("the history is too short: reading the keys again");
-  return change.event == "sync" ? ok() : feed.unsubscribe();
+  if (!feed.subscribed()) return fail("the history is too short: reading the keys again");
+  return event.kind == client::Event::Kind::kSync ? ok() : feed.unsubscribe();
 }
 
 void Watcher::take_signal(int number) {

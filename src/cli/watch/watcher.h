@@ -31,12 +31,11 @@ class Watcher {
  public:
   virtual ~Watcher() = default;
 
-  // Called whenever the feed has no subscription. Returns the id after which the next one begins.
-  // This and take() fail only if the feed does.
-  virtual Result<std::string> begin(Feed& feed) = 0;
+  // Called before each subscription, to read the keys. This and take() fail only if the feed does.
+  virtual Status begin(Feed&) { return ok(); }
   // By default, any change ends the subscription, so that begin() reads the keys again. Changes
   // that arrive meanwhile cost only one more read.
-  virtual Status take(Feed& feed, const Change& change);
+  virtual Status take(Feed& feed, const client::Event& event);
   // By default, ends the watch if the signal asks for it.
   virtual void take_signal(int number);
 
@@ -56,8 +55,11 @@ class Watcher {
   std::optional<int> exit_status_;
 };
 
+// Where --after and --state say to resume: an id, or "now".
+Result<std::string> first_position(const WatchOptions& options);
+
 // The options must outlive the watcher.
-Result<std::unique_ptr<Watcher>> make_change_printer(const WatchOptions& options);
+std::unique_ptr<Watcher> make_change_printer(const WatchOptions& options, std::string position);
 std::unique_ptr<Watcher> make_copy_printer(const WatchOptions& options);
 Result<std::unique_ptr<Watcher>> make_file_watcher(const WatchOptions& options);
 std::unique_ptr<Watcher> make_program_watcher(const WatchOptions& options);

@@ -54,45 +54,48 @@ std::string_view take_word(std::string_view& text) {
 
 }  // namespace
 
-Change change_of_event(std::string key, std::string_view message) {
-  const std::string_view name = take_word(message);
+Change change_of_event(const client::Event& event) {
+  const std::string_view name = event.name;
+  std::string_view details = event.value.value_or("");
   Change change{name.ends_with("store") ? kReplace : kOther,
-                revision_of(take_word(message)),
-                {std::move(key), std::nullopt}};
+                revision_of(event.id),
+                {std::string(event.key), std::nullopt}};
   const auto* rule = std::ranges::find(kEventRules, name, &EventRule::name);
   if (rule == std::end(kEventRules)) return change;
   // Quoted fields are so rare in DNS that reading the key again is good enough.
-  if (name.starts_with('h') && message.starts_with('"')) {
+  if (name.starts_with('h') && details.starts_with('"')) {
     change.kind = kReplace;
     return change;
   }
   change.kind = rule->kind;
-  if (rule->details == Details::kField) change.item.second = message;
-  if (rule->details == Details::kFieldAndValue) change.item.second = take_word(message);
-  if (change.kind == kSet || rule->details == Details::kValue) change.value = message;
+  if (rule->details == Details::kField) change.item.second = details;
+  if (rule->details == Details::kFieldAndValue) change.item.second = take_word(details);
+  if (change.kind == kSet || rule->details == Details::kValue) change.value = details;
   return change;
 }
 
-std::vector<Change> changes_of_entry(const resp::Value& entry, uint64_t revision, Monotonic asked) {
-  const std::string& key = entry.elements[0].text;
-  const std::string& type = entry.elements[1].text;
-  const resp::Value& value = entry.elements[4];
+std::vector<Change> changes_of_entry(const client::Entry& entry, uint64_t revision,
+                                     Monotonic asked) {
+  const std::string& key = entry.key;
   std::vector<Change> changes;
-  const auto expire = [&](Item item, const resp::Value& ttl) {
-    if (ttl.integer < 0) return;
-    changes.push_back({kExpire, revision, std::move(item), {}, deadline_after(asked, ttl.integer)});
+  const auto expire = [&](Item item, int64_t ttl_ms) {
+    if (ttl_ms < 0) return;
+    changes.push_back({kExpire, revision, std::move(item), {}, deadline_after(asked, ttl_ms)});
   };
-  if (type == "string") changes.push_back({kSet, revision, {key, std::nullopt}, value.text});
-  for (const resp::Value& element : value.elements) {
-    if (type == "hash") {
-      const Item field{key, element.elements[0].text};
-      changes.push_back({kSet, revision, field, element.elements[1].text});
-      expire(field, element.elements[2]);
+  if (entry.type == "string") {
+    changes.push_back({kSet, revision, {key, std::nullopt}, entry.value.text});
+  }
+  for (const resp::Value& element : entry.value.elements) {
+    if (entry.type == "hash") {
+      const client::Field field(element);
+      const Item item{key, field.name};
+      changes.push_back({kSet, revision, item, field.value});
+      expire(item, field.ttl_ms);
     } else {
       changes.push_back({kSet, revision, {key, element.text}, element.text});
     }
   }
-  expire({key, std::nullopt}, entry.elements[3]);
+  expire({key, std::nullopt}, entry.ttl_ms);
   return changes;
 }
 

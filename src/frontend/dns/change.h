@@ -8,7 +8,8 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "resp/reply_parser.h"
+#include "client/event.h"
+#include "client/fetch.h"
 
 namespace kvorum::dns {
 
@@ -32,10 +33,10 @@ struct Change {
   Monotonic deadline{0};  // for kExpire; zero if it is unknown
 };
 
-// `message` is `<event> <id> [<details>]`.
-Change change_of_event(std::string key, std::string_view message);
+Change change_of_event(const client::Event& event);
 // The changes that create a key from its entry, which was requested at `asked`.
-std::vector<Change> changes_of_entry(const resp::Value& entry, uint64_t revision, Monotonic asked);
+std::vector<Change> changes_of_entry(const client::Entry& entry, uint64_t revision,
+                                     Monotonic asked);
 Monotonic deadline_after(Monotonic asked, int64_t ttl_ms);
 uint64_t revision_of(std::string_view event_id);
 

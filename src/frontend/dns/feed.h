@@ -2,19 +2,19 @@
 // and then applies events at each `sync`. After any error it discards the catalog and starts over.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "client/follower.h"
+#include "client/local_link.h"
 #include "frontend/dns/backend.h"
 #include "frontend/dns/catalog.h"
-#include "net/connection.h"
 
 namespace kvorum::dns {
 
-class Feed final : private net::ConnectionHandler {
+class Feed final : private client::LocalLink::Owner {
  public:
   // `on_checked` is called when a round of checks has finished or failed.
   Feed(net::EventLoop& loop, const Settings& settings, Backend& backend,
@@ -26,18 +26,20 @@ class Feed final : private net::ConnectionHandler {
   void start_checks();
 
  private:
-  using OnReply = std::function<void(const resp::Value&)>;
-
-  size_t on_input(net::Connection& connection, std::string_view input) override;
-  void on_closed(net::Connection& connection, net::CloseReason reason) override;
+  void connect_link(net::Fd socket) override { backend_.accept(std::move(socket)); }
+  void on_link_lost(const client::Error& error) override;
   void connect();
   void probe();
-  void abandon(std::string_view why);
-  void send(const std::vector<std::string>& command);
-  void call(const std::vector<std::string>& command, OnReply on_reply = nullptr);
-  void receive(const resp::Value& value);
-  void on_message(const std::string& channel, const std::string& message);
-  void load(size_t pattern, const std::optional<std::string>& after);
+  void abandon(const client::Error& why);
+  void abandon(const char* why) { abandon(client::Error{{why}}); }
+  void disconnect();
+  void discard();
+  // Does nothing after a failure. `on_reply` gets no error but that of a wrong type.
+  template <class OnReply>
+  void call(const client::Request& request, OnReply on_reply);
+  void call(const client::Request& request);
+  void on_message(const resp::Value& message);
+  void load();
   void fetch(const std::string& key);
   void enqueue(Change change);
   void commit();
@@ -47,27 +49,23 @@ class Feed final : private net::ConnectionHandler {
   const Settings& settings_;
   Backend& backend_;
   const std::function<void()> on_checked_;
-  const std::vector<std::string> patterns_;
   SystemClock clock_;
+  client::LocalLink link_;
   net::Timer timer_;
   std::chrono::milliseconds retry_delay_{0};
   std::string last_failure_;
   size_t warnings_ = 0;  // since the last probe
 
   // What belongs to one connection.
-  struct Link {
-    net::Connection* connection = nullptr;
-    resp::ReplyParser parser;
-    std::deque<OnReply> awaited;
-    std::vector<Change> pending;
+  struct Attempt {
+    client::Follower follower;
+    std::vector<Change> pending{};
     size_t pending_bytes = 0;
     uint64_t revision = 0;  // of the last event
     size_t fetches = 0;
     size_t checks = 0;
-    bool pages_read = false;
-    bool synced = true;  // `pending` ends with a complete transaction
   };
-  std::unique_ptr<Link> link_;
+  std::optional<Attempt> attempt_;
   std::optional<Catalog> catalog_;
   bool loaded_ = false;
 };

@@ -2,29 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <iterator>
-
 #include "frontend/http/request_text.h"
 
 namespace kvorum::http {
-
-namespace {
-
-// These change the login or the protocol, or do not have exactly one reply.
-constexpr std::string_view kConnectionCommands[] = {
-    "auth",       "hello",       "reset",        "quit",         "monitor",
-    "sync",       "psync",       "replconf",     "subscribe",    "psubscribe",
-    "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe",
-};
-
-bool needs_connection(const Command& command) {
-  const std::string name = lower_case(command[0]);
-  if (name == "client") return command.size() > 1 && lower_case(command[1]) == "reply";
-  return std::ranges::find(kConnectionCommands, name) != std::end(kConnectionCommands);
-}
-
-}  // namespace
 
 void serve_commands(Client& client, const net::HttpRequest& request) {
   // A form cannot send this type, and a script of another site would need CORS for it.
@@ -37,9 +17,10 @@ void serve_commands(Client& client, const net::HttpRequest& request) {
     return client.refuse(
         400, "ERR malformed body; send an array of arrays of strings with code points up to 255");
   }
-  if (const auto bad = std::ranges::find_if(*commands, needs_connection); bad != commands->end()) {
-    return client.refuse(
-        400, fmt::format("ERR this use of '{}' needs a Redis connection", bad->front()));
+  for (const Command& command : *commands) {
+    if (!client.backend().needs_connection(command)) continue;
+    return client.refuse(400,
+                         fmt::format("ERR this use of '{}' needs a Redis connection", command[0]));
   }
   if (commands->empty()) return client.reply(200, "application/json", "[]");
   auto collect = [&client, missing = commands->size(),
@@ -49,7 +30,7 @@ void serve_commands(Client& client, const net::HttpRequest& request) {
     client.note_collected(json.size());
     if (missing == 0) client.reply(200, "application/json", json);
   };
-  client.link().call(*commands, collect);
+  client.call(*commands, collect);
 }
 
 }  // namespace kvorum::http

@@ -29,6 +29,8 @@ class Backend {
   virtual void scrape(Scraped done) = 0;
   // Whether the command may change data.
   virtual bool may_write(const std::vector<std::string>& command) const = 0;
+  // Whether it changes the login or the protocol, or does not have exactly one reply.
+  virtual bool needs_connection(const std::vector<std::string>& command) const = 0;
   // Serves RESP on `socket` as if `client` had connected directly.
   virtual void accept(net::Fd socket, const net::Endpoints& client) = 0;
 };

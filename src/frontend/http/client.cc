@@ -1,5 +1,6 @@
 #include "frontend/http/client.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "frontend/http/cross_site.h"
@@ -14,11 +15,20 @@ constexpr const char* kContentPolicy =
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
     "img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-constexpr std::pair<std::string_view, int> kStatusOfError[] = {
-    {"NOAUTH ", 401},    {"WRONGPASS ", 401}, {"NOPERM ", 403},      {"DENIED ", 403},
-    {"COMPACTED ", 410}, {"LOADING ", 503},   {"CLUSTERDOWN ", 503}, {"TRYAGAIN ", 503},
-    {"STALE ", 503},     {"EXECABORT ", 503}, {"UNCERTAIN ", 504},   {"NOSPACE ", 507},
-};
+constexpr size_t kReplyBytesMax = 8 << 20;
+constexpr resp::ReplyLimits kReplyLimits{.values_max = 1 << 18};
+
+int status_of(client::ErrorKind kind, int otherwise) {
+  using enum client::ErrorKind;
+  constexpr std::pair<client::ErrorKind, int> kStatuses[] = {
+      {kUnauthenticated, 401}, {kWrongPassword, 401}, {kDenied, 403},      {kProtectedMode, 403},
+      {kCompacted, 410},       {kLoading, 503},       {kUnavailable, 503}, {kDiscarded, 503},
+      {kUncertain, 504},       {kOutOfSpace, 507}};
+  for (const auto& [listed, status] : kStatuses) {
+    if (listed == kind) return status;
+  }
+  return otherwise;
+}
 
 }  // namespace
 
@@ -27,10 +37,25 @@ Client::Client(net::EventLoop& loop, net::HttpConnection& connection, Backend& b
     : connection_(connection),
       backend_(backend),
       hosts_(hosts),
-      link_(
-          loop, backend, connection.endpoints(), [this](std::string_view why) { refuse(502, why); },
-          [this] { connection_.count_memory(); }),
+      link_(loop, *this, kReplyLimits),
       timer_(loop, [this] { std::exchange(on_timeout_, nullptr)(); }) {}
+
+void Client::call(const std::vector<Command>& commands, client::LocalLink::OnValue on_reply) {
+  const bool writes =
+      std::ranges::any_of(commands, [&](const Command& one) { return backend_.may_write(one); });
+  link_.call(commands, std::move(on_reply), writes ? SIZE_MAX : kReplyBytesMax);
+}
+
+void Client::connect_link(net::Fd socket) {
+  backend_.accept(std::move(socket), connection_.endpoints());
+}
+
+void Client::on_link_lost(const client::Error& error) {
+  if (error.kind == client::ErrorKind::kNodeFailed) return refuse(502, error.message);
+  refuse(502, error.kind == client::ErrorKind::kReplyTooLong
+                  ? "ERR the replies are too long for HTTP; ask for less"
+                  : "ERR a reply is too complex for HTTP; ask for less");
+}
 
 const Route* Client::choose_route(const net::HttpRequest& request) {
   writes_ = request.method == "PUT" || request.method == "DELETE";
@@ -86,10 +111,12 @@ void Client::log_in(std::string_view authorization, std::function<void()> then) 
     if (!given) return refuse(401, "NOAUTH malformed credentials; use HTTP Basic authentication");
     hello.insert(hello.begin() + 2, {"AUTH", given->user, given->password});
   }
-  link_.call({Command{"RESET"}, hello}, [this, next = std::move(then)](const resp::Value& value) {
-    if (value.text.starts_with("NOAUTH ")) return refuse(401, "NOAUTH Authentication required.");
-    if (value.is_error()) return pass_error(value, 503);
-    if (value.type == resp::Value::Type::kMap) next();
+  call({Command{"RESET"}, hello}, [this, next = std::move(then)](const resp::Value& value) {
+    if (value.type == resp::Value::Type::kMap) return next();
+    if (!value.is_error()) return;
+    const client::Error error = client::classify(value.text);
+    if (error.kind != client::ErrorKind::kUnauthenticated) return pass_error(error, 503);
+    refuse(401, "NOAUTH Authentication required.");
   });
 }
 
@@ -123,15 +150,8 @@ void Client::refuse(int status, std::string_view message) {
                     status == 502 || status == 504));
 }
 
-void Client::pass_error(const resp::Value& error, int status) {
-  // A discarded transaction has the status of its cause.
-  constexpr std::string_view kDiscarded = "EXECABORT Transaction discarded because of: ";
-  std::string_view cause = error.text;
-  if (cause.starts_with(kDiscarded)) cause.remove_prefix(kDiscarded.size());
-  for (const auto& [word, implied] : kStatusOfError) {
-    if (cause.starts_with(word)) status = implied;
-  }
-  refuse(status, error.text);
+void Client::pass_error(const client::Error& error, int status) {
+  refuse(status_of(error.kind, status), error.message);
 }
 
 void Client::set_timeout(std::chrono::milliseconds delay, std::function<void()> then) {
@@ -153,7 +173,7 @@ void Client::begin_events() {
 }
 
 void Client::stream(std::string_view bytes) {
-  if (!connection_.stream(bytes)) link_.pause();
+  if (!connection_.stream(bytes)) link_.set_paused(true);
 }
 
 }  // namespace kvorum::http

@@ -7,27 +7,34 @@
 #include <span>
 #include <string>
 
-#include "frontend/http/node_link.h"
+#include "client/local_link.h"
+#include "frontend/http/backend.h"
+#include "frontend/http/json.h"
 #include "frontend/http/routes.h"
 #include "net/http_connection.h"
 #include "net/timer.h"
 
 namespace kvorum::http {
 
-class Client final : public net::HttpHandler, public std::enable_shared_from_this<Client> {
+class Client final : public net::HttpHandler,
+                     private client::LocalLink::Owner,
+                     public std::enable_shared_from_this<Client> {
  public:
   Client(net::EventLoop& loop, net::HttpConnection& connection, Backend& backend,
          std::span<const std::string> hosts);
 
   Backend& backend() { return backend_; }
-  NodeLink& link() { return link_; }
+  client::LocalLink& link() { return link_; }
+  // Calls `on_reply` for each command. The replies together are limited in size, unless a command
+  // writes: its reply may be all that is left of a value.
+  void call(const std::vector<Command>& commands, client::LocalLink::OnValue on_reply);
 
   void add_header(const char* name, const char* value) { connection_.add_header(name, value); }
   void reply(int status, const char* type, std::string_view body);
   // Replies {"error": message}, or ends the stream if one has begun. Closes the link.
   void refuse(int status, std::string_view message);
-  // The same for an error reply of the node. `status` applies unless its first word implies one.
-  void pass_error(const resp::Value& error, int status);
+  // The same for an error reply of the node. `status` applies unless its kind implies one.
+  void pass_error(const client::Error& error, int status = 400);
 
   // The size of the reply that the route has built so far. It counts as the client's memory.
   void note_collected(size_t bytes) { collected_bytes_ = bytes; }
@@ -44,8 +51,11 @@ class Client final : public net::HttpHandler, public std::enable_shared_from_thi
  private:
   void on_upload(const net::HttpRequest& head) override;
   void on_request(net::HttpRequest request) override;
-  void on_stream_drained() override { link_.resume(); }
+  void on_stream_drained() override { link_.set_paused(false); }
   size_t held_bytes() const override { return link_.held_bytes() + collected_bytes_; }
+  void connect_link(net::Fd socket) override;
+  void on_link_lost(const client::Error& error) override;
+  void on_link_read() override { connection_.count_memory(); }
   // Refuses the request and returns null if no route may serve it.
   const Route* choose_route(const net::HttpRequest& request);
   void log_in(std::string_view authorization, std::function<void()> then);
@@ -55,7 +65,7 @@ class Client final : public net::HttpHandler, public std::enable_shared_from_thi
   net::HttpConnection& connection_;
   Backend& backend_;
   const std::span<const std::string> hosts_;
-  NodeLink link_;
+  client::LocalLink link_;
   net::Timer timer_;
   std::function<void()> on_timeout_;
   size_t collected_bytes_ = 0;

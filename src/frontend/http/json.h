@@ -6,11 +6,11 @@
 #include <string_view>
 #include <vector>
 
-#include "resp/reply_parser.h"
+#include "client/fetch.h"
 
 namespace kvorum::http {
 
-using Command = std::vector<std::string>;
+using Command = client::Request;
 
 // An array of non-empty arrays of strings. Integers count as their digits.
 std::optional<std::vector<Command>> parse_commands(std::string_view json);

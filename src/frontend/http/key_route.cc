@@ -22,22 +22,21 @@ struct KeyRequest {
 using SharedKeyRequest = std::shared_ptr<const KeyRequest>;
 
 // Empty if the key is missing.
-std::string id_of_key(const resp::Value& fetched) {
-  const std::vector<FetchedKey> keys = fetched_keys(fetched);
-  return keys.empty() ? "" : keys[0].id;
+std::string id_of_key(const client::Page& page) {
+  return page.entries.empty() ? "" : page.entries[0].id;
 }
 
-void add_key_headers(Client& client, const resp::Value& fetched) {
-  for (const FetchedKey& key : fetched_keys(fetched)) {
+void add_key_headers(Client& client, const client::Page& page) {
+  for (const client::Entry& key : page.entries) {
     client.add_header("ETag", fmt::format("\"{}\"", key.id).c_str());
     if (key.ttl_ms >= 0) client.add_header("Kvorum-TTL-Ms", std::to_string(key.ttl_ms).c_str());
   }
 }
 
-void answer_read(Client& client, const Conditions& conditions, const resp::Value& fetched) {
-  client.add_header("Kvorum-Id", fetched_id(fetched).c_str());
-  add_key_headers(client, fetched);
-  const std::vector<FetchedKey> keys = fetched_keys(fetched);
+void answer_read(Client& client, const Conditions& conditions, const client::Page& page) {
+  client.add_header("Kvorum-Id", page.id.c_str());
+  add_key_headers(client, page);
+  const std::vector<client::Entry>& keys = page.entries;
   if (keys.empty()) return client.refuse(404, "ERR no such key");
   if (keys[0].type != "string") {
     return client.refuse(409, "WRONGTYPE the key is not a string; read it with /kv?prefix=<key>");
@@ -51,7 +50,7 @@ void answer_read(Client& client, const Conditions& conditions, const resp::Value
 }
 
 void answer_write(Client& client, const resp::Value& reply) {
-  if (reply.is_error()) return client.pass_error(reply, 400);
+  if (reply.is_error()) return client.pass_error(client::classify(reply.text));
   const bool deleted_nothing = reply.type == resp::Value::Type::kInteger && reply.integer == 0;
   if (deleted_nothing) return client.refuse(404, "ERR no such key");
   client.reply(204, kRawBytes, "");
@@ -63,12 +62,12 @@ void commit_write(Client& client, const SharedKeyRequest& request, int attempt) 
   const auto finish = [&client, request, attempt](const Replies& replies) {
     const resp::Value& results = replies.back();
     if (results.is_null()) return write_if(client, request, attempt + 1);
-    if (!results.elements.at(1).is_error()) add_key_headers(client, results.elements[1]);
+    if (!results.elements.at(1).is_error()) add_key_headers(client, page_of(results.elements[1]));
     answer_write(client, results.elements[0]);
   };
   // Nothing is pipelined behind MULTI: if it were denied, the write would be unconditional.
   call_all(client, {Command{"MULTI"}}, [&client, request, finish](const Replies&) {
-    call_all(client, {request->write, Command{"FETCH", request->key}, Command{"EXEC"}}, finish);
+    call_all(client, {request->write, client::fetch(request->key), Command{"EXEC"}}, finish);
   });
 }
 
@@ -79,22 +78,22 @@ void write_if(Client& client, const SharedKeyRequest& request, int attempt) {
     return client.refuse(503, "TRYAGAIN the key keeps changing; nothing was written, try again");
   }
   const auto decide = [&client, request, attempt](const Replies& replies) {
-    const std::string id = id_of_key(replies[3]);
+    const std::string id = id_of_key(page_of(replies[3]));
     if (request->conditions.fails_match(id) || request->conditions.fails_none_match(id)) {
-      add_key_headers(client, replies[3]);
+      add_key_headers(client, page_of(replies[3]));
       return client.refuse(412, kConditionFailed);
     }
-    if (id != id_of_key(replies[1])) return write_if(client, request, attempt + 1);
+    if (id != id_of_key(page_of(replies[1]))) return write_if(client, request, attempt + 1);
     commit_write(client, request, attempt);
   };
-  const Command fetch{"FETCH", request->key};
+  const Command fetch = client::fetch(request->key);
   call_all(client, {Command{"UNWATCH"}, fetch, Command{"WATCH", request->key}, fetch}, decide);
 }
 
 void run_key_request(Client& client, const SharedKeyRequest& request) {
   if (request->write.empty()) {
-    call_all(client, {Command{"FETCH", request->key}}, [&client, request](const Replies& replies) {
-      answer_read(client, request->conditions, replies[0]);
+    call_all(client, {client::fetch(request->key)}, [&client, request](const Replies& replies) {
+      answer_read(client, request->conditions, page_of(replies[0]));
     });
   } else if (request->conditions.match || request->conditions.none_match) {
     write_if(client, request, 0);

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "base/parse_number.h"
+#include "client/event.h"
 #include "frontend/http/node_calls.h"
 
 namespace kvorum::http {
@@ -16,25 +17,25 @@ std::string json_ttl(int64_t ttl_ms) {
   return ttl_ms < 0 ? "null" : std::to_string(ttl_ms);
 }
 
-std::string json_field(const std::vector<resp::Value>& parts) {
-  return fmt::format(R"({{"field":{},"value":{},"ttl_ms":{}}})", json_text(parts.at(0).text),
-                     json_text(parts.at(1).text), json_ttl(parts.at(2).integer));
+std::string json_field(const client::Field& field) {
+  return fmt::format(R"({{"field":{},"value":{},"ttl_ms":{}}})", json_text(field.name),
+                     json_text(field.value), json_ttl(field.ttl_ms));
 }
 
-std::string json_value(const FetchedKey& key) {
+std::string json_value(const client::Entry& key) {
   if (key.value.is_null()) return "null";
   if (key.type == "string") return json_text(key.value.text);
   std::string items;
   for (const resp::Value& item : key.value.elements) {
-    append_item(items, key.type == "hash" ? json_field(item.elements) : json_text(item.text));
+    append_item(items, key.type == "hash" ? json_field(client::Field(item)) : json_text(item.text));
   }
   return fmt::format("[{}]", items);
 }
 
-std::string json_page(const resp::Value& fetched, Query query, size_t limit) {
-  const std::vector<FetchedKey> keys = fetched_keys(fetched);
+std::string json_page(const client::Page& page, Query query, size_t limit) {
+  const std::vector<client::Entry>& keys = page.entries;
   std::string items;
-  for (const FetchedKey& key : keys) {
+  for (const client::Entry& key : keys) {
     append_item(items, fmt::format(R"({{"key":{},"type":"{}","id":"{}","ttl_ms":{},"value":{}}})",
                                    json_text(key.key), key.type, key.id, json_ttl(key.ttl_ms),
                                    json_value(key)));
@@ -44,18 +45,19 @@ std::string json_page(const resp::Value& fetched, Query query, size_t limit) {
     query["after"] = keys.back().key;
     next = json_text("/kv?" + format_query(query));
   }
-  return fmt::format(R"({{"id":"{}","keys":[{}],"next":{}}})", fetched_id(fetched), items, next);
+  return fmt::format(R"({{"id":"{}","keys":[{}],"next":{}}})", page.id, items, next);
 }
 
 struct TargetList {
-  void add_key(const FetchedKey& key) {
+  void add_key(const client::Entry& key) {
     std::string_view name = std::string_view(key.key).substr(prefix.size());
     if (key.type == "string") {
       const std::string_view service = take_until(name, '/');
       add_instance(service, name, key.value.text);
     } else if (key.type == "hash" && name.find('/') == std::string_view::npos) {
-      for (const resp::Value& field : key.value.elements) {
-        add_instance(name, field.elements.at(0).text, field.elements.at(1).text);
+      for (const resp::Value& element : key.value.elements) {
+        const client::Field field(element);
+        add_instance(name, field.name, field.value);
       }
     }
   }
@@ -80,11 +82,11 @@ struct TargetList {
 
 void collect_targets(Client& client, const std::shared_ptr<TargetList>& list,
                      const std::optional<std::string>& after) {
-  const Command fetch =
-      fetch_page(list->prefix + list->only_service.value_or(""), after, kPageKeysMax);
+  const Command fetch = client::fetch_all(
+      client::prefix_pattern(list->prefix + list->only_service.value_or("")), kPageKeysMax, after);
   call_all(client, {fetch}, [&client, list](const Replies& replies) {
-    const std::vector<FetchedKey> keys = fetched_keys(replies[0]);
-    for (const FetchedKey& key : keys) list->add_key(key);
+    const std::vector<client::Entry> keys = page_of(replies[0]).entries;
+    for (const client::Entry& key : keys) list->add_key(key);
     client.note_collected(list->items.size());
     if (list->overflowed()) return client.refuse(502, "ERR too many targets; use ?service=<name>");
     if (keys.size() == kPageKeysMax) return collect_targets(client, list, keys.back().key);
@@ -102,9 +104,10 @@ void serve_key_list(Client& client, const net::HttpRequest& request) {
       return client.refuse(400, fmt::format("ERR invalid limit; use 1 to {}", kPageKeysMax));
     }
     const Command fetch =
-        fetch_page(parameter(query, "prefix").value_or(""), parameter(query, "after"), limit);
+        client::fetch_all(client::prefix_pattern(parameter(query, "prefix").value_or("")), limit,
+                          parameter(query, "after"));
     call_all(client, {fetch}, [&client, query, limit](const Replies& replies) {
-      client.reply(200, "application/json", json_page(replies[0], query, limit));
+      client.reply(200, "application/json", json_page(page_of(replies[0]), query, limit));
     });
   });
 }

@@ -12,11 +12,11 @@ void call_all(Client& client, const std::vector<Command>& commands,
   if (commands.empty()) return then({});
   auto collect = [&client, count = commands.size(), next = std::move(then),
                   replies = Replies()](const resp::Value& value) mutable {
-    if (value.is_error()) return client.pass_error(value, 400);
+    if (value.is_error()) return client.pass_error(client::classify(value.text));
     replies.push_back(value);
     if (replies.size() == count) next(replies);
   };
-  client.link().call(commands, std::move(collect));
+  client.call(commands, std::move(collect));
 }
 
 void apply_query(Client& client, std::string_view text,
@@ -40,27 +40,10 @@ void apply_query(Client& client, std::string_view text,
   call_all(client, commands, [query, next = std::move(then)](const Replies&) { next(*query); });
 }
 
-Command fetch_page(std::string_view prefix, const std::optional<std::string>& after, size_t count) {
-  Command command{"FETCHALL", prefix_pattern(prefix)};
-  if (after) command.insert(command.end(), {"AFTER", *after});
-  command.insert(command.end(), {"COUNT", std::to_string(count)});
-  return command;
-}
-
-std::vector<FetchedKey> fetched_keys(const resp::Value& reply) {
-  CHECK(reply.elements.size() == 2);
-  std::vector<FetchedKey> keys;
-  for (const resp::Value& entry : reply.elements[1].elements) {
-    const std::vector<resp::Value>& parts = entry.elements;
-    CHECK(parts.size() == 5);
-    keys.push_back({parts[0].text, parts[1].text, parts[2].text, parts[3].integer, parts[4]});
-  }
-  return keys;
-}
-
-const std::string& fetched_id(const resp::Value& reply) {
-  CHECK(reply.elements.size() == 2);
-  return reply.elements[0].text;
+client::Page page_of(const resp::Value& reply) {
+  Result<client::Page> page = client::Page::parse(reply);
+  CHECK(page.has_value());
+  return std::move(*page);
 }
 
 }  // namespace kvorum::http

@@ -22,20 +22,7 @@ void call_all(Client& client, const std::vector<Command>& commands,
 void apply_query(Client& client, std::string_view text,
                  std::initializer_list<std::string_view> names, std::function<void(Query)> then);
 
-// Reads up to `count` keys that start with `prefix`.
-Command fetch_page(std::string_view prefix, const std::optional<std::string>& after, size_t count);
-
-// Refers to one entry in a reply of FETCH or FETCHALL.
-struct FetchedKey {
-  const std::string& key;
-  const std::string& type;
-  const std::string& id;
-  int64_t ttl_ms;  // negative: none
-  const resp::Value& value;
-};
-
-std::vector<FetchedKey> fetched_keys(const resp::Value& reply);
-// The id of the newest change that the reply reflects.
-const std::string& fetched_id(const resp::Value& reply);
+// `reply` is the own node's reply to FETCH or FETCHALL.
+client::Page page_of(const resp::Value& reply);
 
 }  // namespace kvorum::http

@@ -106,15 +106,6 @@ std::optional<std::string> path_argument(std::string_view path) {
   return decode_escapes(path.substr(slash + 1), '+');
 }
 
-std::string prefix_pattern(std::string_view prefix) {
-  std::string pattern;
-  for (char c : prefix) {
-    if (c == '*' || c == '?' || c == '[' || c == '\\') pattern += '\\';
-    pattern += c;
-  }
-  return pattern + '*';
-}
-
 bool is_host_and_port(std::string_view text) {
   const Result<net::Address> address = net::parse_address(text);
   return address && address->port != 0 &&

@@ -5,46 +5,17 @@
 
 #include "base/event_id.h"
 #include "base/parse_number.h"
+#include "client/follower.h"
 #include "frontend/http/node_calls.h"
 
 namespace kvorum::http {
 
 namespace {
 
-constexpr std::string_view kChangeChannel = "__watch__:";
 // A node that follows its leader sends `sync` much more often.
 constexpr std::chrono::seconds kStreamSilenceMax{30};
 constexpr uint32_t kPollWaitMsMax = 600'000;
 constexpr size_t kPollBytesMax = 1 << 20;
-
-struct WatchMessage {
-  std::string_view event;
-  std::string_view id;
-  std::optional<std::string_view> key{};  // missing for `sync` and `lost`
-  std::optional<std::string_view> value{};
-};
-
-// push = "pmessage", pattern, channel, event " " id [" " value]
-std::optional<WatchMessage> watch_message(const resp::Value& push) {
-  if (push.elements.size() != 4) return std::nullopt;
-  const std::string_view channel = push.elements[2].text;
-  std::string_view text = push.elements[3].text;
-  WatchMessage message;
-  message.event = take_until(text, ' ');
-  const bool has_value = text.find(' ') != std::string_view::npos;
-  message.id = take_until(text, ' ');
-  if (channel.starts_with(kChangeChannel)) message.key = channel.substr(kChangeChannel.size());
-  if (has_value) message.value = text;
-  return message;
-}
-
-bool confirms_watch(const resp::Value& push) {
-  return !push.elements.empty() && push.elements[0].text == "psubscribe";
-}
-
-Command watch_command(std::string_view pattern, std::string_view after) {
-  return {"PSUBSCRIBE", fmt::format("__watch__@{}:{}", after, pattern)};
-}
 
 // Refuses the request if a watch cannot start there.
 bool check_start(Client& client, std::string_view after) {
@@ -55,16 +26,15 @@ bool check_start(Client& client, std::string_view after) {
 
 using Quote = std::string (*)(std::string_view);
 
-std::string json_event(const WatchMessage& message, Quote quote) {
-  return fmt::format(R"({{"id":{},"event":{},"key":{},"value":{}}})", quote(message.id),
-                     quote(message.event), message.key ? quote(*message.key) : "null",
-                     message.value ? quote(*message.value) : "null");
+std::string json_event(const client::Event& event, Quote quote) {
+  const bool has_key = event.kind == client::Event::Kind::kChange;
+  return fmt::format(R"({{"id":{},"event":{},"key":{},"value":{}}})", quote(event.id),
+                     quote(event.name), has_key ? quote(event.key) : "null",
+                     event.value ? quote(*event.value) : "null");
 }
 
 struct EventStream {
-  void start(std::string_view after) const {
-    client.link().subscribe(watch_command(pattern, after), *this);
-  }
+  void start() const { client.link().subscribe(follower.subscription(), *this); }
 
   void operator()(const resp::Value& value) {
     if (self_healing) {
@@ -72,55 +42,53 @@ struct EventStream {
         silent.refuse(503, "TRYAGAIN the watch is silent; try another node");
       });
     }
-    if (const std::optional<WatchMessage> message = watch_message(value)) {
-      // The new watch has begun, so a client that reads the keys again now misses nothing.
-      if (std::exchange(owes_lost, false)) send({"lost", message->id});
-      return send(*message);
+    const auto step = follower.take(value);
+    if (!step) {
+      const bool heals = self_healing && step.error().kind == client::ErrorKind::kCompacted;
+      if (!heals) return client.pass_error(step.error());
+      follower.start_over();
+      return start();
     }
-    if (confirms_watch(value)) return client.begin_events();
-    if (!self_healing || !value.text.starts_with("COMPACTED "))
-      return client.pass_error(value, 400);
-    owes_lost = true;
-    start("now");
+    if (!step->event) return client.begin_events();
+    // The new watch has begun, so a client that reads the keys again now misses nothing.
+    if (step->after_gap) send(client::Event::lost(step->event->id));
+    send(*step->event);
   }
 
-  void send(const WatchMessage& message) const {
-    client.stream(fmt::format("id: {}\ndata: {}\n\n", message.id, json_event(message, quote)));
+  void send(const client::Event& event) const {
+    client.stream(fmt::format("id: {}\ndata: {}\n\n", event.id, json_event(event, quote)));
   }
 
   Client& client;
-  std::string pattern;
+  client::Follower follower;
   Quote quote;
   // Handles compaction and silence for the client, because a plain EventSource cannot.
   bool self_healing = false;
-  bool owes_lost = false;
 };
 
 struct LongPoll {
   void take(const resp::Value& value) {
-    if (confirms_watch(value)) return;
-    const std::optional<WatchMessage> message = watch_message(value);
-    if (!message) return client.pass_error(value, 400);
-    if (message->event == "lost") {
+    const auto step = follower.take(value);
+    if (!step) return client.pass_error(step.error());
+    if (!step->event) return;
+    if (step->event->kind == client::Event::Kind::kLost) {
       return client.refuse(410, "COMPACTED these changes were deleted; read the keys again");
     }
-    position = message->id;
-    more = message->key.has_value();
-    if (more) append_item(events, json_event(*message, json_text));
+    if (!follower.synced()) append_item(events, json_event(*step->event, json_text));
     client.note_collected(events.size());
-    if (more ? events.size() >= kPollBytesMax : !events.empty()) answer();
+    if (follower.synced() ? !events.empty() : events.size() >= kPollBytesMax) answer();
   }
 
   void answer() const {
     client.link().close();
     client.reply(200, "application/json",
-                 fmt::format(R"({{"id":"{}","events":[{}],"more":{}}})", position, events, more));
+                 fmt::format(R"({{"id":"{}","events":[{}],"more":{}}})", follower.position(),
+                             events, !follower.synced()));
   }
 
   Client& client;
-  std::string position;
+  client::Follower follower;
   std::string events{};
-  bool more = false;  // no `sync` has followed the last event
 };
 
 void poll_watch(Client& client, const std::string& pattern, const Query& query) {
@@ -130,9 +98,10 @@ void poll_watch(Client& client, const std::string& pattern, const Query& query) 
   if (!wait_ms || *wait_ms == 0 || *wait_ms > kPollWaitMsMax) {
     return client.refuse(400, fmt::format("ERR invalid wait_ms; use 1 to {}", kPollWaitMsMax));
   }
-  const auto poll = std::make_shared<LongPoll>(LongPoll{client, after});
+  const auto poll =
+      std::make_shared<LongPoll>(LongPoll{client, client::Follower({pattern}, after)});
   client.set_timeout(std::chrono::milliseconds(*wait_ms), [poll] { poll->answer(); });
-  client.link().subscribe(watch_command(pattern, after),
+  client.link().subscribe(poll->follower.subscription(),
                           [poll](const resp::Value& value) { poll->take(value); });
 }
 
@@ -149,8 +118,11 @@ void serve_watch(Client& client, const net::HttpRequest& request) {
     // A browser reconnects with its original URL, so the header takes precedence.
     const std::string after = last.empty() ? parameter(query, "after").value_or("now") : last;
     if (!check_start(client, after)) return;
-    EventStream{.client = client, .pattern = *pattern, .quote = json_text, .self_healing = true}
-        .start(after);
+    EventStream{.client = client,
+                .follower = client::Follower({*pattern}, after),
+                .quote = json_text,
+                .self_healing = true}
+        .start();
   };
   apply_query(client, request.query, {"after", "wait_ms"}, start);
 }
@@ -159,7 +131,8 @@ void serve_events(Client& client, const net::HttpRequest& request) {
   apply_query(client, request.query, {"pattern", "after"}, [&client](const Query& query) {
     const std::string after = parameter(query, "after").value_or("now");
     if (!check_start(client, after)) return;
-    EventStream{client, parameter(query, "pattern").value_or("*"), json_string}.start(after);
+    const std::string pattern = parameter(query, "pattern").value_or("*");
+    EventStream{client, client::Follower({pattern}, after), json_string}.start();
   });
 }
 

@@ -23,6 +23,12 @@ net::HttpOptions http_options(const Config::Http& config, const Certificates& ce
   return options;
 }
 
+const command::CommandSpec* row_of(const NodeServices& node,
+                                   const std::vector<std::string>& words) {
+  const std::vector<std::string_view> args(words.begin(), words.end());
+  return node.table.find(args);
+}
+
 }  // namespace
 
 HttpPort::HttpPort(NodeServices& node, const Certificates& certificates,
@@ -116,9 +122,13 @@ void HttpPort::finish_scrapes() {
 }
 
 bool HttpPort::may_write(const std::vector<std::string>& words) const {
-  const std::vector<std::string_view> args(words.begin(), words.end());
-  const command::CommandSpec* spec = node_.table.find(args);
-  return spec != nullptr && std::holds_alternative<command::Write>(spec->handler);
+  const command::CommandSpec* spec = row_of(node_, words);
+  return spec != nullptr && is_write(*spec);
+}
+
+bool HttpPort::needs_connection(const std::vector<std::string>& words) const {
+  const command::CommandSpec* spec = row_of(node_, words);
+  return spec != nullptr && has_flag(*spec, command::kFlagNeedsConnection);
 }
 
 void HttpPort::accept(net::Fd socket, const net::Endpoints& client) {

@@ -34,6 +34,7 @@ class HttpPort final : private http::Backend {
   std::string services_prefix() const override { return config_->services.prefix; }
   void scrape(Scraped done) override;
   bool may_write(const std::vector<std::string>& words) const override;
+  bool needs_connection(const std::vector<std::string>& words) const override;
   void accept(net::Fd socket, const net::Endpoints& client) override;
   void loop_answered(size_t number, const LoopStats& stats);
   void finish_scrapes();

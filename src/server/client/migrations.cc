@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "command/keys/dumped_types.h"
+#include "resp/request_writer.h"
 #include "server/client_memory.h"
 #include "state/database.h"
 
@@ -16,11 +17,8 @@ constexpr std::string_view kTooMuch =
     "ERR all values that are being migrated would take more than half of server.max_pending_bytes: "
     "migrate fewer keys at once";
 
-// Requests look like replies: arrays of bulk strings.
 void add_request(const std::vector<std::string>& words, MigrationTarget::Requests& requests) {
-  resp::ReplyWriter writer(requests.bytes, resp::Protocol::kResp2);
-  writer.array(words.size());
-  for (const std::string& word : words) writer.bulk(word);
+  resp::append_request(requests.bytes, words);
   ++requests.count;
 }
 

@@ -91,9 +91,9 @@ struct Channel::Callbacks {
   }
 };
 
-Result<cli::TlsClientContext> load_grpc_tls(const cli::TlsFiles& files) {
+Result<client::TlsClientContext> load_grpc_tls(const client::TlsFiles& files) {
   constexpr unsigned char kProtocols[] = {2, 'h', '2'};
-  auto tls = cli::load_tls(files);
+  auto tls = client::load_tls(files);
   if (tls && *tls) SSL_CTX_set_alpn_protos(tls->get(), kProtocols, sizeof kProtocols);
   return tls;
 }
@@ -119,7 +119,7 @@ Channel::~Channel() {
   nghttp2_session_del(session_);
 }
 
-Status Channel::connect(const net::Address& address, const cli::TlsClientContext& tls,
+Status Channel::connect(const net::Address& address, const client::TlsClientContext& tls,
                         cli::Deadline deadline) {
   scheme_ = tls ? "https" : "http";
   authority_ = address.text();

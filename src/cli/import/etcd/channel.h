@@ -10,14 +10,15 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "cli/transport.h"
+#include "cli/deadline.h"
+#include "client/transport.h"
 
 struct nghttp2_session;
 
 namespace kvorum::import::etcd {
 
-// Like cli::load_tls, and the context offers HTTP/2.
-Result<cli::TlsClientContext> load_grpc_tls(const cli::TlsFiles& files);
+// Like client::load_tls, and the context offers HTTP/2.
+Result<client::TlsClientContext> load_grpc_tls(const client::TlsFiles& files);
 
 class Channel {
  public:
@@ -29,7 +30,7 @@ class Channel {
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
-  Status connect(const net::Address& address, const cli::TlsClientContext& tls,
+  Status connect(const net::Address& address, const client::TlsClientContext& tls,
                  cli::Deadline deadline);
   // Authenticates all later calls.
   void set_token(std::string_view token) { token_ = token; }
@@ -54,7 +55,7 @@ class Channel {
   // Sends what is queued, and reads once. False if nothing arrives before the deadline.
   Result<bool> exchange(cli::Deadline deadline);
 
-  cli::Transport transport_;
+  client::Transport transport_;
   nghttp2_session* session_ = nullptr;
   std::string scheme_;
   std::string authority_;

@@ -27,7 +27,8 @@ bool is_compacted(const Error& error) {
   return error.message.ends_with(kCompactedText);
 }
 
-Client::Client(std::vector<net::Address> members, cli::TlsClientContext tls, SourceOptions options)
+Client::Client(std::vector<net::Address> members, client::TlsClientContext tls,
+               SourceOptions options)
     : members_(std::move(members)), tls_(std::move(tls)), options_(std::move(options)) {}
 
 Result<Client::Messages> Client::call(std::string_view method, const Messages& requests) {

@@ -19,7 +19,7 @@ bool is_compacted(const Error& error);
 
 class Client {
  public:
-  Client(std::vector<net::Address> members, cli::TlsClientContext tls, SourceOptions options);
+  Client(std::vector<net::Address> members, client::TlsClientContext tls, SourceOptions options);
 
   // Sends the requests concurrently, and returns their responses in order.
   using Messages = std::vector<std::string>;
@@ -39,7 +39,7 @@ class Client {
                             cli::Deadline deadline);
 
   std::vector<net::Address> members_;
-  cli::TlsClientContext tls_;
+  client::TlsClientContext tls_;
   SourceOptions options_;
   size_t current_ = 0;
   bool ever_answered_ = false;

@@ -17,7 +17,7 @@ using Libraries = std::map<std::string, std::string>;  // code by name
 
 Result<Libraries> libraries_in(const Replies& replies) {
   const resp::Value& list = replies.front();
-  if (list.is_error() && !list.text.starts_with("ERR unknown command")) {
+  if (list.is_error() && client::classify(list.text).kind != client::ErrorKind::kUnknownCommand) {
     return fail("cannot list the functions: {}", list.text);
   }
   Libraries libraries;

@@ -76,7 +76,9 @@ Result<std::vector<uint64_t>> KeyReader::deadlines(const std::vector<std::string
   const uint64_t base = relative_deadlines_ ? SystemClock().wall_ms() : 0;
   std::vector<uint64_t> found;
   for (const resp::Value& reply : *replies) {
-    if (reply.text.starts_with("NOPERM")) return fail("cannot read deadlines: {}", reply.text);
+    if (reply.is_error() && client::classify(reply.text).kind == client::ErrorKind::kDenied) {
+      return fail("cannot read deadlines: {}", reply.text);
+    }
     // A key that has disappeared since its value was read gets a deadline in the past.
     const uint64_t special = reply.integer == -1 ? 0 : 1;
     found.push_back(reply.integer < 0 ? special : base + at_least_zero(reply));
@@ -164,7 +166,7 @@ rdb::Hash KeyReader::read_hash(const std::string& key) {
     Request request{"HPEXPIRETIME", key, "FIELDS", std::to_string(page.size() / 2)};
     for (size_t i = 0; i < page.size(); i += 2) request.push_back(page[i].text);
     const resp::Value times = call(request);
-    if (problem_.starts_with("ERR unknown command")) problem_.clear();
+    if (client::classify(problem_).kind == client::ErrorKind::kUnknownCommand) problem_.clear();
     for (size_t i = 0; i + 1 < page.size(); i += 2) {
       const resp::Value& time = element(times, i / 2);
       if (time.integer == -2 || !seen.insert(page[i].text).second) continue;

@@ -14,6 +14,7 @@
 #include "cli/subcommands.h"
 #include "rdb/codec.h"
 #include "rdb/file_reader.h"
+#include "resp/request_writer.h"
 
 namespace kvorum::import::redis {
 
@@ -68,7 +69,7 @@ Status Replication::connect() {
     request = {"PSYNC", position_.replication_id, std::to_string(position_.offset + 1)};
   }
   const cli::Millis timeout = context_.options.timeout;
-  Status sent = transport->write(cli::encode_request(request), cli::now() + timeout);
+  Status sent = transport->write(resp::encode_request(request), cli::now() + timeout);
   if (!sent) return sent;
   unavailable_ = false;
   spool_ = std::make_unique<Spool>(std::move(*transport), std::move(*file), timeout);

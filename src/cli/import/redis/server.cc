@@ -5,6 +5,7 @@
 
 #include "base/parse_number.h"
 #include "cli/subcommands.h"
+#include "resp/request_writer.h"
 
 namespace kvorum::import::redis {
 
@@ -42,6 +43,12 @@ Result<net::Address> address_in(const std::string& url) {
   return net::parse_address(host);
 }
 
+bool is_busy(const resp::Value& reply) {
+  if (!reply.is_error()) return false;
+  const client::ErrorKind kind = client::classify(reply.text).kind;
+  return kind == client::ErrorKind::kLoading || kind == client::ErrorKind::kBusy;
+}
+
 }  // namespace
 
 Status Server::open(const SourceOptions& options) {
@@ -50,7 +57,7 @@ Status Server::open(const SourceOptions& options) {
   const auto address = address_in(options.location);
   if (!address) return tl::unexpected(address.error());
   address_ = *address;
-  const auto tls = cli::load_tls(options_.tls);
+  const auto tls = client::load_tls(options_.tls);
   if (!tls) return tl::unexpected(tls.error());
   tls_ = *tls;
   auto transport = connect();
@@ -74,8 +81,8 @@ Status Server::open(const SourceOptions& options) {
   return ok();
 }
 
-Result<cli::Transport> Server::connect() const {
-  cli::Transport transport;
+Result<client::Transport> Server::connect() const {
+  client::Transport transport;
   const Status connected = transport.connect(address_, tls_, cli::now() + options_.timeout);
   if (!connected) return tl::unexpected(connected.error());
   if (options_.user.empty() && options_.password.empty()) return transport;
@@ -87,10 +94,10 @@ Result<cli::Transport> Server::connect() const {
   return transport;
 }
 
-Result<Replies> Server::exchange(cli::Transport& transport, const Requests& requests) const {
+Result<Replies> Server::exchange(client::Transport& transport, const Requests& requests) const {
   constexpr size_t kDumpBytesMax = size_t{16} << 30;
   std::string bytes;
-  for (const Request& request : requests) bytes += cli::encode_request(request);
+  for (const Request& request : requests) resp::append_request(bytes, request);
   const Status sent = transport.write(bytes, cli::now() + options_.timeout);
   if (!sent) return tl::unexpected(sent.error());
   resp::ReplyParser parser({.bulk_bytes_max = kDumpBytesMax});
@@ -99,9 +106,7 @@ Result<Replies> Server::exchange(cli::Transport& transport, const Requests& requ
     auto reply = parser.next();
     if (!reply) return tl::unexpected(reply.error());
     if (*reply) {
-      const std::string& text = (*reply)->text;
-      const bool busy = text.starts_with("LOADING ") || text.starts_with("BUSY ");
-      if ((*reply)->is_error() && busy) return fail("{}", text);
+      if (is_busy(**reply)) return fail("{}", (*reply)->text);
       replies.push_back(std::move(**reply));
       continue;
     }
@@ -117,9 +122,9 @@ Result<Replies> Server::read(const Requests& requests) {
   const cli::Deadline deadline = cli::now() + options_.timeout;
   while (true) {
     const bool check_process = !transport_ && !pinned_run_id_.empty();
-    Status connected =
-        transport_ ? ok()
-                   : connect().map([&](cli::Transport&& fresh) { transport_ = std::move(fresh); });
+    Status connected = transport_ ? ok() : connect().map([&](client::Transport&& fresh) {
+      transport_ = std::move(fresh);
+    });
     if (connected && check_process) {
       const auto about = exchange(*transport_, {{"INFO", "server"}});
       if (!about) {

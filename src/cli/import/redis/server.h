@@ -18,8 +18,8 @@ class Server {
   Status open(const SourceOptions& options);
 
   // An additional connection that has logged in.
-  Result<cli::Transport> connect() const;
-  Result<Replies> exchange(cli::Transport& transport, const Requests& requests) const;
+  Result<client::Transport> connect() const;
+  Result<Replies> exchange(client::Transport& transport, const Requests& requests) const;
 
   // Sends a pipeline, and repeats it while the server is unavailable.
   Result<Replies> read(const Requests& requests);
@@ -37,8 +37,8 @@ class Server {
 
   SourceOptions options_;
   net::Address address_;
-  cli::TlsClientContext tls_;
-  std::optional<cli::Transport> transport_;
+  client::TlsClientContext tls_;
+  std::optional<client::Transport> transport_;
   std::string pinned_run_id_;  // empty: any process may answer
   bool old_ = false;
 };

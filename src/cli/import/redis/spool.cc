@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/import/redis/server.h"
+#include "resp/request_writer.h"
 
 namespace kvorum::import::redis {
 
@@ -23,7 +24,7 @@ Result<net::TemporaryFile> Spool::create_file(const std::string& folder) {
   return file;
 }
 
-Spool::Spool(cli::Transport transport, net::TemporaryFile file, cli::Millis timeout)
+Spool::Spool(client::Transport transport, net::TemporaryFile file, cli::Millis timeout)
     : transport_(std::move(transport)), file_(std::move(file)), timeout_(timeout) {
   thread_ = std::thread([this] {
     outcome_ = drain();
@@ -54,7 +55,7 @@ Status Spool::drain() {
     next_acknowledgement = now + kAcknowledgeInterval;
     if (acknowledged_ < 0) continue;
     const Request request{"REPLCONF", "ACK", std::to_string(acknowledged_.load())};
-    if (Status sent = transport_.write(cli::encode_request(request), now + timeout_); !sent)
+    if (Status sent = transport_.write(resp::encode_request(request), now + timeout_); !sent)
       return sent;
   }
   return ok();

@@ -8,7 +8,8 @@
 #include <string>
 #include <thread>
 
-#include "cli/transport.h"
+#include "cli/deadline.h"
+#include "client/transport.h"
 #include "net/temporary_file.h"
 
 namespace kvorum::import::redis {
@@ -18,7 +19,7 @@ class Spool {
   static Result<net::TemporaryFile> create_file(const std::string& folder);
 
   // The connection counts as lost after `timeout` of silence.
-  Spool(cli::Transport transport, net::TemporaryFile file, cli::Millis timeout);
+  Spool(client::Transport transport, net::TemporaryFile file, cli::Millis timeout);
   ~Spool();
 
   // Up to `bytes_max` bytes, valid until the next call. Empty if none arrive before the deadline.
@@ -35,7 +36,7 @@ class Spool {
   Status append(std::string_view bytes);
   Status refill(cli::Deadline deadline);
 
-  cli::Transport transport_;
+  client::Transport transport_;
   const net::TemporaryFile file_;
   const cli::Millis timeout_;
   std::atomic<uint64_t> written_ = 0;

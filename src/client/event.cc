@@ -1,0 +1,29 @@
+#include "client/event.h"
+
+namespace kvorum::client {
+
+Event Event::parse(std::string_view channel, std::string_view message) {
+  Event event{.name = message.substr(0, message.find(' '))};
+  if (event.name.size() < message.size()) {
+    const std::string_view rest = message.substr(event.name.size() + 1);
+    event.id = rest.substr(0, rest.find(' '));
+    if (event.id.size() < rest.size()) event.value = rest.substr(event.id.size() + 1);
+  }
+  if (channel.starts_with(kChangeChannel)) {
+    event.key = channel.substr(kChangeChannel.size());
+  } else {
+    event.kind = event.name == "lost" ? Kind::kLost : Kind::kSync;
+  }
+  return event;
+}
+
+std::string literal_pattern(std::string_view key) {
+  std::string pattern;
+  for (const char byte : key) {
+    if (byte == '*' || byte == '?' || byte == '[' || byte == '\\') pattern += '\\';
+    pattern += byte;
+  }
+  return pattern;
+}
+
+}  // namespace kvorum::client
