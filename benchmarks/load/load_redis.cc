@@ -1,13 +1,12 @@
 // The Redis protocol.
-#include <fmt/format.h>
-
-#include <iterator>
+#include <initializer_list>
 #include <optional>
 
 #include "base/check.h"
 #include "benchmarks/load/load_sockets.h"
 #include "benchmarks/load/load_target.h"
 #include "resp/reply_parser.h"
+#include "resp/request_writer.h"
 
 namespace kvorum::benchmarks {
 namespace {
@@ -45,16 +44,11 @@ class RedisTarget : public Target {
   }
 
   void put(size_t connection, std::string_view key, std::string_view value) override {
-    start(3, "SET");
-    argument(key);
-    argument(value);
-    send(connection, Operation::kPut);
+    send(connection, Operation::kPut, {"SET", key, value});
   }
 
   void get(size_t connection, std::string_view key) override {
-    start(2, "GET");
-    argument(key);
-    send(connection, Operation::kGet);
+    send(connection, Operation::kGet, {"GET", key});
   }
 
   void wait(std::vector<Answer>& answers) override {
@@ -67,26 +61,15 @@ class RedisTarget : public Target {
 
  private:
   void choose(size_t connection, std::string_view wanted) {
-    start(3, "CLIENT");
-    argument("CONSISTENCY");
-    argument(wanted);
-    send(connection, Operation::kPut);
+    send(connection, Operation::kPut, {"CLIENT", "CONSISTENCY", wanted});
     std::optional<resp::Value> reply;
     while (!reply) reply = receive(connection);
     if (reply->text != "OK") die("CLIENT CONSISTENCY {}: {}", wanted, resp::to_string(*reply));
   }
 
-  void start(size_t arguments, std::string_view command) {
+  void send(size_t connection, Operation operation, std::initializer_list<std::string_view> words) {
     output_.clear();
-    fmt::format_to(std::back_inserter(output_), "*{}\r\n", arguments);
-    argument(command);
-  }
-
-  void argument(std::string_view bytes) {
-    fmt::format_to(std::back_inserter(output_), "${}\r\n{}\r\n", bytes.size(), bytes);
-  }
-
-  void send(size_t connection, Operation operation) {
+    resp::append_request(output_, words);
     connections_[connection].operation = operation;
     sockets_.send(connection, output_);
   }

@@ -8,7 +8,6 @@
 #include <array>
 #include <charconv>
 #include <deque>
-#include <iterator>
 #include <optional>
 #include <vector>
 
@@ -16,6 +15,7 @@
 #include "benchmarks/load/load_sockets.h"
 #include "benchmarks/load/watch_load_target.h"
 #include "resp/reply_parser.h"
+#include "resp/request_writer.h"
 
 namespace kvorum::benchmarks {
 namespace {
@@ -82,17 +82,13 @@ class RedisWatchTarget : public WatchTarget {
         writers_(options.writers) {}
 
   void watch(size_t watcher, std::string_view key, bool prefix) override {
-    std::string request;
-    begin(request, 2, prefix ? "PSUBSCRIBE" : "SUBSCRIBE");
-    argument(request, fmt::format("__watch__:{}{}", key, prefix ? "*" : ""));
-    sockets_.send(watcher, request);
+    const std::string channel = fmt::format("__watch__:{}{}", key, prefix ? "*" : "");
+    sockets_.send(watcher, resp::encode_request({prefix ? "PSUBSCRIBE" : "SUBSCRIBE", channel}));
   }
 
   void put(size_t writer, std::string_view key, std::string_view value, uint32_t tag) override {
     Writer& to = writers_[writer];
-    begin(to.output, 3, "SET");
-    argument(to.output, key);
-    argument(to.output, value);
+    resp::append_request(to.output, std::array<std::string_view, 3>{"SET", key, value});
     to.tags.push_back(tag);
   }
 
@@ -127,16 +123,6 @@ class RedisWatchTarget : public WatchTarget {
     std::deque<uint32_t> tags;  // of the writes under way, oldest first
     resp::ReplyParser replies;
   };
-
-  static void begin(std::string& output, size_t arguments, std::string_view command) {
-    fmt::format_to(std::back_inserter(output), "*{}\r\n", arguments);
-    argument(output, command);
-  }
-
-  static void argument(std::string& output, std::string_view bytes) {
-    fmt::format_to(std::back_inserter(output), "${}\r\n", bytes.size());
-    output.append(bytes).append(kLineEnd);
-  }
 
   void on_messages(size_t connection, std::string_view input) {
     std::string& partial = watchers_[connection].partial;

@@ -1,6 +1,5 @@
 // What one request costs before and after its command: parsing it, and writing its reply.
 #include <benchmark/benchmark.h>
-#include <fmt/format.h>
 
 #include <cstddef>
 #include <string>
@@ -11,15 +10,10 @@
 #include "resp/reply_parser.h"
 #include "resp/reply_writer.h"
 #include "resp/request_parser.h"
+#include "resp/request_writer.h"
 
 namespace kvorum::resp {
 namespace {
-
-std::string request(const std::vector<std::string>& args) {
-  std::string bytes = fmt::format("*{}\r\n", args.size());
-  for (const std::string& arg : args) bytes += fmt::format("${}\r\n{}\r\n", arg.size(), arg);
-  return bytes;
-}
 
 // One read of a pipelining connection: so many requests in one buffer.
 void parse_pipelined(benchmark::State& state, const std::string& one) {
@@ -42,12 +36,12 @@ void parse_pipelined(benchmark::State& state, const std::string& one) {
 }
 
 void BM_ParseSet64(benchmark::State& state) {
-  parse_pipelined(state, request({"SET", "key:000000012345", std::string(64, 'x')}));
+  parse_pipelined(state, encode_request({"SET", "key:000000012345", std::string(64, 'x')}));
 }
 BENCHMARK(BM_ParseSet64)->Arg(1)->Arg(16);
 
 void BM_ParseGet(benchmark::State& state) {
-  parse_pipelined(state, request({"GET", "key:000000012345"}));
+  parse_pipelined(state, encode_request({"GET", "key:000000012345"}));
 }
 BENCHMARK(BM_ParseGet)->Arg(1)->Arg(16);
 
@@ -59,7 +53,7 @@ BENCHMARK(BM_ParseInlinePing)->Arg(16);
 // A value that comes in the pieces that a socket gives.
 void BM_ParseSetInPieces(benchmark::State& state) {
   constexpr size_t kPiece = 16384;
-  const std::string input = request({"SET", "key", std::string(size_t{1} << 20, 'x')});
+  const std::string input = encode_request({"SET", "key", std::string(size_t{1} << 20, 'x')});
   RequestParser parser;
   std::vector<std::string_view> args;
   for (auto _ : state) {
