@@ -39,7 +39,7 @@ MODULES = {
     "src/server": SERVER,
     "src/frontend/http": CLIENT,
     "src/frontend/dns": [*CLIENT, "config"],
-    "src/frontend/sentinel": ["src/base", "config", "resp", "src/command", "src/server"],
+    "src/frontend/sentinel": ["src/base", "config", "resp", "src/net", "src/command", "src/server"],
     "src/node": [*SERVER, "src/client", "src/server", *FRONT_ENDS],
     "src/embedded": [
         *CLIENT,
