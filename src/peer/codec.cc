@@ -1,7 +1,5 @@
 #include "peer/codec.h"
 
-#include <hiredis/hiredis.h>
-
 #include <algorithm>
 #include <array>
 #include <limits>
@@ -9,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/parse_number.h"
+#include "resp/request_writer.h"
 
 namespace kvorum::peer {
 
@@ -91,7 +90,7 @@ void put_envelope(FrameSink& sink, std::string_view kind, const raft::Envelope& 
   put_command(sink, kind, envelope.from, envelope.to, envelope.term, args...);
 }
 
-// Used for messages with data, which hiredis' formatter would copy two more times.
+// Used for messages with data, which encode_command() would copy two more times.
 void put_header(std::string& out, char type, uint64_t number) {
   const fmt::format_int digits(number);
   out.push_back(type);
@@ -498,19 +497,7 @@ size_t wire_bytes(const Message& message) {
 }
 
 std::string encode_command(const std::vector<std::string>& words) {
-  std::vector<const char*> texts(words.size());
-  std::vector<size_t> sizes(words.size());
-  for (size_t i = 0; i < words.size(); ++i) {
-    texts[i] = words[i].data();
-    sizes[i] = words[i].size();
-  }
-  char* command = nullptr;
-  const auto size =
-      redisFormatCommandArgv(&command, static_cast<int>(words.size()), texts.data(), sizes.data());
-  CHECK(size >= 0, "out of memory for a frame");
-  std::string frame(command, static_cast<size_t>(size));
-  redisFreeCommand(command);
-  return frame;
+  return resp::encode_request(words);
 }
 
 std::string encode_text(std::string_view text) {

@@ -13,7 +13,7 @@ if(KVORUM_FUZZ)
   endif()
   # The modules under test report their coverage to libFuzzer. Only parsers also report what they
   # compare, because that would slow down all other tests of this tree.
-  foreach(module resp config rdb peer http dns import)
+  foreach(module resp config rdb peer client http dns import)
     target_compile_options(kvorum_${module} PRIVATE -fsanitize=fuzzer-no-link)
   endforeach()
   foreach(module base storage net state command)
