@@ -16,7 +16,7 @@ namespace {
 
 // What a pending entry takes in a payload: its id twice, a time and a number.
 constexpr size_t kPendingBytes = 2 * kStreamIdBytes + sizeof(int64_t) + 1;
-constexpr auto kCountMax = static_cast<uint64_t>(std::numeric_limits<int64_t>::max());
+constexpr auto kStreamCountMax = static_cast<uint64_t>(std::numeric_limits<int64_t>::max());
 
 rdb::StreamId dumped_id(StreamId id) {
   return {id.ms, id.seq};
@@ -98,7 +98,8 @@ void export_group(std::string_view name, StreamGroup& group, rdb::FileWriter& fi
 void put_group(StreamWriter& stream, const rdb::Group& group) {
   StreamGroup stored = StreamGroup::create(stream, group.name);
   std::optional<int64_t> read;
-  if (group.entries_read) read = static_cast<int64_t>(std::min(*group.entries_read, kCountMax));
+  if (group.entries_read)
+    read = static_cast<int64_t>(std::min(*group.entries_read, kStreamCountMax));
   stored.set_progress(stored_id(group.last_delivered), read);
   for (const rdb::Consumer& consumer : group.consumers) {
     const uint32_t number = stored.add_consumer(consumer.name, stored_time(consumer.seen_ms));
@@ -158,7 +159,7 @@ std::string new_stream(Keyspace& keys, const rdb::Stream& stream) {
     for (const auto& [name, value] : entry.fields) words.insert(words.end(), {name, value});
     writer.put(stored_id(entry.id), words);
   }
-  writer.put_ids(stored_id(stream.last_id), std::min(stream.entries_added, kCountMax),
+  writer.put_ids(stored_id(stream.last_id), std::min(stream.entries_added, kStreamCountMax),
                  stored_id(stream.max_deleted_id));
   for (const rdb::Group& group : stream.groups) put_group(writer, group);
   return writer.stored();

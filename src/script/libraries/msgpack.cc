@@ -12,7 +12,7 @@ namespace msgpack {
 // Deeper tables are packed as nil, which also ends cycles.
 constexpr int kPackDepthMax = 16;
 constexpr int kUnpackDepthMax = 1000;
-constexpr uint64_t kStepsPerValue = 6;
+constexpr uint64_t kStepsPerPackedValue = 6;
 
 constexpr unsigned kFixMap = 0x80, kFixArray = 0x90, kFixString = 0xa0, kFixNegative = 0xe0;
 constexpr unsigned kNil = 0xc0, kFalse = 0xc2, kTrue = 0xc3;
@@ -38,7 +38,7 @@ class Packer {
   Packer(lua_State* lua, StringBuilder& result) : lua_(lua), result_(result) {}
 
   void add_value(int index, int depth) {
-    charge(kStepsPerValue);
+    charge(kStepsPerPackedValue);
     switch (lua_type(lua_, index)) {
       case LUA_TSTRING:
         return add_string(string_at(lua_, index));
@@ -94,7 +94,7 @@ class Packer {
     unsigned count = 0;
     double key_max = 0;
     for (lua_pushnil(lua_); lua_next(lua_, table) != 0; lua_pop(lua_, 1)) {
-      charge(kStepsPerValue);
+      charge(kStepsPerPackedValue);
       const double key = lua_type(lua_, -2) == LUA_TNUMBER ? lua_tonumber(lua_, -2) : 0;
       key_max = key >= 1 && key == std::floor(key) ? std::max(key_max, key) : HUGE_VAL;
       ++count;
@@ -133,7 +133,7 @@ class Unpacker {
   size_t bytes_left() const { return rest_.size(); }
 
   void push_value(int depth) {
-    charge(kStepsPerValue);
+    charge(kStepsPerPackedValue);
     const unsigned tag = static_cast<uint8_t>(take(1)[0]);
     if (tag < kFixMap || tag >= kFixNegative) return lua_pushinteger(lua_, extend_sign(tag, 1));
     if (tag < kFixArray) return push_map(tag - kFixMap, depth);

@@ -17,7 +17,7 @@ namespace {
 // What a row takes besides its key and value: the body's id, the table, and what the engine adds.
 constexpr uint64_t kRowBytes = 16;
 // The hash of a member, by which elements are ordered.
-constexpr uint64_t kPlaceBytes = 6;
+constexpr uint64_t kBytesPerPlace = 6;
 
 // The elements that were measured.
 class Sample {
@@ -47,7 +47,7 @@ uint64_t set_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
   Elements set(keys, stored);
   Sample sample(samples);
   set.for_each([&sample](std::string_view member, std::string_view) {
-    return sample.add(kRowBytes + kPlaceBytes + member.size());
+    return sample.add(kRowBytes + kBytesPerPlace + member.size());
   });
   return sample.scaled_to(set.count());
 }
@@ -57,7 +57,7 @@ uint64_t sorted_set_rows(Keyspace& keys, std::string_view stored, uint64_t sampl
   Elements set(keys, stored);
   Sample sample(samples);
   set.for_each([&sample](std::string_view member, std::string_view) {
-    return sample.add(kPlaceBytes + 2 * (kRowBytes + kScoreBytes + member.size()));
+    return sample.add(kBytesPerPlace + 2 * (kRowBytes + kScoreBytes + member.size()));
   });
   return sample.scaled_to(set.count());
 }
@@ -67,7 +67,7 @@ uint64_t hash_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
   Hash hash(keys, stored);
   Sample sample(samples);
   hash.for_each([&sample](std::string_view name, const HashField& field) {
-    uint64_t bytes = kRowBytes + kPlaceBytes + 1 + name.size() + field.value.size();
+    uint64_t bytes = kRowBytes + kBytesPerPlace + 1 + name.size() + field.value.size();
     if (field.deadline != 0) bytes += kRowBytes + 2 * sizeof(field.deadline) + name.size();
     return sample.add(bytes);
   });
