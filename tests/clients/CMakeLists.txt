@@ -3,41 +3,79 @@
 # Uses Debian's Python, because python3-redis is installed there.
 find_program(KVORUM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
 
-# kvorum_process_test(<name> SCRIPT <file> [ARGUMENTS ...] [TIMEOUT <s>] [ENVIRONMENT ...]
-#                     [LABELS ...])
+# Python and the clients load it too, so it is built without sanitizers.
+add_library(busy_machine SHARED busy_machine.cc)
+target_link_libraries(busy_machine PRIVATE ${CMAKE_DL_LIBS})
+target_link_options(busy_machine PRIVATE LINKER:--as-needed)
+target_compile_options(busy_machine PRIVATE -fno-threadsafe-statics)  # needs no C++ runtime then
+set_target_properties(busy_machine PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+
+# kvorum_process_test(<name> SCRIPT <file> [ARGUMENTS ...] [ENVIRONMENT ...] [LABELS ...]
+#                     [SECONDS <s>] [LOAD <n>] [TIMEOUT <s>] [IN_CI_WITH address|thread ...])
 # A Python test that starts real server processes through harness.py.
+#   SECONDS     its usual duration without a sanitizer (default 5). The longest tests start first.
+#   LOAD        its weight for `ctest -j <twice the cores>`: 1 if it mostly waits (the default), 2 if
+#               it keeps a core busy (the minimum with a sanitizer), 3 if it loads a whole cluster.
+#   TIMEOUT     a guard against hanging (default 600).
+#   IN_CI_WITH  the sanitizers that CI repeats it with. With any other, it gets the label `release`.
 function(kvorum_process_test name)
-  cmake_parse_arguments(ARG "" "SCRIPT;TIMEOUT" "ARGUMENTS;ENVIRONMENT;LABELS" ${ARGN})
+  cmake_parse_arguments(ARG "" "SCRIPT;SECONDS;LOAD;TIMEOUT"
+    "ARGUMENTS;ENVIRONMENT;LABELS;IN_CI_WITH" ${ARGN})
+  if(NOT ARG_SECONDS)
+    set(ARG_SECONDS 5)
+  endif()
+  if(NOT ARG_LOAD)
+    set(ARG_LOAD 1)
+  endif()
   if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 120)
+    set(ARG_TIMEOUT 600)
+  endif()
+  if(KVORUM_SANITIZE)
+    math(EXPR ARG_SECONDS "2 * ${ARG_SECONDS}")
+    if(ARG_LOAD LESS 2)
+      set(ARG_LOAD 2)
+    endif()
+    string(REGEX MATCH "address|thread" sanitizer ${KVORUM_SANITIZE})
+    if(NOT sanitizer IN_LIST ARG_IN_CI_WITH)
+      list(APPEND ARG_LABELS release)
+    endif()
   endif()
   set(test ${KVORUM_TEST_PREFIX}${name})
   add_test(NAME ${test}
     COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_SCRIPT} ${ARG_ARGUMENTS})
   list(APPEND ARG_ENVIRONMENT ${KVORUM_TEST_ENVIRONMENT} KVORUM_BINARY=${CMAKE_BINARY_DIR}/kvorum)
+  if(NOT "packaging" IN_LIST ARG_LABELS)  # those run in other roots and as other users
+    list(APPEND ARG_ENVIRONMENT LD_PRELOAD=$<TARGET_FILE:busy_machine>)
+  endif()
+  # The expression is unittest's last line if it has skipped a case and none has failed.
   set_tests_properties(${test} PROPERTIES
-    TIMEOUT ${ARG_TIMEOUT} COST ${ARG_TIMEOUT} LABELS "${ARG_LABELS}"
-    SKIP_RETURN_CODE 77 ENVIRONMENT "${ARG_ENVIRONMENT}")
+    TIMEOUT ${ARG_TIMEOUT} COST ${ARG_SECONDS} PROCESSORS ${ARG_LOAD} LABELS "${ARG_LABELS}"
+    SKIP_RETURN_CODE 77 SKIP_REGULAR_EXPRESSION "\nOK \\(skipped="
+    ENVIRONMENT "${ARG_ENVIRONMENT}")
 endfunction()
 
 if(NOT TARGET kvorum)
   return()
 endif()
-kvorum_process_test(clients.redis_benchmark SCRIPT redis_benchmark_test.py LABELS clients)
-kvorum_process_test(clients.redis_py SCRIPT redis_py_test.py LABELS clients)
-kvorum_process_test(clients.migrate SCRIPT migrate_test.py LABELS clients)
+kvorum_process_test(clients.redis_benchmark SCRIPT redis_benchmark_test.py LOAD 2 LABELS clients
+  IN_CI_WITH thread)
+kvorum_process_test(clients.redis_py SCRIPT redis_py_test.py LABELS clients
+  IN_CI_WITH address thread)
+kvorum_process_test(clients.migrate SCRIPT migrate_test.py LABELS clients IN_CI_WITH address)
 kvorum_process_test(clients.key_names SCRIPT key_names_test.py LABELS clients)
-kvorum_process_test(clients.tls SCRIPT tls_test.py ARGUMENTS Connections Options LABELS clients)
-kvorum_process_test(clients.users SCRIPT users_test.py LABELS clients)
-kvorum_process_test(clients.watch SCRIPT watch_test.py LABELS clients)
-kvorum_process_test(clients.tracking SCRIPT tracking_test.py LABELS clients)
-kvorum_process_test(clients.tracking_differential SCRIPT tracking_differential_test.py
-  LABELS clients)
+kvorum_process_test(clients.tls SCRIPT tls_test.py ARGUMENTS Connections Options LABELS clients
+  IN_CI_WITH address thread)
+kvorum_process_test(clients.users SCRIPT users_test.py LABELS clients IN_CI_WITH address thread)
+kvorum_process_test(clients.watch SCRIPT watch_test.py LABELS clients IN_CI_WITH address thread)
+kvorum_process_test(clients.tracking SCRIPT tracking_test.py LABELS clients IN_CI_WITH thread)
+kvorum_process_test(clients.tracking_differential SCRIPT tracking_differential_test.py LOAD 2
+  LABELS clients IN_CI_WITH address)
 kvorum_process_test(clients.notifications_differential SCRIPT notifications_differential_test.py
-  LABELS clients)
-kvorum_process_test(clients.script_differential SCRIPT script_differential_test.py LABELS clients)
-kvorum_process_test(clients.acl_differential SCRIPT acl_differential_test.py TIMEOUT 300
-  LABELS clients)
+  LOAD 2 LABELS clients)
+kvorum_process_test(clients.script_differential SCRIPT script_differential_test.py LOAD 2
+  LABELS clients IN_CI_WITH address thread)
+kvorum_process_test(clients.acl_differential SCRIPT acl_differential_test.py LOAD 2 LABELS clients
+  IN_CI_WITH address)
 # Whether these understand the replies does not depend on a sanitizer, and redis_py sends the server
 # through the same code.
 if(NOT KVORUM_SANITIZE)

@@ -19,13 +19,21 @@ import subprocess
 import sys
 import tempfile
 import time
+import unittest
 
 from ports import free_port
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SKIPPED = 77
-START_SECONDS = 30
+START_SECONDS = 60  # like every timeout in the tests, only a guard against hanging
+REPLY_SECONDS = 30.0
+FULL_SIZE = os.environ.get("KVORUM_FULL_SIZE") == "1"
 PR_SET_PDEATHSIG = 1
+
+
+def sized(usual, full):
+    """A size, count or duration: `full` with KVORUM_FULL_SIZE=1, as in `tools/test --release`."""
+    return full if FULL_SIZE else usual
 
 
 def die_with_parent():
@@ -55,7 +63,7 @@ class Push(list):
 class Client:
     """A RESP2/RESP3 client on a bare socket, which sends exactly what a test specifies."""
 
-    def __init__(self, port, host="127.0.0.1", timeout=10.0, path=None):
+    def __init__(self, port, host="127.0.0.1", timeout=REPLY_SECONDS, path=None):
         if path is None:
             self.socket = socket.create_connection((host, port), timeout)
             self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -337,10 +345,24 @@ class Checks:
         return 1 if self.failed else 0
 
 
+class Skipped(unittest.SkipTest, SystemExit):
+    """Skips the current case of unittest. Outside of one, it ends the script with SKIPPED."""
+
+    def __init__(self, reason):
+        super().__init__(reason)
+        self.code = SKIPPED
+
+
+def skip(reason):
+    """The only way to leave out a test that lacks a prerequisite. With CI=true the test fails."""
+    if os.environ.get("CI") == "true":
+        sys.exit(f"FAIL {reason}, and CI=true allows no skipping")
+    print(f"skipped: {reason}", flush=True)
+    raise Skipped(reason)
+
+
 def missing(what):
-    """Ends the test: skipped on a developer's machine, failed in CI."""
-    print(f"{what} is not installed")
-    sys.exit(1 if os.environ.get("CI") == "true" else SKIPPED)
+    skip(f"{what} is not installed")
 
 
 def require_program(name):
