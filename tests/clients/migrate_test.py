@@ -177,7 +177,7 @@ def interruptions(checks, server):
         here.send("MIGRATE", "127.0.0.1", target.port, "k", "0", "700")
         target.receive(b"SELECT")
         checks.contains("a silent target", str(here.reply()), "IOERR")
-        checks.that("after the timeout", 0.6 < time.monotonic() - began < 5)
+        checks.that("after the timeout", time.monotonic() - began > 0.6)
         target.close()
 
         target = FakeTarget()

@@ -17,7 +17,7 @@ from any_command import CREATE, LIBRARY, SCRIPT, TEMPLATES, Commands
 from nodes import SMALL, Cluster, harness
 
 SEED = int(os.environ.get("KVORUM_SEED", random.randrange(1 << 30)))
-SECONDS = float(os.environ.get("KVORUM_SECONDS", 25))
+SECONDS = float(os.environ.get("KVORUM_SECONDS", harness.sized(10, 25)))
 HANG_SECONDS = 60
 COVERAGE_SECONDS = 180  # on a slow machine, until every command has worked
 

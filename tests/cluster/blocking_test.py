@@ -10,9 +10,9 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
-from nodes import SMALL, Cluster
+from nodes import SMALL, STEADY, Cluster
 
-JOBS = 2000
+JOBS = harness.sized(600, 2000)
 WORKERS_EACH = 4  # on each node
 
 
@@ -20,7 +20,7 @@ class Blocking(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         # Long elements take a while on a slow disk.
-        arguments = [*SMALL, "--server.request-timeout-ms", "60000"]
+        arguments = [*SMALL, *STEADY, "--server.request-timeout-ms", "60000"]
         cls.cluster = Cluster(3, arguments=arguments, proxied=False)
         cls.addClassCleanup(cls.cluster.close)
         cls.cluster.wait_leader()
@@ -35,7 +35,7 @@ class Blocking(unittest.TestCase):
             info = node.call("INFO", "clients").decode()
             return f"blocked_clients:{count}\r\n" in info
 
-        harness.wait_until(blocked, f"{count} clients wait on node {node.name}", 10)
+        harness.wait_until(blocked, f"{count} clients wait on node {node.name}")
 
     def test_whoever_has_waited_longest_is_served_first(self):
         waits_on, pushes_on = self.cluster.nodes[0], self.cluster.nodes[1]
@@ -60,10 +60,10 @@ class Blocking(unittest.TestCase):
             with harness.Client(node.port, timeout=30) as client:
                 while True:
                     try:
-                        found = client.call("BRPOP", "jobs", 5)
+                        found = client.call("BRPOP", "jobs", 0)
                     except harness.ReplyError:
                         continue
-                    if found is None:
+                    if found[1] == b"end":
                         return
                     with lock:
                         done[found[1]] += 1
@@ -83,6 +83,7 @@ class Blocking(unittest.TestCase):
                 self.cluster.nodes[number % 3].call("LPUSH", "jobs", number)
             except harness.ReplyError:
                 uncertain.add(b"%d" % number)
+        self.cluster.wait_leader().call("LPUSH", "jobs", *["end"] * len(workers))
         for worker in workers:
             worker.join()
         self.assertEqual([job for job, times in done.items() if times > 1], [])

@@ -12,13 +12,14 @@ import harness
 from nodes import Cluster
 
 LIVES_SECONDS = 2.0
-PAUSE_SECONDS = 0.01
+PAUSE_SECONDS = 0.05
 EARLY_SECONDS = 0.3  # a leader may run 1 % fast, and notes about time take a while
-LATE_SECONDS = 1.5  # it may run 10 % slow, and an expiry is a write
+LATE_SECONDS = 1.5  # it may run 10 % slow
 SHORT_MS = 100
-KEYS = 30
+KEYS = harness.sized(10, 30)
 HOUR_SECONDS = 3_600
-ERRORS_SECONDS = (2, -2, HOUR_SECONDS, -HOUR_SECONDS, 40 * 86_400, -40 * 86_400)
+ERRORS_SECONDS = (2, -2, 40 * 86_400, -HOUR_SECONDS)
+ERRORS_SECONDS += harness.sized((), (HOUR_SECONDS, -40 * 86_400))
 
 
 class WrongClocks(unittest.TestCase):
@@ -61,12 +62,15 @@ class WrongClocks(unittest.TestCase):
         return sent, time.monotonic()
 
     def expires_in_time(self, began):
+        """Only a write makes the cluster's time advance for certain. So the key is late if it
+        outlives a write that was sent late, however long that write takes."""
         sent, answered = began
         keys = ("lasts", "expires")
         while True:
             asked = time.monotonic()
+            self.cluster.write("time passes", "x")
             for node in self.cluster.nodes:
-                lasts, expires = node.call("MGET", *keys, timeout=10)
+                lasts, expires = node.call("MGET", *keys)
                 self.assertEqual(lasts, b"x")
                 if expires is None:
                     self.assertGreater(time.monotonic() - sent, LIVES_SECONDS - EARLY_SECONDS)
@@ -89,8 +93,7 @@ class WrongClocks(unittest.TestCase):
                 node = self.cluster.follower()
                 self.set_wrong(node, seconds)
                 began = self.set_keys()
-                node.transfer(node.id)
-                self.assertIs(self.cluster.wait_leader(), node)
+                self.cluster.make_leader(node)
                 self.expires_in_time(began)
 
     def test_all_nodes_restart_while_one_clock_is_wrong(self):
@@ -98,7 +101,7 @@ class WrongClocks(unittest.TestCase):
             with self.subTest(node=node.name):
                 self.cluster.restore()
                 self.set_wrong(node, HOUR_SECONDS * (-1) ** number)
-                began = self.set_keys()
+                sent, _ = self.set_keys()
                 for each in self.cluster.nodes:
                     each.kill()
                 for each in self.cluster.nodes:
@@ -106,7 +109,8 @@ class WrongClocks(unittest.TestCase):
                 for each in self.cluster.nodes:
                     harness.wait_until(each.ready, f"node {each.name} answers")
                 self.cluster.wait_leader()
-                self.expires_in_time(began)
+                # A clock that is behind can hide how long the nodes were stopped.
+                self.expires_in_time((sent, time.monotonic()))
 
     def test_a_key_that_is_gone_on_the_leader_is_gone_on_a_follower(self):
         leader, follower = self.cluster.wait_leader(), self.cluster.follower()

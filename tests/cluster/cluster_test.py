@@ -16,7 +16,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
-from nodes import REMOVED_STATUS, Cluster
+from nodes import REMOVED_STATUS, SMALL, STEADY, Cluster
 from workload import Load
 
 SECONDS = float(os.environ.get("KVORUM_CLUSTER_SECONDS", "0"))
@@ -42,7 +42,7 @@ class ClusterCase(unittest.TestCase):
 
 class Growing(ClusterCase):
     def test_from_one_to_three_under_load_with_no_failed_request(self):
-        with Cluster(1) as cluster:
+        with Cluster(1, [*SMALL, *STEADY]) as cluster:
             with Load(cluster) as load:
                 load.go_on()
                 cluster.join()
@@ -54,7 +54,7 @@ class Growing(ClusterCase):
             self.agree(cluster)
 
     def test_to_five_and_back_to_three_with_no_failed_request(self):
-        with Cluster(3) as cluster:
+        with Cluster(3, [*SMALL, *STEADY]) as cluster:
             with Load(cluster) as load:
                 for size in (4, 5):
                     cluster.join()
@@ -105,7 +105,7 @@ class Faults(ClusterCase):
 
     def test_kill_9_of_the_leader(self):
         with Load(self.cluster) as load:
-            for _ in range(3):
+            for _ in range(harness.sized(2, 3)):
                 load.go_on()
                 leader = self.cluster.wait_leader()
                 leader.kill()
@@ -115,7 +115,7 @@ class Faults(ClusterCase):
 
     def test_kill_9_of_followers(self):
         with Load(self.cluster) as load:
-            for _ in range(3):
+            for _ in range(harness.sized(2, 3)):
                 load.go_on()
                 follower = self.cluster.follower()
                 follower.kill()
@@ -125,7 +125,7 @@ class Faults(ClusterCase):
 
     def test_kill_9_of_all(self):
         with Load(self.cluster) as load:
-            for _ in range(2):
+            for _ in range(harness.sized(1, 2)):
                 load.go_on()
                 for node in self.cluster.nodes:
                     node.kill()
@@ -135,7 +135,7 @@ class Faults(ClusterCase):
 
     def test_a_leader_that_hangs_beyond_its_lease(self):
         with Load(self.cluster) as load:
-            for _ in range(2):
+            for _ in range(harness.sized(1, 2)):
                 load.go_on()
                 leader = self.cluster.wait_leader()
                 leader.pause()
@@ -172,11 +172,7 @@ class Faults(ClusterCase):
 
     def test_an_isolated_follower_does_not_depose_the_leader(self):
         for mode in ("hold", "cut"):
-            leader = self.cluster.wait_leader()
-            term = status_of(leader, "term")
-            self.isolated(self.cluster.follower, mode)
-            self.assertIs(self.cluster.wait_leader(), leader)
-            self.assertEqual(status_of(leader, "term"), term)
+            self.cluster.undisturbed(lambda mode=mode: self.isolated(self.cluster.follower, mode))
 
     def half_cut_leader(self, cut):
         """`cut` receives the leader and another node, and cuts one direction between them."""
@@ -234,11 +230,8 @@ class Faults(ClusterCase):
             for _ in range(4):
                 load.go_on(100)
                 target = self.cluster.follower()
-                target.transfer(target.id)
-                self.cluster.wait_leader(other_than=None)
-                harness.wait_until(
-                    lambda: self.cluster.leader() is target, "the target leads"  # noqa: B023
-                )
+                self.assertEqual(target.transfer(target.id), str(target.id).encode())
+                self.cluster.wait_leader()
             self.last(load)
         self.assertEqual([each for each in load.refusals() if not each.startswith(RETRIED)], [])
 
@@ -276,7 +269,7 @@ class Clients(ClusterCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(3)
+        cls.cluster = Cluster(3, [*SMALL, *STEADY])
 
     @classmethod
     def tearDownClass(cls):

@@ -10,7 +10,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
-from nodes import Cluster
+from nodes import STEADY, Cluster
 from workload import Load
 
 # The log keeps all entries, and the store only contains what an explicit checkpoint has written.
@@ -21,7 +21,6 @@ ONE_LOG = [
     "4MiB",
 ]
 VALUE_BYTES = 20_000
-ENDED_SECONDS = 20
 
 
 def mark(number):
@@ -70,7 +69,7 @@ class OnDisk(CorruptionCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(3, arguments=ONE_LOG)
+        cls.cluster = Cluster(3, arguments=[*ONE_LOG, *STEADY])
         cls.written = 0
 
     @classmethod
@@ -108,7 +107,7 @@ class OnDisk(CorruptionCase):
             if reading:
                 harness.wait_until(lambda: self.answers(node), "it starts, or has ended")
                 self.assertLess(self.reads(node), self.written)
-            harness.wait_until(lambda: not node.running(), "it ends by itself", ENDED_SECONDS)
+            harness.wait_until(lambda: not node.running(), "it ends by itself")
             self.assertEqual(node.process.returncode, 1)
             for word in words:
                 self.assertIn(word, node.log().splitlines()[-1])

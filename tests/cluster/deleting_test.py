@@ -4,12 +4,10 @@ continue without an operator. Runs in a mount namespace of its own, with a small
 
 import contextlib
 import os
-import subprocess
-import sys
 import time
 import unittest
 
-from disk_full_test import ARGUMENTS, SmallDisk
+from disk_full_test import ARGUMENTS, SmallDisk, run_with_own_mounts
 from nodes import Cluster, Node, harness
 
 NO_HISTORY = ["--watch.history.max-bytes", "0"]
@@ -157,8 +155,4 @@ class Admission(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    own_mounts = ["unshare", "--map-root-user", "--mount"]
-    if "KVORUM_OWN_MOUNTS" not in os.environ and subprocess.call([*own_mounts, "true"]) == 0:
-        os.environ["KVORUM_OWN_MOUNTS"] = "1"
-        os.execvp("unshare", [*own_mounts, sys.executable, "-B", *sys.argv])
-    sys.exit(unittest.main(verbosity=2))
+    run_with_own_mounts()

@@ -4,6 +4,7 @@ election, and one slow disk in three does not slow down the writes of the others
 fails stops immediately; the others continue, and nothing acknowledged is lost."""
 
 import pathlib
+import select
 import sys
 import time
 import unittest
@@ -16,9 +17,7 @@ from workload import Load
 LEADER_SYNC_SECONDS = 0.2
 FOLLOWER_SYNC_SECONDS = 0.5
 LASTS_SECONDS = 2.0  # many election timeouts
-STEPS_DOWN_SECONDS = 10  # raft.disk_stall_ms is two, plus time for a busy machine
-ANSWERED_SECONDS = 12  # server.request_timeout_ms plus a margin
-ENDED_SECONDS = 5
+OVERTAKING_WRITES = 10
 
 
 class DiskFaults(unittest.TestCase):
@@ -35,7 +34,6 @@ class DiskFaults(unittest.TestCase):
     def setUp(self):
         self.cluster.restore()
         self.leader = self.cluster.wait_leader()
-        self.term = self.leader.status()["term"]
 
     def tearDown(self):
         self.cluster.restore()
@@ -55,45 +53,50 @@ class DiskFaults(unittest.TestCase):
             self.assertEqual(client.call("SET", "timed", "x"), "OK")
             return time.monotonic() - began
 
-    def nobody_was_elected(self):
-        self.assertIs(self.cluster.wait_leader(), self.leader)
-        self.assertEqual(self.leader.status()["term"], self.term)
+    def slow_disks_under_load(self, choose):
+        """`choose` returns the nodes whose disks are slow."""
+
+        def attempt():
+            nodes = choose()
+            with Load(self.cluster) as load:
+                for node in nodes:
+                    node.disk.slow(LEADER_SYNC_SECONDS)
+                load.go_on(100, seconds=LASTS_SECONDS)
+                for node in nodes:
+                    self.assertGreater(self.seconds_of_a_write(node), LEADER_SYNC_SECONDS)
+                    node.disk.well()
+            return load.refusals()
+
+        self.assertEqual(self.cluster.undisturbed(attempt), [])
 
     def test_a_leader_with_a_slow_disk_keeps_leading(self):
-        with Load(self.cluster) as load:
-            load.go_on()
-            self.leader.disk.slow(LEADER_SYNC_SECONDS)
-            load.go_on(100, seconds=LASTS_SECONDS)
-            self.assertGreater(self.seconds_of_a_write(self.leader), LEADER_SYNC_SECONDS)
-            self.nobody_was_elected()
-            self.assertEqual(load.refusals(), [])
-
-    def test_a_follower_with_a_slow_disk_slows_down_nobody(self):
-        follower = self.cluster.follower()
-        follower.disk.slow(FOLLOWER_SYNC_SECONDS)
-        with harness.Client(self.leader.port) as client:
-            began = time.monotonic()
-            writes = 0
-            while time.monotonic() < began + LASTS_SECONDS:
-                self.assertEqual(client.call("SET", f"key:{writes}", "x"), "OK")
-                writes += 1
-        # A write that waited for the slow disk would take half a second.
-        self.assertGreater(writes, 10 * LASTS_SECONDS / FOLLOWER_SYNC_SECONDS)
-        self.assertGreater(self.seconds_of_a_write(follower), FOLLOWER_SYNC_SECONDS)
-        self.nobody_was_elected()
+        self.slow_disks_under_load(lambda: [self.cluster.wait_leader()])
 
     def test_all_disks_are_slow(self):
-        with Load(self.cluster) as load:
-            for node in self.cluster.nodes:
-                node.disk.slow(LEADER_SYNC_SECONDS)
-            load.go_on(100, seconds=LASTS_SECONDS)
-            for node in self.cluster.nodes:
-                self.assertGreater(self.seconds_of_a_write(node), LEADER_SYNC_SECONDS)
-            self.nobody_was_elected()
-            self.assertEqual(load.refusals(), [])
+        self.slow_disks_under_load(lambda: self.cluster.nodes)
+
+    def test_a_follower_with_a_slow_disk_slows_down_nobody(self):
+        def overtaken(follower):
+            """Whether the leader answers many writes while the follower syncs one."""
+            with follower.client() as slow, self.cluster.wait_leader().client() as fast:
+                slow.send("SET", "slow", "x")
+                for number in range(OVERTAKING_WRITES):
+                    self.assertEqual(fast.call("SET", f"key:{number}", "x"), "OK")
+                waiting = not select.select([slow.socket], [], [], 0)[0]
+                self.assertEqual(slow.reply(), "OK")
+                return waiting
+
+        def attempt():
+            follower = self.cluster.follower()
+            follower.disk.slow(FOLLOWER_SYNC_SECONDS)
+            harness.wait_until(lambda: overtaken(follower), "writes overtake the slow disk")
+            self.assertGreater(self.seconds_of_a_write(follower), FOLLOWER_SYNC_SECONDS)
+            follower.disk.well()
+
+        self.cluster.undisturbed(attempt)
 
     def test_a_leader_whose_disk_hangs_steps_down_and_answers(self):
-        with harness.Client(self.leader.port, timeout=ANSWERED_SECONDS) as writer:
+        with self.leader.client() as writer:
             writer.call("SET", "hang", "before")
             self.leader.disk.hang()
             writer.send("SET", "hang", "x")
@@ -102,14 +105,13 @@ class DiskFaults(unittest.TestCase):
                     lambda: client.call("PING") == "PONG"
                     and self.cluster.leader() is not self.leader,
                     "another node leads",
-                    STEPS_DOWN_SECONDS,
                 )
             others = [each for each in self.cluster.nodes if each is not self.leader]
             with harness.Client(self.cluster.wait_leader(among=others).port) as client:
                 self.assertEqual(client.call("SET", "hang", "y"), "OK")
             self.assertIn("UNCERTAIN", str(writer.reply()))
         self.leader.disk.well()
-        self.assertLess(self.seconds_of_a_write(self.leader), ANSWERED_SECONDS)
+        self.assertEqual(self.leader.call("SET", "hang", "z"), "OK")
 
     def test_clients_of_the_others_go_on_while_a_disk_hangs(self):
         for node in (self.leader, self.cluster.follower()):
@@ -117,7 +119,7 @@ class DiskFaults(unittest.TestCase):
                 load.go_on()
                 node.disk.hang()
                 others = [each for each in self.cluster.nodes if each is not node]
-                self.cluster.wait_leader(among=others, seconds=STEPS_DOWN_SECONDS)
+                self.cluster.wait_leader(among=others)
                 load.avoid(node)
                 load.go_on()
                 node.disk.well()
@@ -130,10 +132,11 @@ class DiskFaults(unittest.TestCase):
             load.go_on()
             for node in self.cluster.nodes:
                 node.disk.hang()
-            time.sleep(LASTS_SECONDS)
-            before = load.writes()
-            time.sleep(LASTS_SECONDS)
-            self.assertEqual(load.writes(), before)
+            clients = [self.enterContext(node.client()) for node in self.cluster.nodes]
+            for client in clients:
+                client.send("SET", "never synced", "x")
+            for client in clients:
+                self.assertIsInstance(client.reply(), harness.ReplyError)
             for node in self.cluster.nodes:
                 node.disk.well()
             load.go_on()
@@ -146,7 +149,7 @@ class DiskFaults(unittest.TestCase):
         with Load(self.cluster) as load:
             load.go_on()
             node.disk.fail()
-            harness.wait_until(lambda: not node.running(), "the node ends", ENDED_SECONDS)
+            harness.wait_until(lambda: not node.running(), "the node ends")
             self.assertEqual(node.process.returncode, 1)
             said = node.log().splitlines()[-1]
             self.assertIn("kvorum: fatal: write-ahead log: ", said)
@@ -170,7 +173,7 @@ class DiskFaults(unittest.TestCase):
         node.kill()
         node.disk.fail()
         node.launch()
-        harness.wait_until(lambda: not node.running(), "the node ends", ENDED_SECONDS)
+        harness.wait_until(lambda: not node.running(), "the node ends")
         self.assertEqual(node.process.returncode, 1)
         self.assertIn("Input/output error", node.log().splitlines()[-1])
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """A disk that really fills up: a small file system, or a cluster with one member without room.
 Writes must be refused with NOSPACE while reads continue. Once there is room, writes continue.
-Nothing acknowledged may be lost, not even after kill -9 during this. Skipped if this process may
-not mount file systems."""
+Nothing acknowledged may be lost, not even after kill -9 during this. Runs in a mount namespace of
+its own, which needs no root."""
 
 import errno
 import os
@@ -36,6 +36,15 @@ ARGUMENTS = [
 ]
 
 
+def run_with_own_mounts():
+    """Runs the script's tests in a new mount namespace, if the system allows one."""
+    own_mounts = ["unshare", "--map-root-user", "--mount"]
+    if "KVORUM_OWN_MOUNTS" not in os.environ and subprocess.call([*own_mounts, "true"]) == 0:
+        os.environ["KVORUM_OWN_MOUNTS"] = "1"
+        os.execvp("unshare", [*own_mounts, sys.executable, "-B", *sys.argv])
+    unittest.main(verbosity=2)
+
+
 class SmallDisk:
     """A tmpfs of DISK_BYTES. Skips the test if this process may not mount."""
 
@@ -49,7 +58,7 @@ class SmallDisk:
         )
         if mounted.returncode != 0:
             self.path.rmdir()
-            raise unittest.SkipTest(f"can't mount: {mounted.stderr.strip()}")
+            harness.skip(f"can't mount: {mounted.stderr.strip()}")
         return self.path
 
     def __exit__(self, *_):
@@ -184,4 +193,4 @@ class OneFullDisk(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    run_with_own_mounts()

@@ -10,7 +10,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
-from nodes import SMALL, Cluster
+from nodes import SMALL, STEADY, Cluster
 
 KEYS = 200
 
@@ -18,7 +18,7 @@ KEYS = 200
 class Divergence(unittest.TestCase):
     def cluster(self, size, **options):
         """Members compare their data only on request."""
-        arguments = [*SMALL, "--raft.check-interval-s", "0"]
+        arguments = [*SMALL, *STEADY, "--raft.check-interval-s", "0"]
         cluster = Cluster(size, arguments=arguments, proxied=False, **options)
         self.addCleanup(cluster.close)
         with harness.Client(cluster.wait_leader().port) as client:

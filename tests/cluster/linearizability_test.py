@@ -5,7 +5,6 @@ of each kind of error, and against an exhaustive search."""
 import itertools
 import random
 import sys
-import time
 import unittest
 
 from linearizability import (
@@ -351,11 +350,7 @@ def mutate(chance, operations):
 
 
 class Large(unittest.TestCase):
-    def judge(self, operations, seconds):
-        before = time.monotonic()
-        verdict = accepted(operations)
-        self.assertLess(time.monotonic() - before, seconds)
-        return verdict
+    """The search has a budget of steps, and raises Undecided if it is not enough."""
 
     def test_five_thousand_operations_of_sixteen_clients(self):
         for seed, (kinds, unknown) in enumerate(
@@ -368,7 +363,7 @@ class Large(unittest.TestCase):
             ]
         ):
             operations = simulate(random.Random(seed), 5000, 16, kinds, unknown)
-            self.assertTrue(self.judge(operations, 60), kinds)
+            self.assertTrue(accepted(operations), kinds)
 
     def test_one_wrong_read_among_them(self):
         for seed, kinds in enumerate(
@@ -378,7 +373,7 @@ class Large(unittest.TestCase):
             operations = simulate(chance, 5000, 16, kinds, 0.01)
             reads = [each for each in operations if each.kind == "read" and each.result]
             chance.choice(reads[100:]).result = reads[10].result
-            self.assertFalse(self.judge(operations, 60), kinds)
+            self.assertFalse(accepted(operations), kinds)
 
     def test_a_stale_read_among_them(self):
         operations = simulate(random.Random(5), 5000, 16, ("read", "write"), 0.01)
@@ -387,7 +382,7 @@ class Large(unittest.TestCase):
             key=lambda each: each.invoked,
         )
         reads[-20].result = reads[-200].result
-        self.assertFalse(self.judge(operations, 60))
+        self.assertFalse(accepted(operations))
 
     def test_a_search_without_end_is_given_up(self):
         operations = simulate(random.Random(6), 500, 16)

@@ -12,15 +12,17 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
-from nodes import REMOVED_STATUS, Cluster
+from nodes import REMOVED_STATUS, SMALL, STEADY, Cluster
 from peer import Peer, Refused
 from workload import Load
 
 SEGMENTS_OF_DATA = 8  # more log than is kept
 VALUE_BYTES = 64 * 1024
 LARGE_BYTES = 8 << 20  # storage.max_value_bytes
-ENDED_SECONDS = 20
+ENDED_SECONDS = 60
 DYING_SECONDS = (0.0, 0.05, 0.1, 0.2, 0.4)
+# Shorter than the work that must cause no election. At full size it is the default.
+SHORT_TIMEOUT = ["--raft.election-timeout-ms", harness.sized("1000", "300")]
 
 
 def fill(node, megabytes):
@@ -37,25 +39,10 @@ def with_election_timeout(cluster, node, milliseconds):
     return node
 
 
-def lead(cluster, node):
-    """Waits until `node` is the leader."""
-
-    def leads():
-        if cluster.leader() is node:
-            return True
-        try:
-            cluster.wait_leader().call("RAFT", "TRANSFER", node.id, timeout=10)
-        except (OSError, harness.ReplyError):
-            pass
-        return False
-
-    harness.wait_until(leads, f"node {node.name} leads")
-
-
 class MembershipCase(unittest.TestCase):
-    def cluster(self, size):
+    def cluster(self, size, *arguments):
         """The cluster ends with the test. Its logs are printed on failure."""
-        cluster = Cluster(size)
+        cluster = Cluster(size, [*SMALL, *arguments])
         self.clusters.append(cluster)
         return cluster
 
@@ -116,7 +103,7 @@ class Joining(MembershipCase):
         self.agree(cluster)
 
     def test_a_node_that_never_comes_back_from_its_join_can_be_removed(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *STEADY)
         node = cluster.join()
         leader = cluster.wait_leader(among=cluster.nodes[:3])
         harness.wait_until(lambda: len(leader.members() or []) == 4, "the node was added")
@@ -137,7 +124,7 @@ class Joining(MembershipCase):
         self.assertIn(str(client_port), said)
 
     def test_a_member_that_missed_a_join_is_fed_by_the_new_leader(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *STEADY)
         behind = cluster.follower()
         behind.kill()
         node = cluster.join()
@@ -153,8 +140,8 @@ class Joining(MembershipCase):
 
     def test_a_deposed_leader_does_not_turn_a_new_member_away(self):
         cluster = self.cluster(3)
-        old = with_election_timeout(cluster, cluster.nodes[0], 8000)
-        lead(cluster, old)
+        old = with_election_timeout(cluster, cluster.nodes[0], 60_000)
+        cluster.make_leader(old)
         others = [node for node in cluster.nodes if node is not old]
         cluster.isolate(old)
         node = cluster.add_node()
@@ -209,7 +196,7 @@ class Promises(MembershipCase):
         old, voter, other = cluster.nodes
         with_election_timeout(cluster, old, 4000)
         with_election_timeout(cluster, voter, 4000)
-        lead(cluster, old)
+        cluster.make_leader(old)
         old.call("SET", "key", "old")
         harness.wait_until(lambda: old.status()["lease_ms"] > 3000, "a long lease")
         voter.kill()
@@ -221,9 +208,15 @@ class Promises(MembershipCase):
 
 
 class Leaving(MembershipCase):
+    def with_an_impatient_member(self):
+        """A cluster of three, and its only member that is quick to start an election."""
+        cluster = self.cluster(2, *STEADY)
+        node = cluster.join(arguments=SMALL)
+        cluster.wait_voters(3)
+        return cluster, node
+
     def test_a_removed_node_that_starts_again_ends_by_itself_and_disturbs_nobody(self):
-        cluster = self.cluster(3)
-        node = cluster.follower()
+        cluster, node = self.with_an_impatient_member()
         leader = cluster.wait_leader()
         self.assertEqual(leader.call("RAFT", "REMOVE", node.id, timeout=30), "OK")
         self.assertEqual(cluster.wait_removed(node), REMOVED_STATUS)
@@ -235,8 +228,7 @@ class Leaving(MembershipCase):
         self.assertEqual(leader.status()["term"], term)
 
     def test_a_node_removed_while_it_was_cut_off_does_not_disturb(self):
-        cluster = self.cluster(3)
-        node = cluster.follower()
+        cluster, node = self.with_an_impatient_member()
         leader = cluster.wait_leader()
         cluster.isolate(node)
         self.assertEqual(leader.call("RAFT", "REMOVE", node.id, timeout=30), "OK")
@@ -247,7 +239,7 @@ class Leaving(MembershipCase):
         self.assertEqual(leader.status()["term"], term)
 
     def test_a_late_request_to_join_does_not_bring_a_removed_node_back(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *STEADY)
         leader = cluster.wait_leader()
         node = cluster.join()
         cluster.wait_members(4, learners=1)
@@ -319,7 +311,7 @@ class Leaving(MembershipCase):
         self.assertEqual(copy.call("GET", "k"), b"v")
 
     def test_two_operators_remove_at_once(self):
-        cluster = self.cluster(5)
+        cluster = self.cluster(5, *STEADY)
         removed = [node for node in cluster.nodes if node is not cluster.wait_leader()][:2]
         asked = [node for node in cluster.nodes if node not in removed][:2]
         answers = {}
@@ -359,7 +351,7 @@ class Strangers(MembershipCase):
         self.assertIn("server.port", str(answer))
 
     def test_halves_of_frames_and_monstrous_lengths_do_no_harm(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *STEADY)
         leader = cluster.wait_leader()
         term = leader.status()["term"]
         clients = []
@@ -381,28 +373,32 @@ class Strangers(MembershipCase):
 
 class Large(MembershipCase):
     def test_large_values_cause_no_election(self):
-        cluster = self.cluster(3)
-        leader = cluster.wait_leader()
-        term = leader.status()["term"]
-        with harness.Client(cluster.follower().port, timeout=60) as client:
-            for i in range(12):
-                client.call("SET", f"large:{i % 3}", b"x" * LARGE_BYTES)
-        cluster.wait_equal()
-        self.assertEqual(leader.status()["term"], term)
+        cluster = self.cluster(3, *SHORT_TIMEOUT, "--server.request-timeout-ms", "60000")
+
+        def write():
+            with harness.Client(cluster.follower().port, timeout=90) as client:
+                keys = [f"large:{i % 3}" for i in range(harness.sized(6, 12))]
+                return {client.pipeline([("SET", key, b"x" * LARGE_BYTES)])[0] for key in keys}
+
+        self.assertEqual(cluster.undisturbed(write), {"OK"})
         self.agree(cluster)
 
     def test_many_keys_that_expire_at_one_instant(self):
-        cluster = self.cluster(3)
-        leader = cluster.wait_leader()
-        term = leader.status()["term"]
-        due = int(time.time() * 1000) + 4000
-        with harness.Client(leader.port, timeout=60) as client:
-            for first in range(0, 20_000, 1000):
-                commands = [("SET", f"e:{i}", "x", "PXAT", due) for i in range(first, first + 1000)]
-                self.assertEqual(set(client.pipeline(commands)), {"OK"})
-            harness.wait_until(lambda: client.call("DBSIZE") == 0, "all have expired", 60)
+        cluster = self.cluster(3, *SHORT_TIMEOUT)
+
+        def expire():
+            due, replies = int(time.time() * 1000) + 4000, set()
+            with harness.Client(cluster.wait_leader().port, timeout=60) as client:
+                for first in range(0, 20_000, 1000):
+                    keys = [f"e:{i}" for i in range(first, first + 1000)]
+                    replies.update(client.pipeline([("SET", k, "x", "PXAT", due) for k in keys]))
+                harness.wait_until(
+                    lambda: client.pipeline([("DBSIZE",)]) == [0], "all have expired", pause=0.02
+                )
+            return replies
+
+        self.assertEqual(cluster.undisturbed(expire), {"OK"})
         self.agree(cluster)
-        self.assertEqual(leader.status()["term"], term)
 
 
 if __name__ == "__main__":

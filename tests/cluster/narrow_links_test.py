@@ -3,10 +3,10 @@
 heartbeats. So there is no election, reads continue immediately, and small writes only wait for
 their turn."""
 
-import contextlib
+import concurrent.futures
 import pathlib
+import select
 import sys
-import threading
 import time
 import unittest
 
@@ -16,47 +16,19 @@ from nodes import Cluster
 
 LARGE_BYTES = 32 << 20
 RATE = 16 << 20  # bytes a second
-UNDER_WAY_SECONDS = LARGE_BYTES / RATE  # six election timeouts
+UNDER_WAY_SECONDS = LARGE_BYTES / RATE
 ARGUMENTS = [
     "--storage.max-value-bytes",
     str(LARGE_BYTES),
     "--storage.wal-segment-bytes",
     str(2 * LARGE_BYTES),
     "--server.request-timeout-ms",
-    "30000",
+    "60000",
+    "--raft.election-timeout-ms",  # at full size the default; a value is under way for longer
+    harness.sized("750", "300"),
 ]
-TIMEOUT_SECONDS = 60
-SATURATING_SECONDS = 2
-
-
-class Repeated(threading.Thread):
-    """Repeats one command and records the longest duration."""
-
-    def __init__(self, node, *command):
-        super().__init__(daemon=True)
-        self.client = harness.Client(node.port, timeout=TIMEOUT_SECONDS)
-        self.command = command
-        self.ending = threading.Event()
-        self.times = []
-        self.error = None
-
-    def run(self):
-        try:
-            while not self.ending.wait(0.005):
-                began = time.monotonic()
-                self.client.call(*self.command)
-                self.times.append(time.monotonic() - began)
-        except (OSError, harness.ReplyError) as error:
-            self.error = error
-
-    def __enter__(self):
-        self.start()
-        return self
-
-    def __exit__(self, *_):
-        self.ending.set()
-        self.join()
-        self.client.close()
+TIMEOUT_SECONDS = 90
+WRITERS, ROUNDS, PIPELINE = 8, 4, 50
 
 
 class NarrowLinks(unittest.TestCase):
@@ -69,66 +41,70 @@ class NarrowLinks(unittest.TestCase):
         cls.cluster.close()
 
     def setUp(self):
-        self.leader = self.cluster.wait_leader()
-        self.term = self.leader.status()["term"]
         self.cluster.degrade(rate=RATE)
         self.addCleanup(self.cluster.heal)
 
-    def nobody_was_elected(self):
-        self.assertEqual(self.leader.status()["role"], "leader")
-        self.assertEqual(self.leader.status()["term"], self.term)
+    def large_value_through(self, choose, ways):
+        """Sets a large value on the chosen node while others read and write. `ways` is the number
+        of links that transfer it in turn. Returns the replies to the writes, the duration, and
+        whether a read was asked and answered halfway between the leader and the followers."""
+        leader, node = self.cluster.wait_leader(), choose()
+        first = self.cluster.proxy.count("bytes") + (ways - 1) * LARGE_BYTES
+        middle = range(first + LARGE_BYTES // 2, first + 7 * LARGE_BYTES // 4)
+        ports = (node.port, leader.port, leader.port)
+        large, writer, reader = (
+            self.enterContext(harness.Client(port, timeout=TIMEOUT_SECONDS)) for port in ports
+        )
+        began, writes, read_meanwhile = time.monotonic(), 0, False
+        large.send("SET", "large", b"x" * LARGE_BYTES)
+        while not select.select([large.socket], [], [], 0.05)[0]:
+            writer.send("SET", "small", "x")
+            writes += 1
+            asked = self.cluster.proxy.count("bytes")
+            answered = reader.pipeline([("GET", "none")]) == [None]
+            if answered and asked in middle and self.cluster.proxy.count("bytes") in middle:
+                read_meanwhile = True
+        replies = {large.reply(), *(writer.reply() for _ in range(writes))}
+        return replies, time.monotonic() - began, read_meanwhile
 
-    def large_value_through(self, node, ways):
-        """Sets a large value on this node while others read and write. `ways` is the number of
-        links that transfer it in turn."""
-        with contextlib.ExitStack() as stack:
-            reads = stack.enter_context(Repeated(self.leader, "GET", "small"))
-            writes = stack.enter_context(Repeated(self.leader, "SET", "small", "x"))
-            client = stack.enter_context(harness.Client(node.port, timeout=TIMEOUT_SECONDS))
-            began = time.monotonic()
-            self.assertEqual(client.call("SET", "large", b"x" * LARGE_BYTES), "OK")
-            took = time.monotonic() - began
-        self.nobody_was_elected()
-        self.assertGreater(took, 0.9 * ways * UNDER_WAY_SECONDS)
-        self.assertIsNone(reads.error)
-        self.assertLess(max(reads.times), UNDER_WAY_SECONDS)
-        # Writes behind the value in the log must wait for it, but for nothing else.
-        self.assertIsNone(writes.error)
-        self.assertLess(max(writes.times), took + UNDER_WAY_SECONDS)
+    def check_large_value(self, choose, ways):
+        def reads_go_on():
+            replies, took, read_meanwhile = self.cluster.undisturbed(
+                lambda: self.large_value_through(choose, ways)
+            )
+            self.assertEqual(replies, {"OK"})
+            self.assertGreater(took, 0.9 * ways * UNDER_WAY_SECONDS)
+            return read_meanwhile
+
+        harness.wait_until(reads_go_on, "a read is answered while the value is under way")
         self.cluster.heal()
-        self.cluster.wait_equal()
         self.assertEqual(self.cluster.differences(), [])
 
     def test_a_large_value_on_the_leader(self):
-        self.large_value_through(self.leader, 1)
+        self.check_large_value(self.cluster.wait_leader, 1)
 
     def test_a_large_value_on_a_follower(self):
-        self.large_value_through(self.cluster.follower(), 2)
+        self.check_large_value(self.cluster.follower, 2)
 
     def test_more_writes_than_the_links_carry(self):
         """Small writes that fill the links together. Each entry must be sent only once."""
         value = b"x" * 20_000
-        until = time.monotonic() + SATURATING_SECONDS
-        answers = []
 
-        def write(name):
-            with harness.Client(self.leader.port, timeout=TIMEOUT_SECONDS) as client:
-                while time.monotonic() < until:
-                    commands = [("SET", f"{name}:{i}", value) for i in range(50)]
-                    answers.extend(client.pipeline(commands))
+        def write(leader, name):
+            commands = [("SET", f"{name}:{i}", value) for i in range(PIPELINE)]
+            with harness.Client(leader.port, timeout=TIMEOUT_SECONDS) as client:
+                return {reply for _ in range(ROUNDS) for reply in client.pipeline(commands)}
 
-        before = self.cluster.proxy.count("bytes")
-        threads = [threading.Thread(target=write, args=(name,)) for name in range(8)]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
-        self.nobody_was_elected()
-        self.assertEqual(set(answers), {"OK"})
-        sent = self.cluster.proxy.count("bytes") - before
-        written = len(answers) * len(value)
-        self.assertGreater(written, 0.25 * RATE * SATURATING_SECONDS)
-        self.assertLess(sent, 1.3 * 2 * written)
+        def saturate():
+            leaders = [self.cluster.wait_leader()] * WRITERS
+            before = self.cluster.proxy.count("bytes")
+            with concurrent.futures.ThreadPoolExecutor(WRITERS) as pool:
+                replies = set().union(*pool.map(write, leaders, range(WRITERS)))
+            return replies, self.cluster.proxy.count("bytes") - before
+
+        replies, sent = self.cluster.undisturbed(saturate)
+        self.assertEqual(replies, {"OK"})
+        self.assertLess(sent, 1.3 * 2 * WRITERS * ROUNDS * PIPELINE * len(value))
 
 
 if __name__ == "__main__":

@@ -21,11 +21,12 @@ from clock import Clock  # noqa: E402
 from disk import Disk  # noqa: E402
 from proxy import Proxy  # noqa: E402
 
-WAIT_SECONDS = 30
-CALL_SECONDS = 10.0  # longer than server.request_timeout_ms, so the node's answer decides
+WAIT_SECONDS = 60
+CALL_SECONDS = 30.0  # longer than server.request_timeout_ms, so the node's answer decides
 STATUS_SECONDS = 2.0  # for questions that are asked again
 REMOVAL_SECONDS = 3.0  # from the deadline of a key to the entry that removes it
 REMOVED_STATUS = 3  # the exit code of a node that is no longer a member
+ATTEMPTS = 6  # of Cluster.undisturbed
 
 # Checkpoints, new log segments and compactions every few seconds instead of every minute.
 SMALL = [
@@ -37,6 +38,9 @@ SMALL = [
     "1048576",
 ]
 
+# For tests that expect no election: a busy machine stalls a process or a disk for less than this.
+STEADY = ["--raft.election-timeout-ms", "5000", "--raft.disk-stall-ms", "30000"]
+
 
 def with_faults(command, parts):
     """The command with the environment for these simulated parts: the node's Disk and Clock."""
@@ -45,9 +49,12 @@ def with_faults(command, parts):
     for part in parts:
         if not os.access(part.library(), os.R_OK):
             raise RuntimeError(f"there is no library at {part.library()}: build the tests")
-    libraries = ":".join(part.library() for part in parts)
+    libraries = [part.library() for part in parts]
+    # busy_machine.cc would make the storage engine time itself with the wrong clock.
+    if "LD_PRELOAD" in os.environ and not any(isinstance(part, Clock) for part in parts):
+        libraries.append(os.environ["LD_PRELOAD"])
     settings = itertools.chain(*(part.settings() for part in parts))
-    return ["env", f"LD_PRELOAD={libraries}", *settings, *command]
+    return ["env", f"LD_PRELOAD={':'.join(libraries)}", *settings, *command]
 
 
 def pairs(flat):
@@ -282,6 +289,34 @@ class Cluster:
                 return False
 
         harness.wait_until(written, f"{key} is written", seconds, 0.01)
+
+    def make_leader(self, node):
+        """Waits until `node` is the leader."""
+
+        def leads():
+            leader = self.wait_leader()
+            if leader is not node:
+                with contextlib.suppress(OSError, harness.ReplyError):
+                    leader.call("RAFT", "TRANSFER", node.id)
+            return leader is node
+
+        harness.wait_until(leads, f"node {node.name} leads", WAIT_SECONDS, 0.02)
+
+    def undisturbed(self, action, field="term"):
+        """Checks that `action` leaves this field of RAFT STATUS unchanged, and returns its result.
+        For actions that must outlast an election timeout, which rules out STEADY. A defect changes
+        the field every time and a busy machine only now and then, so one attempt has to succeed."""
+
+        def value():
+            self.wait_equal()
+            return harness.wait_until(self.wait_leader().status, "the leader answers")[field]
+
+        for _ in range(ATTEMPTS):
+            before, result = value(), action()
+            if value() == before:
+                return result
+            print(f"{field} has changed, so this attempt does not count", flush=True)
+        raise AssertionError(f"{field} has changed in each of {ATTEMPTS} attempts")
 
     def follower(self):
         leader = self.wait_leader()

@@ -5,12 +5,13 @@ import contextlib
 import pathlib
 import socket
 import sys
+import threading
 import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
-from proxy import Proxy
+from proxy import PIECE, Proxy
 
 QUIET_SECONDS = 0.3
 
@@ -43,7 +44,7 @@ class ProxyTest(unittest.TestCase):
 
     @staticmethod
     def receive(connection, count):
-        data = b""
+        data = bytearray()
         while len(data) < count:
             piece = connection.recv(count - len(data))
             if not piece:
@@ -110,20 +111,23 @@ class ProxyTest(unittest.TestCase):
         self.assertGreater(time.monotonic() - before, 0.4)
 
     def test_narrows_all_connections_of_a_direction_together_and_lets_them_take_turns(self):
-        self.proxy.rules([[1, self.port, {"rate": 1_000_000}]])
+        rate, size = 1_000_000, 50_000_000
+        self.proxy.rules([[1, self.port, {"rate": rate}]])
         large, large_there = self.linked(1, "bulk")
         small, small_there = self.linked(1)
         before = time.monotonic()
-        large.sendall(b"x" * 600_000)
-        longest = 0
+        sender = threading.Thread(target=large.sendall, args=(bytes(size),))
+        large.settimeout(None)
+        sender.start()
         for _ in range(5):
-            sent = time.monotonic()
-            small.sendall(b"y")
-            self.receive(small_there, 1)
-            longest = max(longest, time.monotonic() - sent)
-        self.assertLess(longest, 0.3)
-        self.assertEqual(self.receive(large_there, 600_000), b"x" * 600_000)
-        self.assertGreater(time.monotonic() - before, 0.5)
+            small.sendall(bytes(PIECE))
+            self.receive(small_there, PIECE)
+            self.receive(large_there, PIECE)
+        self.assertTrue(sender.is_alive(), "the small pieces have waited for the large one")
+        self.assertGreater(time.monotonic() - before, 0.9 * 10 * PIECE / rate)
+        self.proxy.rules([])
+        self.assertEqual(len(self.receive(large_there, size - 5 * PIECE)), size - 5 * PIECE)
+        sender.join()
 
     def test_damages_one_bit_of_one_snapshot(self):
         self.proxy.rules([[1, self.port, {"damage": 100_000}]])

@@ -37,7 +37,6 @@ redis.call('rpush', 'created', 'new')
 redis.call('publish', 'news', 'rolled back')
 while true do end
 """
-ATTEMPTS = 3
 
 
 def sha(script):
@@ -77,18 +76,6 @@ class Scripts(unittest.TestCase):
             return all(str(node.id).encode() in reply for node in cluster.up())
 
         harness.wait_until(all_compared, "RAFT CHECK finds all members equal", pause=0.1)
-
-    def check_unchanged(self, cluster, field, action):
-        """`action` must not change this field of RAFT STATUS. A busy machine can cause an election,
-        which does, so one undisturbed attempt is sufficient."""
-        for _ in range(ATTEMPTS):
-            cluster.wait_equal()
-            before = cluster.wait_leader().status()[field]
-            action()
-            cluster.wait_equal()
-            if cluster.wait_leader().status()[field] == before:
-                return
-        self.fail(f"{field} has changed in each of {ATTEMPTS} attempts")
 
     @contextlib.contextmanager
     def expect_news(self, cluster, messages):
@@ -141,7 +128,7 @@ class Scripts(unittest.TestCase):
         with Cluster(3, OPTIONS, proxied=False) as cluster:
             self.store(cluster.follower())
             call(cluster.follower(), "SCRIPT", "LOAD", RELEASE)
-            self.check_unchanged(cluster, "commit_index", read)
+            cluster.undisturbed(read, "commit_index")
 
     def test_chance_time_and_addresses_are_the_same_on_all_nodes(self):
         with Cluster(3, OPTIONS, proxied=False) as cluster:
@@ -163,7 +150,7 @@ class Scripts(unittest.TestCase):
             for node in cluster.nodes:  # so that it takes longer than an election timeout
                 call(node, "CONFIG", "SET", "scripts.max_steps", 100_000_000)
             with self.expect_news(cluster, []):
-                self.check_unchanged(cluster, "term", loop)
+                cluster.undisturbed(loop)
             for node in cluster.nodes:
                 self.assertEqual(call(node, "MGET", "changed", "deleted"), [b"old", b"old"])
                 self.assertEqual(call(node, "EXISTS", "created"), 0)

@@ -11,7 +11,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
-from nodes import SMALL, Cluster
+from nodes import SMALL, STEADY, Cluster
 
 KEYS = [f"key:{number}" for number in range(8)]
 VALUE_BYTES = 64 * 1024
@@ -77,12 +77,18 @@ class Tracking(unittest.TestCase):
                         reader.get("k")
                         client.call(*change)
                         reader.wait_for("k")
-                    client.call("SET", "k", "1", "PX", "400")
-                    reader.get("k")
+
+                    def cached_before_it_expires():
+                        reader.cache.clear()
+                        client.call("SET", "k", "1", "PX", "400")
+                        cluster.wait_caught_up()
+                        return reader.get("k")
+
+                    harness.wait_until(cached_before_it_expires, "the key is cached")
                     reader.wait_for("k")
 
     def test_a_follower_knows_the_writes_of_its_own_clients(self):
-        with Cluster(3) as cluster:
+        with Cluster(3, [*SMALL, *STEADY]) as cluster:
             node = cluster.follower()
             plain, no_loop = self.caching(node), self.caching(node, "NOLOOP")
             with cluster.wait_leader().client() as other:
@@ -100,7 +106,7 @@ class Tracking(unittest.TestCase):
                         self.assertEqual(client.client.read(), [b"invalidate", [b"fence"]])
 
     def test_a_change_that_came_by_a_snapshot(self):
-        with Cluster(3, [*SMALL, "--raft.max-tail-bytes", "1048576"]) as cluster:
+        with Cluster(3, [*SMALL, *STEADY, "--raft.max-tail-bytes", "1048576"]) as cluster:
             behind = cluster.follower()
             reader = self.caching(behind)
             with cluster.wait_leader().client() as writer:

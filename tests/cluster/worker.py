@@ -14,7 +14,7 @@ from harness import Client, ReplyError, wait_until  # noqa: E402
 TIMEOUT_SECONDS = 8.0  # longer than a node lets a request wait
 PAUSE_SECONDS = 0.005  # before retrying
 OPERATIONS_ON_ONE_NODE = 300
-WAIT_SECONDS = 30
+WAIT_SECONDS = 60
 NOTHING_WRITTEN = ("CLUSTERDOWN", "TRYAGAIN", "EXECABORT")
 
 

@@ -7,7 +7,7 @@ import sys
 import threading
 import unittest
 
-from hostile import harness, unharmed
+from hostile import harness, running, unharmed
 
 MIB = 1 << 20
 FACTOR = 0xC6A4A7935BD1E995  # of the string hash in the standard library
@@ -33,11 +33,10 @@ def colliding_names(bits):
 
 class CarelessReads(unittest.TestCase):
     def test_replies_that_are_too_long_are_errors(self):
-        with harness.running("kvorum") as server, server.client() as client:
+        with running() as server, server.client() as client:
             client.call("SET", "large", b"x" * 8 * MIB)
             client.socket.settimeout(60)
-            # Building a reply of 128 MiB takes a moment, also in Redis.
-            with unharmed(server, p99_ms=2000, memory=700 * MIB):
+            with unharmed(server, memory=700 * MIB):
                 replies = client.pipeline([("MULTI",), *[("GET", "large")] * 400, ("EXEC",)])[-1]
                 self.assertEqual(len(replies[0]), 8 * MIB)
                 self.assertIn("server.max_pending_bytes", str(replies[-1]))
@@ -46,8 +45,8 @@ class CarelessReads(unittest.TestCase):
 
     def test_names_that_are_made_to_collide_cost_what_others_do(self):
         names = colliding_names(14)
-        with harness.running("kvorum") as server, server.client() as client:
-            with unharmed(server, p99_ms=100):
+        with running() as server, server.client() as client:
+            with unharmed(server):
                 written = [word for name in names for word in (name, "1")]
                 commands = [("MULTI",), ("DEL", *names), ("MSET", *written), ("EXEC",)]
                 self.assertEqual(client.pipeline(commands)[-1], [0, "OK"])
@@ -58,7 +57,7 @@ class CarelessReads(unittest.TestCase):
 
     def test_a_large_value_that_is_overwritten_holds_up_nobody(self):
         ended = threading.Event()
-        with harness.running("kvorum") as server, server.client() as client:
+        with running() as server, server.client() as client:
             client.call("MSET", "large", b"x" * MIB, "small", "1")
 
             def overwrite():
@@ -73,7 +72,7 @@ class CarelessReads(unittest.TestCase):
             thread.start()
             try:
                 with unharmed(server):
-                    for _ in range(5000):
+                    for _ in range(harness.sized(500, 5000)):
                         client.call("GET", "small")
                         client.call("EXPIRE", "small", "1000")
                         if not thread.is_alive():

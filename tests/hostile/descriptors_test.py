@@ -35,7 +35,7 @@ def few_files():
 def connect_all(server, count, stack):
     """Returns the accepted connections, and what the others were told."""
     strangers = [
-        stack.enter_context(socket.create_connection(("127.0.0.1", server.port), timeout=10))
+        stack.enter_context(socket.create_connection(("127.0.0.1", server.port), timeout=60))
         for _ in range(count)
     ]
     refusals = []

@@ -5,7 +5,7 @@ import contextlib
 import sys
 import unittest
 
-from hostile import MEMORY_BYTES, harness, unharmed
+from hostile import MEMORY_BYTES, running, unharmed
 
 MIB = 1 << 20
 CLIENTS = 20
@@ -16,8 +16,8 @@ class HalfCommands(unittest.TestCase):
         """`start(client)` sends something large. Returns how many clients are still connected at
         the end."""
         limit = ("--server.max-pending-bytes", "40mb")
-        with harness.running("kvorum", *limit, *options) as server, server.client() as client:
-            with unharmed(server, p99_ms=100), contextlib.ExitStack() as stack:
+        with running(*limit, *options) as server, server.client() as client:
+            with unharmed(server), contextlib.ExitStack() as stack:
                 for _ in range(CLIENTS):
                     with contextlib.suppress(ConnectionError):
                         start(stack.enter_context(server.client()))
@@ -44,8 +44,8 @@ class HalfCommands(unittest.TestCase):
         self.attack(start, "--io-threads", "3")
 
     def test_by_default_the_cache_is_the_measure(self):
-        with harness.running("kvorum") as server, contextlib.ExitStack() as stack:
-            with unharmed(server, p99_ms=100, memory=2 * MEMORY_BYTES):
+        with running() as server, contextlib.ExitStack() as stack:
+            with unharmed(server, memory=2 * MEMORY_BYTES):
                 for _ in range(CLIENTS):
                     client = stack.enter_context(server.client())
                     with contextlib.suppress(ConnectionError):

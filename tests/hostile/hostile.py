@@ -1,8 +1,11 @@
 """Helpers for the tests of hostile and careless clients. During an attack, all other clients must
 be served, and the server's memory must stay within a limit.
 
-    with harness.running("kvorum") as server, unharmed(server, memory=256 << 20):
+    with running() as server, unharmed(server, memory=256 << 20):
         ...the attack...
+
+How long the others wait is measured by benchmarks/scenarios/isolation, which runs these tests with
+its own `kind` and `judge`.
 """
 
 import contextlib
@@ -10,6 +13,7 @@ import pathlib
 import select
 import subprocess
 import sys
+import threading
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -17,8 +21,14 @@ sys.path[:0] = [str(ROOT / "tests/clients"), str(ROOT / "tests/cluster")]
 import harness  # noqa: E402
 
 EVERY_SECONDS = 0.002
-P99_MS = 20  # of PING, or 100 where Redis needs more
+ANSWERS = harness.sized(30, 100)  # that each bystander must get during an attack that lasts
 MEMORY_BYTES = 256 << 20  # growth during the attack
+
+kind = "kvorum"
+
+
+def running(*arguments):
+    return harness.running(kind, *arguments)
 
 
 def resident_bytes(pid, what="VmRSS"):
@@ -32,55 +42,89 @@ def forget_peak(pid):
 
 
 class Bystander:
-    """A client in its own process that sends PING continuously."""
+    """A client in its own process that repeats one command. `times` grows by the duration of each
+    answer, in ms."""
 
-    def __init__(self, port, password=None):
-        command = [sys.executable, "-B", __file__, str(port), *([password] if password else [])]
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    def __init__(self, port, password=None, command=("PING",)):
+        self.command = command
+        self.process = subprocess.Popen(
+            [sys.executable, "-B", "-u", __file__, str(port), password or "", *command],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        )
         self.process.stdout.readline()
+        self.times = []
+        self.reader = threading.Thread(target=self.read)
+        self.reader.start()
+
+    def read(self):
+        with self.process.stdout as lines:
+            for line in lines:
+                self.times.append(float(line))
 
     def end(self):
-        """The duration of each answer in ms, in ascending order."""
-        output, _ = self.process.communicate(timeout=90)
-        return sorted(float(line) for line in output.split())
+        """Returns whether every command was answered without an error."""
+        self.process.stdin.close()
+        self.reader.join()
+        return self.process.wait() == 0
 
 
-def percentile_99(times):
-    return times[len(times) * 99 // 100]
+class Others:
+    """The bystanders of one attack."""
+
+    def __init__(self):
+        self.bystanders = []
+
+    def served(self):
+        """Whether all have had their answers. An attack that can last goes on until then."""
+        for each in self.bystanders:
+            assert each.process.poll() is None, f"{each.command[0]} was not answered"
+        return all(len(each.times) >= ANSWERS for each in self.bystanders)
+
+    def wait_served(self):
+        harness.wait_until(self.served, "the others are served", 120, 0.01)
+
+
+def judge(bystanders, grown, memory):
+    """`grown` is the largest growth of a server's memory."""
+    assert grown < memory, f"the server took {grown >> 20} MiB more, {memory >> 20} are allowed"
 
 
 @contextlib.contextmanager
-def unharmed(*servers, p99_ms=P99_MS, memory=MEMORY_BYTES, password=None):
-    """Checks that other clients of these servers are answered in time, and that no server needs
-    more memory."""
+def unharmed(*servers, memory=MEMORY_BYTES, password=None, writing_to=None):
+    """Checks that other clients of these servers are answered, and that no server needs more
+    memory. One more client writes to the server `writing_to`. Yields the Others."""
     before = {}
     for server in servers:
         forget_peak(server.process.pid)
         before[server] = resident_bytes(server.process.pid)
-    bystanders = {server: Bystander(server.port, password) for server in servers}
+    others = Others()
     try:
-        yield
+        others.bystanders += [Bystander(server.port, password) for server in servers]
+        if writing_to is not None:
+            others.bystanders.append(Bystander(writing_to.port, password, ("SET", "other", "1")))
+        yield others
     finally:
-        times = {server: bystander.end() for server, bystander in bystanders.items()}
-    for server in servers:
-        took = percentile_99(times[server])
-        assert took < p99_ms, f"PING took {took:.0f} ms (p99), at most {times[server][-1]:.0f} ms"
-        grown = resident_bytes(server.process.pid, "VmHWM") - before[server]
-        assert grown < memory, f"the server took {grown >> 20} MiB more, {memory >> 20} are allowed"
+        failed = [each.command[0] for each in others.bystanders if not each.end()]
+    assert not failed, f"other clients were not answered: {failed}"
+    grown = max(resident_bytes(each.process.pid, "VmHWM") - before[each] for each in servers)
+    judge(others.bystanders, grown, memory)
 
 
-def stand_by(port, password=None):
-    """Runs until standard input ends."""
-    with harness.Client(port, timeout=60) as client:
-        if password is not None:
+def stand_by(port, password, *command):
+    """Runs until standard input ends. The last command follows that."""
+    with harness.Client(int(port), timeout=60) as client:
+        if password:
             client.call("AUTH", password)
-        client.call("PING")
-        print("ready", flush=True)
-        while not select.select([sys.stdin], [], [], EVERY_SECONDS)[0]:
+        client.call(*command)
+        print("ready")
+        ended = False
+        while not ended:
+            ended = select.select([sys.stdin], [], [], EVERY_SECONDS)[0]
             began = time.perf_counter()
-            client.call("PING")
+            client.call(*command)
             print((time.perf_counter() - began) * 1000)
 
 
 if __name__ == "__main__":
-    stand_by(int(sys.argv[1]), *sys.argv[2:])
+    stand_by(*sys.argv[1:])

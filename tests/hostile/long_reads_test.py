@@ -2,16 +2,15 @@
 """Reads of very many elements: nobody else waits for them, and the leader of a cluster stays
 leader."""
 
-import re
+import select
 import sys
 import unittest
 
-from hostile import Bystander, harness
+from hostile import harness, running, unharmed
 from nodes import Cluster
 
 EACH = 10_000
-WAIT_MS = 50  # how long others may wait for such a read, or half of its time on a slow machine
-MEASUREMENTS = 3  # a read that blocks others does so every time, a stall of the machine does not
+ANSWERS = 5  # that another client must get during one read
 
 
 def fill(server, count):
@@ -38,59 +37,65 @@ def add(client, count):
         )
 
 
-def computed_ms(client, command):
-    """How long the server took for the only call of a command."""
-    stats = client.call("INFO", "commandstats").decode()
-    return int(re.search(rf"cmdstat_{command.lower()}:calls=1,usec=(\d+)", stats)[1]) / 1000
+def reads(count):
+    """The commands, and the lengths of their replies."""
+    return {
+        ("SMEMBERS", "set"): count,
+        ("SUNION", "set", "none"): count,
+        ("HGETALL", "hash"): 2 * count,
+        ("LRANGE", "list", "0", "-1"): count,
+        ("ZRANGE", "sorted", "0", "-1"): count,
+        ("KEYS", "key:*"): count,
+    }
+
+
+def overtake(client, other, command):
+    """Returns the reply, and how often the other client was answered while the command ran."""
+    number = client.call("CLIENT", "ID")
+    client.send(*command)
+    begun = f" cmd={command[0].lower()} ".encode()
+    harness.wait_until(lambda: begun in other.call("CLIENT", "LIST", "ID", number), "it begins")
+    answers = 0
+    while answers < ANSWERS and other.call("PING"):
+        if select.select([client.socket], [], [], 0)[0]:
+            break
+        answers += 1
+    return client.reply(), answers
 
 
 class LongReads(unittest.TestCase):
     def check_reads(self, server, count):
-        reads = {
-            ("SMEMBERS", "set"): count,
-            ("SUNION", "set", "none"): count,
-            ("HGETALL", "hash"): 2 * count,
-            ("LRANGE", "list", "0", "-1"): count,
-            ("ZRANGE", "sorted", "0", "-1"): count,
-            ("KEYS", "key:*"): count,
-        }
-        with server.client() as client:
+        with server.client() as client, server.client() as other:
             client.socket.settimeout(60)
-            for command, length in reads.items():
-                with self.subTest(command=command[0]):
-                    self.check_read(server, client, command, length)
+            for command, length in reads(count).items():
+                self.check_read(client, other, command, length)
 
-    def check_read(self, server, client, command, length):
-        for _ in range(MEASUREMENTS):
-            client.call("CONFIG", "RESETSTAT")
-            bystander = Bystander(server.port)
-            try:
-                found = client.call(*command)
-            finally:
-                slowest = bystander.end()[-1]
+    def check_read(self, client, other, command, length):
+        """A read that blocks others is never overtaken. On a busy machine, any read may end before
+        the other client has had its turn."""
+
+        def overtaken():
+            found, answers = overtake(client, other, command)
             self.assertEqual(len(found), length)
-            took = computed_ms(client, command[0])
-            if slowest < max(WAIT_MS, took / 2):
-                return
-        self.fail(f"PING took {slowest} ms, and the read {took} ms")
+            return answers == ANSWERS
+
+        harness.wait_until(overtaken, f"another client is answered during {command[0]}")
 
     def test_other_clients_are_answered_meanwhile(self):
-        for threads in ("1", "3"):
-            with (
-                self.subTest(io_threads=threads),
-                harness.running("kvorum", "--server.io-threads", threads) as server,
-            ):
-                fill(server, 500_000)
-                self.check_reads(server, 500_000)
+        count = harness.sized(100_000, 500_000)
+        with running() as server:
+            fill(server, count)
+            with unharmed(server, memory=512 << 20):
+                self.check_reads(server, count)
+            self.assertEqual(server.stop(), 0)
+            server.arguments += ["--server.io-threads", "3"]
+            self.check_reads(server.start(), count)
 
     def test_a_leader_stays_leader(self):
+        count = harness.sized(50_000, 200_000)
         with Cluster(proxied=False) as cluster:
-            fill(cluster.wait_leader(), 200_000)
-            leader = cluster.wait_leader()
-            term = leader.status()["term"]
-            self.check_reads(leader, 200_000)
-            for node in cluster.nodes:
-                self.assertEqual(node.status()["term"], term)
+            fill(cluster.wait_leader(), count)
+            cluster.undisturbed(lambda: self.check_reads(cluster.wait_leader(), count))
 
 
 if __name__ == "__main__":

@@ -40,7 +40,7 @@ class Operators(unittest.TestCase):
 
     def test_backups_do_not_go_into_the_data(self):
         command = [harness.binary(), "--check-config", "--data-dir=d", "--node.backup-dir=d/b"]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=10)
+        done = subprocess.run(command, capture_output=True, text=True, timeout=60)
         self.assertIn("node.backup_dir (d/b) must be outside node.data_dir", done.stderr)
 
 

@@ -114,7 +114,7 @@ class Peers(unittest.TestCase):
         for each in cluster.nodes:
             call(each, "CONFIG", "SET", "raft.secret", SECRET)
         harness.wait_until(
-            lambda: call(node, "GET", "key") == b"newer", "it is a member again", 20
+            lambda: call(node, "GET", "key") == b"newer", "it is a member again"
         )
 
     def test_forged_messages_end_nobody(self):
@@ -132,7 +132,7 @@ class Peers(unittest.TestCase):
             self.assertIsNone(node.process.poll(), whole_log(node)[-2000:])
             node.restart()
         harness.wait_until(
-            lambda: cluster.wait_leader().call("GET", "key") == b"value", "the data are there", 20
+            lambda: cluster.wait_leader().call("GET", "key") == b"value", "the data are there"
         )
 
     def forgeries(self, sender, node, status):

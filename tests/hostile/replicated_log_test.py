@@ -3,19 +3,16 @@
 member replays it. So a small input must not cause a lot of work."""
 
 import contextlib
-import threading
-import time
 import unittest
 
 import hostile
 import harness
-from nodes import Cluster
+from nodes import STEADY, Cluster
 
 MIB = 1 << 20
 VALUE_BYTES = 8 * MIB  # storage.max_value_bytes
 LCS = [("LCS", "a", "b", "LEN")] * 150
 MEMORY_BYTES = 512 * MIB  # half of it is storage.cache_bytes, which large values fill
-WRITE_SECONDS = 2  # maximum duration of another client's write
 
 
 def transaction(client, *commands):
@@ -25,34 +22,10 @@ def transaction(client, *commands):
     return replies[-1]
 
 
-@contextlib.contextmanager
-def others_write(port):
-    """Another client writes continuously and must never wait for long. Yields the durations."""
-    took = [0.0]
-    ended = threading.Event()
-
-    def write():
-        with harness.Client(port, timeout=60) as client:
-            while not ended.is_set():
-                began = time.monotonic()
-                client.call("SET", "other", "1")
-                took.append(time.monotonic() - began)
-                ended.wait(0.01)
-
-    writer = threading.Thread(target=write)
-    writer.start()
-    try:
-        yield took
-    finally:
-        ended.set()
-        writer.join()
-    assert max(took) < WRITE_SECONDS, f"a write of another client took {max(took):.1f} s"
-
-
 class Log(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(arguments=[], proxied=False)
+        cls.cluster = Cluster(3, [*STEADY, "--server.request-timeout-ms", "60000"], proxied=False)
         cls.addClassCleanup(cls.cluster.close)
         cls.client = cls.cluster.wait_leader().client()
         cls.client.socket.settimeout(60)
@@ -64,11 +37,10 @@ class Log(unittest.TestCase):
     @contextlib.contextmanager
     def unharmed(self):
         """Also extends a short attack, so that other clients are observed long enough."""
-        port = self.client.socket.getpeername()[1]
-        nodes = self.cluster.nodes
-        with hostile.unharmed(*nodes, p99_ms=100, memory=MEMORY_BYTES), others_write(port) as took:
+        nodes, leader = self.cluster.nodes, self.cluster.wait_leader()
+        with hostile.unharmed(*nodes, memory=MEMORY_BYTES, writing_to=leader) as others:
             yield
-            harness.wait_until(lambda: len(took) > 100, "others have written")
+            others.wait_served()
 
     def assertRefused(self, reply, why):
         self.assertIsInstance(reply, harness.ReplyError)
@@ -78,7 +50,6 @@ class Log(unittest.TestCase):
         """Kills all members with kill -9 and restarts them at the same time."""
         for node in self.cluster.nodes:
             node.kill()
-        began = time.monotonic()
         for node in self.cluster.nodes:
             node.launch()
         for node in self.cluster.nodes:
@@ -87,7 +58,6 @@ class Log(unittest.TestCase):
         type(self).client = self.cluster.wait_leader().client()
         self.client.socket.settimeout(60)
         self.client.call("SET", "again", "1")
-        self.assertLess(time.monotonic() - began, 10)
         for node in self.cluster.nodes:
             grown = hostile.resident_bytes(node.process.pid, "VmHWM")
             self.assertLess(grown, 400 * MIB, f"node {node.name} took {grown >> 20} MiB")
@@ -131,11 +101,14 @@ class Log(unittest.TestCase):
         self.client.call("SET", "large", b"v" * VALUE_BYTES)
         self.client.call("SET", "number", "1e4900")
         port = self.client.socket.getpeername()[1]
-        with harness.Client(port) as attacker, self.unharmed():
-            attacker.send_raw(
-                harness.encode("SETRANGE", "large", 5, "x") * 1000
-                + harness.encode("INCRBYFLOAT", "number", "1") * 1000
-            )
+        with harness.Client(port) as attacker:
+            with self.unharmed():
+                attacker.send_raw(
+                    harness.encode("SETRANGE", "large", 5, "x") * 1000
+                    + harness.encode("INCRBYFLOAT", "number", "1") * 1000
+                    + harness.encode("SET", "attacker", "done")
+                )
+            self.assertIsNone(self.client.call("GET", "attacker"))
 
     def test_watched_keys_are_bounded(self):
         with self.unharmed():

@@ -15,7 +15,7 @@ import unittest
 
 from hostile import harness, unharmed
 
-SECONDS = 15
+SECONDS = harness.sized(4, 15)
 SESSIONS = 8  # at the same time
 BYTES_MAX = 200_000  # that one session sends without waiting
 # These stop the server or the test's own access, or block all clients by design.
@@ -94,7 +94,7 @@ class Sessions(unittest.TestCase):
             with server.client() as client:
                 client.call("SET", "kept", str(seed))
                 commands = commands_of(client)
-            with unharmed(server, p99_ms=100):
+            with unharmed(server):
                 self.drive(server, commands, random.Random(seed))
             server.restart()
             with server.client() as client:

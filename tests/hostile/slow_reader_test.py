@@ -6,7 +6,7 @@ import socket
 import sys
 import unittest
 
-from hostile import harness, unharmed
+from hostile import harness, running, unharmed
 
 MIB = 1 << 20
 
@@ -26,7 +26,7 @@ def non_reader(server, *commands):
 
 class SlowReader(unittest.TestCase):
     def test_a_client_that_pipelines_and_does_not_read(self):
-        with harness.running("kvorum") as server, server.client() as client:
+        with running() as server, server.client() as client:
             client.call("SET", "large", b"x" * MIB)
             with unharmed(server), server.client() as slow:
                 slow.send_raw(harness.encode("GET", "large") * 500)
@@ -35,9 +35,9 @@ class SlowReader(unittest.TestCase):
 
     def test_all_is_answered_once_it_reads(self):
         value = b"x" * MIB
-        with harness.running("kvorum") as server, server.client() as client:
+        with running() as server, server.client() as client:
             client.call("SET", "large", value)
-            with unharmed(server, p99_ms=100), server.client() as slow:
+            with unharmed(server), server.client() as slow:
                 slow.send_raw(harness.encode("GET", "large") * 300)
                 for _ in range(300):
                     self.assertEqual(slow.reply(), value)
@@ -45,9 +45,9 @@ class SlowReader(unittest.TestCase):
     def test_a_client_that_sends_much_before_it_reads(self):
         """Sends more than the sockets' buffers can hold. The client can't read before it has sent
         all."""
-        with harness.running("kvorum") as server, server.client() as client:
+        with running() as server, server.client() as client:
             client.call("SET", "k", b"x" * 100)
-            with unharmed(server, p99_ms=100), server.client() as eager:
+            with unharmed(server), server.client() as eager:
                 count = 800_000
                 eager.send_raw(harness.encode("GET", "k") * count)
                 expected = (b"$100\r\n" + b"x" * 100 + b"\r\n") * 1000
@@ -58,12 +58,12 @@ class SlowReader(unittest.TestCase):
         for threads in ("1", "3"):
             with (
                 self.subTest(io_threads=threads),
-                harness.running("kvorum", "--io-threads", threads) as server,
+                running("--io-threads", threads) as server,
                 server.client() as client,
             ):
                 client.call("CONFIG", "SET", "client-output-buffer-limit", "normal 32mb 0 0")
                 client.call("SET", "large", b"x" * (8 * MIB))
-                with unharmed(server, p99_ms=100):
+                with unharmed(server):
                     slow, client_id = non_reader(server, *[("GET", "large")] * 300)
                     with slow:
                         harness.wait_until(
@@ -83,7 +83,7 @@ class SlowReader(unittest.TestCase):
         for end in (limit, kill, timeout):
             with (
                 self.subTest(end=end.__name__),
-                harness.running("kvorum") as server,
+                running() as server,
                 server.client() as client,
             ):
                 client.call("CONFIG", "SET", "client-output-buffer-limit", "normal 16mb 0 0")
@@ -97,10 +97,10 @@ class SlowReader(unittest.TestCase):
                     harness.wait_until(lambda: not is_connected(client, client_id), "it is closed")
 
     def test_many_clients_that_do_not_read(self):
-        with harness.running("kvorum") as server, server.client() as client:
+        with running() as server, server.client() as client:
             client.call("CONFIG", "SET", "maxmemory-clients", "50mb")
             client.call("SET", "large", b"x" * (3 * MIB))
-            with unharmed(server, p99_ms=100), contextlib.ExitStack() as stack:
+            with unharmed(server), contextlib.ExitStack() as stack:
                 for _ in range(100):
                     slow, _ = non_reader(server, *[("GET", "large")] * 10)
                     stack.enter_context(slow)

@@ -9,14 +9,14 @@ import sys
 import time
 import unittest
 
-from hostile import MEMORY_BYTES, harness, unharmed
+from hostile import MEMORY_BYTES, harness, running, unharmed
 
 PASSWORD = "secret"
 
 
 def answer_to(server, data):
     """Everything that the server sends until it closes the connection."""
-    with socket.create_connection(("127.0.0.1", server.port), timeout=10) as stranger:
+    with socket.create_connection(("127.0.0.1", server.port), timeout=60) as stranger:
         stranger.sendall(data)
         said = b""
         with contextlib.suppress(ConnectionResetError):
@@ -25,41 +25,41 @@ def answer_to(server, data):
         return said
 
 
-def pour(port, data, seconds):
-    """Sends without reading, and reconnects whenever it is disconnected. Returns how often that
-    happened."""
-    until = time.monotonic() + seconds
+def pour(port, others):
+    """Sends without reading, and reconnects whenever it is disconnected. Ends when that has
+    happened and the others have been served."""
+    until = time.monotonic() + harness.sized(1, 3)
     ends = 0
-    while time.monotonic() < until:
-        with socket.create_connection(("127.0.0.1", port), timeout=1) as stranger:
+
+    def enough():
+        return ends > 0 and time.monotonic() > until and others.served()
+
+    while not enough():
+        with socket.create_connection(("127.0.0.1", port), timeout=60) as stranger:
             try:
-                while time.monotonic() < until:
-                    stranger.sendall(data)
+                while not enough():
+                    stranger.sendall(b"a\n" * 30_000)
             except ConnectionError:
                 ends += 1
-            except TimeoutError:
-                pass
-    return ends
 
 
 class Stranger(unittest.TestCase):
     def test_its_output_is_bounded_from_the_first_reply(self):
-        with harness.running("kvorum", "--requirepass", PASSWORD) as server:
-            with unharmed(server, p99_ms=100, password=PASSWORD, memory=MEMORY_BYTES // 4):
+        with running("--requirepass", PASSWORD) as server:
+            with unharmed(server, password=PASSWORD, memory=MEMORY_BYTES // 4) as others:
                 with concurrent.futures.ThreadPoolExecutor() as pool:
-                    floods = [pool.submit(pour, server.port, b"a\n" * 30_000, 3) for _ in range(4)]
-                    for flood in floods:
-                        self.assertGreater(flood.result(), 0)
+                    for flood in [pool.submit(pour, server.port, others) for _ in range(4)]:
+                        flood.result()
 
     def test_a_flood_without_a_password_required(self):
         """Without a password, every client is accepted and may leave more output unread, but not
         without limit."""
-        with harness.running("kvorum") as server:
-            with unharmed(server, p99_ms=100, memory=2 * MEMORY_BYTES):
-                pour(server.port, b"a\n" * 30_000, 3)
+        with running() as server:
+            with unharmed(server, memory=2 * MEMORY_BYTES) as others:
+                pour(server.port, others)
 
     def test_its_commands_are_small(self):
-        with harness.running("kvorum", "--requirepass", PASSWORD) as server:
+        with running("--requirepass", PASSWORD) as server:
             for data, error in (
                 (b"*11\r\n", b"unauthenticated multibulk length"),
                 (b"*2\r\n$16385\r\n", b"unauthenticated bulk length"),
@@ -71,7 +71,7 @@ class Stranger(unittest.TestCase):
                 self.assertEqual(answer_to(server, data), error)
 
     def test_garbage_ends_the_connection(self):
-        with harness.running("kvorum", "--requirepass", PASSWORD) as server:
+        with running("--requirepass", PASSWORD) as server:
             with unharmed(server, password=PASSWORD):
                 for _ in range(50):
                     answer_to(server, b"*" + os.urandom(200_000))

@@ -6,7 +6,7 @@ import threading
 import time
 import unittest
 
-from hostile import harness, unharmed
+from hostile import harness, running, unharmed
 
 PART = 5000
 
@@ -36,17 +36,17 @@ def read_slowly(client, stop):
         time.sleep(0.01)
 
 
-def for_a_while(seconds=4):
-    """Waits until enough answers to other clients have been measured."""
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
+def for_a_while(others):
+    """Lasts until the others have been served, and for a minimum time."""
+    end = time.monotonic() + harness.sized(1, 4)
+    while time.monotonic() < end or not others.served():
         yield
 
 
 class Subscriptions(unittest.TestCase):
     def test_many_watches_on_a_slow_connection(self):
         count = 50_000
-        with harness.running("kvorum") as server, server.client() as writer:
+        with running() as server, server.client() as writer:
             watcher = harness.Client(server.port, timeout=60)
             subscribe(watcher, "SUBSCRIBE", [f"__watch__:key:{i}" for i in range(count)])
             stop = threading.Event()
@@ -54,9 +54,9 @@ class Subscriptions(unittest.TestCase):
             reader.start()
             try:
                 # The written data fill the engine's cache.
-                with unharmed(server, memory=512 << 20):
+                with unharmed(server, memory=512 << 20) as others:
                     done = 0
-                    for _ in for_a_while():
+                    for _ in for_a_while(others):
                         keys = [f"key:{(done + i) % count}" for i in range(40)]
                         writer.pipeline([("SET", key, "x" * 3000) for key in keys])
                         done += len(keys)
@@ -67,13 +67,13 @@ class Subscriptions(unittest.TestCase):
 
     def test_a_long_pattern_and_a_long_channel(self):
         part = "a" * 300_000
-        with harness.running("kvorum") as server, server.client() as client:
+        with running() as server, server.client() as client:
             subscriber = harness.Client(server.port, timeout=60)
-            with unharmed(server):
+            with unharmed(server) as others:
                 stars, sets = "a*" * 100_000, "a?" * 100
                 for pattern in (f"*{part}b", f"*{part}b*", f"{stars}b", f"*{sets}b*"):
                     subscriber.call("PSUBSCRIBE", pattern)
-                for _ in for_a_while():
+                for _ in for_a_while(others):
                     for length in (600_000, 60_000):
                         client.send("PUBLISH", "a" * length, "m")
                         client.reply()
@@ -81,15 +81,15 @@ class Subscriptions(unittest.TestCase):
 
     def test_patterns_that_take_long_to_match_keys(self):
         patterns = ["*" + "a" * 30_000 + "b*", "*" + "a?" * 100 + "b*", "*[" + "a" * 30_000 + "]b*"]
-        with harness.running("kvorum") as server, server.client() as client:
+        with running() as server, server.client() as client:
             for i in range(10):
                 client.call("SET", f"{'a' * 60_000}{i}", "v")
             watcher = harness.Client(server.port)
             # Redis would take minutes.
-            with unharmed(server, p99_ms=100):
+            with unharmed(server) as others:
                 for pattern in patterns:
                     watcher.call("PSUBSCRIBE", f"__watch__:{pattern}")
-                for _ in for_a_while():
+                for _ in for_a_while(others):
                     client.call("SET", "a" * 60_000, "v")
                     for pattern in patterns:
                         self.assertEqual(client.call("KEYS", pattern), [])
@@ -97,7 +97,7 @@ class Subscriptions(unittest.TestCase):
             watcher.close()
 
     def test_a_million_patterns(self):
-        with harness.running("kvorum") as server, server.client() as client:
+        with running() as server, server.client() as client:
             for form in ("user:{}:*", "*:{}"):
                 subscriber = harness.Client(server.port, timeout=60)
                 patterns = [form.format(i) for i in range(10**6)]

@@ -141,8 +141,8 @@ class Rdb(NodeCase):
         self.call("ACL", "SETUSER", "copier", "resetkeys", "%R~*")
         self.download(*login)
         self.assertEqual(self.load().call("DBSIZE"), 0)
-        if shutil.disk_usage(self.data).free > 1 << 39:
-            self.skipTest("the disk is too large to look full")
+        if shutil.disk_usage(self.data).free > 1 << 40:
+            harness.skip("the disk is too large to look full")
         self.call("CONFIG", "SET", "storage.min_free_bytes", 1 << 40)
         self.assertIn("no room", self.download(status=1))
 

@@ -28,17 +28,9 @@ class Servers:
         if self.cluster is None:
             return
         (victim,) = (node for node in self.cluster.nodes if node not in self.survivors)
-        harness.wait_until(lambda: self.make_leader(victim), "the first leader leads", pause=0.02)
+        self.cluster.make_leader(victim)  # a busy machine may have caused an election
         victim.kill()
         self.cluster.wait_leader()
-
-    def make_leader(self, node):
-        """A busy machine may have caused an election. Returns whether `node` leads already."""
-        leader = self.cluster.wait_leader()
-        if leader is not node:
-            with contextlib.suppress(OSError, harness.ReplyError):
-                leader.call("RAFT", "TRANSFER", node.id)
-        return leader is node
 
 
 @contextlib.contextmanager
