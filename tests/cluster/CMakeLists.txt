@@ -1,13 +1,13 @@
 # The tests of the checkers and of the proxy need no server, so sanitizer builds do not repeat them.
 if(NOT KVORUM_SANITIZE)
-  foreach(script elements_test.py events_test.py history_test.py lifetimes_test.py
-      linearizability_test.py proxy_test.py queues_test.py sequential_test.py stream_groups_test.py
-      waiters_test.py)
+  foreach(script elements_test.py events_test.py history_test.py lifetimes_test.py queues_test.py
+      sequential_test.py stream_groups_test.py waiters_test.py)
     string(REPLACE _test.py "" name ${script})
-    set(test ${KVORUM_TEST_PREFIX}cluster.${name})
-    add_test(NAME ${test} COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script})
-    set_tests_properties(${test} PROPERTIES TIMEOUT 300 LABELS cluster)
+    kvorum_process_test(cluster.${name} SCRIPT ${script} SECONDS 1 LABELS cluster)
   endforeach()
+  kvorum_process_test(cluster.linearizability SCRIPT linearizability_test.py SECONDS 15 LOAD 2
+    LABELS cluster long)
+  kvorum_process_test(cluster.proxy SCRIPT proxy_test.py LABELS cluster)
 endif()
 
 if(NOT TARGET kvorum)
@@ -19,69 +19,71 @@ set(kills)
 if(KVORUM_SANITIZE)
   set(kills KVORUM_KILLS=10)
 endif()
-kvorum_process_test(cluster.kill9 SCRIPT kill9_test.py TIMEOUT 600 ENVIRONMENT ${kills}
-  LABELS cluster)
-if(NOT KVORUM_SANITIZE MATCHES thread)  # old formats are read before threads start
-  kvorum_process_test(cluster.upgrade SCRIPT upgrade_test.py TIMEOUT 120 LABELS cluster)
-  kvorum_process_test(cluster.releases SCRIPT releases/releases_test.py TIMEOUT 300 LABELS cluster)
-endif()
+kvorum_process_test(cluster.kill9 SCRIPT kill9_test.py SECONDS 12 LOAD 2 LABELS cluster
+  IN_CI_WITH address thread ENVIRONMENT ${kills})
+kvorum_process_test(cluster.copies SCRIPT copies_test.py SECONDS 10 LOAD 2 LABELS cluster
+  IN_CI_WITH thread)
+kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py SECONDS 6 LOAD 2 LABELS cluster
+  IN_CI_WITH address)
+# Old formats are read before threads start, and the tools have one thread.
 if(NOT KVORUM_SANITIZE MATCHES thread)
-  # Most of what it finds only shows with the address sanitizer.
-  set(seconds)
-  if(NOT KVORUM_SANITIZE)
-    set(seconds KVORUM_SECONDS=3)
-  endif()
-  kvorum_process_test(cluster.all_commands SCRIPT all_commands_test.py TIMEOUT 400
-    ENVIRONMENT ${seconds} LABELS cluster)
+  kvorum_process_test(cluster.upgrade SCRIPT upgrade_test.py LABELS cluster IN_CI_WITH address)
+  kvorum_process_test(cluster.releases SCRIPT releases/releases_test.py SECONDS 6 LABELS cluster
+    IN_CI_WITH address)
+  kvorum_process_test(cluster.new_history SCRIPT new_history_test.py SECONDS 10 LABELS cluster long)
 endif()
-if(NOT KVORUM_SANITIZE)
-  kvorum_process_test(cluster.replies SCRIPT replies_test.py TIMEOUT 300 LABELS cluster)
+if(KVORUM_SANITIZE MATCHES thread)  # these use all threads that share the address book
+  kvorum_process_test(cluster.forming SCRIPT forming_test.py ARGUMENTS Moving SECONDS 8
+    LABELS cluster IN_CI_WITH thread)
+elseif(KVORUM_SANITIZE)  # most of what it finds only shows with the address sanitizer
+  kvorum_process_test(cluster.all_commands SCRIPT all_commands_test.py SECONDS 10 LOAD 3
+    LABELS cluster IN_CI_WITH address)
 endif()
-kvorum_process_test(cluster.copies SCRIPT copies_test.py TIMEOUT 300 LABELS cluster)
-if(NOT KVORUM_SANITIZE)
-  kvorum_process_test(cluster.forming SCRIPT forming_test.py TIMEOUT 600 LABELS cluster)
-elseif(KVORUM_SANITIZE MATCHES thread)  # these use all threads that share the address book
-  kvorum_process_test(cluster.forming SCRIPT forming_test.py ARGUMENTS Moving TIMEOUT 300 LABELS cluster)
+if(KVORUM_SANITIZE)
+  return()
 endif()
-kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py TIMEOUT 300 LABELS cluster)
-if(NOT KVORUM_SANITIZE MATCHES thread)  # the tools have one thread
-  kvorum_process_test(cluster.new_history SCRIPT new_history_test.py TIMEOUT 300 LABELS cluster)
-endif()
-if(NOT KVORUM_SANITIZE)
-  kvorum_process_test(cluster.deleting SCRIPT deleting_test.py TIMEOUT 300 LABELS cluster)
-  kvorum_process_test(cluster.loading SCRIPT loading_test.py TIMEOUT 300 LABELS cluster)
-  kvorum_process_test(cluster.tls SCRIPT tls_test.py TIMEOUT 300 LABELS cluster)
-  kvorum_process_test(cluster.users SCRIPT users_test.py TIMEOUT 300 LABELS cluster)
-  kvorum_process_test(cluster.scripts SCRIPT scripts_test.py TIMEOUT 300 LABELS cluster)
-endif()
-# Their time limits assume a fast server. Each of them runs a whole cluster, so one runs at a time.
-if(NOT KVORUM_SANITIZE)
-  # Loaded before a server's own libraries, to inject faults into its disk and its clock.
-  foreach(source disk_faults.cc clock_faults.cc)
-    string(REPLACE .cc "" library ${source})
-    add_library(${library} SHARED ${source})
-    target_link_libraries(${library} PRIVATE kvorum_options ${CMAKE_DL_LIBS})
-    set_target_properties(${library} PROPERTIES
-      LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-  endforeach()
-  set(fault_libraries KVORUM_DISK_LIBRARY=$<TARGET_FILE:disk_faults>
-    KVORUM_CLOCK_LIBRARY=$<TARGET_FILE:clock_faults>)
-  foreach(script blocking_test.py clock_test.py cluster_test.py corruption_test.py
-      data_types_test.py disk_fault_test.py journeys_test.py large_collections_test.py
-      membership_test.py narrow_links_test.py recovery_test.py tracking_test.py watchers_test.py)
-    string(REPLACE _test.py "" name ${script})
-    # `tools/test` has time for every kind of fault once; the others look at one subject each.
-    set(labels cluster)
-    if(NOT name MATCHES "^(cluster|clock|data_types|disk_fault)$")
-      list(APPEND labels long)
-    endif()
-    kvorum_process_test(cluster.${name} SCRIPT ${script} TIMEOUT 900 LABELS ${labels}
-      ENVIRONMENT ${fault_libraries})
-    set_tests_properties(${KVORUM_TEST_PREFIX}cluster.${name} PROPERTIES RUN_SERIAL TRUE)
-  endforeach()
-  add_executable(damage_store damage_store.cc)
-  target_link_libraries(damage_store PRIVATE kvorum_options kvorum_storage)
-  kvorum_process_test(cluster.divergence SCRIPT divergence_test.py TIMEOUT 300 LABELS cluster long
-    ENVIRONMENT ${fault_libraries} KVORUM_DAMAGE_STORE=$<TARGET_FILE:damage_store>)
-  set_tests_properties(${KVORUM_TEST_PREFIX}cluster.divergence PROPERTIES RUN_SERIAL TRUE)
-endif()
+
+# Loaded before a server's own libraries, to inject faults into its disk and its clock.
+foreach(source disk_faults.cc clock_faults.cc)
+  string(REPLACE .cc "" library ${source})
+  add_library(${library} SHARED ${source})
+  target_link_libraries(${library} PRIVATE kvorum_options ${CMAKE_DL_LIBS})
+  set_target_properties(${library} PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+endforeach()
+set(fault_libraries KVORUM_DISK_LIBRARY=$<TARGET_FILE:disk_faults>
+  KVORUM_CLOCK_LIBRARY=$<TARGET_FILE:clock_faults>)
+add_executable(damage_store damage_store.cc)
+target_link_libraries(damage_store PRIVATE kvorum_options kvorum_storage)
+
+# `tools/test` tries each feature and each kind of fault once.
+kvorum_process_test(cluster.all_commands SCRIPT all_commands_test.py SECONDS 6 LOAD 3 LABELS cluster
+  ENVIRONMENT KVORUM_SECONDS=3)
+kvorum_process_test(cluster.blocking SCRIPT blocking_test.py SECONDS 6 LOAD 2 LABELS cluster)
+kvorum_process_test(cluster.clock SCRIPT clock_test.py SECONDS 35 LABELS cluster
+  ENVIRONMENT ${fault_libraries})
+kvorum_process_test(cluster.cluster SCRIPT cluster_test.py SECONDS 50 LOAD 3 LABELS cluster)
+kvorum_process_test(cluster.data_types SCRIPT data_types_test.py SECONDS 10 LOAD 3 LABELS cluster)
+kvorum_process_test(cluster.disk_fault SCRIPT disk_fault_test.py SECONDS 40 LOAD 2 LABELS cluster
+  ENVIRONMENT ${fault_libraries})
+kvorum_process_test(cluster.replies SCRIPT replies_test.py SECONDS 8 LOAD 2 LABELS cluster)
+kvorum_process_test(cluster.scripts SCRIPT scripts_test.py SECONDS 14 LOAD 2 LABELS cluster)
+kvorum_process_test(cluster.tls SCRIPT tls_test.py SECONDS 10 LABELS cluster)
+kvorum_process_test(cluster.users SCRIPT users_test.py SECONDS 8 LABELS cluster)
+
+kvorum_process_test(cluster.corruption SCRIPT corruption_test.py SECONDS 35 LOAD 2
+  LABELS cluster long)
+kvorum_process_test(cluster.deleting SCRIPT deleting_test.py SECONDS 45 LOAD 2 LABELS cluster long)
+kvorum_process_test(cluster.divergence SCRIPT divergence_test.py SECONDS 15 LABELS cluster long
+  ENVIRONMENT ${fault_libraries} KVORUM_DAMAGE_STORE=$<TARGET_FILE:damage_store>)
+kvorum_process_test(cluster.forming SCRIPT forming_test.py SECONDS 45 LABELS cluster long)
+kvorum_process_test(cluster.journeys SCRIPT journeys_test.py SECONDS 20 LABELS cluster long)
+kvorum_process_test(cluster.large_collections SCRIPT large_collections_test.py SECONDS 22 LOAD 2
+  LABELS cluster long)
+kvorum_process_test(cluster.loading SCRIPT loading_test.py SECONDS 15 LOAD 2 LABELS cluster long)
+kvorum_process_test(cluster.membership SCRIPT membership_test.py SECONDS 55 LOAD 2
+  LABELS cluster long)
+kvorum_process_test(cluster.narrow_links SCRIPT narrow_links_test.py SECONDS 16 LOAD 3
+  LABELS cluster long)
+kvorum_process_test(cluster.recovery SCRIPT recovery_test.py SECONDS 20 LABELS cluster long)
+kvorum_process_test(cluster.tracking SCRIPT tracking_test.py SECONDS 14 LOAD 2 LABELS cluster long)
+kvorum_process_test(cluster.watchers SCRIPT watchers_test.py SECONDS 30 LOAD 3 LABELS cluster long)

@@ -1,10 +1,13 @@
 if(NOT TARGET kvorum)
   return()
 endif()
-kvorum_process_test(import.redis SCRIPT redis_test.py TIMEOUT 300 LABELS import)
-kvorum_process_test(import.etcd SCRIPT etcd_test.py ARGUMENTS Basics TIMEOUT 300 LABELS import)
+kvorum_process_test(import.redis SCRIPT redis_test.py SECONDS 18 LABELS import
+  IN_CI_WITH address thread)
+kvorum_process_test(import.etcd SCRIPT etcd_test.py ARGUMENTS Basics LABELS import
+  IN_CI_WITH address)
 if(NOT KVORUM_SANITIZE)
-  kvorum_process_test(import.etcd_live SCRIPT etcd_test.py ARGUMENTS Live TIMEOUT 600
+  kvorum_process_test(import.etcd_live SCRIPT etcd_test.py ARGUMENTS Live SECONDS 28 LOAD 2
     LABELS import long)
-  kvorum_process_test(import.redis_faults SCRIPT redis_faults_test.py TIMEOUT 600 LABELS import long)
+  kvorum_process_test(import.redis_faults SCRIPT redis_faults_test.py SECONDS 9 LOAD 3
+    LABELS import long)
 endif()

@@ -2,9 +2,9 @@
 if(NOT TARGET kvorum)
   return()
 endif()
-kvorum_process_test(process.signals SCRIPT signals_test.py LABELS process)
+kvorum_process_test(process.signals SCRIPT signals_test.py LABELS process IN_CI_WITH thread)
 # Sanitizers map terabytes, and have nothing to find in scripts.
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(process.limits SCRIPT limits_test.py LABELS process)
-  kvorum_process_test(process.tools SCRIPT tools_test.py LABELS process)
+  kvorum_process_test(process.tools SCRIPT tools_test.py SECONDS 10 LABELS process)
 endif()

@@ -3,36 +3,40 @@ if(KVORUM_SANITIZE OR NOT TARGET kvorum)
   return()
 endif()
 
-# program_test(<name> SCRIPT <file> [ARGUMENTS ...] [LABELS ...])
+# program_test(<name> SCRIPT <file> [ARGUMENTS ...] [LABELS ...] [SECONDS <s>] [LOAD <n>])
 # One test with kvorum, and one with redis-server, which shows that the first is correct.
 function(program_test name)
-  cmake_parse_arguments(ARG "" "SCRIPT" "ARGUMENTS;LABELS" ${ARGN})
+  cmake_parse_arguments(ARG "" "SCRIPT;SECONDS;LOAD" "ARGUMENTS;LABELS" ${ARGN})
   kvorum_process_test(programs.${name} SCRIPT ${ARG_SCRIPT} ARGUMENTS ${ARG_ARGUMENTS}
-    LABELS programs ${ARG_LABELS})
+    SECONDS ${ARG_SECONDS} LOAD ${ARG_LOAD} LABELS programs ${ARG_LABELS})
   kvorum_process_test(programs.${name}.redis SCRIPT ${ARG_SCRIPT}
-    ARGUMENTS --server redis ${ARG_ARGUMENTS} LABELS programs long)
+    ARGUMENTS --server redis ${ARG_ARGUMENTS} LABELS programs release)
 endfunction()
 
-foreach(script celery_cluster_test.py celery_test.py django_redis_test.py kombu_test.py
-    redis_exporter_test.py requests_cache_test.py rq_test.py sidekiq_test.py)
+foreach(script django_redis_test.py kombu_test.py redis_exporter_test.py requests_cache_test.py
+    rq_test.py)
   string(REPLACE _test.py "" name ${script})
   program_test(${name} SCRIPT ${script})
 endforeach()
+program_test(celery SCRIPT celery_test.py SECONDS 9)
+program_test(celery_cluster SCRIPT celery_cluster_test.py SECONDS 10 LOAD 2 LABELS long)
+program_test(sidekiq SCRIPT sidekiq_test.py SECONDS 9 LABELS long)
 program_test(php_session SCRIPT php_session_test.py LABELS long)  # PHP takes long to install
 
-# node_program_test(<file> <package>)
+# node_program_test(<file> <package> [<options of program_test>])
 function(node_program_test script package)
   string(REPLACE _test.js "" name ${script})
   program_test(${name} SCRIPT ../clients/node_client_test.py
-    ARGUMENTS ../programs/${script} ${package})
+    ARGUMENTS ../programs/${script} ${package} ${ARGN})
 endfunction()
 node_program_test(express_session_test.js connect-redis)
-node_program_test(hydra_test.js hydra)
+node_program_test(hydra_test.js hydra SECONDS 11 LABELS long)
 node_program_test(socket_io_test.js socket.io)
 
-foreach(library bee-queue bottleneck bull bullmq rate-limiter-flexible redis-py-lock redlock4
-    redlock5)
+program_test(bullmq SCRIPT libraries_test.py ARGUMENTS bullmq)
+program_test(redlock5 SCRIPT libraries_test.py ARGUMENTS redlock5)
+foreach(library bee-queue bottleneck bull rate-limiter-flexible redis-py-lock redlock4
+    symfony-lock)
   string(REPLACE - _ name ${library})
-  program_test(${name} SCRIPT libraries_test.py ARGUMENTS ${library})
+  program_test(${name} SCRIPT libraries_test.py ARGUMENTS ${library} LABELS long)
 endforeach()
-program_test(symfony_lock SCRIPT libraries_test.py ARGUMENTS symfony-lock LABELS long)

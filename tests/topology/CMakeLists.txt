@@ -1,8 +1,9 @@
 if(NOT TARGET kvorum)
   return()
 endif()
-kvorum_process_test(topology.protocols SCRIPT protocols_test.py LABELS cluster)
+kvorum_process_test(topology.protocols SCRIPT protocols_test.py SECONDS 8 LABELS cluster
+  IN_CI_WITH address thread)
 if(NOT KVORUM_SANITIZE)
-  kvorum_process_test(topology.libraries SCRIPT libraries_test.py TIMEOUT 300 LABELS cluster long)
-  set_tests_properties(${KVORUM_TEST_PREFIX}topology.libraries PROPERTIES RUN_SERIAL TRUE)
+  kvorum_process_test(topology.libraries SCRIPT libraries_test.py SECONDS 18 LOAD 3
+    LABELS cluster long)
 endif()
