@@ -237,7 +237,7 @@ def program_of(options):
     if not program.exists():
         missing.append(str(program))
     if missing:
-        sys.exit(f"benchmarks/run --nodes {options.nodes} needs {', '.join(missing)}.\n{INSTALL}")
+        sys.exit(f"--nodes {options.nodes} needs {', '.join(missing)}.\n{INSTALL}")
     return program
 
 

@@ -1,4 +1,4 @@
-"""The results of benchmarks/run as a table and as a plot."""
+"""The results of benchmarks/scenarios/run as a table and as a plot."""
 
 import dataclasses
 import html

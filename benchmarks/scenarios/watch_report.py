@@ -1,4 +1,4 @@
-"""What benchmarks/watch measures, a cell each, and its results as tables."""
+"""What benchmarks/scenarios/watch measures, a cell each, and its results as tables."""
 
 import dataclasses
 import statistics
