@@ -11,6 +11,7 @@
 #include <chrono>
 #include <fstream>
 
+#include "tests/base/prerequisite.h"
 #include "tests/net/testing.h"
 
 namespace kvorum::net {
@@ -65,7 +66,7 @@ TEST_F(ListenerTest, AcceptsOnAFreeIpv4Port) {
 
 TEST_F(ListenerTest, AcceptsOnIpv6AndLeavesIpv4Alone) {
   auto six = open("[::1]:0");
-  if (!six) GTEST_SKIP() << "no IPv6 here: " << six.error().message;
+  KVORUM_NEEDS(six, "IPv6: " + six.error().message);
   uint16_t port = (*six)->port();
   auto four = open(fmt::format("127.0.0.1:{}", port));
   EXPECT_TRUE(four);

@@ -3,6 +3,7 @@
 #include <malloc.h>
 #include <sys/resource.h>
 
+#include "tests/base/prerequisite.h"
 #include "tests/base/sanitized.h"
 #include "tests/net/testing.h"
 
@@ -26,7 +27,7 @@ TEST(ManyConnections, AllGetTheirAnswersAndCostLittleWhenIdle) {
   getrlimit(RLIMIT_NOFILE, &limit);
   limit.rlim_cur = limit.rlim_max;
   setrlimit(RLIMIT_NOFILE, &limit);
-  if (limit.rlim_cur < 2 * kConnections + 100) GTEST_SKIP() << "too few descriptors allowed";
+  KVORUM_NEEDS(limit.rlim_cur >= 2 * kConnections + 100, "a higher limit on descriptors");
   TestLoop test;
   TestHandler handler;
   handler.consume = [](Connection& c, std::string_view input) {

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "peer/handshake.h"
+#include "tests/base/prerequisite.h"
 #include "tests/server/tracking_client.h"
 
 namespace kvorum::server {
@@ -95,7 +96,7 @@ std::string answer_from_elsewhere(in_addr from, uint16_t port, std::string_view 
 
 void protected_mode(Running& node) {
   const std::optional<in_addr> elsewhere = other_address();
-  if (!elsewhere) GTEST_SKIP() << "this machine has loopback addresses only";
+  KVORUM_NEEDS(elsewhere, "an address other than loopback");
   const std::string members = node.client.text("RAFT", "MEMBERS");
   const size_t address = members.find("127.0.0.1:") + std::string_view("127.0.0.1:").size();
   const auto peer_port = static_cast<uint16_t>(std::stoul(members.substr(address)));
@@ -316,9 +317,8 @@ void checkpoint_log(Running& node) {
 
 void min_free(Running& node) {
   constexpr uint64_t kMost = uint64_t{1} << 40;
-  if (std::filesystem::space(node.harness.folder()).available >= kMost) {
-    GTEST_SKIP() << "this disk has more room than a node can be told to keep free";
-  }
+  KVORUM_NEEDS(std::filesystem::space(node.harness.folder()).available < kMost,
+               "a disk with less room than a node can be told to keep free");
   node.set("storage.min_free_bytes", std::to_string(kMost));
   EXPECT_TRUE(eventually([&] { return node.client.run("SET", "k", "v").is_error(); }));
   node.set("storage.min_free_bytes", "0");

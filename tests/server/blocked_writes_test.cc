@@ -106,8 +106,11 @@ TEST_P(BlockedPops, WorkOnSortedSets) {
             "(error) WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
-TEST_P(BlockedPops, AreServedInTheOrderInWhichTheyBeganToWait) {
-  if (GetParam() > 1) GTEST_SKIP() << "each loop serves its own clients in order";
+// Each loop serves its own clients in order.
+class BlockedPopsOfOneLoop : public BlockedPops {};
+INSTANTIATE_TEST_SUITE_P(Loops, BlockedPopsOfOneLoop, ::testing::Values(1U));
+
+TEST_P(BlockedPopsOfOneLoop, AreServedInTheOrderInWhichTheyBeganToWait) {
   Clients clients = waiting(3, "BLPOP", "l", "0");
   client_.run("RPUSH", "l", "0", "1");
   client_.run("RPUSH", "l", "2");

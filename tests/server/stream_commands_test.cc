@@ -10,6 +10,7 @@
 
 #include "node_harness.h"
 #include "stream_entry.h"
+#include "tests/base/prerequisite.h"
 #include "tests/command/redis_process.h"
 
 namespace kvorum::server {
@@ -372,7 +373,7 @@ std::vector<std::vector<std::string>> calls_of_both() {
 // Both servers must describe the same entries with the same bytes, except for the numbers about
 // Redis' own memory.
 TEST(StreamShapes, AreThoseOfRedis) {
-  if (!RedisProcess::available()) GTEST_SKIP() << "there is no redis-server here";
+  KVORUM_NEEDS(RedisProcess::available(), "redis-server");
   RedisProcess redis;
   NodeHarness harness;
   TestClient client(harness);

@@ -11,6 +11,7 @@
 #include "command/parse.h"
 #include "redis_commands.h"
 #include "resp/reply_parser.h"
+#include "tests/base/prerequisite.h"
 #include "tests/command/command_fixture.h"
 #include "tests/command/memory_store.h"
 #include "tests/command/redis_process.h"
@@ -162,7 +163,7 @@ std::string shown(const Words& args) {
 class RedisDifferential : public ::testing::TestWithParam<resp::Protocol> {
  protected:
   void SetUp() override {
-    if (!RedisProcess::available()) GTEST_SKIP() << "there is no redis-server here";
+    KVORUM_NEEDS(RedisProcess::available(), "redis-server");
     redis_.emplace();
     run_.protocol = GetParam();
     if (GetParam() == resp::Protocol::kResp3) redis_->ask({"HELLO", "3"});

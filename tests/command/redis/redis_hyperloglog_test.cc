@@ -2,6 +2,7 @@
 // same estimates.
 #include <random>
 
+#include "tests/base/prerequisite.h"
 #include "tests/command/command_fixture.h"
 #include "tests/command/memory_store.h"
 #include "tests/command/redis_process.h"
@@ -13,7 +14,7 @@ namespace {
 class RedisHyperLogLog : public ::testing::Test {
  protected:
   void SetUp() override {
-    if (!RedisProcess::available()) GTEST_SKIP() << "there is no redis-server here";
+    KVORUM_NEEDS(RedisProcess::available(), "redis-server");
     redis_.emplace();
   }
 

@@ -11,6 +11,7 @@
 
 #include "rdb/codec.h"
 #include "resp/reply_parser.h"
+#include "tests/base/prerequisite.h"
 #include "tests/command/command_fixture.h"
 #include "tests/command/redis_process.h"
 #include "tests/rdb/rdb_payloads.h"
@@ -21,7 +22,7 @@ namespace {
 class RdbExchange : public ::testing::Test {
  protected:
   void SetUp() override {
-    if (!RedisProcess::available()) GTEST_SKIP() << "there is no redis-server here";
+    KVORUM_NEEDS(RedisProcess::available(), "redis-server");
     redis_.emplace();
     set("sanitize-dump-payload", "yes");
   }

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "tests/base/prerequisite.h"
 #include "tests/command/command_fixture.h"
 #include "tests/command/redis_process.h"
 
@@ -13,7 +14,7 @@ namespace {
 class EncodingsOfRedis : public ::testing::Test {
  protected:
   void SetUp() override {
-    if (!RedisProcess::available()) GTEST_SKIP() << "there is no redis-server here";
+    KVORUM_NEEDS(RedisProcess::available(), "redis-server");
     redis_.emplace();
     // Redis 7.2 introduced compact encodings for lists, and for sets of words.
     const std::string info = redis_->ask({"INFO", "server"});

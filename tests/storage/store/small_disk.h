@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/disk.h"
+#include "tests/base/prerequisite.h"
 
 namespace kvorum::storage {
 
@@ -31,8 +32,7 @@ inline bool mount_small_disk(const std::string& folder, uint64_t mib) {
          ::mount("none", folder.c_str(), "tmpfs", 0, size.c_str()) == 0;
 }
 
-// Runs `test`, which uses CHECK, in a child process with a disk of `mib` MiB at `folder`. Skips the
-// test if that is not possible.
+// Runs `test`, which uses CHECK, in a child process with a disk of `mib` MiB at `folder`.
 inline void on_small_disk(const std::string& folder, uint64_t mib,
                           const std::function<void()>& test) {
   constexpr int kMayNotMount = 77;
@@ -46,7 +46,7 @@ inline void on_small_disk(const std::string& folder, uint64_t mib,
   int status = 0;
   ASSERT_EQ(::waitpid(child, &status, 0), child);
   ASSERT_TRUE(WIFEXITED(status));
-  if (WEXITSTATUS(status) == kMayNotMount) GTEST_SKIP() << "no mount namespaces here";
+  KVORUM_NEEDS(WEXITSTATUS(status) != kMayNotMount, "mount namespaces");
   EXPECT_EQ(WEXITSTATUS(status), 0);
 }
 
