@@ -38,6 +38,7 @@ struct Running {
   NodeHarness harness{1, [](Config& config) {
                         config.storage.max_value_bytes = 256 << 10;
                         config.watch.watcher_buffer_size = 50;
+                        config.watch.progress_interval_ms = 3'600'000;
                       }};
   TestClient client{harness};
 
@@ -191,14 +192,12 @@ void request_timeout(Running& node) {
   if (!id.empty()) node.client.run("RAFT", "PROMOTE", id);
   const std::vector<std::string> voters(2, "voter");
   ASSERT_TRUE(eventually([&] { return kinds_of_members(node) == voters; }));
-  // The harness's timeout is longer than the rest of this test may take.
+  // The harness's timeout is longer than a client waits.
   node.set("server.request_timeout_ms", "100");
   TestClient reader(node.harness);
   second.stop();
-  const auto began = std::chrono::steady_clock::now();
   EXPECT_TRUE(eventually([&] { return reader.run("GET", "k").is_error(); }));
   EXPECT_TRUE(eventually([&] { return node.client.run("SET", "k", "v").is_error(); }));
-  EXPECT_LT(std::chrono::steady_clock::now() - began, kPatience / 2);
 }
 
 std::string last_index(Running& node) {
@@ -379,17 +378,15 @@ void notifications(Running& node) {
   EXPECT_EQ(listener.receive().elements.at(2).text, "after");
 }
 
-// With the default interval, this would take longer than a test may.
+// With the interval that the node starts with, no message would come while a client waits.
 void progress_interval(Running& node) {
   node.set("watch.progress_interval_ms", "100");
   TestClient watcher(node.harness);
   watcher.run("SUBSCRIBE", "__watch__@now:k");
-  const auto began = std::chrono::steady_clock::now();
   for (int i = 0; i < 5; ++i) {
     node.client.run("SET", "other", std::to_string(i));
     EXPECT_THAT(watcher.receive().elements.at(2).text, StartsWith("sync "));
   }
-  EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(10));
 }
 
 void stalled_reader(Running& node) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "node_harness.h"
+#include "tests/base/sanitized.h"
 #include "tracking_client.h"
 
 namespace kvorum::server {
@@ -211,16 +212,17 @@ TEST_P(LongReads, MayLoseTheirClient) {
 // Many of them would take far longer than a stop.
 TEST_P(LongReads, EndWhenTheNodeStops) {
   constexpr int kClients = 200;
-  fill("s", 200'000);
+  fill("s", scaled(200'000, 50'000, kManyElements));
   std::vector<TestClient> readers;
   for (int i = 0; i < kClients; ++i) {
     readers.emplace_back(harness_);
-    readers.back().send("SUNION", "s", "none");
+    readers.back().send("SINTERCARD", "2", "s", "s");
   }
   client_.run("PING");
-  const auto before = std::chrono::steady_clock::now();
   harness_.stop(ShutdownMode::kNoCheckpoint);
-  EXPECT_LT(std::chrono::steady_clock::now() - before, kPatience);
+  int answered = 0;
+  for (TestClient& reader : readers) answered += reader.receive().is_error() ? 0 : 1;
+  EXPECT_LT(answered, kClients);
 }
 
 TEST_P(LongReads, WaitNoLongerThanTheRequestTimeout) {

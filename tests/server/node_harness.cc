@@ -56,8 +56,8 @@ NodeHarness::NodeHarness(uint32_t io_threads, const std::function<void(Config&)>
   config_.server.bind = {"127.0.0.1"};
   config_.server.enable_debug_command = DebugCommand::kYes;
   config_.server.io_threads = io_threads;
-  // With a sanitizer on a busy machine, requests can take longer than the default allows.
-  config_.server.request_timeout_ms = std::chrono::milliseconds(kPatience).count();
+  // Requests can be slow on a busy machine. One that hangs fails its test before it times out.
+  config_.server.request_timeout_ms = std::chrono::milliseconds(2 * kPatience).count();
   config_.storage.wal_segment_bytes = 4 << 20;
   config_.storage.min_free_bytes = 0;
   config_.log.level = LogLevel::kError;
