@@ -5,6 +5,31 @@ set(modules base resp config raft storage net command state rdb script peer repl
 if(KVORUM_SANITIZE MATCHES thread)
   list(REMOVE_ITEM modules resp config state rdb script fuzz sim)  # no thread there, nothing to find
 endif()
+
+# kvorum_costly_cases(<program>): its cases whose names begin with Costly become a test of their own.
+# They need many megabytes or seconds to reach a fixed limit, so sanitizers get them for a release only.
+function(kvorum_costly_cases name)
+  set(test ${KVORUM_TEST_PREFIX}${name})
+  set_property(TEST ${test} APPEND PROPERTY ENVIRONMENT GTEST_FILTER=-Costly*)
+  add_test(NAME ${test}.costly COMMAND ${name} --gtest_filter=Costly*)
+  set(level long)
+  if(KVORUM_SANITIZE)
+    set(level release)
+  endif()
+  set_tests_properties(${test}.costly PROPERTIES TIMEOUT 1200 COST 600 PROCESSORS 2 LABELS "unit;${level}"
+    ENVIRONMENT "${KVORUM_TEST_ENVIRONMENT}")
+endfunction()
+
+# kvorum_single_threaded(<list> <name>...): with the thread sanitizer, removes each <name>_test.cc from a
+# list of sources. These tests run our code on one thread, so there is nothing to find.
+function(kvorum_single_threaded sources)
+  if(KVORUM_SANITIZE MATCHES thread)
+    list(JOIN ARGN "|" names)
+    list(FILTER ${sources} EXCLUDE REGEX "/(${names})_test\\.cc$")
+    set(${sources} ${${sources}} PARENT_SCOPE)
+  endif()
+endfunction()
+
 foreach(module ${modules})
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
     add_subdirectory(${module})

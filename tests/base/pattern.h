@@ -1,20 +1,28 @@
 // Bytes in which a lost, doubled or misplaced part shows.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <string>
 
 namespace kvorum {
 
-// Four at a time: sanitizers make every access expensive, and the tests want megabytes.
+// Numbered copies of one random block, because tests are not optimized and want megabytes. Its size
+// is a prime, so that no buffer is a multiple of it.
 inline std::string pattern(size_t size) {
-  std::string result(size + 3, '\0');
+  std::string block(std::min<size_t>(size + sizeof(uint32_t), 4093), '\0');
   uint32_t state = 1;
-  for (size_t at = 0; at < size; at += sizeof(state)) {
+  for (char& byte : block) {
     state = state * 1664525 + 1013904223;
-    const uint32_t mixed = state ^ (state >> 15);  // the lowest bits of `state` repeat soon
-    std::memcpy(result.data() + at, &mixed, sizeof(mixed));
+    byte = static_cast<char>(state >> 24);  // the lowest bits repeat soon
+  }
+  std::string result;
+  result.reserve(size + block.size());
+  while (result.size() < size) {
+    state = state * 1664525 + 1013904223;
+    result += block;
+    std::memcpy(block.data(), &state, sizeof(state));
   }
   result.resize(size);
   return result;

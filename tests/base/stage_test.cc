@@ -11,6 +11,7 @@
 #include "base/mailbox.h"
 #include "base/stage_thread.h"
 #include "base/waker.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum {
 namespace {
@@ -163,7 +164,7 @@ TEST(EventWaker, IsNotLentWhenSomebodyWokeItJustBefore) {
 // A consumer that wakes by itself while others borrow it: only one uses its state at a time, and no
 // wake-up is lost.
 TEST(EventWaker, WaitsForTheThreadThatBorrowedIt) {
-  constexpr int kRounds = 20'000;
+  const int rounds = scaled(20'000, 2000, 2000);
   EventWaker waker;
   int shared = 0;  // protected only by borrowing
   std::atomic<bool> done{false};
@@ -179,7 +180,7 @@ TEST(EventWaker, WaitsForTheThreadThatBorrowedIt) {
   std::thread first(borrow);
   std::thread second(borrow);
   int own = 0;
-  for (int round = 0; round < kRounds || borrowed == 0; ++round) {
+  for (int round = 0; round < rounds || borrowed == 0; ++round) {
     waker.prepare_sleep();
     ++shared;  // the last check
     waker.lend();

@@ -2,21 +2,19 @@
 #pragma once
 
 #include <gtest/gtest.h>
-#include <unistd.h>
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <string>
 
+#include "tests/base/scratch.h"
+
 namespace kvorum {
 
 class TempFolder {
  public:
-  TempFolder() : path_(::testing::TempDir() + "kvorum_test.XXXXXX") {
-    EXPECT_NE(mkdtemp(path_.data()), nullptr);
-  }
+  TempFolder() : path_(new_scratch_folder()) {}
   ~TempFolder() {
     std::error_code ignored;
     std::filesystem::remove_all(path_, ignored);

@@ -8,6 +8,7 @@ endif()
 # tests/state and tests/rdb add their tests to this program.
 file(GLOB tests CONFIGURE_DEPENDS *_test.cc)
 kvorum_test(command_test SOURCES ${tests} DEPENDS command_testing)
+kvorum_costly_cases(command_test)
 
 file(GLOB comparisons CONFIGURE_DEPENDS redis/*.cc)
 kvorum_test(command_redis_differential_test

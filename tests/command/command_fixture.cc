@@ -1,7 +1,5 @@
 #include "command_fixture.h"
 
-#include <unistd.h>
-
 #include <filesystem>
 #include <sstream>
 
@@ -14,6 +12,8 @@
 #include "resp/reply_parser.h"
 #include "script/commands.h"
 #include "state/database.h"
+#include "tests/base/sanitized.h"
+#include "tests/base/scratch.h"
 
 namespace kvorum::command::testing {
 
@@ -239,13 +239,7 @@ TestStore::TestStore(StoreKind kind) {
     set_feature_level(kFeatureLevelMax);
     return;
   }
-  // These tests do not depend on a disk, so in memory they need not wait for one.
-  const std::filesystem::path in_memory = "/dev/shm";
-  const auto root =
-      std::filesystem::exists(in_memory) ? in_memory : std::filesystem::temp_directory_path();
-  std::string pattern = (root / "kvorum-command-test.XXXXXX").string();
-  CHECK(mkdtemp(pattern.data()) != nullptr);
-  folder_ = pattern;
+  folder_ = new_scratch_folder();
   storage::StoreOptions options;
   options.folder = folder_ + "/store";
   options.cache_bytes = 512 << 20;
@@ -262,6 +256,15 @@ void TestStore::set_feature_level(uint32_t level) {
 TestStore::~TestStore() {
   store_.reset();
   if (!folder_.empty()) std::filesystem::remove_all(folder_);
+}
+
+std::string name_of_store(const ::testing::TestParamInfo<StoreKind>& info) {
+  return info.param == StoreKind::kMemory ? "Memory" : "WiredTiger";
+}
+
+std::vector<StoreKind> stores_of_costly_tests() {
+  if (full_size()) return {StoreKind::kMemory, StoreKind::kWiredTiger};
+  return {StoreKind::kWiredTiger};
 }
 
 void expect_replies(CommandRunner& run, const std::vector<Example>& examples) {

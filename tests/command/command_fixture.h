@@ -116,9 +116,17 @@ struct Example {
 // Runs the lines in order and expects their replies.
 void expect_replies(CommandRunner& run, const std::vector<Example>& examples);
 
-#define KVORUM_COMMAND_TESTS(suite)                                             \
-  INSTANTIATE_TEST_SUITE_P(                                                     \
-      On, suite, ::testing::Values(StoreKind::kMemory, StoreKind::kWiredTiger), \
-      [](const auto& info) { return info.param == StoreKind::kMemory ? "Memory" : "WiredTiger"; })
+std::string name_of_store(const ::testing::TestParamInfo<StoreKind>& info);
+// The real store, and at full size the one in memory too.
+std::vector<StoreKind> stores_of_costly_tests();
+
+#define KVORUM_COMMAND_TESTS(suite)                                                       \
+  INSTANTIATE_TEST_SUITE_P(On, suite,                                                     \
+                           ::testing::Values(StoreKind::kMemory, StoreKind::kWiredTiger), \
+                           ::kvorum::command::testing::name_of_store)
+// See kvorum_costly_cases in tests/CMakeLists.txt.
+#define KVORUM_COSTLY_COMMAND_TESTS(suite)                                               \
+  INSTANTIATE_TEST_SUITE_P(Costly, suite, ::testing::ValuesIn(stores_of_costly_tests()), \
+                           name_of_store)
 
 }  // namespace kvorum::command::testing

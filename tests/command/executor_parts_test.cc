@@ -117,7 +117,7 @@ TEST_P(CrashBetweenParts, GoesOnBehindTheItemsThatAreIn) {
 TEST_P(Parts, LeadToOneStateWhicheverChangeFails) {
   std::string expected;
   uint64_t retries = 0;
-  const uint64_t step = kSanitized ? 7 : 1;
+  const auto step = static_cast<uint64_t>(scaled(1, 1, 7));
   for (uint64_t failing = 0; failing <= 60; failing += step) {
     TestStore held(GetParam());
     storage::RefusingStore store(held.get());

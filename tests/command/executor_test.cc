@@ -5,6 +5,7 @@
 #include "command_fixture.h"
 #include "memory_store.h"
 #include "random_commands.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::command::testing {
 
@@ -337,7 +338,7 @@ TEST(Determinism, ReadsDoNotShowInTheState) {
 
 TEST(Determinism, BatchingAndEventsDoNotShowInTheState) {
   bool any_deadline = false;
-  for (uint64_t seed = 1; seed <= 5; ++seed) {
+  for (uint64_t seed = 1; seed <= (full_size() ? 5 : 2); ++seed) {
     const std::vector<Words> commands = random_commands(seed, 600);
     std::string expected;
     for (StoreKind kind : {StoreKind::kMemory, StoreKind::kWiredTiger}) {

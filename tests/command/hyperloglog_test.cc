@@ -3,6 +3,7 @@
 #include "command/parse.h"
 #include "command/types/hyperloglog_value.h"
 #include "command_fixture.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::command::testing {
 
@@ -121,7 +122,7 @@ TEST_P(HyperLogLogCommands, ObeyTheLimitOfTheEntry) {
 
 // Registers that are raised in ascending order are found from where the last search ended.
 TEST(HyperLogLogValue, DoesNotDependOnHowARegisterIsFound) {
-  for (uint64_t seed = 1; seed <= 24; ++seed) {
+  for (uint64_t seed = 1; seed <= (full_size() ? 24 : 12); ++seed) {
     HyperLogLog ascending;
     HyperLogLog searched;
     uint64_t random = seed;

@@ -7,6 +7,7 @@
 
 #include "command/handled_value.h"
 #include "command_fixture.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::command::testing {
 namespace {
@@ -437,18 +438,19 @@ class ListModel {
 };
 
 TEST_P(ListCommands, BehaveLikeDeques) {
+  const auto elements = static_cast<size_t>(scaled(10'000, 10'000, 3000));
   for (uint64_t long_share : {0, 10}) {
     ListModel model(run, long_share);
     model.set_long_share(long_share);
-    for (int round = 0; round < 2; ++round) {
-      while (model.elements().size() < 10'000 && !HasFatalFailure()) {
+    for (int round = 0; round < scaled(2, 1, 1); ++round) {
+      while (model.elements().size() < elements && !HasFatalFailure()) {
         model.push(1 + static_cast<int>(model.below(100)));
         if (model.below(4) == 0) model.pop();
         if (model.below(4) == 0) model.change();
         if (model.below(8) == 0) model.look(200);
       }
       model.compare_all();
-      for (int i = 0; i < 400 && !HasFatalFailure(); ++i) {
+      for (int i = 0; i < scaled(400, 100, 50) && !HasFatalFailure(); ++i) {
         model.change();
         if (i % 10 == 0) model.look(200);
       }
@@ -461,7 +463,7 @@ TEST_P(ListCommands, BehaveLikeDeques) {
         model.look(200);
       }
       model.compare_all();
-      for (int i = 0; i < 2000 && !HasFatalFailure(); ++i) {
+      for (int i = 0; i < scaled(2000, 2000, 1000) && !HasFatalFailure(); ++i) {
         model.below(10) < 4 ? model.push(1) : model.pop();
         if (i % 10 == 0) model.change();
       }

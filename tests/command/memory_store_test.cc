@@ -6,6 +6,7 @@
 #include <random>
 
 #include "command_fixture.h"
+#include "tests/base/sanitized.h"
 #include "tests/storage/store/store_testing.h"
 
 namespace kvorum::command::testing {
@@ -139,7 +140,8 @@ TEST(MemoryStore, BehavesAsTheRealOne) {
   TestStore real(StoreKind::kWiredTiger);
   auto memory_writer = memory.get().new_writer();
   auto real_writer = real.get().new_writer();
-  for (uint64_t revision = 1; revision <= 3000; ++revision) {
+  const auto revisions = static_cast<uint64_t>(scaled(3000, 1000, 500));
+  for (uint64_t revision = 1; revision <= revisions; ++revision) {
     const Seen expected = RandomTransaction(real_writer->begin(), revision).play();
     ASSERT_TRUE(RandomTransaction(memory_writer->begin(), revision).play() == expected) << revision;
     ASSERT_EQ(memory.get().applied_state(), real.get().applied_state()) << revision;

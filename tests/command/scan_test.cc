@@ -3,6 +3,7 @@
 #include <set>
 
 #include "command_fixture.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::command::testing {
 
@@ -88,7 +89,7 @@ TEST_P(Scan, ATransactionThatMakesAKeyAnewLeavesItInItsPlace) {
 // is returned, a key that never exists is not, and the iteration ends even if keys are added all
 // the time.
 TEST_P(Scan, MeetsEveryKeyThatIsThereThroughout) {
-  const int rounds = GetParam() == StoreKind::kMemory ? 60 : 4;
+  const int rounds = GetParam() == StoreKind::kMemory ? scaled(60, 20, 8) : 4;
   for (int seed = 0; seed < rounds; ++seed) {
     std::mt19937_64 random(static_cast<uint64_t>(seed));
     const auto below = [&](uint64_t n) { return random() % n; };

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "command_fixture.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::command::testing {
 namespace {
@@ -44,6 +45,9 @@ class SetCommands : public CommandTest {
   }
 };
 KVORUM_COMMAND_TESTS(SetCommands);
+
+class SetsAtTheLimit : public SetCommands {};
+KVORUM_COSTLY_COMMAND_TESTS(SetsAtTheLimit);
 
 TEST_P(SetCommands, AddAndRemoveMembers) {
   expect_replies(run, {{"SADD s b a b", "2"},
@@ -261,7 +265,7 @@ TEST_P(SetCommands, AlgebraIsThatOfStandardAlgorithms) {
     check({a});
     for (const auto& [b, other] : sets) {
       check({a, b});
-      check({a, b, "large", b, "even"});
+      if (full_size() || a <= b) check({a, b, "large", b, "even"});
     }
   }
 }
@@ -360,7 +364,7 @@ TEST_P(SetCommands, EncodingsAreThoseOfRedis) {
 }
 
 // All writes wait for such a command on every node.
-TEST_P(SetCommands, RefuseToChangeTooMuchAtOnce) {
+TEST_P(SetsAtTheLimit, RefuseToChangeTooMuchAtOnce) {
   constexpr std::string_view kTooMuch =
       "(error) ERR all other writes would wait too long for this one, so nothing was done: it may "
       "read 524288 elements, and change 131072 elements or 33554432 bytes. Change less at once, or "
@@ -373,7 +377,8 @@ TEST_P(SetCommands, RefuseToChangeTooMuchAtOnce) {
                        {"SPOP long 5", kTooMuch},
                        {"SCARD long", "5"},
                        {"EXISTS d", "0"}});
-  EXPECT_EQ(members("SPOP long 4").size(), 4U);
+  EXPECT_TRUE(run.raw({"SPOP", "long", "4"}).starts_with("*4\r\n"));
+  EXPECT_EQ(run("SCARD long"), "1");
   add("many", numbers(0, 300));
   Words diff = {"SDIFFSTORE", "d", "many"};
   for (int i = 0; i < 500; ++i) diff.push_back(fmt::format("none{}", i));
@@ -386,7 +391,7 @@ TEST_P(SetCommands, BehaveLikeStandardSets) {
   std::mt19937_64 random(1);
   std::map<std::string, Members> expected;
   const auto any_key = [&] { return fmt::format("k{}", random() % 3); };
-  for (int i = 0; i < 4000; ++i) {
+  for (int i = 0; i < scaled(4000, 2000, 1000); ++i) {
     const std::string key = any_key();
     const std::string other = any_key();
     const std::string member = fmt::format("m{}", random() % 200);

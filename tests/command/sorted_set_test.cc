@@ -6,6 +6,7 @@
 
 #include "command_fixture.h"
 #include "resp/reply_parser.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::command::testing {
 namespace {
@@ -34,6 +35,9 @@ class SortedSetCommands : public CommandTest {
   }
 };
 KVORUM_COMMAND_TESTS(SortedSetCommands);
+
+class SortedSetsAtTheLimit : public SortedSetCommands {};
+KVORUM_COSTLY_COMMAND_TESTS(SortedSetsAtTheLimit);
 
 TEST_P(SortedSetCommands, AddMembersInTheOrderOfScores) {
   expect_replies(run, {{"ZADD z 2 b 1 c 1 a -inf d", "4"},
@@ -285,7 +289,7 @@ TEST_P(SortedSetCommands, RemoveEverythingAtOnce) {
 }
 
 // Every node executes such a command while all other writes wait.
-TEST_P(SortedSetCommands, LimitWhatOneCommandChanges) {
+TEST_P(SortedSetsAtTheLimit, LimitWhatOneCommandChanges) {
   constexpr std::string_view kTooMuch =
       "(error) ERR all other writes would wait too long for this one, so nothing was done: it may "
       "read 524288 elements, and change 43690 elements or 33554432 bytes. Change less at once, or "
@@ -304,7 +308,7 @@ TEST_P(SortedSetCommands, LimitWhatOneCommandChanges) {
   expect_replies(run, {{"ZCARD long", "2"}, {"ZREMRANGEBYRANK to 0 -1", "4"}, {"EXISTS to", "0"}});
 }
 
-TEST_P(SortedSetCommands, LimitHowManyElementsOneCommandChanges) {
+TEST_P(SortedSetsAtTheLimit, LimitHowManyElementsOneCommandChanges) {
   constexpr int kMost = 43'690;
   fill("z", kMost + 1);
   EXPECT_TRUE(run("ZUNIONSTORE to 1 z").starts_with("(error) ERR all other writes would wait"));
@@ -428,12 +432,13 @@ class SortedSetModel : public SortedSetCommands {
 KVORUM_COMMAND_TESTS(SortedSetModel);
 
 TEST_P(SortedSetModel, BehavesLikeAStandardSet) {
-  for (int i = 0; i < 2000 && !HasFatalFailure(); ++i) {
+  const int changes = scaled(2000, 500, 200);
+  for (int i = 0; i < changes && !HasFatalFailure(); ++i) {
     change();
     if (i % 50 == 0 || i < 20) compare();
     if (i % 50 == 0) run.expire_due(64);
   }
-  EXPECT_GT(model_.size(), 10'000U);
+  EXPECT_GT(model_.size(), static_cast<size_t>(5 * changes));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "command_fixture.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::command::testing {
 namespace {
@@ -147,7 +148,7 @@ TEST_P(StreamGroups, BehaveLikeAModel) {
   int added = 3;
   int delivered = 0;
   const auto consumer = [&random] { return std::string(1, static_cast<char>('a' + random() % 4)); };
-  for (int i = 0; i < 3000; ++i) {
+  for (int i = 0; i < scaled(3000, 1000, 500); ++i) {
     const std::string name = consumer();
     const int id = 1 + static_cast<int>(random() % static_cast<uint64_t>(added));
     switch (random() % 8) {

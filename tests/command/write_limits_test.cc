@@ -33,9 +33,12 @@ class WriteLimits : public CommandTest {
 };
 KVORUM_COMMAND_TESTS(WriteLimits);
 
+class HugeWrites : public WriteLimits {};
+KVORUM_COSTLY_COMMAND_TESTS(HugeWrites);
+
 // The replies of one entry have a maximum size, which six of these elements exceed. If the write is
 // also as heavy as its element, the entry is executed in parts, and only the first can return much.
-TEST_P(WriteLimits, RemoveNothingThatTheyCannotReturn) {
+TEST_P(HugeWrites, RemoveNothingThatTheyCannotReturn) {
   const std::string element(6 << 20, 'x');
   struct Pop {
     Words add;
@@ -100,7 +103,7 @@ TEST_P(WriteLimits, RemoveNoConsumerWithVeryManyPendingEntries) {
   EXPECT_EQ(run("XPENDING s g"), "[0, (nil), (nil), (nil array)]");
 }
 
-TEST_P(WriteLimits, TrimVeryLongStreamsInSteps) {
+TEST_P(HugeWrites, TrimVeryLongStreamsInSteps) {
   constexpr int kAtOnce = 50'000;
   for (int i = 0; i < 11; ++i) run_together(kAtOnce / 5, {"XADD", "s", "*", "f", "v"});
   EXPECT_EQ(run("XTRIM s MAXLEN 52000"), std::to_string(kAtOnce));

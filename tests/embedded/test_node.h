@@ -13,6 +13,8 @@
 #include <mutex>
 #include <thread>
 
+#include "tests/base/scratch.h"
+
 namespace kvorum::test {
 
 inline constexpr std::chrono::seconds kPatience{60};
@@ -46,9 +48,7 @@ std::optional<Code> code_of(const Future<T>& future) {
 
 class Folder {
  public:
-  Folder() : path_(std::filesystem::temp_directory_path() / "kvorum-embedded-XXXXXX") {
-    if (mkdtemp(path_.data()) == nullptr) throw std::runtime_error("cannot create " + path_);
-  }
+  Folder() : path_(new_scratch_folder()) {}
   ~Folder() {
     std::error_code ignored;
     std::filesystem::remove_all(path_, ignored);
@@ -92,6 +92,8 @@ inline Options options_in(const Folder& folder, Options options = {}) {
   options.insert({{"node.data_dir", folder.path() + "/data"},
                   {"server.bind", "127.0.0.1"},
                   {"server.request_timeout_ms", "60000"},
+                  {"storage.wal_segment_bytes", "4MiB"},
+                  {"storage.min_free_bytes", "1MiB"},
                   {"log.level", "error"}});
   return options;
 }

@@ -25,6 +25,7 @@
 
 #include "peer/handshake.h"
 #include "tests/base/prerequisite.h"
+#include "tests/base/sanitized.h"
 #include "tests/server/tracking_client.h"
 
 namespace kvorum::server {
@@ -394,7 +395,8 @@ void stalled_reader(Running& node) {
   TestClient watcher(node.harness);
   watcher.run("SUBSCRIBE", "__watch__:k");
   const std::string value(250 << 10, 'x');
-  for (int i = 0; i < 200; ++i) ASSERT_EQ(node.client.text("SET", "k", value), "OK");
+  for (int i = 0; i < scaled(200, 100, 64); ++i)
+    ASSERT_EQ(node.client.text("SET", "k", value), "OK");
   EXPECT_TRUE(eventually([&] { return node.info("watch_watchers_dropped") == "1"; }));
 }
 

@@ -1,4 +1,5 @@
 file(GLOB tests CONFIGURE_DEPENDS *_test.cc)
+kvorum_single_threaded(tests codec frame_reader rounds)
 kvorum_test(peer_test
   SOURCES ${tests}
   DEPENDS kvorum_peer raft_test_cluster

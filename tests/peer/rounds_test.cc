@@ -11,6 +11,7 @@
 #include <variant>
 
 #include "peer/route.h"
+#include "tests/base/sanitized.h"
 #include "tests/raft/cluster.h"
 
 namespace kvorum::peer {
@@ -141,7 +142,8 @@ TEST_F(Rounds, ALostEntryIsMissedByTheHeartbeatsBehindIt) {
 
 // Random connections are slow, stall or lose everything on them, whichever node leads.
 TEST_F(Rounds, AtRandomEndWithEqualLogs) {
-  for (uint32_t seed = 1; seed <= 200; ++seed) {
+  const auto seeds = static_cast<uint32_t>(scaled(200, 50, 20));
+  for (uint32_t seed = 1; seed <= seeds; ++seed) {
     std::mt19937 chance(seed);
     for (int step = 0; step < 300; ++step) {
       const uint64_t node = 1 + chance() % 3;

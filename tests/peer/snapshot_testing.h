@@ -84,8 +84,9 @@ class MemorySource final : public storage::BackupSource {
 inline Contents read_folder(const std::string& folder) {
   Contents contents;
   for (const auto& entry : std::filesystem::directory_iterator(folder)) {
-    std::ifstream file(entry.path(), std::ios::binary);
-    contents[entry.path().filename()] = {std::istreambuf_iterator<char>(file), {}};
+    std::string& bytes = contents[entry.path().filename()];
+    bytes.resize(entry.file_size());
+    std::ifstream(entry.path(), std::ios::binary).read(bytes.data(), std::ssize(bytes));
   }
   return contents;
 }
@@ -171,7 +172,7 @@ class Wire {
   void wait_bytes(uint64_t bytes) const {
     const auto until = std::chrono::steady_clock::now() + kPatience;
     while (bytes_.load() < bytes && std::chrono::steady_clock::now() < until) {
-      std::this_thread::yield();
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
     ASSERT_GE(bytes_.load(), bytes);
   }
@@ -243,8 +244,7 @@ class Ending {
     return [this](Status status) { promise_.set_value(std::move(status)); };
   }
   Status wait() {
-    // With ThreadSanitizer, the largest transfers take most of kPatience.
-    if (future_.wait_for(5 * kPatience) != std::future_status::ready) return fail("still running");
+    if (future_.wait_for(kPatience) != std::future_status::ready) return fail("still running");
     return future_.get();
   }
   std::string error() {

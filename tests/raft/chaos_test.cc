@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "tests/base/sanitized.h"
 #include "tests/raft/simulation.h"
 
 namespace kvorum::raft::test {
@@ -47,7 +48,7 @@ void add(SimulationReport& sum, const SimulationReport& one) {
 }
 
 TEST(Chaos, KeepsEveryPromiseOfRaft) {
-  const uint64_t seconds = number_from("KVORUM_SIM_SECONDS", 10);
+  const uint64_t seconds = number_from("KVORUM_SIM_SECONDS", full_size() ? 10 : 4);
   const bool one_seed = std::getenv("KVORUM_SIM_SEED") != nullptr;
   const auto start = std::chrono::steady_clock::now();
   uint64_t seed = number_from(

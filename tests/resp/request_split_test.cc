@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "request_script.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::resp {
 namespace {
@@ -98,7 +99,7 @@ TEST(RequestSplit, ReachesEveryLimitWithTheCorpus) {
 TEST(RequestSplit, GivesTheSameForMutatedRequests) {
   constexpr std::string_view kBytes = "*$\r\n0129-+ \"'\\xa\0\xff";
   std::mt19937_64 random(20);
-  for (int round = 0; round < 20000; ++round) {
+  for (int round = 0; round < scaled(20000, 20000, 5000); ++round) {
     std::string input = corpus()[random() % corpus().size()] + corpus()[random() % corpus().size()];
     for (size_t n = 1 + random() % 4; n > 0; --n) {
       const size_t at = random() % input.size();

@@ -1,7 +1,11 @@
 # tests/node adds its tests to this program.
 file(GLOB tests CONFIGURE_DEPENDS *_test.cc)
+kvorum_single_threaded(tests client_memory failed_logins history_scan latency local_reader may_see
+  pattern_index pending_reads prefix_tree session_table slow_log stream_id stream_questions tracking
+  watch_feed)
 kvorum_test(server_test
   SOURCES node_harness.cc ../command/redis_process.cc ${tests}
   DEPENDS kvorum_node kvorum_fault_file_system command_testing
-  TIMEOUT 1500
+  TIMEOUT 900
 )
+kvorum_costly_cases(server_test)

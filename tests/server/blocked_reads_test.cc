@@ -21,7 +21,7 @@ class BlockedStreamReads : public ::testing::TestWithParam<uint32_t> {
   TestClient client_{harness_};
 };
 
-INSTANTIATE_TEST_SUITE_P(Loops, BlockedStreamReads, ::testing::Values(1U, 3U));
+INSTANTIATE_TEST_SUITE_P(Loops, BlockedStreamReads, ::testing::ValuesIn(loop_counts()));
 
 TEST_P(BlockedStreamReads, GetTheNextEntry) {
   TestClient first(harness_);

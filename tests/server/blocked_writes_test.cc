@@ -47,10 +47,13 @@ class BlockedPops : public ::testing::TestWithParam<uint32_t> {
   TestClient client_{harness_};
 };
 
-INSTANTIATE_TEST_SUITE_P(Loops, BlockedPops, ::testing::Values(1U, 3U));
+INSTANTIATE_TEST_SUITE_P(Loops, BlockedPops, ::testing::ValuesIn(loop_counts()));
+
+class HugeBlockedPops : public BlockedPops {};
+INSTANTIATE_TEST_SUITE_P(Costly, HugeBlockedPops, ::testing::ValuesIn(loop_counts()));
 
 // Their replies do not fit into one log entry.
-TEST_P(BlockedPops, GetEachOfManyLongElementsOnce) {
+TEST_P(HugeBlockedPops, GetEachOfManyLongElementsOnce) {
   constexpr size_t kClients = 14;
   constexpr size_t kBytes = 4 << 20;
   const Clients clients = waiting(kClients, "BLPOP", "jobs", "0");
@@ -74,7 +77,7 @@ TEST_P(BlockedPops, GetEachOfManyLongElementsOnce) {
 }
 
 // When the clients are served, the node does not know yet how long the elements have become.
-TEST_P(BlockedPops, GetElementsThatBecomeLonger) {
+TEST_P(HugeBlockedPops, GetElementsThatBecomeLonger) {
   constexpr size_t kClients = 12;
   const Clients clients = waiting(kClients, "BLPOP", "jobs", "0");
   const std::string element(5 << 20, 'x');

@@ -14,7 +14,7 @@ class ClientCommands : public ::testing::TestWithParam<uint32_t> {
   TestClient client_{harness_};
 };
 
-INSTANTIATE_TEST_SUITE_P(Loops, ClientCommands, ::testing::Values(1u, 3u));
+INSTANTIATE_TEST_SUITE_P(Loops, ClientCommands, ::testing::ValuesIn(loop_counts()));
 
 int64_t id_of(TestClient& client) {
   return client.run("CLIENT", "ID").integer;

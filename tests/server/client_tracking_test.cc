@@ -30,7 +30,7 @@ class ClientTrackingTest : public ::testing::TestWithParam<uint32_t> {
   TestClient other_{harness_};
 };
 
-INSTANTIATE_TEST_SUITE_P(Loops, ClientTrackingTest, ::testing::Values(1u, 3u));
+INSTANTIATE_TEST_SUITE_P(Loops, ClientTrackingTest, ::testing::ValuesIn(loop_counts()));
 
 TEST_P(ClientTrackingTest, TellsAReaderOfTheNextChange) {
   ASSERT_EQ(client_.text("CLIENT", "TRACKING", "ON"), "OK");

@@ -16,7 +16,7 @@ class Diagnosis : public ::testing::TestWithParam<uint32_t> {
   TestClient client_{harness_};
 };
 
-INSTANTIATE_TEST_SUITE_P(Loops, Diagnosis, ::testing::Values(1u, 3u));
+INSTANTIATE_TEST_SUITE_P(Loops, Diagnosis, ::testing::ValuesIn(loop_counts()));
 
 TEST_P(Diagnosis, ConfigGetsAndSetsSeveralAtOnce) {
   EXPECT_EQ(client_.text("CONFIG", "SET", "slowlog-max-len", "7", "maxclients", "500"), "OK");

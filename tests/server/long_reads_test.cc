@@ -13,8 +13,8 @@
 namespace kvorum::server {
 namespace {
 
-// More than a loop reads itself.
-constexpr int kManyElements = 30'000;
+// A loop reads at most 20,971 itself: ReadBudget's steps, 50 for each element.
+constexpr int kManyElements = 22'000;
 
 class LongReads : public ::testing::TestWithParam<uint32_t> {
  protected:
@@ -45,20 +45,20 @@ class LongReads : public ::testing::TestWithParam<uint32_t> {
   TestClient client_{harness_};
 };
 
-INSTANTIATE_TEST_SUITE_P(Loops, LongReads, ::testing::Values(1U, 3U));
+INSTANTIATE_TEST_SUITE_P(Loops, LongReads, ::testing::ValuesIn(loop_counts()));
 
 // If the read ran on the loop, the first PING would be answered after it.
 TEST_P(LongReads, DelayNoOtherClient) {
-  constexpr int kMembers = 500'000;
+  const int members = scaled(500'000, 100'000, 40'000);
   constexpr int kPings = 20;
-  fill("s", kMembers);
+  fill("s", members);
   std::vector<TestClient> others;
   for (uint32_t i = 0; i < GetParam(); ++i) others.emplace_back(harness_);
   for (TestClient& other : others) other.run("PING");
   std::atomic<bool> answered{false};
-  client_.send("SMEMBERS", "s");
+  client_.send("SINTERCARD", "2", "s", "s");
   std::thread reader([&] {
-    EXPECT_EQ(client_.receive_bytes("\r\n"), fmt::format("*{}\r\n", kMembers));
+    EXPECT_EQ(client_.receive_bytes("\r\n"), fmt::format(":{}\r\n", members));
     answered.store(true);
   });
   int pings = 0;
@@ -198,7 +198,7 @@ TEST_P(LongReads, AppearInTheStatistics) {
 
 TEST_P(LongReads, MayLoseTheirClient) {
   fill("s");
-  for (int i = 0; i < 20; ++i) {
+  for (int i = 0; i < scaled(20, 5, 3); ++i) {
     TestClient leaving(harness_);
     leaving.send("SMEMBERS", "s");
     leaving.send("SMEMBERS", "s");
@@ -227,7 +227,7 @@ TEST_P(LongReads, EndWhenTheNodeStops) {
 
 TEST_P(LongReads, WaitNoLongerThanTheRequestTimeout) {
   constexpr int kClients = 10;
-  fill("s", 100'000);
+  fill("s", scaled(100'000, 40'000, kManyElements));
   ASSERT_EQ(client_.text("CONFIG", "SET", "server.request_timeout_ms", "1"), "OK");
   std::vector<TestClient> readers;
   for (int i = 0; i < kClients; ++i) readers.emplace_back(harness_);
@@ -243,14 +243,14 @@ TEST_P(LongReads, WaitNoLongerThanTheRequestTimeout) {
 
 // Medium reads are short enough for the loop, but not thousands of them at once.
 TEST_P(LongReads, OfAPipelineLetOthersRun) {
-  constexpr int kReads = 1000;
+  const int reads = scaled(1000, 500, 100);
   fill("s", 10'000);
   TestClient other(harness_);
   other.run("PING");
-  for (int i = 0; i < kReads; ++i) client_.send("SINTERCARD", "1", "s");
+  for (int i = 0; i < reads; ++i) client_.send("SINTERCARD", "1", "s");
   std::atomic<bool> answered{false};
   std::thread reader([&] {
-    for (int i = 0; i < kReads; ++i) EXPECT_EQ(client_.receive_text(), "10000");
+    for (int i = 0; i < reads; ++i) EXPECT_EQ(client_.receive_text(), "10000");
     answered.store(true);
   });
   int pings = 0;

@@ -16,6 +16,8 @@
 #include <utility>
 
 #include "base/logger.h"
+#include "tests/base/sanitized.h"
+#include "tests/base/scratch.h"
 
 namespace kvorum::server {
 
@@ -46,9 +48,13 @@ uint16_t free_port() {
 
 }  // namespace
 
+std::vector<uint32_t> loop_counts() {
+  if (kSanitized && !full_size()) return {3};
+  return {1, 3};
+}
+
 NodeHarness::NodeHarness(uint32_t io_threads, const std::function<void(Config&)>& change)
-    : folder_(::testing::TempDir() + "kvorum-node-XXXXXX") {
-  EXPECT_NE(mkdtemp(folder_.data()), nullptr);
+    : folder_(new_scratch_folder()) {
   std::ofstream(config_file()).flush();
   set_log_level(LogLevel::kError);
   config_.node.data_dir = folder_ + "/data";
@@ -192,7 +198,7 @@ bool eventually(const std::function<bool()>& done) {
       ADD_FAILURE() << "waited in vain";
       return false;
     }
-    std::this_thread::yield();
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
   return true;
 }

@@ -24,6 +24,9 @@ namespace kvorum::server {
 
 inline constexpr std::chrono::seconds kPatience{60};
 
+// One loop and three. Three run all code that one does, which is enough for a sanitizer.
+std::vector<uint32_t> loop_counts();
+
 class NodeHarness {
  public:
   // `change` may modify the configuration that is used for every start of the node.

@@ -9,6 +9,7 @@
 #include "command/introspection/key_specs.h"
 #include "node_harness.h"
 #include "server/session/subscription.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::server {
 namespace {
@@ -215,20 +216,20 @@ TEST(KeyspaceNotifications, ThatDidNotFitTheQueueAreReadFromTheHistory) {
 }
 
 TEST(KeyspaceNotifications, AreWholeWhileOthersComeAndGo) {
-  constexpr int kKeys = 3000;
+  const int keys = scaled(3000, 3000, 600);
   NodeHarness harness(
       1, [](Config& config) { config.watch.notify_keyspace_events = *NotifyFlags::parse("EA"); });
   TestClient listener(harness);
   TestClient writer(harness);
   TestClient other(harness);
   listener.run("SUBSCRIBE", "__keyevent@0__:set");
-  for (int i = 0; i < kKeys; ++i) {
+  for (int i = 0; i < keys; ++i) {
     writer.send("SET", std::to_string(i), "1");
     if (i % 10 != 0) continue;
     other.run("SUBSCRIBE", "__watch__:other");
     other.run("UNSUBSCRIBE", "__watch__:other");
   }
-  for (int i = 0; i < kKeys; ++i) {
+  for (int i = 0; i < keys; ++i) {
     ASSERT_EQ(listener.receive().elements[2].text, std::to_string(i));
   }
 }

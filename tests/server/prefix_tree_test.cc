@@ -6,6 +6,8 @@
 #include <random>
 #include <vector>
 
+#include "tests/base/sanitized.h"
+
 namespace kvorum::server {
 namespace {
 
@@ -36,7 +38,7 @@ TEST(PrefixTree, AgreesWithAMapUnderRandomChange) {
     for (char& c : text) c = static_cast<char>("ab\xff"[random() % 3]);
     return text;
   };
-  for (int step = 0; step < 20'000; ++step) {
+  for (int step = 0; step < scaled(20'000, 10'000, 4000); ++step) {
     std::string key = word();
     if (random() % 3 == 0) {
       tree.erase(key);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "node_harness.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::server {
 namespace {
@@ -55,7 +56,7 @@ TEST(PubSub, PushesInResp3AndAllowsAllCommands) {
 }
 
 TEST(PubSub, ShowsAllSubscribersOfANodeOneOrder) {
-  constexpr int kMessages = 1500;
+  const int messages = scaled(1500, 500, 200);
   NodeHarness harness(3);
   std::vector<std::unique_ptr<TestClient>> subscribers;
   for (int i = 0; i < 3; ++i) {
@@ -64,13 +65,13 @@ TEST(PubSub, ShowsAllSubscribersOfANodeOneOrder) {
   }
   std::vector<std::thread> publishers;
   for (int i = 0; i < 3; ++i) {
-    publishers.emplace_back([&harness, i] {
+    publishers.emplace_back([&harness, messages, i] {
       TestClient client(harness);
-      for (int j = 0; j < kMessages; ++j) client.run("PUBLISH", "news", fmt::format("{}-{}", i, j));
+      for (int j = 0; j < messages; ++j) client.run("PUBLISH", "news", fmt::format("{}-{}", i, j));
     });
   }
   for (std::thread& publisher : publishers) publisher.join();
-  for (int i = 0; i < 3 * kMessages; ++i) {
+  for (int i = 0; i < 3 * messages; ++i) {
     const std::string message = subscribers[0]->receive_text();
     ASSERT_EQ(subscribers[1]->receive_text(), message) << "message " << i;
     ASSERT_EQ(subscribers[2]->receive_text(), message) << "message " << i;

@@ -42,7 +42,7 @@ class SessionTest : public ::testing::TestWithParam<uint32_t> {
   TestClient client_{harness_};
 };
 
-INSTANTIATE_TEST_SUITE_P(Loops, SessionTest, ::testing::Values(1u, 3u));
+INSTANTIATE_TEST_SUITE_P(Loops, SessionTest, ::testing::ValuesIn(loop_counts()));
 
 TEST_P(SessionTest, IsSilencedWithinATransactionAsRedisDoesIt) {
   client_.run("SET", "a", "1");

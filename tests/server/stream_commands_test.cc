@@ -11,6 +11,7 @@
 #include "node_harness.h"
 #include "stream_entry.h"
 #include "tests/base/prerequisite.h"
+#include "tests/base/sanitized.h"
 #include "tests/command/redis_process.h"
 
 namespace kvorum::server {
@@ -33,7 +34,7 @@ class StreamCommands : public ::testing::TestWithParam<uint32_t> {
   TestClient client_{harness_};
 };
 
-INSTANTIATE_TEST_SUITE_P(Loops, StreamCommands, ::testing::Values(1u, 3u));
+INSTANTIATE_TEST_SUITE_P(Loops, StreamCommands, ::testing::ValuesIn(loop_counts()));
 
 TEST_P(StreamCommands, ReadRanges) {
   client_.run("SET", "k", "1");
@@ -273,15 +274,15 @@ TEST_P(StreamCommands, AreSilentWhenTheClientIs) {
 
 TEST_P(StreamCommands, LoseNothingBetweenReads) {
   TestClient writer(harness_);
-  constexpr int kWrites = 3000;
+  const int count = scaled(3000, 1200, 450);
   std::thread writes([&] {
-    for (int i = 0; i < kWrites; ++i) {
+    for (int i = 0; i < count; ++i) {
       writer.run("SET", i % 3 == 0 ? "k" : "other", std::to_string(i));
     }
   });
   std::string after = "0";
   int next = 0;
-  while (next < kWrites) {
+  while (next < count) {
     const resp::Value reply =
         client_.run("XREAD", "COUNT", "7", "BLOCK", "0", "STREAMS", "__watch__:k", after);
     ASSERT_EQ(reply.elements.size(), 1u);

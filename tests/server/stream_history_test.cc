@@ -13,6 +13,7 @@
 #include "base/event_id.h"
 #include "node_harness.h"
 #include "stream_entry.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::server {
 namespace {
@@ -156,12 +157,12 @@ TEST(StreamHistory, TellsBlockedReadersWhatItCannotKnow) {
       << "it asked for whatever is held";
 }
 
-// A long history in which one key has only the first and the last change.
+// A long history in which one key has only the first and the last change. It is 30 slices long.
 class LongHistory : public ::testing::Test {
  protected:
   LongHistory() {
     client_.run("SET", "rare", "1");
-    const std::string value(100'000, 'x');
+    const std::string value(20'000, 'x');
     for (int i = 0; i < kChanges; ++i) client_.send("SET", "k", value);
     for (int i = 0; i < kChanges; ++i) EXPECT_EQ(client_.receive_text(), "OK");
     client_.run("SET", "rare", "2");
@@ -174,8 +175,8 @@ class LongHistory : public ::testing::Test {
 
 TEST_F(LongHistory, IsReadInSlicesWhileOthersAreServed) {
   TestClient reader(harness_);
-  constexpr int kReads = 200;
-  for (int i = 0; i < kReads; ++i) reader.send("XLEN", "__watch__:rare");
+  const int reads = scaled(200, 200, 50);
+  for (int i = 0; i < reads; ++i) reader.send("XLEN", "__watch__:rare");
   const auto done = [&] {
     const std::string statistics = client_.text("INFO", "commandstats");
     const std::string before = "cmdstat_xlen:calls=";
@@ -185,13 +186,13 @@ TEST_F(LongHistory, IsReadInSlicesWhileOthersAreServed) {
   // If two calls in a row return the same number, the node has replied to other clients during a
   // read.
   bool served_meanwhile = false;
-  for (int last = done(); last < kReads;) {
+  for (int last = done(); last < reads;) {
     const int now = done();
-    served_meanwhile |= now == last && now > 0 && now < kReads;
+    served_meanwhile |= now == last && now > 0 && now < reads;
     last = now;
   }
   EXPECT_TRUE(served_meanwhile);
-  for (int i = 0; i < kReads; ++i) EXPECT_EQ(reader.receive_text(), "2");
+  for (int i = 0; i < reads; ++i) EXPECT_EQ(reader.receive_text(), "2");
 }
 
 TEST_F(LongHistory, IsReadForSeveralInTurn) {
@@ -220,10 +221,10 @@ TEST_F(LongHistory, IsGivenUpWithItsReader) {
 }
 
 TEST_F(LongHistory, IsNotGivenInRepliesWithoutBound) {
-  EXPECT_EQ(client_.text("CONFIG", "SET", "client-output-buffer-limit", "normal 8000000 0 0"),
+  EXPECT_EQ(client_.text("CONFIG", "SET", "client-output-buffer-limit", "normal 1600000 0 0"),
             "OK");
   EXPECT_EQ(client_.text("XRANGE", "__watch__:k", "-", "+"),
-            "(error) ERR the reply would be larger than 4000000 bytes: ask for less with COUNT");
+            "(error) ERR the reply would be larger than 800000 bytes: ask for less with COUNT");
   EXPECT_EQ(client_.run("XRANGE", "__watch__:k", "-", "+", "COUNT", "10").elements.size(), 10u);
   std::string after = "0";
   int changes = 0;

@@ -9,13 +9,13 @@
 #include <thread>
 #include <vector>
 
+#include "tests/base/sanitized.h"
 #include "tracking_client.h"
 
 namespace kvorum::server {
 namespace {
 
 constexpr int kClients = 4;
-constexpr int kSteps = 600;
 
 using Options = std::vector<std::string_view>;
 
@@ -27,7 +27,7 @@ class CachingClient {
   }
 
   void run() {
-    for (int i = 0; i < kSteps; ++i) step();
+    for (int i = 0; i < scaled(600, 300, 150); ++i) step();
   }
   // Handles what was sent meanwhile.
   const std::map<std::string, std::string>& cache() {

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tests/base/sanitized.h"
 #include "tracking_client.h"
 
 namespace kvorum::server {
@@ -106,7 +107,7 @@ TEST(ClientTrackingFeed, GoesOnAfterAnAnswerThatWasAheadOfTheFeed) {
   NodeHarness harness(3, [](Config& config) { config.watch.event_queue_size = 1; });
   HeldUpLoop held(harness);
   TrackingClient& tracker = held.tracker();
-  const std::string value(200'000, 'x');
+  const std::string value(static_cast<size_t>(scaled(200'000, 200'000, 20'000)), 'x');
   for (bool restarts : {false, true}) {
     held.writer().run("SET", "k", "1");
     held.hold_up();

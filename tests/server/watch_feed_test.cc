@@ -14,6 +14,7 @@
 #include "command/batch.h"
 #include "command/executor.h"
 #include "server/watch/watch_channel.h"
+#include "tests/base/sanitized.h"
 #include "tests/command/command_fixture.h"
 #include "tests/command/memory_store.h"
 #include "tests/server/accounts.h"
@@ -441,7 +442,7 @@ TEST_F(WatchFeedTest, ForgetsWhoLeft) {
 TEST_F(WatchFeedTest, LosesNothingInAnyOrderOfThings) {
   uint64_t random = 20'261'128;
   auto chance = [&](uint64_t n) { return splitmix64(random) % n; };
-  for (int round = 0; round < 200; ++round) {
+  for (int round = 0; round < scaled(200, 100, 30); ++round) {
     struct Watched {
       Subscription* subscription;
       EventId after;

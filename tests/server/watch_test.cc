@@ -9,6 +9,7 @@
 
 #include "base/event_id.h"
 #include "node_harness.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::server {
 namespace {
@@ -223,25 +224,29 @@ TEST(Watches, ChannelsCannotBeForged) {
   EXPECT_TRUE(client.run("PUBLISH", "__watch__:k", "set 1-0 lie").is_error());
 }
 
+// Several times what the kernel buffers for a client that does not read.
+int mebibytes_that_stall() {
+  return scaled(60, 24, 16);
+}
+
 TEST(Watches, SlowReadersCatchUpFromTheHistory) {
   NodeHarness harness(1, [](Config& config) { config.watch.watcher_buffer_size = 50; });
   TestClient watcher(harness);
   TestClient client(harness);
   watcher.run("SUBSCRIBE", "__watch__:k");
-  // More than the kernel buffers for a client that does not read.
   const std::string value(1 << 20, 'x');
-  constexpr int kChanges = 60;
-  for (int i = 0; i < kChanges; ++i) {
+  const int changes = mebibytes_that_stall();
+  for (int i = 0; i < changes; ++i) {
     ASSERT_EQ(client.text("SET", "k", std::to_string(i) + value), "OK");
   }
   ASSERT_NE(client.text("INFO", "watch").find("watch_watchers_behind:1"), std::string::npos);
-  for (int i = 0; i < kChanges; ++i) {
+  for (int i = 0; i < changes; ++i) {
     const std::string payload = watcher.receive().elements[2].text;
     ASSERT_EQ(payload.substr(0, 20),
               fmt::format("set {}-0 {}xxxxxxxxxxxxxxxxxxxx", i + 1, i).substr(0, 20));
   }
   client.run("SET", "k", "live");
-  EXPECT_EQ(watcher.receive().elements[2].text, fmt::format("set {}-0 live", kChanges + 1));
+  EXPECT_EQ(watcher.receive().elements[2].text, fmt::format("set {}-0 live", changes + 1));
   EXPECT_NE(client.text("INFO", "watch").find("watch_watchers_behind:0"), std::string::npos);
 }
 
@@ -254,7 +259,7 @@ TEST(Watches, SlowReadersAreToldWhatTheyLost) {
   TestClient client(harness);
   watcher.run("SUBSCRIBE", "__watch__:k");
   const std::string value(1 << 20, 'x');
-  for (int i = 0; i < 60; ++i) ASSERT_EQ(client.text("SET", "k", value), "OK");
+  for (int i = 0; i < mebibytes_that_stall(); ++i) ASSERT_EQ(client.text("SET", "k", value), "OK");
   uint64_t last = 0;
   while (true) {
     const std::string payload = watcher.receive().elements[2].text;
@@ -277,7 +282,7 @@ TEST(Watches, ReadersThatStoppedForGoodAreCutOff) {
   TestClient client(harness);
   watcher.run("SUBSCRIBE", "__watch__:k");
   const std::string value(1 << 20, 'x');
-  for (int i = 0; i < 60; ++i) ASSERT_EQ(client.text("SET", "k", value), "OK");
+  for (int i = 0; i < mebibytes_that_stall(); ++i) ASSERT_EQ(client.text("SET", "k", value), "OK");
   ASSERT_TRUE(eventually(
       [&] { return client.text("PUBSUB", "NUMSUB", "__watch__:k") == "[\"__watch__:k\", 0]"; }));
   EXPECT_EQ(client.text("PING"), "PONG");

@@ -9,7 +9,10 @@ target_link_libraries(sim_run PRIVATE sim)
 
 kvorum_test(sim_test SOURCES sim_test.cc sim_store_test.cc DEPENDS sim)
 target_compile_definitions(sim_test PRIVATE SIM_SEEDS="${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt")
+kvorum_costly_cases(sim_test)
 # Sanitizers would not help to find the deliberate bugs, and would take ten times as long.
 if(NOT KVORUM_SANITIZE)
   kvorum_test(sim_bites_test SOURCES sim_bites_test.cc DEPENDS sim TIMEOUT 1500 LABELS long)
+  target_compile_definitions(sim_bites_test PRIVATE SIM_BITES="${CMAKE_CURRENT_SOURCE_DIR}/bites.txt"
+    SIM_BITES_FOUND="${CMAKE_CURRENT_BINARY_DIR}/bites.txt")
 endif()

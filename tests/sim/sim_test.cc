@@ -5,6 +5,7 @@
 #include <fstream>
 #include <string>
 
+#include "tests/base/sanitized.h"
 #include "tests/sim/campaign.h"
 
 namespace kvorum::sim {
@@ -31,7 +32,7 @@ TEST(Simulation, KeepsEveryPromise) {
   EXPECT_GT(sum.crashes, 0U);
 }
 
-TEST(Simulation, PassesEverySeedThatFailedOnce) {
+TEST(CostlySimulation, PassesEverySeedThatFailedOnce) {
   std::ifstream file(SIM_SEEDS);
   ASSERT_TRUE(file.is_open());
   SimulationReport sum;
@@ -45,9 +46,9 @@ TEST(Simulation, PassesEverySeedThatFailedOnce) {
 }
 
 TEST(Simulation, IsTheSameForTheSameSeed) {
-  for (uint64_t seed : {uint64_t{3}, uint64_t{4}}) {
+  for (int seed = scaled(3, 3, 4); seed <= 4; ++seed) {
     SimulationOptions options;
-    options.seed = seed;
+    options.seed = static_cast<uint64_t>(seed);
     SimulationReport first;
     SimulationReport second;
     EXPECT_EQ(failure_of(options, first), failure_of(options, second));

@@ -2,6 +2,7 @@
 // are divided into transactions.
 #include "base/feature_level.h"
 #include "state/history_recorder.h"
+#include "tests/base/sanitized.h"
 #include "tests/command/command_fixture.h"
 #include "tests/command/memory_store.h"
 #include "tests/command/random_commands.h"
@@ -62,7 +63,7 @@ std::string execute_in_chunks(storage::Store& store, const std::vector<raft::Ent
 }
 
 TEST(HistoryDeterminism, TransactionsDoNotShowInTheHistory) {
-  for (uint64_t seed = 1; seed <= 4; ++seed) {
+  for (uint64_t seed = 1; seed <= (full_size() ? 4 : 1); ++seed) {
     const std::vector<raft::Entry> log = random_log(seed);
     MemoryStore one_by_one;
     set_feature_level(one_by_one, kFeatureLevelMax);

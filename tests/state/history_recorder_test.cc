@@ -405,7 +405,7 @@ TEST_P(History, IsUntouchedByABatchThatWasExecutedBefore) {
 
 // Each part of an entry is recorded, so only a transaction can be too large. Only runs on the
 // memory store, because the real one would need a large cache.
-TEST(HistoryOfALargeEntry, IsAGapWhenItIsTooLarge) {
+TEST(CostlyHistoryOfALargeEntry, IsAGapWhenItIsTooLarge) {
   MemoryStore store;
   CommandRunner run(store);
   run.keep_history(kPlenty);
@@ -429,7 +429,7 @@ TEST(HistoryOfALargeEntry, IsAGapWhenItIsTooLarge) {
 }
 
 // All changes of a command of the maximum size are recorded.
-TEST(HistoryOfALargeEntry, HoldsTheLargestCommand) {
+TEST(CostlyHistoryOfALargeEntry, HoldsTheLargestCommand) {
   MemoryStore store;
   CommandRunner run(store);
   run.keep_history(kPlenty);

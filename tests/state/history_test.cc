@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/base/sanitized.h"
+
 namespace kvorum::command {
 namespace {
 
@@ -160,8 +162,9 @@ TEST(HistoryRow, SurvivesEveryFlippedBit) {
 
 TEST(HistoryRow, SurvivesRandomBytes) {
   std::mt19937_64 random(11);
-  size_t ok = 0;
-  for (int round = 0; round < 200'000; ++round) {
+  int ok = 0;
+  const int rounds = scaled(200'000, 40'000, 40'000);
+  for (int round = 0; round < rounds; ++round) {
     std::string row = row_of({{{7, 3}, find_event_kind(1), "key", "value", true},
                               {{8, 0}, find_event_kind(6), "k", std::nullopt}});
     for (uint64_t changes = 1 + random() % 4; changes > 0; --changes) {
@@ -183,7 +186,7 @@ TEST(HistoryRow, SurvivesRandomBytes) {
     while (reader.next(event)) ASSERT_LE(event.id, reader.last());
     ok += reader.ok() ? 1 : 0;
   }
-  EXPECT_LT(ok, 150'000U);
+  EXPECT_LT(ok, rounds * 3 / 4);
 }
 
 TEST(HistoryRow, DoesNotTrustItsHead) {

@@ -7,6 +7,7 @@
 #include <random>
 
 #include "state/collection/packed.h"
+#include "tests/base/sanitized.h"
 #include "tests/command/memory_store.h"
 
 namespace kvorum::command::testing {
@@ -87,7 +88,7 @@ TEST_P(ListBlocksTest, FindLabelsBetweenNeighbours) {
                            : i < 400 ? expected_.size() - 1
                                      : random() % expected_.size();
     insert_after(index, long_element(i));
-    if (i % 50 == 0) compare();
+    if (i % scaled(50, 150, 300) == 0) compare();
   }
   compare();
 }

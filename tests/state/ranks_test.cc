@@ -7,6 +7,7 @@
 #include <random>
 
 #include "base/bytes.h"
+#include "tests/base/sanitized.h"
 #include "tests/command/memory_store.h"
 
 namespace kvorum::command::testing {
@@ -75,30 +76,32 @@ class RanksTest : public ::testing::TestWithParam<RanksCase> {
 
 TEST_P(RanksTest, KnowEveryPosition) {
   std::mt19937_64 random(1);
-  for (int round = 0; round < 6; ++round) {
+  for (int round = 0; round < scaled(6, 3, 3); ++round) {
     const bool shrinks = round % 3 == 2;
     for (int i = 0; i < 1500; ++i) {
       set(random() % 3000,
           shrinks && random() % 8 != 0 ? 0 : 1 + random() % GetParam().elements_usual);
     }
-    compare();
+    compare(full_size() ? 1 : 7);
   }
 }
 
 TEST_P(RanksTest, CanBeMadeAtOnce) {
-  constexpr uint64_t kRows = 80'000;
-  for (uint64_t number = 0; number < kRows; ++number) {
+  // An upper group is divided at 32,768 times the usual elements of a row.
+  const bool divides = GetParam().upper_groups != 0 && GetParam().elements_usual == 1;
+  const uint64_t rows = full_size() ? 80'000 : divides ? 40'000 : 5000;
+  for (uint64_t number = 0; number < rows; ++number) {
     std::string key;
     ByteWriter(key).u64_be(2 * number);
     rows_[key] = 1;
     body_.put('s', key, std::string(1, 1));
   }
   total_ = rows_.size();
-  ranks_.changed({}, kRows, total_);
+  ranks_.changed({}, rows, total_);
   compare(997);
   // Many new rows in one place, and none left in another one.
-  for (uint64_t number = 0; number < kRows / 2; ++number) set(number, number % 2);
-  for (uint64_t number = kRows; number < 2 * kRows; number += 2) set(number, 0);
+  for (uint64_t number = 0; number < rows / 2; ++number) set(number, number % 2);
+  for (uint64_t number = rows; number < 2 * rows; number += 2) set(number, 0);
   compare(997);
 }
 

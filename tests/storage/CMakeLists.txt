@@ -4,14 +4,18 @@ kvorum_module(kvorum_fault_file_system
   DEPENDS kvorum_storage
 )
 
-file(GLOB wal_tests CONFIGURE_DEPENDS wal/*.cc files/*.cc)
-kvorum_test(wal_test
-  SOURCES ${wal_tests}
-  DEPENDS kvorum_fault_file_system
-)
+if(NOT KVORUM_SANITIZE MATCHES thread)  # the log has no threads
+  file(GLOB wal_tests CONFIGURE_DEPENDS wal/*.cc files/*.cc)
+  kvorum_test(wal_test SOURCES ${wal_tests} DEPENDS kvorum_fault_file_system)
+endif()
 
 file(GLOB store_tests CONFIGURE_DEPENDS store/*.cc)
+kvorum_single_threaded(store_tests store store_elements store_history store_isolation
+  store_new_history store_proposers store_rollback store_rows store_view store_writer)
 kvorum_test(store_test
   SOURCES ${store_tests}
   DEPENDS kvorum_storage
 )
+if(NOT KVORUM_SANITIZE MATCHES thread)
+  kvorum_costly_cases(store_test)
+endif()

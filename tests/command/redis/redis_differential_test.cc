@@ -12,6 +12,7 @@
 #include "redis_commands.h"
 #include "resp/reply_parser.h"
 #include "tests/base/prerequisite.h"
+#include "tests/base/sanitized.h"
 #include "tests/command/command_fixture.h"
 #include "tests/command/memory_store.h"
 #include "tests/command/redis_process.h"
@@ -195,8 +196,8 @@ TEST_P(RedisDifferential, AnswersRandomCommandsAsRedisDoes) {
   uint64_t seed = 1;
   if (const char* chosen = std::getenv("KVORUM_SEED")) seed = std::strtoull(chosen, nullptr, 10);
   RedisCommands generator(seed);
-  constexpr int kCommands = 10'000;
-  for (int i = 0; i < kCommands && !HasFailure(); ++i) {
+  const int commands = scaled(10'000, 10'000, 2500);
+  for (int i = 0; i < commands && !HasFailure(); ++i) {
     const Words args = generator.command();
     if (comparable(args)) compare(args);
   }

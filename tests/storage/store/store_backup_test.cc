@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "store_testing.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::storage {
 namespace {
@@ -55,7 +56,7 @@ TEST(BackupSource, KeepsItsCheckpointWhileTheStoreContinues) {
   EXPECT_EQ(source->applied_state().applied, entry(2000));
   EXPECT_EQ(source->files().back().name, "WiredTiger.backup");
   std::mt19937_64 random(3);
-  stream(*source, folder.path("copy"), 9000, [&] {
+  stream(*source, folder.path("copy"), full_size() ? 9000 : 27'000, [&] {
     for (int i = 0; i < 50; ++i) put(*writer, ++index, std::string(random() % 1000, 'w'));
     if (random() % 3 != 0) return;
     ASSERT_TRUE(store->checkpoint());

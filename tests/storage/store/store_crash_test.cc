@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "store_testing.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::storage {
 namespace {
@@ -114,7 +115,7 @@ TEST(StoreCrash, IsEmptyWhenItDiedBeforeTheFirstCheckpoint) {
 TEST(StoreCrash, IsNeverBehindAReportedCheckpoint) {
   StoreFolder folder;
   uint64_t durable = 0;
-  for (int round = 0; round < 12; ++round) {
+  for (int round = 0; round < scaled(12, 6, 4); ++round) {
     int reports[2];
     ASSERT_EQ(::pipe(reports), 0);
     pid_t child = ::fork();
@@ -202,7 +203,8 @@ TEST(StoreCrash, OpensAFolderWhoseFirstFileIsIncomplete) {
 TEST(StoreCrash, OpensWhereverTheFirstOpenWasKilled) {
   int killed = 0;
   for (int events = 1; events <= 60; events += 3) {
-    StoreFolder folder;
+    // On a disk, whose syncs leave time for the kill.
+    StoreFolder folder(new_folder_in(::testing::TempDir()));
     killed += kill_first_open_after(folder.path(), events) ? 1 : 0;
     auto store = Store::open({.folder = folder.path(), .cache_bytes = 16 << 20});
     ASSERT_TRUE(store) << events << " changes: " << store.error().message;

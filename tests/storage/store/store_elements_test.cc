@@ -3,6 +3,7 @@
 #include <random>
 
 #include "store_fixture.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::storage {
 namespace {
@@ -64,7 +65,7 @@ class ElementRows : public StoreTest {
 };
 
 TEST_F(ElementRows, MatchAMapThroughCommitsAndRollbacks) {
-  for (int round = 0; round < 600 && !HasFailure(); ++round) {
+  for (int round = 0; round < scaled(600, 300, 120) && !HasFailure(); ++round) {
     Transaction& transaction = writer_->begin();
     const Table before = table_;
     if (round % 40 == 0) {

@@ -91,7 +91,9 @@ TEST_F(StoreHistory, ReusesItsSpace) {
 
 // A transaction of the maximum size, with its history, must fit into the default cache. The engine
 // may want it again until it has written what came before.
-TEST_F(StoreHistory, TakesTheLargestTransactions) {
+class CostlyStoreHistory : public StoreHistory {};
+
+TEST_F(CostlyStoreHistory, TakesTheLargestTransactions) {
   cache_bytes_ = StoreOptions().cache_bytes;
   reopen();
   const std::string value(size_t{8} << 20, 'v');

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "store_fixture.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::storage {
 namespace {
@@ -149,8 +150,8 @@ TEST_F(StoreReplace, MayBeDoneAgainAndAgain) {
 }
 
 TEST_F(StoreReplace, HappensUnderReadersAndTheWriter) {
-  constexpr uint64_t kRounds = 6;
-  for (uint64_t round = 1; round <= kRounds; ++round) {
+  const auto rounds = static_cast<uint64_t>(scaled(6, 3, 3));
+  for (uint64_t round = 1; round <= rounds; ++round) {
     make_store(folder_.path(fmt::format("next{}", round)), 1000 * round);
   }
   make_store(folder_.path("first"), 500);
@@ -183,7 +184,7 @@ TEST_F(StoreReplace, HappensUnderReadersAndTheWriter) {
       EXPECT_GE(store_->applied_state().applied.index.value(), least);
     }
   });
-  for (uint64_t round = 1; round <= kRounds; ++round) {
+  for (uint64_t round = 1; round <= rounds; ++round) {
     for (uint64_t index = published.load() + 1; index % 20 != 0; ++index) {
       write([&](Transaction& t) {
         for (uint64_t key = 0; key < kKeys; ++key) {
@@ -203,7 +204,7 @@ TEST_F(StoreReplace, HappensUnderReadersAndTheWriter) {
   reads2.join();
   checkpoints.join();
   reopen();
-  read([](View& view) { expect_state_of(view, 1000 * kRounds); });
+  read([&](View& view) { expect_state_of(view, 1000 * rounds); });
 }
 
 TEST_F(StoreReplace, WaitsForAnOpenView) {

@@ -381,7 +381,9 @@ TEST_F(StoreTest, FindsARandomKeyWheneverThereIsOne) {
   });
 }
 
-TEST_F(StoreTest, HoldsTheLargestKeysAndValues) {
+class CostlyStoreTest : public StoreTest {};
+
+TEST_F(CostlyStoreTest, HoldsTheLargestKeysAndValues) {
   cache_bytes_ = 256 << 20;  // several times the largest transaction
   reopen();
   const std::string key(64 << 10, 'k');

@@ -14,16 +14,13 @@
 
 #include "base/check.h"
 #include "storage/store/store.h"
+#include "tests/base/scratch.h"
 
 namespace kvorum::storage {
 
 class StoreFolder {
  public:
-  StoreFolder() {
-    std::string name = (std::filesystem::temp_directory_path() / "kvorum-store-XXXXXX").string();
-    CHECK(::mkdtemp(name.data()) != nullptr);
-    root_ = name;
-  }
+  explicit StoreFolder(std::string root = new_scratch_folder()) : root_(std::move(root)) {}
   ~StoreFolder() {
     std::error_code ignored;
     std::filesystem::remove_all(root_, ignored);

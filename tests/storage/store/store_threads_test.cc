@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "store_testing.h"
+#include "tests/base/sanitized.h"
 
 namespace kvorum::storage {
 namespace {
@@ -66,7 +67,7 @@ void expect_sum(View& view) {
 }
 
 TEST(StoreThreads, ShowEveryReaderWholeTransactionsOnly) {
-  constexpr uint64_t kTransactions = 3000;
+  const auto transactions = static_cast<uint64_t>(scaled(3000, 3000, 1000));
   StoreFolder folder;
   auto store = open_store(folder.path());
   fill_pairs(*store->new_writer());
@@ -75,7 +76,7 @@ TEST(StoreThreads, ShowEveryReaderWholeTransactionsOnly) {
   std::thread writes([&] {
     auto writer = store->new_writer();
     std::mt19937_64 random(1);
-    for (uint64_t revision = 2; revision <= kTransactions; ++revision) {
+    for (uint64_t revision = 2; revision <= transactions; ++revision) {
       CHECK(move(*writer, revision, random));
       published.store(revision);
     }
@@ -126,7 +127,7 @@ TEST(StoreThreads, ShowEveryReaderWholeTransactionsOnly) {
   reads1.join();
   reads2.join();
   checkpoints.join();
-  EXPECT_EQ(store->applied_state().revision, kTransactions);
+  EXPECT_EQ(store->applied_state().revision, transactions);
   EXPECT_GT(store->stats().checkpoints, 0u);
 }
 
