@@ -3,10 +3,10 @@ if(NOT KVORUM_SANITIZE)
   foreach(script elements_test.py events_test.py history_test.py lifetimes_test.py queues_test.py
       sequential_test.py stream_groups_test.py waiters_test.py)
     string(REPLACE _test.py "" name ${script})
-    kvorum_process_test(cluster.${name} SCRIPT ${script} SECONDS 1 LABELS cluster)
+    kvorum_process_test(cluster.${name} SCRIPT checkers/${script} SECONDS 1 LABELS cluster)
   endforeach()
-  kvorum_process_test(cluster.linearizability SCRIPT linearizability_test.py SECONDS 15 LOAD 2
-    LABELS cluster long)
+  kvorum_process_test(cluster.linearizability SCRIPT checkers/linearizability_test.py SECONDS 15
+    LOAD 2 LABELS cluster long)
   kvorum_process_test(cluster.proxy SCRIPT proxy_test.py LABELS cluster)
 endif()
 

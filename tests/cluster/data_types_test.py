@@ -8,10 +8,10 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
-from elements import Elements
+from checkers.elements import Elements
 from nodes import SMALL, Cluster
-from queues import Queues
-from stream_groups import StreamGroups
+from checkers.queues import Queues
+from checkers.stream_groups import StreamGroups
 
 # A follower that misses this much needs a snapshot, and finds no history in it.
 SHORT = ["--raft.max-tail-bytes", "1048576", "--watch.history.max-bytes", "1000"]

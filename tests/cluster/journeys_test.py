@@ -14,7 +14,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/clients"))
 import harness
-from events import parse_id
+from checkers.events import parse_id
 from nodes import Cluster
 
 

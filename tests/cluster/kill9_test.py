@@ -16,7 +16,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
-from history import Violation, Writer, settle_all
+from checkers.history import Violation, Writer, settle_all
 
 WRITERS = 4
 WINDOW = 48  # maximum number of pending operations of a writer

@@ -12,9 +12,9 @@ import threading
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import events  # noqa: E402
+from checkers import events  # noqa: E402
 import harness  # noqa: E402
-from linearizability import NOT_INTEGER, UNKNOWN  # noqa: E402
+from checkers.linearizability import NOT_INTEGER, UNKNOWN  # noqa: E402
 from workload import VERSIONED_KEYS  # noqa: E402
 
 # Options for nodes whose watchers must not miss anything: a long history, and queues that are often

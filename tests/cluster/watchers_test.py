@@ -9,7 +9,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
-from events import History
+from checkers.events import History
 from nemesis import Nemesis
 from nodes import SMALL, Cluster
 from watchers import ARGUMENTS, Watcher, Watchers, floor_of, last_change

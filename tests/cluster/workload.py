@@ -13,9 +13,9 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness  # noqa: E402
-from linearizability import NOT_INTEGER, UNKNOWN, Operation, check_all
-from sequential import Reader, Versions
-from worker import Lost, Worker, Workers, Wrong
+from checkers.linearizability import NOT_INTEGER, UNKNOWN, Operation, check_all
+from checkers.sequential import Reader, Versions
+from checkers.worker import Lost, Worker, Workers, Wrong
 
 LIST_SECONDS = 0.5  # then starts a new list
 KEYS_SECONDS = 3.0  # then uses new keys

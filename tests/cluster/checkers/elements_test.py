@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """Tests the checker of sets, sorted sets and hashes."""
 
+import pathlib
 import sys
 import unittest
 
-from elements import Records, judge, judge_order
-from worker import Wrong
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from checkers.elements import Records, judge, judge_order
+from checkers.worker import Wrong
 
 
 class ElementsTest(unittest.TestCase):

@@ -7,8 +7,8 @@ import itertools
 import time
 from typing import NamedTuple
 
-from waiters import Waiter, Waiters
-from worker import Lost, ReplyError, Worker, Wrong, ask
+from checkers.waiters import Waiter, Waiters
+from checkers.worker import Lost, ReplyError, Worker, Wrong, ask
 
 DATABASE = 2
 PRODUCERS = 1

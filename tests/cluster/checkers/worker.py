@@ -8,7 +8,7 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients"))
 from harness import Client, ReplyError, wait_until  # noqa: E402
 
 TIMEOUT_SECONDS = 8.0  # longer than a node lets a request wait

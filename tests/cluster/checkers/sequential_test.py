@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """Tests the checker of eventual reads."""
 
+import pathlib
 import random
 import sys
 import unittest
 
-from sequential import Reader, Versions, WentBack
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from checkers.sequential import Reader, Versions, WentBack
 
 
 def written(count, keys=3, lost=()):

@@ -3,11 +3,13 @@
 of each kind of error, and against an exhaustive search."""
 
 import itertools
+import pathlib
 import random
 import sys
 import unittest
 
-from linearizability import (
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from checkers.linearizability import (
     FAILED,
     NOT_INTEGER,
     UNKNOWN,

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """Tests the checker of queues."""
 
+import pathlib
 import sys
 import unittest
 
-from queues import Records, judge
-from worker import Wrong
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from checkers.queues import Records, judge
+from checkers.worker import Wrong
 
 CLIENT, OTHER = 1, 2
 
