@@ -5,11 +5,15 @@
   docs_test.py README.md docs/x.md      these pages
 """
 
+import subprocess
 import sys
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import page as docs
 from page import ROOT, Mismatch, Page, harness, matches
+
+PAGES_AT_ONCE = 3  # they mostly wait
 
 
 def text_of(path):
@@ -32,17 +36,20 @@ def run(text):
         page.close()
 
 
-class Pages(unittest.TestCase):
-    only = None
+def run_apart(path):
+    """In a process of its own, because the end of a page ends all children of the process."""
+    command = [sys.executable, "-B", __file__, path]
+    return subprocess.run(command, capture_output=True, text=True)
 
+
+class Pages(unittest.TestCase):
     def test_pages(self):
-        self.assertIn("README.md", pages())
-        for path in self.only or pages():
-            with self.subTest(path):
-                try:
-                    run(text_of(path))
-                except Mismatch as mismatch:
-                    self.fail(f"{path}, {mismatch}")
+        paths = pages()
+        self.assertIn("README.md", paths)
+        with ThreadPoolExecutor(PAGES_AT_ONCE) as pool:
+            for path, done in zip(paths, pool.map(run_apart, paths)):
+                with self.subTest(path):
+                    self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
 
 class WrongPages(unittest.TestCase):
@@ -98,6 +105,11 @@ if __name__ == "__main__":
     harness.require_program("redis-cli")
     harness.require_program("redis-server")
     docs.adopt_descendants()
-    Pages.only = [name for name in sys.argv[1:] if name.endswith(".md")]
-    rest = [name for name in sys.argv if not name.endswith(".md")]
-    unittest.main(argv=[*rest, "Pages"] if Pages.only else rest, verbosity=2)
+    chosen = [name for name in sys.argv[1:] if name.endswith(".md")]
+    if not chosen:
+        unittest.main(verbosity=2)
+    for path in chosen:
+        try:
+            run(text_of(path))
+        except Mismatch as mismatch:
+            sys.exit(f"{path}, {mismatch}")
