@@ -24,7 +24,8 @@ class Authority:
         self.prefix = pathlib.Path(folder) / name
         self.cert, self.key = f"{self.prefix}.crt", f"{self.prefix}.key"
         files = ["-keyout", self.key, "-out", self.cert]
-        openssl("req", "-x509", *NEW_KEY, "-subj", f"/CN={name}", "-days", 3650, *files)
+        usage = ["-addext", "keyUsage=critical,keyCertSign"]  # Python 3.13 insists on it
+        openssl("req", "-x509", *NEW_KEY, *usage, "-subj", f"/CN={name}", "-days", 3650, *files)
 
     def issue(self, name, days=365):
         """A certificate for a server or client on loopback. With -1 days, it has expired."""
