@@ -37,6 +37,13 @@ class MemoryWriter final : public storage::Writer {
   MemoryTransaction transaction_;
 };
 
+// Makes a record that is used after the next access show. Clearing keeps the buffer, and saves
+// later accesses from overwriting it again.
+void spoil(std::string& value) {
+  value.assign(value.size(), '~');
+  value.clear();
+}
+
 // The sum of these does not depend on the order of changes.
 uint64_t hash_of_element(std::string_view key, std::string_view value) {
   uint64_t state = std::hash<std::string_view>()(key);
@@ -105,7 +112,7 @@ std::optional<KeyHeader> MemoryTransaction::header(std::string_view key) {
   const std::optional<Record> record = get(key);
   if (!record) return std::nullopt;
   const KeyHeader header = record->header;
-  value_.assign(value_.size(), '~');
+  spoil(value_);
   return header;
 }
 
@@ -302,7 +309,7 @@ void MemoryTransaction::rollback() {
 }
 
 bool MemoryTransaction::step() {
-  value_.assign(value_.size(), '~');
+  spoil(value_);
   if (active_ && !failed_ && store_.fails_) failed_ = store_.fails_();
   return !failed_;
 }
