@@ -220,6 +220,14 @@ def only_unity_files_include_sources(tree):
 
 
 @rule
+def no_silent_skips(tree):
+    for path in tree.ending(*CODE):
+        for number, line in tree.code_lines(path):
+            if "GTEST_SKIP" in line and path != "tests/base/prerequisite.h":
+                yield path, number, "skips in CI too; use KVORUM_NEEDS"
+
+
+@rule
 def libraries_stay_in_their_module(tree):
     for path in tree.ending(*CODE):
         for name, pattern, folder in LIBRARIES:
