@@ -258,7 +258,7 @@ def main():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--users", type=int, default=40)
     options = parser.parse_args()
-    harness.require_program("redis-server")
+    harness.require_reference_redis()
     with (
         harness.running(options.server) as server,
         harness.running("redis", "--appendonly", "no") as redis,

@@ -4,6 +4,7 @@ import collections
 import pathlib
 import ssl
 import subprocess
+import time
 
 import harness
 
@@ -28,12 +29,15 @@ class Authority:
         openssl("req", "-x509", *NEW_KEY, *usage, "-subj", f"/CN={name}", "-days", 3650, *files)
 
     def issue(self, name, days=365):
-        """A certificate for a server or client on loopback. With -1 days, it has expired."""
+        """A certificate for a server or client on loopback. With 0 days, it has expired."""
         pair = Pair(f"{self.prefix}-{name}.crt", f"{self.prefix}-{name}.key")
         names = ["-subj", f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost"]
         request = openssl("req", *NEW_KEY, *names, "-keyout", pair.key)
         signer = ["-CA", self.cert, "-CAkey", self.key, "-copy_extensions", "copy"]
         openssl("x509", "-req", *signer, "-days", days, "-out", pair.cert, given=request)
+        if days == 0:  # OpenSSL 3.5 refuses negative days
+            issued = int(time.time())
+            harness.wait_until(lambda: time.time() > issued + 1.1, "its only second is over")
         return pair
 
     def context(self, pair=None, version=None):

@@ -69,7 +69,7 @@ def covers(exception, name):
 
 def main():
     options = harness.parser(__doc__).parse_args()
-    harness.require_program("redis-server")
+    harness.require_reference_redis()
     checks = harness.Checks()
     with harness.running("redis") as redis, redis.client() as client:
         expected = commands(client)

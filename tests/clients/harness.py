@@ -370,6 +370,13 @@ def require_program(name):
         missing(name)
 
 
+def require_reference_redis():
+    """For comparisons of every reply. Other versions differ from 7.0 in many details."""
+    require_program("redis-server")
+    if b" v=7.0." not in subprocess.check_output(["redis-server", "--version"]):
+        skip("this compares with Redis 7.0, and redis-server has another version")
+
+
 def parser(description):
     """The command line of all tests: --server kvorum|redis."""
     arguments = argparse.ArgumentParser(description=description)

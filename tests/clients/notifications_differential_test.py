@@ -62,7 +62,7 @@ def compare(checks, redis, kvorum, chance):
 
 def main():
     harness.parser(__doc__).parse_args()
-    harness.require_program("redis-server")
+    harness.require_reference_redis()
     checks = harness.Checks()
     seed = int(os.environ.get("KVORUM_SEED") or random.randrange(1 << 32))
     print(f"KVORUM_SEED={seed}", flush=True)

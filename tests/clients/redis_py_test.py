@@ -266,9 +266,9 @@ def authentication(checks, server):
     checks.raises("a password is required", redis.AuthenticationError, connect(server).ping)
     checks.raises(
         "a wrong one is refused",
-        redis.ResponseError,
+        redis.ResponseError if redis.VERSION < (4, 4) else redis.AuthenticationError,
         connect(server, password="wrong").ping,
-        "WRONGPASS",
+        "WRONGPASS" if redis.VERSION < (4, 4) else "invalid username-password pair",
     )
     checks.equal("the right one is taken", connect(server, password="secret").ping(), True)
     checks.equal(
@@ -295,7 +295,8 @@ def reconnect(checks, server):
         [str(i) for i in range(100)],
     )
     checks.that("deadlines too", 0 < client.ttl("py:kept:ttl") <= 1000)
-    checks.raises("a subscriber is told", redis.ConnectionError, lambda: message(subscription))
+    if redis.VERSION < (6,):  # later versions try again without telling
+        checks.raises("a subscriber is told", redis.ConnectionError, lambda: message(subscription))
     checks.equal("and subscribes again", message(subscription)["type"], "subscribe")
     client.publish("py:again", "back")
     checks.equal("hearing messages", message(subscription)["data"], "back")

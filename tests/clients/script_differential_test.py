@@ -226,7 +226,7 @@ def negative_zero(checks, server):
 
 def main():
     harness.parser(__doc__).parse_args()
-    harness.require_program("redis-server")
+    harness.require_reference_redis()
     checks = harness.Checks()
     seed = int(os.environ.get("KVORUM_SEED") or 1)
     print(f"KVORUM_SEED={seed}", flush=True)

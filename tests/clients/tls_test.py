@@ -166,7 +166,7 @@ class Options(WithNode):
 
     def test_which_client_certificates_are_accepted(self):
         other = certificates.Authority(self.folder, "other")
-        pairs = [self.user, None, self.ca.issue("expired", days=-1), other.issue("stranger")]
+        pairs = [self.user, None, self.ca.issue("expired", days=0), other.issue("stranger")]
         for mode, accepted in (("no", pairs), ("optional", pairs[:2]), ("yes", pairs[:1])):
             self.set("tls-auth-clients", mode)
             for version in VERSIONS:

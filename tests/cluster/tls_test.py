@@ -80,7 +80,7 @@ class TlsCluster(unittest.TestCase):
         for pair, why in (
             (None, "did not return a certificate"),
             (self.user, "unable to get local issuer"),
-            (self.peers.issue("expired", days=-1), "certificate has expired"),
+            (self.peers.issue("expired", days=0), "certificate has expired"),
         ):
             self.assertIsNone(self.served_by(node, pair))
             self.logged(node, why)

@@ -20,6 +20,10 @@ class RedisProcess {
 
   // The bytes of the reply.
   std::string ask(const std::vector<std::string>& args);
+  // Whether this is Redis 7.0. Other versions differ from it, and so from us, in many details.
+  bool is_reference() {
+    return ask({"INFO", "server"}).find("redis_version:7.0.") != std::string::npos;
+  }
 
  private:
   static std::optional<std::string> find();

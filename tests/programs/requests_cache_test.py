@@ -49,20 +49,25 @@ def get(client, url):
     return response.text, response.from_cache
 
 
+def urls(client):
+    found = client.cache.urls  # a method since version 1.0
+    return sorted(found() if callable(found) else found)
+
+
 def test(checks, server, _):
     with web_server() as site, session(server) as client, session(server) as other:
         checks.equal("the first request", get(client, f"{site}/a"), ("1", False))
         checks.equal("the second one", get(client, f"{site}/a"), ("1", True))
         checks.equal("in another process", get(other, f"{site}/a"), ("1", True))
         checks.equal("another page", get(client, f"{site}/b"), ("2", False))
-        checks.equal("the cached pages", sorted(client.cache.urls), [f"{site}/a", f"{site}/b"])
+        checks.equal("the cached pages", urls(client), [f"{site}/a", f"{site}/b"])
         client.cache.delete(client.get(f"{site}/a").cache_key)
         checks.equal("a deleted page", get(client, f"{site}/a"), ("3", False))
         with session(server, expire_after=1) as brief:
             checks.equal("a page that expires", get(brief, f"{site}/c"), ("4", False))
             harness.wait_until(lambda: not get(brief, f"{site}/c")[1], "it has expired", pause=0.05)
         client.cache.clear()
-        checks.equal("a cleared cache", list(client.cache.urls), [])
+        checks.equal("a cleared cache", urls(client), [])
 
 
 if __name__ == "__main__":

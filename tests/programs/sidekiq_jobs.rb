@@ -2,10 +2,11 @@
 
 require "sidekiq"
 
-Redis.silence_deprecations = true
+Redis.silence_deprecations = true if defined?(Redis) # Sidekiq 7 has another client
 
 # How often, in seconds, the worker looks for scheduled jobs and retries.
-Sidekiq.options[:poll_interval_average] = 0.2
+options = Sidekiq::VERSION.to_i < 7 ? Sidekiq.options : Sidekiq.default_configuration
+options[:poll_interval_average] = 0.2
 
 # Sidekiq would delay its first poll and each retry by several random seconds.
 if Sidekiq.server?

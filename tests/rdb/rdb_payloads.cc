@@ -151,7 +151,9 @@ std::vector<KnownPayload> known_sets() {
 
 std::vector<KnownPayload> known_hashes() {
   const rdb::Hash hash{{{"a", "xy"}, {"b", "1"}}};
-  const rdb::Hash expiring{{{"a", "xy", 0}, {"b", "1", 1000}, {"c", "z", 1001}}};
+  // In a listpack, Redis wants the fields in the order of their deadlines, and the others last.
+  constexpr int64_t kFirstMs = 4'000'000'000'000;
+  const rdb::Hash expiring{{{"b", "1", kFirstMs}, {"c", "z", kFirstMs + 1}, {"a", "xy", 0}}};
   return {
       {"hash", 9,
        "\x04\x02\x01"
@@ -181,25 +183,25 @@ std::vector<KnownPayload> known_hashes() {
                           "\x01"}),
        hash},
       {"hash with deadlines", 12,
-       "\x18" + number(1000, 8) +
+       "\x18" + number(kFirstMs, 8) +
            "\x03"
-           "\0\x01"
-           "a\x02xy\x01\x01"
+           "\x01\x01"
            "b\x01"
            "1\x02\x01"
-           "c\x01z"s,
+           "c\x01z\0\x01"
+           "a\x02xy"s,
        expiring},
       {"hash with deadlines in a listpack", 12,
-       "\x19" + number(1000, 8) +
+       "\x19" + number(kFirstMs, 8) +
            listpack({"\x81"
-                     "a",
-                     "\x82xy", "\0"s,
-                     "\x81"
                      "b",
-                     "\x01", "\xc3\xe8",
+                     "\x01", "\xf4" + number(kFirstMs, 8),
                      "\x81"
                      "c",
-                     "\x81z", "\xc3\xe9"}),
+                     "\x81z", "\xf4" + number(kFirstMs + 1, 8),
+                     "\x81"
+                     "a",
+                     "\x82xy", "\0"s}),
        expiring},
   };
 }

@@ -376,6 +376,7 @@ std::vector<std::vector<std::string>> calls_of_both() {
 TEST(StreamShapes, AreThoseOfRedis) {
   KVORUM_NEEDS(RedisProcess::available(), "redis-server");
   RedisProcess redis;
+  KVORUM_NEEDS(redis.is_reference(), "Redis 7.0");
   NodeHarness harness;
   TestClient client(harness);
   client.run("SET", "k", "1");

@@ -13,11 +13,15 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 SKIPPED = 77
 
 
+def skip(reason):
+    """The test is skipped on a developer's machine and failed with CI=true."""
+    print(reason)
+    sys.exit(1 if os.environ.get("CI") == "true" else SKIPPED)
+
+
 def require(program):
-    """Without it the test is skipped on a developer's machine and failed with CI=true."""
     if shutil.which(program) is None:
-        print(f"{program} is not installed")
-        sys.exit(1 if os.environ.get("CI") == "true" else SKIPPED)
+        skip(f"{program} is not installed")
 
 
 def main():

@@ -54,7 +54,10 @@ class OneNode(unittest.TestCase):
         same = [("CLUSTER", "KEYSLOT", key) for key in keys] + [("ASKING",), ("READONLY",)]
         same += [("CLUSTER", "COUNTKEYSINSLOT", 16384), ("CLUSTER", "GETKEYSINSLOT", 0, -1)]
         self.assertEqual(repr(ours.pipeline(same)), repr(theirs.pipeline(same)))
-        alike = [("HELLO", 3), ("CLUSTER", "SLOTS"), ("CLUSTER", "SHARDS")]
+        # Redis 8 has a module built in.
+        hello = theirs.call("HELLO", 3) | {b"modules": []}
+        self.assertEqual(shape(ours.call("HELLO", 3)), shape(hello))
+        alike = [("CLUSTER", "SLOTS"), ("CLUSTER", "SHARDS")]
         self.assertEqual(shape(ours.pipeline(alike)), shape(theirs.pipeline(alike)))
         for client in (ours, theirs):
             line = rb"^%b \S*:\d+@\d+ myself,master - 0 0 \d+ connected 0-16383\n$"

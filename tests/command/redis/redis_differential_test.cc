@@ -193,6 +193,7 @@ class RedisDifferential : public ::testing::TestWithParam<resp::Protocol> {
 };
 
 TEST_P(RedisDifferential, AnswersRandomCommandsAsRedisDoes) {
+  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
   uint64_t seed = 1;
   if (const char* chosen = std::getenv("KVORUM_SEED")) seed = std::strtoull(chosen, nullptr, 10);
   RedisCommands generator(seed);
@@ -205,6 +206,7 @@ TEST_P(RedisDifferential, AnswersRandomCommandsAsRedisDoes) {
 }
 
 TEST_P(RedisDifferential, AnswersTransactionsAsRedisDoes) {
+  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
   RedisCommands generator(7);
   for (int i = 0; i < 400 && !HasFailure(); ++i) {
     std::vector<Words> commands;
@@ -233,6 +235,7 @@ TEST_P(RedisDifferential, AnswersTransactionsAsRedisDoes) {
 }
 
 TEST_P(RedisDifferential, RefusesOtherTypesAsRedisDoes) {
+  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
   compare({"RPUSH", "l", "x"});
   for (std::string_view line :
        {"SETBIT l 1 1", "SETBIT l 1 2", "GETBIT l 1", "GETBIT l x", "BITCOUNT l", "BITCOUNT l x",
@@ -266,6 +269,7 @@ TEST_P(RedisDifferential, ExchangesDumps) {
 }
 
 TEST_P(RedisDifferential, DescribesCommandsAsRedisDoes) {
+  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
   for (const CommandSpec* row : test_table().rows()) {
     // Containers have other subcommands, some rows have a note or an option since Redis 7.2, and
     // one command does not exist in Redis. Redis does not say where SORT finds its keys.
