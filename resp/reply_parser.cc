@@ -47,7 +47,7 @@ bool is_big_number(std::string_view text) {
   return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
 }
 
-std::string quoted(std::string_view bytes) {
+std::string in_quotes(std::string_view bytes) {
   std::string out = "\"";
   for (const char c : bytes) {
     if (c == '"' || c == '\\') {
@@ -88,7 +88,7 @@ std::string to_string(const Value& value) {
       return fmt::format("{}", value.integer);
     case Value::Type::kBulk:
     case Value::Type::kVerbatim:
-      return quoted(value.text);
+      return in_quotes(value.text);
     case Value::Type::kNull:
       return "(nil)";
     case Value::Type::kNullArray:

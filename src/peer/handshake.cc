@@ -33,7 +33,7 @@ std::string printable(std::string_view text) {
   return result;
 }
 
-std::string quoted(std::string_view text) {
+std::string in_quotes(std::string_view text) {
   return fmt::format("'{}{}'", printable(text.substr(0, kQuotedMax)),
                      text.size() > kQuotedMax ? "..." : "");
 }
@@ -91,7 +91,7 @@ std::optional<Refusal> judge_node(const Greeting& greeting, const Identity& iden
         "node {0} belongs to cluster {1}, not to {2}: if it should replace member {3}, start node "
         "{0} with an empty data folder and --join; otherwise remove member {3} or correct its "
         "address. The members of {2} keep their data folders",
-        identity.node, identity.cluster, quoted(greeting.cluster), greeting.to));
+        identity.node, identity.cluster, in_quotes(greeting.cluster), greeting.to));
   }
   if (greeting.from == identity.node) {
     return refused(fmt::format(
@@ -226,7 +226,7 @@ HandshakeStep DiallerHandshake::take_status(const std::string& text) {
   if (first != "OK" || magic != kMagic || version != fmt::to_string(greeting_.version) ||
       (greeting_.to != raft::kNoNode && greeting_.to.value() != node)) {
     return Refusal{"ERR", fmt::format("it answered {}, which is not the answer of a kvorum node",
-                                      quoted(text))};
+                                      in_quotes(text))};
   }
   if (greeting_.version > 1 &&
       !(proof_ && proof_->holds(proof, about_acceptor(raft::NodeId(node))))) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/mailbox.h"
+#include "base/published.h"
 #include "base/stage_thread.h"
 #include "peer/snapshot_transfer.h"
 
@@ -28,7 +29,7 @@ class SnapshotSender::Impl final : public Stage {
   }
 
   void set_access(Access access) {
-    std::atomic_store(&access_, std::make_shared<const Access>(std::move(access)));
+    access_.store(std::make_shared<const Access>(std::move(access)));
   }
 
   void stop() {
@@ -57,7 +58,7 @@ class SnapshotSender::Impl final : public Stage {
     Status sent = fail("this node is stopping");
     if (!wait_.cancelled()) {
       Identity identity = identity_;
-      identity.access = *std::atomic_load(&access_);
+      identity.access = *access_.load();
       sent = SnapshotTransfer(wait_, identity, options_, order.to, std::move(order.address),
                               *order.files, std::move(order.meta))
                  .run();
@@ -74,8 +75,7 @@ class SnapshotSender::Impl final : public Stage {
   }
 
   const Identity identity_;
-  // Accessed by any thread through std::atomic_load and _store.
-  std::shared_ptr<const Access> access_ = std::make_shared<const Access>(identity_.access);
+  Published<Access> access_{std::make_shared<const Access>(identity_.access)};
   const SnapshotSenderOptions options_;
   CancellableWait wait_;
   StageThread thread_{"snapshot-out", StageThread::Pace::kYielding};

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/published.h"
 #include "command/acl/stored_users.h"
 #include "command/table.h"
 #include "config/runtime_settings.h"
@@ -68,11 +69,11 @@ struct NodeServices {
   RdbExporter* rdb_exporter = nullptr;
 
   // Any thread. Never null once the loops run.
-  std::shared_ptr<const Topology> topology() const { return std::atomic_load(&latest_topology); }
+  std::shared_ptr<const Topology> topology() const { return latest_topology.load(); }
   void publish_topology(std::shared_ptr<const Topology> now) {
-    std::atomic_store(&latest_topology, std::move(now));
+    latest_topology.store(std::move(now));
   }
-  std::shared_ptr<const Topology> latest_topology{};
+  Published<Topology> latest_topology{};
 
   // CLIENT PAUSE: until when (monotonic; 0 if not paused), and whether only writes are paused.
   std::atomic<int64_t> paused_until_ns{0};

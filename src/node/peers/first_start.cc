@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/logger.h"
+#include "base/published.h"
 #include "net/address.h"
 #include "node/folder/data_folder.h"
 #include "node/peers/own_address.h"
@@ -34,12 +35,12 @@ class EmptyPort final : public peer::Handler {
   explicit EmptyPort(const Founding::Empty& own) { publish(own); }
 
   void publish(const Founding::Empty& own) {
-    std::atomic_store(&own_, std::make_shared<const std::string>(encode(own)));
+    own_.store(std::make_shared<const std::string>(encode(own)));
   }
 
   void outsider_request(std::vector<std::string> words,
                         std::function<void(bool ok, std::string text)> answer) override {
-    if (words.size() == 1 && words[0] == "empty") return answer(true, *std::atomic_load(&own_));
+    if (words.size() == 1 && words[0] == "empty") return answer(true, *own_.load());
     answer(false, "ERR that node has an empty data folder, and is looking for its cluster");
   }
   void peer_note(peer::NoteSeverity, std::string text) override { log_info("{}", text); }
@@ -51,7 +52,7 @@ class EmptyPort final : public peer::Handler {
   std::string refusal_of(raft::NodeId) override { return {}; }
 
  private:
-  std::shared_ptr<const std::string> own_;
+  Published<std::string> own_;
 };
 
 // A name that stands for several machines is asked at each of them: otherwise every one of them

@@ -155,7 +155,7 @@ void Peers::set_users_required(bool required) {
 }
 
 void Peers::members_changed(const std::vector<raft::Member>& members) {
-  std::atomic_store(&members_, std::make_shared<const Members>(members));
+  members_.store(std::make_shared<const Members>(members));
   addresses_->configure(members);
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/published.h"
 #include "config/config.h"
 #include "node/certificates.h"
 #include "node/folder/data_folder.h"
@@ -97,7 +98,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   bool bypasses_users() const { return users_required_.load() && trusts_strangers(); }
   void leave(const std::string& why);
   void end(std::string message);
-  std::shared_ptr<const Members> members() const { return std::atomic_load(&members_); }
+  std::shared_ptr<const Members> members() const { return members_.load(); }
 
   const DataFolder& folder_;
   const std::vector<std::string> listed_;
@@ -110,7 +111,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   raft::Member self_;
   Asker asker_;
   SecondClusterGuard guard_;
-  std::shared_ptr<const Members> members_;  // any thread, through std::atomic_load and _store
+  Published<Members> members_;
   std::unique_ptr<peer::Network> network_;
   std::unique_ptr<Addresses> addresses_;
   std::unique_ptr<peer::SnapshotSender> sender_;

@@ -66,7 +66,7 @@ Asker::Asker(peer::Access access, const Certificates& certificates) : certificat
 }
 
 void Asker::set_access(peer::Access access) {
-  std::atomic_store(&access_, std::make_shared<const peer::Access>(std::move(access)));
+  access_.store(std::make_shared<const peer::Access>(std::move(access)));
 }
 
 void Asker::level_is(uint32_t level) {

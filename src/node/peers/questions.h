@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/published.h"
 #include "base/result.h"
 #include "node/certificates.h"
 #include "peer/access.h"
@@ -80,7 +81,7 @@ class Asker {
  public:
   Asker(peer::Access access, const Certificates& certificates);
 
-  std::shared_ptr<const peer::Access> access() const { return std::atomic_load(&access_); }
+  std::shared_ptr<const peer::Access> access() const { return access_.load(); }
   void set_access(peer::Access access);
   // The feature level of the newest configuration. One thread at a time.
   void level_is(uint32_t level);
@@ -106,7 +107,7 @@ class Asker {
   static constexpr uint32_t kNoLevel = UINT32_MAX;  // this node is not a member yet
 
   const Certificates& certificates_;
-  std::shared_ptr<const peer::Access> access_;  // through std::atomic_load and _store
+  Published<peer::Access> access_;
   std::atomic<uint32_t> level_{kNoLevel};
 };
 
