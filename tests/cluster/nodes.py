@@ -312,9 +312,14 @@ class Cluster:
             return harness.wait_until(self.wait_leader().status, "the leader answers")[field]
 
         for _ in range(ATTEMPTS):
-            before, result = value(), action()
-            if value() == before:
-                return result
+            before = value()
+            try:
+                result = action()
+                if value() == before:
+                    return result
+            except harness.ReplyError:  # a request may be refused during an election
+                if value() == before:
+                    raise
             print(f"{field} has changed, so this attempt does not count", flush=True)
         raise AssertionError(f"{field} has changed in each of {ATTEMPTS} attempts")
 
