@@ -5,8 +5,10 @@ if(NOT KVORUM_SANITIZE)
     string(REPLACE _test.py "" name ${script})
     kvorum_process_test(cluster.${name} SCRIPT checkers/${script} SECONDS 1 LABELS cluster)
   endforeach()
-  kvorum_process_test(cluster.linearizability SCRIPT checkers/linearizability_test.py SECONDS 15
-    LOAD 2 LABELS cluster long)
+  kvorum_process_test(cluster.linearizability SCRIPT checkers/linearizability_test.py SECONDS 5
+    ARGUMENTS Accepts Rejects Agrees Locality LOAD 2 LABELS cluster long)
+  kvorum_process_test(cluster.linearizability_large SCRIPT checkers/linearizability_test.py
+    ARGUMENTS Large SECONDS 40 LOAD 2 LABELS cluster release)
   kvorum_process_test(cluster.proxy SCRIPT proxy_test.py LABELS cluster)
 endif()
 
@@ -80,7 +82,7 @@ kvorum_process_test(cluster.journeys SCRIPT journeys_test.py SECONDS 20 LABELS c
 kvorum_process_test(cluster.large_collections SCRIPT large_collections_test.py SECONDS 22 LOAD 2
   LABELS cluster long)
 kvorum_process_test(cluster.loading SCRIPT loading_test.py SECONDS 15 LOAD 2 LABELS cluster long)
-kvorum_process_test(cluster.membership SCRIPT membership_test.py SECONDS 55 LOAD 2
+kvorum_process_test(cluster.membership SCRIPT membership_test.py SECONDS 70 LOAD 2
   LABELS cluster long)
 kvorum_process_test(cluster.narrow_links SCRIPT narrow_links_test.py SECONDS 16 LOAD 3
   LABELS cluster long)

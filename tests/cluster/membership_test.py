@@ -21,8 +21,8 @@ VALUE_BYTES = 64 * 1024
 LARGE_BYTES = 8 << 20  # storage.max_value_bytes
 ENDED_SECONDS = 60
 DYING_SECONDS = (0.0, 0.05, 0.1, 0.2, 0.4)
-# Shorter than the work that must cause no election. At full size it is the default.
-SHORT_TIMEOUT = ["--raft.election-timeout-ms", harness.sized("1000", "300")]
+# Shorter than the work that must cause no election.
+SHORT_TIMEOUT = ["--raft.election-timeout-ms", "1000"]
 
 
 def fill(node, megabytes):

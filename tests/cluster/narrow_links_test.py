@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Large values over slow links. While a value is being transferred for seconds, it must not delay
-heartbeats. So there is no election, reads continue immediately, and small writes only wait for
-their turn."""
+heartbeats. So linearizable reads, which need a round of heartbeats, continue, and small writes only
+wait for their turn."""
 
 import concurrent.futures
 import pathlib
@@ -12,7 +12,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness
-from nodes import Cluster
+from nodes import STEADY, Cluster
 
 LARGE_BYTES = 32 << 20
 RATE = 16 << 20  # bytes a second
@@ -24,8 +24,7 @@ ARGUMENTS = [
     str(2 * LARGE_BYTES),
     "--server.request-timeout-ms",
     "60000",
-    "--raft.election-timeout-ms",  # at full size the default; a value is under way for longer
-    harness.sized("750", "300"),
+    *STEADY,
 ]
 TIMEOUT_SECONDS = 90
 WRITERS, ROUNDS, PIPELINE = 8, 4, 50
@@ -41,7 +40,6 @@ class NarrowLinks(unittest.TestCase):
         cls.cluster.close()
 
     def setUp(self):
-        self.cluster.degrade(rate=RATE)
         self.addCleanup(self.cluster.heal)
 
     def large_value_through(self, choose, ways):
@@ -49,23 +47,29 @@ class NarrowLinks(unittest.TestCase):
         of links that transfer it in turn. Returns the replies to the writes, the duration, and
         whether a read was asked and answered halfway between the leader and the followers."""
         leader, node = self.cluster.wait_leader(), choose()
-        first = self.cluster.proxy.count("bytes") + (ways - 1) * LARGE_BYTES
+        self.cluster.degrade(rate=RATE)
+        first = self.cluster.proxy.count("passed") + (ways - 1) * LARGE_BYTES
         middle = range(first + LARGE_BYTES // 2, first + 7 * LARGE_BYTES // 4)
         ports = (node.port, leader.port, leader.port)
         large, writer, reader = (
             self.enterContext(harness.Client(port, timeout=TIMEOUT_SECONDS)) for port in ports
         )
-        began, writes, read_meanwhile = time.monotonic(), 0, False
+        reader.call("CLIENT", "CONSISTENCY", "LINEARIZABLE")
+        began, replies, read_meanwhile = time.monotonic(), set(), False
         large.send("SET", "large", b"x" * LARGE_BYTES)
+        writer.send("SET", "small", "x")
         while not select.select([large.socket], [], [], 0.05)[0]:
-            writer.send("SET", "small", "x")
-            writes += 1
-            asked = self.cluster.proxy.count("bytes")
+            if select.select([writer.socket], [], [], 0)[0]:
+                replies.add(writer.reply())
+                writer.send("SET", "small", "x")
+            asked = self.cluster.proxy.count("passed")
             answered = reader.pipeline([("GET", "none")]) == [None]
-            if answered and asked in middle and self.cluster.proxy.count("bytes") in middle:
+            if answered and asked in middle and self.cluster.proxy.count("passed") in middle:
                 read_meanwhile = True
-        replies = {large.reply(), *(writer.reply() for _ in range(writes))}
-        return replies, time.monotonic() - began, read_meanwhile
+        replies |= {large.reply(), writer.reply()}
+        took = time.monotonic() - began
+        self.cluster.heal()
+        return replies, took, read_meanwhile
 
     def check_large_value(self, choose, ways):
         def reads_go_on():
@@ -77,7 +81,6 @@ class NarrowLinks(unittest.TestCase):
             return read_meanwhile
 
         harness.wait_until(reads_go_on, "a read is answered while the value is under way")
-        self.cluster.heal()
         self.assertEqual(self.cluster.differences(), [])
 
     def test_a_large_value_on_the_leader(self):
@@ -97,6 +100,7 @@ class NarrowLinks(unittest.TestCase):
 
         def saturate():
             leaders = [self.cluster.wait_leader()] * WRITERS
+            self.cluster.degrade(rate=RATE)
             before = self.cluster.proxy.count("bytes")
             with concurrent.futures.ThreadPoolExecutor(WRITERS) as pool:
                 replies = set().union(*pool.map(write, leaders, range(WRITERS)))

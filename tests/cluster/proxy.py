@@ -11,7 +11,7 @@ and ends with its input. `Proxy` drives it from a test.
     {"rules": [[from, port, rule], ...]}  replaces all rules: what node `from` (0: no member yet)
                                           sends to the node behind `port`
     {"count": what}                       how many "snapshots" (connections) there were so far, or
-                                          bytes "damaged", or "bytes" that came
+                                          bytes "damaged", "bytes" that came, or bytes "passed" on
 
 A rule has any of
     mode      "pass", "hold" (bytes wait, and arrive late, as when packets are lost for a while), or
@@ -154,6 +154,7 @@ class Passage:
             rate = self.rule().get("rate")
             if rate:
                 await self.network.line(self.dialler, self.port).send(len(data), rate)
+            self.network.counts["passed"] += len(data)
             writer.write(data)
             await writer.drain()
 
