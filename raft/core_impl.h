@@ -118,7 +118,6 @@ class Core::Impl {
   bool has_answered(NodeId voter) const;
   void record_vote(NodeId voter, bool granted);
   VoteOutcome tally() const;
-  void on_vote_outcome();
   bool refuses_to_listen(const Envelope& envelope) const;
   void on_vote_request(NodeId from, const VoteRequest& request);
   void on_pre_vote_request(NodeId from, Term term, const VoteRequest& request);

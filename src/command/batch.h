@@ -80,7 +80,6 @@ class BatchBuilder {
   explicit BatchBuilder(uint64_t value_bytes_max = kValueBytesMaxDefault)
       : value_bytes_max_(value_bytes_max) {}
 
-  void set_value_bytes_max(uint64_t value_bytes_max) { value_bytes_max_ = value_bytes_max; }
   // Only once the feature level allows it.
   void set_work_limits(const WorkLimits& limits) { work_limits_ = limits; }
   // Leaves out the field that says that keys are qualified, which older members cannot read.

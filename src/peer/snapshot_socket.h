@@ -27,7 +27,7 @@ class SnapshotSocket {
   // The next complete frame of the received input. After an error the stream can't be continued.
   Result<std::optional<Frame>> next();
   void set_limits(FrameLimits limits) { reader_.set_limits(limits); }
-  // Discards the received input.
+  // Discards the received input. next() must not be called afterwards.
   void discard() { input_.clear(); }
 
   // Append output here, then call send().

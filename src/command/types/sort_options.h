@@ -18,7 +18,6 @@ class SortPattern {
   // False: the pattern has no place for an element, so there is never a value.
   bool is_variable() const { return is_variable_; }
   // What "#" stands for.
-  bool is_element() const { return is_element_; }
   // The string at the key that the pattern becomes when the element replaces its first `*`, or a
   // field of the hash there ("user:*->name").
   std::optional<std::string> find(Keyspace& keys, std::string_view element) const;
