@@ -7,4 +7,6 @@ kvorum_process_test(process.signals SCRIPT signals_test.py LABELS process IN_CI_
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(process.limits SCRIPT limits_test.py LABELS process)
   kvorum_process_test(process.tools SCRIPT tools_test.py SECONDS 10 LABELS process)
+  kvorum_process_test(process.torture SCRIPT ../../tools/torture SECONDS 330 LOAD 3 TIMEOUT 1800
+    LABELS process release)
 endif()
