@@ -49,6 +49,7 @@ class SlowReader(unittest.TestCase):
             client.call("SET", "k", b"x" * 100)
             with unharmed(server), server.client() as eager:
                 count = 800_000
+                eager.socket.settimeout(120)  # for the whole of sendall
                 eager.send_raw(harness.encode("GET", "k") * count)
                 expected = (b"$100\r\n" + b"x" * 100 + b"\r\n") * 1000
                 for _ in range(count // 1000):
