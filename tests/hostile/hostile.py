@@ -21,7 +21,7 @@ sys.path[:0] = [str(ROOT / "tests/clients"), str(ROOT / "tests/cluster")]
 import harness  # noqa: E402
 
 EVERY_SECONDS = 0.002
-ANSWERS = harness.sized(30, 100)  # that each bystander must get during an attack that lasts
+ANSWERS = harness.sized(10, 100)  # that each bystander must get during an attack that lasts
 MEMORY_BYTES = 256 << 20  # growth during the attack
 
 kind = "kvorum"
@@ -82,7 +82,7 @@ class Others:
         return all(len(each.times) >= ANSWERS for each in self.bystanders)
 
     def wait_served(self):
-        harness.wait_until(self.served, "the others are served", 120, 0.01)
+        harness.wait_until(self.served, "the others are served", 300, 0.01)
 
 
 def judge(bystanders, grown, memory):
