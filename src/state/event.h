@@ -1,6 +1,6 @@
 // HistoryEvent: a change of one key. EventBatch: the changes of some entries. EventKind: the name
-// and class of a change in Redis' keyspace notifications. README.md lists the events of each
-// command.
+// and class of a change in Redis' keyspace notifications. docs/reference/events.md lists the
+// events of each command.
 #pragma once
 
 #include <array>

@@ -1,6 +1,6 @@
 """The value of a key as a watcher knows it, with a class for each type. A value is made from the
-reply to the command that reads it, and then changes with each event. src/command/README.md lists
-the events."""
+reply to the command that reads it, and then changes with each event. docs/reference/events.md
+lists the events."""
 
 from watching.words import split_word, split_words
 
