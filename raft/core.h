@@ -1,5 +1,5 @@
-// Core: Raft as a pure state machine (Ongaro's dissertation; README.md lists the files). No clock,
-// threads, locks, files, sockets or global randomness. One owner calls it.
+// Core: Raft as a pure state machine (Ongaro's dissertation). No clock, threads, locks, files,
+// sockets or global randomness. One owner calls it.
 //
 // The core withholds votes, vote requests, append acknowledgements and the leader's own match index
 // until persisted() covers what they promise, and entries to apply until they are committed and
