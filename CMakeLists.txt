@@ -80,11 +80,22 @@ if(KVORUM_SANITIZE MATCHES undefined)
   target_compile_options(kvorum_test_options INTERFACE -fno-sanitize=undefined)
 endif()
 
-# kvorum_module(<name> SOURCES ... [DEPENDS ...]): a static library, one for each module.
+add_library(kvorum_cold_options INTERFACE)
+if(KVORUM_SANITIZE)
+  target_compile_options(kvorum_cold_options INTERFACE -O0)
+else()
+  target_compile_options(kvorum_cold_options INTERFACE $<$<NOT:$<CONFIG:Debug>>:-O1>)
+endif()
+
+# kvorum_module(<name> SOURCES ... [DEPENDS ...] [COLD]): a static library, one for each module. COLD
+# is for code that serves no requests: it is optimized less, to compile faster.
 function(kvorum_module name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;DEPENDS" ${ARGN})
+  cmake_parse_arguments(ARG "COLD" "" "SOURCES;DEPENDS" ${ARGN})
   add_library(${name} STATIC ${ARG_SOURCES})
   target_link_libraries(${name} PUBLIC kvorum_options ${ARG_DEPENDS})
+  if(ARG_COLD)
+    target_link_libraries(${name} PRIVATE kvorum_cold_options)
+  endif()
   if(NOT KVORUM_SANITIZE)
     # The same objects make up the binary and libkvorum.so.
     set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE ON

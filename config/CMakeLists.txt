@@ -1,9 +1,8 @@
 find_package(CLI11 REQUIRED)
 
-kvorum_module(kvorum_config
-  SOURCES config.cc document.cc flags.cc notify_flags.cc options.cc read_file.cc rewrite.cc runtime_settings.cc
-    dns_options.cc http_options.cc secrets.cc sentinel_options.cc text.cc tls_options.cc value.cc yaml_loader.cc
-    yaml_secret.cc
-  DEPENDS kvorum_base
-)
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+# CLI11 takes longer to compile than the rest of the module, and its speed does not matter.
+set_source_files_properties(flags.cc PROPERTIES COMPILE_OPTIONS -O0)
+
+kvorum_module(kvorum_config COLD SOURCES ${sources} DEPENDS kvorum_base)
 target_link_libraries(kvorum_config PRIVATE yaml-cpp CLI11::CLI11)

@@ -4,7 +4,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc register/*.cc watch/*.cc)
 # CLI11 takes longer to compile than the rest of the module, and its speed does not matter.
 set_source_files_properties(flags.cc PROPERTIES COMPILE_OPTIONS -O0)
 
-kvorum_module(kvorum_cli
+kvorum_module(kvorum_cli COLD
   SOURCES ${sources}
   DEPENDS kvorum_base kvorum_config kvorum_client
 )

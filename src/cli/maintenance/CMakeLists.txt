@@ -1,5 +1,5 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-kvorum_module(kvorum_maintenance
+kvorum_module(kvorum_maintenance COLD
   SOURCES ${sources}
   DEPENDS kvorum_node kvorum_cli
 )
