@@ -6,8 +6,8 @@ kvorum_process_test(http.routes SCRIPT http_test.py SECONDS 12 LABELS http
 kvorum_process_test(http.kv SCRIPT kv_test.py LABELS http IN_CI_WITH address thread)
 kvorum_process_test(http.framing SCRIPT framing_test.py LABELS http IN_CI_WITH address)
 kvorum_process_test(http.limits SCRIPT limits_test.py SECONDS 9 LABELS http IN_CI_WITH address)
-# These check the dashboard and the files in tools/monitoring, which are the same in every build, or
-# use routes that kv_test.py covers.
+# The dashboard (dashboard_test.js) and the files in tools/monitoring are the same in every build.
+# The others, such as event_source_test.js, use routes that kv_test.py covers.
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(http.prometheus SCRIPT prometheus_test.py SECONDS 20 LABELS http long)
   kvorum_process_test(http.haproxy SCRIPT haproxy_test.py SECONDS 7 LABELS http long)
