@@ -54,7 +54,7 @@ class Growing(ClusterCase):
             self.agree(cluster)
 
     def test_to_five_and_back_to_three_with_no_failed_request(self):
-        with Cluster(3, [*SMALL, *STEADY]) as cluster:
+        with Cluster(3) as cluster:  # not STEADY: removing the leader may need an election
             with Load(cluster) as load:
                 for size in (4, 5):
                     cluster.join()
