@@ -1,4 +1,6 @@
 # Labels: `tools/test` leaves `long` to `tools/test --all`, which leaves `release` to `--release`.
+# Unlike GCC's -Wconversion, Clang's includes changes of sign. Tests may have them.
+target_compile_options(kvorum_test_options INTERFACE -Wno-sign-conversion)
 set(modules base resp config raft storage net command state rdb script peer replica client server node
   fuzz tidy sim clients programs cluster
   topology hostile http dns cli import maintenance embedded docs packaging process)
