@@ -75,7 +75,7 @@ void Network::connect(Node& node) {
     if (other == &node) continue;
     for (auto [from, to] : {std::pair(&node, other), std::pair(other, &node)}) {
       from->when_awake(delay(to->id()),
-                       [from, id = to->id()] { from->raft().post(RaftStage::Linked{id}); });
+                       [from = from, id = to->id()] { from->raft().post(RaftStage::Linked{id}); });
     }
   }
 }
