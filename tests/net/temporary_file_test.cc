@@ -10,7 +10,7 @@ namespace {
 
 TEST(TemporaryFile, HasNoNameAndReturnsOnlyWhatWasWritten) {
   const kvorum::TempFolder temp;
-  const std::string folder = temp.path();
+  const std::string& folder = temp.path();
   const auto file = TemporaryFile::create(folder);
   ASSERT_TRUE(file);
   ASSERT_TRUE(file->write(0, "abcdef"));
