@@ -142,6 +142,9 @@ class DiskFull(unittest.TestCase):
             finally:
                 server.close()
 
+    def uptime(self, client):
+        return int(re.search(rb"uptime_in_seconds:(\d+)", client.call("INFO", "server"))[1])
+
     def tried_checkpoint(self, client):
         # The reserve has room for a checkpoint if the log did not need it before.
         info = client.call("INFO", "persistence")
@@ -152,6 +155,8 @@ class DiskFull(unittest.TestCase):
         with server.client() as client:
             for number in range(500):
                 client.call("SET", f"key:{number}", VALUE + str(number).encode())
+            # In a node's first second no checkpoint is due, and a compaction would wait for room.
+            harness.wait_until(lambda: self.uptime(client) >= 2, "the first second to pass")
             take_all_room(ballast)
             harness.wait_until(lambda: not self.writable(client), "a refusal")
             harness.wait_until(lambda: self.tried_checkpoint(client), "a checkpoint")
