@@ -1,5 +1,6 @@
 #include "replica/snapshotter.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -77,7 +78,15 @@ bool Snapshotter::handle_alone(const Message& message) {
 
 bool Snapshotter::drain() {
   if (!mailbox_.drain(inbox_)) return false;
-  std::erase_if(inbox_, [this](const Message& message) { return handle_alone(message); });
+  // On a full disk a compaction may wait for the room that a checkpoint makes, so it goes second.
+  const bool has_checkpoint = std::ranges::any_of(
+      inbox_, [](const Message& message) { return std::holds_alternative<Checkpoint>(message); });
+  std::erase_if(inbox_, [this, has_checkpoint](const Message& message) {
+    const auto* compaction = std::get_if<Compaction>(&message);
+    if (compaction == nullptr || !has_checkpoint) return handle_alone(message);
+    post_compaction(compaction->done);
+    return true;
+  });
   if (inbox_.empty()) return true;
   busy_.store(true, std::memory_order_relaxed);
   Status taken = checkpoint();
