@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <iterator>
 
 namespace kvorum::resp {
 namespace {
@@ -42,7 +41,7 @@ void append_quoted(std::string& out, std::string_view text) {
         if (byte >= ' ' && byte <= '~') {
           out.push_back(byte);
         } else {
-          fmt::format_to(std::back_inserter(out), "\\x{:02x}", static_cast<uint8_t>(byte));
+          out += fmt::format("\\x{:02x}", static_cast<uint8_t>(byte));
         }
     }
   }

@@ -4,6 +4,15 @@
 
 namespace kvorum {
 
+std::string EventId::to_string() const {
+  const fmt::format_int first(revision);
+  const fmt::format_int second(change);
+  std::string text(first.data(), first.size());
+  text.push_back('-');
+  text.append(second.data(), second.size());
+  return text;
+}
+
 std::optional<EventId> EventId::parse(std::string_view text) {
   EventId id;
   size_t dash = text.find('-');
@@ -15,3 +24,8 @@ std::optional<EventId> EventId::parse(std::string_view text) {
 }
 
 }  // namespace kvorum
+
+fmt::format_context::iterator fmt::formatter<kvorum::EventId>::format(
+    const kvorum::EventId& id, format_context& context) const {
+  return formatter<std::string_view>::format(id.to_string(), context);
+}

@@ -24,7 +24,7 @@ struct EventId {
     if (revision < std::numeric_limits<uint64_t>::max()) return {revision + 1, 0};
     return *this;
   }
-  std::string to_string() const { return fmt::format("{}-{}", revision, change); }
+  std::string to_string() const;
   // Accepts "42-3", or "42" for 42-0.
   static std::optional<EventId> parse(std::string_view text);
 };
@@ -33,8 +33,5 @@ struct EventId {
 
 template <>
 struct fmt::formatter<kvorum::EventId> : fmt::formatter<std::string_view> {
-  template <class Context>
-  auto format(const kvorum::EventId& id, Context& context) const {
-    return fmt::format_to(context.out(), "{}-{}", id.revision, id.change);
-  }
+  format_context::iterator format(const kvorum::EventId& id, format_context& context) const;
 };

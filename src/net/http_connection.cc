@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <ctime>
-#include <iterator>
 #include <utility>
 
 #include "net/connection_set.h"
@@ -146,9 +145,9 @@ void HttpConnection::send_head(int status) {
   if (last_reply_ || framing.version_1_0) {
     add_header("Connection", last_reply_ ? "close" : "keep-alive");
   }
-  fmt::format_to(std::back_inserter(connection_->out()), "HTTP/1.{} {} {}\r\nDate: {}\r\n{}\r\n",
-                 framing.version_1_0 ? 0 : 1, status, http_reason(status), http_date(),
-                 std::exchange(headers_, {}));
+  connection_->out() +=
+      fmt::format("HTTP/1.{} {} {}\r\nDate: {}\r\n{}\r\n", framing.version_1_0 ? 0 : 1, status,
+                  http_reason(status), http_date(), std::exchange(headers_, {}));
 }
 
 void HttpConnection::reply(int status, std::string_view body) {

@@ -23,7 +23,7 @@ class JsonMessage final : public spdlog::custom_flag_formatter {
         out.push_back('\\');
         out.push_back(byte);
       } else if (static_cast<unsigned char>(byte) < 0x20) {
-        fmt::format_to(std::back_inserter(out), "\\u{:04x}", static_cast<unsigned char>(byte));
+        out.append(fmt::format("\\u{:04x}", static_cast<unsigned char>(byte)));
       } else {
         out.push_back(byte);
       }

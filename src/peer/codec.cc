@@ -128,10 +128,9 @@ void put_data(FrameSink& sink, std::string_view head, const Owner& owner, const 
 void put_entry(FrameSink& sink, const raft::EntryPtr& entry) {
   const auto kind = static_cast<size_t>(entry->kind);
   CHECK(kind < kEntryKinds.size());
-  std::array<char, 64> head;  // two numbers of 20 digits, the longest kind, three spaces: 56
-  char* end =
-      fmt::format_to(head.data(), "{} {} {} ", entry->id.term, kEntryKinds[kind], entry->stamp);
-  put_data(sink, {head.data(), static_cast<size_t>(end - head.data())}, entry, entry->data);
+  std::string head = to_word(entry->id.term);
+  head.append(" ").append(kEntryKinds[kind]).append(" ").append(to_word(entry->stamp)).append(" ");
+  put_data(sink, head, entry, entry->data);
 }
 
 struct BodyWriter {

@@ -31,7 +31,7 @@ class FetchedKeys {
     entries_.array(5);
     entries_.bulk(key);
     entries_.bulk(type_name(record.header.type));
-    entries_.bulk(fmt::to_string(record.header.modified));
+    entries_.bulk(record.header.modified.to_string());
     write_time_left(record.header.deadline);
     if (record.header.type == ValueType::kString) {
       entries_.bulk(record.value);
@@ -48,7 +48,7 @@ class FetchedKeys {
   void finish() {
     if (entries_.incomplete() || keys_.out_of_steps()) return reply_.leave_out();
     reply_.array(2);
-    reply_.bulk(fmt::to_string(keys_.view().applied_state().history.last));
+    reply_.bulk(keys_.view().applied_state().history.last.to_string());
     reply_.array(count_);
     reply_.raw(bytes_);
   }

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <fstream>
-#include <iterator>
 #include <map>
 
 #include "server/peer_services.h"
@@ -27,7 +26,7 @@ struct Report {
 
   template <class T>
   void field(std::string_view name, const T& value) {
-    fmt::format_to(std::back_inserter(text), "{}:{}\r\n", name, value);
+    text += fmt::format("{}:{}\r\n", name, value);
   }
 };
 
@@ -341,7 +340,7 @@ std::string info_text(const InfoRequest& request, NodeServices& node, const Loop
   for (const Section& section : kSections) {
     if (!wants(request, section)) continue;
     if (!report.text.empty()) report.text.append("\r\n");
-    fmt::format_to(std::back_inserter(report.text), "# {}\r\n", section.title);
+    report.text += fmt::format("# {}\r\n", section.title);
     section.write(report);
   }
   return report.text;

@@ -1,9 +1,5 @@
 #include "server/watch/event_text.h"
 
-#include <fmt/format.h>
-
-#include <iterator>
-
 #include "base/check.h"
 #include "resp/quoting.h"
 #include "server/watch/watch_channel.h"
@@ -15,8 +11,7 @@ void EventText::set(const command::HistoryEvent& event) {
   if (id_ == event.id) return;
   id_ = event.id;
   channel_.assign(kWatchPrefix).append(command::shown_key(event.key));
-  payload_.clear();
-  fmt::format_to(std::back_inserter(payload_), "{} {}", event.kind->name, event.id);
+  payload_.assign(event.kind->name).append(" ").append(event.id.to_string());
   if (event.value) payload_.append(" ").append(*event.value);
 }
 
