@@ -144,6 +144,7 @@ void RaftStage::executed(raft::EntryId last, std::vector<storage::Proposer> prop
 
 void RaftStage::handle(Linked& message) {
   writes_.linked(message.peer);
+  reads_.linked(message.peer);
   administration_.linked(message.peer);
   incarnations_.introduce(message.peer, writes_.order().executed());
 }

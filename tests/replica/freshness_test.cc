@@ -1,6 +1,6 @@
-// How current a follower considers itself to be, which MAXSTALE is compared with. Only an answer to
-// its own question proves anything, because other messages may have been delayed for any length of
-// time.
+// A follower's requests for a read index: for its clients, and to learn how current it is, which
+// MAXSTALE is compared with. Only an answer to its own question proves that, because other messages
+// may have been delayed for any length of time.
 #include <gtest/gtest.h>
 
 #include "replica/applier.h"
@@ -35,6 +35,15 @@ class RecordedPeers final : public PeerGateway {
   std::vector<raft::ReadIndexRequest> questions;
 };
 
+class RecordedGrants final : public NoClients {
+ public:
+  void read_granted(uint32_t, uint64_t context, bool granted, Index) override {
+    if (granted) contexts.push_back(context);
+  }
+
+  std::vector<uint64_t> contexts;
+};
+
 // A follower of node 2, driven by hand.
 class Freshness : public testing::Test {
  protected:
@@ -50,9 +59,9 @@ class Freshness : public testing::Test {
     for (uint64_t id : {1, 2, 3}) {
       nothing.snapshot.configuration.members.push_back({NodeId(id), "h:1", "h:2"});
     }
-    raft_ = std::make_unique<RaftStage>(raft::Core({.id = NodeId(1)}, nothing),
-                                        replica::Incarnation{1, 0}, RaftStageOptions{}, clock_,
-                                        state_, clients_, peers_, waker_);
+    raft_ = std::make_unique<RaftStage>(
+        raft::Core({.id = NodeId(1), .election_timeout_ticks = 500}, nothing),
+        replica::Incarnation{1, 0}, RaftStageOptions{}, clock_, state_, clients_, peers_, waker_);
     raft_->attach(*writer_, applier_);
     writer_->attach(*raft_, applier_);
     applier_.attach(*raft_, *writer_, snapshotter_);
@@ -78,7 +87,7 @@ class Freshness : public testing::Test {
   ManualClock clock_;
   NodeState state_;
   DiskWatch disk_{"/", state_};
-  NoClients clients_;
+  RecordedGrants clients_;
   RecordedPeers peers_;
   StillWaker waker_;
   command::testing::TestStore store_{command::testing::StoreKind::kMemory};
@@ -113,6 +122,73 @@ TEST_F(Freshness, WaitsUntilWhatWasCommittedIsApplied) {
   entry->id = {Term(1), Index(1)};
   hear(raft::AppendRequest{.commit = Index(1), .entries = {entry}, .round = 2});
   EXPECT_GT(up_to_date(), Monotonic(0));
+}
+
+TEST_F(Freshness, DoesNotGoBackWithALateAnswer) {
+  hear(raft::AppendRequest{.round = 1});
+  pass(60);
+  pass(60);
+  ASSERT_EQ(peers_.questions.size(), 2U);
+  hear(raft::ReadIndexReply{peers_.questions[1].context, true, Index(0)});
+  hear(raft::ReadIndexReply{peers_.questions[0].context, true, Index(0)});
+  EXPECT_EQ(up_to_date(), clock_.monotonic());
+}
+
+// A client's read has been forwarded, and has no answer yet.
+class ForwardedRead : public Freshness {
+ protected:
+  static constexpr uint64_t kContext = 7;
+
+  ForwardedRead() {
+    hear(raft::AppendRequest{.round = 1});
+    raft_->post(RaftStage::Read{.loop = 0, .context = kContext, .lease = false});
+    turn();
+  }
+
+  // The stage's own requests are those for which the lease is sufficient.
+  std::vector<uint64_t> requests() const {
+    std::vector<uint64_t> numbers;
+    for (const raft::ReadIndexRequest& question : peers_.questions) {
+      if (!question.lease) numbers.push_back(question.context);
+    }
+    return numbers;
+  }
+  void link(NodeId peer) {
+    raft_->post(RaftStage::Linked{peer});
+    turn();
+  }
+  void grant(uint64_t request) { hear(raft::ReadIndexReply{request, true, Index(0)}); }
+};
+
+TEST_F(ForwardedRead, IsSentAgainWhenTheLinkToTheLeaderComesUp) {
+  link(NodeId(3));
+  ASSERT_EQ(requests().size(), 1U);
+  link(NodeId(2));
+  ASSERT_EQ(requests().size(), 2U);
+  grant(requests()[1]);
+  EXPECT_EQ(clients_.contexts, std::vector{kContext});
+}
+
+TEST_F(ForwardedRead, IsSentAgainLongBeforeALongElectionTimeout) {
+  pass(990);
+  ASSERT_EQ(requests().size(), 1U);
+  pass(10);
+  ASSERT_EQ(requests().size(), 2U);
+  pass(990);
+  ASSERT_EQ(requests().size(), 2U);
+  grant(requests()[1]);
+  EXPECT_EQ(clients_.contexts, std::vector{kContext});
+  pass(1000);
+  EXPECT_EQ(requests().size(), 2U);
+}
+
+TEST_F(ForwardedRead, IsGrantedOnceByWhicheverAnswerComesFirst) {
+  link(NodeId(2));
+  ASSERT_EQ(requests().size(), 2U);
+  grant(requests()[0]);
+  EXPECT_EQ(clients_.contexts, std::vector{kContext});
+  grant(requests()[1]);
+  EXPECT_EQ(clients_.contexts, std::vector{kContext});
 }
 
 }  // namespace

@@ -13,7 +13,8 @@ struct RaftStageOptions {
   // How long a write waits for a leader before it is refused, and how long its result may stay
   // open.
   std::chrono::milliseconds request_timeout{5000};
-  // A forwarded batch that is not executed within this time is sent again.
+  // A forwarded batch that is not executed within this time is sent again, and so is a request for
+  // a read index that has no answer.
   std::chrono::milliseconds resend{1000};
   // How long a change of the cluster may take.
   std::chrono::milliseconds change_timeout{60'000};

@@ -9,7 +9,7 @@ namespace kvorum::replica {
 
 void ReadRequests::ask(std::optional<uint32_t> loop, uint64_t context, bool lease) {
   const uint64_t core_context = ++last_read_context_;
-  pending_reads_.push_back({core_context, loop, context, clock_.monotonic()});
+  pending_reads_.push_back({core_context, loop, context, lease, clock_.monotonic(), ticks_.now()});
   core_.read_index(core_context, lease);
 }
 
@@ -24,10 +24,30 @@ void ReadRequests::answer(uint64_t core_context, bool granted, raft::Index index
   if (read.loop) clients_.read_granted(*read.loop, read.context, granted, index);
 }
 
+void ReadRequests::linked(raft::NodeId peer) {
+  if (peer == core_.leader()) ask_again(0);
+}
+
+// A request or its answer may be lost, and the core gives up only after an election timeout, which
+// can be longer than clients wait. Both requests stay open, and the first answer counts.
+void ReadRequests::ask_again(uint64_t waited_ticks_min) {
+  if (core_.role() == raft::Role::kLeader || core_.leader() == raft::kNoNode) return;
+  for (PendingRead& read : pending_reads_) {
+    if (!read.loop || ticks_.now() - read.sent_tick < waited_ticks_min) continue;
+    read.sent_tick = ticks_.now();
+    core_.read_index(read.core_context, read.lease);
+  }
+}
+
+void ReadRequests::tick() {
+  ask_again(ticks_.of(options_.resend));
+  ask_for_freshness();
+}
+
 // Finds out how current this node is, for MAXSTALE. Only the answer to a question of this node
 // proves the maximum age of its state: a message from the leader may have been delayed for any
 // length of time.
-void ReadRequests::tick() {
+void ReadRequests::ask_for_freshness() {
   const bool lease = state_.lease_until_ns.load(std::memory_order_relaxed) != 0;
   if (lease || freshness_ || core_.leader() == raft::kNoNode) return;
   if (ticks_.now() - freshness_asked_tick_ < ticks_.of(options_.freshness_interval)) return;

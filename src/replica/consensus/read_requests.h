@@ -32,6 +32,8 @@ class ReadRequests {
   void answer(uint64_t core_context, bool granted, raft::Index index);
 
   void tick();
+  // The link to `peer` has come up, so what was sent before may have been lost.
+  void linked(raft::NodeId peer);
   void leader_changed() { freshness_.reset(); }
   // A moment at which everything that was committed is now applied here. Each is returned once.
   std::optional<Monotonic> take_freshness();
@@ -45,7 +47,9 @@ class ReadRequests {
     uint64_t core_context = 0;
     std::optional<uint32_t> loop;  // empty: the stage itself asked, to know how current it is
     uint64_t context = 0;
+    bool lease = false;
     Monotonic asked{0};
+    uint64_t sent_tick = 0;
   };
   // The leader granted a read point that was requested at `asked`. Once `index` is applied here,
   // this node has everything that was committed at that moment.
@@ -53,6 +57,9 @@ class ReadRequests {
     raft::Index index;
     Monotonic asked{0};
   };
+
+  void ask_again(uint64_t waited_ticks_min);
+  void ask_for_freshness();
 
   raft::Core& core_;
   const RaftStageOptions& options_;

@@ -1,5 +1,6 @@
 #include "replica/consensus/status_publisher.h"
 
+#include <algorithm>
 #include <optional>
 
 namespace kvorum::replica {
@@ -25,7 +26,9 @@ void StatusPublisher::publish() {
   if (now < lease_until && state_.applied_index.load() >= core_.commit_index().value()) {
     state_.up_to_date_ns.store(now.count(), std::memory_order_relaxed);
   } else if (const std::optional<Monotonic> fresh_at = reads_.take_freshness()) {
-    state_.up_to_date_ns.store(fresh_at->count(), std::memory_order_relaxed);
+    // The answer to an earlier request may arrive later.
+    const int64_t known = state_.up_to_date_ns.load(std::memory_order_relaxed);
+    state_.up_to_date_ns.store(std::max(known, fresh_at->count()), std::memory_order_relaxed);
   }
   // Stored before the lease, so that a thread that sees the lease also sees what was committed.
   state_.commit_index.store(core_.commit_index().value());
