@@ -38,7 +38,7 @@ class LocalLink final : private net::ConnectionHandler {
   // Sends one or more requests, and calls `on_reply` for each. Without a subscription, pushes are
   // dropped, and the input from now on is limited to `reply_bytes_max`.
   void call(std::span<const Request> requests, OnValue on_reply, size_t reply_bytes_max = SIZE_MAX);
-  // Calls `on_message` for everything that no call awaits, until the link is closed.
+  // Calls `on_message` for each value that is not the reply to a call, until the link is closed.
   void subscribe(const Request& request, OnValue on_message);
   void set_paused(bool paused);
   // No callback follows.

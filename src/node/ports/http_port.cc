@@ -6,6 +6,7 @@
 #include "base/logger.h"
 #include "node/ports/admission.h"
 #include "replica/raft_stage.h"
+#include "server/client/dispatch/dispatcher.h"
 #include "server/client/loop_group.h"
 
 namespace kvorum::server {
@@ -26,7 +27,7 @@ net::HttpOptions http_options(const Config::Http& config, const Certificates& ce
 const command::CommandSpec* row_of(const NodeServices& node,
                                    const std::vector<std::string>& words) {
   const std::vector<std::string_view> args(words.begin(), words.end());
-  return node.table.find(args);
+  return find_row(node, args);
 }
 
 }  // namespace
