@@ -185,6 +185,7 @@ class Server:
         self.unix_socket = str(self.folder / "socket")
         self.arguments = list(arguments)
         self.process = None
+        self.paused = False
         self.ended = False  # by `stop`
         self.output = open(self.folder / "output", "ab")
 
@@ -253,8 +254,26 @@ class Server:
             return False
         return answer == "PONG" or str(answer).startswith("NOAUTH")
 
+    def pause(self):
+        self.paused = True
+        self.process.send_signal(signal.SIGSTOP)
+        wait_until(self.stands_still, "all of its threads stand still")
+
+    def stands_still(self):
+        # The signal first reaches one thread, and the others once that thread has run.
+        threads = pathlib.Path(f"/proc/{self.process.pid}/task").glob("*/stat")
+        try:
+            return all(each.read_text().rpartition(")")[2].split()[0] == "T" for each in threads)
+        except (FileNotFoundError, ProcessLookupError):  # a thread has just ended
+            return False
+
+    def resume(self):
+        self.process.send_signal(signal.SIGCONT)
+        self.paused = False
+
     def kill(self):
         """Kills the process with kill -9 and waits for its end."""
+        self.paused = False
         self.process.kill()
         self.process.wait()
 

@@ -66,15 +66,17 @@ class SmallDisk:
         self.path.rmdir()
 
 
-def take_all_room(path):
-    """Fills the disk to the last block with one file. The node may free its reserve right
-    afterwards."""
+def take_all_room(path, server):
+    """Fills the disk to the last block with one file. The server stands still meanwhile, or the
+    file could also take the reserve that it frees."""
+    server.pause()
     with open(path, "wb", buffering=0) as ballast:
         try:
             while True:
                 ballast.write(bytes(65536))
         except OSError as error:
             assert error.errno == errno.ENOSPC, error
+    server.resume()
 
 
 class DiskFull(unittest.TestCase):
@@ -157,7 +159,7 @@ class DiskFull(unittest.TestCase):
                 client.call("SET", f"key:{number}", VALUE + str(number).encode())
             # In a node's first second no checkpoint is due, and a compaction would wait for room.
             harness.wait_until(lambda: self.uptime(client) >= 2, "the first second to pass")
-            take_all_room(ballast)
+            take_all_room(ballast, server)
             harness.wait_until(lambda: not self.writable(client), "a refusal")
             harness.wait_until(lambda: self.tried_checkpoint(client), "a checkpoint")
             self.check_all(client, 500)

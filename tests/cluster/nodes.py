@@ -11,7 +11,6 @@ import os
 import pathlib
 import re
 import shutil
-import signal
 import sys
 import tempfile
 
@@ -77,7 +76,6 @@ class Node(harness.Server):
         self.address_port = harness.free_port() if proxied else self.peer_port
         self.join = join
         self.id = 0  # of its data folder; known once the node answers
-        self.paused = False
         self.extra = list(arguments)
 
     @property
@@ -143,27 +141,6 @@ class Node(harness.Server):
                 return None
 
         return harness.wait_until(taken_over, "another node takes over", WAIT_SECONDS)
-
-    def pause(self):
-        self.paused = True
-        self.process.send_signal(signal.SIGSTOP)
-        harness.wait_until(self.stands_still, "all of its threads stand still")
-
-    def stands_still(self):
-        # The signal first reaches one thread, and the others once that thread has run.
-        threads = pathlib.Path(f"/proc/{self.process.pid}/task").glob("*/stat")
-        try:
-            return all(each.read_text().rpartition(")")[2].split()[0] == "T" for each in threads)
-        except (FileNotFoundError, ProcessLookupError):  # a thread has just ended
-            return False
-
-    def resume(self):
-        self.process.send_signal(signal.SIGCONT)
-        self.paused = False
-
-    def kill(self):
-        self.paused = False
-        super().kill()
 
     def wipe(self):
         """Simulates a new disk. The node must join again with a new id."""
