@@ -103,7 +103,9 @@ class Waiting(unittest.TestCase):
             self.addCleanup(client.close)
             client.send(*command)
         self.wait_blocked(node, len(clients))
-        cluster.isolate(node)
+        node.call("SET", "fence", 1)  # answered after the first tries of the blocked commands
+        snapshots = cluster.proxy.count("snapshots")
+        cluster.isolate(node, "cut")  # entries that are only held up would replace the snapshot
         leader = cluster.wait_leader([each for each in cluster.nodes if each is not node])
         leader.call("RPUSH", "list", "element")
         leader.call("RPUSH", "source", "moved")
@@ -112,7 +114,7 @@ class Waiting(unittest.TestCase):
         cluster.heal()
         for client, (command, reply) in zip(clients, awaited.items()):
             self.assertEqual(client.reply(), reply, command)
-        self.assertIn("installing a snapshot", node.log())
+        self.assertGreater(cluster.proxy.count("snapshots"), snapshots)
 
 
 if __name__ == "__main__":

@@ -54,6 +54,7 @@ class Divergence(unittest.TestCase):
         node, leader = cluster.follower(), cluster.wait_leader()
         for each in cluster.nodes:  # whichever of them leads by then
             each.call("CONFIG", "SET", "raft.check_interval_s", 1000)
+        leader.call("RAFT", "CHECK", timeout=30)  # so that none is due before the restart
         self.damage(node)
         self.wait_logged(node, "differ from the majority")
         leader.call("SET", "meanwhile", "written")
@@ -69,6 +70,7 @@ class Divergence(unittest.TestCase):
         node = cluster.follower()
         self.damage(node)
         cluster.wait_leader().transfer(node.id)
+        cluster.wait_caught_up()  # a check waits only for members that the leader has heard
         waiting = harness.Client(node.port, timeout=60)
         self.addCleanup(waiting.close)
         waiting.send("BLPOP", "jobs", 0)

@@ -79,6 +79,8 @@ class Journeys(unittest.TestCase):
 
     def test_configuration_is_reloaded_and_no_change_is_missed(self):
         self.call("SET", "conf/limit", "10")
+        # A follower may answer before the leader has applied the write, which would be a change.
+        self.assertEqual(self.leader.call("GET", "conf/limit"), b"10")
         watch = self.watch(self.leader, "conf/*")
         watch.next("sync")
         self.call("SET", "conf/limit", "20")

@@ -111,11 +111,10 @@ class Tracking(unittest.TestCase):
             reader = self.caching(behind)
             with cluster.wait_leader().client() as writer:
                 writer.call("SET", "changed", "old")
-                harness.wait_until(
-                    lambda: reader.call("GET", "changed") == b"old", "the follower has the value"
-                )
-                reader.get("changed")
-                cluster.isolate(behind)
+                cluster.wait_caught_up()
+                self.assertEqual(reader.get("changed"), b"old")
+                snapshots = cluster.proxy.count("snapshots")
+                cluster.isolate(behind, "cut")  # entries that are only held up would bring it too
                 writer.call("SET", "changed", "new")
                 for _ in range(BIG_WRITES):
                     writer.call("SET", "big", "x" * VALUE_BYTES)
@@ -129,7 +128,7 @@ class Tracking(unittest.TestCase):
             cluster.heal()
             reader.wait_for("changed")
             self.assertEqual(reader.get("changed"), b"new")
-            self.assertIn("installing a snapshot", behind.log())
+            self.assertGreater(cluster.proxy.count("snapshots"), snapshots)
 
     def test_caches_hold_nothing_that_is_not_so_after_faults(self):
         for options in ((), ("BCAST",)):
