@@ -163,7 +163,8 @@ def verdict(results, cell, other):
 
 
 def speed_table(results, cells):
-    head = ["workload", "clients", "to", "beside", "its/s", "kvorum/s", "ratio"]
+    head = ["workload", "clients", "to", "compared with"]
+    head += ["their requests/s", "kvorum requests/s", "ratio"]
     rows = [head + ["its p50/p99 ms", "kvorum p50/p99 ms", "wanted"]]
     for other in ("etcd", "one node", "redis"):
         for cell in cells:
