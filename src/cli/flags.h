@@ -22,7 +22,8 @@ class Flags {
 
   Flags(std::string subcommand, std::string description);
 
-  // A name such as "--ttl" adds a flag; a name such as "key" adds an operand.
+  // A name such as "--ttl" adds a flag; a name such as "value" adds an operand. CLI11 2.4
+  // refuses an operand that is named like a flag.
   void add(std::string name, Target target, std::string help);
   void require(std::string name, Target target, std::string help);
   // Receives everything after "--".

@@ -170,7 +170,8 @@ class Options(unittest.TestCase):
         self.assertEqual(unknown_flags(text), {"--prot", "--raft.tick"})
 
     def test_defaults_of_flags(self):
-        defaults = dict(re.findall(r"(--[\w-]+) [A-Z]+=(\S+)", kvorum("register", "--help")))
+        default = r"(--[\w-]+) [A-Z]+(?:=| \[)([^\s\]]+)"  # =10s or [10s], by CLI11's version
+        defaults = dict(re.findall(default, kvorum("register", "--help")))
         table = rows(read("guides/service-registry.md") + read("reference/options.md"))
         shown = {row[0].strip("`"): row[1].strip("`") for row in table if flags(row[0]) and row[1]}
         self.assertEqual(shown, defaults)

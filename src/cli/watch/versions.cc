@@ -136,7 +136,7 @@ int run_log(const Arguments& arguments) {
   uint64_t count = 100;
   ClientOptions options;
   options.timeout = kHistoryTimeout;
-  flags.require("key", &key, "The key, not a pattern");
+  flags.require("name", &key, "The key, not a pattern");
   flags.add("--count", &count, "Maximum number of changes to list");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
@@ -152,7 +152,7 @@ int run_rollback(const Arguments& arguments) {
   std::string id_text;
   ClientOptions options;
   options.timeout = kHistoryTimeout;
-  flags.require("key", &key, "The key, not a pattern");
+  flags.require("name", &key, "The key, not a pattern");
   flags.require("id", &id_text, "An id that `kvorum log` lists for this key");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
