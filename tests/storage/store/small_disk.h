@@ -22,10 +22,14 @@ namespace kvorum::storage {
 // False if this process may not mount anything.
 inline bool mount_small_disk(const std::string& folder, uint64_t mib) {
   const uid_t user = ::getuid();
+  const gid_t group = ::getgid();
   // Root needs no user namespace. Other users become root in their own.
   if (::unshare(CLONE_NEWNS) != 0) {
     if (::unshare(CLONE_NEWUSER | CLONE_NEWNS) != 0) return false;
     std::ofstream("/proc/self/uid_map") << "0 " << user << " 1";
+    // Without a group, no file can be created.
+    std::ofstream("/proc/self/setgroups") << "deny";
+    std::ofstream("/proc/self/gid_map") << "0 " << group << " 1";
   }
   const std::string size = fmt::format("size={}m", mib);
   return ::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0 &&
