@@ -249,8 +249,8 @@ class Register(unittest.TestCase):
 
     def test_a_holder_gives_up_when_its_node_hangs(self):
         process, pids = self.hold_short_lock()
-        self.server.process.send_signal(signal.SIGSTOP)
-        self.addCleanup(self.server.process.send_signal, signal.SIGCONT)
+        self.server.pause()
+        self.addCleanup(self.server.resume)
         self.expect_exit(process, 75)
         self.wait_dead(pids)
 

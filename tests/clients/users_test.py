@@ -3,7 +3,6 @@
 immediately, and users survive restarts."""
 
 import pathlib
-import signal
 import subprocess
 import tempfile
 import unittest
@@ -90,10 +89,10 @@ class Users(unittest.TestCase):
             old, first, second = (self.enterContext(server.client()) for _ in range(3))
             old.call("ACL", "SETUSER", "anna", *RULES)
             old.call("AUTH", "anna", "hunter2-secret")
-            server.process.send_signal(signal.SIGSTOP)
+            server.pause()
             first.send("ACL", "DELUSER", "anna")
             second.send("ACL", "SETUSER", "anna", *RULES)
-            server.process.send_signal(signal.SIGCONT)
+            server.resume()
             self.assertRaises(ConnectionError, old.read)
 
     def test_a_running_transaction_cannot_subscribe_to_what_was_revoked(self):
