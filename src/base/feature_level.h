@@ -14,6 +14,7 @@ namespace kvorum {
 //   4  all data types of Redis
 //   5  batches contain limits for the work of their writes; scripts and functions; users
 //   6  corrected results of writes; each has a constant below
+//   7  writes of any size; long strings are stored in chunks
 inline constexpr uint32_t kReadsCarryTime = 3;
 inline constexpr uint32_t kDataTypes = 4;
 inline constexpr uint32_t kWorkLimits = 5;
@@ -22,8 +23,9 @@ inline constexpr uint32_t kUsers = 5;
 // Keys from below level 4 stay visible, whatever they begin with (docs/internals/databases.md).
 inline constexpr uint32_t kEarlyKeysKept = 6;
 inline constexpr uint32_t kShortCursors = 6;  // SCAN's cursors are exact in a double
+inline constexpr uint32_t kAnySize = 7;
 
 // The highest level that this version supports.
-inline constexpr uint32_t kFeatureLevelMax = 6;
+inline constexpr uint32_t kFeatureLevelMax = 7;
 
 }  // namespace kvorum
