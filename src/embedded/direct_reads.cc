@@ -12,7 +12,6 @@
 #include "server/client/transaction_reads.h"
 #include "state/database.h"
 #include "state/keyspace.h"
-#include "storage/store/row_copies.h"
 
 namespace kvorum::embedded {
 
@@ -21,12 +20,6 @@ namespace {
 // A few milliseconds of work.
 constexpr uint64_t kDirectStepsMax = 1'000'000;
 constexpr size_t kDirectReplyBytesMax = 4 << 20;
-
-// Changes whenever something was applied, before anybody is told.
-using Progress = std::pair<uint64_t, uint64_t>;
-Progress progress_of(const replica::NodeState& state) {
-  return {state.applied_index.load(), state.revision.load()};
-}
 
 std::optional<Outcome> string_of(const std::optional<storage::Record>& record) {
   if (!record) return Outcome();
@@ -39,19 +32,12 @@ std::optional<Outcome> string_of(const std::optional<storage::Record>& record) {
 // What one thread needs to read.
 struct alignas(64) DirectReads::Slot {
   Slot(server::NodeServices& node, std::unique_ptr<storage::Reader> rows, uint64_t seed)
-      : copies(dynamic_cast<storage::RowCopies&>(*rows)),
-        reader(std::move(rows), node.state),
-        settings(node.settings),
-        random(seed) {}
+      : reader(std::move(rows), node.state), settings(node.settings), random(seed) {}
 
   std::atomic<bool> taken{false};
-  storage::RowCopies& copies;
   server::LocalReader reader;
   SettingsView settings;
   uint64_t random;
-  // Of the last view.
-  command::Databases databases;
-  std::optional<Progress> progress;
 };
 
 DirectReads::DirectReads(server::NodeServices& node, Compartment& compartment)
@@ -97,37 +83,17 @@ std::optional<Outcome> DirectReads::with_slot(Consistency consistency, const Use
 // Calls `read(command::Keyspace&, const Config&)` on a new view.
 template <class Read>
 std::optional<Outcome> DirectReads::look(Slot& slot, const Read& read) {
-  const Progress before = progress_of(node_.state);
-  slot.progress.reset();
   std::optional<Outcome> outcome;
   const bool whole = slot.reader.look([&](const command::DataView& view) {
-    slot.databases = view.databases();
     command::Keyspace keys(view, slot.reader.now(node_.clock.monotonic()), splitmix64(slot.random));
     outcome = read(keys, slot.settings.get());
   });
-  if (!whole) return std::nullopt;
-  slot.progress = before;
-  return outcome;
-}
-
-// A view costs more than the rest of a read, and threads contend for it. SWAPDB and FLUSHDB change
-// no row of a key, so a copy only counts while nothing was committed since the last view.
-std::optional<storage::Record> DirectReads::find_copy(Slot& slot, std::string_view key,
-                                                      uint32_t database) {
-  if (slot.progress != progress_of(node_.state) ||
-      slot.progress->first < node_.state.commit_index.load())
-    return std::nullopt;
-  const auto copy = slot.copies.unchanged_copy(
-      slot.databases.stored_name(slot.databases.space_of(database), key));
-  const UnixMillis deadline = copy ? copy->header.deadline : 0;
-  return deadline != 0 && deadline <= slot.reader.now(node_.clock.monotonic()) ? std::nullopt
-                                                                               : copy;
+  return whole ? std::move(outcome) : std::nullopt;
 }
 
 std::optional<Outcome> DirectReads::get(std::string_view key, LinkOptions options) {
   return with_slot(options.consistency, [&](Slot& slot) -> std::optional<Outcome> {
     if (key.size() > slot.settings.get().storage.max_key_bytes) return std::nullopt;
-    if (const auto copy = find_copy(slot, key, options.database)) return string_of(copy);
     return look(slot, [&](command::Keyspace& keys, const Config&) {
       return string_of(keys.find(command::qualify(options.database, key)));
     });

@@ -29,7 +29,6 @@ class DirectReads {
   std::optional<Outcome> with_slot(Consistency consistency, const Use& use);
   template <class Read>
   std::optional<Outcome> look(Slot& slot, const Read& read);
-  std::optional<storage::Record> find_copy(Slot& slot, std::string_view key, uint32_t database);
 
   server::NodeServices& node_;
   Compartment& compartment_;

@@ -123,10 +123,8 @@ void Applier::skip(std::vector<CommittedEntry>& entries) {
 void Applier::begin_check(const raft::Entry& entry) {
   if (snapshotter_->busy() || checks_.load() > 0) return;
   const command::BatchCheck check = *command::check_of(entry.data);
-  std::unique_ptr<storage::Reader> reader = store_.new_reader();
+  std::unique_ptr<storage::Reader> reader = store_.new_long_reader();
   storage::View& view = reader->begin();
-  // The engine only takes the view at the first read.
-  static_cast<void>(view.applied_state());
   checks_.fetch_add(1);
   snapshotter_->post_check(
       {entry.id.index, std::string(check.from), check.bytes_max, std::move(reader), &view, [this] {

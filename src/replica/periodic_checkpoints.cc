@@ -11,6 +11,8 @@ namespace kvorum::replica {
 namespace {
 
 constexpr std::chrono::seconds kWhileDiskIsLow{1};
+// After a crash, the entries since the last checkpoint take about as long again.
+constexpr std::chrono::nanoseconds kApplyTimeMax = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -21,7 +23,8 @@ bool PeriodicCheckpoints::due(const Config::Storage& options) const {
   if (state_.checkpoint_refused.load() || state_.refuses_writes()) {
     interval = std::min(interval, kWhileDiskIsLow);
   }
-  return clock_.monotonic() - asked_at_ >= interval ||
+  const std::chrono::nanoseconds applying(state_.apply_times.sum_ns() - asked_apply_ns_);
+  return clock_.monotonic() - asked_at_ >= interval || applying >= kApplyTimeMax ||
          state_.wal_appended_bytes.load() - asked_bytes_ >= options.checkpoint_log_bytes;
 }
 
@@ -29,6 +32,7 @@ void PeriodicCheckpoints::look(const Config::Storage& options, Snapshotter& snap
   if (!due(options)) return;
   asked_at_ = clock_.monotonic();
   asked_bytes_ = state_.wal_appended_bytes.load();
+  asked_apply_ns_ = state_.apply_times.sum_ns();
   // The log can't grow any more, and only a checkpoint can shorten it.
   if (state_.log_blocked.load()) disk_.give_up_reserve();
   snapshotter.post_checkpoint([this](const Status& taken) { ended(taken); });

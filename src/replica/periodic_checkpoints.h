@@ -1,7 +1,7 @@
 // PeriodicCheckpoints: requests a checkpoint when one is due: some time after the last one, or when
-// much was logged since. While the disk is low, checkpoints are due more often, because only they
-// shorten the log. A checkpoint that is refused for lack of space does no harm: the log still has
-// everything, and it is tried again. Owned by the control loop.
+// much was logged or executed since. While the disk is low, checkpoints are due more often, because
+// only they shorten the log. A checkpoint that is refused for lack of space does no harm: the log
+// still has everything, and it is tried again. Owned by the control loop.
 #pragma once
 
 #include <cstdint>
@@ -34,6 +34,7 @@ class PeriodicCheckpoints {
   DiskWatch& disk_;
   Monotonic asked_at_;
   uint64_t asked_bytes_ = 0;
+  uint64_t asked_apply_ns_ = 0;
 };
 
 }  // namespace kvorum::replica

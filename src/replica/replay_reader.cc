@@ -30,7 +30,7 @@ ReplayReader::ReplayReader(storage::Store& store, const NodeState& state,
                            std::vector<raft::EntryPtr> entries)
     : state_(state),
       entries_(std::move(entries)),
-      reader_(store.new_reader()),
+      reader_(store.new_long_reader()),
       thread_(start_thread([this] { run(); })) {}
 
 ReplayReader::~ReplayReader() {

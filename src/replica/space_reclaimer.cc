@@ -82,7 +82,10 @@ void SpaceReclaimer::limit_history(const storage::StoreStats& stats) {
 void checkpoint_while_it_fits(storage::Store& store) {
   constexpr uint64_t kDirtyBytesMin = 1 << 20;
   const storage::StoreStats stats = store.stats();
-  if (stats.cache_bytes_dirty < std::max(kDirtyBytesMin, stats.disk_bytes_free / 4)) return;
+  const uint64_t dirty_max = std::max(kDirtyBytesMin, stats.disk_bytes_free / 4);
+  if (stats.cache_bytes_dirty + stats.page_bytes_unwritten < dirty_max) return;
+  store.write_back();
+  if (store.stats().cache_bytes_dirty < dirty_max / 2) return;
   // The periodic checkpoints report a refusal.
   static_cast<void>(store.checkpoint());
 }

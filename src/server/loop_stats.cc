@@ -78,7 +78,6 @@ void LoopStats::add(const LoopStats& other) {
   tracking_items += other.tracking_items;
   tracking_prefixes += other.tracking_prefixes;
   blocked_clients += other.blocked_clients;
-  row_bytes += other.row_bytes;
   for (const auto& [spec, stats] : other.by_command) {
     by_command[spec].add(stats);
   }

@@ -61,7 +61,6 @@ struct LoopStats {
   uint64_t tracking_items = 0;
   uint64_t tracking_prefixes = 0;
   uint64_t blocked_clients = 0;
-  uint64_t row_bytes = 0;  // of cached copies of rows
   std::unordered_map<const command::CommandSpec*, CommandStats> by_command;
   std::map<std::string, uint64_t, std::less<>> errors;  // by error word
 

@@ -5,31 +5,40 @@
 #include "storage/store/frozen_files.h"
 #include "storage/store/read_only_files.h"
 #include "storage/store/store_folder.h"
-#include "storage/store/store_reader.h"
 #include "storage/store/store_tables.h"
-#include "storage/store/store_writer.h"
+#include "storage/store/wt_backing.h"
+#include "storage/working_set/working_set.h"
 
 namespace kvorum::storage {
 namespace {
 
+constexpr uint64_t kFrozenSetBytes = uint64_t{1} << 30;
+
 class FrozenEngine final : public FrozenStore {
  public:
-  FrozenEngine(std::unique_ptr<FrozenFiles> files, std::unique_ptr<WtConnection> connection)
-      : files_(std::move(files)), engine_(std::move(connection), false), reader_(engine_) {
-    reader_.begin();
-  }
-  View& view() override { return reader_; }
+  // The working set is never written back. It holds only what change() uses.
+  FrozenEngine(std::unique_ptr<FrozenFiles> files, std::unique_ptr<WtConnection> connection,
+               const AppliedState& state)
+      : files_(std::move(files)),
+        engine_(std::move(connection)),
+        set_({.bytes_max = kFrozenSetBytes,
+              .new_backing_reader = [this] { return new_wt_reader(engine_); }},
+             state),
+        reader_(set_.new_long_reader()),
+        view_(&reader_->begin()) {}
+  View& view() override { return *view_; }
   void change(const std::function<void(Writer&)>& write) override {
-    reader_.end();
-    StoreWriter writer(engine_);
-    write(writer);
-    reader_.begin();
+    reader_->end();
+    write(*set_.new_writer());
+    view_ = &reader_->begin();
   }
 
  private:
   std::unique_ptr<FrozenFiles> files_;
   StoreEngine engine_;
-  StoreReader reader_;
+  WorkingSet set_;
+  std::unique_ptr<Reader> reader_;
+  View* view_;
 };
 
 Result<std::unique_ptr<WtConnection>> connect_frozen(FrozenFiles& files, const std::string& name,
@@ -71,9 +80,9 @@ Result<std::unique_ptr<FrozenStore>> FrozenStore::open_verified(const std::strin
   if (auto found = examine_store_folder(folder); !found) return tl::unexpected(found.error());
   auto connection = connect_frozen(*files, folder, cache_bytes);
   if (!connection) return tl::unexpected(connection.error());
-  if (auto state = verify_tables(**connection, folder); !state)
-    return tl::unexpected(state.error());
-  return std::make_unique<FrozenEngine>(std::move(files), std::move(*connection));
+  const Result<AppliedState> state = verify_tables(**connection, folder);
+  if (!state) return tl::unexpected(state.error());
+  return std::make_unique<FrozenEngine>(std::move(files), std::move(*connection), *state);
 }
 
 Result<std::unique_ptr<FrozenStore>> FrozenStore::open(BackupSource& source,
@@ -88,7 +97,8 @@ Result<std::unique_ptr<FrozenStore>> FrozenStore::open(BackupSource& source,
   }
   auto connection = connect_frozen(*files, name, cache_bytes);
   if (!connection) return tl::unexpected(connection.error());
-  return std::make_unique<FrozenEngine>(std::move(files), std::move(*connection));
+  return std::make_unique<FrozenEngine>(std::move(files), std::move(*connection),
+                                        source.applied_state());
 }
 
 }  // namespace kvorum::storage

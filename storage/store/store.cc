@@ -12,11 +12,12 @@
 #include "storage/store/store_copy.h"
 #include "storage/store/store_engine.h"
 #include "storage/store/store_folder.h"
-#include "storage/store/store_reader.h"
 #include "storage/store/store_swap.h"
 #include "storage/store/store_tables.h"
-#include "storage/store/store_writer.h"
+#include "storage/store/store_thread.h"
+#include "storage/store/wt_backing.h"
 #include "storage/store/wt_session.h"
+#include "storage/working_set/working_set.h"
 
 namespace kvorum::storage {
 namespace {
@@ -28,6 +29,27 @@ constexpr uint64_t kMetadataBytes = uint64_t{1} << 20;
 
 // Reading only the state of a store needs hardly any cache.
 constexpr uint64_t kLookCacheBytes = uint64_t{1} << 20;
+
+// The most that changing one short row rewrites.
+constexpr uint64_t kPageBytesMax = 16 << 10;
+// A transaction that has made less than this never spills.
+constexpr uint64_t kUnspilledBytes = 8 << 20;
+
+// The engine's cache only holds the inner pages of its trees, and the leaves that are being loaded
+// or written back. The working set gets the rest.
+uint64_t engine_bytes_max(const StoreOptions& options) {
+  return std::max<uint64_t>(options.cache_bytes / 4, 1 << 20);
+}
+
+uint64_t engine_bytes_for(const StoreOptions& options, uint64_t file_bytes) {
+  constexpr uint64_t kUnitBytes = 64 << 20;
+  return std::min(engine_bytes_max(options), (1 + file_bytes / 32 / kUnitBytes) * kUnitBytes);
+}
+
+StoreOptions for_engine(StoreOptions options) {
+  options.cache_bytes = engine_bytes_for(options, folder_bytes(options.folder));
+  return options;
+}
 
 uint64_t bytes_on_disk(uint64_t dirty_bytes) {
   return dirty_bytes + dirty_bytes / 8;
@@ -58,24 +80,23 @@ Result<AppliedState> state_in(const std::string& folder) {
 
 class WtStore final : public Store {
  public:
-  WtStore(std::unique_ptr<WtConnection> connection, StoreOptions options)
-      : options_(std::move(options)), engine_(std::move(connection), options_.row_bytes_max > 0) {}
-  ~WtStore() override { CHECK(!held_.load(), "a store outlives its backups"); }
+  WtStore(std::unique_ptr<WtConnection> connection, StoreOptions options, const AppliedState& state)
+      : options_(std::move(options)),
+        engine_(std::move(connection)),
+        set_(working_set_options(), state) {
+    thread_.start([this] { return maintain(); });
+  }
+  ~WtStore() override;
+  WtStore(const WtStore&) = delete;
+  WtStore& operator=(const WtStore&) = delete;
 
-  std::unique_ptr<Reader> new_reader() override {
-    return std::make_unique<StoreReader>(engine_, options_.row_bytes_max);
-  }
-  std::unique_ptr<Reader> new_plain_reader() override {
-    return std::make_unique<StoreReader>(engine_);
-  }
-  std::unique_ptr<Writer> new_writer() override { return std::make_unique<StoreWriter>(engine_); }
-  AppliedState applied_state() override {
-    StoreReader reader(engine_);
-    AppliedState state = reader.begin().applied_state();
-    reader.end();
-    return state;
-  }
+  std::unique_ptr<Reader> new_reader() override { return set_.new_reader(); }
+  std::unique_ptr<Reader> new_long_reader() override { return set_.new_long_reader(); }
+  std::unique_ptr<Writer> new_writer() override { return set_.new_writer(); }
+  AppliedState applied_state() override { return set_.applied_state(); }
   Result<AppliedState> checkpoint() override;
+  void write_back() override;
+  bool is_behind() const override { return set_.is_behind(); }
   bool compact(std::chrono::seconds time_max) override;
   Result<std::unique_ptr<BackupSource>> open_backup() override;
   Status backup(const std::string& folder) override;
@@ -83,24 +104,86 @@ class WtStore final : public Store {
   StoreStats stats() override;
 
  private:
-  // The caller must hold `disk_`.
+  WorkingSetOptions working_set_options();
+  bool maintain();
+  bool wants_write_back();
+  // The caller must hold `disk_` for the following.
+  AppliedState write_back_now();
   Result<AppliedState> checkpoint_now();
+  Status checkpoint_engine();
+  // Whether there is room for what the engine has not written, and for so many bytes of rows.
+  Status check_room(uint64_t more_bytes);
+  Status check_room_for_rows();
   bool checkpoint_fits(const StoreStats& stats);
   void measure_reusable(WtSession& session);
-  void read_cache_statistics(StoreStats& stats);
   Status may_replace(const std::string& folder);
   void exchange(const std::string& folder, const AppliedState& expected);
 
+  // As if the working set were empty.
+  StoreStats engine_stats();
+  void read_cache_statistics(StoreStats& stats);
+
   const StoreOptions options_;
   const std::string& folder_ = options_.folder;
-  std::mutex disk_;  // serializes checkpoints, replacements and the start of backups
+  // Serializes write-backs, replacements, the start of backups, and everything that makes the
+  // engine take a checkpoint. So no checkpoint contains half of a write-back.
+  std::mutex disk_;
   StoreEngine engine_;
+  StoreThread thread_;
+  WorkingSet set_;
+  uint64_t engine_bytes_ = 0;      // the size that its cache was last given
   std::atomic<bool> held_{false};  // a BackupSource exists
   std::atomic<uint64_t> reusable_bytes_{0};
   std::atomic<uint64_t> removed_at_checkpoint_{0};
   std::atomic<uint64_t> checkpoints_{0};
   std::atomic<uint64_t> checkpoint_last_ms_{0};
 };
+
+// The engine takes a checkpoint as it closes.
+WtStore::~WtStore() {
+  CHECK(!held_.load(), "a store outlives its backups");
+  thread_.stop();
+  if (check_room_for_rows()) write_back_now();
+}
+
+WorkingSetOptions WtStore::working_set_options() {
+  const uint64_t bytes =
+      options_.cache_bytes - std::min(options_.cache_bytes, engine_bytes_max(options_));
+  return {.bytes_max = bytes,
+          .spill_folder = folder_,
+          .spill_after_bytes = std::max(bytes / 8, kUnspilledBytes),
+          .new_backing_reader = [this] { return new_wt_reader(engine_); },
+          .wake = [this] { thread_.wake(); },
+          .pause = [this](std::chrono::microseconds time) { thread_.await_write_back(time); }};
+}
+
+// Scattered changes rewrite far more than their own size, and a write-back can't stop halfway. So
+// they must not pile up beyond what the disk can take.
+bool WtStore::wants_write_back() {
+  if (set_.wants_write_back()) return true;
+  const uint64_t page_bytes = set_.unwritten().rows * kPageBytesMax;
+  if (page_bytes == 0) return false;
+  const uint64_t spare = free_store_bytes(folder_) / 4;
+  return page_bytes > spare && folder_bytes(folder_) > spare;
+}
+
+bool WtStore::maintain() {
+  if (!wants_write_back()) return set_.tidy();
+  const std::lock_guard alone(disk_);
+  if (wants_write_back()) write_back_now();
+  return set_.wants_write_back();
+}
+
+void WtStore::write_back() {
+  const std::lock_guard alone(disk_);
+  write_back_now();
+}
+
+AppliedState WtStore::write_back_now() {
+  AppliedState state = set_.write_back(*new_wt_writer(engine_));
+  thread_.note_write_back();
+  return state;
+}
 
 Result<AppliedState> WtStore::checkpoint() {
   std::lock_guard alone(disk_);
@@ -110,21 +193,17 @@ Result<AppliedState> WtStore::checkpoint() {
 Result<AppliedState> WtStore::checkpoint_now() {
   using Clock = std::chrono::steady_clock;
   const Clock::time_point begin = Clock::now();
-  // If the disk filled up during a checkpoint, all threads would have to wait.
-  StoreStats now = stats();
-  bool fits = checkpoint_fits(now);
-  // The owner may have a reserve for this.
-  if (!fits && options_.disk_full) {
-    options_.disk_full();
-    now = stats();
-    fits = checkpoint_fits(now);
-  }
-  if (!fits) {
-    return fail("no checkpoint in {}: it may need {} MiB and the disk has {} MiB left", folder_,
-                now.disk_bytes_needed_min >> 20, now.disk_bytes_free >> 20);
-  }
-  // Read before the checkpoint begins, which therefore contains at least this state.
-  AppliedState contained = applied_state();
+  if (Status fits = check_room_for_rows(); !fits) return tl::unexpected(fits.error());
+  AppliedState contained = write_back_now();
+  if (Status taken = checkpoint_engine(); !taken) return tl::unexpected(taken.error());
+  const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
+  checkpoint_last_ms_.store(static_cast<uint64_t>(took.count()));
+  checkpoints_.fetch_add(1);
+  return contained;
+}
+
+Status WtStore::checkpoint_engine() {
+  if (Status fits = check_room(0); !fits) return fits;
   const uint64_t removed = engine_.removed_bytes().load();
   WtSession session(engine_.connection());
   const int code = session.get()->checkpoint(session.get(), nullptr);
@@ -134,10 +213,37 @@ Result<AppliedState> WtStore::checkpoint_now() {
   wt_check(code, "take a checkpoint");
   removed_at_checkpoint_.store(removed);
   measure_reusable(session);
-  const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
-  checkpoint_last_ms_.store(static_cast<uint64_t>(took.count()));
-  checkpoints_.fetch_add(1);
-  return contained;
+  const uint64_t bytes = engine_bytes_for(options_, folder_bytes(folder_));
+  if (std::exchange(engine_bytes_, bytes) != bytes) engine_.connection().resize_cache(bytes);
+  return ok();
+}
+
+// A few rows stay in the engine's cache, and their pages can then be judged exactly.
+Status WtStore::check_room_for_rows() {
+  const Unwritten unwritten = set_.unwritten();
+  const uint64_t bytes = unwritten.bytes - unwritten.erasure_bytes;
+  return bytes > kDiskSlack ? check_room(bytes) : ok();
+}
+
+// If the disk filled up during a checkpoint, all threads would have to wait.
+Status WtStore::check_room(uint64_t more_bytes) {
+  StoreStats now;
+  const auto fits = [&] {
+    now = engine_stats();
+    const uint64_t more = bytes_on_disk(more_bytes);
+    const uint64_t growth = more - std::min(more, now.file_bytes_reusable / 2);
+    if (growth > now.disk_bytes_free) return false;
+    StoreStats after = now;
+    after.disk_bytes_free -= growth;
+    return checkpoint_fits(after);
+  };
+  if (fits()) return ok();
+  // The owner may have a reserve for this.
+  if (options_.disk_full) options_.disk_full();
+  if (fits()) return ok();
+  return fail("no checkpoint in {}: it may need {} MiB and the disk has {} MiB left", folder_,
+              (now.disk_bytes_needed_min + bytes_on_disk(more_bytes)) >> 20,
+              now.disk_bytes_free >> 20);
 }
 
 // Pages go into the free blocks of their file first. If that did not count, files that have grown
@@ -210,10 +316,13 @@ Result<AppliedState> WtStore::replace(const std::string& folder) {
   if (Status synced = sync_store_files(folder); !synced) return tl::unexpected(synced.error());
   // The engine always takes a checkpoint when it closes. Take one now, so that nobody waits for it
   // at the gate.
-  if (auto taken = checkpoint_now(); !taken) return taken;
-  engine_.shut();
-  exchange(folder, *state);
-  engine_.open();
+  if (Status taken = checkpoint_engine(); !taken) return tl::unexpected(taken.error());
+  set_.replace([&](const WorkingSet::Exchanged& exchanged) {
+    engine_.shut();
+    exchange(folder, *state);
+    exchanged(*state);
+    engine_.open();
+  });
   if (Status removed = remove_swapped(folder_); !removed && options_.log) {
     options_.log(StoreSeverity::kWarning, removed.error().message);
   }
@@ -225,7 +334,7 @@ void WtStore::exchange(const std::string& folder, const AppliedState& expected) 
   if (Status swapped = swap_store_folders(folder_, folder); !swapped) {
     die("the state machine was to be replaced: {}", swapped.error().message);
   }
-  auto connection = open_engine(options_, Presence::kMustExist);
+  auto connection = open_engine(for_engine(options_), Presence::kMustExist);
   if (!connection) die("the state machine was replaced: {}", connection.error().message);
   auto state = read_checkpointed_state(**connection, folder_);
   CHECK(state && *state == expected, "the store is what was verified");
@@ -252,6 +361,17 @@ void WtStore::measure_reusable(WtSession& session) {
 }
 
 StoreStats WtStore::stats() {
+  StoreStats stats = engine_stats();
+  const Unwritten unwritten = set_.unwritten();
+  stats.cache_bytes_used += set_.bytes();
+  stats.cache_bytes_dirty += unwritten.bytes;
+  stats.page_bytes_unwritten = std::min(unwritten.rows * kPageBytesMax, stats.file_bytes);
+  stats.disk_bytes_needed += bytes_on_disk(unwritten.bytes);
+  stats.disk_bytes_needed_min += bytes_on_disk(unwritten.bytes - unwritten.erasure_bytes);
+  return stats;
+}
+
+StoreStats WtStore::engine_stats() {
   StoreStats stats;
   // The caller may be reading, so this must never wait. There are no cache statistics while the
   // engine is being replaced.
@@ -290,8 +410,10 @@ Result<std::unique_ptr<Store>> Store::open(const StoreOptions& options) {
   Result<bool> swapped = settle_swap(options.folder);
   if (!swapped) return tl::unexpected(swapped.error());
   auto connection =
-      open_engine(options, *swapped ? Presence::kMustExist : Presence::kMakeIfMissing);
+      open_engine(for_engine(options), *swapped ? Presence::kMustExist : Presence::kMakeIfMissing);
   if (!connection) return tl::unexpected(connection.error());
+  const Result<AppliedState> state = read_checkpointed_state(**connection, options.folder);
+  if (!state) return tl::unexpected(state.error());
   (*connection)->opened();
   // Only now is it certain that the replacement can be opened.
   if (*swapped) {
@@ -299,7 +421,7 @@ Result<std::unique_ptr<Store>> Store::open(const StoreOptions& options) {
       return tl::unexpected(removed.error());
     }
   }
-  return std::make_unique<WtStore>(std::move(*connection), options);
+  return std::make_unique<WtStore>(std::move(*connection), options, *state);
 }
 
 }  // namespace kvorum::storage

@@ -1,5 +1,5 @@
-// Store: the state machine's data on WiredTiger. It does not use WiredTiger's own log. After a
-// crash it is in the state of its last checkpoint, and the write-ahead log is replayed from there.
+// Store: the state machine's data, in a working set in memory above WiredTiger. After a crash it is
+// in the state of its last checkpoint, and the write-ahead log is replayed from there.
 // Data, applied index and revision change in one transaction, so they always match.
 //
 // Threads: one thread owns the Transaction (the applier), each reading thread owns a Reader, and
@@ -158,14 +158,35 @@ class View {
   virtual void for_each_element(std::string_view start, const VisitElement& visit) = 0;
   // Rows before `end`, which is not empty, in descending order.
   virtual void for_each_element_back(std::string_view end, const VisitElement& visit) = 0;
+  // The number of element rows from `start` on and before `end`.
+  virtual uint64_t count_elements(std::string_view start, std::string_view end) {
+    uint64_t count = 0;
+    for_each_element(
+        start, [&](std::string_view key, std::string_view) { return key < end && ++count > 0; });
+    return count;
+  }
+  // The key of the element row that follows `skipped` others, counted from `start` on. nullopt:
+  // there is none.
+  virtual std::optional<std::string> element_after(std::string_view start, uint64_t skipped) {
+    std::optional<std::string> found;
+    for_each_element(start, [&](std::string_view key, std::string_view) {
+      if (skipped-- == 0) found = key;
+      return !found;
+    });
+    return found;
+  }
 
   virtual const AppliedState& applied_state() = 0;
 };
 
-// The only writer. Its reads see its own writes. If the engine wants the transaction to be retried,
-// `failed()` becomes true, further operations have no effect, and commit() returns false.
+// The only writer. Its reads see its own writes, and it may have any size. If a store wants it to
+// be retried, `failed()` becomes true, further operations have no effect, and commit() returns
+// false.
 class Transaction : public View {
  public:
+  // Announces keys that are about to be used, so that they can be prefetched from memory.
+  virtual void expect(std::span<const std::string_view> keys) { static_cast<void>(keys); }
+
   virtual void put(std::string_view key, const KeyHeader& header, std::string_view value) = 0;
   // Changes only the header, and returns the size of the value. The key must exist.
   virtual size_t put_header(std::string_view key, const KeyHeader& header) = 0;
@@ -200,27 +221,24 @@ class Transaction : public View {
   virtual void rollback() = 0;
 };
 
-// Owned by one reading thread. begin() takes a new view and end() releases it. The engine must keep
+// Owned by one reading thread. begin() takes a new view and end() releases it. The store must keep
 // old versions of the data in between, so keep that time short.
 class Reader {
  public:
   virtual ~Reader() = default;
   virtual View& begin() = 0;
   virtual void end() = 0;
-  // Returns false if the view was given up after something had been read from it: the engine ran
-  // short of cache, and later reads came from a newer view, or walks ended early because the state
-  // is about to be replaced, or because of interrupt(). A caller that needs a consistent result
-  // starts again. Call this before end().
+  // Returns false if the view was lost: rows that were not in memory came from a newer state, or
+  // walks ended early because the state is about to be replaced, or because of interrupt(). A
+  // caller that needs a consistent result starts again. Call this before end().
   virtual bool consistent() const { return true; }
   // Any thread: from now on, walks end early. For a reader that is no longer needed.
   virtual void interrupt() {}
   // Announces keys that are about to be read, so that they can be prefetched from memory.
   virtual void expect(std::span<const std::string_view> keys) { static_cast<void>(keys); }
-  // Memory used for copies of rows (StoreOptions::row_bytes_max).
-  virtual size_t row_bytes() const { return 0; }
 };
 
-// Owned by the applier. One transaction at a time.
+// Owned by the applier. One transaction at a time. begin() pauses while write-backs are behind.
 class Writer {
  public:
   virtual ~Writer() = default;
@@ -256,14 +274,9 @@ using DiskFull = std::function<bool()>;
 
 struct StoreOptions {
   std::string folder;  // created if missing
-  // Upper bound of the engine's cache. It must be at least four times the largest transaction,
-  // because uncommitted data can't leave the cache. A transaction that does not fit fails every
-  // time, or makes all threads wait.
+  // The memory for the working set and the engine's cache. Any size works.
   uint64_t cache_bytes = 256 << 20;
   uint32_t readers_max = 64;
-  // How much memory each reader may use, besides the cache, for copies of recently read rows. They
-  // make repeated reads cheaper, and do not change their results. 0: none.
-  uint64_t row_bytes_max = 0;
   StoreLog log = {};                // receives the engine's messages; may be empty
   DiskFull disk_full = {};          // empty: as if it always returned false
   std::string engine_options = {};  // added to WiredTiger's configuration; for tests and tuning
@@ -271,7 +284,9 @@ struct StoreOptions {
 
 struct StoreStats {
   uint64_t cache_bytes_used = 0;
-  uint64_t cache_bytes_dirty = 0;
+  uint64_t cache_bytes_dirty = 0;  // changes that are not in the files yet
+  // The pages that a write-back may have to change, at most. Usually they are far fewer.
+  uint64_t page_bytes_unwritten = 0;
   uint64_t file_bytes = 0;
   uint64_t file_bytes_reusable = 0;  // free space within the files, as of the last checkpoint
   uint64_t removed_bytes = 0;        // about what was removed since the store was opened; may wrap
@@ -298,19 +313,23 @@ class Store {
   static void warm_up();
   virtual ~Store() = default;
 
+  // For short views. What they read from the engine is brought into memory.
   virtual std::unique_ptr<Reader> new_reader() = 0;
-  // One that keeps no copies of rows (StoreOptions::row_bytes_max).
-  virtual std::unique_ptr<Reader> new_plain_reader() { return new_reader(); }
+  // For views that stay open for long, or read much only once. They outlast write-backs.
+  virtual std::unique_ptr<Reader> new_long_reader() { return new_reader(); }
   virtual std::unique_ptr<Writer> new_writer() = 0;
 
-  // The current state; after open(), that of the last checkpoint. Must not be called by a thread
-  // that is between begin() and end() or commit().
+  // The state of the last commit; after open(), that of the last checkpoint.
   virtual AppliedState applied_state() = 0;
 
   // Makes everything committed before the call durable. Returns the applied state that the
-  // checkpoint contains at least. Blocks, also while the state is being replaced; readers and the
-  // writer continue. If the disk has no room for it, it fails and changes nothing.
+  // checkpoint contains. Blocks, also while the state is being replaced or a transaction is open;
+  // readers and later transactions continue. If the disk has no room for it, it fails.
   virtual Result<AppliedState> checkpoint() = 0;
+  // Hands all commits to the engine, as a checkpoint does first. Then stats() knows their pages.
+  virtual void write_back() {}
+  // Whether transactions have to pause for write-backs.
+  virtual bool is_behind() const { return false; }
   // Gives the disk the space that the files no longer need, for about `time_max`. Returns true if
   // another call may give back more. Blocks; readers and the writer continue. A store without files
   // has nothing to give back.
@@ -325,15 +344,15 @@ class Store {
   // Holds the last checkpoint open. Fails if one is already held open.
   virtual Result<std::unique_ptr<BackupSource>> open_backup() = 0;
   // Durably replaces all data with the store in `folder`, which must be complete, verified, and on
-  // the same file system. The folder is gone afterwards. The call waits until no reader or writer
-  // is between begin() and end() or commit(). It then blocks them until it is done, and they
-  // continue with the new data. Anything committed during the call is lost. After an error, nothing
-  // was changed. Fails while a BackupSource is open. The calling thread must not have a view open.
+  // the same file system. The folder is gone afterwards. The call waits for an open transaction,
+  // and for views that use the engine; those that need it later are lost. Anything committed during
+  // the call is lost too. After an error, nothing was changed. Fails while a BackupSource is open.
+  // The calling thread must not have a view open.
   virtual Result<AppliedState> replace(const std::string& folder) = 0;
   // Reads the whole store in `folder`, which must not be open. The error describes any damage.
   static Result<AppliedState> verify(const std::string& folder, uint64_t cache_bytes);
 
-  // Never waits. The cache figures are 0 while the state is being replaced.
+  // Never waits. The engine's cache does not count while the state is being replaced.
   virtual StoreStats stats() = 0;
 };
 

@@ -29,8 +29,6 @@ void StoreEngine::stop() {
 void StoreEngine::start(std::unique_ptr<WtConnection> connection) {
   connection_ = std::move(connection);
   ++generation_;
-  changes_.change_all();
-  changes_.committed();
 }
 
 void StoreEngine::open() {

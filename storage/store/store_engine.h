@@ -1,4 +1,4 @@
-// StoreEngine: the engine that readers and the writer use, and the gate that allows it to be
+// StoreEngine: the engine that holds the tables, and the gate that allows it to be
 // replaced. A thread is inside the gate while it uses the engine. A replacement waits until no
 // thread is inside, and keeps all threads out until it is done. So a thread that is inside must
 // never enter again. After a replacement, sessions and cursors are opened again by their owners.
@@ -11,17 +11,14 @@
 #include <utility>
 
 #include "base/check.h"
-#include "storage/store/change_marks.h"
-#include "storage/store/store_view.h"
 #include "storage/store/wt_session.h"
 
 namespace kvorum::storage {
 
 class StoreEngine {
  public:
-  // `copies`: whether readers keep copies of rows.
-  StoreEngine(std::unique_ptr<WtConnection> connection, bool copies)
-      : connection_(std::move(connection)), changes_(copies) {}
+  explicit StoreEngine(std::unique_ptr<WtConnection> connection)
+      : connection_(std::move(connection)) {}
   ~StoreEngine() { CHECK(users_.load() == 0, "a store outlives its readers and its writer"); }
   StoreEngine(const StoreEngine&) = delete;
   StoreEngine& operator=(const StoreEngine&) = delete;
@@ -31,7 +28,6 @@ class StoreEngine {
   // The number of engines so far. Handles from an earlier generation are no longer valid.
   uint64_t generation() const { return generation_; }
 
-  ChangeMarks& changes() { return changes_; }
   // About how much the rows that were removed so far took in the engine's pages. May wrap.
   std::atomic<uint64_t>& removed_bytes() { return removed_bytes_; }
 
@@ -58,7 +54,7 @@ class StoreEngine {
   void start(std::unique_ptr<WtConnection> connection);
   void open();
 
-  // Counts all readers and writers, inside or not.
+  // Counts all readers, inside or not.
   void add_user() { users_.fetch_add(1); }
   void remove_user() { users_.fetch_sub(1); }
 
@@ -79,7 +75,6 @@ class StoreEngine {
 
   std::unique_ptr<WtConnection> connection_;
   uint64_t generation_ = 1;
-  ChangeMarks changes_;
   std::atomic<uint64_t> removed_bytes_{0};
   std::atomic<uint32_t> gate_{0};  // number of threads inside, and kShut
   std::atomic<uint32_t> users_{0};
@@ -102,15 +97,13 @@ class EngineHandles {
   EngineHandles(const EngineHandles&) = delete;
   EngineHandles& operator=(const EngineHandles&) = delete;
 
-  // Returns true if the handles are new.
-  bool enter(ViewOwner& owner) {
+  void enter() {
     engine_.enter();
     if (generation_ == engine_.generation()) [[likely]]
-      return false;
+      return;
     drop();
-    handles_.emplace(engine_.connection(), owner);
+    handles_.emplace(engine_.connection());
     generation_ = engine_.generation();
-    return true;
   }
   void leave() { engine_.leave(); }
   Handles* operator->() { return &*handles_; }

@@ -51,7 +51,8 @@ inline std::string_view unescape_key(std::string_view escaped) {
 inline constexpr uint8_t kTagTypeMask = 0x0f;
 inline constexpr uint8_t kTagCreated = 0x10;
 inline constexpr uint8_t kTagDeadline = 0x20;
-inline constexpr size_t kHeaderBytesMax = 1 + 12 + 12 + 8;
+inline constexpr size_t kHeaderBytesMin = 1 + 12;
+inline constexpr size_t kHeaderBytesMax = kHeaderBytesMin + 12 + 8;
 
 // Writes the header to `out`, which must have room for kHeaderBytesMax. Returns its size.
 inline size_t encode_header(const KeyHeader& header, char* out) {
@@ -78,10 +79,10 @@ inline size_t encode_header(const KeyHeader& header, char* out) {
 
 // Returns false if `bytes` do not begin with a header. Otherwise `record.value` is what follows it.
 [[nodiscard]] inline bool decode_record(std::string_view bytes, Record& record) {
-  if (bytes.size() < 13) return false;
+  if (bytes.size() < kHeaderBytesMin) return false;
   const uint8_t tag = static_cast<uint8_t>(bytes[0]);
   const size_t size =
-      size_t{13} + ((tag & kTagCreated) != 0 ? 12 : 0) + ((tag & kTagDeadline) != 0 ? 8 : 0);
+      kHeaderBytesMin + ((tag & kTagCreated) != 0 ? 12 : 0) + ((tag & kTagDeadline) != 0 ? 8 : 0);
   if (bytes.size() < size || (tag & 0xc0) != 0) return false;
   const char* at = bytes.data() + 1;
   auto get_event = [&at] {

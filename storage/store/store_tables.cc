@@ -1,6 +1,7 @@
 #include "storage/store/store_tables.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -199,6 +200,12 @@ Result<AppliedState> read_state(WT_CURSOR* meta, const std::string& folder) {
 }
 
 }  // namespace
+
+const char* uri_of(Table table) {
+  constexpr std::array<const char*, kTableCount> kUris = {kKeysUri, kCreatedUri, kDeadlinesUri,
+                                                          kElementsUri, kHistoryUri};
+  return kUris[static_cast<size_t>(table)];
+}
 
 std::vector<const char*> tables_of(WtConnection& connection) {
   std::vector<const char*> tables;

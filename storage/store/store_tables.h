@@ -8,11 +8,13 @@
 #include "base/result.h"
 #include "storage/store/store.h"
 #include "storage/store/wt_session.h"
+#include "storage/working_set/backing.h"
 
 namespace kvorum::storage {
 
 // Whether to create the store if there is none.
 enum class Presence : uint8_t { kMakeIfMissing, kMustExist };
+// The engine gets all of `options.cache_bytes`.
 Result<std::unique_ptr<WtConnection>> open_engine(const StoreOptions& options, Presence presence);
 // The same without examining the folder first.
 Result<std::unique_ptr<WtConnection>> open_tables(const StoreOptions& options, Presence presence);
@@ -32,6 +34,7 @@ Result<AppliedState> verify_store(const StoreOptions& options);
 // The same for an engine that was just opened.
 Result<AppliedState> verify_tables(WtConnection& connection, const std::string& folder);
 
+const char* uri_of(Table table);
 // The names of all tables that exist.
 std::vector<const char*> tables_of(WtConnection& connection);
 

@@ -77,6 +77,11 @@ Error WtConnection::opening_failed(int code, const std::string& folder) {
   }
 }
 
+void WtConnection::resize_cache(uint64_t bytes) {
+  const std::string options = fmt::format("cache_size={}", bytes);
+  wt_check(connection_->reconfigure(connection_, options.c_str()), "resize the cache");
+}
+
 WtConnection::~WtConnection() {
   if (connection_ == nullptr) return;
   CHECK(sessions_.load() == 0, "a store outlives its readers and its writer");

@@ -102,6 +102,7 @@ class WtConnection {
   Error opening_failed(int code, const std::string& folder);
   // From now on errors are logged, and a failure of the engine ends the process.
   void opened() { events_.opened(); }
+  void resize_cache(uint64_t bytes);
   // Whether the table of element rows exists. Looking for a missing table is slow.
   bool has_elements() const { return has_elements_.load(std::memory_order_acquire); }
   void note_elements() { has_elements_.store(true, std::memory_order_release); }

@@ -24,7 +24,8 @@ MODULES = {
     "raft": ["src/base"],
     "storage/files": ["src/base"],
     "storage/wal": ["src/base", "raft/types.h", "storage/files"],
-    "storage/store": ["src/base", "raft/types.h", "storage/files"],
+    "storage/working_set": ["src/base", "storage/store/store.h", "storage/store/store_format.h"],
+    "storage/store": ["src/base", "raft/types.h", "storage/files", "storage/working_set"],
     "src/net": ["src/base"],
     "src/rdb": ["src/base", "resp"],
     "src/state": ["src/base", "resp", "storage/store", "raft/types.h", "src/rdb"],
@@ -43,7 +44,7 @@ MODULES = {
     "src/node": [*SERVER, "src/client", "src/server", *FRONT_ENDS],
     "src/embedded": [
         *CLIENT,
-        *["config", "storage/store/row_copies.h", "src/state", "src/command", "src/replica"],
+        *["config", "storage/store/store.h", "src/state", "src/command", "src/replica"],
         *["src/server", "src/node"],
     ],
     "src/cli/import": [
@@ -82,6 +83,9 @@ MUTEX = re.compile(
 MUTEX_HOLDERS = {  # path: why it may
     "src/embedded/": "the threads of the host program have no mailbox, and wait for results",
     "storage/store/store.cc": "checkpoints, backups and exchanges of the engine: one at a time",
+    "storage/store/store_thread.h": "a transaction waits for a write-back",
+    "storage/store/store_thread.cc": "a transaction waits for a write-back",
+    "storage/working_set/": "transactions, write-backs and loads take turns; readers register",
     "storage/store/frozen_files.h": "the engine calls it from its own threads",
     "storage/store/frozen_files.cc": "the engine calls it from its own threads",
     "src/base/mailbox.h": "all hand-over between threads goes through it",

@@ -48,11 +48,8 @@ bool continues(const storage::WalRecovery& log, raft::EntryId applied) {
 storage::StoreOptions store_options(const DataFolder& folder, const Config& config) {
   storage::StoreOptions options;
   options.folder = folder.store_path();
-  const uint64_t rows = row_cache_bytes_of(config);
-  options.cache_bytes = cache_bytes_of(config) - rows;
-  const uint32_t readers = config.server.io_threads + config.embedded.readers;
-  options.row_bytes_max = rows / readers;
-  options.readers_max = readers + 5;
+  options.cache_bytes = store_bytes_of(config);
+  options.readers_max = config.server.io_threads + config.embedded.readers + 5;
   options.log = in_this_compartment(log_store);
   return options;
 }

@@ -68,8 +68,7 @@ void storage_metrics(http::MetricsText& out, const replica::NodeState& state, co
   out.gauge("writes_refused", state.refuses_writes(), "Whether the disk is too full for writes.");
   out.gauge("last_checkpoint_timestamp_seconds", state.checkpoint_unix_s,
             "Unix time of the last checkpoint, or of the start.");
-  out.gauge("cache_used_bytes", samples.store.cache_bytes_used + samples.loops.row_bytes,
-            "Data in the cache.");
+  out.gauge("cache_used_bytes", samples.store.cache_bytes_used, "Data in the cache.");
   out.gauge("cache_dirty_bytes", samples.store.cache_bytes_dirty, "Changed data in the cache.");
   out.gauge("cache_max_bytes", config.storage.cache_bytes, "Size of the cache.");
   out.gauge("keys", state.key_count, "Keys in all databases.");

@@ -515,7 +515,6 @@ LoopStats ClientLoop::collect_stats() {
   stats.events_queued = queued_events_.load();
   stats.blocked_clients = streams_.blocked() + replica_waits_.blocked() + blocked_reads_.blocked() +
                           blocked_writes_.blocked();
-  stats.row_bytes = reader_.reader().row_bytes();
   tracking_.count(stats);
   sessions().for_each([&](const Session& session) {
     ++stats.clients;

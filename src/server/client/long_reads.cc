@@ -32,7 +32,7 @@ LongReads::LongReads(storage::Store& store, const replica::NodeState& state, con
     : loops_(loops),
       clock_(clock),
       settings_(settings),
-      reader_(store.new_plain_reader(), state),
+      reader_(store.new_long_reader(), state),
       misses_(state, loops),
       random_(clock.wall_us()),
       mailbox_(kWaitingBytesMax, waker) {}

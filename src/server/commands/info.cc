@@ -131,7 +131,7 @@ void memory_section(Report& report) {
                   used == 0 ? 0.0 : static_cast<double>(resident) / static_cast<double>(used)));
   report.field("mem_allocator", has_jemalloc() ? "jemalloc" : "libc");
   report.field("store_cache_max_bytes", cache_bytes_of(report.config));
-  report.field("store_cache_used_bytes", store.cache_bytes_used + report.stats.row_bytes);
+  report.field("store_cache_used_bytes", store.cache_bytes_used);
   report.field("store_cache_dirty_bytes", store.cache_bytes_dirty);
 }
 

@@ -43,6 +43,7 @@ TEST_F(StoreHistory, SurvivesACheckpointAndReopening) {
 
 TEST_F(StoreHistory, IsOneViewForAReader) {
   append(100);
+  reader_ = store_->new_long_reader();
   View& view = reader_->begin();
   const AppliedState before = view.applied_state();
   for (int i = 0; i < 20; ++i) {
@@ -121,7 +122,7 @@ TEST(StoreHistoryDeathTest, FindsARowThatIsThereTwiceOrMissing) {
   auto writer = store->new_writer();
   Transaction& transaction = writer->begin();
   append_row(transaction, {5, 0}, "a");
-  EXPECT_DEATH(append_row(transaction, {5, 0}, "b"), "a row of event 5-0 already");
+  EXPECT_DEATH(append_row(transaction, {5, 0}, "b"), "exists already");
   transaction.set_history({.oldest = {4, 0}});
   EXPECT_DEATH(trim_rows(transaction, 1), "no row of event 4-0");
   transaction.rollback();

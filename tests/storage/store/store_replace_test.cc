@@ -207,17 +207,17 @@ TEST_F(StoreReplace, HappensUnderReadersAndTheWriter) {
   read([&](View& view) { expect_state_of(view, 1000 * rounds); });
 }
 
-TEST_F(StoreReplace, WaitsForAnOpenView) {
+TEST_F(StoreReplace, WaitsForAViewThatUsesTheEngine) {
   make_store(next(), 3);
   put("mine", "1");
-  View& view = reader_->begin();
-  EXPECT_EQ(view.get("mine")->value, "1");
+  const auto reader = store_->new_long_reader();
+  View& view = reader->begin();
   std::thread replaces([&] { EXPECT_TRUE(store_->replace(next())); });
-  // The replacement first takes a checkpoint, which is counted, then waits.
-  while (store_->stats().checkpoints == 0) std::this_thread::yield();
+  // Walks end early once the replacement waits.
+  while (reader->consistent()) contents(view);
   EXPECT_EQ(view.get("mine")->value, "1");
   EXPECT_TRUE(fs::exists(next()));
-  reader_->end();
+  reader->end();
   replaces.join();
   read([](View& after) { expect_state_of(after, 3); });
 }

@@ -384,7 +384,7 @@ TEST_F(StoreTest, FindsARandomKeyWheneverThereIsOne) {
 class CostlyStoreTest : public StoreTest {};
 
 TEST_F(CostlyStoreTest, HoldsTheLargestKeysAndValues) {
-  cache_bytes_ = 256 << 20;  // several times the largest transaction
+  cache_bytes_ = 16 << 20;  // less than a value
   reopen();
   const std::string key(64 << 10, 'k');
   const std::string value(size_t{64} << 20, 'v');

@@ -132,70 +132,21 @@ TEST(StoreThreads, ShowEveryReaderWholeTransactionsOnly) {
 }
 
 // Makes the engine refuse an operation now and then, as it does when its cache is full.
-TEST(StoreThreads, RunAFailedTransactionAgain) {
+TEST(StoreThreads, RepeatAStepOfAWriteBackThatTheEngineRefuses) {
   StoreFolder folder;
   fill_pairs(*open_store(folder.path())->new_writer());
-  auto store = open_store(folder.path(), 64 << 20, "debug_mode=(rollback_error=23)");
+  // With so little memory, each transaction is written back and evicted.
+  auto store = open_store(folder.path(), 1 << 20, "debug_mode=(rollback_error=7)");
   auto writer = store->new_writer();
-  auto reader = store->new_reader();
-  int failures = 0;
   for (uint64_t revision = 2; revision <= 500; ++revision) {
-    for (;;) {
-      std::mt19937_64 random(revision);
-      if (move(*writer, revision, random)) break;
-      ++failures;
-      ASSERT_LT(failures, 5000);
-    }
-    if (revision % 50 == 0) {
-      View& view = reader->begin();
-      expect_sum(view);
-      EXPECT_EQ(view.applied_state().revision, revision);
-      expect_indexes_match(view);
-      reader->end();
-    }
+    std::mt19937_64 random(revision);
+    ASSERT_TRUE(move(*writer, revision, random));
   }
-  EXPECT_GT(failures, 0);
-}
-
-TEST(StoreThreads, MakeAFailedTransactionHarmless) {
-  StoreFolder folder;
-  {
-    auto filled = open_store(folder.path());
-    auto writer = filled->new_writer();
-    fill_pairs(*writer);
-    Transaction& part = writer->begin();
-    part.set_partly_applied(3, 1);
-    ASSERT_TRUE(part.commit());
-  }
-  auto store = open_store(folder.path(), 64 << 20, "debug_mode=(rollback_error=10)");
-  const AppliedState before = store->applied_state();
-  auto writer = store->new_writer();
-  Transaction& transaction = writer->begin();
-  transaction.set_applied(entry(2), 2, 2);
-  for (uint64_t i = 0; i < 100 && !transaction.failed(); ++i) {
-    transaction.put(account(i), made_at(2), "0");
-  }
-  ASSERT_TRUE(transaction.failed());
-  transaction.put("k", made_at(3), "v");
-  transaction.put_header("k", made_at(3));
-  transaction.erase_all();
-  append_row(transaction, {4, 0}, "row");
-  trim_rows(transaction, 1);
-  EXPECT_FALSE(transaction.erase(account(1)));
-  EXPECT_FALSE(transaction.get(account(1)));
-  EXPECT_FALSE(transaction.header(account(1)));
-  EXPECT_FALSE(transaction.random_key(1));
-  EXPECT_TRUE(contents(transaction).empty());
-  EXPECT_TRUE(newest_first(transaction).empty());
-  EXPECT_TRUE(due(transaction, UINT64_MAX).empty());
-  EXPECT_TRUE(history_after(transaction).empty());
-  EXPECT_TRUE(history_before(transaction).empty());
-  EXPECT_FALSE(transaction.commit());
-  EXPECT_EQ(transaction.applied_state(), before);
-  auto reader = store->new_reader();
+  auto reader = store->new_long_reader();
   View& view = reader->begin();
   expect_sum(view);
-  EXPECT_EQ(view.applied_state().key_count, uint64_t{kAccounts});
+  EXPECT_EQ(view.applied_state().revision, 500U);
+  expect_indexes_match(view);
   reader->end();
 }
 

@@ -1,7 +1,5 @@
 // A transaction that changes the same keys repeatedly. It writes each row once, but must show every
 // change.
-#include "storage/store/store_writer.h"
-
 #include <map>
 #include <random>
 

@@ -1,0 +1,232 @@
+#include "storage/working_set/draft.h"
+
+#include <cstring>
+#include <string>
+#include <utility>
+
+#include "base/check.h"
+
+namespace kvorum::storage {
+namespace {
+
+// About a page of the engine, which costs more to read than these rows do.
+constexpr size_t kBlockRows = 64;
+constexpr size_t kBlockRowsWhenFull = 8;
+constexpr size_t kBlockBytes = 32 << 10;
+// A row's share of its leaf.
+constexpr uint64_t kEntryBytes = 26;
+
+}  // namespace
+
+Draft::Draft(PieceHeap& heap, std::unique_ptr<BackingReader> backing, uint64_t roomy_bytes)
+    : heap_(heap), backing_(std::move(backing)), roomy_bytes_(roomy_bytes) {
+  tables_.reserve(kTableCount);
+  while (tables_.size() < kTableCount) {
+    TableDraft& table = tables_.emplace_back(heap);
+    table.rows.clear(false);
+    table.erasures.clear(true);
+  }
+}
+
+std::optional<std::string_view> Draft::find(Table table, std::string_view key) {
+  TreeEntry entry = rows(table).locate(key);
+  if (!entry.known) [[unlikely]] {
+    if (of(table).version().is_erased(key)) return std::nullopt;
+    load_key(table, key);
+    entry = rows(table).locate(key);
+  }
+  if (entry.row == nullptr || entry.marker) return std::nullopt;
+  entry.row->set_used(true);
+  return entry.row->value();
+}
+
+// The backing may be halfway through a write-back. That only changes rows which have an entry or an
+// erasure here, and those are not loaded.
+void Draft::load_key(Table table, std::string_view key) {
+  ++loads_;
+  backing_->begin();
+  if (has_room()) {
+    load_rows(table, Direction::kForward, key, kBlockRows);
+    // More new keys are likely to fall into the same gap.
+    if (rows(table).locate(key).marker && !key.empty())
+      load_rows(table, Direction::kBackward, key, 1);
+  } else {
+    load_row(table, key);
+  }
+  backing_->end();
+}
+
+void Draft::load(Table table, Direction direction, std::string_view bound) {
+  ++loads_;
+  backing_->begin();
+  load_rows(table, direction, bound, has_room() ? kBlockRows : kBlockRowsWhenFull);
+  backing_->end();
+}
+
+void Draft::load_rows(Table table, Direction direction, std::string_view bound, size_t rows_max) {
+  Tree& tree = rows(table);
+  const TableVersion erased = of(table).version();
+  std::optional<std::string> last;  // none: the table ends
+  size_t loaded = 0;
+  size_t bytes = 0;
+  for (auto stored = backing_->walk(table, direction, bound); stored->valid(); stored->advance()) {
+    const std::string_view key = stored->key();
+    const TreeEntry entry = tree.locate(key);
+    const bool rest_known = entry.row != nullptr && tree.is_known_toward(direction);
+    if (!entry.known && !erased.is_erased(key)) {
+      tree.insert(heap_.new_row(0, key, stored->value(), {}), false);
+    }
+    bytes += key.size() + stored->value().size();
+    if (key != bound && (++loaded >= rows_max || bytes >= kBlockBytes || rest_known)) {
+      last = key;
+      break;
+    }
+  }
+  std::optional<std::string_view> first;
+  if (direction == Direction::kForward || !bound.empty()) first = bound;
+  // A backward walk leaves out its bound, which may have a row too.
+  if (first && direction == Direction::kBackward && !tree.locate(bound).known &&
+      !erased.is_erased(bound)) {
+    load_row(table, bound);
+  }
+  if (first) add_marker(tree, *first);
+  if (last) add_marker(tree, *last);
+  direction == Direction::kForward ? tree.mark_known(first, last) : tree.mark_known(last, first);
+}
+
+// For a key in a gap that is not known.
+void Draft::load_row(Table table, std::string_view key) {
+  const std::optional<std::string_view> value = backing_->find(table, key);
+  rows(table).locate(key);
+  rows(table).insert(value ? heap_.new_row(0, key, *value, {}) : heap_.new_key(key), !value);
+}
+
+void Draft::add_marker(Tree& tree, std::string_view key) {
+  if (tree.locate(key).row == nullptr) tree.insert(heap_.new_key(key), true);
+}
+
+std::optional<std::string> Draft::random_stored_key() {
+  backing_->begin();
+  std::optional<std::string> key = backing_->random_key();
+  backing_->end();
+  return key;
+}
+
+void Draft::count(const Row& change, bool added) {
+  const uint64_t bytes = PieceHeap::bytes_of(change) + kEntryBytes;
+  unwritten_.bytes += added ? bytes : -bytes;
+  added ? ++unwritten_.rows : --unwritten_.rows;
+  if (change.is(Piece::kErasure)) unwritten_.erasure_bytes += bytes;
+}
+
+// An erasure of the same key stays: it hides the stored row if this one is erased again.
+void Draft::put(Table table, std::string_view key, std::string_view front, std::string_view back,
+                bool is_new) {
+  Tree& tree = rows(table);
+  const TreeEntry entry = tree.locate(key);
+  const Row* const old = entry.marker ? nullptr : entry.row;
+  CHECK(old == nullptr || !is_new, "a new row of table {} exists already", static_cast<int>(table));
+  if (old != nullptr && old->changed_since(heap_.version() - 1) && walks_ == 0 &&
+      old->value_bytes == front.size() + back.size()) {
+    char* const value = const_cast<Row*>(old)->text() + key.size();
+    // `back` may be a part of the old value.
+    if (!back.empty()) std::memmove(value + front.size(), back.data(), back.size());
+    front.copy(value, front.size());
+    return;
+  }
+  const bool fresh = old != nullptr ? is_fresh(*old) : entry.known || is_new;
+  Row* const row =
+      heap_.new_row(fresh ? Piece::kChange | Piece::kFresh : Piece::kChange, key, front, back);
+  row->used = old != nullptr ? 1 : 0;
+  count(*row, true);
+  if (old != nullptr && old->changed_since(frozen_)) count(*old, false);
+  entry.row != nullptr ? tree.replace(row, false) : tree.insert(row, false);
+}
+
+bool Draft::erase(Table table, std::string_view key) {
+  Tree& tree = rows(table);
+  const TreeEntry entry = tree.locate(key);
+  if (entry.known && (entry.row == nullptr || entry.marker)) return false;
+  if (entry.row == nullptr || !is_fresh(*entry.row)) add_erasure(of(table), key);
+  if (entry.row == nullptr) return true;
+  if (entry.row->changed_since(frozen_)) count(*entry.row, false);
+  // Otherwise the front of a queue would be forgotten with each pop.
+  if (tree.is_known_toward(Direction::kForward) != tree.is_known_toward(Direction::kBackward)) {
+    tree.replace(heap_.new_key(key), true);
+  } else {
+    tree.remove();
+  }
+  return true;
+}
+
+void Draft::add_erasure(TableDraft& table, std::string_view key) {
+  if (table.erasures.locate(key).row != nullptr) return;
+  const Row* const erasure = heap_.new_row(Piece::kChange | Piece::kErasure, key, {}, {});
+  count(*erasure, true);
+  table.erasures.insert(erasure, false);
+}
+
+// No gap becomes unknown before a row is evicted, and so before the backing is emptied too.
+void Draft::erase_all() {
+  for (const Table which : {Table::kKeys, Table::kCreated, Table::kDeadlines, Table::kElements}) {
+    for (Tree* tree : {&of(which).rows, &of(which).erasures}) {
+      heap_.retire_tree(tree->root().node);
+      tree->clear(true);
+    }
+  }
+  unwritten_.erased_all = true;
+}
+
+void Draft::describe(Version& version) const {
+  for (size_t i = 0; i < kTableCount; ++i) version.tables[i] = tables_[i].version();
+  version.unwritten = unwritten_;
+}
+
+void Draft::roll_back(const Version& newest) {
+  for (size_t i = 0; i < kTableCount; ++i) {
+    heap_.free_new(tables_[i].rows.root().node);
+    heap_.free_new(tables_[i].erasures.root().node);
+    tables_[i].rows.restore(newest.tables[i].rows);
+    tables_[i].erasures.restore(newest.tables[i].erasures);
+  }
+  heap_.roll_back();
+  unwritten_ = newest.unwritten;
+}
+
+void Draft::retire_all() {
+  finish_write_back();
+  for (const TableDraft& table : tables_) {
+    heap_.retire_old_tree(table.rows.root().node);
+    heap_.retire_old_tree(table.erasures.root().node);
+  }
+}
+
+void Draft::forget_all() {
+  retire_all();
+  for (TableDraft& table : tables_) {
+    table.rows.clear(false);
+    table.erasures.clear(true);
+  }
+  unwritten_ = {};
+  frozen_ = written_ = heap_.version();
+}
+
+Unwritten Draft::freeze() {
+  CHECK(frozen_ == written_, "one write-back at a time");
+  for (TableDraft& table : tables_) {
+    table.frozen_erasures = table.erasures.root();
+    table.erasures.clear(true);
+  }
+  frozen_ = heap_.version();
+  return std::exchange(unwritten_, {});
+}
+
+void Draft::finish_write_back() {
+  for (TableDraft& table : tables_) {
+    const TreeRoot erasures = std::exchange(table.frozen_erasures, {});
+    if (erasures.node != nullptr) heap_.retire_old_tree(erasures.node);
+  }
+  written_ = frozen_;
+}
+
+}  // namespace kvorum::storage

@@ -1,0 +1,133 @@
+// Draft: the version of the working set that is being made. It loads what it needs from the
+// backing, and keeps changes until they are written back. Between two turns it equals the newest
+// version. Used by whoever has the turn.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "storage/working_set/backing.h"
+#include "storage/working_set/tree.h"
+#include "storage/working_set/versions.h"
+
+namespace kvorum::storage {
+
+class Draft {
+ public:
+  // Below `roomy_bytes` in memory, a missed row is loaded with its neighbours.
+  Draft(PieceHeap& heap, std::unique_ptr<BackingReader> backing, uint64_t roomy_bytes);
+
+  // What these return stays valid until the next change outside of a walk.
+  std::optional<std::string_view> find(Table table, std::string_view key);
+  // Calls `each(key, value)` until it returns false; see BackingReader::walk() about `bound`.
+  // `each` may change rows, and the walk shows that.
+  template <class Each>
+  void walk(Table table, Direction direction, std::string_view bound, const Each& each);
+  std::optional<std::string> random_stored_key();
+
+  // The value is `front` followed by `back`. `is_new`: the table has no row with this key.
+  void put(Table table, std::string_view key, std::string_view front, std::string_view back,
+           bool is_new);
+  // False if the row is known not to exist.
+  bool erase(Table table, std::string_view key);
+  // Empties all tables but the history.
+  void erase_all();
+  // Call this after changes, when their arguments are no longer needed.
+  void settle() {
+    if (walks_ == 0) heap_.settle();
+  }
+
+  Tree& rows(Table table) { return tables_[static_cast<size_t>(table)].rows; }
+  bool has_room() const { return heap_.live_bytes() < roomy_bytes_; }
+  // Counts loads, after which there may be something to evict.
+  uint64_t loads() const { return loads_; }
+
+  // Sets the tables and what is unwritten.
+  void describe(Version& version) const;
+  void roll_back(const Version& newest);
+  // Forgets everything, also changes.
+  void forget_all();
+  // Retires all pieces. The draft can only be described afterwards.
+  void retire_all();
+
+  // The changes so far belong to a write-back. Returns its amount.
+  Unwritten freeze();
+  // The backing has them.
+  void finish_write_back();
+  // The versions up to which changes were frozen, and written.
+  uint64_t frozen() const { return frozen_; }
+  uint64_t written() const { return written_; }
+
+ private:
+  struct TableDraft {
+    explicit TableDraft(PieceHeap& heap) : rows(heap), erasures(heap) {}
+    TableVersion version() const { return {rows.root(), erasures.root(), frozen_erasures}; }
+
+    Tree rows;
+    Tree erasures;
+    TreeRoot frozen_erasures;
+  };
+  struct Walking {
+    explicit Walking(int& count) : walks(count) { ++walks; }
+    ~Walking() { --walks; }
+    Walking(const Walking&) = delete;
+    Walking& operator=(const Walking&) = delete;
+    int& walks;
+  };
+
+  TableDraft& of(Table table) { return tables_[static_cast<size_t>(table)]; }
+  void load_key(Table table, std::string_view key);
+  void load_row(Table table, std::string_view key);
+  // Makes the gaps from `bound` on known, for a few rows.
+  void load(Table table, Direction direction, std::string_view bound);
+  void load_rows(Table table, Direction direction, std::string_view bound, size_t rows_max);
+  void add_marker(Tree& tree, std::string_view key);
+  void add_erasure(TableDraft& table, std::string_view key);
+  void count(const Row& change, bool added);
+  bool is_fresh(const Row& row) const {
+    return row.is(Piece::kFresh) && row.changed_since(frozen_);
+  }
+
+  PieceHeap& heap_;
+  const std::unique_ptr<BackingReader> backing_;
+  const uint64_t roomy_bytes_;
+  std::vector<TableDraft> tables_;
+  Unwritten unwritten_;
+  uint64_t frozen_ = 0;
+  uint64_t written_ = 0;
+  uint64_t loads_ = 0;
+  int walks_ = 0;  // in progress
+};
+
+template <class Each>
+void Draft::walk(Table table, Direction direction, std::string_view bound, const Each& each) {
+  const Walking walking(walks_);
+  const Tree& tree = rows(table);
+  bool passed = false;  // the walk has passed an entry, whose key is `bound`
+  for (;;) {
+    TreeCursor cursor;
+    bool at_entry = cursor.start(tree.root(), direction, bound);
+    if (at_entry && passed) {
+      cursor.next();
+      at_entry = false;
+    }
+    for (const uint64_t edits = tree.edits(); edits == tree.edits(); at_entry = false) {
+      const TreeEntry entry = cursor.step(direction);
+      if (!entry.known && !at_entry) {
+        load(table, direction, bound);
+        break;
+      }
+      if (entry.row == nullptr) return;
+      bound = entry.row->key();
+      passed = true;
+      entry.row->set_used(true);
+      if (!entry.marker && !each(bound, entry.row->value())) return;
+      if (direction == Direction::kBackward && bound.empty()) return;
+    }
+  }
+}
+
+}  // namespace kvorum::storage

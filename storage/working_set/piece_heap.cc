@@ -1,0 +1,162 @@
+#include "storage/working_set/piece_heap.h"
+
+#include <algorithm>
+#include <bit>
+#include <cstring>
+#include <new>
+
+#include "base/check.h"
+
+namespace kvorum::storage {
+namespace {
+
+// Allocators round up to one of four sizes for each power of two.
+size_t allocated_bytes(size_t bytes) {
+  const size_t unit = std::max<size_t>(16, std::bit_floor(bytes - 1) / 4);
+  return (bytes + unit - 1) & ~(unit - 1);
+}
+
+size_t size_of_piece(const Piece& piece) {
+  return piece.is(Piece::kNode) ? static_cast<const TreeNode&>(piece).bytes()
+                                : static_cast<const Row&>(piece).bytes();
+}
+
+size_t bytes_in_memory(const Piece& piece) {
+  return piece.is(Piece::kSpilled) ? 0 : PieceHeap::bytes_of(piece);
+}
+
+}  // namespace
+
+size_t PieceHeap::bytes_of(const Piece& piece) {
+  return allocated_bytes(size_of_piece(piece));
+}
+
+PieceHeap::Memory PieceHeap::allocate(size_t bytes, bool may_spill) {
+  if (bytes_ > spill_beyond_ && may_spill) [[unlikely]] {
+    if (void* address = spill_.allocate((bytes + 15) / 16 * 16)) return {address, Piece::kSpilled};
+  }
+  bytes_ += allocated_bytes(bytes);
+  return {::operator new(bytes), 0};
+}
+
+void PieceHeap::free(const Piece* piece) {
+  if (piece->is(Piece::kSpilled)) return spill_.release(piece);
+  const size_t bytes = size_of_piece(*piece);
+  bytes_ -= allocated_bytes(bytes);
+#ifdef __cpp_sized_deallocation
+  ::operator delete(const_cast<Piece*>(piece), bytes);
+#else
+  ::operator delete(const_cast<Piece*>(piece));
+#endif
+}
+
+Row* PieceHeap::make_row(uint8_t flags, std::string_view key, size_t value_bytes, bool may_spill) {
+  CHECK(key.size() + value_bytes <= std::numeric_limits<uint32_t>::max());
+  const Memory memory = allocate(sizeof(Row) + key.size() + value_bytes, may_spill);
+  Row* const row = new (memory.address) Row;
+  row->set_born(version_);
+  row->flags = flags | memory.flags;
+  row->used = 0;
+  row->key_bytes = static_cast<uint32_t>(key.size());
+  row->value_bytes = static_cast<uint32_t>(value_bytes);
+  key.copy(row->text(), key.size());
+  return row;
+}
+
+Row* PieceHeap::new_row(uint8_t flags, std::string_view key, std::string_view front,
+                        std::string_view back) {
+  Row* const row = make_row(flags, key, front.size() + back.size(), true);
+  front.copy(row->text() + key.size(), front.size());
+  back.copy(row->text() + key.size() + front.size(), back.size());
+  return row;
+}
+
+Row* PieceHeap::new_key(std::string_view key) {
+  return make_row(0, key, 0, false);
+}
+
+TreeNode* PieceHeap::new_node(unsigned level) {
+  const Memory memory = allocate(level == 0 ? sizeof(TreeNode) : sizeof(InnerNode), level == 0);
+  TreeNode* const node =
+      level == 0 ? new (memory.address) TreeNode : new (memory.address) InnerNode;
+  node->set_born(version_);
+  node->flags = Piece::kNode | memory.flags;
+  node->clear(level);
+  return node;
+}
+
+TreeNode* PieceHeap::copy(const TreeNode& node) {
+  const Memory memory = allocate(node.bytes(), node.is_leaf());
+  auto* const made = static_cast<TreeNode*>(std::memcpy(memory.address, &node, node.bytes()));
+  made->set_born(version_);
+  made->flags = Piece::kNode | memory.flags;
+  retire(&node);
+  return made;
+}
+
+void PieceHeap::retire(const Piece* piece) {
+  if (!is_new(*piece)) {
+    retired_bytes_ += bytes_in_memory(*piece);
+    retired_.pieces.push_back(piece);
+  } else if (piece->is(Piece::kNode)) {
+    free(piece);
+  } else {
+    unsettled_.push_back(piece);
+  }
+}
+
+void PieceHeap::retire_tree(const TreeNode* root) {
+  for (unsigned i = 0; i < root->count; ++i) retire(root->rows[i]);
+  for (unsigned i = 0; !root->is_leaf() && i <= root->count; ++i) retire_tree(root->child(i));
+  retire(root);
+}
+
+void PieceHeap::free_unsettled() {
+  for (const Piece* piece : unsettled_) free(piece);
+  unsettled_.clear();
+}
+
+void PieceHeap::commit(Garbage& garbage) {
+  settle();
+  std::swap(garbage, retired_);
+  garbage_bytes_ += std::exchange(retired_bytes_, 0);
+  ++version_;
+}
+
+// A new piece is only ever linked from a new node.
+void PieceHeap::free_new(const TreeNode* root) {
+  if (!is_new(*root)) return;
+  for (unsigned i = 0; i < root->count; ++i) {
+    if (is_new(*root->rows[i])) free(root->rows[i]);
+  }
+  for (unsigned i = 0; !root->is_leaf() && i <= root->count; ++i) free_new(root->child(i));
+  free(root);
+}
+
+void PieceHeap::roll_back() {
+  settle();
+  retired_ = {};
+  retired_bytes_ = 0;
+}
+
+void PieceHeap::free_retired(const Piece* piece) {
+  garbage_bytes_ -= bytes_in_memory(*piece);
+  free(piece);
+}
+
+void PieceHeap::take_apart(Garbage& garbage) {
+  const TreeNode* const node = garbage.trees.back();
+  garbage.trees.pop_back();
+  const auto add = [&](const Piece* piece) {
+    garbage_bytes_ += bytes_in_memory(*piece);
+    garbage.pieces.push_back(piece);
+  };
+  for (unsigned i = 0; i < node->count; ++i) __builtin_prefetch(node->rows[i]);
+  for (unsigned i = 0; i < node->count; ++i) add(node->rows[i]);
+  for (unsigned i = 0; !node->is_leaf() && i <= node->count; ++i) {
+    garbage.trees.push_back(node->child(i));
+  }
+  add(node);
+}
+
+}  // namespace kvorum::storage

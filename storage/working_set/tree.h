@@ -1,0 +1,67 @@
+// Tree: changes a B+ tree by copying the nodes that an earlier version has, once in each version.
+// So a root that was published shows the same rows forever. The tree remembers the place that was
+// located last; changes apply to that place. Used by whoever has the working set's turn.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "storage/working_set/piece_heap.h"
+#include "storage/working_set/tree_cursor.h"
+
+namespace kvorum::storage {
+
+class Tree {
+ public:
+  // Call clear() or restore() first.
+  explicit Tree(PieceHeap& heap) : heap_(heap) {}
+
+  const TreeRoot& root() const { return root_; }
+  // Continues with another root. The caller takes care of the present one.
+  void restore(const TreeRoot& root);
+  // The same with a new root that has no entries, and one gap.
+  void clear(bool known);
+  // Changes whenever cursors become invalid.
+  uint64_t edits() const { return edits_; }
+
+  TreeEntry locate(std::string_view key);
+  // Whether the gap next to the located entry is known, as far as it is in the same leaf.
+  bool is_known_toward(Direction direction) const;
+
+  // For a located key without an entry.
+  void insert(const Row* row, bool marker);
+  // These are for a located entry, whose row they retire.
+  void replace(const Row* row, bool marker);
+  // The gap that it leaves is known if both around it were.
+  void remove();
+
+  // Makes all gaps between two entries known; none stands for an end of the tree. Removes the
+  // markers that this makes needless.
+  void mark_known(std::optional<std::string_view> low, std::optional<std::string_view> high);
+
+  // Forgets the markers, and the rows that `evicts` selects, from `hand` to the end of its leaf.
+  // Then `hand` is the beginning of the next leaf. False: there is none.
+  bool sweep(std::string& hand, const std::function<bool(const Row&)>& evicts);
+
+ private:
+  bool is_near(const Probe& probe);
+  TreeNode* own_path();
+  TreeNode* own_child(TreeNode& parent, unsigned index);
+  void split_leaf(const Row* row, bool marker);
+  void add_child(unsigned level, const Row* separator, TreeNode* right);
+  bool join_neighbour(unsigned level);
+  void rebalance();
+  void remove_if_needless(std::string_view marker);
+
+  PieceHeap& heap_;
+  TreeRoot root_;
+  TreeCursor at_;
+  bool located_ = false;  // `at_` is a path of this tree
+  bool exact_ = false;    // and an entry follows it
+  uint64_t edits_ = 0;
+};
+
+}  // namespace kvorum::storage

@@ -1,0 +1,134 @@
+#include "storage/working_set/tree_node.h"
+
+#include <bit>
+
+namespace kvorum::storage {
+namespace {
+
+constexpr uint64_t kNoHead = ~uint64_t{0};
+
+// The bits from `index` on move up, and the one at `index` stays as well.
+uint32_t with_bit_doubled(uint32_t bits, unsigned index) {
+  return (bits & bits_between(0, index + 1)) | bits >> index << (index + 1);
+}
+
+uint32_t without_bit(uint32_t bits, unsigned index) {
+  return (bits & bits_between(0, index)) | bits >> (index + 1) << index;
+}
+
+size_t common_bytes(const Probe& first, const Probe& last) {
+  for (size_t i = 0; i < kPrefixWords; ++i) {
+    const uint64_t different = first.word(i) ^ last.word(i);
+    if (different != 0) return 8 * i + static_cast<size_t>(std::countl_zero(different)) / 8;
+  }
+  return 8 * kPrefixWords;
+}
+
+auto& children_of(TreeNode& node) {
+  return static_cast<InnerNode&>(node).children;
+}
+
+}  // namespace
+
+TreeNode::Found TreeNode::search_equal_heads(unsigned first, std::string_view key) const {
+  unsigned end = first + 1;
+  while (end < count && heads[end] == heads[first]) ++end;
+  while (first < end) {
+    const unsigned middle = (first + end) / 2;
+    const int order = rows[middle]->key().compare(key);
+    if (order == 0) return {middle, true};
+    if (order < 0) {
+      first = middle + 1;
+    } else {
+      end = middle;
+    }
+  }
+  return {first, false};
+}
+
+void TreeNode::clear(unsigned node_level) {
+  count = prefix_bytes = last_inserted = 0;
+  level = static_cast<uint8_t>(node_level);
+  known = markers = 0;
+  heads.fill(kNoHead);
+}
+
+void TreeNode::refit() {
+  std::fill(heads.begin() + count, heads.end(), kNoHead);
+  prefix_bytes = 0;
+  if (count == 0) return;
+  for (unsigned i = 0; i < count; ++i) __builtin_prefetch(rows[i]);
+  const Probe first(rows[0]->key());
+  const size_t bytes = common_bytes(first, Probe(rows[count - 1U]->key()));
+  prefix_bytes = static_cast<uint8_t>(bytes);
+  for (size_t i = 0; i < kPrefixWords; ++i) prefix[i] = first.word(i);
+  if (bytes < 8 * kPrefixWords) prefix[bytes / 8] &= ~(~uint64_t{0} >> (8 * (bytes % 8)));
+  for (unsigned i = 0; i < count; ++i) heads[i] = Probe(rows[i]->key()).head(bytes);
+}
+
+void TreeNode::insert(unsigned index, const Row* row, bool marker) {
+  std::copy_backward(rows.begin() + index, rows.begin() + count, rows.begin() + count + 1);
+  std::copy_backward(heads.begin() + index, heads.begin() + count, heads.begin() + count + 1);
+  ++count;
+  rows[index] = row;
+  last_inserted = static_cast<uint8_t>(index + 1);
+  known = with_bit_doubled(known, index);
+  markers = (with_bit_doubled(markers, index) & ~(1U << index)) | (marker ? 1U << index : 0);
+  const Probe probe(row->key());
+  if (compare_prefix(probe) != 0) return refit();
+  heads[index] = probe.head(prefix_bytes);
+}
+
+void TreeNode::insert_child(unsigned index, const Row* separator, TreeNode* right) {
+  auto& children = children_of(*this);
+  std::copy_backward(children.begin() + index + 1, children.begin() + count + 1,
+                     children.begin() + count + 2);
+  children[index + 1] = right;
+  insert(index, separator, false);
+}
+
+void TreeNode::remove(unsigned index) {
+  if (!is_leaf()) {
+    auto& children = children_of(*this);
+    std::copy(children.begin() + index + 2, children.begin() + count + 1,
+              children.begin() + index + 1);
+  }
+  std::copy(rows.begin() + index + 1, rows.begin() + count, rows.begin() + index);
+  std::copy(heads.begin() + index + 1, heads.begin() + count, heads.begin() + index);
+  heads[--count] = kNoHead;
+  known = without_bit(known, is_known(index) ? index : index + 1);
+  markers = without_bit(markers, index);
+}
+
+void TreeNode::divide(unsigned cut, TreeNode& right) {
+  const unsigned first = is_leaf() ? cut : cut + 1;
+  std::copy(rows.begin() + first, rows.begin() + count, right.rows.begin());
+  if (!is_leaf()) {
+    auto& children = children_of(*this);
+    std::copy(children.begin() + first, children.begin() + count + 1, children_of(right).begin());
+  }
+  right.count = static_cast<uint8_t>(count - first);
+  right.known = known >> cut;
+  right.markers = markers >> cut;
+  right.refit();
+  count = static_cast<uint8_t>(cut);
+  known &= bits_between(0, cut + 1);
+  markers &= bits_between(0, cut);
+  refit();
+}
+
+void TreeNode::join(const Row* separator, const TreeNode& right) {
+  if (is_leaf()) {
+    const uint32_t after = right.known & (is_known(count) ? ~0U : ~1U);
+    known = (known & bits_between(0, count)) | after << count;
+    markers |= right.markers << count;
+  } else {
+    rows[count++] = separator;
+    for (unsigned i = 0; i <= right.count; ++i) set_child(count + i, right.child(i));
+  }
+  std::copy_n(right.rows.begin(), right.count, rows.begin() + count);
+  count = static_cast<uint8_t>(count + right.count);
+  refit();
+}
+
+}  // namespace kvorum::storage

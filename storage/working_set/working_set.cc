@@ -1,0 +1,188 @@
+#include "storage/working_set/working_set.h"
+
+#include <algorithm>
+#include <mutex>
+#include <utility>
+
+#include "storage/working_set/working_reader.h"
+#include "storage/working_set/working_transaction.h"
+#include "storage/working_set/write_back.h"
+
+namespace kvorum::storage {
+namespace {
+
+// What each commit tidies besides its own share: about 50 microseconds of each.
+constexpr size_t kTidiedLeaves = 32;
+constexpr size_t kTidiedPieces = 1024;
+// A commit sweeps a leaf for each so many bytes that it added, up to a few milliseconds of work.
+constexpr uint64_t kBytesPerSweptLeaf = 256;
+constexpr uint64_t kSweptLeavesMax = 4096;
+
+constexpr std::chrono::microseconds kPauseMax{4000};
+// A change takes at least eight times the memory of its place in the list.
+constexpr uint64_t kBytesPerListedChange = 128;
+
+}  // namespace
+
+WorkingSet::WorkingSet(WorkingSetOptions options, const AppliedState& state)
+    : options_(std::move(options)),
+      heap_(options_.spill_folder),
+      versions_(heap_),
+      draft_(heap_, options_.new_backing_reader(), roomy_bytes()),
+      // The rest is for garbage, and for what a transaction adds.
+      eviction_(heap_, draft_, options_.bytes_max / 8 * 7) {
+  publish(state);
+}
+
+WorkingSet::~WorkingSet() {
+  draft_.retire_all();
+  versions_.publish([](Version&) {});
+}
+
+std::unique_ptr<Reader> WorkingSet::new_reader() {
+  return std::make_unique<WorkingReader>(*this, WorkingReader::Kind::kShortViews);
+}
+
+std::unique_ptr<Reader> WorkingSet::new_long_reader() {
+  return std::make_unique<WorkingReader>(*this, WorkingReader::Kind::kLongViews);
+}
+
+std::unique_ptr<Writer> WorkingSet::new_writer() {
+  return std::make_unique<WorkingTransaction>(*this);
+}
+
+AppliedState WorkingSet::applied_state() {
+  Versions::Slot slot(versions_);
+  return slot.hold().state;
+}
+
+Unwritten WorkingSet::unwritten() const {
+  const uint64_t bytes = unwritten_bytes_.load();
+  return {bytes, std::min(bytes, unwritten_erasure_bytes_.load()), unwritten_rows_.load()};
+}
+
+void WorkingSet::publish_figures() {
+  const Unwritten& changed = versions_.newest().unwritten;
+  constexpr auto kRelaxed = std::memory_order_relaxed;
+  bytes_.store(heap_.bytes(), kRelaxed);
+  changed_bytes_.store(changed.bytes, kRelaxed);
+  unwritten_bytes_.store(changed.bytes + frozen_.bytes, kRelaxed);
+  unwritten_erasure_bytes_.store(changed.erasure_bytes + frozen_.erasure_bytes, kRelaxed);
+  unwritten_rows_.store(changed.rows + frozen_.rows, kRelaxed);
+}
+
+bool WorkingSet::publish(const AppliedState& state) {
+  const uint64_t added = heap_.live_bytes() - std::min(heap_.live_bytes(), live_before_);
+  eviction_.sweep(kTidiedLeaves + std::min(added / kBytesPerSweptLeaf, kSweptLeavesMax));
+  versions_.publish([&](Version& version) {
+    draft_.describe(version);
+    version.state = state;
+  });
+  const bool more_garbage = versions_.reclaim(kTidiedPieces);
+  live_before_ = heap_.live_bytes();
+  publish_figures();
+  return more_garbage || eviction_.has_work();
+}
+
+// Pauses grow with the backlog, from half of the budget on. At three quarters, nothing goes on.
+void WorkingSet::wait_for_write_backs() {
+  const uint64_t half = options_.bytes_max / 2;
+  for (uint64_t bytes = unwritten_bytes_.load(); bytes > half; bytes = unwritten_bytes_.load()) {
+    const double share = static_cast<double>(bytes - half) / static_cast<double>(half / 2 + 1);
+    options_.pause(std::chrono::duration_cast<std::chrono::microseconds>(
+        kPauseMax * std::min(share * share, 1.0)));
+    if (share < 1) return;
+  }
+}
+
+void WorkingSet::begin() {
+  if (options_.pause) wait_for_write_backs();
+  turn_.lock();
+  heap_.spill_beyond(options_.bytes_max, options_.spill_after_bytes);
+}
+
+void WorkingSet::commit(const AppliedState& state) {
+  heap_.stop_spilling();
+  ++commits_;
+  const bool wanted = wants_write_back();
+  publish(state);
+  const bool wakes = !wanted && wants_write_back() && options_.wake;
+  turn_.unlock();
+  if (wakes) options_.wake();
+}
+
+void WorkingSet::roll_back() {
+  heap_.stop_spilling();
+  draft_.roll_back(versions_.newest());
+  turn_.unlock();
+}
+
+AppliedState WorkingSet::write_back(BackingWriter& backing) {
+  Versions::Slot slot(versions_);
+  std::unique_lock turn(turn_);
+  const uint64_t written = draft_.written();
+  frozen_ = draft_.freeze();
+  const bool erased_all = frozen_.erased_all;
+  versions_.keep_changes(written, draft_.frozen());
+  publish(versions_.newest().state);
+  begun_.store(draft_.frozen());
+  const Version& frozen = slot.hold();
+  turn.unlock();
+
+  AppliedState state = frozen.state;
+  if (erased_all) backing.erase_all();
+  const uint64_t listed_max = options_.bytes_max / kBytesPerListedChange + 1;
+  write_changes(
+      frozen, written, listed_max, [&slot] { slot.release(); }, backing);
+  backing.finish(state);
+
+  turn.lock();
+  draft_.finish_write_back();
+  frozen_ = {};
+  versions_.free_kept_changes();
+  eviction_.written_back();
+  commits_tidied_ = commits_;
+  const bool wakes = publish(versions_.newest().state) && options_.wake;
+  turn.unlock();
+  if (wakes) options_.wake();
+  return state;
+}
+
+// While transactions come, they do this work. If it were done between them, each would have to wait
+// for a thread that may not be running.
+bool WorkingSet::tidy() {
+  const std::unique_lock turn(turn_, std::try_to_lock);
+  if (!turn || std::exchange(commits_tidied_, commits_) != commits_) return false;
+  if (eviction_.has_work()) return publish(versions_.newest().state);
+  if (!versions_.has_garbage()) return false;
+  const bool more = versions_.reclaim(kTidiedPieces);
+  publish_figures();
+  return more || eviction_.has_work();
+}
+
+void WorkingSet::replace(const std::function<void(const Exchanged&)>& exchange) {
+  const std::lock_guard turn(turn_);
+  exchange([this](const AppliedState& state) {
+    draft_.forget_all();
+    publish(state);
+    begun_.store(draft_.frozen());
+  });
+}
+
+bool WorkingSet::try_load(std::span<const Miss> misses) {
+  const std::unique_lock turn(turn_, std::try_to_lock);
+  if (!turn) return false;
+  for (const Miss& miss : misses) {
+    if (miss.rows == 0) {
+      draft_.find(miss.table, miss.key);
+      continue;
+    }
+    size_t left = miss.rows;
+    draft_.walk(miss.table, miss.direction, miss.key,
+                [&left](std::string_view, std::string_view) { return --left > 0; });
+  }
+  publish(versions_.newest().state);
+  return true;
+}
+
+}  // namespace kvorum::storage

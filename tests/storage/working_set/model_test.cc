@@ -1,0 +1,203 @@
+// Random changes, rollbacks, reads and write-backs, also within each other, compared with a map.
+// The budgets range from none, so that everything is evicted, to more than is ever needed.
+#include <random>
+
+#include "tests/base/sanitized.h"
+#include "tests/storage/working_set/working_set_fixture.h"
+
+namespace kvorum::storage {
+namespace {
+
+using ModelRows = MapBacking::Rows;
+using RowList = std::vector<std::pair<std::string, std::string>>;
+
+struct Model {
+  ModelRows keys;
+  ModelRows elements;
+};
+
+class WorkingSetModel : public WorkingSetTest, public testing::WithParamInterface<uint64_t> {
+ protected:
+  struct OpenView {
+    std::unique_ptr<Reader> reader;
+    View* view;
+    Model model;
+    bool may_be_lost;
+  };
+
+  size_t below(size_t end) { return random_() % end; }
+
+  // Short and long common prefixes, and keys that differ only in their number of zeros.
+  std::string key_number(size_t number) {
+    switch (number % 4) {
+      case 0:
+        return fmt::format("{}", number);
+      case 1:
+        return fmt::format("{}{:06}", std::string(38 + number / 1000, 'p'), number);
+      case 2:
+        return fmt::format("z{}", number / 200) + std::string(number / 4 % 50, '\0');
+      default:
+        return std::string(number / 4 % 12 + 1, '\xff') + fmt::format("{}", number / 48);
+    }
+  }
+  std::string any_key() { return key_number(below(range_)); }
+
+  void change_elements(Transaction& transaction, ModelRows& rows) {
+    const size_t first = below(range_);
+    const size_t run = below(8) == 0 ? below(200) : 1;
+    if (below(5) < 3) {
+      for (size_t i = 0; i < run; ++i) {
+        const std::string key = key_number(first + 4 * i);
+        rows[key] = fmt::format("{}", random_() >> below(64));
+        transaction.put_element(key, rows[key]);
+      }
+    } else if (below(2) == 0) {
+      transaction.erase_element(key_number(first));
+      rows.erase(key_number(first));
+    } else {
+      size_t left = run;
+      transaction.for_each_element(key_number(first), [&](std::string_view key, std::string_view) {
+        transaction.erase_element(key);
+        EXPECT_EQ(rows.erase(std::string(key)), 1U);
+        return --left > 0 && left < run;
+      });
+    }
+  }
+
+  void change(Transaction& transaction, Model& model) {
+    const std::string key = below(100) == 0 ? "" : any_key();
+    if (below(5000) == 0) {
+      transaction.erase_all();
+      model = {};
+    } else if (below(3) > 0) {
+      change_elements(transaction, model.elements);
+    } else if (below(3) == 0) {
+      EXPECT_EQ(transaction.erase(key), model.keys.erase(key) == 1);
+    } else {
+      model.keys[key] = fmt::format("{}", below(1000));
+      transaction.put(key, made_at(++revision_, 0, below(3)), model.keys[key]);
+    }
+  }
+
+  // Returns whether the view agrees.
+  bool look(View& view, const Model& model) {
+    const ModelRows& rows = model.elements;
+    const std::string key = any_key();
+    const size_t most = 1 + below(below(4) == 0 ? 300 : 3);
+    RowList seen;
+    RowList expected;
+    const auto note = [&](std::string_view met, std::string_view value) {
+      seen.emplace_back(met, value);
+      return seen.size() < most;
+    };
+    auto at = rows.lower_bound(key);
+    switch (below(6)) {
+      case 0:
+        view.for_each_element(key, note);
+        while (at != rows.end() && expected.size() < most) expected.emplace_back(*at++);
+        return seen == expected;
+      case 1:
+        view.for_each_element_back(key, note);
+        while (at != rows.begin() && expected.size() < most) expected.emplace_back(*--at);
+        return seen == expected;
+      case 2: {
+        for (size_t i = 1; i < most && at != rows.end(); ++i) ++at;
+        const std::optional<std::string> found = view.element_after(key, most - 1);
+        if (at == rows.end()) return !found;
+        return found == at->first && view.count_elements(key, at->first) == most - 1;
+      }
+      case 3: {
+        const std::optional<Record> record = view.get(key);
+        return record ? model.keys.contains(key) && model.keys.at(key) == record->value
+                      : !model.keys.contains(key);
+      }
+      case 4: {
+        const std::optional<std::string> drawn = view.random_key(random_());
+        return drawn ? model.keys.contains(*drawn) : model.keys.empty();
+      }
+      default:
+        const std::optional<std::string_view> value = view.element(key);
+        return rows.contains(key) ? value == at->second : !value;
+    }
+  }
+
+  void transact() {
+    Model changed = model_;
+    Transaction& transaction = writer_->begin();
+    for (size_t left = below(30); left > 0; --left) {
+      change(transaction, changed);
+      ASSERT_TRUE(look(transaction, changed));
+    }
+    if (below(5) == 0) return transaction.rollback();
+    ASSERT_TRUE(transaction.commit());
+    model_ = std::move(changed);
+  }
+
+  void read() {
+    if (views_.size() < 3) {
+      const bool is_short = below(3) > 0;
+      auto reader = is_short ? set_->new_reader() : set_->new_long_reader();
+      View* view = &reader->begin();
+      views_.push_back({std::move(reader), view, model_, is_short});
+      ASSERT_TRUE(look(*view, model_));
+    }
+    const auto open = views_.begin() + static_cast<ptrdiff_t>(below(views_.size()));
+    for (int i = 0; i < 10; ++i) {
+      ASSERT_TRUE(look(*open->view, open->model) || !open->reader->consistent());
+    }
+    ASSERT_TRUE(open->reader->consistent() || open->may_be_lost);
+    if (below(3) > 0) return;
+    open->reader->end();
+    views_.erase(open);
+  }
+
+  void write_back() {
+    const Model frozen = model_;
+    set_->write_back(backing_);
+    const auto& tables = backing_.content().tables;
+    ASSERT_EQ(*tables[static_cast<size_t>(Table::kElements)], frozen.elements);
+    ASSERT_EQ(tables[static_cast<size_t>(Table::kKeys)]->size(), frozen.keys.size());
+    written_ = frozen;
+    View& view = reader_->begin();
+    const std::map<std::string, std::string> keys(model_.keys.begin(), model_.keys.end());
+    EXPECT_EQ(contents(view), keys);
+    expect_indexes_match(view);
+    reader_->end();
+  }
+
+  std::mt19937_64 random_{GetParam()};
+  const size_t range_ = GetParam() % 2 == 0 ? 400 : static_cast<size_t>(scaled(6000, 1200, 1200));
+  uint64_t revision_ = 0;
+  Model model_;
+  Model written_;
+  std::vector<OpenView> views_;
+};
+
+TEST_P(WorkingSetModel, AgreesWithAMap) {
+  constexpr std::array<uint64_t, 4> kBudgets = {0, 30'000, 150'000, 1 << 30};
+  open(kBudgets[GetParam() / 2 % kBudgets.size()]);
+  backing_.set_before_step([this] {
+    if (below(4) == 0) below(2) == 0 ? transact() : read();
+  });
+  for (int step = 0; step < scaled(2000, 150, 80) && !HasFailure(); ++step) {
+    const size_t choice = below(100);
+    if (choice < 50) {
+      transact();
+    } else if (choice < 90) {
+      read();
+    } else if (choice < 92) {
+      set_->tidy();
+    } else if (choice < 99) {
+      write_back();
+    } else {
+      views_.clear();
+      open(kBudgets[below(kBudgets.size())]);
+      model_ = written_;
+    }
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, WorkingSetModel, testing::Range<uint64_t>(0, 8));
+
+}  // namespace
+}  // namespace kvorum::storage

@@ -1,0 +1,148 @@
+// What the working set costs: rows written and read, and memory.
+#include "tests/storage/working_set/working_set_fixture.h"
+
+namespace kvorum::storage {
+namespace {
+
+constexpr uint64_t kMiB = 1 << 20;
+
+std::string numbered(int number) {
+  return fmt::format("row{:08}", number);
+}
+
+void put_rows(Transaction& transaction, int first, int end, size_t value_bytes) {
+  const std::string value(value_bytes, 'v');
+  for (int i = first; i < end; ++i) transaction.put_element(numbered(i), value);
+}
+
+TEST_F(WorkingSetTest, WritesARowAndItsIndexRowsOnceHoweverOftenItChanged) {
+  open(kMiB);
+  for (uint64_t i = 1; i <= 1000; ++i) {
+    write([i](Transaction& t) {
+      t.put("k", {.modified = {i, 0}, .created = {1, 0}, .deadline = i}, "v");
+    });
+  }
+  write_back_and_tidy();
+  EXPECT_EQ(backing_.rows_written(), 3U);
+  write_back_and_tidy();
+  EXPECT_EQ(backing_.rows_written(), 3U);
+}
+
+TEST_F(WorkingSetTest, NeverWritesWhatCameAndWent) {
+  open(kMiB);
+  write([](Transaction& t) { t.put("job", made_at(1, 0, 5), "v"); });
+  write([](Transaction& t) { t.erase("job"); });
+  EXPECT_EQ(set_->unwritten().bytes, 0U);
+  write_back_and_tidy();
+  EXPECT_EQ(backing_.rows_written(), 0U);
+}
+
+TEST_F(WorkingSetTest, LoadsABlockAndNotAWholeCollection) {
+  open(64 * kMiB);
+  write([](Transaction& t) { put_rows(t, 0, 10'000, 8); });
+  write_back_and_tidy();
+  open(64 * kMiB);
+  for (int round = 0; round < 3; ++round) {
+    EXPECT_TRUE(reader_->begin().element(numbered(5000 + round)));
+    reader_->end();
+  }
+  EXPECT_LT(backing_.rows_read(), 100U);
+  const uint64_t read = backing_.rows_read();
+  EXPECT_TRUE(reader_->begin().element(numbered(5010)));
+  reader_->end();
+  EXPECT_EQ(backing_.rows_read(), read);
+}
+
+// The backing keeps the rows that were popped until the next write-back.
+TEST_F(WorkingSetTest, PopsFromAStoredQueueInLinearTime) {
+  constexpr int kRows = 5000;
+  open(64 * kMiB);
+  write([](Transaction& t) { put_rows(t, 0, kRows, 8); });
+  write_back_and_tidy();
+  open(64 * kMiB);
+  const auto pop = [this](bool front, int expected) {
+    write([&](Transaction& t) {
+      const auto take = [&](std::string_view key, std::string_view) {
+        EXPECT_EQ(key, numbered(expected));
+        t.erase_element(key);
+        return false;
+      };
+      front ? t.for_each_element("row", take) : t.for_each_element_back("rox", take);
+    });
+  };
+  for (int i = 0; i < kRows / 2; ++i) {
+    pop(true, i);
+    pop(false, kRows - 1 - i);
+  }
+  EXPECT_LT(backing_.rows_read(), 2U * kRows);
+}
+
+TEST_F(WorkingSetTest, StaysWithinItsBudgetAndKeepsWhatIsUsed) {
+  open(kMiB);
+  write([](Transaction& t) { t.put_element("hot", "v"); });
+  for (int first = 0; first < 40'000; first += 100) {
+    write([first](Transaction& t) { put_rows(t, first, first + 100, 200); });
+    if (set_->wants_write_back()) set_->write_back(backing_);
+    ASSERT_LE(set_->bytes(), kMiB);
+    const uint64_t read = backing_.rows_read();
+    EXPECT_TRUE(reader_->begin().element("hot"));
+    reader_->end();
+    ASSERT_EQ(backing_.rows_read(), read);
+  }
+}
+
+TEST_F(WorkingSetTest, FreesOldVersionsOnceNoViewHasThem) {
+  open(64 * kMiB);
+  write([](Transaction& t) { put_rows(t, 0, 100, 10'000); });
+  View& view = reader_->begin();
+  for (size_t round = 1; round <= 20; ++round) {
+    write([round](Transaction& t) { put_rows(t, 0, 100, 10'000 + round); });
+  }
+  EXPECT_EQ(view.element(numbered(7))->size(), 10'000U);
+  EXPECT_LT(set_->bytes(), 5 * kMiB / 2);
+  reader_->end();
+  write([](Transaction&) {});
+  EXPECT_LT(set_->bytes(), 5 * kMiB / 4);
+}
+
+TEST_F(WorkingSetTest, SpillsATransactionThatExceedsTheBudget) {
+  open(kMiB, kMiB / 8);
+  constexpr int kRows = 20'000;
+  Transaction& abandoned = writer_->begin();
+  put_rows(abandoned, 0, kRows, 1000);
+  abandoned.rollback();
+  write([](Transaction& t) { put_rows(t, 0, kRows, 1000); });
+  EXPECT_LT(set_->bytes(), 2 * kMiB);
+  EXPECT_GT(set_->unwritten().bytes, 16 * kMiB);
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_EQ(reader_->begin().count_elements("r", "s"), uint64_t{kRows});
+    reader_->end();
+    write_back_and_tidy();
+    EXPECT_LE(set_->bytes(), kMiB);
+  }
+}
+
+TEST_F(WorkingSetTest, LosesAShortViewOnlyIfItMissesARowAfterALaterWriteBack) {
+  open(0);
+  write([](Transaction& t) { t.put_element("evicted", "1"); });
+  write_back_and_tidy();
+  write([](Transaction& t) { t.put_element("changed", "1"); });
+  const auto long_reader = set_->new_long_reader();
+  View& long_view = long_reader->begin();
+  View& view = reader_->begin();
+  write([](Transaction& t) {
+    t.put_element("evicted", "2");
+    t.put_element("changed", "2");
+  });
+  write_back_and_tidy();
+  EXPECT_EQ(view.element("changed"), "1");
+  EXPECT_TRUE(reader_->consistent());
+  view.element("evicted");
+  EXPECT_FALSE(reader_->consistent());
+  EXPECT_EQ(long_view.element("evicted"), "1");
+  EXPECT_TRUE(long_reader->consistent());
+  reader_->end();
+}
+
+}  // namespace
+}  // namespace kvorum::storage
