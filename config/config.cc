@@ -15,11 +15,6 @@ constexpr uint64_t kCacheBytesMin = uint64_t{256} << 20;
 constexpr uint64_t kPendingBytesMin = uint64_t{256} << 20;
 constexpr uint64_t kRowCacheShare = 8;
 
-uint64_t engine_cache_bytes_min(const Config& config) {
-  return std::max(kCommandsInCache * config.server.max_command_bytes,
-                  kValuesInCache * config.storage.max_value_bytes);
-}
-
 }  // namespace
 
 std::string backup_folder_of(const Config& config) {
@@ -31,14 +26,11 @@ uint64_t cache_bytes_of(const Config& config) {
   if (config.storage.cache_bytes != 0) return config.storage.cache_bytes;
   static const uint64_t machine = machine_memory_bytes();
   const uint64_t share = machine > kGiB ? (machine - kGiB) / 2 : 0;
-  return std::max({config.embedded ? std::min(share, kGiB) : share, kCacheBytesMin,
-                   engine_cache_bytes_min(config)});
+  return std::max(config.embedded ? std::min(share, kGiB) : share, kCacheBytesMin);
 }
 
 uint64_t row_cache_bytes_of(const Config& config) {
-  const uint64_t cache = cache_bytes_of(config);
-  const uint64_t spare = cache - std::min(cache, engine_cache_bytes_min(config));
-  return std::min(cache / kRowCacheShare, spare);
+  return cache_bytes_of(config) / kRowCacheShare;
 }
 
 uint64_t pending_bytes_max_of(const Config& config) {

@@ -48,10 +48,10 @@ struct Config {
     uint64_t tcp_keepalive_s = 300;  // 0: off
     uint64_t idle_timeout_s = 0;     // 0: never
     uint64_t request_timeout_ms = 5000;
-    uint64_t max_command_bytes = 64 << 20;
-    uint64_t max_bulk_bytes = 64 << 20;
-    uint64_t max_inflight_bytes = 64 << 20;
-    uint64_t max_pending_bytes = 0;  // 0: see pending_bytes_max_of()
+    uint64_t max_command_bytes = 520 << 20;
+    uint64_t max_bulk_bytes = 512 << 20;
+    uint64_t max_inflight_bytes = 0;  // 0: see log_memory_of()
+    uint64_t max_pending_bytes = 0;   // 0: see pending_bytes_max_of()
     uint64_t max_subscription_bytes = 64 << 20;
     uint64_t max_compared_patterns = 1000;
     OutputBufferLimit output_buffer_normal;
@@ -125,10 +125,10 @@ struct Config {
     uint64_t heartbeat_interval_ms = 50;
     uint64_t election_timeout_ms = 300;
     uint64_t clock_drift_ms = 60;
-    uint64_t disk_stall_ms = 2000;  // 0: never hand over leadership
-    uint64_t max_uncommitted_bytes = 64 << 20;
-    uint64_t max_tail_bytes = 128 << 20;
-    uint64_t max_catch_up_bytes = 1 << 30;
+    uint64_t disk_stall_ms = 2000;       // 0: never hand over leadership
+    uint64_t max_uncommitted_bytes = 0;  // 0: see log_memory_of(), also for the next two
+    uint64_t max_tail_bytes = 0;
+    uint64_t max_catch_up_bytes = 0;
     uint16_t peer_port = 0;        // 0: server.port + 1000
     std::string advertise;         // host[:port] that other members use; empty: see options.cc
     std::string advertise_client;  // the same for clients
@@ -146,8 +146,8 @@ struct Config {
   struct Storage {
     uint64_t cache_bytes = 0;  // 0: see cache_bytes_of()
     uint64_t max_key_bytes = 64 << 10;
-    uint64_t max_value_bytes = 8 << 20;
-    uint64_t max_bulk_rows = 24'000;
+    uint64_t max_value_bytes = 512 << 20;
+    uint64_t max_bulk_rows = 0;  // 0: no limit
     uint64_t checkpoint_interval_s = 60;
     uint64_t checkpoint_log_bytes = 64 << 20;
     uint64_t wal_segment_bytes = 64 << 20;
@@ -155,8 +155,8 @@ struct Config {
   } storage;
 
   struct Scripts {
-    uint64_t max_steps = 20'000'000;
-    uint64_t max_memory_bytes = 64 << 20;
+    uint64_t max_steps = 1'000'000'000;
+    uint64_t max_memory_bytes = 1 << 30;
   } scripts;
 
   struct Expiry {
@@ -198,6 +198,14 @@ struct Config {
     uint64_t monitor_threshold_ms = 0;  // 0: off
   } latency;
 
+  // Not options: whether the operator has set these, even if to their defaults (write_limits.h).
+  struct Given {
+    bool max_command_bytes = false;
+    bool max_value_bytes = false;
+    bool max_steps = false;
+    bool max_memory_bytes = false;
+  } given;
+
   // Not options: libkvorum sets these for a node inside another program.
   struct Embedded {
     uint32_t readers = 0;  // how many of the program's threads can read at once
@@ -205,18 +213,11 @@ struct Config {
   } embedded;
 };
 
-// The engine never finishes a transaction unless its cache is several times larger. These factors
-// were found by experiment, with the history of changes enabled. With a cache of 4 times their
-// size, values of 16 and 64 MiB hang; at 6 times they stall for seconds. At twice
-// server.max_command_bytes, a DEL of 520,000 keys hangs.
-inline constexpr uint64_t kCommandsInCache = 4;
-inline constexpr uint64_t kValuesInCache = 8;
-
 // Where RAFT BACKUP writes: node.backup_dir, or a folder next to node.data_dir. Absolute.
 std::string backup_folder_of(const Config& config);
 
 // storage.cache_bytes; by default half of the machine's memory beyond the first GiB (at most 1 GiB
-// in an embedded node), and always as much as the largest command and value need.
+// in an embedded node).
 uint64_t cache_bytes_of(const Config& config);
 // The share of the cache for copies of recently read rows. The engine's cache gets the rest.
 uint64_t row_cache_bytes_of(const Config& config);

@@ -62,21 +62,22 @@ server:
   #tcp_keepalive_s: 300
 
   # Milliseconds that a command may wait for a leader and for its commit before it fails with an
-  # error. Reads of very many elements run one after the other, and wait no longer for each other.
+  # error. The time that a large write takes does not count. Reads of very many elements run one
+  # after the other, and wait no longer for each other.
   # CONFIG SET server.request_timeout_ms
   #request_timeout_ms: 5000
 
   # Maximum size of a command with all its arguments. A longer command closes the connection.
   # CONFIG SET client-query-buffer-limit
-  #max_command_bytes: 64MiB
+  #max_command_bytes: 520MiB
 
   # Maximum size of one argument of a command.
   # CONFIG SET proto-max-bulk-len
-  #max_bulk_bytes: 64MiB
+  #max_bulk_bytes: 512MiB
 
   # Maximum total size of writes waiting to be logged. Above it, connections are not read until
-  # there is room.
-  #max_inflight_bytes: 64MiB
+  # there is room. 0 means a sixteenth of the cache, at most 64 MiB.
+  #max_inflight_bytes: 0
 
   # Maximum total size of pending client data: incomplete or waiting commands, and unread replies.
   # Above it, the clients with the most pending data are closed. 0 means a quarter of the cache, but
@@ -314,16 +315,17 @@ raft:
   # CONFIG SET raft.check_interval_s
   #check_interval_s: 300
 
-  # Maximum total size of uncommitted writes. Further writes fail with TRYAGAIN.
-  #max_uncommitted_bytes: 64MiB
+  # Maximum total size of uncommitted writes. Further writes wait. 0 means an eighth of the cache,
+  # at most 64 MiB.
+  #max_uncommitted_bytes: 0
 
   # Maximum size of applied log entries kept in memory for nodes that are behind. A node that is
-  # further behind receives a snapshot.
-  #max_tail_bytes: 128MiB
+  # further behind receives a snapshot. 0 means an eighth of the cache, at most 128 MiB.
+  #max_tail_bytes: 0
 
   # Replaces raft.max_tail_bytes while a node receives a snapshot and catches up after it. If more
-  # is written meanwhile, it needs another snapshot.
-  #max_catch_up_bytes: 1GiB
+  # is written meanwhile, it needs another snapshot. 0 means half of the cache, at most 1 GiB.
+  #max_catch_up_bytes: 0
 
 reads:
   # Consistency of new connections until they change it with CLIENT CONSISTENCY.
@@ -331,28 +333,28 @@ reads:
   #default_consistency: lease
 
 storage:
-  # Memory for cached data; there may be far more on disk. At least 4 times server.max_command_bytes
-  # and 8 times storage.max_value_bytes. 0 means half of the memory beyond the first GiB that the
-  # machine, its container and ulimit allow.
+  # Memory for cached data; there may be far more on disk. 0 means half of the memory beyond the
+  # first GiB that the machine, its container and ulimit allow.
   #cache_bytes: 0
 
   # Maximum size of a key.
   #max_key_bytes: 64KiB
 
-  # Maximum size of a value. A transaction (MULTI) may write four times as much.
-  #max_value_bytes: 8MiB
+  # Maximum size of a value.
+  #max_value_bytes: 512MiB
 
   # How many elements a write such as SUNIONSTORE or COPY may change that are not among its
-  # arguments. A member of a sorted set counts as 3. All other writes wait meanwhile, one or two
-  # microseconds for each.
+  # arguments. A member of a sorted set counts as 3. All other writes wait meanwhile. At least
+  # 16384, or 0 for no limit.
   # CONFIG SET storage.max_bulk_rows
-  #max_bulk_rows: 24000
+  #max_bulk_rows: 0
 
   # Seconds between checkpoints of the data, if there were writes.
   # CONFIG SET storage.checkpoint_interval_s
   #checkpoint_interval_s: 60
 
-  # Bytes of log after which a checkpoint is taken early. A restart replays at most about this much.
+  # Bytes of log after which a checkpoint is taken early, at most half of the cache. A restart
+  # replays at most about this much.
   # CONFIG SET storage.checkpoint_log_bytes
   #checkpoint_log_bytes: 64MiB
 
@@ -373,11 +375,11 @@ scripts:
   # Work after which a Lua script is stopped and rolled back. An instruction is one step, a command
   # a few hundred. All other writes wait for a script that writes, about 10 ms for a million steps.
   # CONFIG SET scripts.max_steps
-  #max_steps: 20000000
+  #max_steps: 1000000000
 
   # Memory after which a Lua script is stopped and rolled back.
   # CONFIG SET scripts.max_memory_bytes
-  #max_memory_bytes: 64MiB
+  #max_memory_bytes: 1GiB
 
 watch:
   # Whether to serve __watch__ subscriptions.

@@ -8,10 +8,21 @@
 
 #include "config/option_rows.h"
 #include "config/text.h"
+#include "config/write_limits.h"
 
 namespace kvorum::config {
 
 namespace {
+
+// Also notes that the option was set (Config::Given).
+Value noted(BoolField given, Value value) {
+  value.parse = [given, parse = value.parse](Config& config, std::string_view text) {
+    MaybeError error = parse(config, text);
+    if (!error) given(config) = true;
+    return error;
+  };
+  return value;
+}
 
 void add_listening(Rows& rows) {
   rows.push_back({"server.bind", "bind", "bind", kAtStart, list(FIELD(server.bind)),
@@ -76,19 +87,22 @@ void add_clients(Rows& rows) {
   rows.push_back({"server.request_timeout_ms", "server.request_timeout_ms", "", kAtRunTime,
                   number(FIELD(server.request_timeout_ms), 1, kSecondsMax),
                   "Milliseconds that a command may wait for a leader and for its commit before it "
-                  "fails with an error. Reads of very many elements run one after the other, and "
+                  "fails with an error. The time that a large write takes does not count. Reads of "
+                  "very many elements run one after the other, and "
                   "wait no longer for each other."});
-  rows.push_back({"server.max_command_bytes", "client-query-buffer-limit", "", kAtRunTime,
-                  bytes(FIELD(server.max_command_bytes), kMiB, kGiB),
-                  "Maximum size of a command with all its arguments. A longer command closes the "
-                  "connection."});
+  rows.push_back(
+      {"server.max_command_bytes", "client-query-buffer-limit", "", kAtRunTime,
+       noted(FIELD(given.max_command_bytes), bytes(FIELD(server.max_command_bytes), kMiB, kGiB)),
+       "Maximum size of a command with all its arguments. A longer command closes the "
+       "connection."});
   rows.push_back({"server.max_bulk_bytes", "proto-max-bulk-len", "", kAtRunTime,
                   bytes(FIELD(server.max_bulk_bytes), kMiB, kGiB),
                   "Maximum size of one argument of a command."});
-  rows.push_back({"server.max_inflight_bytes", "server.max_inflight_bytes", "", kAtStart,
-                  bytes(FIELD(server.max_inflight_bytes), kMiB, kTiB),
-                  "Maximum total size of writes waiting to be logged. Above it, connections are "
-                  "not read until there is room."});
+  rows.push_back(
+      {"server.max_inflight_bytes", "server.max_inflight_bytes", "", kAtStart,
+       bytes(FIELD(server.max_inflight_bytes), 0, kTiB),
+       "Maximum total size of writes waiting to be logged. Above it, connections are "
+       "not read until there is room. 0 means a sixteenth of the cache, at most 64 MiB."});
   rows.push_back({"server.max_pending_bytes", "maxmemory-clients", "", kAtRunTime,
                   bytes(FIELD(server.max_pending_bytes), 0, kTiB),
                   "Maximum total size of pending client data: incomplete or waiting commands, and "
@@ -176,17 +190,26 @@ void add_consensus(Rows& rows) {
                   "Seconds between comparisons of the data on all members, which run in small "
                   "steps. A member that differs from the majority receives the majority's data. 0 "
                   "compares only on RAFT CHECK."});
+}
+
+void add_log_memory(Rows& rows) {
   rows.push_back({"raft.max_uncommitted_bytes", "raft.max_uncommitted_bytes", "", kAtStart,
-                  bytes(FIELD(raft.max_uncommitted_bytes), kMiB, kTiB),
-                  "Maximum total size of uncommitted writes. Further writes fail with TRYAGAIN."});
+                  bytes(FIELD(raft.max_uncommitted_bytes), 0, kTiB),
+                  "Maximum total size of uncommitted writes. Further writes wait. 0 means an "
+                  "eighth of the cache, at most 64 MiB."});
   rows.push_back({"raft.max_tail_bytes", "raft.max_tail_bytes", "", kAtStart,
-                  bytes(FIELD(raft.max_tail_bytes), kMiB, kTiB),
+                  bytes(FIELD(raft.max_tail_bytes), 0, kTiB),
                   "Maximum size of applied log entries kept in memory for nodes that are behind. A "
-                  "node that is further behind receives a snapshot."});
+                  "node that is further behind receives a snapshot. 0 means an eighth of the "
+                  "cache, at most 128 MiB."});
   rows.push_back({"raft.max_catch_up_bytes", "raft.max_catch_up_bytes", "", kAtStart,
-                  bytes(FIELD(raft.max_catch_up_bytes), kMiB, kTiB),
+                  bytes(FIELD(raft.max_catch_up_bytes), 0, kTiB),
                   "Replaces raft.max_tail_bytes while a node receives a snapshot and catches up "
-                  "after it. If more is written meanwhile, it needs another snapshot."});
+                  "after it. If more is written meanwhile, it needs another snapshot. 0 means half "
+                  "of the cache, at most 1 GiB."});
+}
+
+void add_reads(Rows& rows) {
   rows.push_back({"reads.default_consistency", "reads.default_consistency", "", kAtRunTime,
                   choice(FIELD(reads.default_consistency),
                          {{"lease", static_cast<int64_t>(Consistency::kLease)},
@@ -199,25 +222,26 @@ void add_storage(Rows& rows) {
   rows.push_back(
       {"storage.cache_bytes", "storage.cache_bytes", "", kAtStart,
        bytes(FIELD(storage.cache_bytes), 0, 10 * kTiB),
-       "Memory for cached data; there may be far more on disk. At least 4 times "
-       "server.max_command_bytes and 8 times storage.max_value_bytes. 0 means half of "
+       "Memory for cached data; there may be far more on disk. 0 means half of "
        "the memory beyond the first GiB that the machine, its container and ulimit allow."});
   rows.push_back({"storage.max_key_bytes", "storage.max_key_bytes", "", kAtStart,
                   bytes(FIELD(storage.max_key_bytes), 1, kMiB), "Maximum size of a key."});
-  rows.push_back({"storage.max_value_bytes", "storage.max_value_bytes", "", kAtStart,
-                  bytes(FIELD(storage.max_value_bytes), 1, kGiB / 2),
-                  "Maximum size of a value. A transaction (MULTI) may write four times as much."});
+  rows.push_back(
+      {"storage.max_value_bytes", "storage.max_value_bytes", "", kAtStart,
+       noted(FIELD(given.max_value_bytes), bytes(FIELD(storage.max_value_bytes), 1, kGiB / 2)),
+       "Maximum size of a value."});
   rows.push_back({"storage.max_bulk_rows", "storage.max_bulk_rows", "", kAtRunTime,
-                  number(FIELD(storage.max_bulk_rows), 1 << 14, 1 << 18),
+                  number(FIELD(storage.max_bulk_rows), 0, kTiB),
                   "How many elements a write such as SUNIONSTORE or COPY may change that are not "
                   "among its arguments. A member of a sorted set counts as 3. All other writes "
-                  "wait meanwhile, one or two microseconds for each."});
+                  "wait meanwhile. At least 16384, or 0 for no limit."});
   rows.push_back({"storage.checkpoint_interval_s", "storage.checkpoint_interval_s", "", kAtRunTime,
                   number(FIELD(storage.checkpoint_interval_s), 1, kSecondsMax),
                   "Seconds between checkpoints of the data, if there were writes."});
   rows.push_back({"storage.checkpoint_log_bytes", "storage.checkpoint_log_bytes", "", kAtRunTime,
                   bytes(FIELD(storage.checkpoint_log_bytes), kMiB, kTiB),
-                  "Bytes of log after which a checkpoint is taken early. A restart replays at most "
+                  "Bytes of log after which a checkpoint is taken early, at most half of the "
+                  "cache. A restart replays at most "
                   "about this much."});
   rows.push_back({"storage.wal_segment_bytes", "storage.wal_segment_bytes", "", kAtStart,
                   bytes(FIELD(storage.wal_segment_bytes), kMiB, kGiB),
@@ -242,14 +266,16 @@ void add_acl(Rows& rows) {
 }
 
 void add_scripts(Rows& rows) {
-  rows.push_back({"scripts.max_steps", "scripts.max_steps", "", kAtRunTime,
-                  number(FIELD(scripts.max_steps), 10'000, 1'000'000'000),
-                  "Work after which a Lua script is stopped and rolled back. An instruction is one "
-                  "step, a command a few hundred. All other writes wait for a script that writes, "
-                  "about 10 ms for a million steps."});
-  rows.push_back({"scripts.max_memory_bytes", "scripts.max_memory_bytes", "", kAtRunTime,
-                  bytes(FIELD(scripts.max_memory_bytes), kMiB, 256 * kMiB),
-                  "Memory after which a Lua script is stopped and rolled back."});
+  rows.push_back(
+      {"scripts.max_steps", "scripts.max_steps", "", kAtRunTime,
+       noted(FIELD(given.max_steps), number(FIELD(scripts.max_steps), 10'000, 100'000'000'000)),
+       "Work after which a Lua script is stopped and rolled back. An instruction is one "
+       "step, a command a few hundred. All other writes wait for a script that writes, "
+       "about 10 ms for a million steps."});
+  rows.push_back(
+      {"scripts.max_memory_bytes", "scripts.max_memory_bytes", "", kAtRunTime,
+       noted(FIELD(given.max_memory_bytes), bytes(FIELD(scripts.max_memory_bytes), kMiB, kGiB)),
+       "Memory after which a Lua script is stopped and rolled back."});
 }
 
 void add_watch(Rows& rows) {
@@ -363,6 +389,8 @@ Rows make_rows() {
   add_http(rows);
   add_dns(rows);
   add_consensus(rows);
+  add_log_memory(rows);
+  add_reads(rows);
   add_storage(rows);
   add_scripts(rows);
   add_watch(rows);
@@ -412,21 +440,6 @@ const Option* find_config_name(std::string_view name) {
 
 namespace {
 
-void check_cache(const Config& config, std::vector<std::string>& errors) {
-  const uint64_t cache = config.storage.cache_bytes;
-  if (cache == 0) return;
-  auto require_room = [&](uint64_t times, std::string_view option, uint64_t size) {
-    if (cache / times >= size) return;
-    errors.push_back(
-        fmt::format("storage.cache_bytes ({}) must be at least {} times {} ({}), or a write may "
-                    "never end: set storage.cache_bytes to {}, or {} to {}",
-                    format_bytes(cache), times, option, format_bytes(size),
-                    format_bytes(size * times), option, format_bytes(cache / times)));
-  };
-  require_room(kCommandsInCache, "server.max_command_bytes", config.server.max_command_bytes);
-  require_room(kValuesInCache, "storage.max_value_bytes", config.storage.max_value_bytes);
-}
-
 bool is_inside(const std::filesystem::path& path, const std::filesystem::path& folder) {
   return std::ranges::mismatch(folder, path).in1 == folder.end();
 }
@@ -449,16 +462,10 @@ std::vector<std::string> validate(const Config& config) {
   require(server.unix_socket.size() <= kUnixPathBytesMax,
           "server.unix_socket is {} bytes long; the system allows {}", server.unix_socket.size(),
           kUnixPathBytesMax);
-  require(server.max_bulk_bytes <= server.max_command_bytes,
-          "server.max_bulk_bytes ({}) must not be more than server.max_command_bytes ({})",
-          format_bytes(server.max_bulk_bytes), format_bytes(server.max_command_bytes));
-  require(config.storage.max_value_bytes <= server.max_bulk_bytes,
-          "storage.max_value_bytes ({}) must not be more than server.max_bulk_bytes ({})",
-          format_bytes(config.storage.max_value_bytes), format_bytes(server.max_bulk_bytes));
-  require(server.max_command_bytes <= raft.max_uncommitted_bytes,
-          "server.max_command_bytes ({}) must not be more than raft.max_uncommitted_bytes ({})",
-          format_bytes(server.max_command_bytes), format_bytes(raft.max_uncommitted_bytes));
-  check_cache(config, errors);
+  const uint64_t bulk_rows = config.storage.max_bulk_rows;
+  require(bulk_rows == 0 || bulk_rows >= kBulkRowsMin,
+          "storage.max_bulk_rows ({}) must be at least {}, or 0 for no limit", bulk_rows,
+          kBulkRowsMin);
   check_tls(config, errors);
   check_sentinel(config, errors);
   require(!is_inside(backup_folder_of(config), whole_path(config.node.data_dir)),

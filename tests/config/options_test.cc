@@ -7,7 +7,10 @@
 #include <iterator>
 #include <set>
 
+#include "base/feature_level.h"
 #include "config/load.h"
+#include "config/log_memory.h"
+#include "config/write_limits.h"
 
 namespace kvorum::config {
 namespace {
@@ -159,50 +162,57 @@ TEST(Validate, KeepsRaftTimesInOrder) {
   EXPECT_THAT(validate(config), ElementsAre(HasSubstr("raft.tick_ms (51)")));
 }
 
-TEST(Validate, KeepsSizesInOrder) {
+TEST(Validate, AllowsEachSizeToBeLoweredAlone) {
   Config config;
-  config.storage.cache_bytes = uint64_t{1} << 30;
-  config.storage.max_value_bytes = (64 << 20) + 1;
-  EXPECT_THAT(validate(config), ElementsAre(HasSubstr("storage.max_value_bytes")));
-  config = Config();
-  config.server.max_bulk_bytes = 65 << 20;
-  EXPECT_THAT(validate(config), ElementsAre(HasSubstr("server.max_bulk_bytes (65MiB)")));
-  config = Config();
-  config.raft.max_uncommitted_bytes = 32 << 20;
-  EXPECT_THAT(validate(config), ElementsAre(HasSubstr("raft.max_uncommitted_bytes (32MiB)")));
-}
-
-TEST(Validate, WantsACacheForTheLargestCommandAndValue) {
-  Config config;
-  config.storage.cache_bytes = 4 * config.server.max_command_bytes - 1;
-  EXPECT_THAT(
-      validate(config),
-      ElementsAre("storage.cache_bytes (268435455) must be at least 4 times "
-                  "server.max_command_bytes (64MiB), or a write may never end: set "
-                  "storage.cache_bytes to 256MiB, or server.max_command_bytes to 67108863"));
-  config = Config();
-  config.storage.cache_bytes = 256 << 20;
-  config.storage.max_value_bytes = 33 << 20;
-  EXPECT_THAT(validate(config),
-              ElementsAre(HasSubstr("set storage.cache_bytes to 264MiB, or storage.max_value_bytes "
-                                    "to 32MiB")));
-  config.storage.cache_bytes = 264 << 20;
+  config.storage.cache_bytes = 16 << 20;
+  config.server.max_command_bytes = 1 << 20;
+  config.raft.max_uncommitted_bytes = 1 << 20;
   EXPECT_THAT(validate(config), ElementsAre());
-
-  config = Config();
-  config.storage.cache_bytes = 4 << 20;
-  config.server.max_command_bytes = config.server.max_bulk_bytes = 1 << 20;
-  config.storage.max_value_bytes = 512 << 10;
-  EXPECT_THAT(validate(config), ElementsAre()) << "the smallest allowed";
 }
 
-TEST(Defaults, OfTheCacheHaveRoomForTheLargestCommandAndValue) {
+std::vector<uint64_t> limits_at(const Config& config, uint32_t level) {
+  const WriteLimits limits = write_limits_of(config, level);
+  return {limits.command_bytes, limits.value_bytes, limits.bulk_rows, limits.script_steps,
+          limits.script_bytes};
+}
+
+TEST(WriteLimits, AreThoseOfOlderVersionsUntilAllMembersAreUpgraded) {
+  EXPECT_THAT(limits_at({}, kAnySize - 1),
+              ElementsAre(64U << 20, 8U << 20, 24'000U, 20'000'000U, 64U << 20));
+  EXPECT_THAT(limits_at({}, kAnySize),
+              ElementsAre(520U << 20, 512U << 20, 0U, 1'000'000'000U, 1U << 30));
+}
+
+TEST(WriteLimits, ThatWereSetApplyAsFarAsOlderVersionsAllow) {
   Config config;
-  EXPECT_GE(cache_bytes_of(config), 256U << 20);
-  EXPECT_GE(pending_bytes_max_of(config), 256U << 20);
-  config.server.max_command_bytes = uint64_t{1} << 40;
-  EXPECT_EQ(cache_bytes_of(config), uint64_t{4} << 40);
-  EXPECT_THAT(validate(config), Not(Contains(HasSubstr("storage.cache_bytes"))));
+  for (const auto& [name, text] : {std::pair{"client-query-buffer-limit", "1gb"},
+                                   {"storage.max_value_bytes", "512mb"},
+                                   {"storage.max_bulk_rows", "1000000"},
+                                   {"scripts.max_steps", "1000000000"},
+                                   {"scripts.max_memory_bytes", "1mb"}}) {
+    ASSERT_FALSE(find_config_name(name)->value.parse(config, text)) << name;
+  }
+  EXPECT_THAT(limits_at(config, kAnySize - 1),
+              ElementsAre(239U << 20, 512U << 20, 1U << 18, 1'000'000'000U, 1U << 20));
+  EXPECT_THAT(limits_at(config, kAnySize),
+              ElementsAre(1U << 30, 512U << 20, 1'000'000U, 1'000'000'000U, 1U << 20));
+}
+
+TEST(Defaults, OfTheLogAreSharesOfTheCache) {
+  Config config;
+  config.storage.cache_bytes = 64 << 20;
+  config.storage.checkpoint_log_bytes = 256 << 20;
+  EXPECT_EQ(log_memory_of(config).tail_bytes, 8U << 20);
+  EXPECT_EQ(log_memory_of(config).replayed_bytes, 32U << 20);
+  config.storage.cache_bytes = uint64_t{64} << 30;
+  EXPECT_EQ(log_memory_of(config).tail_bytes, 128U << 20);
+  EXPECT_EQ(log_memory_of(config).replayed_bytes, 256U << 20);
+  config.raft.max_tail_bytes = 7;
+  EXPECT_EQ(log_memory_of(config).tail_bytes, 7U);
+}
+
+TEST(Defaults, OfTheMemoryYieldToOptions) {
+  Config config;
   config.storage.cache_bytes = 12345;
   EXPECT_EQ(cache_bytes_of(config), 12345U);
   config.server.max_pending_bytes = 7;

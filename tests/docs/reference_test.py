@@ -189,7 +189,6 @@ class Limits(unittest.TestCase):
         for text, before, name in (
             (readme, "a key has at most", "storage.max_key_bytes"),
             (readme, "and a value", "storage.max_value_bytes"),
-            (readme, "change at most", "storage.max_bulk_rows"),
             (scripts, "`scripts.max_steps`:", "scripts.max_steps"),
             (scripts, "`scripts.max_memory_bytes`:", "scripts.max_memory_bytes"),
         ):

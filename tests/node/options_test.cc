@@ -331,6 +331,7 @@ void bulk_rows(Running& node) {
     node.client.run("SORT", "list", "BY", "nosort", "GET", "#", "GET", "#", "STORE", "list");
     return node.client.run("LLEN", "list").integer;
   };
+  node.set("storage.max_bulk_rows", "24000");
   node.client.run("RPUSH", "list", "1");
   for (int i = 0; i < 14; ++i) double_list();
   EXPECT_EQ(double_list(), 1 << 14);
