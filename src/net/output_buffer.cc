@@ -13,6 +13,8 @@ constexpr size_t kCopyBelow = 256;
 // Sent bytes are freed once they exceed this and the rest of their piece. Otherwise a reader that
 // stops near the end of a long reply would hold much more than size() says.
 constexpr size_t kCompactAbove = size_t{64} * 1024;
+// A log entry may be too long to be copied between two heartbeats, and others hold it anyway.
+constexpr size_t kSharedCompactedMax = size_t{16} << 20;
 
 iovec piece_of(std::string_view bytes, size_t skip) {
   return {const_cast<char*>(bytes.data() + skip), bytes.size() - skip};
@@ -59,6 +61,7 @@ void OutputBuffer::consume(size_t size) {
     if (sent_ < first) {
       if (sent_ <= kCompactAbove || sent_ <= first / 2) return;
       Piece& piece = queue_->front();
+      if (piece.shared && first > kSharedCompactedMax) return;
       std::string(piece.view().substr(sent_)).swap(piece.own);
       piece.shared.reset();
       queued_ -= std::exchange(sent_, 0);

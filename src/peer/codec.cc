@@ -128,9 +128,18 @@ void put_data(FrameSink& sink, std::string_view head, const Owner& owner, const 
 void put_entry(FrameSink& sink, const raft::EntryPtr& entry) {
   const auto kind = static_cast<size_t>(entry->kind);
   CHECK(kind < kEntryKinds.size());
-  std::string head = to_word(entry->id.term);
-  head.append(" ").append(kEntryKinds[kind]).append(" ").append(to_word(entry->stamp)).append(" ");
-  put_data(sink, head, entry, entry->data);
+  std::array<char, 64> head;  // two numbers of 20 digits, a kind and three spaces
+  char* end = head.data();
+  const auto put = [&end](std::string_view word) {
+    end = std::ranges::copy(word, end).out;
+    *end++ = ' ';
+  };
+  const fmt::format_int term(entry->id.term.value());
+  const fmt::format_int stamp(entry->stamp);
+  put({term.data(), term.size()});
+  put(kEntryKinds[kind]);
+  put({stamp.data(), stamp.size()});
+  put_data(sink, {head.data(), end}, entry, entry->data);
 }
 
 struct BodyWriter {

@@ -21,6 +21,9 @@ constexpr size_t kSmallestBulkBytes = 6;  // "$0\r\n\r\n"
 constexpr size_t kReservedWordsMax = 1024;
 // hiredis moves all its unread input after each KiB that it has read, so it gets little at a time.
 constexpr size_t kFeedBytes = 4096;
+constexpr size_t kLongWordBytes = 1 << 20;
+// What follows the "$" of an empty bulk string.
+constexpr std::string_view kEmptyBulkRest = "0\r\n\r\n";
 
 constexpr std::string_view kFrameTooLong = "a frame of more than {} bytes";
 constexpr std::string_view kLineTooLong = "a line of more than {} bytes";
@@ -65,27 +68,58 @@ FrameReader::FrameReader(FrameLimits limits)
 FrameReader::~FrameReader() = default;
 
 Result<std::optional<Frame>> FrameReader::next(std::string_view input) {
-  CHECK(input.size() >= fed_, "input was taken back");
-  if (!input.empty() && std::string_view("*$+-").find(input.front()) == std::string_view::npos) {
+  const size_t arrived = released_ + input.size();
+  CHECK(arrived >= fed_, "input was taken back");
+  if (released_ == 0 && !input.empty() &&
+      std::string_view("*$+-").find(input.front()) == std::string_view::npos) {
     return fail("a frame that starts with byte {}", static_cast<uint8_t>(input.front()));
   }
   while (true) {
+    if (long_word_ && !collect_long_word(input)) return std::nullopt;
     void* complete = nullptr;
     if (fed_ > parsed_ && redisReaderGetReply(reader_.get(), &complete) != REDIS_OK) {
-      return fail("{}", explain_failure(input[parsed_]));
+      return fail("{}", explain_failure(long_word_ ? '$' : input[parsed_ - released_]));
     }
     if (complete != nullptr) break;
-    const Result<size_t> needed = input_needed(input.substr(parsed_, fed_ - parsed_));
+    const Result<size_t> needed = input_needed(input.substr(parsed_ - released_, fed_ - parsed_));
     if (!needed) return tl::unexpected(needed.error());
-    wanted_bytes_ = *needed;
-    if (input.size() < *needed) return std::nullopt;
-    const std::string_view piece = input.substr(fed_, std::max(*needed - fed_, kFeedBytes));
+    if (long_word_) continue;
+    wanted_bytes_ = *needed - released_;
+    if (arrived < *needed) return std::nullopt;
+    const std::string_view piece =
+        input.substr(fed_ - released_, std::max(*needed - fed_, kFeedBytes));
     CHECK(redisReaderFeed(reader_.get(), piece.data(), piece.size()) == REDIS_OK, "out of memory");
     fed_ += piece.size();
   }
-  frame_bytes_ = std::exchange(parsed_, 0);
-  fed_ -= frame_bytes_;
+  fed_ -= parsed_;
+  frame_bytes_ = std::exchange(parsed_, 0) - std::exchange(released_, 0);
   return std::optional<Frame>(std::exchange(frame_, {}));
+}
+
+// True once the word is complete. hiredis, which has consumed only its "$", then reads an empty one
+// in its place.
+bool FrameReader::collect_long_word(std::string_view input) {
+  LongWord& word = *long_word_;
+  const size_t from = word.begin + word.bytes.size();
+  const std::string_view piece = input.substr(from - released_, word.end - from);
+  fed_ = from + piece.size();
+  // Growing would copy all of it again. The pages are only touched as they are filled.
+  if (fed_ - word.begin >= kLongWordBytes) word.bytes.reserve(word.end - word.begin);
+  word.bytes.append(piece);
+  if (fed_ < word.end) {
+    wanted_bytes_ = input.size() + 1;
+    return false;
+  }
+  reader_->pos = reader_->len;
+  CHECK(redisReaderFeed(reader_.get(), kEmptyBulkRest.data(), kEmptyBulkRest.size()) == REDIS_OK,
+        "out of memory");
+  return true;
+}
+
+size_t FrameReader::release_input() {
+  if (!long_word_) return 0;
+  wanted_bytes_ = 1;
+  return fed_ - std::exchange(released_, fed_);
 }
 
 bool FrameReader::take_count(size_t count) {
@@ -112,7 +146,7 @@ bool FrameReader::take_string(int type, std::string_view text) {
     if (words_left_ > 0) --words_left_;
     if (!fits(end, words_left_)) {
       refusal_ = fmt::format(kFrameTooLong, limits_.bytes_max);
-    } else if (std::string_view(after, 2) != "\r\n") {
+    } else if (!(long_word_ ? long_word_->bytes : std::string_view(after, 2)).ends_with("\r\n")) {
       refusal_ = "a word that is longer than its header says";
     }
   } else {
@@ -121,7 +155,13 @@ bool FrameReader::take_string(int type, std::string_view text) {
     if (text.size() + 2 > kLineBytesMax) refusal_ = fmt::format(kLineTooLong, kLineBytesMax);
   }
   if (!refusal_.empty()) return false;
-  frame_.words.emplace_back(text);
+  if (long_word_) {
+    long_word_->bytes.resize(long_word_->bytes.size() - 2);
+    frame_.words.push_back(std::move(long_word_->bytes));
+    long_word_.reset();
+  } else {
+    frame_.words.emplace_back(text);
+  }
   parsed_ = end;
   return true;
 }
@@ -134,9 +174,9 @@ bool FrameReader::fits(size_t end, size_t words_left) const {
   return end + words_left * kSmallestBulkBytes <= limits_.bytes_max;
 }
 
-// hiredis waits for the rest of `part`, and would do so whatever its length. Returns the length of
-// input with which it can continue.
-Result<size_t> FrameReader::input_needed(std::string_view part) const {
+// hiredis waits for the rest of `part`, and would do so whatever its length. Returns the offset
+// up to which it needs input to continue. Begins long_word_ if the part is one.
+Result<size_t> FrameReader::input_needed(std::string_view part) {
   if (part.empty()) return fed_ + 1;
   if (parsed_ > 0 && part.front() != '$') return fail(kNotABulk);
   const size_t header_end = part.find("\r\n");
@@ -151,6 +191,7 @@ Result<size_t> FrameReader::input_needed(std::string_view part) const {
   if (!fits(end, std::max<size_t>(words_left_, 1) - 1)) {
     return fail(kFrameTooLong, limits_.bytes_max);
   }
+  if (size >= kLongWordBytes) long_word_ = LongWord{end - size - 2, end, {}};
   return std::max(end, fed_ + 1);
 }
 

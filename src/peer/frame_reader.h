@@ -1,6 +1,6 @@
 // FrameReader: splits the input of one connection into frames. hiredis (0.14 or 1.x) parses them,
-// and the reader refuses anything nested, null, negative or too large. Memory is only allocated for
-// bytes that have arrived, never for a length that a header claims. Any thread.
+// and the reader refuses anything nested, null, negative or too large. Memory is only used for
+// bytes that have arrived. A long word is copied as it arrives, so no call takes long. Any thread.
 #pragma once
 
 #include <cstddef>
@@ -49,6 +49,9 @@ class FrameReader {
   size_t frame_bytes() const { return frame_bytes_; }
   // After an incomplete frame: the minimum length of input that completes it.
   size_t wanted_bytes() const { return wanted_bytes_; }
+  // After an incomplete frame: how many bytes the caller must now take from the front of its input.
+  // More than 0 only while a long word arrives. Calling this is optional.
+  size_t release_input();
 
  private:
   struct FreeReader {
@@ -62,7 +65,8 @@ class FrameReader {
   size_t offset_of(const char* buffered) const;
   // Whether the frame can stay within its limit if `words_left` more words follow `end`.
   bool fits(size_t end, size_t words_left) const;
-  Result<size_t> input_needed(std::string_view part) const;
+  Result<size_t> input_needed(std::string_view part);
+  bool collect_long_word(std::string_view input);
   std::string explain_failure(char part_type) const;
 
   FrameLimits limits_;
@@ -70,8 +74,16 @@ class FrameReader {
   Frame frame_;
   size_t words_left_ = 0;  // that the frame's header has announced
   std::string refusal_;    // why a count or string was refused
-  // Offsets in the input: frame_ contains everything before parsed_, and hiredis has everything
-  // before fed_.
+  // A word that is collected here instead of by hiredis, with the two bytes after it.
+  struct LongWord {
+    size_t begin = 0;
+    size_t end = 0;
+    std::string bytes;
+  };
+  std::optional<LongWord> long_word_;
+  // Offsets in the frame: the input begins at released_, frame_ contains everything before parsed_,
+  // and hiredis or long_word_ has everything before fed_.
+  size_t released_ = 0;
   size_t parsed_ = 0;
   size_t fed_ = 0;
   size_t frame_bytes_ = 0;

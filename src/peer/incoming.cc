@@ -60,6 +60,9 @@ size_t Incoming::on_input(net::Connection& connection, std::string_view input) {
       return input.size();
     }
     if (!*frame) {
+      const size_t released = frames_.release_input();
+      used += released;
+      if (released > 0 && stage_ == Stage::kLink) context_.handler.peer_sends_much();
       connection.want_input(frames_.wanted_bytes());
       break;
     }

@@ -82,8 +82,9 @@ class Network::Impl final : public Stage,
   // untouched if it must be posted.
   bool send_at_once(Send& order, size_t bytes);
   void try_post(Order order, size_t bytes) {
-    // Dropped if too much is waiting already.
-    (void)orders_.try_post(std::move(order), bytes);
+    // Dropped if too much is waiting already. As on a connection, a long message counts less.
+    (void)orders_.try_post(std::move(order),
+                           std::min(bytes, context_.options.unsent_bytes_max / 2));
   }
 
   bool drain() override;

@@ -70,6 +70,8 @@ class Handler {
   virtual ~Handler() = default;
   // A message from a node of this cluster. It may be a member that this node does not know yet.
   virtual void peer_message(raft::NodeId from, Message message) = 0;
+  // A piece of a message of a MiB or more has arrived.
+  virtual void peer_sends_much() {}
   // The link to `peer` is up, for the first time or again. Messages sent before may be lost.
   virtual void peer_linked(raft::NodeId peer) = 0;
   // The link to `peer` is not up any more.

@@ -80,8 +80,11 @@ bool Outgoing::has_room(size_t bytes, size_t bytes_max) const {
   return unsent == 0 || unsent + bytes <= bytes_max;
 }
 
+// A message counts as half of the limit at most. Otherwise a long one would be dropped whenever
+// anything is unsent.
 void Outgoing::send(Message message) {
-  if (!has_room(wire_bytes(message), context_.options.unsent_bytes_max)) return;
+  const size_t bytes_max = context_.options.unsent_bytes_max;
+  if (!has_room(std::min(wire_bytes(message), bytes_max / 2), bytes_max)) return;
   ConnectionSink sink(*connection_);
   encode(std::move(message), sink);
 }

@@ -5,8 +5,6 @@
 
 namespace kvorum::peer {
 
-namespace {
-
 // Entries and forwarded batches are useless before those preceding them, and published messages
 // must arrive in order. Heartbeats reveal lost entries, so they must stay behind the entries they
 // refer to. All other messages are small and can be handled in any order.
@@ -18,8 +16,6 @@ bool keeps_order(const Message& message) {
   return std::holds_alternative<ForwardedBatch>(message) ||
          std::holds_alternative<PublishedMessage>(message);
 }
-
-}  // namespace
 
 std::optional<raft::Envelope> urgent_part(const Message& message) {
   const auto* envelope = std::get_if<raft::Envelope>(&message);

@@ -10,6 +10,9 @@
 
 namespace kvorum::peer {
 
+// Whether the message must not overtake earlier ones of which this is true.
+bool keeps_order(const Message& message);
+
 // The part of a heartbeat that may overtake entries: its term, round and commit index. It keeps
 // leader and follower in contact. It does not ask about an entry, because one that is still on its
 // way would appear to be missing and be sent again with everything after it. Nothing if `message`

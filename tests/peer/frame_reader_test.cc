@@ -73,6 +73,37 @@ TEST(FrameReader, ReadsAStreamThatIsCutAnywhere) {
   }
 }
 
+TEST(FrameReader, ReleasesALongWordAsItArrives) {
+  std::string word;
+  for (int i = 0; word.size() < (2U << 20); ++i) word += std::to_string(i);
+  const std::string bulk = "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+  const std::string frames = "*3\r\n" + bulk + "$1\r\nx\r\n" + bulk + "+OK\r\n";
+  for (const size_t piece : {size_t{7}, size_t{5000}, size_t{1} << 20, frames.size()}) {
+    FrameReader reader({.bytes_max = 8 << 20, .words_max = 8});
+    std::vector<std::string> words;
+    std::string held;
+    for (size_t at = 0; at < frames.size(); at += piece) {
+      held.append(frames, at, piece);
+      auto frame = reader.next(held);
+      for (; frame && *frame; frame = reader.next(held)) {
+        held.erase(0, reader.frame_bytes());
+        words.insert(words.end(), (*frame)->words.begin(), (*frame)->words.end());
+      }
+      ASSERT_TRUE(frame.has_value()) << frame.error().message;
+      held.erase(0, reader.release_input());
+      ASSERT_LT(held.size(), 100U);
+      ASSERT_GT(reader.wanted_bytes(), held.size());
+    }
+    EXPECT_TRUE(words == (std::vector<std::string>{word, "x", word, "OK"})) << piece;
+  }
+}
+
+TEST(FrameReader, ChecksTheEndOfALongWord) {
+  const std::string frame = "*1\r\n$1048576\r\n" + std::string((1 << 20) + 2, 'x');
+  EXPECT_EQ(error_of(frame, {.bytes_max = 8 << 20, .words_max = 8}),
+            "a word that is longer than its header says");
+}
+
 TEST(FrameReader, NeverWantsMoreThanTheFrameHas) {
   const std::string frame = "*3\r\n$4\r\nping\r\n$0\r\n\r\n$1\r\nx\r\n";
   FrameReader reader(kTightLimits);
