@@ -188,14 +188,20 @@ void Core::Impl::send_as(Term term, NodeId to, Message&& message) {
   envelope.message = std::move(message);
 }
 
-tl::expected<EntryId, ProposeError> Core::Impl::propose(std::string data, UnixMillis stamp) {
+tl::expected<void, ProposeError> Core::Impl::may_propose(size_t bytes) const {
   if (role_ != Role::kLeader) return tl::unexpected(ProposeError::kNotLeader);
   if (lead_.transfer_target != kNoNode) return tl::unexpected(ProposeError::kTransferring);
-  if (data.size() > kEntryDataBytesMax) return tl::unexpected(ProposeError::kTooLong);
-  size_t pending = log_.uncommitted_bytes() + log_.unapplied_bytes();
-  if (pending > 0 && pending + data.size() + sizeof(Entry) > options_.uncommitted_bytes_max) {
+  if (bytes > kEntryDataBytesMax) return tl::unexpected(ProposeError::kTooLong);
+  const size_t pending = log_.uncommitted_bytes() + log_.unapplied_bytes();
+  const size_t counted = std::min(bytes + sizeof(Entry), options_.uncommitted_bytes_max / 2);
+  if (pending + counted > options_.uncommitted_bytes_max) {
     return tl::unexpected(ProposeError::kBusy);
   }
+  return {};
+}
+
+tl::expected<EntryId, ProposeError> Core::Impl::propose(std::string data, UnixMillis stamp) {
+  if (auto may = may_propose(data.size()); !may) return tl::unexpected(may.error());
   return append_as_leader(EntryKind::kCommands, std::move(data), stamp);
 }
 
@@ -314,11 +320,17 @@ void Core::step(Envelope envelope) {
 tl::expected<EntryId, ProposeError> Core::propose(std::string data, UnixMillis stamp) {
   return impl_->propose(std::move(data), stamp);
 }
+tl::expected<void, ProposeError> Core::may_propose(size_t bytes) const {
+  return impl_->may_propose(bytes);
+}
 Result<EntryId> Core::propose_configuration(Configuration target, UnixMillis stamp) {
   return impl_->propose_configuration(std::move(target), stamp);
 }
 void Core::persisted(WriteToken token) {
   impl_->persisted(token);
+}
+void Core::excuse_disk() {
+  impl_->excuse_disk();
 }
 void Core::applied(Index index) {
   impl_->applied(index);

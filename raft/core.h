@@ -40,8 +40,8 @@ struct CoreOptions {
   size_t append_bytes_max = 1 << 20;    // entries in one AppendRequest
   size_t inflight_appends_max = 64;     // unacknowledged AppendRequests to a peer
   size_t inflight_bytes_max = 8 << 20;  // and their bytes
-  // Maximum for proposals not yet committed and applied here; more are refused. One is always
-  // admitted.
+  // Maximum for proposals not yet committed and applied here; more are refused. A proposal
+  // counts as half of this at most, so that a long one need not wait until nothing else is pending.
   size_t uncommitted_bytes_max = 64 << 20;
   // Maximum for applied entries kept in memory for slow peers: this many bytes if the checkpoint
   // contains them, twice as many if not. What this node itself needs is always kept. Without peers,
@@ -143,12 +143,16 @@ class Core {
   // Leader: appends a command entry, stamped max(stamp, last stamp). Returns the id it will have if
   // it commits. The entry is committed only if exactly this id appears in Ready::committed.
   tl::expected<EntryId, ProposeError> propose(std::string data, UnixMillis stamp);
+  // Whether propose() would take data of this size now.
+  tl::expected<void, ProposeError> may_propose(size_t bytes) const;
   // Leader: starts a change to `target`. If more than one voter changes, the core goes through a
   // joint configuration and leaves it automatically. The change is complete when `target` is a
   // committed entry. Fails with a message while another change is in progress.
   Result<EntryId> propose_configuration(Configuration target, UnixMillis stamp);
   // Everything up to `token` is durable here.
   void persisted(WriteToken token);
+  // The log writes are late for a reason other than the disk. disk_stall_ticks counts from now.
+  void excuse_disk();
   // The state machine has applied entries up to `index`.
   void applied(Index index);
   // The state machine has a checkpoint at `snapshot`. Older entries are kept only as far as

@@ -25,7 +25,9 @@ class Core::Impl {
   void step(Envelope envelope);
   tl::expected<EntryId, ProposeError> propose(std::string data, UnixMillis stamp);
   Result<EntryId> propose_configuration(Configuration target, UnixMillis stamp);
+  tl::expected<void, ProposeError> may_propose(size_t bytes) const;
   void persisted(WriteToken token);
+  void excuse_disk() { disk_excused_tick_ = now_; }
   void applied(Index index);
   void checkpointed(SnapshotMeta snapshot);
   void read_index(uint64_t context, bool lease);
@@ -231,6 +233,7 @@ class Core::Impl {
   NodeId durable_vote_;
   WriteToken last_token_;
   std::deque<Write> writes_;
+  uint64_t disk_excused_tick_ = 0;
   NodeId withheld_vote_to_;  // kNoNode when no granted vote waits for the disk
 
   // Following: reset when the leader changes.

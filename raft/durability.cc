@@ -25,7 +25,7 @@ std::optional<PersistRequest> Core::Impl::take_writes() {
 
 bool Core::Impl::disk_stalls() const {
   return options_.disk_stall_ticks > 0 && !writes_.empty() &&
-         now_ - writes_.front().tick >= options_.disk_stall_ticks;
+         now_ - std::max(writes_.front().tick, disk_excused_tick_) >= options_.disk_stall_ticks;
 }
 
 void Core::Impl::persisted(WriteToken token) {

@@ -61,7 +61,7 @@ bool SharedHost::run_owed_by_helper() {
   helper_owes_.store(false);
   unsigned served = 1;
   for (int round = 0; round < kHelperRoundsMax; ++round) {
-    drain_all();
+    for (Stage* stage : stages_) stage->drain_briefly();
     served = pending_.fetch_sub(served) - served;
     if (served == 0) return true;
     if (!help_->is_short()) break;

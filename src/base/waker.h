@@ -22,6 +22,9 @@ class Stage {
   virtual ~Stage() = default;
   // Handles the messages that are in the mailboxes now. False if there was nothing to do.
   virtual bool drain() = 0;
+  // The same on a thread that has other work (SharedHost). A stage that leaves long work undone
+  // wakes its host again.
+  virtual bool drain_briefly() { return drain(); }
 };
 
 // The consumer starts awake. To sleep it calls `prepare_sleep`, checks every mailbox once more,

@@ -10,6 +10,7 @@
 #include "base/compartment.h"
 #include "base/damage.h"
 #include "base/logger.h"
+#include "config/log_memory.h"
 #include "frontend/sentinel/sentinel_port.h"
 #include "net/signals.h"
 #include "node/folder/recovered_log.h"
@@ -541,7 +542,9 @@ void Node::accept(net::Fd fd, bool tls, const PortPolicy& port) {
 }
 
 void Node::look_after_disk() {
-  const Config::Storage options = settings_.snapshot()->storage;
+  const std::shared_ptr<const Config> config = settings_.snapshot();
+  Config::Storage options = config->storage;
+  options.checkpoint_log_bytes = log_memory_of(*config).replayed_bytes;
   const storage::StoreStats stats = store_->stats();
   state_.disk_free_bytes.store(stats.disk_bytes_free);
   state_.disk_used_bytes.store(stats.file_bytes + state_.wal_bytes.load());

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "config/log_memory.h"
+#include "config/write_limits.h"
 #include "node/folder/data_folder.h"
 
 namespace kvorum::server {
@@ -13,7 +15,8 @@ replica::RaftStageOptions stage_options(const Config& config) {
   options.freshness_interval = std::chrono::milliseconds(config.raft.heartbeat_interval_ms);
   options.request_timeout = std::chrono::milliseconds(config.server.request_timeout_ms);
   options.expire_batch_max = config.expiry.max_batch;
-  options.value_bytes_max = config.storage.max_value_bytes;
+  // These entries write no values, so the limit that every version takes will do.
+  options.value_bytes_max = write_limits_of(config, 0).value_bytes;
   options.history_bytes_max = config.watch.history.max_bytes;
   options.history_age_max_ms = config.watch.history.max_age_s * 1000;
   options.hold_feature_level = config.raft.hold_feature_level;
@@ -35,9 +38,10 @@ raft::CoreOptions core_options(const Config& config, raft::NodeId id) {
   options.heartbeat_interval_ticks = ticks(config.raft.heartbeat_interval_ms);
   options.lease_ticks = ticks(config.raft.election_timeout_ms - config.raft.clock_drift_ms);
   if (config.raft.disk_stall_ms > 0) options.disk_stall_ticks = ticks(config.raft.disk_stall_ms);
-  options.uncommitted_bytes_max = config.raft.max_uncommitted_bytes;
-  options.tail_bytes_max = config.raft.max_tail_bytes;
-  options.catch_up_bytes_max = config.raft.max_catch_up_bytes;
+  const LogMemory memory = log_memory_of(config);
+  options.uncommitted_bytes_max = memory.uncommitted_bytes;
+  options.tail_bytes_max = memory.tail_bytes;
+  options.catch_up_bytes_max = memory.catch_up_bytes;
   return options;
 }
 

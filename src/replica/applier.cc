@@ -54,7 +54,8 @@ Applier::Applier(storage::Store& store, const command::CommandTable& table, cons
       writer_(store.new_writer()),
       executor_(table, part_weight_max),
       // Committed entries are already in memory, and the core limits their size.
-      mailbox_(kUnboundedMailbox, waker) {}
+      mailbox_(kUnboundedMailbox, waker),
+      waker_(waker) {}
 
 void Applier::attach(RaftStage& raft, LogWriter& log_writer, Snapshotter& snapshotter) {
   raft_ = &raft;
@@ -67,19 +68,49 @@ std::string Applier::loggable(std::string data) const {
 }
 
 void Applier::post_install(Snapshot snapshot, Completion done) {
-  mailbox_.post(Install{std::move(snapshot), std::move(done)});
+  post(Install{std::move(snapshot), std::move(done)});
 }
 
 void Applier::post_rebuild(Snapshot snapshot, Completion done) {
-  mailbox_.post(Install{std::move(snapshot), std::move(done), true});
+  post(Install{std::move(snapshot), std::move(done), true});
 }
 
 void Applier::post_apply(std::vector<CommittedEntry> entries) {
-  mailbox_.post(std::move(entries));
+  post(std::move(entries));
+}
+
+bool Applier::is_brief(const Message& message) {
+  const auto* entries = std::get_if<std::vector<CommittedEntry>>(&message);
+  return entries != nullptr && std::ranges::all_of(*entries, [](const CommittedEntry& each) {
+           return each.origin && each.origin->brief;
+         });
+}
+
+void Applier::post(Message message) {
+  if (!is_brief(message)) lengthy_.fetch_add(1);
+  mailbox_.post(std::move(message));
 }
 
 bool Applier::drain() {
-  if (!mailbox_.drain(inbox_)) return false;
+  if (inbox_.empty() && !mailbox_.drain(inbox_)) return false;
+  handle_inbox();
+  return true;
+}
+
+// Decides after it has taken the messages, because more may arrive at any moment.
+bool Applier::drain_briefly() {
+  if (inbox_.empty() && !mailbox_.drain(inbox_)) return false;
+  if (lengthy_.load() > 0) {
+    waker_.wake();
+  } else {
+    handle_inbox();
+  }
+  return true;
+}
+
+void Applier::handle_inbox() {
+  const auto lengthy = static_cast<int>(std::ranges::count(inbox_, false, is_brief));
+  state_.executing.begin();
   entries_.clear();
   for (Message& message : inbox_) {
     if (auto* posted = std::get_if<std::vector<CommittedEntry>>(&message)) {
@@ -91,7 +122,8 @@ bool Applier::drain() {
   }
   inbox_.clear();
   apply(entries_);
-  return true;
+  state_.executing.end();
+  lengthy_.fetch_sub(lengthy);
 }
 
 // Empties `entries`.
@@ -304,7 +336,8 @@ void Applier::note_pace(Monotonic elapsed) {
 
 bool Applier::quick() const {
   // If the disk is nearly full, an entry may have to wait for a checkpoint.
-  return slowest_ns_.load(std::memory_order_relaxed) <= kQuickEntryNs && !state_.short_of_disk();
+  return lengthy_.load() == 0 && slowest_ns_.load(std::memory_order_relaxed) <= kQuickEntryNs &&
+         !state_.short_of_disk();
 }
 
 void Applier::note_slow(const CommittedEntry& committed, Monotonic elapsed) {

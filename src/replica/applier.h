@@ -53,12 +53,13 @@ class Applier final : public Stage {
   void post_rebuild(Snapshot snapshot, Completion done);
 
   // Whether no entry is waiting to be executed.
-  bool idle() const { return mailbox_.empty(); }
-  // Whether recent entries took little time, so that a client loop may execute the next ones.
-  // Called from any thread.
+  bool idle() const { return mailbox_.empty() && inbox_.empty(); }
+  // Whether a client loop may execute the waiting entries: all are brief (BatchOrigin), and recent
+  // ones took little time. Called from any thread.
   bool quick() const;
 
   bool drain() override;
+  bool drain_briefly() override;
 
  private:
   using Chunk = std::span<CommittedEntry>;
@@ -82,6 +83,9 @@ class Applier final : public Stage {
   };
   using Message = std::variant<std::vector<CommittedEntry>, Install>;
 
+  static bool is_brief(const Message& message);
+  void post(Message message);
+  void handle_inbox();
   void apply(std::vector<CommittedEntry>& entries);
   void skip(std::vector<CommittedEntry>& entries);
   void install(Install& request);
@@ -125,7 +129,9 @@ class Applier final : public Stage {
   std::unique_ptr<storage::Writer> writer_;
   command::Executor executor_;
   Mailbox<Message> mailbox_;
+  Waker& waker_;
   std::vector<Message> inbox_;
+  std::atomic<int> lengthy_{0};  // messages that are not brief, from before they are posted
   std::vector<CommittedEntry> entries_;
   std::atomic<int> checks_{0};  // checks whose view is still open
   Published executed_;          // the state after the current transaction

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/duration_histogram.h"
+#include "base/working_thread.h"
 #include "replica/loading.h"
 #include "replica/published_time.h"
 #include "state/key_interest.h"
@@ -26,6 +27,7 @@ struct NodeState {
   std::atomic<uint64_t> expired_keys{0};
   std::atomic<uint32_t> feature_level{0};
   std::atomic<uint64_t> users_version{0};  // grows whenever the users may have changed
+  WorkingThread executing;                 // while entries are executed
 
   // Set by the node at its start. If it is not 0, this node's state differs from the majority's. It
   // serves no clients until a snapshot that reaches this index has replaced that state.
@@ -47,6 +49,8 @@ struct NodeState {
   std::atomic<uint64_t> commit_index{0};
   std::atomic<uint64_t> leader_id{0};  // 0: unknown
   std::atomic<bool> has_peers{false};  // the configuration has another member
+  // This node is the only member, leads, and has applied all that a former member may have applied.
+  std::atomic<bool> alone{false};
   // The member that must be upgraded before the feature level can rise; 0: none.
   std::atomic<uint64_t> level_held_back_by{0};
   // This node leads, and its own clients are waiting for writes.
@@ -57,6 +61,11 @@ struct NodeState {
   std::atomic<uint64_t> replicas_of_acknowledged{0};
   // At this moment (monotonic), this node had everything that its leader had committed.
   std::atomic<int64_t> up_to_date_ns{0};
+  // At this moment, only its work on a large entry kept this node from being up to date
+  // (LargeWork).
+  std::atomic<int64_t> occupied_ns{0};
+  // All the time that large entries have taken. It does not count towards timeouts.
+  std::atomic<int64_t> excused_ns{0};
 
   // Written by the log writer.
   std::atomic<uint64_t> wal_bytes{0};

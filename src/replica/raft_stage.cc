@@ -29,6 +29,7 @@ RaftStage::RaftStage(raft::Core core, Incarnation incarnation, RaftStageOptions 
       // Client loops limit what they have in flight, and the core refuses proposals beyond a limit.
       mailbox_(kUnboundedMailbox, waker),
       ticks_(options_, clock.monotonic()),
+      large_(core_, ticks_, state, peers),
       time_(core_, clock, state.cluster_time,
             [this](raft::NodeId to, std::vector<std::string> note) {
               peers_.send(to, peer::Request{0, std::move(note)});
@@ -48,7 +49,7 @@ RaftStage::RaftStage(raft::Core core, Incarnation incarnation, RaftStageOptions 
                      }),
       links_(core_, state, peers),
       incarnations_(core_, incarnation, peers),
-      writes_(core_, incarnation.number, options_, ticks_, time_, clients, peers),
+      writes_(core_, incarnation.number, options_, ticks_, large_, time_, clients, peers),
       upkeep_(core_, options_, state, time_, writes_.order()),
       reads_(core_, options_, ticks_, clock, state, time_, clients),
       status_(core_, ticks_, clock, state, time_, writes_, reads_, administration_) {
@@ -62,6 +63,19 @@ RaftStage::RaftStage(raft::Core core, Incarnation incarnation, RaftStageOptions 
 void RaftStage::attach(LogWriter& log_writer, Applier& applier) {
   log_writer_ = &log_writer;
   applier_ = &applier;
+}
+
+void RaftStage::post(Message message) {
+  if (auto* batch = std::get_if<Propose>(&message)) {
+    batch->data = applier_->loggable(std::move(batch->data));
+    if (batch->data.size() >= kLargeEntryBytes) {
+      batch->spare.reserve(batch->data.size() + command::kIdentityBytes);
+      batch->spare.append(batch->data);
+    }
+  } else if (auto* arrived = std::get_if<FromPeer>(&message)) {
+    arrived->executable = can_execute(arrived->message);
+  }
+  mailbox_.post(std::move(message));
 }
 
 bool RaftStage::drain() {
@@ -114,7 +128,7 @@ void RaftStage::set_options() {
 }
 
 void RaftStage::handle(Propose& message) {
-  writes_.add(std::move(message.origin), std::move(message.data), *applier_);
+  writes_.add(std::move(message.origin), std::move(message.data), std::move(message.spare));
 }
 
 void RaftStage::handle(Withdraw& message) {
@@ -126,6 +140,7 @@ void RaftStage::handle(Read& message) {
 }
 
 void RaftStage::handle(Persisted& message) {
+  large_.persisted(message.token);
   core_.persisted(message.token);
 }
 
@@ -193,36 +208,45 @@ void RaftStage::handle(Checked& message) {
   peers_.send(core_.leader(), peer::Request{0, check_report(message.index, message.hash)});
 }
 
-void RaftStage::handle(FromPeer& message) {
-  std::visit([&](auto& content) { from_peer(message.from, content); }, message.message);
+void RaftStage::handle(Receiving&) {
+  large_.receiving();
 }
 
-// Every entry in the log must be executable, now and after every start.
-bool RaftStage::can_execute(raft::NodeId from, const raft::Envelope& envelope) {
-  const auto* append = std::get_if<raft::AppendRequest>(&envelope.message);
-  if (append == nullptr) return true;
-  const auto fits = [this](const raft::EntryPtr& entry) {
-    return entry->kind != raft::EntryKind::kCommands || applier_->can_execute(entry->data);
-  };
-  if (std::ranges::all_of(append->entries, fits)) return true;
-  if (!std::exchange(told_of_entries_, true)) {
+void RaftStage::handle(FromPeer& message) {
+  if (message.executable) {
+    return std::visit([&](auto& content) { from_peer(message.from, content); }, message.message);
+  }
+  if (std::holds_alternative<raft::Envelope>(message.message) &&
+      !std::exchange(told_of_entries_, true)) {
     log_error(
         "node {} sends entries that this version of kvorum can't execute, so they are not taken: "
         "start the version that the other members run",
-        from);
+        message.from);
   }
-  return false;
 }
 
-void RaftStage::from_peer(raft::NodeId from, raft::Envelope& envelope) {
-  if (!can_execute(from, envelope)) return;
+// Every entry in the log must be executable, now and after every start.
+bool RaftStage::can_execute(const peer::Message& message) const {
+  if (const auto* batch = std::get_if<peer::ForwardedBatch>(&message)) {
+    return applier_->can_execute(batch->data);
+  }
+  const auto* envelope = std::get_if<raft::Envelope>(&message);
+  if (envelope == nullptr) return true;
+  const auto* append = std::get_if<raft::AppendRequest>(&envelope->message);
+  const auto fits = [this](const raft::EntryPtr& entry) {
+    return entry->kind != raft::EntryKind::kCommands || applier_->can_execute(entry->data);
+  };
+  return append == nullptr || std::ranges::all_of(append->entries, fits);
+}
+
+void RaftStage::from_peer(raft::NodeId, raft::Envelope& envelope) {
   incarnations_.check_entries(envelope);
   reads_.take_time(envelope);
   core_.step(std::move(envelope));
 }
 
 void RaftStage::from_peer(raft::NodeId from, peer::ForwardedBatch& batch) {
-  writes_.forwarded(from, batch, *applier_);
+  writes_.forwarded(from, batch);
 }
 
 void RaftStage::from_peer(raft::NodeId from, peer::BatchRefused& refused) {
@@ -247,7 +271,7 @@ void RaftStage::from_peer(raft::NodeId from, peer::Request& request) {
 // Handles one-way notes. Notes from later versions are ignored.
 void RaftStage::heard_note(raft::NodeId from, const std::vector<std::string>& note) {
   if (is_incarnation_note(note)) return incarnations_.check_note(note);
-  if (time_.heard(from, note)) return;
+  if (time_.heard(from, note) || large_.heard(from, note)) return;
   if (disk_handover_.heard(from, note, clock_.monotonic())) return;
   divergence_.heard(from, note);
   administration_.reported(from, note);
@@ -262,6 +286,7 @@ void RaftStage::handle(Checkpointed& message) {
 }
 
 void RaftStage::handle(Tick&) {
+  large_.tick();
   time_.advance();
   reads_.tick();
   upkeep_.propose();
@@ -282,7 +307,10 @@ void RaftStage::handle(Act& message) {
 }
 
 void RaftStage::perform(raft::Ready ready) {
-  if (ready.persist) log_writer_->post_persist(std::move(*ready.persist));
+  if (ready.persist) {
+    large_.logging(*ready.persist);
+    log_writer_->post_persist(std::move(*ready.persist));
+  }
   for (raft::Envelope& envelope : ready.messages) {
     const raft::NodeId to = envelope.to;
     reads_.add_time(envelope);

@@ -15,6 +15,7 @@
 #include "base/waker.h"
 #include "raft/core.h"
 #include "replica/consensus/cluster_time.h"
+#include "replica/consensus/large_work.h"
 #include "replica/consensus/options.h"
 #include "replica/consensus/read_requests.h"
 #include "replica/consensus/status_publisher.h"
@@ -48,6 +49,7 @@ class RaftStage final : public Stage {
   struct Propose {
     BatchOrigin origin;
     std::string data;
+    std::string spare = {};  // set by post(); see PendingBatches::add
   };
   using Withdraw = Writes::Withdraw;
   // A client loop asks for a read point. With `lease`, the leader lease is sufficient for it.
@@ -59,7 +61,10 @@ class RaftStage final : public Stage {
   struct FromPeer {
     raft::NodeId from;
     peer::Message message;
+    bool executable = true;  // set by post(): this version can execute the batches in it
   };
+  // A piece of a large message has arrived.
+  struct Receiving {};
   // The link to `peer` is new. Messages sent before may be lost.
   struct Linked {
     raft::NodeId peer;
@@ -121,8 +126,10 @@ class RaftStage final : public Stage {
   // RaftStageOptions changes the options while the node runs.
   using Message = std::variant<Propose, Read, Persisted, Applied, Checkpointed, Tick, Inspect, Act,
                                RaftStageOptions, FromPeer, Linked, Change, SnapshotSent, Install,
-                               Installed, NotInstalled, Checked, Withdraw>;
-  void post(Message message) { mailbox_.post(std::move(message)); }
+                               Installed, NotInstalled, Checked, Withdraw, Receiving>;
+  // Work that grows with the size of a batch is done here, before the stage gets the message. So it
+  // only delays the caller.
+  void post(Message message);
 
   bool drain() override;
 
@@ -138,6 +145,7 @@ class RaftStage final : public Stage {
   void handle(Act& message);
   void handle(RaftStageOptions& message);
   void handle(FromPeer& message);
+  void handle(Receiving& message);
   void handle(Linked& message);
   void handle(Change& message);
   void handle(SnapshotSent& message);
@@ -153,7 +161,7 @@ class RaftStage final : public Stage {
   void from_peer(raft::NodeId from, peer::Request& request);
   void from_peer(raft::NodeId from, peer::Answer& answer);
   void heard_note(raft::NodeId from, const std::vector<std::string>& note);
-  bool can_execute(raft::NodeId from, const raft::Envelope& envelope);
+  bool can_execute(const peer::Message& message) const;
 
   void set_options();
   void follow_leader();
@@ -174,6 +182,7 @@ class RaftStage final : public Stage {
   std::vector<Message> inbox_;
 
   Ticks ticks_;
+  LargeWork large_;
   ClusterTime time_;
   Divergence divergence_;
   Administration administration_;

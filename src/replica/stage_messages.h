@@ -20,6 +20,8 @@ namespace kvorum::replica {
 // A batch that reaches this size is sent immediately, and a second thread processes it while the
 // client loop continues to read. If a turn brings in less, the loop processes the batch itself.
 inline constexpr size_t kEntryBytesMax = 32 << 10;
+// From this size on, an entry takes long to copy, check, send and write.
+inline constexpr size_t kLargeEntryBytes = 1 << 20;
 
 // A client loop's handle for a batch that it proposed.
 struct BatchOrigin {
@@ -30,6 +32,7 @@ struct BatchOrigin {
   command::CommandProtocols command_protocols = {};
   bool script_arguments = false;                           // see ScriptTrace::with_arguments
   size_t reply_bytes_max = resp::ReplyWriter::kUnbounded;  // see ReplyBuffer::bytes_max
+  bool brief = false;  // it is known to take little time, so a client loop may execute it
 };
 
 // A slow command in a batch, and the item that it was or belonged to.

@@ -251,6 +251,17 @@ TEST(Replication, TheUncommittedBacklogIsBounded) {
   EXPECT_TRUE(cluster.core(1).propose("y", 0).has_value());
 }
 
+TEST(Replication, ALongEntryNeedNotWaitForAnEmptyBacklog) {
+  Cluster cluster({1, 2, 3});
+  cluster.node(1).options.uncommitted_bytes_max = 1000;
+  cluster.restart(1);
+  cluster.elect(1);
+  cluster.propose(1, "x");
+  EXPECT_TRUE(cluster.core(1).may_propose(5000).has_value());
+  cluster.propose(1, std::string(500, 'x'));
+  EXPECT_FALSE(cluster.core(1).may_propose(5000).has_value());
+}
+
 TEST(Replication, AnEntryThatNoFrameCouldHoldIsRefused) {
   Cluster cluster({1});
   cluster.elect(1);

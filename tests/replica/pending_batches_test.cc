@@ -22,18 +22,32 @@ struct PendingBatchesTest : testing::Test {
     builder.add(std::vector<std::string_view>{"SET", "k", std::to_string(batch)});
     writes.add({0, batch, {}}, builder.take(), deadline);
   }
+  void add_large(uint64_t batch) {
+    const std::string value(kLargeEntryBytes, 'v');
+    command::BatchBuilder builder;
+    builder.add(std::vector<std::string_view>{"SET", "k", value});
+    const std::string data = builder.take();
+    writes.add({0, batch, {}}, data, 1000, data);
+  }
+  // Returns the identities of the batches that are sent again at this moment.
+  std::vector<std::string> resent_at(uint64_t tick, uint64_t patient_tick) {
+    now = {tick, patient_tick};
+    writes.lose_overdue(now, 10);
+    return send();
+  }
   // Sends the unsent batches, and returns their identities.
-  std::vector<std::string> send(Sent answer = Sent::kTaken) {
+  std::vector<std::string> send(bool answer = true) {
     std::vector<std::string> sent;
     writes.send(
-        [&](const std::string& data) {
+        [&](const std::string& data, const PendingBatches::Copy& copy) {
+          EXPECT_TRUE(!answer || copy() == data);
           command::BatchIdentity identity = *command::identity_of(data);
           EXPECT_EQ(identity.node, kWriter);
           sent.push_back(
               fmt::format("{}/{}", identity.incarnation - kIncarnation, identity.sequence));
           return answer;
         },
-        [&](const BatchOrigin& origin) { refused.push_back(origin.batch); }, tick);
+        now);
     return sent;
   }
   // Returns the batch that is answered by a committed entry with this identity; 0 for none.
@@ -54,7 +68,7 @@ struct PendingBatchesTest : testing::Test {
   }
 
   PendingBatches writes{kWriter, kIncarnation};
-  uint64_t tick = 0;
+  Moment now;
   std::vector<uint64_t> refused;
   std::vector<uint64_t> unknown;
 };
@@ -71,8 +85,7 @@ TEST_F(PendingBatchesTest, NumbersBatchesInTheOrderOfTheirArrivalAndSendsEachOnc
 TEST_F(PendingBatchesTest, AnnouncesItsSessionBeforeTheFirstBatch) {
   writes.announce();
   add(1);
-  EXPECT_THAT(send(Sent::kRefused), ElementsAre("0/1"));
-  EXPECT_THAT(refused, IsEmpty());
+  EXPECT_THAT(send(false), ElementsAre("0/1"));
   EXPECT_THAT(send(), ElementsAre("0/1", "0/2"));
   EXPECT_EQ(hand_over(0, 1, 10), 0u);
   executed(10, 0, 1);
@@ -131,9 +144,8 @@ TEST_F(PendingBatchesTest, OffersABatchAgainWhoseEntryCameBeforeItsTurn) {
 
 TEST_F(PendingBatchesTest, ABatchThatIsNotTakenKeepsNoNumber) {
   add(1);
-  EXPECT_THAT(send(Sent::kLater), ElementsAre("0/1"));
-  EXPECT_THAT(refused, IsEmpty());
-  EXPECT_THAT(send(Sent::kRefused), ElementsAre("0/1"));
+  EXPECT_THAT(send(false), ElementsAre("0/1"));
+  expire(1000);
   EXPECT_THAT(refused, ElementsAre(1));
   add(2);
   EXPECT_THAT(send(), ElementsAre("0/1"));
@@ -141,7 +153,7 @@ TEST_F(PendingBatchesTest, ABatchThatIsNotTakenKeepsNoNumber) {
 
 TEST_F(PendingBatchesTest, RefusesInTimeWhatNeverLeft) {
   add(1, 50);
-  send(Sent::kLater);
+  send(false);
   expire(49);
   EXPECT_THAT(refused, IsEmpty());
   expire(50);
@@ -161,11 +173,11 @@ TEST_F(PendingBatchesTest, AnEmptyBatchTakesThePlaceOfOneThatIsGivenUp) {
   writes.lost();
   std::vector<size_t> items;
   writes.send(
-      [&](const std::string& data) {
+      [&](const std::string& data, const PendingBatches::Copy&) {
         items.push_back(command::BatchReader(data).items());
-        return Sent::kTaken;
+        return true;
       },
-      [](const BatchOrigin&) {}, tick);
+      now);
   EXPECT_THAT(items, ElementsAre(0, 1, 1));
   // Whichever of the two is committed first, no client waits for it any more.
   EXPECT_EQ(hand_over(0, 1, 10), 0u);
@@ -186,12 +198,12 @@ TEST_F(PendingBatchesTest, WithdrawsForCertainOnlyWhatNeverLeft) {
   writes.lost();
   int sent = 0;
   writes.send(
-      [&sent](const std::string& data) {
+      [&sent](const std::string& data, const PendingBatches::Copy&) {
         ++sent;
         EXPECT_EQ(data.find("SET"), std::string::npos);
-        return Sent::kTaken;
+        return true;
       },
-      [](const BatchOrigin&) {}, tick);
+      now);
   EXPECT_EQ(sent, 2);
   EXPECT_EQ(hand_over(0, 1, 5), 1U);
 }
@@ -227,23 +239,28 @@ TEST_F(PendingBatchesTest, SaysWhenASnapshotExecutedABatchWithoutItsReply) {
 }
 
 TEST_F(PendingBatchesTest, IsOverdueByTheAgeOfTheOldestThatIsUnderWay) {
-  EXPECT_FALSE(writes.overdue(100, 10));
-  tick = 5;
+  EXPECT_THAT(resent_at(1, 0), IsEmpty());
   add(1);
-  EXPECT_FALSE(writes.overdue(100, 10));  // never sent
-  send();
-  tick = 12;
+  EXPECT_THAT(resent_at(5, 0), ElementsAre("0/1"));
   add(2);
-  send();
-  EXPECT_FALSE(writes.overdue(14, 10));
-  EXPECT_TRUE(writes.overdue(15, 10));
-  writes.lost();
-  EXPECT_FALSE(writes.overdue(15, 10));
-  tick = 16;
-  send();
-  EXPECT_FALSE(writes.overdue(25, 10));
+  EXPECT_THAT(resent_at(12, 0), ElementsAre("0/2"));
+  EXPECT_THAT(resent_at(14, 0), IsEmpty());
+  EXPECT_THAT(resent_at(15, 0), ElementsAre("0/1", "0/2"));
+  EXPECT_THAT(resent_at(24, 0), IsEmpty());
   hand_over(0, 1, 10);
-  EXPECT_FALSE(writes.overdue(26, 10));
+  EXPECT_THAT(resent_at(26, 0), IsEmpty());
+}
+
+TEST_F(PendingBatchesTest, DoesNotSendALargeBatchAgainWhileItIsWorkedOn) {
+  add(1);
+  add_large(2);
+  add(3);
+  send();
+  EXPECT_THAT(resent_at(100, 1), ElementsAre("0/1", "0/3"));
+  hand_over(0, 1, 10);
+  executed(10, 0, 1);
+  EXPECT_THAT(resent_at(200, 29), IsEmpty());
+  EXPECT_THAT(resent_at(201, 30), ElementsAre("0/2", "0/3"));
 }
 
 TEST_F(PendingBatchesTest, IsNotMisledByTheSessionBefore) {

@@ -7,6 +7,7 @@
 #include "base/feature_level.h"
 #include "base/logger.h"
 #include "base/parse_number.h"
+#include "config/log_memory.h"
 #include "node/peers/own_address.h"
 #include "node/raft_settings.h"
 #include "peer/handshake.h"
@@ -58,6 +59,7 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   options.oldest_version = oldest_version;
   options.bind = config.server.bind;
   options.port = peer_port_of(config);
+  options.unsent_bytes_max = log_memory_of(config).unsent_bytes;
   auto network = peer::Network::open(identity, options, *peers);
   if (!network && config.raft.peer_port == 0 && !config.embedded && peers->listed_.empty()) {
     log_warning("no peer port, so no other node can join: {}; choose one with --peer-port",
@@ -84,6 +86,7 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
 void Peers::attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter) {
   raft_ = &raft;
   snapshotter_ = &snapshotter;
+  large_messages_ = std::make_unique<LargeMessages>(raft);
   joiner_ = std::make_unique<Joiner>(
       Joiner::Context{.self = self_,
                       .cluster = folder_.cluster(),
@@ -101,6 +104,7 @@ void Peers::start() {
   if (!folder_.why_stopped().empty()) return end(folder_.why_stopped());
   if (asker_.access()->closed()) explain_closed_port();
   guard_.port_opened();
+  large_messages_->start();
   network_->start();
   joiner_->start();
   post_look();
@@ -108,6 +112,7 @@ void Peers::start() {
 
 void Peers::stop() {
   if (network_) network_->stop();
+  if (large_messages_) large_messages_->stop();
   if (receiver_) receiver_->stop();
   if (sender_) sender_->stop();
   if (joiner_) joiner_->stop();
@@ -207,7 +212,7 @@ void Peers::peer_message(raft::NodeId from, peer::Message message) {
     return book.heard_from_stranger(from);
   };
   if (raft::find_member(*members(), from) == nullptr && addresses_->with_book(is_news)) post_look();
-  raft_->post(replica::RaftStage::FromPeer{from, std::move(message)});
+  large_messages_->pass({from, std::move(message)});
 }
 
 void Peers::peer_linked(raft::NodeId peer) {

@@ -14,6 +14,7 @@
 #include "node/certificates.h"
 #include "node/folder/data_folder.h"
 #include "node/peers/joiner.h"
+#include "node/peers/large_messages.h"
 #include "node/peers/second_cluster.h"
 #include "peer/network.h"
 #include "peer/snapshot_receiver.h"
@@ -78,6 +79,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
         const Certificates& certificates, std::function<void(std::string)> end);
 
   void peer_message(raft::NodeId from, peer::Message message) override;
+  void peer_sends_much() override { raft_->post(replica::RaftStage::Receiving{}); }
   void peer_linked(raft::NodeId peer) override;
   void peer_unlinked(raft::NodeId peer) override;
   void peer_refused_us(raft::NodeId, std::string why) override { leave(why); }
@@ -117,6 +119,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   std::unique_ptr<peer::SnapshotSender> sender_;
   std::unique_ptr<peer::SnapshotReceiver> receiver_;
   std::unique_ptr<Joiner> joiner_;
+  std::unique_ptr<LargeMessages> large_messages_;
   replica::RaftStage* raft_ = nullptr;
   replica::Snapshotter* snapshotter_ = nullptr;
   std::atomic<bool> users_required_{false};

@@ -81,7 +81,7 @@ http::Health HttpPort::health() const {
   const Monotonic now = node_.clock.monotonic();
   const std::chrono::milliseconds window(
       std::max(kReadyWindowMsMin, 2 * config_->raft.election_timeout_ms));
-  const Monotonic confirmed(state.up_to_date_ns.load());
+  const Monotonic confirmed(std::max(state.up_to_date_ns.load(), state.occupied_ns.load()));
   const bool current = now.count() < state.lease_until_ns.load() ||
                        (confirmed.count() != 0 && now - confirmed < window);
   const bool alive = now - looked_at_ < kAliveAfterLook;

@@ -1,10 +1,13 @@
 #include "replica/consensus/batch_order.h"
 
+#include <algorithm>
+
 namespace kvorum::replica {
 
 namespace {
 
 // Limit for the early batches of all nodes together. A batch beyond it is refused, and sent again.
+// A long one counts as half of it, so that it can be held at all.
 constexpr size_t kHeldBytesMax = size_t{64} << 20;
 
 }  // namespace
@@ -45,7 +48,7 @@ bool BatchOrder::hold(const command::BatchIdentity& identity, std::string data) 
   auto& held = nodes_[identity.node].held;
   const Place place(identity.incarnation, identity.sequence);
   if (held.contains(place)) return true;
-  if (held_bytes_ + data.size() > kHeldBytesMax) return false;
+  if (held_bytes_ + std::min(data.size(), kHeldBytesMax / 2) > kHeldBytesMax) return false;
   held_bytes_ += data.size();
   held.emplace(place, std::move(data));
   return true;
@@ -60,12 +63,13 @@ void BatchOrder::release(const Propose& propose) {
 
 bool BatchOrder::release(raft::NodeId node, Proposals& proposals, const Propose& propose) {
   for (auto next = proposals.held.begin(); next != proposals.held.end();) {
-    const auto& [place, data] = *next;
+    auto& [place, data] = *next;
+    const size_t bytes = data.size();
     const command::BatchIdentity identity{node, place.first, place.second};
     const Turn turn = turn_of(identity);
     if (turn == Turn::kEarly) return true;
     if (turn == Turn::kNow && !propose(identity, data)) return false;
-    held_bytes_ -= data.size();
+    held_bytes_ -= bytes;
     next = proposals.held.erase(next);
   }
   return true;

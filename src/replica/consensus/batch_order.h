@@ -38,12 +38,12 @@ class BatchOrder {
   // The batch was proposed, as the entry `index`.
   void proposed(const command::BatchIdentity& identity, raft::Index index);
 
-  // Keeps an early batch. Returns false if there is no room.
+  // Keeps a batch that is early, or that the log has no room for. Returns false if there is no
+  // room.
   [[nodiscard]] bool hold(const command::BatchIdentity& identity, std::string data);
   // Passes the held batches whose turn has come to `propose`, in order, until it returns false.
-  // `propose` calls proposed() for every batch that it accepts.
-  using Propose =
-      std::function<bool(const command::BatchIdentity& identity, const std::string& data)>;
+  // `propose` calls proposed() for every batch that it accepts, and may take the data of these.
+  using Propose = std::function<bool(const command::BatchIdentity& identity, std::string& data)>;
   void release(const Propose& propose);
 
  private:

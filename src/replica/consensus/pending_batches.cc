@@ -4,10 +4,12 @@
 
 namespace kvorum::replica {
 
-void PendingBatches::add(BatchOrigin origin, std::string data, uint64_t deadline_tick) {
+void PendingBatches::add(BatchOrigin origin, std::string data, uint64_t deadline_tick,
+                         std::string spare) {
   Batch batch;
   batch.origin = std::move(origin);
   batch.data = std::move(data);
+  batch.spare = std::move(spare);
   batch.deadline_tick = deadline_tick;
   batches_.push_back(std::move(batch));
 }
@@ -19,40 +21,47 @@ void PendingBatches::announce() {
   batches_.push_back(std::move(batch));
 }
 
-void PendingBatches::send(const Propose& propose, const Refuse& refuse, uint64_t tick) {
-  for (auto batch = batches_.begin(); batch != batches_.end();) {
-    if (batch->under_way || batch->handed_over != raft::Index()) {
-      ++batch;
-      continue;
-    }
-    const bool first_time = batch->sequence == 0;
+std::string PendingBatches::Batch::copy() {
+  if (spare.empty()) return data;
+  command::identify(spare, *command::identity_of(data));
+  return std::exchange(spare, {});
+}
+
+void PendingBatches::send(const Propose& propose, Moment now) {
+  for (Batch& batch : batches_) {
+    if (batch.under_way || batch.handed_over != raft::Index()) continue;
+    const bool first_time = batch.sequence == 0;
     if (first_time) {
-      batch->sequence = ++last_sequence_;
-      command::identify(batch->data, {node_, incarnation_, batch->sequence});
+      batch.sequence = ++last_sequence_;
+      command::identify(batch.data, {node_, incarnation_, batch.sequence});
     }
-    Sent outcome = propose(batch->data);
-    if (outcome == Sent::kTaken) {
-      batch->under_way = true;
-      batch->sent_tick = tick;
-      ++batch;
+    if (propose(batch.data, [&batch] { return batch.copy(); })) {
+      batch.under_way = true;
+      batch.sent = now;
       continue;
     }
     if (!first_time) return;
     // The batch never left this node, so the next one can have its number.
     --last_sequence_;
-    batch->sequence = 0;
-    command::take_identity(batch->data);
-    if (outcome == Sent::kLater || batch->given_up) return;
-    refuse(batch->origin);
-    batch = batches_.erase(batch);
+    batch.sequence = 0;
+    return command::take_identity(batch.data);
   }
 }
 
-bool PendingBatches::overdue(uint64_t tick, uint64_t resend_ticks) const {
-  if (batches_.empty()) return false;
+void PendingBatches::lose_overdue(Moment now, uint64_t resend_ticks) {
+  constexpr uint64_t kLargeFactor = 3;
+  const auto is_large = [](const Batch& batch) { return batch.data.size() >= kLargeEntryBytes; };
+  const auto is_overdue = [&](const Batch& batch) {
+    return is_large(batch)
+               ? now.patient_tick >= batch.sent.patient_tick + kLargeFactor * resend_ticks
+               : now.tick >= batch.sent.tick + resend_ticks;
+  };
+  if (batches_.empty()) return;
   const Batch& first = batches_.front();
-  return first.under_way && first.handed_over == raft::Index() &&
-         tick - first.sent_tick >= resend_ticks;
+  if (!first.under_way || first.handed_over != raft::Index() || !is_overdue(first)) return;
+  for (Batch& batch : batches_) {
+    if (!is_large(batch) || is_overdue(batch)) batch.under_way = false;
+  }
 }
 
 void PendingBatches::lost() {
@@ -70,6 +79,7 @@ bool PendingBatches::withdraw(uint32_t loop, uint64_t number, const std::set<siz
   for (Batch& batch : batches_) {
     if (batch.given_up || batch.origin.loop != loop || batch.origin.batch != number) continue;
     command::withdraw_items(batch.data, items);
+    batch.spare.clear();
     return batch.sequence == 0;
   }
   return false;
@@ -113,6 +123,7 @@ void PendingBatches::expire(uint64_t tick, const Refuse& refuse, const Refuse& u
     unknown(batch.origin);
     batch.given_up = true;
     batch.origin = {};
+    batch.spare.clear();
     batch.data = command::BatchBuilder().take();
     command::identify(batch.data, {node_, incarnation_, batch.sequence});
     return false;

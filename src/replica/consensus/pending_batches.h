@@ -19,11 +19,11 @@
 
 namespace kvorum::replica {
 
-// The result of an attempt to send a batch.
-enum class Sent : uint8_t {
-  kTaken,    // it was sent
-  kLater,    // it can't be sent now: try again
-  kRefused,  // too many batches are in progress: refuse the newest
+// A tick of the raft stage, and the same moment by LargeWork::patient_tick(). Deadlines are
+// patient.
+struct Moment {
+  uint64_t tick = 0;
+  uint64_t patient_tick = 0;
 };
 
 class PendingBatches {
@@ -37,19 +37,22 @@ class PendingBatches {
   bool empty() const { return batches_.empty(); }
   size_t size() const { return batches_.size(); }
 
-  void add(BatchOrigin origin, std::string data, uint64_t deadline_tick);
+  // `spare` is empty or a copy of `data`, with room for an identity. A large batch comes with one,
+  // because the raft stage has no time to make it.
+  void add(BatchOrigin origin, std::string data, uint64_t deadline_tick, std::string spare = {});
   // Adds an empty batch that no client waits for. Once it is executed, every member's state
   // remembers the incarnation.
   void announce();
 
-  // Sends the unsent batches in order, until one is not accepted. `refuse` is called for a batch
-  // that was kRefused.
-  using Propose = std::function<Sent(const std::string& data)>;
+  // Sends the unsent batches in order, until `propose` returns false: it can't be sent now. `copy`
+  // returns a copy of `data`.
+  using Copy = std::function<std::string()>;
+  using Propose = std::function<bool(const std::string& data, const Copy& copy)>;
   using Refuse = std::function<void(const BatchOrigin& origin)>;
-  void send(const Propose& propose, const Refuse& refuse, uint64_t tick);
-  // Returns whether the oldest batch was sent so long ago that it, and those after it, must be
-  // considered lost.
-  bool overdue(uint64_t tick, uint64_t resend_ticks) const;
+  void send(const Propose& propose, Moment now);
+  // If the oldest batch was sent too long ago, it and those after it are considered lost. A large
+  // one is given more time, and the time of large work does not count for it.
+  void lose_overdue(Moment now, uint64_t resend_ticks);
 
   // Batches sent from `sequence` of `incarnation` on may be lost, and will be sent again. Without
   // arguments: all of them.
@@ -78,13 +81,16 @@ class PendingBatches {
  private:
   struct Batch {
     BatchOrigin origin;
-    std::string data;  // includes its identity once it was sent
+    std::string data;   // includes its identity once it was sent
+    std::string spare;  // without an identity
     uint64_t deadline_tick = 0;
     uint64_t sequence = 0;  // 0: it never left this node, so it has no identity yet
-    uint64_t sent_tick = 0;
+    Moment sent;
     bool given_up = false;    // no client waits for it any more
     bool under_way = false;   // sent, and not known to be lost
     raft::Index handed_over;  // the entry whose execution answers it
+
+    std::string copy();
   };
 
   const raft::NodeId node_;

@@ -32,6 +32,9 @@ void StatusPublisher::publish() {
   }
   // Stored before the lease, so that a thread that sees the lease also sees what was committed.
   state_.commit_index.store(core_.commit_index().value());
+  const bool alone = caught_up && core_.configuration().members.size() == 1 &&
+                     state_.applied_index.load() >= core_.configuration_index().value();
+  state_.alone.store(alone);
   state_.lease_until_ns.store(lease_until.count());
   state_.leader_id.store(core_.leader().value(), std::memory_order_relaxed);
   const bool leads = core_.role() == raft::Role::kLeader;

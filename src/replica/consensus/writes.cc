@@ -2,10 +2,10 @@
 
 #include <map>
 
+#include "base/check.h"
 #include "command/batch.h"
 #include "raft/configuration.h"
 #include "raft/limits.h"
-#include "replica/applier.h"
 
 namespace kvorum::replica {
 
@@ -29,12 +29,13 @@ constexpr uint64_t kRefusedPauseTicks = 2;
 
 }  // namespace
 
-void Writes::add(BatchOrigin origin, std::string data, const Applier& applier) {
+void Writes::add(BatchOrigin origin, std::string data, std::string spare) {
   if (data.size() + command::kIdentityBytes > raft::kEntryDataBytesMax) {
     return refuse(origin, kTooLong);
   }
-  pending_batches_.add(std::move(origin), applier.loggable(std::move(data)),
-                       ticks_.after(options_.request_timeout));
+  pending_batches_.add(std::move(origin), std::move(data),
+                       large_.patient_tick() + ticks_.of(options_.request_timeout),
+                       std::move(spare));
 }
 
 // What was sent to a former leader may be lost.
@@ -57,8 +58,9 @@ void Writes::send() {
 // or has a very short timeout, still gets what there is.
 void Writes::send_pending_batches() {
   if (pending_batches_.empty()) return withdrawals_.clear();
-  pending_batches_.send([this](const std::string& data) { return send_batch(data); },
-                        [this](const BatchOrigin& origin) { refuse(origin, kBusy); }, ticks_.now());
+  pending_batches_.send([this](const std::string& data,
+                               const PendingBatches::Copy& copy) { return send_batch(data, copy); },
+                        now());
   // A batch is rewritten once, however many of its clients have left.
   std::map<std::pair<uint32_t, uint64_t>, std::vector<Withdraw>> by_batch;
   for (Withdraw& each : std::exchange(withdrawals_, {})) {
@@ -74,35 +76,36 @@ void Writes::send_pending_batches() {
   }
 }
 
-Sent Writes::send_batch(const std::string& data) {
+bool Writes::send_batch(const std::string& data, const PendingBatches::Copy& copy) {
   if (core_.role() == raft::Role::kLeader) {
-    if (!time_.known()) return Sent::kLater;
+    if (!time_.known()) return false;
     const command::BatchIdentity identity = *command::identity_of(data);
     const Turn turn = order_.turn_of(identity);
-    if (turn == Turn::kEarly) return Sent::kLater;
-    if (turn == Turn::kKnown) return Sent::kTaken;
-    auto proposed = propose(data, identity);
-    if (proposed) return Sent::kTaken;
-    return proposed.error() == raft::ProposeError::kBusy ? Sent::kRefused : Sent::kLater;
+    if (turn == Turn::kKnown) return true;
+    if (turn == Turn::kEarly || !core_.may_propose(data.size())) return false;
+    propose(copy(), identity);
+    return true;
   }
-  if (core_.leader() == raft::kNoNode || ticks_.now() < paused_until_tick_) return Sent::kLater;
+  if (core_.leader() == raft::kNoNode || ticks_.now() < paused_until_tick_) return false;
   // This node has not received any entries yet. The snapshot that it will get may contain the
   // write, but not its reply.
-  if (core_.commit_index() == raft::Index()) return Sent::kLater;
-  peers_.send(core_.leader(), peer::ForwardedBatch{data});
-  return Sent::kTaken;
+  if (core_.commit_index() == raft::Index()) return false;
+  peers_.send(core_.leader(), peer::ForwardedBatch{copy()});
+  return true;
 }
 
 void Writes::propose_held() {
   if (core_.role() != raft::Role::kLeader || !time_.known()) return;
-  order_.release([this](const command::BatchIdentity& identity, const std::string& data) {
-    return propose(data, identity).has_value();
+  order_.release([this](const command::BatchIdentity& identity, std::string& data) {
+    if (!core_.may_propose(data.size())) return false;
+    propose(std::move(data), identity);
+    return true;
   });
 }
 
-void Writes::forwarded(raft::NodeId from, peer::ForwardedBatch& batch, const Applier& applier) {
+void Writes::forwarded(raft::NodeId from, peer::ForwardedBatch& batch) {
   const std::optional<command::BatchIdentity> identity = command::identity_of(batch.data);
-  if (!identity || identity->node != from || !applier.can_execute(batch.data)) return;
+  if (!identity || identity->node != from || batch.data.size() > raft::kEntryDataBytesMax) return;
   if (raft::find_member(core_.configuration().members, from) == nullptr) return;
   if (take_forwarded(*identity, std::move(batch.data))) return;
   peers_.send(from, peer::BatchRefused{identity->incarnation, identity->sequence});
@@ -113,8 +116,11 @@ bool Writes::take_forwarded(const command::BatchIdentity& identity, std::string 
   if (core_.role() != raft::Role::kLeader || !time_.known()) return false;
   const Turn turn = order_.turn_of(identity);
   if (turn == Turn::kKnown) return true;
-  if (turn == Turn::kEarly) return order_.hold(identity, std::move(data));
-  return propose(std::move(data), identity).has_value();
+  if (turn == Turn::kEarly || !core_.may_propose(data.size())) {
+    return order_.hold(identity, std::move(data));
+  }
+  propose(std::move(data), identity);
+  return true;
 }
 
 void Writes::refused_by(raft::NodeId from, const peer::BatchRefused& refused) {
@@ -123,12 +129,10 @@ void Writes::refused_by(raft::NodeId from, const peer::BatchRefused& refused) {
   paused_until_tick_ = ticks_.now() + kRefusedPauseTicks;
 }
 
-tl::expected<void, raft::ProposeError> Writes::propose(std::string data,
-                                                       const command::BatchIdentity& identity) {
-  auto id = core_.propose(std::move(data), time_.now());
-  if (!id) return tl::unexpected(id.error());
+void Writes::propose(std::string data, const command::BatchIdentity& identity) {
+  const auto id = core_.propose(std::move(data), time_.now());
+  CHECK(id.has_value(), "the core had room for the batch");
   order_.proposed(identity, id->index);
-  return {};
 }
 
 std::optional<BatchOrigin> Writes::origin_of(const raft::Entry& entry) {
@@ -149,9 +153,12 @@ void Writes::executed(raft::EntryId last, std::vector<storage::Proposer> propose
 
 void Writes::tick() {
   if (pending_batches_.empty()) return;
-  if (pending_batches_.overdue(ticks_.now(), ticks_.of(options_.resend))) pending_batches_.lost();
+  pending_batches_.lose_overdue(now(), ticks_.of(options_.resend));
+  const auto room = core_.may_propose(raft::kEntryDataBytesMax);
+  const bool busy = !room && room.error() == raft::ProposeError::kBusy;
   pending_batches_.expire(
-      ticks_.now(), [this](const BatchOrigin& origin) { refuse(origin, kNoLeaderToWrite); },
+      large_.patient_tick(),
+      [&](const BatchOrigin& origin) { refuse(origin, busy ? kBusy : kNoLeaderToWrite); },
       [this](const BatchOrigin& origin) { refuse(origin, kUncertain); });
 }
 

@@ -14,14 +14,13 @@
 #include "raft/core.h"
 #include "replica/consensus/batch_order.h"
 #include "replica/consensus/cluster_time.h"
+#include "replica/consensus/large_work.h"
 #include "replica/consensus/pending_batches.h"
 #include "replica/consensus/ticks.h"
 #include "replica/peer_gateway.h"
 #include "replica/stage_messages.h"
 
 namespace kvorum::replica {
-
-class Applier;
 
 class Writes {
  public:
@@ -35,10 +34,12 @@ class Writes {
   };
 
   Writes(raft::Core& core, uint64_t incarnation, const RaftStageOptions& options,
-         const Ticks& ticks, const ClusterTime& time, ClientGateway& clients, PeerGateway& peers)
+         const Ticks& ticks, const LargeWork& large, const ClusterTime& time,
+         ClientGateway& clients, PeerGateway& peers)
       : core_(core),
         options_(options),
         ticks_(ticks),
+        large_(large),
         time_(time),
         clients_(clients),
         peers_(peers),
@@ -48,14 +49,14 @@ class Writes {
   const BatchOrder& order() const { return order_; }
 
   // These take effect at the next send().
-  void add(BatchOrigin origin, std::string data, const Applier& applier);
+  void add(BatchOrigin origin, std::string data, std::string spare);
   void announce_incarnation() { pending_batches_.announce(); }
   void withdraw(Withdraw items) { withdrawals_.push_back(std::move(items)); }
   // Proposes or forwards every batch whose turn has come.
   void send();
 
-  // From other members.
-  void forwarded(raft::NodeId from, peer::ForwardedBatch& batch, const Applier& applier);
+  // From other members. The batch must be executable.
+  void forwarded(raft::NodeId from, peer::ForwardedBatch& batch);
   void refused_by(raft::NodeId from, const peer::BatchRefused& refused);
 
   void leader_changed();
@@ -70,15 +71,17 @@ class Writes {
  private:
   void propose_held();
   void send_pending_batches();
-  Sent send_batch(const std::string& data);
+  Moment now() const { return {ticks_.now(), large_.patient_tick()}; }
+  bool send_batch(const std::string& data, const PendingBatches::Copy& copy);
   bool take_forwarded(const command::BatchIdentity& identity, std::string data);
-  tl::expected<void, raft::ProposeError> propose(std::string data,
-                                                 const command::BatchIdentity& identity);
+  // Only if the core has room for it.
+  void propose(std::string data, const command::BatchIdentity& identity);
   void refuse(const BatchOrigin& origin, std::string_view error);
 
   raft::Core& core_;
   const RaftStageOptions& options_;
   const Ticks& ticks_;
+  const LargeWork& large_;
   const ClusterTime& time_;
   ClientGateway& clients_;
   PeerGateway& peers_;

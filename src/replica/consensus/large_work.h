@@ -1,0 +1,63 @@
+// LargeWork: notices that this node is busy with one large entry: it receives it, writes it to the
+// log, or executes it. Everything else waits meanwhile, on other members too, so they are told.
+// That time counts neither towards the timeouts of requests nor as a stall of the disk. Only work
+// that makes progress is excused. Owned by the raft stage.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "raft/core.h"
+#include "replica/consensus/ticks.h"
+#include "replica/node_state.h"
+#include "replica/peer_gateway.h"
+
+namespace kvorum::replica {
+
+class LargeWork {
+ public:
+  LargeWork(raft::Core& core, const Ticks& ticks, NodeState& state, PeerGateway& peers);
+
+  // Like Ticks::now(), but it stands still during large work.
+  uint64_t patient_tick() const { return ticks_.now() - excused_ticks_; }
+
+  // A piece of a large message has arrived.
+  void receiving();
+  void logging(const raft::PersistRequest& request);
+  void persisted(raft::WriteToken token);
+  // False if the note is about something else.
+  bool heard(raft::NodeId from, const std::vector<std::string>& note);
+  // Call this before anything that looks at a timeout.
+  void tick();
+
+ private:
+  struct Sample {
+    uint64_t tick = 0;
+    uint64_t applied = 0;
+    std::optional<Monotonic> processor_time;
+  };
+
+  bool executes();
+  void tell();
+  void stay_ready();
+
+  raft::Core& core_;
+  const Ticks& ticks_;
+  NodeState& state_;
+  PeerGateway& peers_;
+  const raft::NodeId self_;
+
+  Sample sample_;
+  bool executes_ = false;     // between the last two samples
+  raft::WriteToken logging_;  // the last write with a large entry
+  uint64_t logging_until_tick_ = 0;
+  uint64_t receiving_until_tick_ = 0;
+  uint64_t heard_until_tick_ = 0;
+  uint64_t next_note_tick_ = 0;
+  uint64_t last_tick_ = 0;
+  uint64_t excused_ticks_ = 0;
+};
+
+}  // namespace kvorum::replica

@@ -1,0 +1,90 @@
+#include "replica/consensus/large_work.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "tests/replica/lone_stages.h"
+
+namespace kvorum::replica {
+namespace {
+
+class LargeWorkTest : public testing::Test {
+ protected:
+  static raft::Core new_core() {
+    raft::CoreOptions options;
+    options.id = raft::NodeId(1);
+    return {options, {}};
+  }
+  // Returns how many of the ticks count towards timeouts.
+  uint64_t pass(int ticks) {
+    const uint64_t before = work_.patient_tick();
+    for (int i = 0; i < ticks; ++i) {
+      ticks_.advance(core_, now_);
+      work_.tick();
+      now_ += options_.tick;
+    }
+    return work_.patient_tick() - before;
+  }
+  void log(uint64_t token, size_t bytes) {
+    auto entry = std::make_shared<raft::Entry>();
+    entry->data.resize(bytes);
+    work_.logging({raft::WriteToken(token), {}, {std::move(entry)}});
+  }
+
+  RaftStageOptions options_;
+  Monotonic now_ = std::chrono::seconds(1);
+  raft::Core core_ = new_core();
+  Ticks ticks_{options_, now_};
+  NodeState state_;
+  NoPeers peers_;
+  LargeWork work_{core_, ticks_, state_, peers_};
+};
+
+TEST_F(LargeWorkTest, ExcusesAMessageOnlyWhileItsPiecesArrive) {
+  EXPECT_EQ(pass(100), 100U);
+  work_.receiving();
+  EXPECT_EQ(pass(50), 0U);
+  EXPECT_EQ(Monotonic(state_.excused_ns.load()), 50 * options_.tick);
+  pass(50);
+  EXPECT_EQ(pass(100), 100U);
+}
+
+TEST_F(LargeWorkTest, ExcusesTheDiskUntilALargeEntryIsWrittenOrOverdue) {
+  log(1, 1000);
+  EXPECT_EQ(pass(10), 10U);
+  log(2, 8 << 20);
+  work_.persisted(raft::WriteToken(1));
+  EXPECT_EQ(pass(10), 0U);
+  work_.persisted(raft::WriteToken(2));
+  EXPECT_EQ(pass(10), 10U);
+  log(3, 8 << 20);
+  EXPECT_EQ(pass(99), 0U);
+  EXPECT_EQ(pass(10), 10U);
+}
+
+TEST_F(LargeWorkTest, ExcusesAnEntryOnlyWhileItsThreadWorks) {
+  const auto work_and_pass = [this] {
+    const Monotonic until = state_.executing.processor_time().value() + options_.tick;
+    while (state_.executing.processor_time().value() < until) {
+    }
+    return pass(11);
+  };
+  state_.executing.begin();
+  work_and_pass();
+  work_and_pass();
+  EXPECT_EQ(work_and_pass(), 0U);
+  pass(22);
+  EXPECT_EQ(pass(100), 100U) << "it hangs";
+}
+
+TEST_F(LargeWorkTest, BelievesOnlyItsLeader) {
+  EXPECT_FALSE(work_.heard(raft::NodeId(2), {"other"}));
+  EXPECT_TRUE(work_.heard(raft::NodeId(2), {"busy"}));
+  EXPECT_EQ(pass(10), 10U);
+}
+
+}  // namespace
+}  // namespace kvorum::replica
