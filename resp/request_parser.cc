@@ -226,8 +226,11 @@ RequestParser::Step RequestParser::parse_bulk_header(std::string_view request) {
   }
   const size_t begin = line_end_ + 2;
   if (begin + bytes + 2 > limits_.request_bytes_max) {
-    return protocol_error(
-        fmt::format("too big request, the limit is {} bytes", limits_.request_bytes_max));
+    std::string what =
+        fmt::format("too big request, the limit is {} bytes", limits_.request_bytes_max);
+    if (!limits_.request_limit_name.empty())
+      what += fmt::format(" ({})", limits_.request_limit_name);
+    return protocol_error(what);
   }
   position_ = begin;
   scanned_ = 0;
@@ -294,7 +297,7 @@ void RequestParser::restart() {
   position_ = 0;
   scanned_ = 0;
   wanted_ = 0;
-  if (arguments_.capacity() > kArgumentsKept) arguments_ = {};
+  if (arguments_.capacity() > kArgumentsKept) arguments_ = std::vector<Span>();
   arguments_.clear();
 }
 

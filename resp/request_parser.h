@@ -16,11 +16,13 @@ namespace kvorum::resp {
 struct RequestLimits {
   // One argument (Redis' proto-max-bulk-len).
   size_t bulk_bytes_max = size_t{512} << 20;
-  size_t arguments_max = size_t{1} << 20;
+  size_t arguments_max = size_t{1} << 24;
   // An inline request, or the line with a count or a length.
   size_t inline_bytes_max = size_t{64} << 10;
   // A whole request, including its framing.
   size_t request_bytes_max = size_t{64} << 20;
+  // What sets that limit, for the error. It must outlive the parser.
+  std::string_view request_limit_name = {};
 };
 
 enum class ParseStatus : uint8_t { kIncomplete, kRequest, kError };
@@ -48,6 +50,9 @@ class RequestParser {
   // After kIncomplete: the minimum number of bytes that the current request still needs, 0 if none
   // has started. This is only what the client announced; it may never send them.
   size_t wanted() const { return wanted_; }
+
+  // The memory for the arguments of a request that is still arriving.
+  size_t held_bytes() const { return arguments_.size() * sizeof(Span); }
 
   // Takes effect with the next header.
   void set_limits(const RequestLimits& limits);

@@ -52,6 +52,7 @@ std::vector<std::string_view> keys_of(const CommandSpec& spec, Args args);
 struct ArgumentLimits {
   uint64_t key_bytes_max = 64 << 10;
   uint64_t value_bytes_max = 8 << 20;
+  uint32_t feature_level = 0;  // of the cluster; see SizeLimits::arguments_max
 };
 
 // How many arguments a write may have. Each may change an element, and all other writes wait.

@@ -7,9 +7,9 @@
 #include "base/standard_numbers.h"
 #include "command/executable.h"
 #include "command/qualified_command.h"
+#include "server/client/command_limits.h"
 #include "server/client/local_reader.h"
 #include "server/client/read_rules.h"
-#include "server/client/transaction_reads.h"
 #include "state/database.h"
 #include "state/keyspace.h"
 
@@ -64,7 +64,7 @@ DirectReads::Slot* DirectReads::take_slot() {
 template <class Use>
 std::optional<Outcome> DirectReads::with_slot(Consistency consistency, const Use& use) {
   const bool may_read =
-      consistency == Consistency::kEventual ||
+      consistency == Consistency::kEventual || node_.state.alone.load() ||
       (consistency == Consistency::kLease && server::lease_covers_view(node_.state, node_.clock));
   Slot* slot = may_read ? take_slot() : nullptr;
   if (slot == nullptr) return std::nullopt;
@@ -108,10 +108,9 @@ std::optional<Outcome> DirectReads::run(const command::CommandSpec& spec, comman
   const auto read = [&](command::Keyspace& keys, const Config& config) -> std::optional<Outcome> {
     std::string bytes;
     resp::ReplyWriter reply(bytes, resp::Protocol::kResp2, kDirectReplyBytesMax);
-    keys.set_work_limits(server::work_limits_of(config));
+    keys.set_work_limits(server::work_limits_of(config, keys.feature_level()));
     keys.allow(kDirectStepsMax);
-    const command::ArgumentLimits limits{config.storage.max_key_bytes,
-                                         config.storage.max_value_bytes};
+    const command::ArgumentLimits limits = server::argument_limits(config, keys.feature_level());
     if (command::admissible(spec, args, limits, reply))
       command::run_read(command::read_of(spec), keys, args, reply);
     if (keys.out_of_steps() || reply.incomplete()) return std::nullopt;

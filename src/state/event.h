@@ -233,6 +233,7 @@ class EventBatch {
   void add_notice(EventId before, const EventKind& notice, std::string_view key);
   size_t size() const { return events_.size(); }
   bool empty() const { return events_.empty(); }
+  size_t bytes() const { return bytes_.size() + events_.size() * sizeof(Piece); }
   // Whether any event was dropped because its key is not in `interest`.
   bool dropped_any() const { return dropped_any_; }
   // Valid until the batch changes.

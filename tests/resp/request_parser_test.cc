@@ -196,7 +196,7 @@ TEST(RequestParser, LimitsAClientThatHasNotAuthenticated) {
       {
           {ten, {Words(10, "a")}},
           {"*11\r\n", {}, "unauthenticated multibulk length"},
-          {"*1048577\r\n", {}, "invalid multibulk length"},
+          {"*16777217\r\n", {}, "invalid multibulk length"},
           {"*1\r\n$16384\r\n" + large + "\r\n", {{large}}},
           {"*1\r\n$16385\r\n", {}, "unauthenticated bulk length"},
           {"*1\r\n$536870913\r\n", {}, "invalid bulk length"},

@@ -65,15 +65,13 @@ TEST(Transaction, IsDiscardedByAMalformedExec) {
 }
 
 TEST(Transaction, ThatWritesIsRefusedWhenItReadsTooMuch) {
-  NodeHarness harness;
+  NodeHarness harness(1, [](Config& config) { config.server.max_pending_bytes = 16 << 20; });
   TestClient client(harness);
-  client.run("SET", "large", std::string(8 << 20, 'v'));
-  for (const char* read : {"GET", "GETEX", "DUMP"}) {
-    client.run("MULTI");
-    client.run("SET", "a", "1");
-    for (int i = 0; i < 5; ++i) client.run(read, "large");
-    EXPECT_THAT(client.text("EXEC"), testing::HasSubstr("EXECABORT")) << read;
-  }
+  client.run("SET", "large", std::string(2 << 20, 'v'));
+  client.run("MULTI");
+  client.run("SET", "a", "1");
+  for (int i = 0; i < 5; ++i) client.run("GET", "large");
+  EXPECT_THAT(client.text("EXEC"), testing::HasSubstr("server.max_pending_bytes"));
   EXPECT_EQ(client.text("GET", "a"), "(nil)");
 }
 

@@ -9,11 +9,11 @@
 #include "base/compartment.h"
 #include "base/feature_level.h"
 #include "base/logger.h"
+#include "config/log_memory.h"
 #include "net/connection_set.h"
 #include "replica/raft_stage.h"
 #include "server/client/loop_group.h"
 #include "server/client/slow_notes.h"
-#include "server/client/transaction_reads.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {
@@ -22,6 +22,8 @@ namespace {
 
 // Of one connection in one turn.
 constexpr int kCommandsEach = 2000;
+// The memory for more arguments than this is freed after their command.
+constexpr size_t kArgumentsKept = 1 << 16;
 
 constexpr std::chrono::milliseconds kHousekeepingPeriod{100};
 // Each session is looked after once in this many periods: to look at ten thousand takes
@@ -40,6 +42,8 @@ resp::RequestLimits request_limits(const Config& config, const Session& session)
   limits.request_bytes_max = config.server.max_command_bytes;
   if (session.port->request_bytes_max) {
     limits.bulk_bytes_max = limits.request_bytes_max = *session.port->request_bytes_max;
+  } else {
+    limits.request_limit_name = "server.max_command_bytes";
   }
   return limits;
 }
@@ -88,8 +92,8 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
       pending_reads_(reads_),
       waits_(context_, pending_reads_),
       reader_(node.store, node.state),
-      writes_(number, node.raft, replica::kEntryBytesMax, config().server.max_inflight_bytes,
-              config().storage.max_value_bytes),
+      writes_(number, node.raft, replica::kEntryBytesMax, log_memory_of(config()).inflight_bytes,
+              write_limits_of(config(), context_.feature_level()).value_bytes),
       answers_(*this, context_),
       holds_(node, waits_, answers_),
       short_reads_(context_, reader_, answers_),
@@ -113,7 +117,8 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
       replica_waits_(context_.events, node.state),
       wind_down_(context_, blocked_writes_),
       housekeeping_(context_.events, [this] { housekeeping(); }),
-      queued_events_max_(config().watch.event_queue_size) {
+      queued_events_max_(config().watch.event_queue_size),
+      queued_event_bytes_max_(log_memory_of(config()).event_bytes) {
   events().host(*this);
   events().on_turn_end([this] { finish_turn(); });
 }
@@ -148,11 +153,13 @@ void ClientLoop::post_executed(uint64_t batch,
 void ClientLoop::post_events(Events events) {
   if (!subscribers_.listens()) return;
   const size_t count = events->events.size();
-  if (queued_events_.load() > queued_events_max_.load(std::memory_order_relaxed)) {
+  if (queued_events_.load() > queued_events_max_.load(std::memory_order_relaxed) ||
+      queued_event_bytes_.load() > queued_event_bytes_max_) {
     if (!events_dropped_.exchange(true)) post(EventsSkipped{});
     return;
   }
   queued_events_.fetch_add(count);
+  queued_event_bytes_.fetch_add(events->events.bytes());
   post(std::move(events));
 }
 
@@ -198,6 +205,7 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
 
 void ClientLoop::handle(Events& events) {
   queued_events_.fetch_sub(events->events.size());
+  queued_event_bytes_.fetch_sub(events->events.bytes());
   subscribers_.feed().live(*events);
   if (events->events.empty()) return;
   node().state.delivery_times.note(node().clock.monotonic() - events->posted_at);
@@ -332,7 +340,9 @@ size_t ClientLoop::on_input(Session& session, std::string_view input) {
   size_t consumed = run_commands(session, input);
   pacing_.limit_input(session, input.size() - consumed);
   output_limits_.check(session);
-  memory_.count_queued(session, session.transaction.bytes);
+  memory_.count_queued(
+      session, session.transaction.bytes + session.watched.bytes() + session.parser.held_bytes());
+  if (args_.capacity() > kArgumentsKept) args_ = std::vector<std::string_view>();
   memory_.check();
   if (session.input_ended && !session.owes_reply() && !session.resting) {
     session.close_when_flushed();
@@ -351,9 +361,9 @@ void ClientLoop::apply_settings(Session& session) {
 void ClientLoop::begin_commands() {
   answers_.forget_lap();
   writes_.set_reply_bytes_max(pending_bytes_max_of(config()));
-  if (node().state.feature_level.load(std::memory_order_relaxed) >= kWorkLimits) {
-    writes_.set_work_limits(work_limits_of(config()));
-  }
+  const uint32_t level = context_.feature_level();
+  writes_.set_value_bytes_max(write_limits_of(config(), level).value_bytes);
+  if (level >= kWorkLimits) writes_.set_work_limits(work_limits_of(config(), level));
 }
 
 size_t ClientLoop::run_commands(Session& session, std::string_view input) {
@@ -462,7 +472,8 @@ void ClientLoop::finish_turn() {
 void ClientLoop::housekeeping() {
   measure_rate();
   users_.look_after();
-  pending_reads_.look_after(now(), std::chrono::milliseconds(config().server.request_timeout_ms));
+  pending_reads_.look_after(context_.patient_now(),
+                            std::chrono::milliseconds(config().server.request_timeout_ms));
   replica_waits_.look_after();
   waits_.look_after();
   queued_events_max_.store(config().watch.event_queue_size, std::memory_order_relaxed);

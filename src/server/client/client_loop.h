@@ -207,6 +207,8 @@ class ClientLoop final : public Stage {
   // Events in the mailbox. Those beyond the limit are dropped and read from the history later.
   std::atomic<size_t> queued_events_{0};
   std::atomic<size_t> queued_events_max_;
+  std::atomic<size_t> queued_event_bytes_{0};
+  const size_t queued_event_bytes_max_;
   std::atomic<bool> events_dropped_{false};
 
   // What the connections had moved when the counters were last reset.

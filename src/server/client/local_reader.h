@@ -42,6 +42,7 @@ class LocalReader {
     }
     return false;
   }
+  uint32_t feature_level() const { return state_.feature_level.load(std::memory_order_relaxed); }
   const storage::Reader& reader() const { return *reader_; }
   // Prefetches the keys that the next commands of a connection name. Returns after how many
   // commands it should be called again.

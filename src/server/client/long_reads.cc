@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/splitmix64.h"
+#include "server/client/command_limits.h"
 #include "server/client/loop_group.h"
 #include "server/client/transaction_reads.h"
 #include "server/client_memory.h"
@@ -69,13 +70,12 @@ void LongReads::run(LongRead& read) {
     read.outcome = LongRead::Outcome::kOverdue;
     return;
   }
-  const command::ArgumentLimits limits{config.storage.max_key_bytes,
-                                       config.storage.max_value_bytes};
   bool unchanged = false;
   const bool whole = reader_.look([&](const command::DataView& view) {
     read.revision = view.rows().applied_state().revision;
     command::Keyspace keys(view, reader_.now(began), splitmix64(random_), misses_.begin());
-    keys.set_work_limits(work_limits_of(config));
+    const command::ArgumentLimits limits = argument_limits(config, keys.feature_level());
+    keys.set_work_limits(work_limits_of(config, keys.feature_level()));
     keys.script().user = read.account->restricted();
     unchanged = read_unless_changed(keys, read.watched, limits, read.commands, read.protocol,
                                     reply_bytes_max(config), read.protocols);

@@ -33,7 +33,7 @@ std::vector<Holder> MemoryShare::holders() const {
   std::vector<Holder> holders;
   loop_.sessions.for_each([&](const Session& session) {
     const net::Connection& connection = *session.connection;
-    const size_t bytes = connection.held_bytes() + session.transaction.bytes;
+    const size_t bytes = connection.held_bytes() + session.queued_counted;
     if (bytes == 0 || connection.closed()) return;
     holders.push_back({session.id, session.slot, kind_of(session), bytes});
   });

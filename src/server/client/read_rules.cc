@@ -8,14 +8,13 @@ namespace kvorum::server {
 // here must not miss these writes, so the leader must have applied them too.
 bool lease_covers_view(const replica::NodeState& state, const Clock& clock) {
   if (clock.monotonic().count() >= state.lease_until_ns.load()) return false;
-  return !state.has_peers.load(std::memory_order_relaxed) ||
-         state.applied_index.load() >= state.commit_index.load();
+  return state.alone.load() || state.applied_index.load() >= state.commit_index.load();
 }
 
 bool may_read(const Session& session, const replica::NodeState& state, const Clock& clock) {
   if (session.consistency == Consistency::kEventual) return true;
-  if (session.consistency == Consistency::kLease && lease_covers_view(state, clock)) return true;
-  return session.input.command_end <= session.read_point.granted_to;
+  if (session.input.command_end <= session.read_point.granted_to || state.alone.load()) return true;
+  return session.consistency == Consistency::kLease && lease_covers_view(state, clock);
 }
 
 std::string staleness(const Session& session, const replica::NodeState& state, const Clock& clock) {

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "command/executable.h"
 #include "command/executor.h"
 #include "server/client/hello.h"
@@ -17,30 +18,51 @@
 
 namespace kvorum::server {
 
+namespace {
+
+// For trying the reads of a transaction: about 20 ms, and the size of one reply. Below kAnySize,
+// the executor allows a transaction as many steps.
+constexpr uint64_t kTriedStepsMax = 4 << 20;
+constexpr uint64_t kTriedReplyBytesMax = 16 << 20;
+
+}  // namespace
+
+uint64_t early_handled_bytes_max(uint64_t value_bytes_max) {
+  return command::kTransactionValuesMax * std::max(value_bytes_max, command::kValueBytesMaxDefault);
+}
+
 HandledByTransaction handled_by(command::Keyspace& keys, std::span<const QueuedCommand> commands,
-                                uint64_t value_bytes_max) {
-  const uint64_t bytes_max = command::transaction_reply_bytes_max(value_bytes_max);
-  keys.allow(command::kTransactionStepsMax);
+                                uint64_t value_bytes_max, uint64_t reply_bytes_max) {
+  const bool early = keys.feature_level() < kAnySize;
+  const uint64_t early_max = early_handled_bytes_max(value_bytes_max);
+  keys.allow(kTriedStepsMax);
   uint64_t written = 0;
   uint64_t returned = 0;
   uint64_t answered = 0;
+  bool tries_reads = true;
   std::string text;
+  std::vector<std::string_view> args;
   for (const QueuedCommand& queued : commands) {
-    const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-    if (const auto* write = std::get_if<command::Write>(&queued.spec->handler)) {
-      const WriteLoad load = write_load(*write, args, keys);
+    args.assign(queued.args.begin(), queued.args.end());
+    const auto* read = std::get_if<command::Read>(&queued.spec->handler);
+    if (is_write(*queued.spec)) {
+      const WriteLoad load = write_load(*queued.spec, args, keys);
       written += load.handled;
       returned += load.returned;
-    } else if (const auto* read = std::get_if<command::Read>(&queued.spec->handler)) {
+    } else if (read != nullptr && tries_reads) {
       text.clear();
-      resp::ReplyWriter reply(text, resp::Protocol::kResp2, bytes_max - answered);
+      resp::ReplyWriter reply(
+          text, resp::Protocol::kResp2,
+          early ? early_max - std::min(answered, early_max) : kTriedReplyBytesMax);
       command::run_read(*read, keys, args, reply);
-      if (reply.incomplete()) return {bytes_max, true};
-      answered = std::min(answered + text.size(), bytes_max);
+      tries_reads = !reply.incomplete();
+      answered += text.size();
     }
-    if (written > bytes_max) return {bytes_max, true};
+    if (early && (!tries_reads || written > early_max)) return {early_max, true};
+    if (!early && returned + answered > reply_bytes_max) break;
   }
-  return {written + answered + returned, false, returned};
+  const uint64_t untried = tries_reads ? 0 : kTriedReplyBytesMax;
+  return {written + answered + returned + untried, false, early ? returned : returned + answered};
 }
 
 EventId seen_after(const command::ReachedRevision& reached, uint64_t changes) {
@@ -48,13 +70,6 @@ EventId seen_after(const command::ReachedRevision& reached, uint64_t changes) {
   if (changes == 0) return last_change_of(reached.revision - 1);
   constexpr uint64_t kChangeMax = std::numeric_limits<uint32_t>::max();
   return {reached.revision, static_cast<uint32_t>(std::min(changes - 1, kChangeMax))};
-}
-
-command::WorkLimits work_limits_of(const Config& config) {
-  return {.bulk_rows_max = config.storage.max_bulk_rows,
-          .script_steps_max = config.scripts.max_steps,
-          .script_bytes_max = config.scripts.max_memory_bytes,
-          .key_bytes_max = config.storage.max_key_bytes};
 }
 
 bool on_data(const QueuedCommand& command) {

@@ -276,7 +276,9 @@ void Users::change(ClientContext& client, std::string_view kind,
   args.insert(args.end(), words.begin(), words.end());
   size_t bytes = 0;
   for (const std::string& word : words) bytes += sizeof(std::string) + word.size();
-  if (bytes > kWriteBytesMax) return client.reply().error(kTooLongToWrite);
+  const std::string_view too_long =
+      length_refusal(bytes, loop_.config(), loop_.node().state.feature_level.load());
+  if (!too_long.empty()) return client.reply().error(too_long);
   send_initial();
   Session& session = client.session();
   session.defer();

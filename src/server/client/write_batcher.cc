@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/feature_level.h"
+#include "config/write_limits.h"
 #include "replica/raft_stage.h"
 
 namespace kvorum::server {
@@ -12,6 +14,8 @@ namespace {
 
 // A batch that keeps growing is sent after this many turns.
 constexpr int kKeptTurnsMax = 8;
+// With the values that it handles, a batch of this size takes a few milliseconds at most.
+constexpr uint64_t kBriefBytesMax = 256 << 10;
 
 bool waits_for_pop(const WriteTarget& target) {
   if (target.silent || target.blocked != 0) return false;
@@ -20,13 +24,34 @@ bool waits_for_pop(const WriteTarget& target) {
 
 }  // namespace
 
+std::string_view length_refusal(size_t bytes, const Config& config, uint32_t level) {
+  if (level >= kAnySize) return bytes > kWriteBytesMax ? kTooLongToWrite : std::string_view();
+  return bytes > write_limits_of(config, level).command_bytes ? kTooLongForLevel
+                                                              : std::string_view();
+}
+
 WriteBatcher::WriteBatcher(uint32_t loop, replica::RaftStage& raft, size_t entry_bytes_max,
                            size_t in_flight_bytes_max, uint64_t value_bytes_max)
     : loop_(loop),
       raft_(raft),
       entry_bytes_max_(entry_bytes_max),
       in_flight_bytes_max_(in_flight_bytes_max),
+      value_bytes_max_(value_bytes_max),
       building_(value_bytes_max) {}
+
+void WriteBatcher::set_value_bytes_max(uint64_t bytes) {
+  if (bytes == value_bytes_max_) return;
+  flush();
+  value_bytes_max_ = bytes;
+  building_ = command::BatchBuilder(bytes);
+}
+
+// The builder keeps its memory for the next batch, unless this one is large.
+std::string WriteBatcher::take_batch() {
+  building_.set_work_limits(work_limits_);
+  if (building_.bytes() < replica::kLargeEntryBytes) return building_.take();
+  return std::exchange(building_, command::BatchBuilder(value_bytes_max_)).take();
+}
 
 void WriteBatcher::add(const WriteTarget& target, resp::Protocol protocol, command::Args args,
                        uint64_t handled_bytes) {
@@ -69,7 +94,9 @@ void WriteBatcher::flush() {
   origin.script_arguments = std::exchange(script_arguments_, false);
   origin.reply_bytes_max = reply_bytes_max_;
   if (any_resp3_) origin.protocols = protocols_;
-  std::string data = building_.take();
+  std::string data = take_batch();
+  origin.brief = data.size() + handled_building_ <= kBriefBytesMax &&
+                 std::ranges::all_of(targets_, &WriteTarget::brief);
   in_flight_bytes_ += data.size();
   handled_in_flight_ += handled_building_;
   sent_.push_back(

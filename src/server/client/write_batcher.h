@@ -27,6 +27,12 @@ namespace kvorum::server {
 inline constexpr size_t kWriteBytesMax = raft::kEntryDataBytesMax - (size_t{1} << 20);
 inline constexpr std::string_view kTooLongToWrite =
     "ERR the write is too long to be replicated; nothing was written";
+inline constexpr std::string_view kTooLongForLevel =
+    "ERR below feature level 7, a write may have 64 MiB, or server.max_command_bytes up to 239 MiB "
+    "if that is set; nothing was written";
+
+// Why a write of this size cannot be logged; empty if it can.
+std::string_view length_refusal(size_t bytes, const Config& config, uint32_t level);
 
 inline constexpr std::string_view kWithdrawnReply =
     "-TRYAGAIN the connection ended before there was a leader; nothing was written\r\n";
@@ -43,6 +49,7 @@ struct WriteTarget {
   uint64_t script = 0;     // not 0: the script that it runs (WritingScripts)
   uint64_t deferral = 0;   // not 0: it answers a deferred command (Users)
   bool pops = false;       // a transaction that contains a pop
+  bool brief = false;      // see is_brief()
 };
 
 struct WriteReply {
@@ -78,7 +85,8 @@ class WriteBatcher {
   }
   bool idle() const { return sent_.empty() && building_.empty(); }
 
-  void set_work_limits(const command::WorkLimits& limits) { building_.set_work_limits(limits); }
+  void set_work_limits(const command::WorkLimits& limits) { work_limits_ = limits; }
+  void set_value_bytes_max(uint64_t bytes);
   void set_reply_bytes_max(size_t bytes) { reply_bytes_max_ = bytes; }  // see ReplyBuffer
   // For the next write: see ScriptTrace::with_arguments.
   void want_script_arguments() { script_arguments_ = true; }
@@ -135,6 +143,7 @@ class WriteBatcher {
   static constexpr uint64_t kHandledBytesMax = 8 << 20;
 
   void note(const WriteTarget& target, resp::Protocol protocol, uint64_t handled_bytes);
+  std::string take_batch();
   static void deliver_all(const SentBatch& batch, const Deliver& deliver);
 
   const uint32_t loop_;
@@ -142,6 +151,8 @@ class WriteBatcher {
   const size_t entry_bytes_max_;
   const size_t in_flight_bytes_max_;
 
+  uint64_t value_bytes_max_;
+  command::WorkLimits work_limits_;
   command::BatchBuilder building_;
   std::vector<WriteTarget> targets_;
   std::vector<resp::Protocol> protocols_;

@@ -22,9 +22,12 @@ struct WriteLoad {
   uint64_t bytes() const { return std::max(handled, returned); }
 };
 
-WriteLoad write_load(const command::Write& write, command::Args args, command::Keyspace& keys);
-// Looks nothing up if the write has no such costs.
+// Both look nothing up if the write has no such costs.
+WriteLoad write_load(const command::CommandSpec& spec, command::Args args, command::Keyspace& keys);
 WriteLoad write_load(const command::CommandSpec& spec, command::Args args, LocalReader& reader,
                      Monotonic now);
+
+// Whether the command takes little time, as long as its arguments and its load are small.
+bool is_brief(const command::CommandSpec& spec, command::Args args);
 
 }  // namespace kvorum::server

@@ -56,10 +56,11 @@ std::optional<EventId> needed_from(EventId id) {
 }
 
 // The maximum size of the entries in one reply. It is well below the limit at which the connection
-// would be closed, and at most the maximum size of a request.
+// would be closed, and at most the maximum size of a request or of any other reply.
 size_t reply_bytes_max(ClientContext& client) {
   const uint64_t closed_at = client.loop().output_limits().of(client.session()).hard_bytes;
-  const uint64_t most = client.loop().config().server.max_command_bytes;
+  const Config& config = client.loop().config();
+  const uint64_t most = std::min(config.server.max_command_bytes, pending_bytes_max_of(config) / 2);
   return closed_at == 0 ? most : std::min(most, closed_at / 2);
 }
 

@@ -18,7 +18,7 @@ namespace {
 
 constexpr uint32_t kExportsMax = 16;
 constexpr size_t kExportPartBytes = 64 << 10;
-// Besides room for the largest values.
+// Besides room for the largest values, as far as the node can spare it.
 constexpr uint64_t kExportCacheBytes = 32 << 20;
 // An export gives up this long before the node would refuse writes.
 constexpr uint64_t kExportDiskMarginBytes = 64 << 20;
@@ -104,7 +104,8 @@ Result<RdbExporter::Spool> RdbExporter::convert(const RdbExport& job) {
   const auto config = settings_.snapshot();
   const auto frozen =
       storage::FrozenStore::open(**source, config->node.data_dir + "/store (checkpoint)",
-                                 kExportCacheBytes + uint64_t{4} * config->storage.max_value_bytes);
+                                 kExportCacheBytes + std::min(4 * config->storage.max_value_bytes,
+                                                              cache_bytes_of(*config) / 8));
   if (!frozen) return tl::unexpected(frozen.error());
   command::Keyspace keys((*frozen)->view(), std::max(job.now, (*source)->applied_state().stamp), 0);
   auto created = net::TemporaryFile::create(config->node.data_dir);

@@ -20,6 +20,11 @@ struct LoopContext {
 
   Monotonic now() const { return events.now(); }
   // Valid until the next call.
+  // For timeouts: like now(), but it stands still during large work (replica::LargeWork).
+  Monotonic patient_now() const { return now() - Monotonic(node.state.excused_ns.load()); }
+  uint32_t feature_level() const {
+    return node.state.feature_level.load(std::memory_order_relaxed);
+  }
   const Config& config() const { return settings.get(); }
 
   const uint32_t number;

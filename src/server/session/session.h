@@ -45,8 +45,8 @@ struct QueuedCommand {
 // write.
 struct HandledByTransaction {
   uint64_t bytes = 0;
-  bool too_much = false;
-  uint64_t returned = 0;  // the part of `bytes` that its writes only return
+  bool too_much = false;  // only below kAnySize
+  uint64_t returned = 0;  // the part of `bytes` that is only returned
 };
 
 // MULTI … EXEC.
@@ -227,7 +227,7 @@ struct Session {
   bool silent() const { return reply_mode == ReplyMode::kOff || reply_mode == ReplyMode::kSkip; }
   bool subscribed() const { return subscriptions() + shard_channels.size() > 0; }
 
-  size_t queued_counted = 0;  // the part of transaction.bytes that the loop has counted
+  size_t queued_counted = 0;  // what the loop has counted besides the buffers (MemoryShare)
   // Events appended to the output since it was last empty.
   uint64_t events_unsent = 0;
   // For a watcher that is behind: its unsent output when this last changed, and the time of the

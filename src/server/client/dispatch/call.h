@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "command/table.h"
-#include "config/config.h"
+#include "server/client/command_limits.h"
 
 namespace kvorum::server {
 
@@ -16,9 +16,5 @@ struct Call {
 // kWait: nothing happened. The command stays in the input and is tried again when the session is
 // resumed.
 enum class Verdict : uint8_t { kDone, kWait };
-
-inline command::ArgumentLimits argument_limits(const Config& config) {
-  return {config.storage.max_key_bytes, config.storage.max_value_bytes};
-}
 
 }  // namespace kvorum::server

@@ -17,6 +17,12 @@ Holds::Holds(const NodeServices& node, Waits& waits, Answers& answers)
 
 std::optional<Verdict> Holds::before_read(Session& session, const Call& call) {
   if (!may_read(session, node_.state, node_.clock)) return until_read_point(session, call);
+  // The lease is a read point for all that has arrived, so a pipeline needs one look at the clock.
+  // A read point also says that the session was checked against the cluster's users.
+  if (session.consistency == Consistency::kLease && !session.provisional &&
+      session.input.command_end > session.read_point.granted_to) {
+    session.read_point.granted_to = session.input.received;
+  }
   const std::string stale = staleness(session, node_.state, node_.clock);
   if (stale.empty()) return std::nullopt;
   return answers_.refuse(session, call, stale);

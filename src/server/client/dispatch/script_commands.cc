@@ -91,9 +91,10 @@ void ScriptCommands::send_long(Session& session, const Call& call,
                                const command::ScriptTrace& tried) {
   size_t bytes = 0;
   for (std::string_view arg : call.args) bytes += arg.size() + sizeof(uint32_t);
-  const bool too_long = bytes > kWriteBytesMax;
-  if (too_long || !disk_admits(node_.state, tried)) {
-    answers_.refuse(session, call, too_long ? kTooLongToWrite : kNoSpace);
+  const std::string_view too_long =
+      length_refusal(bytes, loop_.config(), node_.state.feature_level.load());
+  if (!too_long.empty() || !disk_admits(node_.state, tried)) {
+    answers_.refuse(session, call, too_long.empty() ? kNoSpace : too_long);
     return;
   }
   writes_.send_now(session, call);

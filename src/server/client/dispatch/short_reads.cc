@@ -5,7 +5,6 @@
 
 #include "base/splitmix64.h"
 #include "server/client/loop_group.h"
-#include "server/client/transaction_reads.h"
 #include "server/client_memory.h"
 
 namespace kvorum::server {
@@ -31,7 +30,7 @@ ShortReads::ShortReads(const LoopContext& context, LocalReader& reader, Answers&
       random_(context.node.clock.wall_us() + context.number) {}
 
 void ShortReads::set_limits(command::Keyspace& keys, const Session& session) {
-  keys.set_work_limits(work_limits_of(context_.config()));
+  keys.set_work_limits(work_limits_of(context_.config(), keys.feature_level()));
   keys.script().user = session.account->restricted();
   budget_.limit(keys);
 }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "command/executable.h"
 #include "command/parse.h"
 #include "server/client/client_loop.h"
@@ -22,12 +23,28 @@ bool changes_data(const QueuedCommand& command) {
   return is_write(*command.spec);
 }
 
-std::vector<std::vector<std::string>> data_commands(const std::vector<QueuedCommand>& commands) {
+// Takes their arguments, unless `commands` is still needed.
+std::vector<std::vector<std::string>> data_commands(std::vector<QueuedCommand>& commands,
+                                                    bool still_needed) {
   std::vector<std::vector<std::string>> chosen;
-  for (const QueuedCommand& command : commands) {
-    if (on_data(command)) chosen.push_back(command.args);
+  chosen.reserve(commands.size());
+  for (QueuedCommand& command : commands) {
+    if (!on_data(command)) continue;
+    if (still_needed) {
+      chosen.push_back(command.args);
+    } else {
+      chosen.push_back(std::move(command.args));
+    }
   }
   return chosen;
+}
+
+bool are_brief(const std::vector<QueuedCommand>& commands) {
+  std::vector<std::string_view> args;
+  return std::ranges::all_of(commands, [&args](const QueuedCommand& queued) {
+    args.assign(queued.args.begin(), queued.args.end());
+    return !on_data(queued) || is_brief(*queued.spec, args);
+  });
 }
 
 }  // namespace
@@ -71,9 +88,10 @@ void Transactions::watch(ClientContext& client, command::Args keys) {
 
 // The watched keys are part of EXEC's log entry, so their size is limited.
 std::string Transactions::watch_refusal(const Session& session, command::Args keys) const {
-  constexpr size_t kKeysMax = 10'000;  // each takes some microseconds
-  if (session.watched.size() + keys.size() > kKeysMax) {
-    return fmt::format("ERR a client can watch at most {} keys", kKeysMax);
+  constexpr size_t kEarlyKeysMax = 10'000;
+  if (context_.feature_level() < kAnySize && session.watched.size() + keys.size() > kEarlyKeysMax) {
+    return fmt::format("ERR below feature level {}, a client can watch at most {} keys", kAnySize,
+                       kEarlyKeysMax);
   }
   size_t bytes = session.watched.bytes();
   for (std::string_view key : keys) {
@@ -138,7 +156,8 @@ bool Transactions::has_room(Session& session) {
   }
   if (!transaction.handled) {
     const bool whole = short_reads_.inspect([&](command::Keyspace& keys) {
-      transaction.handled = handled_by(keys, transaction.commands, limits().value_bytes_max);
+      transaction.handled = handled_by(keys, transaction.commands, limits().value_bytes_max,
+                                       reply_bytes_max(context_.config()));
     });
     // The executor enforces the limits as well.
     if (!whole) transaction.handled = HandledByTransaction{};
@@ -153,9 +172,10 @@ std::string Transactions::send_refusal(const Session& session) const {
       return "NOSPACE the disk is full";
     }
   }
-  if (session.transaction.bytes + session.watched.bytes() > kWriteBytesMax) {
-    return std::string(kTooLongToWrite);
-  }
+  const std::string_view too_long =
+      length_refusal(session.transaction.bytes + session.watched.bytes(), context_.config(),
+                     context_.feature_level());
+  if (!too_long.empty()) return std::string(too_long);
   if (session.transaction.handled->returned > reply_bytes_max(context_.config())) {
     return std::string(kReturnsTooMuch);
   }
@@ -163,7 +183,7 @@ std::string Transactions::send_refusal(const Session& session) const {
   return fmt::format(
       "it would read or change more than {} bytes of values, or take too long, while all other "
       "writes wait: do less at once, or read without writing",
-      command::transaction_reply_bytes_max(limits().value_bytes_max));
+      early_handled_bytes_max(limits().value_bytes_max));
 }
 
 void Transactions::execute(ClientContext& client) {
@@ -190,7 +210,6 @@ void Transactions::execute(ClientContext& client) {
 
 void Transactions::send(Session& session, RunningTransaction running, uint64_t handled_bytes) {
   ++session.writes_in_flight;
-  std::vector<std::vector<std::string>> commands = data_commands(running.commands);
   if (running.scripts.with_arguments) loop_.writes().want_script_arguments();
   if (std::ranges::any_of(running.commands,
                           [](const auto& queued) { return runs_script(*queued.spec); })) {
@@ -199,13 +218,16 @@ void Transactions::send(Session& session, RunningTransaction running, uint64_t h
   WriteTarget target{session.slot, session.id, session.silent(), true, exec_};
   target.pops = std::ranges::any_of(running.commands,
                                     [](const auto& queued) { return is_pop(*queued.spec); });
-  loop_.writes().add_transaction(target, session.protocol, session.watched.take(), commands,
-                                 data_protocols(session, loop_.users(), running.commands),
+  target.brief = are_brief(running.commands);
+  // Tracking needs the commands once the reply has arrived, to note which keys were read.
+  const bool goes_on =
+      !std::ranges::all_of(running.commands, on_data) || session.tracking != nullptr;
+  std::vector<resp::Protocol> protocols = data_protocols(session, loop_.users(), running.commands);
+  loop_.writes().add_transaction(target, session.protocol, session.watched.take(),
+                                 data_commands(running.commands, goes_on), std::move(protocols),
                                  handled_bytes);
   session.unwatch();
-  bool all_on_data = commands.size() == running.commands.size();
-  // Tracking needs the commands once the reply has arrived, to note which keys were read.
-  if (!all_on_data || session.tracking != nullptr) session.running = std::move(running);
+  if (goes_on) session.running = std::move(running);
 }
 
 // Reads for an EXEC that changes nothing.

@@ -39,7 +39,9 @@ class Transactions {
   std::string send_refusal(const Session& session) const;
   void send(Session& session, RunningTransaction running, uint64_t handled_bytes);
   void read(ClientContext& client, RunningTransaction running);
-  command::ArgumentLimits limits() const { return argument_limits(context_.config()); }
+  command::ArgumentLimits limits() const {
+    return argument_limits(context_.config(), context_.feature_level());
+  }
 
   ClientLoop& loop_;
   LoopContext& context_;

@@ -22,12 +22,15 @@ Verdict WriteCommands::run(Session& session, const Call& call) {
       context_.node.state.short_of_disk()) {
     return Verdict::kWait;
   }
-  if (session.input.command_end - session.input.next > kWriteBytesMax) {
-    return answers_.refuse_in_turn(session, call, kTooLongToWrite);
+  const Config& config = context_.config();
+  const uint32_t level = context_.feature_level();
+  const uint64_t bytes = session.input.command_end - session.input.next;
+  if (const std::string_view why = length_refusal(bytes, config, level); !why.empty()) {
+    return answers_.refuse_in_turn(session, call, why);
   }
   error_.clear();
   resp::ReplyWriter error(error_, session.protocol);
-  if (!command::admissible(*call.spec, call.args, argument_limits(context_.config()), error)) {
+  if (!command::admissible(*call.spec, call.args, argument_limits(config, level), error)) {
     if (session.writes_in_flight > 0) return Verdict::kWait;
     if (!session.silent()) session.connection->out().append(error_);
     context_.stats.note_error(error_);
@@ -35,7 +38,7 @@ Verdict WriteCommands::run(Session& session, const Call& call) {
     return Verdict::kDone;
   }
   const WriteLoad load = load_of(call);
-  if (load.returned > reply_bytes_max(context_.config())) {
+  if (load.returned > 0 && load.returned > reply_bytes_max(config)) {
     return answers_.refuse_in_turn(session, call, kReturnsTooMuch);
   }
   if (!batcher_.has_room_for(load.bytes())) return holds_.until_room(session, call);
@@ -54,6 +57,7 @@ WriteLoad WriteCommands::load_of(const Call& call) {
 
 void WriteCommands::send(Session& session, const Call& call, uint64_t handled) {
   WriteTarget target{session.slot, session.id, session.silent(), false, call.spec};
+  target.brief = is_brief(*call.spec, call.args);
   if (runs_script(*call.spec)) {
     target.script = WritingScripts::id_of(call.args);
     batcher_.restrict_scripts(session.account->permissions);

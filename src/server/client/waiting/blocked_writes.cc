@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/check.h"
+#include "base/feature_level.h"
 #include "command/handled_value.h"
 #include "command/parse.h"
 #include "command/table.h"
@@ -44,6 +45,19 @@ bool found_nothing(std::string_view reply) {
          (reply.starts_with('-') && reply.substr(1).starts_with(command::kNotReturned));
 }
 
+// Why a client cannot wait with so many arguments; empty if it can.
+std::string keys_refusal(size_t count, const LoopContext& loop) {
+  constexpr size_t kEarlyKeysMax = 10'000;
+  constexpr size_t kAwaitedKeyBytes = 256;
+  if (count <= kEarlyKeysMax) return {};
+  if (loop.feature_level() < kAnySize) {
+    return fmt::format("ERR below feature level {}, a client can wait for at most {} keys",
+                       kAnySize, kEarlyKeysMax);
+  }
+  if (count * kAwaitedKeyBytes <= pending_bytes_max_of(loop.config())) return {};
+  return "ERR waiting for so many keys would take more than server.max_pending_bytes";
+}
+
 void write_unblocked(Unblock how, resp::ReplyWriter& reply) {
   how == Unblock::kError ? reply.error(kUnblocked) : reply.null_array();
 }
@@ -70,11 +84,8 @@ void BlockedWrites::start(ClientContext& client, const command::CommandSpec& spe
   const command::Blocking& blocking = *std::get<command::Write>(spec.handler).blocking;
   const auto timeout = parse_timeout_of(blocking, args, client.reply());
   if (!timeout) return;
-  constexpr size_t kKeysMax = 10'000;  // each takes some microseconds, at every try
-  if (args.size() > kKeysMax) {
-    return client.reply().error(
-        fmt::format("ERR a client can wait for at most {} keys at once", kKeysMax));
-  }
+  const std::string refusal = keys_refusal(args.size(), loop_);
+  if (!refusal.empty()) return client.reply().error(refusal);
   Session& session = client.session();
   session.blocked = true;
   const uint64_t number = ++last_number_;
@@ -82,13 +93,14 @@ void BlockedWrites::start(ClientContext& client, const command::CommandSpec& spe
                        .emplace(number, Waiter{.deferred = client.defer(),
                                                .session = session.reference(),
                                                .spec = &spec,
-                                               .args = {args.begin(), args.end()},
+                                               .words = {args.begin(), args.end()},
                                                .keys = {},
                                                .queue = queue_of(spec, args),
                                                .deadline = {},
                                                .tried_key = {},
                                                .ended = {}})
                        .first->second;
+  waiter.args = views_of(waiter.words);
   by_session_.emplace(session.id, number);
   if (timeout->count() > 0) {
     waiter.deadline = loop_.now() + std::min(*timeout, kTimeoutMax);
@@ -136,19 +148,19 @@ bool BlockedWrites::may_find_something(const Session& session, const Waiter& wai
     Keyspace keys(view, reader_.now(loop_.now()), 0);
     found = std::ranges::any_of(waiter.keys, [&](const std::string& key) {
       return keys.find_header(key, Keyspace::Miss::kQuiet) &&
-             (first || blocking(waiter).serves(keys, views_of(waiter.args), key) == 0);
+             (first || blocking(waiter).serves(keys, waiter.args, key) == 0);
     });
   });
   return found || !whole;
 }
 
-void BlockedWrites::send(uint64_t number, Waiter& waiter, const std::vector<std::string>& args,
-                         uint64_t handled_bytes) {
+void BlockedWrites::send(uint64_t number, Waiter& waiter, Args args, uint64_t handled_bytes) {
   waiter.in_flight = true;
   WriteTarget target{waiter.session.slot, waiter.session.session_id, false, false, waiter.spec};
   target.blocked = number;
+  target.brief = is_brief(*waiter.spec, args);
   waiter.write = writes_.next();
-  writes_.add(target, waiter.deferred.protocol(), views_of(args), handled_bytes);
+  writes_.add(target, waiter.deferred.protocol(), args, handled_bytes);
 }
 
 void BlockedWrites::withdraw(uint64_t number, const Waiter& waiter) {
@@ -252,15 +264,16 @@ uint64_t BlockedWrites::served_by(const std::string& key, const Waiter& waiter) 
   uint64_t count = 0;
   const bool whole = reader_.look([&](const command::DataView& view) {
     Keyspace keys(view, reader_.now(loop_.now()), 0);
-    count = blocking(waiter).serves(keys, views_of(waiter.args), key);
+    count = blocking(waiter).serves(keys, waiter.args, key);
   });
   return whole ? count : 1;
 }
 
 // False: there is no room for it now.
 bool BlockedWrites::try_key(const std::string& key, uint64_t number, Waiter& waiter) {
-  const std::vector<std::string> args = blocking(waiter).with_key(views_of(waiter.args), key);
-  const uint64_t handled = write_load(*waiter.spec, views_of(args), reader_, loop_.now()).bytes();
+  const std::vector<std::string> words = blocking(waiter).with_key(waiter.args, key);
+  const std::vector<std::string_view> args = views_of(words);
+  const uint64_t handled = write_load(*waiter.spec, args, reader_, loop_.now()).bytes();
   if (writes_.congested() || !writes_.has_room_for(handled)) return false;
   waiter.tried_key = key;
   send(number, waiter, args, handled);

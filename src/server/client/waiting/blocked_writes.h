@@ -80,9 +80,10 @@ class BlockedWrites {
     Deferred deferred;
     SessionReference session;
     const command::CommandSpec* spec = nullptr;
-    std::vector<std::string> args;
-    std::vector<std::string> keys;  // that it waits for
-    std::string queue;              // where it waits at each of them
+    std::vector<std::string> words;
+    std::vector<std::string_view> args = {};  // of `words`
+    std::vector<std::string> keys;            // that it waits for
+    std::string queue;                        // where it waits at each of them
     std::optional<Monotonic> deadline;
     bool in_flight = false;
     WriteReference write = {};     // while in flight
@@ -108,8 +109,7 @@ class BlockedWrites {
   void wait_for_keys(uint64_t number, Waiter& waiter, command::Args args);
   bool is_first(uint64_t number, const Waiter& waiter) const;
   bool may_find_something(const Session& session, const Waiter& waiter, bool first);
-  void send(uint64_t number, Waiter& waiter, const std::vector<std::string>& args,
-            uint64_t handled_bytes);
+  void send(uint64_t number, Waiter& waiter, command::Args args, uint64_t handled_bytes);
   void withdraw(uint64_t number, const Waiter& waiter);
   void withdrawn(uint64_t number);
   void serve(const std::string& key, Queue& queue);

@@ -28,7 +28,7 @@ class Waits {
   void resume_writes() { resume(congested_); }
 
   // Until the session's consistency permits the read.
-  void wait_for_read_point(Session& session) { reads_.request(session, loop_.now()); }
+  void wait_for_read_point(Session& session) { reads_.request(session, loop_.patient_now()); }
 
   // Until CLIENT PAUSE ends or changes.
   void wait_for_unpause(Session& session);
