@@ -102,6 +102,9 @@ class Users(unittest.TestCase):
 
     def test_a_script_pays_for_its_checks(self):
         self.admin.call("ACL", "SETUSER", "anna", *(f"~*:{n}:*" for n in range(100)))
+        _, steps = self.admin.call("CONFIG", "GET", "scripts.max_steps")
+        self.addCleanup(self.admin.call, "CONFIG", "SET", "scripts.max_steps", steps)
+        self.admin.call("CONFIG", "SET", "scripts.max_steps", 20_000_000)
         script = "for i = 1, 10 do redis.acl_check_cmd('get', ARGV[1]) end"
         self.admin.call("EVAL", script, 0, "k" * 1_000_000)
         with self.assertRaisesRegex(harness.ReplyError, "max_steps"):

@@ -72,6 +72,7 @@ kvorum_process_test(cluster.scripts SCRIPT scripts_test.py SECONDS 14 LOAD 2 LAB
 kvorum_process_test(cluster.tls SCRIPT tls_test.py SECONDS 10 LABELS cluster)
 kvorum_process_test(cluster.users SCRIPT users_test.py SECONDS 8 LABELS cluster)
 
+kvorum_process_test(cluster.any_size SCRIPT any_size_test.py SECONDS 90 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.corruption SCRIPT corruption_test.py SECONDS 35 LOAD 2
   LABELS cluster long)
 kvorum_process_test(cluster.deleting SCRIPT deleting_test.py SECONDS 45 LOAD 2 LABELS cluster long)
@@ -84,7 +85,7 @@ kvorum_process_test(cluster.large_collections SCRIPT large_collections_test.py S
 kvorum_process_test(cluster.loading SCRIPT loading_test.py SECONDS 15 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.membership SCRIPT membership_test.py SECONDS 70 LOAD 2
   LABELS cluster long)
-kvorum_process_test(cluster.narrow_links SCRIPT narrow_links_test.py SECONDS 16 LOAD 3
+kvorum_process_test(cluster.narrow_links SCRIPT narrow_links_test.py SECONDS 28 LOAD 3
   LABELS cluster long)
 kvorum_process_test(cluster.recovery SCRIPT recovery_test.py SECONDS 20 LABELS cluster long)
 kvorum_process_test(cluster.tracking SCRIPT tracking_test.py SECONDS 14 LOAD 2 LABELS cluster long)

@@ -4,14 +4,16 @@ reads its data, and INFO says how far it is."""
 
 import pathlib
 import sys
+import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 import harness  # noqa: E402
 
-VALUE_BYTES = 8 << 20
-# Each one copies the whole value when it is executed, but takes only a few bytes in the log.
-WRITES = 100
+# It takes long to execute, but only a few bytes in the log.
+SLOW = "redis.call('incr', 'calls') for i = 1, 5e6 do end"
+# Of execution, and so about that of the replay. A node answers LOADING after one second.
+LOG_SECONDS = 4
 
 
 def info(client):
@@ -24,8 +26,9 @@ class Loading(unittest.TestCase):
         with harness.running("kvorum", "--storage.checkpoint-interval-s", "3600") as server:
             with server.client() as client:
                 client.socket.settimeout(120)
-                for _ in range(WRITES):
-                    client.call("SETRANGE", "large", VALUE_BYTES - 1, "x")
+                end = time.monotonic() + LOG_SECONDS
+                while time.monotonic() < end:
+                    client.call("EVAL", SLOW, 0)
                 client.call("SET", "last", "written")
             server.kill()
             server.launch()

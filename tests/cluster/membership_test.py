@@ -18,7 +18,7 @@ from workload import Load
 
 SEGMENTS_OF_DATA = 8  # more log than is kept
 VALUE_BYTES = 64 * 1024
-LARGE_BYTES = 8 << 20  # storage.max_value_bytes
+LARGE_BYTES = 8 << 20
 ENDED_SECONDS = 60
 DYING_SECONDS = (0.0, 0.05, 0.1, 0.2, 0.4)
 # Shorter than the work that must cause no election.

@@ -18,8 +18,6 @@ LARGE_BYTES = 32 << 20
 RATE = 16 << 20  # bytes a second
 UNDER_WAY_SECONDS = LARGE_BYTES / RATE
 ARGUMENTS = [
-    "--storage.max-value-bytes",
-    str(LARGE_BYTES),
     "--storage.wal-segment-bytes",
     str(2 * LARGE_BYTES),
     "--server.request-timeout-ms",
@@ -109,6 +107,24 @@ class NarrowLinks(unittest.TestCase):
         replies, sent = self.cluster.undisturbed(saturate)
         self.assertEqual(replies, {"OK"})
         self.assertLess(sent, 1.3 * 2 * WRITERS * ROUNDS * PIPELINE * len(value))
+
+
+class DefaultTimeouts(unittest.TestCase):
+    def test_a_value_that_travels_for_longer_than_all_of_them(self):
+        rate, value = 2 << 20, b"x" * (8 << 20)
+
+        def write():
+            follower = cluster.follower()
+            cluster.degrade(rate=rate)
+            before = cluster.proxy.count("bytes")
+            reply = follower.call("SET", "large", value, timeout=TIMEOUT_SECONDS)
+            cluster.heal()
+            return reply, cluster.proxy.count("bytes") - before
+
+        with Cluster(3) as cluster:
+            reply, sent = cluster.undisturbed(write)
+        self.assertEqual(reply, "OK")
+        self.assertLess(sent, 3.5 * len(value), "once to the leader, and once to each follower")
 
 
 if __name__ == "__main__":

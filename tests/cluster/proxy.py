@@ -36,6 +36,7 @@ import time
 PIECE = 65536
 PIECES_WAITING = 256
 STALL_SECONDS = 0.2
+TURN_SECONDS = 0.005
 GREETING_BYTES_MAX = 8192
 PASS = {"mode": "pass"}
 
@@ -79,9 +80,13 @@ class Line:
         self.free = 0.0  # when everything sent before has passed
 
     async def send(self, size, rate):
-        async with self.turn:
-            self.free = max(self.free, time.monotonic()) + size / rate
-            await asyncio.sleep(self.free - time.monotonic())
+        """Turns are short, so that a connection with many small pieces gets its share too."""
+        while size > 0:
+            part = min(size, rate * TURN_SECONDS)
+            size -= part
+            async with self.turn:
+                self.free = max(self.free, time.monotonic()) + part / rate
+                await asyncio.sleep(self.free - time.monotonic())
 
 
 class Damage:
