@@ -10,10 +10,15 @@ namespace kvorum {
 namespace {
 
 constexpr uint64_t kGiB = uint64_t{1} << 30;
-// What is used by default on a small machine.
+// The defaults are at least these, if the machine has the memory.
 constexpr uint64_t kCacheBytesMin = uint64_t{256} << 20;
-constexpr uint64_t kPendingBytesMin = uint64_t{256} << 20;
-constexpr uint64_t kRowCacheShare = 8;
+// A reply may take half of it, and the longest string has 512 MiB.
+constexpr uint64_t kPendingBytesMin = uint64_t{1280} << 20;
+
+uint64_t machine_bytes() {
+  static const uint64_t bytes = machine_memory_bytes();
+  return bytes;
+}
 
 }  // namespace
 
@@ -24,18 +29,20 @@ std::string backup_folder_of(const Config& config) {
 
 uint64_t cache_bytes_of(const Config& config) {
   if (config.storage.cache_bytes != 0) return config.storage.cache_bytes;
-  static const uint64_t machine = machine_memory_bytes();
-  const uint64_t share = machine > kGiB ? (machine - kGiB) / 2 : 0;
-  return std::max(config.embedded ? std::min(share, kGiB) : share, kCacheBytesMin);
+  const uint64_t share = machine_bytes() > kGiB ? (machine_bytes() - kGiB) / 2 : 0;
+  return std::max(config.embedded ? std::min(share, kGiB) : share,
+                  std::min(kCacheBytesMin, machine_bytes() / 2));
 }
 
-uint64_t row_cache_bytes_of(const Config& config) {
-  return cache_bytes_of(config) / kRowCacheShare;
+// The parts of the log's memory are rarely full at the same time (log_memory.h).
+uint64_t store_bytes_of(const Config& config) {
+  const uint64_t cache = cache_bytes_of(config);
+  return cache - std::min(cache / 8 * 3, kGiB / 2);
 }
 
 uint64_t pending_bytes_max_of(const Config& config) {
   if (config.server.max_pending_bytes != 0) return config.server.max_pending_bytes;
-  return std::max(cache_bytes_of(config) / 4, kPendingBytesMin);
+  return std::max(cache_bytes_of(config) / 4, std::min(kPendingBytesMin, machine_bytes() / 4));
 }
 
 const char* to_string(LogLevel level) {

@@ -149,7 +149,7 @@ struct Config {
     uint64_t max_value_bytes = 512 << 20;
     uint64_t max_bulk_rows = 0;  // 0: no limit
     uint64_t checkpoint_interval_s = 60;
-    uint64_t checkpoint_log_bytes = 64 << 20;
+    uint64_t checkpoint_log_bytes = 256 << 20;
     uint64_t wal_segment_bytes = 64 << 20;
     uint64_t min_free_bytes = 64 << 20;
   } storage;
@@ -216,12 +216,13 @@ struct Config {
 // Where RAFT BACKUP writes: node.backup_dir, or a folder next to node.data_dir. Absolute.
 std::string backup_folder_of(const Config& config);
 
-// storage.cache_bytes; by default half of the machine's memory beyond the first GiB (at most 1 GiB
-// in an embedded node).
+// storage.cache_bytes, the node's memory budget. By default half of the machine's memory beyond the
+// first GiB (at most 1 GiB in an embedded node), and at least 256 MiB or half of the memory.
 uint64_t cache_bytes_of(const Config& config);
-// The share of the cache for copies of recently read rows. The engine's cache gets the rest.
-uint64_t row_cache_bytes_of(const Config& config);
-// server.max_pending_bytes; by default a quarter of the cache, at least 256 MiB.
+// The store's share of it. The rest is for the log, events and the process itself.
+uint64_t store_bytes_of(const Config& config);
+// server.max_pending_bytes; by default a quarter of the budget, and at least 1280 MiB or a quarter
+// of the machine's memory.
 uint64_t pending_bytes_max_of(const Config& config);
 
 // The name in log.level: "info".

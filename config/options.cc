@@ -107,7 +107,8 @@ void add_clients(Rows& rows) {
                   bytes(FIELD(server.max_pending_bytes), 0, kTiB),
                   "Maximum total size of pending client data: incomplete or waiting commands, and "
                   "unread replies. Above it, the clients with the most pending data are closed. 0 "
-                  "means a quarter of the cache, but at least 256 MiB."});
+                  "means a quarter of storage.cache_bytes, but at least 1280 MiB or a quarter of "
+                  "the memory."});
   rows.push_back({"server.max_subscription_bytes", "server.max_subscription_bytes", "", kAtRunTime,
                   bytes(FIELD(server.max_subscription_bytes), kMiB, kTiB),
                   "Maximum memory for the channels, patterns and watches of one connection. Each "
@@ -222,8 +223,9 @@ void add_storage(Rows& rows) {
   rows.push_back(
       {"storage.cache_bytes", "storage.cache_bytes", "", kAtStart,
        bytes(FIELD(storage.cache_bytes), 0, 10 * kTiB),
-       "Memory for cached data; there may be far more on disk. 0 means half of "
-       "the memory beyond the first GiB that the machine, its container and ulimit allow."});
+       "The node's memory budget: for data, the log and events. There may be far more data on "
+       "disk. 0 means half of the memory beyond the first GiB that the machine, its container and "
+       "ulimit allow, but at least 256 MiB or half of that memory."});
   rows.push_back({"storage.max_key_bytes", "storage.max_key_bytes", "", kAtStart,
                   bytes(FIELD(storage.max_key_bytes), 1, kMiB), "Maximum size of a key."});
   rows.push_back(
@@ -240,9 +242,8 @@ void add_storage(Rows& rows) {
                   "Seconds between checkpoints of the data, if there were writes."});
   rows.push_back({"storage.checkpoint_log_bytes", "storage.checkpoint_log_bytes", "", kAtRunTime,
                   bytes(FIELD(storage.checkpoint_log_bytes), kMiB, kTiB),
-                  "Bytes of log after which a checkpoint is taken early, at most half of the "
-                  "cache. A restart replays at most "
-                  "about this much."});
+                  "Bytes of log after which a checkpoint is taken early, at most half of "
+                  "storage.cache_bytes. A restart replays at most about this much."});
   rows.push_back({"storage.wal_segment_bytes", "storage.wal_segment_bytes", "", kAtStart,
                   bytes(FIELD(storage.wal_segment_bytes), kMiB, kGiB),
                   "Size of one file of the write-ahead log."});

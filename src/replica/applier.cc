@@ -337,7 +337,7 @@ void Applier::note_pace(Monotonic elapsed) {
 bool Applier::quick() const {
   // If the disk is nearly full, an entry may have to wait for a checkpoint.
   return lengthy_.load() == 0 && slowest_ns_.load(std::memory_order_relaxed) <= kQuickEntryNs &&
-         !state_.short_of_disk();
+         !state_.short_of_disk() && !store_.is_behind();
 }
 
 void Applier::note_slow(const CommittedEntry& committed, Monotonic elapsed) {
