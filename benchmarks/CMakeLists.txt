@@ -28,6 +28,8 @@ target_include_directories(load_common SYSTEM PUBLIC ${PROTOZERO_INCLUDE_DIR})
 target_link_libraries(load_common PUBLIC kvorum_options kvorum_base kvorum_resp PkgConfig::NGHTTP2)
 
 kvorum_benchmark(load SOURCES load/load.cc load/load_etcd.cc load/load_redis.cc DEPENDS load_common)
+kvorum_benchmark(command_load
+  SOURCES load/command_load.cc load/command_step.cc load/reply_scanner.cc DEPENDS load_common)
 kvorum_benchmark(watch_load
   SOURCES load/watch_load.cc load/watch_load_check.cc load/watch_load_etcd.cc
     load/watch_load_redis.cc load/watch_load_run.cc

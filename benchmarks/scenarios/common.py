@@ -141,12 +141,13 @@ def redis_benchmark(port, command, requests, clients, pipeline, keys, size, flag
 
 def requests_for(seconds, port, command, **cell):
     """How many requests keep this server busy for so long; also its warm-up."""
-    requests = REQUESTS_MIN * min(cell["clients"], 20) * cell["pipeline"]
-    first = redis_benchmark(port, command, requests, **cell)
-    if requests / first["rps"] < CALIBRATION_SECONDS:
-        requests = max(REQUESTS_MIN, int(first["rps"] * CALIBRATION_SECONDS))
-        first = redis_benchmark(port, command, requests, **cell)
-    return max(REQUESTS_MIN, int(first["rps"] * seconds))
+    requests = least = max(REQUESTS_MIN, cell["clients"] * cell["pipeline"])
+    enough = min(seconds / 2, CALIBRATION_SECONDS)
+    while True:
+        rate = redis_benchmark(port, command, requests, **cell)["rps"]
+        if requests / rate >= enough:
+            return max(least, int(rate * seconds))
+        requests = int(min(10 * requests, 1.5 * enough * rate))  # a short run's rate may be inf
 
 
 def thread_times(pid):

@@ -1,13 +1,10 @@
 """Alternating rounds: the same workloads on two servers that run at the same time."""
 
-import dataclasses
 import sys
 
 import common
 
 KEYS = 100_000
-# These remove what the other command has added, so they get as many requests.
-REMOVES = {"LPOP": "LPUSH", "RPOP": "RPUSH", "SPOP": "SADD", "ZPOPMIN": "ZADD"}
 
 
 class Side:
@@ -25,10 +22,6 @@ class Side:
         value = b"x" * size
         common.load(self.server.port, ((f"key:{i:012d}", value) for i in range(self.keys)))
 
-    def command(self, cell):
-        """What redis-benchmark is told to send."""
-        return cell.command
-
     def shape(self, cell):
         return {
             "clients": cell.clients,
@@ -40,15 +33,14 @@ class Side:
     def calibrate(self, cell, seconds):
         """Chooses how many requests keep this server busy for `seconds`; also its warm-up."""
         port = self.server.port
-        added = dataclasses.replace(cell, command=REMOVES.get(cell.command, "")).name()
-        self.requests[cell.name()] = self.requests.get(added) or common.requests_for(
-            seconds, port, self.command(cell), **self.shape(cell)
+        self.requests[cell.name()] = common.requests_for(
+            seconds, port, cell.command, **self.shape(cell)
         )
 
     def measure(self, cell):
         requests = self.requests[cell.name()]
         port = self.server.port
-        sample = common.redis_benchmark(port, self.command(cell), requests, **self.shape(cell))
+        sample = common.redis_benchmark(port, cell.command, requests, **self.shape(cell))
         self.samples.setdefault(cell.name(), []).append(sample)
 
 

@@ -1,0 +1,73 @@
+#!/usr/bin/env python3
+"""The sweep has a cell for every data command, its cells work, and wrong answers do not count."""
+
+import os
+import pathlib
+import sys
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "benchmarks/scenarios"))
+import cells  # noqa: E402
+import peers  # noqa: E402
+import steps  # noqa: E402
+import sweep_coverage  # noqa: E402
+from common import harness  # noqa: E402
+
+LOAD = os.environ.get("KVORUM_COMMAND_LOAD", ROOT / "build/release/benchmarks/command_load")
+SHAPE = steps.Shape(connections=4, pipeline=3, steps=20)
+
+
+class Coverage(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        with harness.running("kvorum") as server, server.client() as client:
+            cls.table = client.call("COMMAND")
+
+    def test_every_data_command_is_measured_or_excluded(self):
+        self.assertEqual(sweep_coverage.problems(self.table), [])
+
+    def test_a_new_command_is_noticed(self):
+        get = next(row for row in self.table if row[0] == b"get")
+        problems = sweep_coverage.problems([*self.table, [b"getmore", *get[1:]]])
+        self.assertEqual([problem.split()[0] for problem in problems], ["GETMORE"])
+
+    def test_the_names_of_cells_are_unique(self):
+        sets = sweep_coverage.data_sets(sweep_coverage.SIZE_MIN)
+        names = [(family, cell.name()) for data in sets for family, cell in data.chosen("")]
+        self.assertEqual([name for name in names if names.count(name) > 1], [])
+
+
+class Cells(unittest.TestCase):
+    def setUp(self):
+        os.environ["KVORUM_BENCH_DIR"] = self.enterContext(tempfile.TemporaryDirectory())
+        self.system = self.enterContext(peers.System(peers.KVORUM))
+
+    def subject(self, data):
+        generator = steps.Generator(pathlib.Path(LOAD))
+        return cells.Subject(self.system, data, generator, harness.REPLY_SECONDS)
+
+    def test_every_cell_gets_its_answers_and_keeps_the_size(self):
+        for data in sweep_coverage.data_sets(sweep_coverage.SIZE_MIN):
+            subject = self.subject(data)
+            for _, cell in data.chosen(""):
+                sample = subject.measure(cell, SHAPE)
+                self.assertEqual(sample.get("steps"), SHAPE.steps, f"{cell.name()}: {sample}")
+
+    def test_a_cell_that_fails_does_not_affect_the_next(self):
+        fill = steps.Fill("SADD s", "m:<i>", 1234)
+        subject = self.subject(cells.DataSet(1234, [fill], {"SCARD s": 1234}, {}))
+        for step, error in {
+            "GET s": "WRONGTYPE",
+            "MULTI; GET s; EXEC": "command 3 was answered with -WRONGTYPE",
+            "GET missing": "$-1",
+            "SCARD s => :1": ":1234",
+            "SPOP s": "SCARD s is 1214",
+        }.items():
+            self.assertIn(error, subject.measure(cells.Cell(step), SHAPE).get("error", ""))
+            self.assertNotIn("error", subject.measure(cells.Cell("SISMEMBER s m:<r> => :1"), SHAPE))
+
+
+if __name__ == "__main__":
+    unittest.main()
