@@ -8,6 +8,7 @@
 #include "command/executable.h"
 #include "command/plain_keys.h"
 #include "state/collection/due_work.h"
+#include "state/collection/stored.h"
 #include "state/database.h"
 
 namespace kvorum::command {
@@ -43,15 +44,20 @@ bool is_next(const storage::AppliedState& state, const BatchIdentity& identity) 
   return identity.sequence == (same_incarnation ? seen->sequence : 0) + 1;
 }
 
-uint64_t transaction_weight_max(const Keyspace& keys) {
-  return kTransactionValuesMax * keys.value_bytes_max();
+// The maximum size of the replies to commands that change nothing, in a part of an entry. The
+// proposer expected less, but values may have grown since. Without a limit, the node's memory
+// decides, on which the state does not depend.
+uint64_t read_reply_bytes_max(const Keyspace& keys, const ReplyBuffer& replies) {
+  constexpr uint64_t kOthers = 16 << 20;
+  const uint64_t limit = keys.size_limits().reply_bytes_max;
+  return (limit < kNoLimit ? limit : std::min<uint64_t>(limit, replies.bytes_max)) + kOthers;
 }
 
-// The maximum size of the replies to commands that change nothing, in a part of an entry. The
-// proposer expected less, but values may have grown since.
-uint64_t read_reply_bytes_max(const Keyspace& keys) {
-  constexpr uint64_t kOthers = 16 << 20;
-  return transaction_reply_bytes_max(keys.value_bytes_max()) + kOthers;
+// Lets a write that has added this weight remove about as many abandoned rows as it has written.
+void clean_up_after(Keyspace& keys, uint64_t weight) {
+  const uint64_t rows = weight / kChangeOverhead;
+  if (rows < kSmallElementsMax || !keys.size_limits().writes_remove_rows) return;
+  remove_abandoned_rows(keys, rows);
 }
 
 // A reply of this size always has room.
@@ -71,7 +77,7 @@ std::string too_heavy(const Keyspace& keys) {
   return fmt::format(
       "ERR the transaction would write more than {} bytes, {} times "
       "storage.max_value_bytes, so nothing was done: write less at once",
-      transaction_weight_max(keys), kTransactionValuesMax);
+      keys.size_limits().transaction_weight_max, kTransactionValuesMax);
 }
 
 std::string level_too_low(const CommandSpec& spec, uint32_t needed, const Keyspace& keys) {
@@ -191,12 +197,12 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   if (replies == nullptr) keys.ignore_misses();
   ReplyBuffer& out = replies != nullptr ? *replies : discarded_;
   if (items_done == 0) out.clear();
-  read_bytes_max_ = replies == nullptr ? 0 : out.bytes.size() + read_reply_bytes_max(keys);
+  read_bytes_max_ = replies == nullptr ? 0 : out.bytes.size() + read_reply_bytes_max(keys, out);
   write_bytes_max_ = replies == nullptr ? 0 : replies->bytes_max;
   // Earlier parts may have returned as much as is allowed. Nodes that were restarted do not know.
-  const uint64_t returned_before =
-      items_done == 0 ? 0 : transaction_reply_bytes_max(keys.value_bytes_max()) - kReturnedLaterMax;
-  keys.count_returned(returned_before);
+  const uint64_t returned_max = keys.size_limits().reply_bytes_max;
+  if (items_done > 0 && returned_max < kNoLimit)
+    keys.count_returned(returned_max - kReturnedLaterMax);
   size_t item = 0;
   while (item < items_done && reader.next(item_)) ++item;
   const bool plain_keys = has_plain_keys(reader, keys.feature_level());
@@ -241,7 +247,9 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
   if (std::holds_alternative<BatchCommand>(item_) ||
       std::holds_alternative<BatchTransaction>(item_)) {
     trace_.begin(replies != nullptr && replies->script_arguments);
+    const uint64_t weight_before = keys.weight();
     if (!run_commands(id, keys, reply, replies)) return false;
+    clean_up_after(keys, keys.weight() - weight_before);
     if (replies != nullptr && trace_.steps > 0) replies->scripts.emplace_back(id.second, trace_);
   } else if (auto* due = std::get_if<BatchExpireDue>(&item_)) {
     expire_due(keys, due->most);
@@ -338,9 +346,9 @@ std::string Executor::run_transaction(size_t item, Keyspace& keys,
   }
   note_keys_of(keys, transaction);
   reply.array(transaction.commands.size());
-  const uint64_t weight_max = keys.weight() + transaction_weight_max(keys);
+  const uint64_t weight_max = keys.weight() + keys.size_limits().transaction_weight_max;
   const uint64_t steps_max = keys.script().steps + steps_of_scripts_max(keys);
-  keys.allow(kTransactionStepsMax);
+  keys.allow(keys.size_limits().transaction_steps_max);
   // After a reply that did not fit, further reads are skipped.
   bool reads = replies != nullptr;
   for (size_t i = 0; i < transaction.commands.size(); ++i) {

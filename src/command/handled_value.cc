@@ -46,12 +46,10 @@ uint64_t value_bytes(Keyspace& keys, std::string_view key, const HandledValue& h
   if (!large) return record->value.size();
   if (handled.compared) return large->count * kComparedBytes;
   const uint64_t elements = std::min(large->count, handled.elements_max);
-  const bool pops = type == storage::ValueType::kZset && handled.elements_max <= kPoppedMax;
+  const bool pops =
+      type == storage::ValueType::kZset && handled.elements_max <= kEarlySizeLimits.popped_max;
   return elements * (pops ? scored_element_bytes(keys, record->value) : kElementBytes);
 }
-
-// How many values of the maximum size one command may read, which takes about a tenth of a second.
-constexpr uint64_t kReadValuesMax = 8;
 
 // What a reply contains besides its elements.
 constexpr uint64_t kReplyFrameBytes = 64;
@@ -90,7 +88,7 @@ std::optional<storage::Record> peek_value(Keyspace& keys, std::string_view key,
 bool may_return(Keyspace& keys, uint64_t bytes, resp::ReplyWriter& reply) {
   const uint64_t reply_bytes = bytes + kReplyFrameBytes;
   const uint64_t before = keys.returned_bytes();
-  if (before > 0 && before + reply_bytes > transaction_reply_bytes_max(keys.value_bytes_max())) {
+  if (before > 0 && before + reply_bytes > keys.size_limits().reply_bytes_max) {
     reply.error(kNotReturned);
     return false;
   }
@@ -100,7 +98,7 @@ bool may_return(Keyspace& keys, uint64_t bytes, resp::ReplyWriter& reply) {
 }
 
 ReadAllowance::ReadAllowance(const Keyspace& keys)
-    : bytes_max_(kReadValuesMax * std::max(keys.value_bytes_max(), kValueBytesMaxDefault)) {}
+    : bytes_max_(keys.size_limits().read_bytes_max) {}
 
 bool ReadAllowance::take(uint64_t value_bytes, resp::ReplyWriter& reply) {
   bytes_ += value_bytes;

@@ -27,9 +27,6 @@ uint64_t handled_bytes(const Write& write, Keyspace& keys, Args args);
 std::optional<storage::Record> peek_value(Keyspace& keys, std::string_view key,
                                           storage::ValueType type);
 
-// How many elements a write pops at once, at most. With a higher count it returns fewer.
-inline constexpr uint64_t kPoppedMax = 5000;
-
 // The error of a write that did not remove anything, because its reply might not arrive.
 inline constexpr std::string_view kNotReturned =
     "TRYAGAIN the replies to other writes leave no room for these elements, so they were not "
@@ -37,11 +34,12 @@ inline constexpr std::string_view kNotReturned =
 
 // For writes that remove what they return, such as LPOP: the reply is all that is left of it, so it
 // must arrive. Call this before removing so many bytes of elements. Then the reply has room for
-// them, no matter what others return in the same log entry. False: kNotReturned was written.
+// them, no matter what others return in the same log entry. False: it exceeds
+// SizeLimits::reply_bytes_max, and kNotReturned was written.
 [[nodiscard]] bool may_return(Keyspace& keys, uint64_t bytes, resp::ReplyWriter& reply);
 
-// Limits how much one command reads from keys that it names (BITOP, PFMERGE). For a write, the
-// limit is the same on every node.
+// Limits how much one command reads from keys that it names (BITOP, PFMERGE) to
+// SizeLimits::read_bytes_max.
 class ReadAllowance {
  public:
   explicit ReadAllowance(const Keyspace& keys);

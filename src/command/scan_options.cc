@@ -6,12 +6,6 @@
 #include "command/parse.h"
 
 namespace kvorum::command {
-namespace {
-
-// COUNT is a hint. One call never collects more than this.
-constexpr uint64_t kScanCountMax = 1 << 20;
-
-}  // namespace
 
 std::optional<uint64_t> parse_cursor(std::string_view text, resp::ReplyWriter& reply) {
   // Redis accepts whatever strtoul does, except for spaces.
@@ -22,8 +16,8 @@ std::optional<uint64_t> parse_cursor(std::string_view text, resp::ReplyWriter& r
   return cursor && text[0] == '-' ? -*cursor : cursor;
 }
 
-std::optional<ScanOptions> parse_scan_options(Args args, size_t begin, ScanOf what,
-                                              resp::ReplyWriter& reply) {
+std::optional<ScanOptions> parse_scan_options(const Keyspace& keys, Args args, size_t begin,
+                                              ScanOf what, resp::ReplyWriter& reply) {
   ScanOptions options;
   for (size_t i = begin; i < args.size(); ++i) {
     const bool has_value = i + 1 < args.size();
@@ -34,7 +28,7 @@ std::optional<ScanOptions> parse_scan_options(Args args, size_t begin, ScanOf wh
         reply.error(errors::kSyntax);
         return std::nullopt;
       }
-      options.count = std::min(static_cast<uint64_t>(*count), kScanCountMax);
+      options.count = std::min(static_cast<uint64_t>(*count), keys.size_limits().scanned_max);
     } else if (has_value && is_word(args[i], "match")) {
       options.pattern.emplace(args[++i]);
     } else if (has_value && what == ScanOf::kKeys && is_word(args[i], "type")) {

@@ -7,6 +7,7 @@
 
 #include "base/glob.h"
 #include "command/spec.h"
+#include "state/keyspace.h"
 
 namespace kvorum::command {
 
@@ -21,7 +22,7 @@ struct ScanOptions {
 
 // These write the error reply if they return nullopt. `begin`: the first option among `args`.
 std::optional<uint64_t> parse_cursor(std::string_view text, resp::ReplyWriter& reply);
-std::optional<ScanOptions> parse_scan_options(Args args, size_t begin, ScanOf what,
-                                              resp::ReplyWriter& reply);
+std::optional<ScanOptions> parse_scan_options(const Keyspace& keys, Args args, size_t begin,
+                                              ScanOf what, resp::ReplyWriter& reply);
 
 }  // namespace kvorum::command

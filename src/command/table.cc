@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "command/parse.h"
 #include "state/database.h"
+#include "state/work_limits.h"
 
 namespace kvorum::command {
 
@@ -191,11 +192,12 @@ std::string key_too_long(const ArgumentLimits& limits) {
 bool within_limits(const CommandSpec& spec, Args args, const ArgumentLimits& limits,
                    resp::ReplyWriter& reply) {
   if ((spec.flags & kFlagWrite) == 0 && !std::holds_alternative<Write>(spec.handler)) return true;
-  if (args.size() > kWriteArgumentsMax) {
+  const uint64_t arguments_max = size_limits(limits.feature_level).arguments_max;
+  if (args.size() > arguments_max) {
     reply.error(fmt::format(
         "ERR a write may have at most {} arguments, because all other writes wait for it: write in "
         "portions",
-        kWriteArgumentsMax));
+        arguments_max));
     return false;
   }
   const size_t longest = std::ranges::max(args, {}, &std::string_view::size).size();

@@ -55,9 +55,6 @@ struct ArgumentLimits {
   uint32_t feature_level = 0;  // of the cluster; see SizeLimits::arguments_max
 };
 
-// How many arguments a write may have. Each may change an element, and all other writes wait.
-inline constexpr size_t kWriteArgumentsMax = 1 << 17;
-
 // The error message for a key that is too long.
 std::string key_too_long(const ArgumentLimits& limits);
 

@@ -153,8 +153,8 @@ class CommandHost final : public Host {
 
   // Returns how many bytes a write has handled.
   uint64_t run(const CommandSpec& spec, Args args, ReplyWriter& reply) {
-    const command::ArgumentLimits limits{keys_.work_limits().key_bytes_max,
-                                         keys_.value_bytes_max()};
+    const command::ArgumentLimits limits{keys_.work_limits().key_bytes_max, keys_.value_bytes_max(),
+                                         keys_.feature_level()};
     if (!command::within_limits(spec, args, limits, reply)) return 0;
     if (!is_write(spec)) {
       command::run_read(command::read_of(spec), keys_, args, reply);

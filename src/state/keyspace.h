@@ -49,6 +49,7 @@ class Keyspace {
   void publish(ScriptMessage message);
   // The feature level of the replicated state (base/feature_level.h).
   uint32_t feature_level() const { return view_.applied_state().configuration->level; }
+  SizeLimits size_limits() const { return command::size_limits(feature_level(), value_bytes_max_); }
   uint64_t next_random();
   // For element rows and the applied state. Keys have other names there: use keys().
   storage::View& view() { return view_; }

@@ -1,5 +1,6 @@
 #include <random>
 
+#include "base/feature_level.h"
 #include "command/handled_value.h"
 #include "command/parse.h"
 #include "command/types/bits.h"
@@ -133,6 +134,7 @@ TEST_P(BitmapCommands, BitOpCombinesStringsOfAnyLength) {
 }
 
 TEST_P(BitmapCommands, BitOpLimitsWhatItReads) {
+  store_.set_feature_level(kAnySize - 1);
   run.run({"SET", "k", std::string(8 << 20, 'k')});
   Words line{"BITOP", "OR", "d"};
   line.insert(line.end(), 8, "k");

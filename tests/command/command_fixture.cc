@@ -90,6 +90,7 @@ std::string CommandRunner::raw(const Words& args) {
     return out;
   }
   events_.clear();
+  limits.feature_level = applied().configuration->level;
   if (!admissible(*spec, views, limits, reply)) return out;
   if (const auto* read = std::get_if<Read>(&spec->handler)) {
     Keyspace keys(reader_->begin(), now, random);
@@ -98,6 +99,7 @@ std::string CommandRunner::raw(const Words& args) {
     return out;
   }
   BatchBuilder batch(limits.value_bytes_max);
+  batch.set_work_limits(work_limits);
   batch.add(views);
   return apply(batch.take()).front();
 }
@@ -111,6 +113,7 @@ std::string CommandRunner::dump(const std::string& key) {
 std::string CommandRunner::exec(const std::vector<Words>& commands,
                                 const std::vector<Watched>& watches) {
   BatchBuilder batch(limits.value_bytes_max);
+  batch.set_work_limits(work_limits);
   batch.add_transaction(watches, commands);
   return readable(apply(batch.take()).front());
 }

@@ -72,6 +72,7 @@ class CommandRunner {
   bool want_events = true;
   resp::Protocol protocol = resp::Protocol::kResp2;
   ArgumentLimits limits;
+  WorkLimits work_limits;
   // The number of times that an entry was executed again because its transaction failed.
   uint64_t retries = 0;
   uint64_t parts = 0;  // of the last entry

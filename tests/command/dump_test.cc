@@ -104,9 +104,10 @@ TEST_P(DumpAndRestore, APayloadMayBeLongerThanItsElements) {
   EXPECT_EQ(run("LLEN r"), "100");
 }
 
-TEST_P(DumpAndRestore, DoesNotCreateMoreRowsThanOtherWritesCanWaitFor) {
+TEST_P(DumpAndRestore, CreatesALimitedNumberOfRowsAtEarlyLevels) {
+  store_.set_feature_level(kAnySize - 1);
   rdb::Set set;
-  for (uint64_t i = 0; i <= kRestoredRowsMax; ++i) set.members.push_back(std::to_string(i));
+  for (uint64_t i = 0; i <= 1 << 20; ++i) set.members.push_back(std::to_string(i));
   const std::string payload = rdb::encode(set);
   const std::string refusal = run.run({"RESTORE", "r", "0", payload});
   EXPECT_TRUE(refusal.starts_with("(error) ERR the value has too many elements")) << refusal;

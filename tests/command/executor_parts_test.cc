@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/feature_level.h"
 #include "command_fixture.h"
 #include "tests/base/sanitized.h"
 #include "tests/storage/refusing_store.h"
@@ -155,6 +156,7 @@ class HeavyTransaction : public CommandTest {
 KVORUM_COMMAND_TESTS(HeavyTransaction);
 
 TEST_P(HeavyTransaction, IsRefusedAndChangesNothing) {
+  store_.set_feature_level(kAnySize - 1);
   BatchBuilder batch(1000);
   add(batch, {"SET", "before", "1"});
   batch.add_transaction({}, copies(5));
@@ -171,6 +173,7 @@ TEST_P(HeavyTransaction, IsRefusedAndChangesNothing) {
 // Refusing one transaction must not make the executor forget the other, since both are executed
 // again each time.
 TEST_P(HeavyTransaction, IsRefusedBesideAnother) {
+  store_.set_feature_level(kAnySize - 1);
   BatchBuilder batch(1000);
   batch.add_transaction({}, copies(5));
   add(batch, {"SET", "between", "1"});

@@ -3,6 +3,7 @@
 #include <random>
 #include <set>
 
+#include "base/feature_level.h"
 #include "command_fixture.h"
 #include "memory_store.h"
 
@@ -58,6 +59,7 @@ TEST_P(HashCommands, BecomeLargeAndStayEqual) {
 }
 
 TEST_P(HashCommands, RowsOfARemovedHashGoInSteps) {
+  store_.set_feature_level(kAnySize - 1);
   make_large("h");
   make_large("g");
   expect_replies(run, {{"DEL h", "1"}, {"SET g x", "OK"}, {"HLEN h", "0"}});
@@ -147,8 +149,8 @@ TEST_P(HashCommands, GiveRandomFields) {
                        {"HRANDFIELD h 5 WITHVALUES", "[\"a\", \"1\"]"},
                        {"HRANDFIELD h -2", "[\"a\", \"a\"]"},
                        {"HRANDFIELD none -9223372036854775807", "[]"},
-                       {"HRANDFIELD h -1048577",
-                        "(error) ERR value is out of range, value must between -1048576 and "
+                       {"HRANDFIELD h -100000001",
+                        "(error) ERR value is out of range, value must between -100000000 and "
                         "9223372036854775807"}});
   make_large("g");
   for (const int count : {1, 2, 200, 300}) {

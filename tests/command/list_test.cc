@@ -5,6 +5,7 @@
 #include <deque>
 #include <random>
 
+#include "base/feature_level.h"
 #include "command/handled_value.h"
 #include "command_fixture.h"
 #include "tests/base/sanitized.h"
@@ -287,6 +288,7 @@ TEST_P(ListCommands, KnowHowLongTheirElementsAre) {
 
 // The reply is all that is left of popped elements, so it must never become too long to arrive.
 TEST_P(ListCommands, PopFewerElementsIfTheyAreLong) {
+  store_.set_feature_level(kAnySize - 1);
   run.limits.value_bytes_max = 10'000;
   for (int i = 0; i < 5; ++i) run.run({"RPUSH", "l", std::string(4000, 'x')});
   run.raw({"LPOP", "l", "5"});

@@ -4,6 +4,7 @@
 #include <random>
 #include <set>
 
+#include "base/feature_level.h"
 #include "command_fixture.h"
 #include "tests/base/sanitized.h"
 
@@ -126,8 +127,8 @@ TEST_P(SetCommands, RefuseArgumentsInRedisWords) {
        {"SRANDMEMBER s -9223372036854775808",
         "(error) ERR value is out of range, value must between -9223372036854775807 and "
         "9223372036854775807"},
-       {"SRANDMEMBER s -1048577",
-        "(error) ERR value is out of range, value must between -1048576 and 9223372036854775807"},
+       {"SRANDMEMBER s -100000001",
+        "(error) ERR value is out of range, value must between -100000000 and 9223372036854775807"},
        {"SINTERCARD 0 s", kNoKeys},
        {"SINTERCARD x s", kNoKeys},
        {"SINTERCARD 2 s", "(error) ERR Number of keys can't be greater than number of args"},
@@ -365,6 +366,7 @@ TEST_P(SetCommands, EncodingsAreThoseOfRedis) {
 
 // All writes wait for such a command on every node.
 TEST_P(SetsAtTheLimit, RefuseToChangeTooMuchAtOnce) {
+  store_.set_feature_level(kAnySize - 1);
   constexpr std::string_view kTooMuch =
       "(error) ERR all other writes would wait too long for this one, so nothing was done: it may "
       "read 524288 elements, and change 131072 elements or 33554432 bytes. Change less at once, or "

@@ -220,13 +220,14 @@ TEST(Table, NewCommandsNeedANewLevel) {
   EXPECT_EQ(test_table().find(copy)->level_for(Args(copy).first(3)), 0U);
 }
 
-TEST(Table, AWriteHasALimitedNumberOfArguments) {
-  std::vector<std::string_view> args(kWriteArgumentsMax + 1, "x");
+TEST(Table, AWriteHasALimitedNumberOfArgumentsAtEarlyLevels) {
+  std::vector<std::string_view> args((1 << 17) + 1, "x");
   args[0] = "sadd";
   std::string text;
   resp::ReplyWriter reply(text, resp::Protocol::kResp2);
   EXPECT_FALSE(within_limits(*test_table().find(args), args, {}, reply));
   EXPECT_THAT(text, ::testing::HasSubstr("write in portions"));
+  EXPECT_TRUE(within_limits(*test_table().find(args), args, {.feature_level = kAnySize}, reply));
   args.pop_back();
   EXPECT_TRUE(within_limits(*test_table().find(args), args, {}, reply));
 }

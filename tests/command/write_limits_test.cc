@@ -1,14 +1,16 @@
-// Writes whose cost does not follow from their length. Every node executes them while all others
-// wait, so they do not do too much at once. And whatever they remove and return must arrive.
+// Below kAnySize, writes whose cost does not follow from their length have limits, which must never
+// change. And whatever they remove and return must arrive.
+#include "base/feature_level.h"
 #include "command/batch.h"
 #include "command_fixture.h"
-#include "state/collection/list.h"
 
 namespace kvorum::command::testing {
 namespace {
 
 class WriteLimits : public CommandTest {
  protected:
+  WriteLimits() { store_.set_feature_level(kAnySize - 1); }
+
   // One log entry.
   std::vector<std::string> run_together(int times, const Words& command) {
     const std::vector<std::string_view> args(command.begin(), command.end());
@@ -74,7 +76,7 @@ TEST_P(HugeWrites, RemoveNothingThatTheyCannotReturn) {
 }
 
 TEST_P(WriteLimits, RemoveManyElementsOfAListInSteps) {
-  constexpr int kMost = ListEdit::kTrimmedMax;
+  constexpr int kMost = 4000;
   push_long(2 * kMost + 100);
   const std::string refused = run.run({"LTRIM", "l", std::to_string(kMost + 50), "-1"});
   EXPECT_TRUE(refused.starts_with("(error) ERR all other writes would wait")) << refused;
@@ -101,6 +103,28 @@ TEST_P(WriteLimits, RemoveNoConsumerWithVeryManyPendingEntries) {
   EXPECT_EQ(run.run({"XACK", "s", "g", std::to_string(run.now) + "-0"}), "1");
   EXPECT_EQ(run("XGROUP DELCONSUMER s g c"), "4000");
   EXPECT_EQ(run("XPENDING s g"), "[0, (nil), (nil), (nil array)]");
+}
+
+TEST_P(WriteLimits, LowerCounts) {
+  Words push = {"RPUSH", "l"};
+  Words add = {"SADD", "t"};
+  Words scored = {"ZADD", "z"};
+  for (int i = 0; i < 5100; ++i) {
+    push.push_back(std::to_string(i));
+    add.push_back(std::to_string(i));
+    scored.insert(scored.end(), 2, std::to_string(i));
+  }
+  for (const Words& command : {push, add, scored}) run.run(command);
+  for (const char* line : {"RPOP l 5100", "SPOP t 5100", "ZPOPMIN z 5100"}) run(line);
+  expect_replies(run, {{"LLEN l", "100"}, {"SCARD t", "100"}, {"ZCARD z", "100"}});
+  EXPECT_NE(run("SRANDMEMBER t -1048577").find("between -1048576 and"), std::string::npos);
+  run("XGROUP CREATE s g 0 MKSTREAM");
+  run_together(2100, {"XADD", "s", "*", "f", "v"});
+  run("XREADGROUP GROUP g c STREAMS s >");
+  EXPECT_TRUE(run("XPENDING s g").starts_with("[2000, "));
+  run("XREADGROUP GROUP g c STREAMS s >");
+  run("XAUTOCLAIM s g other 0 0 COUNT 2100");
+  EXPECT_EQ(run("XGROUP DELCONSUMER s g other"), "2000");
 }
 
 TEST_P(HugeWrites, TrimVeryLongStreamsInSteps) {

@@ -69,7 +69,10 @@ class RanksTest : public ::testing::TestWithParam<RanksCase> {
   HistoryRecorder history_;
   Keyspace keys_{writer_->begin(), 1, 1, 1 << 20, nullptr, history_};
   Body body_{keys_, {1, 0}};
-  Ranks ranks_{body_, {'s', 'r', elements_of, GetParam().elements_usual, GetParam().upper_groups}};
+  // The store counts rows that have one element each.
+  Ranks ranks_{body_,
+               {'s', 'r', GetParam().elements_usual == 1 ? nullptr : elements_of,
+                GetParam().elements_usual, GetParam().upper_groups}};
   std::map<std::string, uint64_t> rows_;
   uint64_t total_ = 0;
 };

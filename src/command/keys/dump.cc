@@ -88,11 +88,12 @@ Result<rdb::Value> parse_dump(std::string_view payload, uint32_t feature_level,
   rdb::for_each_string(
       *value, [&longest](std::string_view string) { longest = std::max(longest, string.size()); });
   if (longest > value_bytes_max) return fail("{}", errors::kTooLong);
-  if (rows_of_value(*value) > kRestoredRowsMax) {
+  const uint64_t rows_max = size_limits(feature_level).restored_rows_max;
+  if (rows_of_value(*value) > rows_max) {
     return fail(
         "ERR the value has too many elements to restore them at once: they would take more than {} "
         "rows in the store",
-        kRestoredRowsMax);
+        rows_max);
   }
   return *std::move(value);
 }

@@ -23,10 +23,6 @@ inline constexpr uint32_t kDumpFrameBytesMax = (24 << 20) + rdb::kFrameBytesMax;
 // The payload that all members can restore at this feature level.
 std::string encode_dump(const rdb::Value& value, uint32_t feature_level);
 
-// RESTORE creates at most this many rows, as many as a command could with its arguments. All other
-// writes wait for it.
-inline constexpr uint64_t kRestoredRowsMax = 1 << 20;
-
 // Fails with an error reply of Redis, or if the value exceeds a limit. `feature_level` is that of
 // the replicated state.
 Result<rdb::Value> parse_dump(std::string_view payload, uint32_t feature_level,

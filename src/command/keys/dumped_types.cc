@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 #include <utility>
-#include <vector>
 
 #include "base/check.h"
 #include "command/families.h"
@@ -38,7 +37,10 @@ std::optional<rdb::Value> load_list(Keyspace& keys, std::string_view stored,
 }
 
 std::string store_list(Keyspace& keys, rdb::Value value) {
-  return List(keys, {}).fill(std::get<rdb::List>(value).elements);
+  List list(keys, {});
+  for (const std::string& element : std::get<rdb::List>(value).elements)
+    list.add(Side::kRight, element);
+  return list.stored();
 }
 
 std::optional<rdb::Value> load_set(Keyspace& keys, std::string_view stored,
@@ -54,7 +56,8 @@ std::optional<rdb::Value> load_set(Keyspace& keys, std::string_view stored,
 
 std::string store_set(Keyspace& keys, rdb::Value value) {
   Elements set(keys, {});
-  for (const std::string& member : std::get<rdb::Set>(value).members) set.put(member, {});
+  for (const std::string& member : std::get<rdb::Set>(value).members) set.add_later(member, {});
+  set.flush();
   return set.stored();
 }
 
@@ -86,12 +89,10 @@ std::optional<rdb::Value> load_sorted_set(Keyspace& keys, std::string_view store
 }
 
 std::string store_sorted_set(Keyspace& keys, rdb::Value value) {
-  std::vector<SortedSet::Element> elements;
-  for (rdb::Scored& scored : std::get<rdb::SortedSet>(value).members) {
-    elements.emplace_back(std::move(scored.member), scored.score);
-  }
   SortedSet set(keys, {});
-  set.fill(elements);
+  for (const rdb::Scored& scored : std::get<rdb::SortedSet>(value).members)
+    set.fill(scored.member, scored.score);
+  set.finish_filling();
   return set.stored();
 }
 

@@ -139,7 +139,8 @@ void keys_matching(Keyspace& keys, Args args, ReplyWriter& reply) {
 void scan(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<uint64_t> cursor = parse_cursor(args[1], reply);
   if (!cursor) return;
-  const std::optional<ScanOptions> options = parse_scan_options(args, 2, ScanOf::kKeys, reply);
+  const std::optional<ScanOptions> options =
+      parse_scan_options(keys, args, 2, ScanOf::kKeys, reply);
   if (!options) return;
   ScanPage page = read_page(keys, *cursor, *options);
   if (page.too_long) return reply.leave_out();

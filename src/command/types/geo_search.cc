@@ -276,13 +276,14 @@ void write_matches(const std::vector<GeoMatch>& matches, const GeoSearch& search
 }
 
 void store_matches(Keyspace& keys, const std::vector<GeoMatch>& matches, const GeoSearch& search,
-                   const EventKind& event, ReplyWriter& reply) {
-  std::vector<SortedSet::Element> elements;
-  for (const GeoMatch& match : matches) {
-    elements.emplace_back(match.member,
-                          search.store_distances ? match.distance / search.unit : match.score);
-  }
-  store_elements(keys, *search.store_at, elements, event, reply);
+                   BulkChange& change, const EventKind& event, ReplyWriter& reply) {
+  const auto elements = [&](const SortedSet::Visit& visit) {
+    for (const GeoMatch& match : matches) {
+      const double score = search.store_distances ? match.distance / search.unit : match.score;
+      if (!visit(match.member, score)) return;
+    }
+  };
+  store_elements(keys, *search.store_at, elements, change, event, reply);
 }
 
 template <const GeoDialect& kDialect>
@@ -304,12 +305,8 @@ void geosearch(Keyspace& keys, Args args, ReplyWriter& reply) {
   BulkChange change(keys, kSortedElementRows, kSortedElementBytes);
   const std::vector<GeoMatch> matches =
       matches_of(set, *search, [&change] { return change.read(kReadsPerDistance); });
-  for (const GeoMatch& match : matches) {
-    if (!change.count(match.member)) break;
-  }
-  if (!change.allowed(reply)) return;
   const bool searches = kDialect.center == GeoDialect::Center::kOption;
-  store_matches(keys, matches, *search,
+  store_matches(keys, matches, *search, change,
                 searches ? events::kGeoSearchStore : events::kGeoRadiusStore, reply);
 }
 

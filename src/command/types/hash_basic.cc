@@ -237,7 +237,8 @@ void hscan(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Hash> hash = find_hash(keys, args[1], reply);
   if (!hash) return;
   const std::optional<ScanOptions> options =
-      hash->count() == 0 ? ScanOptions() : parse_scan_options(args, 3, ScanOf::kFields, reply);
+      hash->count() == 0 ? ScanOptions()
+                         : parse_scan_options(keys, args, 3, ScanOf::kFields, reply);
   if (!options || !spend_elements(keys, std::min(options->count, hash->count()), reply)) return;
   CountedStrings found(reply);
   const uint64_t next =

@@ -31,7 +31,7 @@ void pop_first(Keyspace& keys, Args args, Side side, ReplyWriter& reply) {
     if (poppable(keys, key, *list, side, 1, reply) == 0) return;
     reply.array(2);
     reply.bulk(shown_key(key));
-    reply.bulk(list->pop(side));
+    pop_into(*list, side, 1, reply);
     return list->finish();
   }
   reply.null_array();

@@ -14,10 +14,13 @@ namespace kvorum::command {
 std::optional<List> find_list(Keyspace& keys, std::string_view key, ReplyWriter& reply);
 std::optional<ListEdit> open_list(Keyspace& keys, std::string_view key, ReplyWriter& reply);
 
-// How many elements a write may pop at one side of a list that has any: up to `count`, but fewer if
-// they are long, because the reply must arrive. 0: an error reply was written.
+// How many elements a write may pop at one side of a list that has any: up to `count`, within the
+// SizeLimits. The reply has room for them. 0: an error reply was written.
 uint64_t poppable(Keyspace& keys, std::string_view key, ListEdit& list, Side side, uint64_t count,
                   ReplyWriter& reply);
+
+// Pops so many elements, and writes each to the reply.
+void pop_into(ListEdit& list, Side side, uint64_t count, ReplyWriter& reply);
 
 // An integer of at least `least`. Otherwise writes `error` and returns nullopt.
 std::optional<uint64_t> parse_at_least(std::string_view text, int64_t least, std::string_view error,

@@ -31,9 +31,14 @@ std::optional<uint64_t> parse_at_least(std::string_view text, int64_t least, std
 
 uint64_t poppable(Keyspace& keys, std::string_view key, ListEdit& list, Side side, uint64_t count,
                   ReplyWriter& reply) {
+  const SizeLimits limits = keys.size_limits();
   const List::Outermost found =
-      list.outermost_within(side, std::min(count, kPoppedMax), keys.value_bytes_max());
+      list.outermost_within(side, std::min(count, limits.popped_max), limits.popped_list_bytes_max);
   return may_return(keys, key.size() + found.reply_bytes, reply) ? found.elements : 0;
+}
+
+void pop_into(ListEdit& list, Side side, uint64_t count, ReplyWriter& reply) {
+  list.pop(side, count, [&reply](std::string_view element) { reply.bulk(element); });
 }
 
 namespace {
@@ -102,7 +107,7 @@ void pop(Keyspace& keys, Args args, Side side, std::string_view command, ReplyWr
   const uint64_t elements = poppable(keys, args[1], *list, side, *count, reply);
   if (elements == 0) return;
   if (several) reply.array(elements);
-  for (uint64_t i = 0; i < elements; ++i) reply.bulk(list->pop(side));
+  pop_into(*list, side, elements, reply);
   list->finish();
 }
 
@@ -134,9 +139,8 @@ void move_element(Keyspace& keys, Args args, Side from, Side to, ReplyWriter& re
     target->push(to, element);
     target->finish();
   }
-  source->pop(from);
+  pop_into(*source, from, 1, reply);
   source->finish();
-  reply.bulk(element);
 }
 
 }  // namespace
@@ -216,7 +220,7 @@ void lmpop(Keyspace& keys, Args args, ReplyWriter& reply) {
     reply.array(2);
     reply.bulk(shown_key(key));
     reply.array(elements);
-    for (uint64_t i = 0; i < elements; ++i) reply.bulk(list->pop(pop->side));
+    pop_into(*list, pop->side, elements, reply);
     return list->finish();
   }
   reply.null_array();

@@ -242,7 +242,7 @@ void ltrim(Keyspace& keys, Args args, ReplyWriter& reply) {
       return reply.error(fmt::format(
           "ERR all other writes would wait too long for this one, so nothing was done: remove at "
           "most {} elements at once",
-          ListEdit::kTrimmedMax));
+          keys.size_limits().trimmed_blocks_max));
     }
     list->finish();
   }

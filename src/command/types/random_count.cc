@@ -9,8 +9,6 @@ namespace kvorum::command {
 namespace {
 
 constexpr int64_t kCountMax = std::numeric_limits<int64_t>::max();
-// Redis would draw elements until it has no memory left.
-constexpr int64_t kDrawsMax = 1 << 20;
 
 void write_out_of_range(int64_t least, ReplyWriter& reply) {
   reply.error(
@@ -45,8 +43,9 @@ std::optional<RandomOptions> parse_random_options(Args args, std::string_view wi
 std::optional<uint64_t> random_elements(Keyspace& keys, int64_t count, uint64_t available,
                                         ReplyWriter& reply) {
   if (available == 0) return 0;
-  if (count < -kDrawsMax) {
-    write_out_of_range(-kDrawsMax, reply);
+  const auto draws_max = static_cast<int64_t>(keys.size_limits().draws_max);
+  if (count < -draws_max) {
+    write_out_of_range(-draws_max, reply);
     return std::nullopt;
   }
   const uint64_t elements =

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <deque>
-#include <functional>
 #include <limits>
 #include <span>
 #include <string>
@@ -11,6 +10,7 @@
 #include "command/counted_strings.h"
 #include "command/types/set_common.h"
 #include "state/collection/bulk_change.h"
+#include "state/collection/merge.h"
 
 namespace kvorum::command {
 namespace {
@@ -20,7 +20,7 @@ enum class SetOperation : uint8_t { kIntersection, kUnion, kDifference };
 // A deque, because elements must not be moved.
 using Sets = std::deque<Elements>;
 // Returns false to stop.
-using VisitMember = std::function<bool(std::string_view member)>;
+using VisitMember = FunctionRef<bool(std::string_view member)>;
 
 // `find` finds or opens a key. nullopt: an error reply was written.
 template <class Find>
@@ -38,20 +38,35 @@ std::optional<Sets> load_sets(Keyspace& keys, Args names, const Find& find, Repl
   return sets;
 }
 
+std::vector<Elements*> pointers_to(Sets& sets) {
+  std::vector<Elements*> pointers;
+  pointers.reserve(sets.size());
+  for (Elements& set : sets) pointers.push_back(&set);
+  return pointers;
+}
+
 std::vector<Elements*> smallest_first(Sets& sets) {
-  std::vector<Elements*> sorted;
-  for (Elements& set : sets) sorted.push_back(&set);
+  std::vector<Elements*> sorted = pointers_to(sets);
   std::ranges::stable_sort(sorted, {}, &Elements::count);
   return sorted;
 }
 
+// Small sets are not merged, so that their members keep their order.
+bool merges(const Keyspace& keys, SetOperation operation, Sets& sets) {
+  if (operation == SetOperation::kIntersection || !keys.size_limits().merges_sets) return false;
+  if (std::ranges::none_of(sets, &Elements::is_large)) return false;
+  return operation == SetOperation::kUnion || is_merging_faster(pointers_to(sets));
+}
+
 // About how many elements combine() reads.
-uint64_t elements_read(SetOperation operation, Sets& sets) {
+uint64_t elements_read(const Keyspace& keys, SetOperation operation, Sets& sets) {
   const uint64_t reads_each = 1 + kReadsPerLookup * (sets.size() - 1);
   if (operation == SetOperation::kIntersection) {
-    return smallest_first(sets).front()->count() * reads_each;
+    return std::ranges::min_element(sets, {}, &Elements::count)->count() * reads_each;
   }
-  if (operation == SetOperation::kDifference) return sets.front().count() * reads_each;
+  if (operation == SetOperation::kDifference && !merges(keys, operation, sets)) {
+    return sets.front().count() * reads_each;
+  }
   uint64_t elements = 0;
   for (const Elements& set : sets) elements += set.count();
   return elements;
@@ -89,7 +104,14 @@ void unite(Sets& sets, const VisitMember& visit) {
 }
 
 // Visits the members of the result, in the same order on every node.
-void combine(SetOperation operation, Sets& sets, const VisitMember& visit) {
+void combine(const Keyspace& keys, SetOperation operation, Sets& sets, const VisitMember& visit) {
+  if (merges(keys, operation, sets)) {
+    return for_each_merged(pointers_to(sets), [&](std::string_view member,
+                                                  std::span<const Occurrence> found) {
+      const bool subtracted = operation == SetOperation::kDifference && found.back().source != 0;
+      return subtracted || visit(member);
+    });
+  }
   switch (operation) {
     case SetOperation::kIntersection:
       return intersect(sets, visit);
@@ -105,7 +127,8 @@ std::optional<Sets> find_sets(Keyspace& keys, Args names, SetOperation operation
                               ReplyWriter& reply) {
   std::optional<Sets> sets = load_sets(
       keys, names, [&keys](std::string_view name) { return keys.find(name); }, reply);
-  if (!sets || !spend_elements(keys, elements_read(operation, *sets), reply)) return std::nullopt;
+  if (!sets || !spend_elements(keys, elements_read(keys, operation, *sets), reply))
+    return std::nullopt;
   return sets;
 }
 
@@ -114,26 +137,11 @@ void read_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Sets> sets = find_sets(keys, args.subspan(1), operation, reply);
   if (!sets) return;
   CountedStrings members(reply);
-  combine(operation, *sets, [&](std::string_view member) { return members.add(member); });
+  combine(keys, operation, *sets, [&](std::string_view member) { return members.add(member); });
   members.write_set();
 }
 
-void store_set(Keyspace& keys, std::string_view key, const std::vector<std::string>& members,
-               const EventKind& event) {
-  const Keyspace::Old old = keys.open_header(key);
-  if (members.empty()) {
-    if (old) keys.remove(key, *old, events::kDel);
-    return;
-  }
-  Elements set(keys, {});
-  std::vector<Elements::Element> elements;
-  elements.reserve(members.size());
-  for (const std::string& member : members) elements.emplace_back(member, std::string());
-  set.fill(elements);
-  keys.put(key, old, set.stored(), {.type = ValueType::kSet, .event = event});
-}
-
-// The destination may be one of the sets, so the result is complete before anything is written.
+// The destination may be one of the sets, so its key is written last.
 template <SetOperation operation, const EventKind& event>
 void store_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
   const auto open = [&keys](std::string_view name) {
@@ -141,13 +149,24 @@ void store_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
   };
   std::optional<Sets> sets = load_sets(keys, args.subspan(2), open, reply);
   if (!sets) return;
-  BulkChange result(keys);
-  if (result.read(elements_read(operation, *sets))) {
-    combine(operation, *sets, [&](std::string_view member) { return result.add(member); });
+  BulkChange change(keys);
+  if (change.limited() && change.read(elements_read(keys, operation, *sets))) {
+    combine(keys, operation, *sets, [&](std::string_view member) { return change.count(member); });
   }
-  if (!result.allowed(reply)) return;
-  store_set(keys, args[1], result.members(), event);
-  reply.integer(static_cast<int64_t>(result.members().size()));
+  if (!change.allowed(reply)) return;
+  Elements result(keys, {});
+  combine(keys, operation, *sets, [&result](std::string_view member) {
+    result.add_later(member, {});
+    return true;
+  });
+  result.flush();
+  const Keyspace::Old old = keys.open_header(args[1]);
+  if (result.count() > 0) {
+    keys.put(args[1], old, result.stored(), {.type = ValueType::kSet, .event = event});
+  } else if (old) {
+    keys.remove(args[1], *old, events::kDel);
+  }
+  reply.integer(static_cast<int64_t>(result.count()));
 }
 
 // The result is at most as large as what this counts.
@@ -196,7 +215,7 @@ void sintercard(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Sets> sets = find_sets(keys, call->keys, kOperation, reply);
   if (!sets) return;
   uint64_t members = 0;
-  combine(kOperation, *sets, [&](std::string_view) { return ++members != call->limit; });
+  combine(keys, kOperation, *sets, [&](std::string_view) { return ++members != call->limit; });
   reply.integer(static_cast<int64_t>(members));
 }
 

@@ -114,23 +114,23 @@ void spop(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!count) return;
   std::optional<SetEdit> set = open_set(keys, args[1], reply);
   if (!set) return;
-  BulkChange popped(keys, 1, args[1].size());
+  BulkChange change(keys, 1, args[1].size());
+  PackedStrings popped;
   uint64_t reply_bytes = 0;
-  set->members().sample(std::min(*count, kPoppedMax),
+  set->members().sample(std::min(*count, keys.size_limits().popped_max),
                         [&](std::string_view member, std::string_view) {
                           reply_bytes += member.size() + kMemberReplyBytes;
-                          return popped.add(member);
+                          popped.add(member);
+                          return change.count(member);
                         });
-  if (!popped.allowed(reply) || !may_return(keys, reply_bytes, reply)) return;
+  if (!change.allowed(reply) || !may_return(keys, reply_bytes, reply)) return;
   if (args.size() > 2) {
-    reply.set(popped.members().size());
-  } else if (popped.members().empty()) {
+    reply.set(popped.count());
+  } else if (popped.count() == 0) {
     reply.null();
   }
-  for (const std::string& member : popped.members()) {
-    set->remove(member, events::kSPop);
-    reply.bulk(member);
-  }
+  for (PackedReader reader = popped.reader(); !reader.done();) reply.bulk(reader.next());
+  set->pop(popped);
   set->finish();
 }
 
@@ -146,7 +146,8 @@ uint64_t returned_by_spop(Keyspace& keys, Args args) {
   if (!record) return 0;
   Elements set(keys, record->value);
   const int64_t count = args.size() == 2 ? 1 : parse_integer(args[2]).value_or(0);
-  const uint64_t most = std::min({static_cast<uint64_t>(count), set.count(), kPoppedMax});
+  const uint64_t most =
+      std::min({static_cast<uint64_t>(count), set.count(), keys.size_limits().popped_max});
   uint64_t bytes = 0;
   set.for_each([&](std::string_view member, std::string_view) {
     bytes = std::min<uint64_t>(most * member.size(), kValueBytesMaxDefault);
@@ -195,7 +196,8 @@ void sscan(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Elements> set = find_set(keys, args[1], reply);
   if (!set) return;
   const std::optional<ScanOptions> options =
-      set->count() == 0 ? ScanOptions() : parse_scan_options(args, 3, ScanOf::kMembers, reply);
+      set->count() == 0 ? ScanOptions()
+                        : parse_scan_options(keys, args, 3, ScanOf::kMembers, reply);
   if (!options || !spend_elements(keys, std::min(options->count, set->count()), reply)) return;
   CountedStrings found(reply);
   const uint64_t next =

@@ -5,12 +5,12 @@
 #include <cstdlib>
 #include <functional>
 #include <limits>
-#include <tuple>
 
 #include "command/types/sort_options.h"
 #include "state/collection/bulk_change.h"
 #include "state/collection/elements.h"
 #include "state/collection/list.h"
+#include "state/collection/packed.h"
 #include "state/collection/sorted_set.h"
 
 namespace kvorum::command {
@@ -25,10 +25,13 @@ constexpr uint64_t kBytesPerRead = 128;
 // Called for every string that is read, with its size. False: the call would take too long.
 using MayRead = std::function<bool(uint64_t bytes)>;
 
+// Refers to the strings of its Sorter by their positions.
 struct SortItem {
-  std::string element;
-  std::optional<std::string> weight = {};  // what BY finds
-  double score = 0;                        // unless the order is alphabetic
+  static constexpr size_t kNoWeight = std::numeric_limits<size_t>::max();
+
+  size_t element = 0;
+  size_t weight = kNoWeight;  // what BY finds
+  double score = 0;           // unless the order is alphabetic
 };
 
 struct SortSection {
@@ -58,12 +61,20 @@ class Sorter {
     if (record && !load(*record)) return std::nullopt;
     if (!sorts()) return std::move(items_);
     if (!weigh()) return std::nullopt;
-    std::ranges::stable_sort(items_, [this](const SortItem& a, const SortItem& b) {
-      return options_.descending ? is_before(b, a) : is_before(a, b);
-    });
+    const auto precedes = [this](const SortItem& a, const SortItem& b) {
+      const int order = options_.descending ? compare(b, a) : compare(a, b);
+      return order != 0 ? order < 0 : a.element < b.element;  // equal ones keep their order
+    };
+    const SortSection section = sort_section(options_, items_.size());
+    const auto first = items_.begin() + static_cast<std::ptrdiff_t>(section.offset);
+    const auto end = first + static_cast<std::ptrdiff_t>(section.count);
+    std::nth_element(items_.begin(), end, items_.end(), precedes);
+    if (section.offset > 0) std::nth_element(items_.begin(), first, end, precedes);
+    std::sort(first, end, precedes);
     select();
     return std::move(items_);
   }
+  std::string_view element(const SortItem& item) const { return elements_.at(item.element); }
 
  private:
   bool sorts() const { return !options_.by || options_.by->is_variable(); }
@@ -88,7 +99,7 @@ class Sorter {
 
   bool add(std::string_view element) {
     too_long_ = !may_read_(element.size());
-    if (!too_long_) items_.push_back({.element = std::string(element)});
+    if (!too_long_) items_.push_back({.element = elements_.add(element)});
     return !too_long_;
   }
 
@@ -137,13 +148,19 @@ class Sorter {
   // Finds what the elements are compared by.
   bool weigh() {
     bool are_numbers = true;
+    std::string number;
     for (SortItem& item : items_) {
       if (options_.by) {
-        item.weight = options_.by->find(keys_, item.element);
-        if (!may_read_(item.weight ? item.weight->size() : 0)) return false;
+        std::optional<std::string> weight = options_.by->find(keys_, element(item));
+        if (!may_read_(weight ? weight->size() : 0)) return false;
+        if (!weight) continue;
+        if (options_.alphabetic) item.weight = weights_.add(*weight);
+        number = *std::move(weight);
+      } else if (!options_.alphabetic) {
+        number = element(item);
       }
-      if (options_.alphabetic || (options_.by && !item.weight)) continue;
-      const std::optional<double> score = read_score(item.weight ? *item.weight : item.element);
+      if (options_.alphabetic) continue;
+      const std::optional<double> score = read_score(number);
       item.score = score.value_or(0);
       are_numbers = are_numbers && score;
     }
@@ -160,9 +177,13 @@ class Sorter {
     return score;
   }
 
-  bool is_before(const SortItem& a, const SortItem& b) const {
-    if (!options_.alphabetic) return std::tie(a.score, a.element) < std::tie(b.score, b.element);
-    return options_.by ? a.weight < b.weight : a.element < b.element;
+  int compare(const SortItem& a, const SortItem& b) const {
+    if (a.score != b.score) return a.score < b.score ? -1 : 1;
+    if (!options_.alphabetic || !options_.by) return element(a).compare(element(b));
+    const bool has_a = a.weight != SortItem::kNoWeight;
+    const bool has_b = b.weight != SortItem::kNoWeight;
+    if (!has_a || !has_b) return int{has_a} - int{has_b};
+    return weights_.at(a.weight).compare(weights_.at(b.weight));
   }
 
   Keyspace& keys_;
@@ -170,6 +191,8 @@ class Sorter {
   const MayRead may_read_;
   ReplyWriter& reply_;
   bool too_long_ = false;
+  PackedStrings elements_;
+  PackedStrings weights_;
   std::vector<SortItem> items_;
 };
 
@@ -178,8 +201,9 @@ void sort_ro(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!options) return;
   uint64_t room =
       reply.buffer_bytes_max() - std::min(reply.buffer().size(), reply.buffer_bytes_max());
+  const uint64_t item_bytes = keys.size_limits().sorted_element_bytes;
   const MayRead may_read = [&](uint64_t bytes) {
-    const uint64_t held = bytes + sizeof(SortItem);
+    const uint64_t held = bytes + item_bytes;
     if (held > room) {
       reply.leave_out();
       return false;
@@ -187,16 +211,17 @@ void sort_ro(Keyspace& keys, Args args, ReplyWriter& reply) {
     room -= held;
     return spend_elements(keys, 1 + bytes / kBytesPerRead, reply);
   };
-  const auto items = Sorter(keys, *options, may_read, reply).run(args[1]);
+  Sorter sorter(keys, *options, may_read, reply);
+  const auto items = sorter.run(args[1]);
   if (!items) return;
   constexpr size_t kNullBytes = 5;  // a reply has no shorter element
   const size_t values = items->size() * std::max<size_t>(options->get.size(), 1);
   if (values > reply.buffer_bytes_max() / kNullBytes) return reply.leave_out();
   reply.array(values);
   for (const SortItem& item : *items) {
-    if (options->get.empty()) reply.bulk(item.element);
+    if (options->get.empty()) reply.bulk(sorter.element(item));
     for (const SortPattern& pattern : options->get) {
-      const std::optional<std::string> value = pattern.find(keys, item.element);
+      const std::optional<std::string> value = pattern.find(keys, sorter.element(item));
       if (!spend_elements(keys, 1 + (value ? value->size() : 0) / kBytesPerRead, reply)) return;
       value ? reply.bulk(*value) : reply.null();
     }
@@ -212,15 +237,17 @@ bool check_sort_ro(Args args, ReplyWriter& reply) {
   return parse_sort(args, false, reply).has_value();
 }
 
-// False: it is too much for `result`.
-bool collect_sorted(Keyspace& keys, const SortOptions& options, const std::vector<SortItem>& items,
-                    BulkChange& result) {
-  for (const SortItem& item : items) {
-    if (options.get.empty() && !result.add(item.element)) return false;
-    for (const SortPattern& pattern : options.get) {
-      const std::string value = pattern.find(keys, item.element).value_or("");
-      if (!result.read(1 + value.size() / kBytesPerRead) || !result.add(value)) return false;
-    }
+// Adds what SORT stores for an element. False: it is too much for `change`.
+bool collect_sorted(Keyspace& keys, const SortOptions& options, std::string_view element,
+                    BulkChange& change, PackedStrings& result) {
+  if (options.get.empty()) {
+    result.add(element);
+    return change.count(element);
+  }
+  for (const SortPattern& pattern : options.get) {
+    const std::string value = pattern.find(keys, element).value_or("");
+    if (!change.read(1 + value.size() / kBytesPerRead) || !change.count(value)) return false;
+    result.add(value);
   }
   return true;
 }
@@ -229,22 +256,29 @@ bool collect_sorted(Keyspace& keys, const SortOptions& options, const std::vecto
 void sort(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<SortOptions> options = parse_sort(args, true, reply);
   if (!options) return;
-  BulkChange result(keys);
-  const MayRead may_read = [&result](uint64_t bytes) {
-    return result.read(1 + bytes / kBytesPerRead);
+  BulkChange change(keys);
+  const MayRead may_read = [&change](uint64_t bytes) {
+    return change.read(1 + bytes / kBytesPerRead);
   };
-  const auto items = Sorter(keys, *options, may_read, reply).run(args[1]);
-  if (items) collect_sorted(keys, *options, *items, result);
-  if (!result.allowed(reply) || !items) return;
+  Sorter sorter(keys, *options, may_read, reply);
+  const auto items = sorter.run(args[1]);
+  if (!change.allowed(reply) || !items) return;
+  PackedStrings result;
+  for (const SortItem& item : *items) {
+    if (!collect_sorted(keys, *options, sorter.element(item), change, result)) break;
+  }
+  if (!change.allowed(reply)) return;
   const std::string_view key = *options->store_at;
   const Keyspace::Old old = keys.open_header(key);
-  if (!result.members().empty()) {
-    keys.put(key, old, List(keys, {}).fill(result.members()),
-             {.type = ValueType::kList, .event = events::kSortStore});
+  if (result.count() > 0) {
+    List list(keys, {});
+    for (PackedReader reader = result.reader(); !reader.done();)
+      list.add(Side::kRight, reader.next());
+    keys.put(key, old, list.stored(), {.type = ValueType::kList, .event = events::kSortStore});
   } else if (old) {
     keys.remove(key, *old, events::kDel);
   }
-  reply.integer(static_cast<int64_t>(result.members().size()));
+  reply.integer(static_cast<int64_t>(result.count()));
 }
 
 // With patterns, a call may read values of any size.

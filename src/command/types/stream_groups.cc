@@ -13,8 +13,6 @@ using storage::Record;
 namespace {
 
 constexpr KeyRange kGroupKey{2, 2, 1};
-// How many pending entries a removed consumer may have.
-constexpr uint64_t kForgottenMax = 4000;
 
 void write_group_syntax_error(Args args, ReplyWriter& reply) {
   reply.error(fmt::format(
@@ -149,12 +147,13 @@ void xgroup_delconsumer(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<uint32_t> consumer = group->find_consumer(args[4]);
   if (!consumer) return reply.integer(0);
   const uint64_t pending = group->consumer(*consumer).pending;
-  if (pending > kForgottenMax) {
+  const uint64_t pending_max = keys.size_limits().forgotten_max;
+  if (pending > pending_max) {
     return reply.error(fmt::format(
         "ERR all other writes would wait too long for this one, so nothing was done: the consumer "
         "has {} pending entries. Acknowledge them or give them to another consumer (XAUTOCLAIM), "
         "until there are at most {}",
-        pending, kForgottenMax));
+        pending, pending_max));
   }
   group->remove_consumer(*consumer);
   group->save();

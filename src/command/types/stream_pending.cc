@@ -278,8 +278,6 @@ struct AutoClaimOptions {
 
 std::optional<AutoClaimOptions> parse_xautoclaim(Args args, ReplyWriter& reply) {
   constexpr int64_t kCountMax = std::numeric_limits<int64_t>::max() / 16;
-  // One log entry does not claim more. The client continues at the id in the reply.
-  constexpr int64_t kClaimedMax = 2000;
   AutoClaimOptions options;
   const std::optional<int64_t> idle = parse_integer(args[4]);
   if (!idle) {
@@ -299,7 +297,7 @@ std::optional<AutoClaimOptions> parse_xautoclaim(Args args, ReplyWriter& reply) 
         reply.error("ERR COUNT must be > 0");
         return std::nullopt;
       }
-      options.most = static_cast<uint64_t>(std::min(*count, kClaimedMax));
+      options.most = static_cast<uint64_t>(*count);
     } else {
       reply.error(errors::kSyntax);
       return std::nullopt;
@@ -326,9 +324,10 @@ void xautoclaim(Keyspace& keys, Args args, ReplyWriter& reply) {
   GrowingArray claimed(reply);
   GrowingArray removed(reply);
   StreamId next;
-  uint64_t looks = options->most * kLooksPerClaim;
+  const uint64_t most = std::min(options->most, keys.size_limits().delivered_max);
+  uint64_t looks = most * kLooksPerClaim;
   group->for_each_pending(options->from, [&](StreamId id, const PendingEntry& pending) {
-    if (looks == 0 || claimed.count() + removed.count() == options->most) {
+    if (looks == 0 || claimed.count() + removed.count() == most) {
       next = id;
       return false;
     }
@@ -370,6 +369,7 @@ uint64_t returned_by_xclaim(Keyspace& keys, Args args) {
   return bytes;
 }
 
+// Judged by the first entries.
 uint64_t returned_by_xautoclaim(Keyspace& keys, Args args) {
   std::string unused;
   ReplyWriter reply(unused, resp::Protocol::kResp2);
@@ -383,9 +383,12 @@ uint64_t returned_by_xautoclaim(Keyspace& keys, Args args) {
   uint64_t looks = 0;
   group->for_each_pending(options->from, [&](StreamId id, const PendingEntry& pending) {
     if (idle_time(keys.now(), pending) >= options->idle_min) bytes += claimed_bytes(stream, id);
-    return ++looks < options->most;
+    return ++looks < std::min(options->most, kEarlySizeLimits.delivered_max);
   });
-  return bytes;
+  if (looks < kEarlySizeLimits.delivered_max) return bytes;
+  const uint64_t most =
+      std::min({options->most, group->pending(), keys.size_limits().delivered_max});
+  return std::max(bytes, bytes / looks * most);
 }
 
 constexpr CommandSpec kStreamPendingRows[] = {

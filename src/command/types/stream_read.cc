@@ -29,10 +29,13 @@ struct StreamReadRequest {
 
 constexpr uint64_t kStepsPerReadEntry = 100;
 
-// What one XREADGROUP may still deliver. Without a limit, one log entry could take very long.
+// What one XREADGROUP may still deliver.
 struct DeliveryBudget {
-  uint64_t entries = 2000;
-  size_t bytes = 8 << 20;
+  explicit DeliveryBudget(const SizeLimits& limits)
+      : entries(limits.delivered_max), bytes(limits.delivered_bytes_max) {}
+
+  uint64_t entries;
+  size_t bytes;
 
   bool spent() const { return entries == 0 || bytes == 0; }
   void take(size_t entry_bytes) {
@@ -358,20 +361,21 @@ void xreadgroup(Keyspace& keys, Args args, ReplyWriter& reply) {
     positions.push_back(*position);
   }
   StreamsReply streams(reply);
-  DeliveryBudget budget;
+  DeliveryBudget budget(keys.size_limits());
   for (size_t i = 0; i < request->keys.size() && !budget.spent(); ++i) {
     GroupRead(keys, *request, request->keys[i], budget).run(positions[i], streams);
   }
   streams.finish();
 }
 
-// For a consumer's history, it assumes that all entries after the id are pending.
+// For a consumer's history, it assumes that all entries after the id are pending. Many entries are
+// judged by the first ones.
 uint64_t returned_by_group_read(Keyspace& keys, Args args) {
   std::string unused;
   ReplyWriter reply(unused, resp::Protocol::kResp2);
   const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
   if (!request) return 0;
-  DeliveryBudget budget;
+  DeliveryBudget budget(kEarlySizeLimits);
   uint64_t bytes = 0;
   for (size_t i = 0; i < request->keys.size() && !budget.spent(); ++i) {
     const std::optional<Record> record = peek_value(keys, request->keys[i], ValueType::kStream);
@@ -382,11 +386,17 @@ uint64_t returned_by_group_read(Keyspace& keys, Args args) {
     const auto first = parse_stream_id(request->ids[i]).value_or(group->last()).next();
     if (!first) continue;
     uint64_t entries = 0;
+    uint64_t seen_bytes = 0;
     stream.for_each(*first, kStreamIdMax, [&](StreamId, std::string_view fields) {
       budget.take(fields.size());
-      bytes += fields.size();
+      seen_bytes += fields.size();
       return ++entries < request->most && !budget.spent();
     });
+    bytes += seen_bytes;
+    if (!budget.spent() || keys.size_limits().delivered_max < kNoLimit) continue;
+    const uint64_t available =
+        request->ids[i] == ">" ? stream.count_between(*first, kStreamIdMax) : group->pending();
+    bytes += seen_bytes / entries * (std::clamp(available, entries, request->most) - entries);
   }
   return bytes;
 }

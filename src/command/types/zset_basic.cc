@@ -56,6 +56,7 @@ std::optional<ZAddCall> parse_zadd(Args args, bool increment, ReplyWriter& reply
     reply.error(conflict);
     return std::nullopt;
   }
+  call.elements.reserve(pairs.size() / 2);
   for (size_t i = 0; i < pairs.size(); i += 2) {
     const std::optional<double> score = parse_double(pairs[i], reply);
     if (!score) return std::nullopt;
@@ -162,7 +163,8 @@ void zscan(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<SortedSet> set = find_sorted_set(keys, args[1], reply);
   if (!set) return;
   const std::optional<ScanOptions> options =
-      set->count() == 0 ? ScanOptions() : parse_scan_options(args, 3, ScanOf::kMembers, reply);
+      set->count() == 0 ? ScanOptions()
+                        : parse_scan_options(keys, args, 3, ScanOf::kMembers, reply);
   if (!options || !spend_elements(keys, std::min(options->count, set->count()), reply)) return;
   CountedStrings found(reply);
   const uint64_t next =

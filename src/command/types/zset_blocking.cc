@@ -26,10 +26,7 @@ void bzpop(Keyspace& keys, Args args, ReplyWriter& reply) {
     if (!popped) return;
     reply.array(3);
     reply.bulk(shown_key(key));
-    for (const auto& [member, score] : *popped) {
-      reply.bulk(member);
-      reply.real(score);
-    }
+    if (popped->count() > 0) write_scored(popped->at(0), reply);
     return;
   }
   reply.null_array();

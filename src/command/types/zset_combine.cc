@@ -8,6 +8,7 @@
 
 #include "base/string_hash.h"
 #include "command/types/zset_common.h"
+#include "state/collection/merge.h"
 #include "state/collection/sort_key.h"
 
 namespace kvorum::command {
@@ -15,8 +16,6 @@ namespace kvorum::command {
 using storage::Record;
 
 namespace {
-
-using Scored = SortedSet::Element;
 
 // A sorted set, or a set, whose members all have the score 1.
 class ScoredSource {
@@ -35,12 +34,12 @@ class ScoredSource {
       return visit(member, weighted(value));
     });
   }
-
- private:
   double weighted(std::string_view value) const {
     return weight_ * (value.empty() ? 1 : score_of(value));
   }
+  Elements* elements() const { return elements_; }
 
+ private:
   Elements* elements_;
   double weight_ = 1;
 };
@@ -64,23 +63,28 @@ double aggregate_max(double score, double next) {
   return next > score ? next : score;
 }
 
-std::vector<Scored> union_of(const ScoredSources& sources, Aggregate aggregate) {
-  std::unordered_map<std::string, double, StringHash> scores;
-  for (const ScoredSource& source : sources) {
-    source.for_each([&](std::string_view member, double score) {
-      score = number_or_zero(score);
-      const auto [found, added] = scores.try_emplace(std::string(member), score);
-      if (!added) found->second = aggregate(found->second, score);
-      return true;
-    });
-  }
-  return {scores.begin(), scores.end()};
+std::vector<Elements*> elements_of_sources(const ScoredSources& sources) {
+  std::vector<Elements*> elements;
+  elements.reserve(sources.size());
+  for (const ScoredSource& source : sources) elements.push_back(source.elements());
+  return elements;
 }
 
-// `limit`: the most elements that are wanted.
-std::vector<Scored> intersection_of(const ScoredSources& sources, Aggregate aggregate,
-                                    uint64_t limit) {
-  std::vector<Scored> elements;
+void visit_union(const ScoredSources& sources, Aggregate aggregate, const SortedSet::Visit& visit) {
+  const auto score_in = [&sources](const Occurrence& found) {
+    return number_or_zero(sources[found.source].weighted(found.value));
+  };
+  for_each_merged(elements_of_sources(sources),
+                  [&](std::string_view member, std::span<const Occurrence> found) {
+                    double score = score_in(found.front());
+                    for (const Occurrence& next : found.subspan(1))
+                      score = aggregate(score, score_in(next));
+                    return visit(member, score);
+                  });
+}
+
+void visit_intersection(const ScoredSources& sources, Aggregate aggregate,
+                        const SortedSet::Visit& visit) {
   sources[0].for_each([&](std::string_view member, double first) {
     double score = number_or_zero(first);
     for (size_t i = 1; i < sources.size(); ++i) {
@@ -88,22 +92,24 @@ std::vector<Scored> intersection_of(const ScoredSources& sources, Aggregate aggr
       if (!next) return true;
       score = aggregate(score, *next);
     }
-    elements.emplace_back(member, score);
-    return elements.size() < limit;
+    return visit(member, score);
   });
-  return elements;
 }
 
-std::vector<Scored> difference_of(const ScoredSources& sources) {
-  std::vector<Scored> elements;
+void visit_difference(const ScoredSources& sources, const SortedSet::Visit& visit) {
+  const std::vector<Elements*> elements = elements_of_sources(sources);
+  if (is_merging_faster(elements)) {
+    return for_each_merged(
+        elements, [&](std::string_view member, std::span<const Occurrence> found) {
+          return found.back().source != 0 || visit(member, sources[0].weighted(found[0].value));
+        });
+  }
   sources[0].for_each([&](std::string_view member, double score) {
     const bool elsewhere =
         std::any_of(sources.begin() + 1, sources.end(),
                     [&](const ScoredSource& other) { return other.find(member).has_value(); });
-    if (!elsewhere) elements.emplace_back(member, score);
-    return true;
+    return elsewhere || visit(member, score);
   });
-  return elements;
 }
 
 enum class Combine : uint8_t { kUnion, kInter, kDiff };
@@ -232,13 +238,21 @@ class Combination {
 
   bool with_scores() const { return options_.with_scores; }
   uint64_t elements_to_read() const { return command::elements_to_read(sources_, operation_); }
-  // In order.
-  std::vector<Scored> result() const {
-    std::vector<Scored> elements = combined();
-    std::ranges::sort(elements, [](const Scored& a, const Scored& b) {
-      return a.second != b.second ? a.second < b.second : a.first < b.first;
-    });
-    return elements;
+  // The result, in no particular order.
+  void for_each(const SortedSet::Visit& visit) const {
+    switch (operation_) {
+      case Combine::kUnion:
+        return visit_union(sources_, options_.aggregate, visit);
+      case Combine::kInter:
+        return visit_intersection(sources_, options_.aggregate, visit);
+      case Combine::kDiff:
+        return visit_difference(sources_, visit);
+    }
+  }
+  uint64_t count() const {
+    uint64_t count = 0;
+    for_each([&](std::string_view, double) { return ++count < options_.limit; });
+    return count;
   }
 
  private:
@@ -259,18 +273,6 @@ class Combination {
     return true;
   }
 
-  std::vector<Scored> combined() const {
-    switch (operation_) {
-      case Combine::kUnion:
-        return union_of(sources_, options_.aggregate);
-      case Combine::kInter:
-        return intersection_of(sources_, options_.aggregate, options_.limit);
-      case Combine::kDiff:
-        break;
-    }
-    return difference_of(sources_);
-  }
-
   const Combine operation_;
   bool stores_ = false;
   std::deque<Elements> elements_;  // a deque, because elements must not be moved
@@ -286,17 +288,33 @@ constexpr CombineDialect kZUnionStore{"zunionstore", Combine::kUnion, 2};
 constexpr CombineDialect kZInterStore{"zinterstore", Combine::kInter, 2};
 constexpr CombineDialect kZDiffStore{"zdiffstore", Combine::kDiff, 2};
 
+void write_in_order(const Combination& call, ReplyWriter& reply) {
+  struct Scored {
+    double score;
+    size_t at;
+  };
+  PackedStrings members;
+  std::vector<Scored> result;
+  call.for_each([&](std::string_view member, double score) {
+    result.push_back({score, members.add(member)});
+    return true;
+  });
+  std::sort(result.begin(), result.end(), [&members](const Scored& a, const Scored& b) {
+    return a.score != b.score ? a.score < b.score : members.at(a.at) < members.at(b.at);
+  });
+  ElementArray elements(reply, call.with_scores());
+  for (const Scored& element : result) {
+    if (!elements.add(members.at(element.at), element.score)) break;
+  }
+  elements.finish();
+}
+
 template <const CombineDialect& kDialect>
 void read_combined(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<Combination> call = Combination::parse(keys, args, kDialect, reply);
   if (!call || !spend_elements(keys, call->elements_to_read(), reply)) return;
-  const std::vector<Scored> result = call->result();
-  if (kDialect.only_count) return reply.integer(static_cast<int64_t>(result.size()));
-  ElementArray elements(reply, call->with_scores());
-  for (const auto& [member, score] : result) {
-    if (!elements.add(member, score)) break;
-  }
-  elements.finish();
+  if (kDialect.only_count) return reply.integer(static_cast<int64_t>(call->count()));
+  write_in_order(*call, reply);
 }
 
 // Only checks the number of keys: Redis reports keys of other types before it reports other errors.
@@ -311,12 +329,9 @@ void store_combined(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!call) return;
   constexpr uint64_t kReadsPerElement = 6;  // combining and sorting them takes longer than reading
   BulkChange change(keys, kSortedElementRows, kSortedElementBytes);
-  std::vector<Scored> result;
-  if (change.read(kReadsPerElement * call->elements_to_read())) result = call->result();
-  for (const Scored& element : result) {
-    if (!change.count(element.first)) break;
-  }
-  if (change.allowed(reply)) store_elements(keys, args[1], result, kEvent, reply);
+  change.read(kReadsPerElement * call->elements_to_read());
+  const auto result = [&call](const SortedSet::Visit& visit) { call->for_each(visit); };
+  store_elements(keys, args[1], result, change, kEvent, reply);
 }
 
 template <const CombineDialect& kDialect>

@@ -43,18 +43,31 @@ void add_elements(Keyspace& keys, std::string_view key, const AddOptions& option
   reply.integer(options.count_changes ? added + updated : added);
 }
 
-void store_elements(Keyspace& keys, std::string_view key,
-                    const std::vector<SortedSet::Element>& elements, const EventKind& event,
-                    ReplyWriter& reply) {
+void store_elements(Keyspace& keys, std::string_view key, const ElementSource& elements,
+                    BulkChange& change, const EventKind& event, ReplyWriter& reply) {
+  if (!change.allowed(reply)) return;
+  if (change.limited()) {
+    elements([&change](std::string_view member, double) { return change.count(member); });
+    if (!change.allowed(reply)) return;
+  }
+  SortedSet set(keys, {});
+  elements([&set](std::string_view member, double score) {
+    set.fill(member, score);
+    return true;
+  });
+  set.finish_filling();
   const Keyspace::Old old = keys.open_header(key);
-  if (!elements.empty()) {
-    SortedSet set(keys, {});
-    set.fill(elements);
+  if (set.count() > 0) {
     keys.put(key, old, set.stored(), {.type = ValueType::kZset, .event = event});
   } else if (old) {
     keys.remove(key, *old, events::kDel);
   }
-  reply.integer(static_cast<int64_t>(elements.size()));
+  reply.integer(static_cast<int64_t>(set.count()));
+}
+
+void write_scored(std::string_view sort_key, ReplyWriter& reply) {
+  reply.bulk(sort_key.substr(kScoreBytes));
+  reply.real(score_of(sort_key));
 }
 
 ElementArray::ElementArray(ReplyWriter& reply, bool with_scores)

@@ -4,7 +4,6 @@
 #include <optional>
 #include <span>
 #include <string_view>
-#include <vector>
 
 #include "command/counted_strings.h"
 #include "command/families.h"
@@ -35,19 +34,21 @@ struct ScoredMember {
 void add_elements(Keyspace& keys, std::string_view key, const AddOptions& options,
                   std::span<const ScoredMember> elements, ReplyWriter& reply);
 
-// Replaces a key by a sorted set of these different elements, or removes it if there are none.
-// Replies with their number.
-void store_elements(Keyspace& keys, std::string_view key,
-                    const std::vector<SortedSet::Element>& elements, const EventKind& event,
-                    ReplyWriter& reply);
+// Visits different elements until `visit` returns false; the same ones at each call.
+using ElementSource = FunctionRef<void(const SortedSet::Visit& visit)>;
+// Replaces a key by a sorted set of these elements, or removes it if there are none, unless it is
+// too much for `change`. Replies with their number.
+void store_elements(Keyspace& keys, std::string_view key, const ElementSource& elements,
+                    BulkChange& change, const EventKind& event, ReplyWriter& reply);
 
 enum class ZPopEnd : uint8_t { kMin, kMax };
-// Removes up to `count` elements with the lowest or highest scores, but fewer if they are too many
-// to remove at once. The reply has room for the key and for them. nullopt: an error reply was
+// Removes up to `count` elements with the lowest or highest scores, within the SizeLimits, and
+// returns their sort keys. The reply has room for the key and for them. nullopt: an error reply was
 // written.
-std::optional<std::vector<SortedSet::Element>> pop_elements(Keyspace& keys, std::string_view key,
-                                                            SortedSetEdit& set, ZPopEnd end,
-                                                            uint64_t count, ReplyWriter& reply);
+std::optional<PackedStrings> pop_elements(Keyspace& keys, std::string_view key, SortedSetEdit& set,
+                                          ZPopEnd end, uint64_t count, ReplyWriter& reply);
+// Writes the member and the score of a sort key.
+void write_scored(std::string_view sort_key, ReplyWriter& reply);
 
 // For the command that executes it once it need not wait any longer.
 void zmpop(Keyspace& keys, Args args, ReplyWriter& reply);

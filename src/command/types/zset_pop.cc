@@ -5,23 +5,26 @@
 
 namespace kvorum::command {
 
-std::optional<std::vector<SortedSet::Element>> pop_elements(Keyspace& keys, std::string_view key,
-                                                            SortedSetEdit& set, ZPopEnd end,
-                                                            uint64_t count, ReplyWriter& reply) {
+std::optional<PackedStrings> pop_elements(Keyspace& keys, std::string_view key, SortedSetEdit& set,
+                                          ZPopEnd end, uint64_t count, ReplyWriter& reply) {
   // What the reply contains besides the members.
   constexpr uint64_t kScoreBytesMax = 64;
+  const SizeLimits limits = keys.size_limits();
   const bool max = end == ZPopEnd::kMax;
   BulkChange change(keys, kSortedElementRows, kSortedElementBytes + key.size());
-  std::vector<SortedSet::Element> popped;
+  PackedStrings popped;
   uint64_t reply_bytes = key.size();
-  set.for_each({.reverse = max, .limit = std::min(count, kPoppedMax)},
+  bool too_many = false;
+  set.for_each({.reverse = max, .limit = std::min(count, limits.popped_max)},
                [&](std::string_view member, double score) {
-                 if (!change.count(member) && !popped.empty()) return false;
-                 popped.emplace_back(member, score);
+                 too_many = !change.count(member) && popped.count() > 0;
+                 if (too_many) return false;
+                 popped.add(Joined(sort_key(score), member));
                  reply_bytes += member.size() + kScoreBytesMax;
                  return true;
                });
-  if (popped.empty()) return popped;
+  if (popped.count() == 0) return popped;
+  if (too_many && !limits.pops_fewer_than_bulk && !change.allowed(reply)) return std::nullopt;
   if (!may_return(keys, reply_bytes, reply)) return std::nullopt;
   set.remove(popped, max ? events::kZPopMax : events::kZPopMin);
   set.finish();
@@ -30,11 +33,13 @@ std::optional<std::vector<SortedSet::Element>> pop_elements(Keyspace& keys, std:
 
 namespace {
 
-void write_popped(const std::vector<SortedSet::Element>& popped, ElementArray::Shape shape,
-                  ReplyWriter& reply) {
-  ElementArray array(reply, shape);
-  for (const auto& [member, score] : popped) array.add(member, score);
-  array.finish();
+// `pairs`: each element is an array of its own.
+void write_popped(const PackedStrings& popped, bool pairs, ReplyWriter& reply) {
+  reply.array(pairs ? popped.count() : 2 * popped.count());
+  for (PackedReader reader = popped.reader(); !reader.done();) {
+    if (pairs) reply.array(2);
+    write_scored(reader.next(), reply);
+  }
 }
 
 // A count of at least `min`. nullopt: the error was written.
@@ -68,8 +73,7 @@ void zpop(Keyspace& keys, Args args, ReplyWriter& reply) {
   const auto popped = pop_elements(keys, args[1], *set, kEnd, *count, reply);
   if (!popped) return;
   const bool pairs = args.size() == 3 && reply.protocol() == resp::Protocol::kResp3;
-  using Shape = ElementArray::Shape;
-  write_popped(*popped, pairs ? Shape::kPairs : Shape::kFlat, reply);
+  write_popped(*popped, pairs, reply);
 }
 
 std::optional<HandledValue> handled_by_zpop(Args args) {
@@ -123,7 +127,7 @@ void zmpop(Keyspace& keys, Args args, ReplyWriter& reply) {
     if (!popped) return;
     reply.array(2);
     reply.bulk(shown_key(key));
-    return write_popped(*popped, ElementArray::Shape::kPairs, reply);
+    return write_popped(*popped, true, reply);
   }
   reply.null_array();
 }

@@ -40,14 +40,10 @@ void zrangestore(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!check_type(record, ValueType::kZset, reply)) return;
   SortedSet set(keys, record ? record->value : std::string_view());
   BulkChange change(keys, kSortedElementRows, kSortedElementBytes);
-  std::vector<SortedSet::Element> elements;
-  set.for_each(call->in(set), [&](std::string_view member, double score) {
-    elements.emplace_back(member, score);
-    return change.count(member);
-  });
-  if (change.allowed(reply)) {
-    store_elements(keys, args[1], elements, events::kZRangeStore, reply);
-  }
+  set.own();
+  const SortedRange range = call->in(set);
+  const auto elements = [&](const SortedSet::Visit& visit) { set.for_each(range, visit); };
+  store_elements(keys, args[1], elements, change, events::kZRangeStore, reply);
 }
 
 std::optional<HandledValue> handled_by_zrangestore(Args args) {

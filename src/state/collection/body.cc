@@ -5,15 +5,7 @@
 namespace kvorum::command {
 
 Body::Body(Keyspace& keys, EventId id) : keys_(keys), id_(id) {
-  append_body_id(row_key_, id);
-  id_bytes_ = row_key_.size();
-}
-
-std::string_view Body::row_key(char table, std::string_view key) {
-  row_key_.resize(id_bytes_);
-  row_key_.push_back(table);
-  row_key_.append(key);
-  return row_key_;
+  append_body_id(id_bytes_, id);
 }
 
 std::optional<std::string_view> Body::find(char table, std::string_view key) {
@@ -28,22 +20,35 @@ void Body::erase(char table, std::string_view key) {
   keys_.erase_element(row_key(table, key));
 }
 
+// The walks capture only two references, for which std::function does not allocate.
 void Body::for_each(char table, std::string_view start, const Visit& visit) {
-  const std::string from(row_key(table, start));
-  const size_t prefix = id_bytes_ + 1;
+  const Joined from = row_key(table, start);
+  const std::string_view prefix = from.view().substr(0, id_bytes_.size() + 1);
   keys_.view().for_each_element(from, [&](std::string_view key, std::string_view value) {
-    if (key.substr(0, prefix) != std::string_view(from).substr(0, prefix)) return false;
-    return visit(key.substr(prefix), value);
+    return key.starts_with(prefix) && visit(key.substr(prefix.size()), value);
   });
 }
 
 void Body::for_each_back(char table, std::optional<std::string_view> end, const Visit& visit) {
-  const std::string first(row_key(table, {}));
-  const std::string until(end ? row_key(table, *end) : row_key(static_cast<char>(table + 1), {}));
+  const Joined first = row_key(table, {});
+  const std::string_view prefix = first;
+  const Joined until = end ? row_key(table, *end) : row_key(static_cast<char>(table + 1), {});
   keys_.view().for_each_element_back(until, [&](std::string_view key, std::string_view value) {
-    if (!key.starts_with(first)) return false;
-    return visit(key.substr(first.size()), value);
+    return key.starts_with(prefix) && visit(key.substr(prefix.size()), value);
   });
+}
+
+uint64_t Body::count(char table, std::string_view start, std::string_view end) {
+  return start < end ? keys_.view().count_elements(row_key(table, start), row_key(table, end)) : 0;
+}
+
+std::optional<std::string> Body::key_after(char table, std::string_view start, uint64_t skipped) {
+  const Joined from = row_key(table, start);
+  const std::string_view prefix = from.view().substr(0, id_bytes_.size() + 1);
+  std::optional<std::string> key = keys_.view().element_after(from, skipped);
+  if (!key || !key->starts_with(prefix)) return std::nullopt;
+  key->erase(0, prefix.size());
+  return key;
 }
 
 }  // namespace kvorum::command

@@ -3,12 +3,13 @@
 //   row key = body-id table:u8 key
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/event_id.h"
+#include "base/function_ref.h"
+#include "base/joined.h"
 #include "state/keyspace.h"
 
 namespace kvorum::command {
@@ -18,6 +19,7 @@ class Body {
   Body(Keyspace& keys, EventId id);
 
   EventId id() const { return id_; }
+  SizeLimits size_limits() const { return keys_.size_limits(); }
   // The whole key of a row.
   std::string row(char table, std::string_view key) { return std::string(row_key(table, key)); }
 
@@ -29,18 +31,23 @@ class Body {
   void erase(char table, std::string_view key);
 
   // Rows at or after `start` in byte order, until `visit` returns false. `visit` may change rows.
-  using Visit = std::function<bool(std::string_view key, std::string_view value)>;
+  using Visit = FunctionRef<bool(std::string_view key, std::string_view value)>;
   void for_each(char table, std::string_view start, const Visit& visit);
   // Rows before `end` in descending order; all rows if there is no `end`.
   void for_each_back(char table, std::optional<std::string_view> end, const Visit& visit);
+  // The number of rows from `start` on and before `end`.
+  uint64_t count(char table, std::string_view start, std::string_view end);
+  // The key of the row that follows `skipped` others, counted from `start` on.
+  std::optional<std::string> key_after(char table, std::string_view start, uint64_t skipped);
 
  private:
-  std::string_view row_key(char table, std::string_view key);
+  Joined row_key(char table, std::string_view key) const {
+    return Joined(id_bytes_, NumberBytes::u8(table), key);
+  }
 
   Keyspace& keys_;
   const EventId id_;
-  std::string row_key_;
-  size_t id_bytes_;
+  std::string id_bytes_;
 };
 
 }  // namespace kvorum::command

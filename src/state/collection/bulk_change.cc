@@ -15,27 +15,24 @@ constexpr uint64_t kReadsPerRow = 4;
 }  // namespace
 
 BulkChange::BulkChange(const Keyspace& keys, uint64_t rows_each, size_t event_bytes)
-    : bytes_max_(transaction_reply_bytes_max(keys.value_bytes_max())),
-      rows_max_(keys.work_limits().bulk_rows_max),
-      elements_read_max_(kReadsPerRow * rows_max_),
+    : rows_max_(keys.work_limits().bulk_rows_max != 0 ? keys.work_limits().bulk_rows_max
+                                                      : keys.size_limits().bulk_rows_if_zero),
+      bytes_max_(bytes_of_values(kTransactionValuesMax, keys.value_bytes_max())),
+      elements_read_max_(limited() ? kReadsPerRow * rows_max_ : kNoLimit),
       rows_each_(rows_each),
       event_bytes_(event_bytes) {}
 
 bool BulkChange::read(uint64_t elements) {
+  if (!limited()) return true;
   elements_read_ += std::min(elements, elements_read_max_ + 1);
   return elements_read_ <= elements_read_max_;
 }
 
 bool BulkChange::count(size_t bytes) {
+  if (!limited()) return true;
   rows_ += rows_each_;
   bytes_ += bytes + event_bytes_ + kChangeOverhead;
   return within_limits();
-}
-
-bool BulkChange::add(std::string_view member) {
-  if (!count(member)) return false;
-  members_.emplace_back(member);
-  return true;
 }
 
 bool BulkChange::within_limits() const {

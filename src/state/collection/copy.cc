@@ -1,7 +1,6 @@
 #include "state/collection/copy.h"
 
 #include <iterator>
-#include <map>
 
 #include "state/collection/bulk_change.h"
 #include "state/collection/due_work.h"
@@ -10,16 +9,14 @@
 namespace kvorum::command {
 namespace {
 
-using Ranges = std::map<std::string, std::string>;
-
-bool is_in(const Ranges& ranges, std::string_view row) {
-  const auto after = ranges.upper_bound(std::string(row));
+bool is_in(const AbandonedRows& ranges, std::string_view row) {
+  const auto after = ranges.upper_bound(row);
   return after != ranges.begin() && row < std::prev(after)->second;
 }
 
 // The rows of a body, except those that wait for their removal.
 void for_each_row(Keyspace& keys, std::string_view body, const storage::View::VisitElement& visit) {
-  const Ranges abandoned = abandoned_rows(keys, body);
+  const AbandonedRows abandoned = abandoned_rows(keys, body);
   keys.view().for_each_element(body, [&](std::string_view row, std::string_view value) {
     if (!row.starts_with(body)) return false;
     return (!abandoned.empty() && is_in(abandoned, row)) || visit(row, value);
@@ -28,6 +25,7 @@ void for_each_row(Keyspace& keys, std::string_view body, const storage::View::Vi
 
 bool may_copy(Keyspace& keys, std::string_view body, resp::ReplyWriter& reply) {
   BulkChange change(keys);
+  if (!change.limited()) return true;
   for_each_row(keys, body, [&](std::string_view row, std::string_view value) {
     return change.count(row.size() + value.size());
   });
@@ -48,10 +46,11 @@ std::optional<std::string> copy_collection(Keyspace& keys, std::string_view stor
   std::string to;
   append_body_id(to, large->body);
   const size_t prefix = to.size();
+  std::string copy;
   for_each_row(keys, from, [&](std::string_view row, std::string_view value) {
     to.resize(prefix);
     to.append(row.substr(from.size()));
-    keys.put_element(to, std::string(value));
+    keys.put_element(to, copy.assign(value));
     return true;
   });
   return write_large(*large);

@@ -10,8 +10,8 @@
 
 namespace kvorum::command {
 
-// The rows of a large collection get a new body. nullopt: it is too much for one log entry, and the
-// error reply was written.
+// The rows of a large collection get a new body. nullopt: it exceeds the limit of BulkChange, and
+// the error reply was written.
 std::optional<std::string> copy_collection(Keyspace& keys, std::string_view stored,
                                            resp::ReplyWriter& reply);
 

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "state/collection/hash.h"
+#include "state/collection/packed.h"
 #include "state/collection/stored.h"
 
 namespace kvorum::command {
@@ -59,24 +60,24 @@ std::optional<Piece> next_piece(Keyspace& keys) {
 template <class Abandoned>
 uint64_t remove_rows(Keyspace& keys, const Piece& piece, std::string_view start, uint64_t rows_max,
                      const Abandoned& abandoned) {
-  std::vector<std::string> rows;
+  PackedStrings rows;
   std::string next;
   keys.view().for_each_element(start, [&](std::string_view row, std::string_view) {
     if (!abandoned(row)) return false;
-    if (rows.size() == rows_max) {
+    if (rows.count() == rows_max) {
       next = row;
       return false;
     }
-    rows.emplace_back(row);
+    rows.add(row);
     return true;
   });
-  for (const std::string& row : rows) keys.erase_element(row);
+  for (PackedReader reader = rows.reader(); !reader.done();) keys.erase_element(reader.next());
   if (next.empty()) {
     keys.erase_element(piece.row);
   } else {
     keys.put_element(piece.row, next);
   }
-  return rows.size() + 1;
+  return rows.count() + 1;
 }
 
 uint64_t remove_body(Keyspace& keys, const Piece& piece, uint64_t rows_max) {
@@ -175,8 +176,8 @@ void abandon_rows(Keyspace& keys, const std::string& from, std::string_view unti
   keys.put_element(row, from);
 }
 
-std::map<std::string, std::string> abandoned_rows(Keyspace& keys, std::string_view body) {
-  std::map<std::string, std::string> abandoned;
+AbandonedRows abandoned_rows(Keyspace& keys, std::string_view body) {
+  AbandonedRows abandoned;
   const std::string work = due_row(kAnyTime, DueWork::kRemoveRows);
   const std::string of_body = work + std::string(body);
   keys.view().for_each_element(of_body, [&](std::string_view row, std::string_view from) {
@@ -194,10 +195,23 @@ void abandon_space(Keyspace& keys, uint32_t space) {
 }
 
 void do_due_work(Keyspace& keys, uint64_t rows_max) {
-  while (rows_max > 0 && !keys.failed()) {
+  for (uint64_t left = rows_max; left > 0 && !keys.failed();) {
     const std::optional<Piece> piece = next_piece(keys);
     if (!piece) return;
-    rows_max -= std::min(rows_max, do_piece(keys, *piece, rows_max));
+    left -= std::min(left, do_piece(keys, *piece, left));
+  }
+  remove_abandoned_rows(keys, rows_max * (keys.size_limits().removal_speedup - 1));
+}
+
+void remove_abandoned_rows(Keyspace& keys, uint64_t rows_max) {
+  constexpr uint64_t kPortionRows = 1 << 14;
+  for (const DueWork work : {DueWork::kRemoveBody, DueWork::kRemoveRows}) {
+    const std::string first = due_row(kAnyTime, work);
+    while (rows_max > 0 && !keys.failed()) {
+      const std::optional<Piece> piece = piece_from(keys.view(), first, kAnyTime);
+      if (!piece || !piece->row.starts_with(first)) break;
+      rows_max -= std::min(rows_max, do_piece(keys, *piece, std::min(rows_max, kPortionRows)));
+    }
   }
 }
 

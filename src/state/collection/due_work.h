@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <map>
 #include <string>
@@ -48,11 +49,17 @@ void abandon_body(Keyspace& keys, EventId body);
 // may end at the same key.
 void abandon_rows(Keyspace& keys, const std::string& from, std::string_view until);
 // What was given to abandon_rows() for a body, and is not removed yet: from where, until where.
-std::map<std::string, std::string> abandoned_rows(Keyspace& keys, std::string_view body);
+using AbandonedRows = std::map<std::string, std::string, std::less<>>;
+AbandonedRows abandoned_rows(Keyspace& keys, std::string_view body);
 
 void abandon_space(Keyspace& keys, uint32_t space);
 
-// Does the work that is due, but changes at most `rows_max` rows.
+// Does the work that is due, but changes at most `rows_max` rows. Abandoned rows are cheap to
+// remove, so SizeLimits::removal_speedup times as many of them may go.
 void do_due_work(Keyspace& keys, uint64_t rows_max);
+
+// Removes at most so many abandoned rows. Heavy writes call this in proportion to their weight:
+// otherwise they could abandon rows faster than the leader's items remove them.
+void remove_abandoned_rows(Keyspace& keys, uint64_t rows_max);
 
 }  // namespace kvorum::command

@@ -13,7 +13,7 @@ namespace {
 
 constexpr char kMembers = 'm';
 constexpr size_t kPlaceBytes = 6;
-constexpr uint64_t kPlaces = uint64_t{1} << (8 * kPlaceBytes);
+static_assert(kMemberPlaces == uint64_t{1} << (8 * kPlaceBytes));
 // The same on every node, for ever: places are stored.
 constexpr SipKey kPlaceKey{0x6b766f72756d2e31, 0x656c656d656e7473};
 // A random place is followed by a random number of steps, because the distances between places
@@ -22,23 +22,13 @@ constexpr uint64_t kRandomSteps = 16;
 // From about how many random places a sample is taken, at most.
 constexpr uint64_t kPlacesDrawnMax = 1024;
 
-// From 1 on, because 0 is the cursor that begins a scan.
-uint64_t place_of_member(std::string_view member) {
-  return 1 + sip_hash(kPlaceKey, member) % (kPlaces - 1);
+Joined row_at(uint64_t place, std::string_view member = {}) {
+  const NumberBytes bytes = NumberBytes::u64_be(place);
+  return Joined(std::string_view(bytes).substr(sizeof(place) - kPlaceBytes), member);
 }
 
-void append_place(std::string& key, uint64_t place) {
-  char bytes[sizeof(uint64_t)];
-  put_u64_be(bytes, place);
-  key.append(bytes + sizeof(bytes) - kPlaceBytes, kPlaceBytes);
-}
-
-std::string row_of(std::string_view member) {
-  std::string key;
-  key.reserve(kPlaceBytes + member.size());
-  append_place(key, place_of_member(member));
-  key.append(member);
-  return key;
+Joined row_of(std::string_view member) {
+  return row_at(place_of_member(member), member);
 }
 
 uint64_t place_in(std::string_view row) {
@@ -49,6 +39,10 @@ uint64_t place_in(std::string_view row) {
 
 }  // namespace
 
+uint64_t place_of_member(std::string_view member) {
+  return 1 + sip_hash(kPlaceKey, member) % (kMemberPlaces - 1);
+}
+
 UnixMillis due_of(std::string_view stored) {
   if (stored.empty()) return 0;  // the view is lost
   const auto large = read_large(stored);
@@ -57,7 +51,10 @@ UnixMillis due_of(std::string_view stored) {
 }
 
 Elements::Elements(Keyspace& keys, std::string_view stored, Order order)
-    : keys_(keys), order_(order) {
+    : keys_(keys),
+      order_(order),
+      added_(kMembers, RowBatch::Action::kPut),
+      erased_(kMembers, RowBatch::Action::kErase) {
   if (stored.empty()) return;
   const auto large = read_large(stored);
   ByteReader reader(large ? large->rest : stored.substr(1));
@@ -74,6 +71,8 @@ Elements::Elements(Keyspace& keys, std::string_view stored, Order order)
 
 void Elements::own() {
   if (is_owned_) return;
+  constexpr size_t kRoomBytes = 96;  // for the element that is probably added
+  if (!content_.empty()) owned_.reserve(content_.size() + kRoomBytes);
   owned_ = content_;
   content_ = owned_;
   is_owned_ = true;
@@ -152,7 +151,7 @@ bool Elements::put_small(std::string_view member, std::string_view value) {
 }
 
 bool Elements::put_large(std::string_view member, std::string_view value) {
-  const std::string row = row_of(member);
+  const Joined row = row_of(member);
   const std::optional<std::string_view> old = body_->find(kMembers, row);
   const bool present = old.has_value();
   if (!present || *old != value) body_->put(kMembers, row, value);
@@ -160,26 +159,47 @@ bool Elements::put_large(std::string_view member, std::string_view value) {
   return !present;
 }
 
-// The engine is fastest if rows are added in order.
-void Elements::fill(const std::vector<Element>& elements) {
-  size_t put = 0;
-  for (; put < elements.size() && !body_; ++put)
-    put_small(elements[put].first, elements[put].second);
-  std::vector<std::pair<std::string, std::string_view>> rows;
-  rows.reserve(elements.size() - put);
-  for (; put < elements.size(); ++put) {
-    rows.emplace_back(row_of(elements[put].first), elements[put].second);
+void Elements::put_found(std::string_view member, std::string_view value, bool is_new) {
+  if (body_) {
+    body_->put(kMembers, row_of(member), value);
+    count_ += is_new ? 1 : 0;
+  } else {
+    put_small(member, value);
   }
-  std::ranges::sort(rows);
-  for (const auto& [row, value] : rows) body_->put(kMembers, row, value);
-  count_ += rows.size();
+}
+
+void Elements::erase_found(std::string_view member) {
+  if (body_) {
+    body_->erase(kMembers, row_of(member));
+    --count_;
+  } else {
+    erase(member);
+  }
+}
+
+void Elements::add_later(std::string_view member, std::string_view value) {
+  if (!body_) return put_found(member, value, true);
+  added_.add(*body_, row_of(member), value);
+  ++count_;
+}
+
+void Elements::erase_later(std::string_view member) {
+  if (!body_) return erase_found(member);
+  erased_.add(*body_, row_of(member));
+  --count_;
+}
+
+void Elements::flush() {
+  if (!body_) return;
+  added_.flush(*body_);
+  erased_.flush(*body_);
 }
 
 void Elements::grow() {
   body_.emplace(keys_, keys_.new_body());
   PackedReader reader(content_);
   while (!reader.done()) {
-    const std::string row = row_of(reader.next());
+    const Joined row = row_of(reader.next());
     body_->put(kMembers, row, reader.next());
   }
   content_ = {};
@@ -188,7 +208,7 @@ void Elements::grow() {
 
 bool Elements::erase(std::string_view member) {
   if (body_) {
-    const std::string row = row_of(member);
+    const Joined row = row_of(member);
     if (!body_->find(kMembers, row)) return false;
     body_->erase(kMembers, row);
   } else {
@@ -216,14 +236,23 @@ void Elements::for_each(const Visit& visit) {
   }
 }
 
+void Elements::for_each_between(uint64_t first_place, uint64_t end_place,
+                                const VisitPlaced& visit) {
+  body_->for_each(kMembers, row_at(first_place), [&](std::string_view row, std::string_view value) {
+    const uint64_t place = place_in(row);
+    if (place >= end_place) return false;
+    visit(place, row.substr(kPlaceBytes), value);
+    return true;
+  });
+}
+
 uint64_t Elements::scan(uint64_t cursor, uint64_t count, const Visit& visit) {
   if (!body_) {
     for_each(visit);
     return 0;
   }
-  if (cursor >= kPlaces) return 0;
-  std::string start;
-  append_place(start, cursor);
+  if (cursor >= kMemberPlaces) return 0;
+  const Joined start = row_at(cursor);
   uint64_t next = 0;
   uint64_t last = 0;
   uint64_t visited = 0;
@@ -255,8 +284,7 @@ std::optional<Elements::Element> Elements::random() {
 // returns false.
 void Elements::for_each_from_random(const Visit& visit) {
   const uint64_t drawn = keys_.next_random();
-  std::string start;
-  append_place(start, drawn % kPlaces);
+  const Joined start = row_at(drawn % kMemberPlaces);
   uint64_t steps = (drawn >> 48) % kRandomSteps;
   bool done = false;
   const auto step = [&](std::string_view row, std::string_view value) {
@@ -275,11 +303,10 @@ void Elements::for_each_from_random(const Visit& visit) {
 }
 
 void Elements::sample(uint64_t count, const Visit& visit) {
-  // Drawing meets the same elements again and again if most of them are wanted.
-  constexpr uint64_t kFewOf = 3;
   // Finding a random place takes about as long as passing so many elements.
   constexpr uint64_t kElementsPerDraw = 16;
-  const bool few = body_ && count < count_ / kFewOf &&
+  // Drawing must remember what it has met, so it only pays for a small share of the elements.
+  const bool few = body_ && count < count_ / keys_.size_limits().drawn_share &&
                    std::min(count, kPlacesDrawnMax) * kElementsPerDraw < count_;
   few ? draw(count, visit) : select(count, visit);
 }
@@ -288,6 +315,12 @@ void Elements::sample(uint64_t count, const Visit& visit) {
 // which are hashes.
 void Elements::draw(uint64_t count, const Visit& visit) {
   constexpr uint64_t kTriesMax = 100 * kPlacesDrawnMax;
+  if (count == 1) {
+    return for_each_from_random([&visit](std::string_view member, std::string_view value) {
+      visit(member, value);
+      return false;
+    });
+  }
   const uint64_t run = 1 + count / kPlacesDrawnMax;
   std::set<std::string, std::less<>> met;
   bool more = count > 0;

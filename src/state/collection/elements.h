@@ -9,17 +9,21 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
+#include "base/function_ref.h"
 #include "state/collection/body.h"
+#include "state/collection/row_batch.h"
 #include "state/collection/stored.h"
 
 namespace kvorum::command {
+
+inline constexpr uint64_t kMemberPlaces = uint64_t{1} << 48;
+// From 1 on, because 0 is the cursor that begins a scan.
+uint64_t place_of_member(std::string_view member);
 
 // Elements::due() of a stored value.
 UnixMillis due_of(std::string_view stored);
@@ -51,9 +55,18 @@ class Elements {
   // Returns whether the member is new. `value` must not point into these elements.
   bool put(std::string_view member, std::string_view value);
   bool erase(std::string_view member);
+  // The same for callers that have looked the member up. `is_new`: it did not exist.
+  void put_found(std::string_view member, std::string_view value, bool is_new);
+  void erase_found(std::string_view member);
+
+  // Faster ways to add members that are new, or to erase members that exist. Call flush() before
+  // anything else.
+  void add_later(std::string_view member, std::string_view value);
+  void erase_later(std::string_view member);
+  void flush();
 
   // Every element, until `visit` returns false. `visit` must not change the collection.
-  using Visit = std::function<bool(std::string_view member, std::string_view value)>;
+  using Visit = FunctionRef<bool(std::string_view member, std::string_view value)>;
   void for_each(const Visit& visit);
   // Visits at least `count` elements from `cursor` on, if there are so many. Returns the cursor for
   // the next call, and 0 after the last one. An element that exists throughout all calls is visited
@@ -61,13 +74,14 @@ class Elements {
   uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit);
 
   using Element = std::pair<std::string, std::string>;
-  // Fills an empty collection with different members. Results in the same rows as put(), but is
-  // faster.
-  void fill(const std::vector<Element>& elements);
   // Some element. nullopt if there is none, or if the view is lost.
   std::optional<Element> random();
   // Visits `count` different elements, or all if there are fewer, until `visit` returns false.
   void sample(uint64_t count, const Visit& visit);
+  // Only for a large collection: the elements whose places are in a range.
+  using VisitPlaced =
+      FunctionRef<void(uint64_t place, std::string_view member, std::string_view value)>;
+  void for_each_between(uint64_t first_place, uint64_t end_place, const VisitPlaced& visit);
 
  private:
   // Where a member of a small collection is.
@@ -94,6 +108,8 @@ class Elements {
   uint64_t count_ = 0;
   UnixMillis due_ = 0;
   bool is_owned_ = false;
+  RowBatch added_;
+  RowBatch erased_;
 };
 
 }  // namespace kvorum::command

@@ -21,21 +21,12 @@ HashField read_field(std::string_view element) {
   return field;
 }
 
-std::string write_field(std::string_view value, UnixMillis deadline) {
-  std::string element;
-  element.reserve(1 + sizeof(deadline) + value.size());
-  ByteWriter writer(element);
-  writer.varint(deadline);
-  writer.raw(value);
-  return element;
+Joined write_field(std::string_view value, UnixMillis deadline) {
+  return Joined(NumberBytes::varint(deadline), value);
 }
 
-std::string deadline_row(std::string_view field, UnixMillis deadline) {
-  std::string row;
-  ByteWriter writer(row);
-  writer.u64_be(deadline);
-  writer.raw(field);
-  return row;
+Joined deadline_row(std::string_view field, UnixMillis deadline) {
+  return Joined(NumberBytes::u64_be(deadline), field);
 }
 
 std::string described(std::string_view field) {
@@ -133,34 +124,32 @@ std::optional<HashField> HashEdit::open(std::string_view field) {
 bool HashEdit::set(std::string_view field, std::string_view value, UnixMillis deadline,
                    const EventKind& event) {
   const std::optional<HashField> old = open(field);
-  const UnixMillis old_deadline = old ? old->deadline : 0;
-  store(field, value, old_deadline, deadline);
-  std::string detail = described(field);
-  detail.append(" ").append(value);
-  edit_.tell(event, detail);
+  store(field, {value, deadline}, old);
+  edit_.tell(event, Joined(described(field), " ", value));
   return !old;
 }
 
 void HashEdit::set_deadline(std::string_view field, UnixMillis deadline, const EventKind& event) {
   const std::optional<HashField> old = open(field);
   if (!old) return;
-  const std::string value(old->value);
-  store(field, value, old->deadline, deadline);
+  store(field, {old->value, deadline}, old);
   edit_.tell(event, described(field));
 }
 
-void HashEdit::store(std::string_view field, std::string_view value, UnixMillis old,
-                     UnixMillis deadline) {
+void HashEdit::store(std::string_view field, const HashField& stored,
+                     const std::optional<HashField>& old) {
+  const UnixMillis old_deadline = old ? old->deadline : 0;
+  if (old && old_deadline == stored.deadline && old->value == stored.value) return;
   const bool was_large = is_large();
-  elements_.put(field, write_field(value, deadline));
-  deadlines_changed_ |= old != deadline;
+  elements_.put_found(field, write_field(stored.value, stored.deadline), !old);
+  deadlines_changed_ |= old_deadline != stored.deadline;
   if (!was_large) {
     if (is_large()) index_all();
     return;
   }
-  if (old == deadline) return;
-  if (old != 0) index(field, old, false);
-  if (deadline != 0) index(field, deadline, true);
+  if (old_deadline == stored.deadline) return;
+  if (old_deadline != 0) index(field, old_deadline, false);
+  if (stored.deadline != 0) index(field, stored.deadline, true);
 }
 
 // The hash has just become large.
@@ -175,12 +164,12 @@ void HashEdit::index_all() {
 }
 
 void HashEdit::index(std::string_view field, UnixMillis deadline, bool present) {
-  const std::string row = deadline_row(field, deadline);
+  const Joined row = deadline_row(field, deadline);
   present ? elements_.body().put(kDeadlines, row, {}) : elements_.body().erase(kDeadlines, row);
 }
 
 void HashEdit::erase(std::string_view field, UnixMillis deadline) {
-  elements_.erase(field);
+  elements_.erase_found(field);
   if (deadline == 0) return;
   deadlines_changed_ = true;
   if (is_large()) index(field, deadline, false);
@@ -248,8 +237,9 @@ void HashEdit::finish() {
 std::string new_hash(Keyspace& keys, std::span<const rdb::Field> fields) {
   Elements elements(keys, {});
   for (const rdb::Field& field : fields) {
-    elements.put(field.name, write_field(field.value, field.deadline));
+    elements.add_later(field.name, write_field(field.value, field.deadline));
   }
+  elements.flush();
   UnixMillis due = 0;
   for (const rdb::Field& field : fields) {
     if (field.deadline == 0) continue;

@@ -8,7 +8,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,6 +16,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/function_ref.h"
 #include "rdb/value.h"
 #include "state/collection/edit.h"
 #include "state/collection/elements.h"
@@ -39,7 +39,7 @@ class Hash {
   // Valid until the next call on this object or the keyspace.
   std::optional<HashField> find(std::string_view field);
 
-  using Visit = std::function<bool(std::string_view field, const HashField& value)>;
+  using Visit = FunctionRef<bool(std::string_view field, const HashField& value)>;
   // Every field that is not due, until `visit` returns false.
   void for_each(const Visit& visit);
   uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit);
@@ -82,7 +82,8 @@ class HashEdit : public Hash {
   void finish();
 
  private:
-  void store(std::string_view field, std::string_view value, UnixMillis old, UnixMillis deadline);
+  // `old` is what open() has just returned.
+  void store(std::string_view field, const HashField& stored, const std::optional<HashField>& old);
   void index(std::string_view field, UnixMillis deadline, bool present);
   void index_all();
   void erase(std::string_view field, UnixMillis deadline);

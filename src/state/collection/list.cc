@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
 #include <limits>
 #include <utility>
 #include <vector>
@@ -22,6 +21,7 @@ constexpr uint64_t kReplyOverhead = 16;
 // To keep one element in so many, it is faster to move these than to remove the blocks of the
 // others, which is then done later.
 constexpr uint64_t kRebuildShare = 64;
+constexpr size_t kMovedBlocksMax = 4000;
 constexpr size_t kMovedBytesMax = 16 << 20;
 
 // Where the n-th string begins.
@@ -30,6 +30,26 @@ size_t position_of(std::string_view packed, uint64_t n) {
   for (; n > 0 && !reader.done(); --n) reader.next();
   return reader.position();
 }
+
+// The elements of a run, for access in any order.
+class Unpacked {
+ public:
+  explicit Unpacked(std::string_view packed) : packed_(packed) {
+    for (PackedReader reader(packed); !reader.done(); reader.next()) {
+      positions_.at(count_++) = reader.position();
+    }
+    positions_.at(count_) = packed.size();
+  }
+  size_t count() const { return count_; }
+  // Where the n-th element begins, or the last one ends.
+  size_t position(size_t n) const { return positions_[n]; }
+  std::string_view operator[](size_t n) const { return packed_at(packed_, positions_[n]); }
+
+ private:
+  std::string_view packed_;
+  std::array<size_t, kBlockElementsMax + 1> positions_;
+  size_t count_ = 0;
+};
 
 void write_end(const ListRun& end, ByteWriter& writer) {
   writer.u8(static_cast<uint8_t>(end.elements));
@@ -45,10 +65,8 @@ ListBlocks::Block whole(const ListRun& run) {
   return {0, run.elements, run.packed};
 }
 
-std::string indexed(uint64_t index, std::string_view value) {
-  std::string detail = fmt::to_string(index);
-  detail.append(" ").append(value);
-  return detail;
+Joined indexed(uint64_t index, std::string_view value) {
+  return Joined(std::to_string(index), " ", value);
 }
 
 // An element that equals a value.
@@ -80,10 +98,15 @@ bool read_part(const ListBlocks::Block& block, BulkChange& change) {
   return change.read(std::max(block.elements, kElementsPerBlock));
 }
 
-ListRun without(const ListBlocks::Block& block, std::vector<Match> matches) {
-  std::ranges::sort(matches, std::greater(), &Match::begin);
-  ListRun rest{block.elements - matches.size(), std::string(block.packed)};
-  for (const Match& match : matches) rest.packed.erase(match.begin, match.end - match.begin);
+ListRun without(const ListBlocks::Block& block, std::vector<Match> matches, Side from) {
+  if (from == Side::kRight) std::ranges::reverse(matches);
+  ListRun rest{block.elements - matches.size(), {}};
+  size_t copied = 0;
+  for (const Match& match : matches) {
+    rest.packed.append(block.packed.substr(copied, match.begin - copied));
+    copied = match.end;
+  }
+  rest.packed.append(block.packed.substr(copied));
   return rest;
 }
 
@@ -181,12 +204,9 @@ void List::for_each(uint64_t start, const Visit& visit) {
 }
 
 void List::for_each_back(const Visit& visit) {
-  std::vector<std::string_view> elements;
   for_each_part_back([&](const Part& part) {
-    elements.clear();
-    PackedReader reader(part.block.packed);
-    while (!reader.done()) elements.push_back(reader.next());
-    for (size_t i = elements.size(); i > 0; --i) {
+    const Unpacked elements(part.block.packed);
+    for (size_t i = elements.count(); i > 0; --i) {
       if (!visit(part.first + i - 1, elements[i - 1])) return false;
     }
     return true;
@@ -243,25 +263,23 @@ void List::settle(std::string_view value) {
 }
 
 std::string List::stored() const {
+  constexpr size_t kHeadBytes = 40;
   std::string stored;
   ByteWriter writer(stored);
   if (blocks_) {
+    stored = write_large({.body = blocks_->body(), .count = count(), .rest = {}},
+                         kHeadBytes + end_bytes());
     writer.varint(blocks_->elements() > 0 ? longest_ : end_bytes());
     writer.u64_be(blocks_->labels().first);
     writer.u64_be(blocks_->labels().last);
     for (const ListRun& end : ends_) write_end(end, writer);
-    return write_large({.body = blocks_->body(), .count = count(), .rest = stored});
+    return stored;
   }
   stored.reserve(2 + end_bytes());
   writer.u8(kSmall);
   writer.u8(static_cast<uint8_t>(count()));
   for (const ListRun& end : ends_) writer.raw(end.packed);
   return stored;
-}
-
-std::string List::fill(const std::vector<std::string>& elements) {
-  for (const std::string& element : elements) add(Side::kRight, element);
-  return stored();
 }
 
 ListEdit::ListEdit(Keyspace& keys, std::string_view key,
@@ -284,16 +302,28 @@ ListRun& ListEdit::outermost(Side side) {
   return run;
 }
 
-std::string ListEdit::pop(Side side) {
-  ListRun& run = outermost(side);
-  if (run.elements == 0) return {};  // the view is lost
-  const size_t begin = side == Side::kLeft ? 0 : position_of(run.packed, run.elements - 1);
-  PackedReader reader(std::string_view(run.packed).substr(begin));
-  std::string value(reader.next());
-  run.packed.erase(begin, reader.position());
-  --run.elements;
-  edit_.tell(side == Side::kLeft ? events::kLPop : events::kRPop, value);
-  return value;
+void ListEdit::pop(Side side, uint64_t count,
+                   const FunctionRef<void(std::string_view element)>& visit) {
+  const auto take = [&](std::string_view element) {
+    edit_.tell(side == Side::kLeft ? events::kLPop : events::kRPop, element);
+    visit(element);
+  };
+  while (count > 0) {
+    ListRun& run = outermost(side);
+    const uint64_t taken = std::min(count, run.elements);
+    if (taken == 0) return;  // the view is lost
+    if (side == Side::kLeft) {
+      PackedReader reader(run.packed);
+      for (uint64_t i = 0; i < taken; ++i) take(reader.next());
+      run.packed.erase(0, reader.position());
+    } else {
+      const Unpacked elements(run.packed);
+      for (uint64_t i = 1; i <= taken; ++i) take(elements[run.elements - i]);
+      run.packed.resize(elements.position(run.elements - taken));
+    }
+    run.elements -= taken;
+    count -= taken;
+  }
 }
 
 void ListEdit::change(uint64_t index, const Change& change) {
@@ -333,21 +363,29 @@ void ListEdit::insert(uint64_t index, std::string_view value) {
 }
 
 uint64_t ListEdit::remove(std::string_view value, uint64_t most, Side from, BulkChange& change) {
+  uint64_t removed = 0;
   std::vector<uint64_t> indexes;
   std::vector<std::pair<ListRun*, ListRun>> ends;
   std::vector<ListBlocks::Reduced> blocks;
+  const auto remove_found = [&] {
+    for (const uint64_t index : indexes) edit_.tell(events::kLRem, std::to_string(index));
+    for (auto& [end, rest] : ends) *end = std::move(rest);
+    if (!blocks.empty()) blocks_->reduce(blocks);
+    indexes.clear();
+    ends.clear();
+    blocks.clear();
+  };
   bool allowed = true;
   const auto find_in = [&](const Part& part) {
     allowed = read_part(part.block, change);
     if (!allowed) return false;
-    const std::vector<Match> matches =
-        matches_in(part.block.packed, value, from, most - indexes.size());
+    const std::vector<Match> matches = matches_in(part.block.packed, value, from, most - removed);
     if (matches.empty()) return true;
-    ListRun rest = without(part.block, matches);
+    ListRun rest = without(part.block, matches, from);
     allowed = change.count(rest.packed);
     for (const Match& match : matches) {
-      const uint64_t before = from == Side::kLeft ? indexes.size() : 0;
-      indexes.push_back(part.first + match.number - before);
+      indexes.push_back(part.first + match.number - (from == Side::kLeft ? removed : 0));
+      ++removed;
       allowed = allowed && change.count(value);
     }
     if (part.end != nullptr) {
@@ -355,14 +393,14 @@ uint64_t ListEdit::remove(std::string_view value, uint64_t most, Side from, Bulk
     } else {
       blocks.push_back({part.block.label, part.block.elements, std::move(rest)});
     }
-    return allowed && indexes.size() < most;
+    // With a limit, everything must be counted before the first change.
+    if (!change.limited() && blocks.size() == ListBlocks::kReducedMax) remove_found();
+    return allowed && removed < most;
   };
   from == Side::kLeft ? for_each_part(0, find_in) : for_each_part_back(find_in);
   if (!allowed) return 0;
-  for (const uint64_t index : indexes) edit_.tell(events::kLRem, fmt::to_string(index));
-  for (auto& [end, rest] : ends) *end = std::move(rest);
-  if (!blocks.empty()) blocks_->reduce(blocks);
-  return indexes.size();
+  remove_found();
+  return removed;
 }
 
 bool ListEdit::trim(uint64_t start, uint64_t kept) {
@@ -384,12 +422,13 @@ bool ListEdit::trim(uint64_t start, uint64_t kept) {
 // False: these are too many blocks.
 bool ListEdit::drop_around(uint64_t start, uint64_t kept) {
   const uint64_t behind = count() - start - kept;
+  const uint64_t blocks_max = keys_.size_limits().trimmed_blocks_max;
   const auto blocks = [&](Side side, uint64_t elements) -> uint64_t {
-    if (!blocks_) return 0;
+    if (!blocks_ || count() <= blocks_max) return 0;
     elements -= std::min(elements, end(side).elements);
-    return blocks_->blocks_within(side, elements, kTrimmedMax + 1);
+    return blocks_->blocks_within(side, elements, blocks_max + 1);
   };
-  if (blocks(Side::kLeft, start) + blocks(Side::kRight, behind) > kTrimmedMax) return false;
+  if (blocks(Side::kLeft, start) + blocks(Side::kRight, behind) > blocks_max) return false;
   drop(Side::kLeft, start);
   drop(Side::kRight, behind);
   return true;
@@ -403,7 +442,7 @@ void ListEdit::drop(Side side, uint64_t count) {
     const uint64_t cut = std::min(count, run.elements);
     if (cut == 0) return;  // the view is lost
     const size_t middle = position_of(run.packed, side == Side::kLeft ? cut : run.elements - cut);
-    run.packed = side == Side::kLeft ? run.packed.substr(middle) : run.packed.substr(0, middle);
+    side == Side::kLeft ? run.packed.erase(0, middle) : run.packed.erase(middle);
     run.elements -= cut;
     count -= cut;
   }
@@ -422,9 +461,9 @@ bool ListEdit::rebuild(uint64_t start, uint64_t kept) {
     runs.push_back({elements, std::string(from.substr(0, position_of(from, elements)))});
     bytes += runs.back().packed.size();
     left -= elements;
-    return left > 0 && runs.size() <= kTrimmedMax && bytes <= kMovedBytesMax;
+    return left > 0 && runs.size() <= kMovedBlocksMax && bytes <= kMovedBytesMax;
   });
-  if (runs.size() > kTrimmedMax || bytes > kMovedBytesMax) return false;
+  if (runs.size() > kMovedBlocksMax || bytes > kMovedBytesMax) return false;
   abandon_body(keys_, blocks_->body());
   blocks_.reset();
   ends_ = {};

@@ -9,12 +9,11 @@
 
 #include <array>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "base/function_ref.h"
 #include "state/collection/bulk_change.h"
 #include "state/collection/edit.h"
 #include "state/collection/list_blocks.h"
@@ -35,7 +34,7 @@ class List {
   };
   static Summary summary_of(std::string_view stored);
 
-  using Visit = std::function<bool(uint64_t index, std::string_view element)>;
+  using Visit = FunctionRef<bool(uint64_t index, std::string_view element)>;
   // Elements from the one at `start` on, until `visit` returns false.
   void for_each(uint64_t start, const Visit& visit);
   // All elements from the last to the first, until `visit` returns false.
@@ -51,8 +50,10 @@ class List {
   };
   Outermost outermost_within(Side side, uint64_t elements_max, uint64_t bytes_max);
 
-  // Adds elements to an empty list, and returns what the key's row must hold. Tells of no changes.
-  std::string fill(const std::vector<std::string>& elements);
+  // Adds an element, but tells of no change.
+  void add(Side side, std::string_view value);
+  // What the key's row must hold.
+  std::string stored() const;
 
  protected:
   // Elements that are stored together.
@@ -61,15 +62,13 @@ class List {
     ListRun* end = nullptr;  // null if this is a block
     ListBlocks::Block block;
   };
-  using VisitPart = std::function<bool(const Part& part)>;
+  using VisitPart = FunctionRef<bool(const Part& part)>;
   // `visit` may change the part that it is given.
   void for_each_part(uint64_t start, const VisitPart& visit);
   void for_each_part_back(const VisitPart& visit);
   ListRun& end(Side side) { return ends_[static_cast<size_t>(side)]; }
   size_t end_bytes() const;
-  void add(Side side, std::string_view value);
   void settle(std::string_view value);
-  std::string stored() const;
 
   Keyspace& keys_;
   std::array<ListRun, 2> ends_;
@@ -83,8 +82,8 @@ class ListEdit : public List {
   ListEdit(Keyspace& keys, std::string_view key, const std::optional<storage::Record>& record);
 
   void push(Side side, std::string_view value);
-  // There must be an element.
-  std::string pop(Side side);
+  // Removes so many elements, which must exist. `visit` must not use the keyspace.
+  void pop(Side side, uint64_t count, const FunctionRef<void(std::string_view element)>& visit);
   // There must be an element at `index`.
   void set(uint64_t index, std::string_view value);
   // The new element gets this index, which is at most count().
@@ -92,17 +91,15 @@ class ListEdit : public List {
   // Removes elements that equal `value`, the first ones as seen from a side, unless it is too much
   // for `change`. Returns how many.
   uint64_t remove(std::string_view value, uint64_t most, Side from, BulkChange& change);
-  // Removes all elements but `kept` ones from `start` on. These must exist. False: it would take
-  // too long, and nothing has changed. It is always possible to remove or to keep no more than
-  // kTrimmedMax elements.
-  static constexpr uint64_t kTrimmedMax = 4000;
+  // Removes all elements but `kept` ones from `start` on. These must exist. False: it exceeds
+  // SizeLimits::trimmed_blocks_max, and nothing has changed.
   [[nodiscard]] bool trim(uint64_t start, uint64_t kept);
 
   void finish();
 
  private:
   ListRun& outermost(Side side);
-  using Change = std::function<void(ListRun& run, size_t at)>;
+  using Change = FunctionRef<void(ListRun& run, size_t at)>;
   void change(uint64_t index, const Change& change);
   bool drop_around(uint64_t start, uint64_t kept);
   void drop(Side side, uint64_t count);

@@ -1,7 +1,6 @@
 #include "state/collection/list_blocks.h"
 
 #include <algorithm>
-#include <unordered_set>
 #include <utility>
 
 #include "base/bytes.h"
@@ -122,11 +121,14 @@ uint64_t ListBlocks::blocks_within(Side side, uint64_t elements_max, uint64_t bl
 uint64_t ListBlocks::drop(Side side, uint64_t elements_max) {
   const uint64_t before = elements_;
   std::vector<Reduced> blocks;
-  for_each_within(side, elements_max, [&blocks](const Block& block) {
-    blocks.push_back({block.label, block.elements, {}});
-    return true;
-  });
-  reduce(blocks);
+  do {
+    blocks.clear();
+    for_each_within(side, elements_max - (before - elements_), [&blocks](const Block& block) {
+      blocks.push_back({block.label, block.elements, {}});
+      return blocks.size() < kReducedMax;
+    });
+    reduce(blocks);
+  } while (blocks.size() == kReducedMax);
   return before - elements_;
 }
 
@@ -143,15 +145,16 @@ void ListBlocks::fill(const std::vector<ListRun>& runs) {
 }
 
 void ListBlocks::reduce(const std::vector<Reduced>& blocks) {
-  std::unordered_set<uint64_t> erased;
+  std::vector<uint64_t> erased;
   for (const Reduced& block : blocks) {
-    if (block.rest.elements == 0) erased.insert(block.label);
+    if (block.rest.elements == 0) erased.push_back(block.label);
   }
+  std::ranges::sort(erased);
   for (Side side : {Side::kLeft, Side::kRight}) {
-    if (!erased.contains(end(side))) continue;
+    if (!std::ranges::binary_search(erased, end(side))) continue;
     for_each(end(side), opposite(side), [&](const Block& block) {
       end(side) = block.label;
-      return erased.contains(block.label);
+      return std::ranges::binary_search(erased, block.label);
     });
   }
   std::vector<Ranks::Change> changes;
@@ -166,24 +169,19 @@ void ListBlocks::reduce(const std::vector<Reduced>& blocks) {
     elements_ -= removed;
     changes.push_back({std::move(key), -static_cast<int64_t>(removed)});
   }
-  if (!changes.empty()) ranks(kBlockElementsMax).changed(std::move(changes), elements_);
+  if (!changes.empty()) ranks(kBlockElementsMax).changed(changes, elements_);
 }
 
 void ListBlocks::for_each(uint64_t label, Side toward, const Visit& visit) {
-  if (toward == Side::kRight) {
-    return body_.for_each(kBlocks, key_of_label(label),
-                          [&visit](std::string_view key, std::string_view value) {
-                            return visit(read_block(get_u64_be(key.data()), value));
-                          });
-  }
+  const auto visit_row = [&visit](std::string_view key, std::string_view value) {
+    return visit(read_block(get_u64_be(key.data()), value));
+  };
+  const std::string key = key_of_label(label);
+  if (toward == Side::kRight) return body_.for_each(kBlocks, key, visit_row);
   // The engine looks for a row that does not exist in ascending order first. Behind the last block
-  // there may be many rows that were removed, so each search must be for a block that exists.
-  for (uint64_t last = label + 1; label != last;) {
-    last = label;
-    label = neighbour(label, toward);
-    const std::optional<Block> block = find(last);
-    if (!block || !visit(*block)) return;
-  }
+  // there may be many rows that were removed, so the search must be for a block that exists.
+  const std::optional<Block> block = find(label);
+  if (block && visit(*block)) body_.for_each_back(kBlocks, key, visit_row);
 }
 
 uint64_t ListBlocks::neighbour(uint64_t label, Side toward) {

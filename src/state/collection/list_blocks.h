@@ -7,12 +7,12 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "state/collection/body.h"
 #include "state/collection/ranks.h"
 
@@ -74,7 +74,7 @@ class ListBlocks {
     std::string_view packed;
   };
   // `visit` may replace the block that it is given.
-  using Visit = std::function<bool(const Block& block)>;
+  using Visit = FunctionRef<bool(const Block& block)>;
   // Blocks from the one with this label on, until `visit` returns false. It must exist.
   void for_each(uint64_t label, Side toward, const Visit& visit);
 
@@ -96,6 +96,8 @@ class ListBlocks {
     ListRun rest;
   };
   void reduce(const std::vector<Reduced>& blocks);
+  // How many of these are worth holding in memory.
+  static constexpr size_t kReducedMax = 4096;
 
  private:
   void for_each_within(Side side, uint64_t elements_max, const Visit& visit);

@@ -19,7 +19,7 @@ size_t encode_length(uint64_t length, char* out) {
 
 }  // namespace
 
-std::string_view PackedReader::next() {
+std::string_view PackedReader::next_long() {
   uint64_t length = 0;
   size_t size = 0;
   for (int shift = 0;; shift += 7) {

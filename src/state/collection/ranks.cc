@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -9,9 +10,6 @@
 
 namespace kvorum::command {
 namespace {
-
-// A group with fewer rows is not divided.
-constexpr uint64_t kGroupRowsMin = 256;
 
 uint64_t read_elements(std::string_view value) {
   ByteReader reader(value);
@@ -22,25 +20,23 @@ uint64_t read_elements(std::string_view value) {
 
 }  // namespace
 
-Ranks::Ranks(Body& body, const Table& table) : body_(body), table_(table) {
-  if (table.upper_groups == 0) return;
-  const uint64_t usual = kGroupRowsMin / 2 * table.elements_usual;
-  upper_ =
-      std::make_unique<Ranks>(body, Table{table.groups, table.upper_groups, read_elements, usual});
+Ranks Ranks::upper() const {
+  const uint64_t usual = body_.size_limits().counted_rows_max / 2 * table_.elements_usual;
+  return {body_, {table_.groups, table_.upper_groups, read_elements, usual}};
 }
 
 // The square root of a number below 2^53 is the same on every processor.
 uint64_t Ranks::elements_max(uint64_t total) const {
-  const uint64_t min = kGroupRowsMin * table_.elements_usual;
-  if (upper_) return min;
+  const SizeLimits limits = body_.size_limits();
+  if (table_.upper_groups != 0) return limits.counted_rows_max * table_.elements_usual;
   const double all = static_cast<double>(total) * static_cast<double>(table_.elements_usual);
-  return std::max(min, 2 * static_cast<uint64_t>(std::sqrt(all)));
+  return std::max(limits.walked_rows_max * table_.elements_usual,
+                  2 * static_cast<uint64_t>(std::sqrt(all)));
 }
 
 Ranks::Group Ranks::group_of(std::string_view key) {
   Group group;
-  std::string end(key);
-  end.push_back('\0');  // includes a group that begins at `key`
+  const Joined end(key, NumberBytes::u8(0));  // includes a group that begins at `key`
   body_.for_each_back(table_.groups, end, [&](std::string_view first, std::string_view value) {
     group = Group{std::string(first), read_elements(value)};
     return false;
@@ -48,57 +44,55 @@ Ranks::Group Ranks::group_of(std::string_view key) {
   return group;
 }
 
-std::optional<std::string> Ranks::end_of(const Group& group) {
-  std::optional<std::string> end;
-  const std::string after = group.first_key + '\0';
-  body_.for_each(table_.groups, after, [&end](std::string_view first, std::string_view) {
-    end = first;
-    return false;
-  });
-  return end;
-}
-
 void Ranks::put(const Group& group) {
   if (group.elements == 0 && !group.first_key.empty()) {
     return body_.erase(table_.groups, group.first_key);
   }
-  std::string value;
-  ByteWriter(value).varint(group.elements);
-  body_.put(table_.groups, group.first_key, value);
+  body_.put(table_.groups, group.first_key, NumberBytes::varint(group.elements));
 }
 
-void Ranks::changed(std::vector<Change> changes, uint64_t total) {
-  std::ranges::sort(changes, {}, &Change::key);
+// Begins with the last key, because the search for its group also tells which other keys are in it.
+void Ranks::changed(std::span<Change> changes, uint64_t total) {
+  const auto precedes = [](const Change& a, const Change& b) { return a.key < b.key; };
+  if (!std::is_sorted(changes.begin(), changes.end(), precedes)) {
+    std::sort(changes.begin(), changes.end(), precedes);
+  }
+  const uint64_t max = elements_max(total);
   std::vector<Change> groups;
-  for (size_t i = 0; i < changes.size();) {
-    Group group = group_of(changes[i].key);
-    const bool several = i + 1 < changes.size();
-    const std::optional<std::string> end = several ? end_of(group) : std::nullopt;
+  const auto write = [&](Group& group, int64_t difference) {
+    put(group);
+    if (table_.upper_groups == 0) return;
+    if (groups.empty()) groups.reserve(2);
+    groups.push_back({std::move(group.first_key), difference});
+  };
+  for (size_t left = changes.size(); left > 0;) {
+    Group group = group_of(changes[left - 1].key);
     int64_t difference = 0;
     do {
-      difference += changes[i++].difference;
-    } while (i < changes.size() && (!end || changes[i].key < *end));
+      difference += changes[--left].difference;
+    } while (left > 0 && changes[left - 1].key >= group.first_key);
     if (difference == 0) continue;
     auto before = static_cast<int64_t>(group.elements);
     group.elements += static_cast<uint64_t>(difference);
-    for (const Group& part : parts_of(group, total)) {
-      put(part);
-      groups.push_back({part.first_key, static_cast<int64_t>(part.elements) - before});
-      before = 0;
+    if (group.elements <= max) {
+      write(group, difference);
+      continue;
+    }
+    for (Group& part : parts_of(group, max)) {
+      write(part, static_cast<int64_t>(part.elements) - std::exchange(before, 0));
     }
   }
-  if (upper_ && !groups.empty()) upper_->changed(std::move(groups), total);
+  if (!groups.empty()) upper().changed(groups, total);
 }
 
-std::vector<Ranks::Group> Ranks::parts_of(const Group& group, uint64_t total) {
-  const uint64_t max = elements_max(total);
-  if (group.elements <= max) return {group};
+std::vector<Ranks::Group> Ranks::parts_of(const Group& group, uint64_t max) {
   const uint64_t count = group.elements / (max / 2);
   std::vector<Group> parts{{group.first_key, 0}};
   uint64_t left = group.elements;
   body_.for_each(table_.rows, group.first_key, [&](std::string_view key, std::string_view value) {
     if (parts.back().elements * count >= group.elements) parts.push_back({std::string(key), 0});
-    const uint64_t elements = std::min(left, table_.elements_of(value));
+    const uint64_t elements =
+        std::min(left, table_.elements_of == nullptr ? 1 : table_.elements_of(value));
     parts.back().elements += elements;
     left -= elements;
     return left > 0;
@@ -106,17 +100,29 @@ std::vector<Ranks::Group> Ranks::parts_of(const Group& group, uint64_t total) {
   return parts;
 }
 
+Ranks::Group Ranks::elements_before_group(std::string_view key) {
+  Group found = table_.upper_groups != 0 ? upper().elements_before_group(key) : Group();
+  std::optional<uint64_t> own;  // the elements of the group that was met last
+  body_.for_each(table_.groups, found.first_key,
+                 [&](std::string_view first, std::string_view value) {
+                   if (first > key) return false;
+                   found.elements += own.value_or(0);
+                   found.first_key = first;
+                   own = read_elements(value);
+                   return true;
+                 });
+  if (own) return found;
+  // The first group of the upper one was removed, so the key is in the last group before it.
+  Group group = group_of(key);
+  return {std::move(group.first_key), found.elements - group.elements};
+}
+
 uint64_t Ranks::before(std::string_view key) {
-  const std::string start = group_of(key).first_key;
-  uint64_t elements = upper_ ? upper_->before(start) : 0;
-  if (!upper_) {
-    body_.for_each(table_.groups, {}, [&](std::string_view first, std::string_view value) {
-      if (first >= start) return false;
-      elements += read_elements(value);
-      return true;
-    });
-  }
-  body_.for_each(table_.rows, start, [&](std::string_view row, std::string_view value) {
+  const Group group = elements_before_group(key);
+  uint64_t elements = group.elements;
+  if (table_.elements_of == nullptr)
+    return elements + body_.count(table_.rows, group.first_key, key);
+  body_.for_each(table_.rows, group.first_key, [&](std::string_view row, std::string_view value) {
     if (row >= key) return false;
     elements += table_.elements_of(value);
     return true;
@@ -139,14 +145,19 @@ std::optional<Ranks::Position> Ranks::at(uint64_t index) {
       return true;
     });
   };
-  if (upper_) {
-    position = upper_->at(index);
+  if (table_.upper_groups != 0) {
+    position = upper().at(index);
   } else {
     find(table_.groups, {}, read_elements);
   }
   if (!position) return std::nullopt;
   index = position->offset;
-  find(table_.rows, std::string(position->key), table_.elements_of);
+  const std::string first = std::move(position->key);
+  if (table_.elements_of == nullptr) {
+    std::optional<std::string> row = body_.key_after(table_.rows, first, index);
+    return row ? std::optional(Position{*std::move(row), 0}) : std::nullopt;
+  }
+  find(table_.rows, first, table_.elements_of);
   return position;
 }
 

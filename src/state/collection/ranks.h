@@ -8,8 +8,8 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,14 +20,18 @@ namespace kvorum::command {
 
 class Ranks {
  public:
+  // A group is divided when it has more rows than the square root suggests, and more than
+  // SizeLimits::walked_rows_max. If groups form groups, those of rows have a fixed limit:
+  // counted_rows_max.
   struct Table {
-    char rows;                                            // the table of rows, in order
-    char groups;                                          // the table for the groups
-    uint64_t (*elements_of)(std::string_view row_value);  // how many elements a row has
-    uint64_t elements_usual;                              // how many most rows have
-    char upper_groups = 0;                                // the table for groups of groups, if any
+    char rows;    // the table of rows, in order
+    char groups;  // the table for the groups
+    // How many elements a row has. nullptr: one, so the store can count them.
+    uint64_t (*elements_of)(std::string_view row_value);
+    uint64_t elements_usual;  // how many most rows have
+    char upper_groups = 0;    // the table for groups of groups, if any
   };
-  Ranks(Body& body, const Table& table);
+  Ranks(Body& body, const Table& table) : body_(body), table_(table) {}
 
   // A row was added, changed or removed, and has `difference` elements more than before.
   struct Change {
@@ -36,9 +40,10 @@ class Ranks {
   };
   // Call one of these after changing rows. `total` is how many elements the table has now. All
   // changes of a command should come together, so that each group is written only once.
-  void changed(std::vector<Change> changes, uint64_t total);
+  void changed(std::span<Change> changes, uint64_t total);
   void changed(std::string_view key, int64_t difference, uint64_t total) {
-    changed({{std::string(key), difference}}, total);
+    Change change{std::string(key), difference};
+    changed({&change, 1}, total);
   }
 
   // The number of elements in the rows before `key`.
@@ -58,16 +63,17 @@ class Ranks {
   };
   // The group that contains `key`.
   Group group_of(std::string_view key);
-  // Where the group after this one begins.
-  std::optional<std::string> end_of(const Group& group);
-  // Divides a group that has become too large.
-  std::vector<Group> parts_of(const Group& group, uint64_t total);
+  // The same, but with the number of elements before the group.
+  Group elements_before_group(std::string_view key);
+  // Divides a group that has more than `max` elements.
+  std::vector<Group> parts_of(const Group& group, uint64_t max);
+  // The ranks of the groups.
+  Ranks upper() const;
   void put(const Group& group);
   uint64_t elements_max(uint64_t total) const;
 
   Body& body_;
   const Table table_;
-  std::unique_ptr<Ranks> upper_;  // the ranks of the groups
 };
 
 }  // namespace kvorum::command

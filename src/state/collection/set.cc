@@ -17,10 +17,18 @@ bool SetEdit::add(std::string_view member) {
   return is_new;
 }
 
-bool SetEdit::remove(std::string_view member, const EventKind& event) {
+bool SetEdit::remove(std::string_view member) {
   const bool existed = members_.erase(member);
-  if (existed) edit_.tell(event, member);
+  if (existed) edit_.tell(events::kSRem, member);
   return existed;
+}
+
+void SetEdit::pop(const PackedStrings& members) {
+  for (PackedReader reader = members.reader(); !reader.done();) {
+    const std::string_view member = reader.next();
+    members_.erase_found(member);
+    edit_.tell(events::kSPop, member);
+  }
 }
 
 void SetEdit::finish() {

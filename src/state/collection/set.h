@@ -8,6 +8,7 @@
 
 #include "state/collection/edit.h"
 #include "state/collection/elements.h"
+#include "state/collection/packed.h"
 
 namespace kvorum::command {
 
@@ -21,7 +22,9 @@ class SetEdit {
   // Returns whether the member is new.
   bool add(std::string_view member);
   // Returns whether the member existed.
-  bool remove(std::string_view member, const EventKind& event = events::kSRem);
+  bool remove(std::string_view member);
+  // The members must exist.
+  void pop(const PackedStrings& members);
 
   void finish();
 

@@ -1,6 +1,7 @@
 #include "state/collection/sorted_set.h"
 
 #include <algorithm>
+#include <array>
 
 #include "resp/real_text.h"
 
@@ -11,10 +12,12 @@ constexpr char kOrder = 's';
 constexpr char kRankGroups = 'r';
 constexpr char kUpperRankRankGroups = 'q';
 // Up to so many elements, skipping them one by one is faster than using their ranks.
-constexpr uint64_t kSkippedMax = 500;
+constexpr uint64_t kSkippedMax = 64;
 
-uint64_t one_element(std::string_view) {
-  return 1;
+// Whether the element of a small set is before a place in the order.
+bool is_before(std::string_view member, std::string_view score, std::string_view place) {
+  const int order = score.compare(place.substr(0, kScoreBytes));
+  return order != 0 ? order < 0 : member < place.substr(kScoreBytes);
 }
 
 bool is_in(const SortedRange& range, std::string_view sort_key) {
@@ -48,7 +51,7 @@ class Selection {
 }  // namespace
 
 Ranks SortedSet::ranks() {
-  return {elements_.body(), {kOrder, kRankGroups, one_element, 1, kUpperRankRankGroups}};
+  return {elements_.body(), {kOrder, kRankGroups, nullptr, 1, kUpperRankRankGroups}};
 }
 
 std::optional<double> SortedSet::find(std::string_view member) {
@@ -60,11 +63,8 @@ uint64_t SortedSet::before(std::string_view place) {
   if (place.empty()) return 0;
   if (is_large()) return ranks().before(place);
   uint64_t elements = 0;
-  std::string key;
   elements_.for_each([&](std::string_view member, std::string_view value) {
-    key.assign(value).append(member);
-    if (key >= place) return false;
-    return ++elements > 0;
+    return is_before(member, value, place) && ++elements > 0;
   });
   return elements;
 }
@@ -101,17 +101,24 @@ void SortedSet::for_each(const SortedRange& range, const Visit& visit) {
 }
 
 void SortedSet::visit_small(const SortedRange& range, const Visit& visit) {
-  std::vector<std::pair<std::string_view, double>> found;
-  std::string key;
+  struct Found {
+    const char* member;
+    size_t member_bytes;
+    double score;
+  };
+  std::array<Found, kSmallElementsMax> found;
+  size_t count = 0;
+  Selection selection(range.offset, range.limit, visit);
   elements_.for_each([&](std::string_view member, std::string_view value) {
-    key.assign(value).append(member);
-    if (is_in(range, key)) found.emplace_back(member, score_of(value));
+    if (!range.begin.empty() && is_before(member, value, range.begin)) return true;
+    if (range.end && !is_before(member, value, *range.end)) return false;
+    if (!range.reverse) return selection.offer(member, score_of(value));
+    found.at(count++) = {member.data(), member.size(), score_of(value)};
     return true;
   });
-  if (range.reverse) std::ranges::reverse(found);
-  Selection selection(range.offset, range.limit, visit);
-  for (const auto& [member, score] : found) {
-    if (!selection.offer(member, score)) return;
+  while (count > 0) {
+    const Found& element = found[--count];
+    if (!selection.offer({element.member, element.member_bytes}, element.score)) return;
   }
 }
 
@@ -165,17 +172,14 @@ void SortedSet::sample(uint64_t count, const Visit& visit) {
   });
 }
 
-void SortedSet::fill(const std::vector<Element>& elements) {
-  std::vector<Elements::Element> stored;
-  stored.reserve(elements.size());
-  for (const auto& [member, score] : elements) stored.emplace_back(member, sort_key(score));
-  elements_.fill(stored);
+void SortedSet::finish_filling() {
+  elements_.flush();
   if (is_large()) index_all();
 }
 
 void SortedSet::put(std::string_view member, double score, std::optional<double> old) {
   const bool was_large = is_large();
-  elements_.put(member, sort_key(score));
+  elements_.put_found(member, sort_key(score), !old);
   if (was_large) {
     if (old) index(sort_key(*old, member), false);
     index(sort_key(score, member), true);
@@ -184,31 +188,28 @@ void SortedSet::put(std::string_view member, double score, std::optional<double>
   }
 }
 
-void SortedSet::erase(std::string_view member, double score) {
-  elements_.erase(member);
-  if (is_large()) index(sort_key(score, member), false);
-}
-
 void SortedSet::index(std::string sort_key, bool present) {
   Body& body = elements_.body();
   present ? body.put(kOrder, sort_key, {}) : body.erase(kOrder, sort_key);
+  if (changes_.empty()) changes_.reserve(2);
   changes_.push_back({std::move(sort_key), present ? 1 : -1});
+  if (changes_.size() >= body.size_limits().portion_max) update_ranks();
 }
 
 void SortedSet::update_ranks() {
-  if (!changes_.empty()) ranks().changed(std::move(changes_), count());
+  if (!changes_.empty()) ranks().changed(changes_, count());
+  changes_.clear();
 }
 
 // The set has just become large.
 void SortedSet::index_all() {
-  std::vector<std::string> keys;
-  keys.reserve(count());
-  elements_.for_each([&keys](std::string_view member, std::string_view value) {
-    keys.push_back(std::string(value).append(member));
+  Body& body = elements_.body();
+  RowBatch order(kOrder, RowBatch::Action::kPut);
+  elements_.for_each([&](std::string_view member, std::string_view value) {
+    order.add(body, Joined(value, member));
     return true;
   });
-  std::ranges::sort(keys);
-  for (const std::string& key : keys) elements_.body().put(kOrder, key, {});
+  order.flush(body);
   ranks().changed({}, static_cast<int64_t>(count()), count());
 }
 
@@ -223,13 +224,14 @@ SortedSetEdit::SortedSetEdit(Keyspace& keys, std::string_view key,
 void SortedSetEdit::set(std::string_view member, double score, std::optional<double> old,
                         const EventKind& event) {
   put(member, score, old);
-  edit_.tell(event, resp::real_text(score).append(" ").append(member));
+  edit_.tell(event, Joined(resp::real_text(score), " ", member));
 }
 
 bool SortedSetEdit::remove(std::string_view member, const EventKind& event) {
   const std::optional<double> score = find(member);
   if (!score) return false;
-  erase(member, *score);
+  elements_.erase_found(member);
+  if (is_large()) index(sort_key(*score, member), false);
   edit_.tell(event, member);
   return true;
 }
@@ -239,30 +241,43 @@ void SortedSetEdit::remove_all(const EventKind& event) {
   removed_all_ = true;
 }
 
-void SortedSetEdit::remove(const std::vector<Element>& elements, const EventKind& event) {
-  if (is_large() && elements.size() == count()) return remove_all(event);
-  for (const auto& [member, score] : elements) {
-    erase(member, score);
+void SortedSetEdit::remove(const PackedStrings& sort_keys, const EventKind& event) {
+  if (is_large() && sort_keys.count() == count()) return remove_all(event);
+  for (PackedReader reader = sort_keys.reader(); !reader.done();) {
+    const std::string_view key = reader.next();
+    const std::string_view member = key.substr(kScoreBytes);
+    elements_.erase_later(member);
+    if (is_large()) index(std::string(key), false);
     edit_.tell(event, member);
   }
+  elements_.flush();
 }
 
-uint64_t SortedSetEdit::remove(const SortedRange& range, const EventKind& event,
-                               BulkChange& change) {
+uint64_t SortedSetEdit::remove(SortedRange range, const EventKind& event, BulkChange& change) {
   if (is_large() && is_whole(range)) {
     remove_all(event);
     return count();
   }
-  std::vector<Element> elements;
-  bool allowed = true;
-  for_each(range, [&](std::string_view member, double score) {
-    allowed = change.count(member);
-    if (allowed) elements.emplace_back(member, score);
-    return allowed;
-  });
-  if (!allowed) return 0;
-  remove(elements, event);
-  return elements.size();
+  const uint64_t count_before = count();
+  // With a limit, everything must be counted before the first change.
+  const bool in_portions = is_large() && !change.limited();
+  const uint64_t portion_max = in_portions ? elements_.body().size_limits().portion_max : kNoLimit;
+  for (bool more = true; more;) {
+    PackedStrings portion;
+    bool allowed = true;
+    for_each(range, [&](std::string_view member, double score) {
+      allowed = change.count(member);
+      portion.add(Joined(sort_key(score), member));
+      return allowed && portion.count() < portion_max;
+    });
+    if (!allowed) return 0;
+    remove(portion, event);
+    if (removed_all_) return count_before;
+    more = portion.count() == portion_max;
+    if (more) update_ranks();
+    range.limit -= portion.count();
+  }
+  return count_before - count();
 }
 
 void SortedSetEdit::finish() {

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <limits>
 #include <optional>
 #include <string>
@@ -15,9 +14,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "state/collection/bulk_change.h"
 #include "state/collection/edit.h"
 #include "state/collection/elements.h"
+#include "state/collection/packed.h"
 #include "state/collection/ranks.h"
 #include "state/collection/sort_key.h"
 
@@ -46,6 +47,8 @@ class SortedSet {
   SortedSet(Keyspace& keys, std::string_view stored)
       : elements_(keys, stored, Elements::Order::kByValue) {}
 
+  void own() { elements_.own(); }
+
   uint64_t count() const { return elements_.count(); }
   bool is_large() const { return elements_.is_large(); }
   std::string stored() const { return elements_.stored(); }
@@ -60,7 +63,7 @@ class SortedSet {
   double first_score();
 
   // `visit` returns false to end, and must not change the set.
-  using Visit = std::function<bool(std::string_view member, double score)>;
+  using Visit = FunctionRef<bool(std::string_view member, double score)>;
   void for_each(const SortedRange& range, const Visit& visit);
   uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit);
 
@@ -69,14 +72,16 @@ class SortedSet {
   std::optional<Element> random();
   void sample(uint64_t count, const Visit& visit);
 
-  // Adds different elements to an empty set.
-  void fill(const std::vector<Element>& elements);
+  // Fills an empty set with different elements. Call finish_filling() after the last one.
+  void fill(std::string_view member, double score) { elements_.add_later(member, sort_key(score)); }
+  void finish_filling();
 
  protected:
   // `old` is what find() returned.
   void put(std::string_view member, double score, std::optional<double> old);
-  void erase(std::string_view member, double score);
-  // Call this once after all changes of a command. Until then, ranks are those from before.
+  // Adds or erases the row that gives an element of a large set its order.
+  void index(std::string sort_key, bool present);
+  // Call this after all changes of a command. Until then, ranks may be those from before.
   void update_ranks();
   bool is_whole(const SortedRange& range);
 
@@ -89,7 +94,6 @@ class SortedSet {
   void visit_small(const SortedRange& range, const Visit& visit);
   void visit_forward(const SortedRange& range, const Visit& visit);
   void visit_backward(const SortedRange& range, const Visit& visit);
-  void index(std::string sort_key, bool present);
   void index_all();
 
   std::vector<Ranks::Change> changes_;
@@ -105,11 +109,11 @@ class SortedSetEdit : public SortedSet {
            const EventKind& event = events::kZAdd);
   // Returns whether the member existed.
   bool remove(std::string_view member, const EventKind& event = events::kZRem);
-  // Removes some elements of this set. If these are all of a large set, this is one event without
-  // an element.
-  void remove(const std::vector<Element>& elements, const EventKind& event);
+  // Removes some elements of this set, given by their sort keys. If these are all of a large set,
+  // this is one event without an element.
+  void remove(const PackedStrings& sort_keys, const EventKind& event);
   // The same for a range, unless it is too much for `change`. Returns how many elements it removed.
-  uint64_t remove(const SortedRange& range, const EventKind& event, BulkChange& change);
+  uint64_t remove(SortedRange range, const EventKind& event, BulkChange& change);
 
   void finish();
 

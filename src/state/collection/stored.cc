@@ -23,11 +23,12 @@ std::optional<LargeCollection> read_large(std::string_view stored) {
   return collection;
 }
 
-std::string write_large(const LargeCollection& collection) {
+std::string write_large(const LargeCollection& collection, size_t more_bytes) {
   std::string stored(1, kLarge);
   append_body_id(stored, collection.body);
   ByteWriter writer(stored);
   writer.varint(collection.count);
+  stored.reserve(stored.size() + collection.rest.size() + more_bytes);
   writer.raw(collection.rest);
   return stored;
 }

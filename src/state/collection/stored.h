@@ -31,7 +31,8 @@ struct LargeCollection {
 
 // nullopt for a small collection.
 std::optional<LargeCollection> read_large(std::string_view stored);
-std::string write_large(const LargeCollection& collection);
+// The result has room for `more_bytes` of `rest`.
+std::string write_large(const LargeCollection& collection, size_t more_bytes = 0);
 
 // No body id is the beginning of another one, and none begins with a zero byte.
 void append_body_id(std::string& out, EventId body);

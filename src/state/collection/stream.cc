@@ -15,8 +15,6 @@ namespace {
 constexpr char kEntries = 'e';
 // As in Redis, where a block is a node of the stream's tree.
 constexpr uint64_t kBlockEntries = 100;
-// A command looks at this many entries to find out which ones to remove.
-constexpr uint64_t kPassedMax = 50'000;
 // More than these are removed later, in steps.
 constexpr uint64_t kRemovedAtOnceMax = 1000;
 
@@ -47,9 +45,8 @@ Stream::Head read_head(const LargeCollection& large) {
   return head;
 }
 
-std::string write_head(const Stream::Head& head) {
-  std::string rest;
-  ByteWriter writer(rest);
+void write_head(const Stream::Head& head, std::string& stored) {
+  ByteWriter writer(stored);
   write_id(writer, head.first);
   write_id(writer, head.last);
   write_id(writer, head.max_deleted);
@@ -57,7 +54,13 @@ std::string write_head(const Stream::Head& head) {
   writer.varint(head.era);
   writer.varint(head.groups);
   writer.varint(head.groups_made);
-  return rest;
+}
+
+// About what they take in a row or an event.
+size_t bytes_of_words(std::span<const std::string_view> words) {
+  size_t bytes = 1;
+  for (const std::string_view word : words) bytes += word.size() + 3;
+  return bytes;
 }
 
 }  // namespace
@@ -68,18 +71,6 @@ Stream::Stream(Keyspace& keys, std::string_view stored) : keys_(keys) {
   CHECK(large, "a stream without a body");
   head_ = read_head(*large);
   body_.emplace(keys, large->body);
-}
-
-std::string Stream::era_row() const {
-  std::string row;
-  ByteWriter(row).u32_be(head_.era);
-  return row;
-}
-
-std::string Stream::entry_row(StreamId id) const {
-  std::string row = era_row();
-  append_stream_id(row, id);
-  return row;
 }
 
 StreamId Stream::top() {
@@ -95,26 +86,30 @@ bool Stream::contains(StreamId id) {
   return head_.length > 0 && id >= head_.first && body_->find(kEntries, entry_row(id));
 }
 
+uint64_t Stream::count_between(StreamId from, StreamId end) {
+  if (head_.length == 0) return 0;
+  return body_->count(kEntries, entry_row(std::max(from, head_.first)), entry_row(end));
+}
+
 void Stream::for_each(StreamId from, StreamId to, const Visit& visit) {
   if (head_.length == 0) return;
-  const std::string era = era_row();
-  const std::string start = entry_row(std::max(from, head_.first));
+  const NumberBytes era = era_row();
+  const Joined start = entry_row(std::max(from, head_.first));
   body_->for_each(kEntries, start, [&](std::string_view row, std::string_view fields) {
     if (!row.starts_with(era)) return false;
-    const StreamId id = stream_id_in(row.substr(era.size()));
+    const StreamId id = stream_id_in(row.substr(sizeof(head_.era)));
     return id <= to && visit(id, fields);
   });
 }
 
 void Stream::for_each_back(StreamId from, StreamId to, const Visit& visit) {
   if (head_.length == 0) return;
-  const std::string era = era_row();
+  const NumberBytes era = era_row();
   from = std::max(from, head_.first);
-  std::string end = entry_row(to);
-  end.push_back('\0');  // so that `to` is included
+  const Joined end(entry_row(to), NumberBytes::u8(0));  // so that `to` is included
   body_->for_each_back(kEntries, end, [&](std::string_view row, std::string_view fields) {
     if (!row.starts_with(era)) return false;
-    const StreamId id = stream_id_in(row.substr(era.size()));
+    const StreamId id = stream_id_in(row.substr(sizeof(head_.era)));
     return id >= from && visit(id, fields);
   });
 }
@@ -125,6 +120,7 @@ StreamWriter::StreamWriter(Keyspace& keys, std::string_view stored) : Stream(key
 
 void StreamWriter::put(StreamId id, std::span<const std::string_view> fields) {
   std::string row;
+  row.reserve(bytes_of_words(fields));
   ByteWriter(row).varint(fields.size());
   for (const std::string_view word : fields) append_packed(row, word);
   body_->put(kEntries, entry_row(id), row);
@@ -152,8 +148,11 @@ void StreamWriter::remove_group() {
 }
 
 std::string StreamWriter::stored() const {
-  const std::string rest = write_head(head_);
-  return write_large({.body = body_->id(), .count = head_.length, .rest = rest});
+  constexpr size_t kHeadBytes = 48;
+  std::string stored =
+      write_large({.body = body_->id(), .count = head_.length, .rest = {}}, kHeadBytes);
+  write_head(head_, stored);
+  return stored;
 }
 
 StreamEdit::StreamEdit(Keyspace& keys, std::string_view key,
@@ -165,6 +164,7 @@ StreamEdit::StreamEdit(Keyspace& keys, std::string_view key,
 void StreamEdit::add(StreamId id, std::span<const std::string_view> fields) {
   put(id, fields);
   std::string detail = id.to_string();
+  detail.reserve(detail.size() + bytes_of_words(fields));
   for (const std::string_view word : fields) {
     detail.push_back(' ');
     resp::append_word(detail, word);
@@ -213,11 +213,12 @@ uint64_t StreamEdit::trim(const StreamTrim& rule) {
 // too many.
 std::optional<StreamEdit::Cut> StreamEdit::find_cut_from_end(const StreamTrim& rule) {
   Cut cut{.entries = head_.length, .first = {}};
+  const uint64_t kept_max = keys_.size_limits().trimmed_entries_max;
   bool found = false;
   for_each_back({}, kStreamIdMax, [&](StreamId id, std::string_view) {
     const uint64_t kept = head_.length - cut.entries;
     found = (rule.id_min && id < *rule.id_min) || (rule.length_max && kept == *rule.length_max);
-    if (found || kept == kPassedMax) return false;
+    if (found || kept == kept_max) return false;
     cut = {cut.entries - 1, id};
     return true;
   });
@@ -226,21 +227,27 @@ std::optional<StreamEdit::Cut> StreamEdit::find_cut_from_end(const StreamTrim& r
 
 // At least one entry remains.
 StreamEdit::Cut StreamEdit::find_cut(const StreamTrim& rule, uint64_t most) {
-  if (most > kPassedMax) {
+  const uint64_t trimmed_max = keys_.size_limits().trimmed_entries_max;
+  if (most > trimmed_max) {
     const std::optional<Cut> cut = rule.approximate ? std::nullopt : find_cut_from_end(rule);
     if (cut) return *cut;
-    most = kPassedMax;
+    most = trimmed_max;
   }
-  const uint64_t block = rule.approximate ? kBlockEntries : 1;
-  Cut cut;
-  uint64_t passed = 0;
-  for_each(head_.first, kStreamIdMax, [&](StreamId id, std::string_view) {
-    if (passed % block == 0) cut = {passed, id};
-    if (passed == most || (rule.id_min && id >= *rule.id_min)) return false;
-    ++passed;
-    return true;
-  });
-  return cut;
+  uint64_t entries = most;
+  if (rule.id_min && most == head_.length) {
+    entries = count_between(head_.first, *rule.id_min);
+  } else if (rule.id_min) {
+    // Counting could go far beyond `most`.
+    entries = 0;
+    for_each(head_.first, *rule.id_min->previous(),
+             [&](StreamId, std::string_view) { return ++entries < most; });
+  }
+  if (rule.approximate) entries -= entries % kBlockEntries;
+  if (entries == 0) return {};
+  const std::optional<std::string> row =
+      body_->key_after(kEntries, entry_row(head_.first), entries);
+  if (!row) return {};  // the view is lost
+  return {entries, stream_id_in(std::string_view(*row).substr(sizeof(head_.era)))};
 }
 
 void StreamEdit::remove_before(const Cut& cut) {

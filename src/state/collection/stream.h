@@ -4,12 +4,12 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
+#include "base/function_ref.h"
 #include "state/collection/body.h"
 #include "state/collection/edit.h"
 #include "state/collection/stream_id.h"
@@ -43,10 +43,12 @@ class Stream {
   // The id of the newest entry. There must be one.
   StreamId top();
   bool contains(StreamId id);
+  // The number of entries from one id to another, which is not included.
+  uint64_t count_between(StreamId from, StreamId end);
 
   // The entries from one id to another, both included, until `visit` returns false. `fields` are
   // as in a row.
-  using Visit = std::function<bool(StreamId id, std::string_view fields)>;
+  using Visit = FunctionRef<bool(StreamId id, std::string_view fields)>;
   void for_each(StreamId from, StreamId to, const Visit& visit);
   void for_each_back(StreamId from, StreamId to, const Visit& visit);
 
@@ -54,8 +56,8 @@ class Stream {
   Body& body() { return *body_; }
 
  protected:
-  std::string era_row() const;
-  std::string entry_row(StreamId id) const;
+  NumberBytes era_row() const { return NumberBytes::u32_be(head_.era); }
+  Joined entry_row(StreamId id) const { return Joined(era_row(), row_of(id)); }
 
   Keyspace& keys_;
   Head head_;
@@ -98,8 +100,7 @@ class StreamEdit : public StreamWriter {
   void add(StreamId id, std::span<const std::string_view> fields);
   // Returns whether the entry existed.
   bool remove(StreamId id);
-  // Returns how many entries it removed. If these and those that remain are very many, it only
-  // removes some of the oldest.
+  // Returns how many entries it removed. See SizeLimits::trimmed_entries_max.
   uint64_t trim(const StreamTrim& rule);
   // `last` must not be lower than an entry.
   void set_ids(StreamId last, std::optional<uint64_t> added, std::optional<StreamId> max_deleted);

@@ -1,6 +1,6 @@
 #include "state/collection/stream_group.h"
 
-#include <vector>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -16,10 +16,8 @@ constexpr char kConsumers = 'n';
 constexpr char kPending = 'p';
 constexpr char kPendingOf = 'q';
 
-std::string group_prefix(uint32_t number) {
-  std::string prefix;
-  ByteWriter(prefix).u32_be(number);
-  return prefix;
+NumberBytes group_prefix(uint32_t number) {
+  return NumberBytes::u32_be(number);
 }
 
 PendingEntry read_pending(std::string_view row) {
@@ -145,23 +143,16 @@ std::optional<int64_t> StreamGroup::lag(const Stream::Head& stream) const {
   return static_cast<int64_t>(stream.added) - *read;
 }
 
-std::string StreamGroup::row(char part, std::string_view key) const {
-  std::string row = group_prefix(number_);
-  row.push_back(part);
-  row.append(key);
-  return row;
+Joined StreamGroup::row(char part, std::string_view key) const {
+  return Joined(group_prefix(number_), NumberBytes::u8(part), key);
 }
 
-std::string StreamGroup::consumer_row(char part, uint32_t consumer) const {
-  std::string key = row(part);
-  ByteWriter(key).u32_be(consumer);
-  return key;
+Joined StreamGroup::consumer_row(char part, uint32_t consumer) const {
+  return row(part, NumberBytes::u32_be(consumer));
 }
 
-std::string StreamGroup::pending_row_of(uint32_t consumer, StreamId id) const {
-  std::string key = consumer_row(kPendingOf, consumer);
-  append_stream_id(key, id);
-  return key;
+Joined StreamGroup::pending_row_of(uint32_t consumer, StreamId id) const {
+  return Joined(consumer_row(kPendingOf, consumer), row_of(id));
 }
 
 // After a failure, a transaction reads nothing. It is repeated, so an empty consumer does no harm.
@@ -203,11 +194,11 @@ uint32_t StreamGroup::add_consumer(std::string_view name, UnixMillis now) {
 }
 
 void StreamGroup::remove_consumer(uint32_t number) {
-  const std::string prefix = consumer_row(kPendingOf, number);
+  const Joined prefix = consumer_row(kPendingOf, number);
   body_.for_each(kGroupRows, prefix, [&](std::string_view key, std::string_view) {
     if (!key.starts_with(prefix)) return false;
-    const std::string pending_row = row(kPending, key.substr(prefix.size()));
-    body_.erase(kGroupRows, std::string(key));
+    const Joined pending_row = row(kPending, key.substr(prefix.view().size()));
+    body_.erase(kGroupRows, key);
     body_.erase(kGroupRows, pending_row);
     --pending_;
     return true;
@@ -219,7 +210,7 @@ void StreamGroup::remove_consumer(uint32_t number) {
 }
 
 void StreamGroup::for_each_consumer(const VisitConsumer& visit) {
-  const std::string names = row(kNames);
+  const Joined names = row(kNames);
   body_.for_each(kGroupRows, names, [&](std::string_view key, std::string_view value) {
     if (!key.starts_with(names)) return false;
     const uint32_t number = get_u32_be(value.data());
@@ -263,20 +254,20 @@ bool StreamGroup::erase_pending(StreamId id) {
 }
 
 void StreamGroup::for_each_pending(StreamId from, const VisitPending& visit) {
-  const std::string prefix = row(kPending);
-  body_.for_each(kGroupRows, row(kPending, row_of(from)),
-                 [&](std::string_view key, std::string_view value) {
-                   return key.starts_with(prefix) &&
-                          visit(stream_id_in(key.substr(prefix.size())), read_pending(value));
-                 });
+  const Joined prefix = row(kPending);
+  body_.for_each(
+      kGroupRows, row(kPending, row_of(from)), [&](std::string_view key, std::string_view value) {
+        return key.starts_with(prefix) &&
+               visit(stream_id_in(key.substr(prefix.view().size())), read_pending(value));
+      });
 }
 
 void StreamGroup::for_each_pending_of(uint32_t consumer, StreamId from, const VisitPending& visit) {
-  const std::string prefix = consumer_row(kPendingOf, consumer);
+  const Joined prefix = consumer_row(kPendingOf, consumer);
   body_.for_each(kGroupRows, pending_row_of(consumer, from),
                  [&](std::string_view key, std::string_view) {
                    if (!key.starts_with(prefix)) return false;
-                   const StreamId id = stream_id_in(key.substr(prefix.size()));
+                   const StreamId id = stream_id_in(key.substr(prefix.view().size()));
                    const std::optional<PendingEntry> entry = find_pending(id);
                    return entry && visit(id, *entry);
                  });
@@ -285,7 +276,7 @@ void StreamGroup::for_each_pending_of(uint32_t consumer, StreamId from, const Vi
 StreamId StreamGroup::last_pending() {
   StreamId last;
   body_.for_each_back(kGroupRows, row(kPending + 1), [&](std::string_view key, std::string_view) {
-    last = stream_id_in(key.substr(row(kPending).size()));
+    last = stream_id_in(key.substr(row(kPending).view().size()));
     return false;
   });
   return last;

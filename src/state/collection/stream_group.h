@@ -4,13 +4,13 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/clock.h"
+#include "base/function_ref.h"
 #include "state/collection/stream.h"
 
 namespace kvorum::command {
@@ -48,7 +48,7 @@ class StreamGroup {
   // The group must exist. Its rows are removed later, in steps.
   static void destroy(Keyspace& keys, StreamEdit& stream, std::string_view name);
 
-  using Visit = std::function<void(std::string_view name, StreamGroup& group)>;
+  using Visit = FunctionRef<void(std::string_view name, StreamGroup& group)>;
   static void for_each(Stream& stream, const Visit& visit);
 
   StreamId last() const { return last_; }
@@ -69,7 +69,7 @@ class StreamGroup {
   const StreamConsumer& consumer(uint32_t number) { return cached(number).consumer; }
   StreamConsumer& edit_consumer(uint32_t number);
   // In the order of names.
-  using VisitConsumer = std::function<void(uint32_t number, const StreamConsumer& consumer)>;
+  using VisitConsumer = FunctionRef<void(uint32_t number, const StreamConsumer& consumer)>;
   void for_each_consumer(const VisitConsumer& visit);
 
   uint64_t pending() const { return pending_; }
@@ -79,7 +79,7 @@ class StreamGroup {
   // Returns whether it was pending.
   bool erase_pending(StreamId id);
   // From an id on, until `visit` returns false. `visit` may change the entry.
-  using VisitPending = std::function<bool(StreamId id, const PendingEntry& entry)>;
+  using VisitPending = FunctionRef<bool(StreamId id, const PendingEntry& entry)>;
   void for_each_pending(StreamId from, const VisitPending& visit);
   void for_each_pending_of(uint32_t consumer, StreamId from, const VisitPending& visit);
   // The last one. There must be one.
@@ -96,9 +96,9 @@ class StreamGroup {
 
   StreamGroup(Body& body, std::string_view name) : body_(body), name_(name) {}
   void read_state(std::string_view state);
-  std::string row(char part, std::string_view key = {}) const;
-  std::string consumer_row(char part, uint32_t consumer) const;
-  std::string pending_row_of(uint32_t consumer, StreamId id) const;
+  Joined row(char part, std::string_view key = {}) const;
+  Joined consumer_row(char part, uint32_t consumer) const;
+  Joined pending_row_of(uint32_t consumer, StreamId id) const;
   Cached& cached(uint32_t number);
 
   Body& body_;

@@ -43,19 +43,9 @@ std::optional<StreamId> StreamId::previous() const {
 }
 
 std::string StreamId::to_string() const {
-  return fmt::format("{}-{}", ms, seq);
-}
-
-void append_stream_id(std::string& out, StreamId id) {
-  ByteWriter writer(out);
-  writer.u64_be(id.ms);
-  writer.u64_be(id.seq);
-}
-
-std::string row_of(StreamId id) {
-  std::string row;
-  append_stream_id(row, id);
-  return row;
+  const fmt::format_int first(ms);
+  const fmt::format_int second(seq);
+  return std::string(first.data(), first.size()).append("-").append(second.data(), second.size());
 }
 
 StreamId stream_id_in(std::string_view row) {

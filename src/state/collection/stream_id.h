@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/joined.h"
+
 namespace kvorum::command {
 
 struct StreamId {
@@ -26,8 +28,9 @@ inline constexpr StreamId kStreamIdMax{std::numeric_limits<uint64_t>::max(),
 
 // 16 bytes that sort like the ids.
 inline constexpr size_t kStreamIdBytes = 16;
-void append_stream_id(std::string& out, StreamId id);
-std::string row_of(StreamId id);
+inline Joined row_of(StreamId id) {
+  return Joined(NumberBytes::u64_be(id.ms), NumberBytes::u64_be(id.seq));
+}
 StreamId stream_id_in(std::string_view row);
 
 // `missing_seq` is used if the text only consists of the milliseconds.

@@ -234,6 +234,84 @@ TEST_P(RedisDifferential, AnswersTransactionsAsRedisDoes) {
   }
 }
 
+// In these, # is a random number below the size of the collections.
+constexpr std::string_view kLargeLines[] = {"LPOP l #",
+                                            "RPOP l #",
+                                            "LMPOP 1 l RIGHT COUNT #",
+                                            "LTRIM l # -1",
+                                            "LTRIM l 10 #",
+                                            "LREM l 0 #",
+                                            "LREM l -2 #",
+                                            "LINSERT l AFTER # x",
+                                            "LSET l # #",
+                                            "LINDEX l -#",
+                                            "LRANGE l # #",
+                                            "LPOS l # RANK -1 COUNT 0",
+                                            "SORT l ALPHA DESC LIMIT # 50",
+                                            "SORT t LIMIT # # STORE sorted",
+                                            "LRANGE sorted 0 -1",
+                                            "ZPOPMIN z #",
+                                            "ZPOPMAX z #",
+                                            "ZREMRANGEBYRANK z # #",
+                                            "ZREMRANGEBYSCORE z # #",
+                                            "ZRANK z #",
+                                            "ZREVRANK y #",
+                                            "ZCOUNT z # #",
+                                            "ZRANGE z # # WITHSCORES",
+                                            "ZRANGE z # # REV",
+                                            "ZINCRBY z # #",
+                                            "ZRANGEBYSCORE z # +inf LIMIT # 20",
+                                            "ZRANGESTORE y z # -1",
+                                            "ZUNIONSTORE y 3 z t u",
+                                            "ZINTERSTORE y 2 z t AGGREGATE MAX",
+                                            "ZDIFFSTORE y 4 z t u none",
+                                            "ZRANGE y 0 -1 WITHSCORES",
+                                            "ZUNION 2 z u WEIGHTS 2 3 WITHSCORES",
+                                            "ZINTERCARD 2 z t LIMIT #",
+                                            "COPY z y REPLACE",
+                                            "SUNIONSTORE v t u",
+                                            "SINTERSTORE v t u",
+                                            "SDIFFSTORE v t u none",
+                                            "SMEMBERS v",
+                                            "SUNION t u",
+                                            "SPOP u 1000000",
+                                            "XTRIM x MAXLEN #",
+                                            "XTRIM x MINID 1-#",
+                                            "XLEN x",
+                                            "XREADGROUP GROUP g c COUNT # STREAMS x >",
+                                            "XAUTOCLAIM x g d 0 0 COUNT # JUSTID",
+                                            "XPENDING x g",
+                                            "XREVRANGE x + - COUNT #"};
+
+TEST_P(RedisDifferential, AnswersOnLargeCollectionsAsRedisDoes) {
+  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
+  run_.work_limits.bulk_rows_max = 0;
+  RedisCommands generator(11);
+  const auto size = static_cast<uint64_t>(scaled(40'000, 8000, 3000));
+  const auto number = [&] { return std::to_string(1 + generator.below(size)); };
+  const auto add = [&](Words command, uint64_t numbers) {
+    while (numbers-- > 0) command.push_back(number());
+    compare(command);
+  };
+  compare(words("XGROUP CREATE x g 0 MKSTREAM"));
+  for (uint64_t i = 0; i < size; ++i) compare({"XADD", "x", "1-*", "f", number()});
+  std::vector<std::string_view> lines(std::begin(kLargeLines), std::end(kLargeLines));
+  for (int round = 0; round < scaled(6, 2, 1) && !HasFailure(); ++round) {
+    add({"RPUSH", "l"}, 2 * size);
+    add({"ZADD", "z"}, 2 * size);
+    add({"SADD", "t"}, size / 2);
+    add({"SADD", "u"}, size / 2);
+    for (size_t i = 0; i < lines.size() && !HasFailure(); ++i) {
+      std::swap(lines[i], lines[i + generator.below(lines.size() - i)]);
+      Words args = words(lines[i]);
+      for (std::string& arg : args) {
+        if (arg.ends_with('#')) arg.replace(arg.size() - 1, 1, number());
+      }
+      compare(args);
+    }
+  }
+}
+
 TEST_P(RedisDifferential, RefusesOtherTypesAsRedisDoes) {
   KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
   compare({"RPUSH", "l", "x"});
