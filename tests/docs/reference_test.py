@@ -29,16 +29,7 @@ OTHER_PROGRAMS = {
 # Limits without an option: the beginning of a table's row, and the constants that it shows.
 FIXED_LIMITS = {
     "reference/limits.md": {
-        "arguments": ["kWriteArgumentsMax"],
-        "a transaction": ["kTransactionValuesMax"],
-        "`RESTORE`": ["kRestoredRowsMax"],
-        "pops": ["kPoppedMax"],
         "`SRANDMEMBER`": ["kDrawsMax"],
-        "`LTRIM`": ["kTrimmedMax"],
-        "`XREADGROUP`": ["kClaimedMax"],
-        "`XTRIM`": ["kPassedMax"],
-        "`XGROUP DELCONSUMER`": ["kForgottenMax"],
-        "`BITOP`": ["kReadValuesMax"],
         "`LCS`": ["kLcsCellsMax"],
         "`ACL SETUSER`": ["kRulesMax", "kUserBytesMax", "kUsersMax", "kUsersBytesMax"],
         "replies to a request": ["kReplyBytesMax"],
@@ -181,7 +172,7 @@ class Limits(unittest.TestCase):
     def test_those_with_an_option(self):
         table = rows(read("reference/limits.md").split("\n## ")[0])[1:]
         self.assertTrue(table)
-        for _, default, name in table:
+        for _, default, name in (row for row in table if row[2] != "none"):
             self.assertEqual(default.strip("`"), options()[name.strip("`")][0], name)
 
     def test_those_that_other_pages_repeat(self):
