@@ -33,8 +33,7 @@ inline constexpr uint64_t kDrawsMax = 100'000'000;
 // Everything about sizes that depends on the feature level. The initial values are those since
 // kAnySize. Results depend on them, so a change needs a new level.
 struct SizeLimits {
-  uint64_t arguments_max = kNoLimit;     // of a write
-  uint64_t watched_keys_max = kNoLimit;  // of WATCH, and of a command that waits
+  uint64_t arguments_max = kNoLimit;  // of a write
 
   // Counts beyond these are lowered without an error.
   uint64_t popped_max = kNoLimit;
@@ -77,7 +76,6 @@ constexpr uint64_t bytes_of_values(uint64_t values, uint64_t value_bytes_max) {
 constexpr SizeLimits size_limits(uint32_t level, uint64_t value_bytes_max = kValueBytesMaxDefault) {
   if (level >= kAnySize) return {};
   return {.arguments_max = 1 << 17,
-          .watched_keys_max = 10'000,
           .popped_max = 5000,
           .popped_list_bytes_max = value_bytes_max,
           .pops_fewer_than_bulk = true,
