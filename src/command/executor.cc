@@ -108,6 +108,12 @@ uint64_t steps_of_scripts_max(const Keyspace& keys) {
 // Each abandoned item makes everything before it run again.
 constexpr uint32_t kAbandonedInPartMax = 3;
 
+// So scripts that took long are committed before the next item begins.
+bool scripts_end_part(Keyspace& keys) {
+  constexpr uint64_t kStepsInPartMax = 10'000'000;
+  return keys.script().steps > kStepsInPartMax && keys.feature_level() >= kAnySize;
+}
+
 }  // namespace
 
 void apply_configuration(storage::Transaction& transaction,
@@ -208,7 +214,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   const bool plain_keys = has_plain_keys(reader, keys.feature_level());
   bool part = false;
   for (; reader.next(item_); ++item) {
-    part = keys.weight() >= part_weight_max_;
+    part = keys.weight() >= part_weight_max_ || scripts_end_part(keys);
     if (part) break;
     if (plain_keys) qualify_keys(table_, item_, qualified_keys_);
     if (replies == nullptr) out.clear();

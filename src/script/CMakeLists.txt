@@ -1,8 +1,12 @@
 # Debian's static libraries become one object file. In it, calls of these functions go to
-# kvorum_lua_<name> instead (lua_imports.cc, lua_math.cc). The rest of the program is not affected.
+# kvorum_lua_<name> instead (lua_*.cc). The rest of the program is not affected.
 set(redirected
   malloc realloc free memcpy memcmp strcoll strtod strtoul __isoc23_strtoul __sprintf_chk
   __longjmp_chk fpconv_g_fmt lua_next lua_rawgeti lua_topointer lua_tointeger luaL_addlstring
+  strlen strchr strcspn luaL_pushresult lua_lessthan lua_getinfo lua_getstack lua_resume
+  luaH_get luaH_getn luaH_getnum luaH_getstr luaH_next luaH_set luaH_setnum luaH_setstr
+  luaS_newlstr luaC_step luaC_fullgc luaD_call luaD_precall luaD_poscall luaF_findupval
+  luaG_typeerror luaG_aritherror luaG_concaterror
   stdin stdout stderr acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
 # The libraries io, os, package and debug are not even linked.
 set(opened base string table math cjson bit)

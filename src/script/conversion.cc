@@ -13,6 +13,7 @@ namespace {
 constexpr uint64_t kStepsPerValue = 8;
 constexpr int kReplyDepthMax = 1000;
 constexpr int kSlotsPerLevel = 5;
+constexpr uint64_t kFrameBytes = 16;  // about what a reply needs besides its text
 
 template <class Number>
 Number number_in(std::string_view text) {
@@ -37,7 +38,9 @@ class ReplyPusher {
     charge(kStepsPerValue);
     luaL_checkstack(lua_, kSlotsPerLevel, "reply");
     const char type = rest_.front();
-    const std::string_view line = take(rest_.find('\r')).substr(1);
+    size_t size = 1;  // most lines are too short for memchr to pay off
+    while (rest_[size] != '\r') ++size;
+    const std::string_view line = take(size).substr(1);
     if (line == "-1" && (type == '$' || type == '*')) return lua_pushboolean(lua_, 0);
     switch (type) {
       case '$':
@@ -117,12 +120,13 @@ std::string_view without_line_end(std::string_view text) {
 
 class ValueWriter {
  public:
-  ValueWriter(lua_State* lua, resp::Protocol chosen, resp::ReplyWriter& reply)
-      : lua_(lua), chosen_(chosen), reply_(reply) {}
+  ValueWriter(lua_State* lua, resp::Protocol chosen, uint64_t bytes_max, resp::ReplyWriter& reply)
+      : lua_(lua), chosen_(chosen), bytes_left_(bytes_max), reply_(reply) {}
 
   // Pops the value.
   void write(int depth) {
     charge(kStepsPerValue);
+    take_room(kFrameBytes);
     const int top = lua_gettop(lua_);
     if (depth > kReplyDepthMax || lua_checkstack(lua_, kSlotsPerLevel) == 0) {
       reply_.error("ERR reached lua stack limit");
@@ -135,9 +139,15 @@ class ValueWriter {
   }
 
  private:
+  void take_room(uint64_t bytes) {
+    if (bytes > bytes_left_) stop(Stop::kMemory);
+    bytes_left_ -= bytes;
+  }
+
   std::string_view text(int index = -1) {
     const std::string_view bytes = string_at(lua_, index);
     charge(bytes.size() / kReplyBytesPerStep);
+    take_room(bytes.size());
     return bytes;
   }
 
@@ -210,6 +220,7 @@ class ValueWriter {
 
   lua_State* const lua_;
   const resp::Protocol chosen_;
+  uint64_t bytes_left_;
   resp::ReplyWriter& reply_;
 };
 
@@ -233,8 +244,9 @@ bool push_field(lua_State* lua, const char* name, int type) {
   return false;
 }
 
-void write_value(lua_State* lua, resp::Protocol chosen, resp::ReplyWriter& reply) {
-  ValueWriter(lua, chosen, reply).write(0);
+void write_value(lua_State* lua, resp::Protocol chosen, uint64_t bytes_max,
+                 resp::ReplyWriter& reply) {
+  ValueWriter(lua, chosen, bytes_max, reply).write(0);
 }
 
 }  // namespace kvorum::script

@@ -21,7 +21,9 @@ void push_tagged(lua_State* lua, const char* name, std::string_view text);
 bool push_field(lua_State* lua, const char* name, int type);
 
 // Pops a value. The collector must be stopped. `chosen` is the protocol of redis.setresp(). What is
-// charged does not depend on `reply`, which differs between nodes.
-void write_value(lua_State* lua, resp::Protocol chosen, resp::ReplyWriter& reply);
+// charged does not depend on `reply`, which differs between nodes. Stops the script if the reply
+// would take more than about `bytes_max`.
+void write_value(lua_State* lua, resp::Protocol chosen, uint64_t bytes_max,
+                 resp::ReplyWriter& reply);
 
 }  // namespace kvorum::script

@@ -46,7 +46,8 @@ void fcall(Keyspace& keys, Args args, ReplyWriter& reply) {
 
 enum class LoadPolicy : uint8_t { kAppend, kReplace, kFlush };
 
-Result<std::vector<Catalog::Library>> compile_libraries(std::vector<std::string> sources) {
+Result<std::vector<Catalog::Library>> compile_libraries(const Keyspace& keys,
+                                                        std::vector<std::string> sources) {
   constexpr uint64_t kStepsMax = 100'000'000;
   constexpr uint64_t kStepsPerLibrary = 10'000;
   std::vector<Catalog::Library> libraries;
@@ -54,7 +55,7 @@ Result<std::vector<Catalog::Library>> compile_libraries(std::vector<std::string>
   for (std::string& source : sources) {
     if (steps > kStepsMax) return fail("ERR these libraries take too long: load them one by one");
     const Result<const Program*> program = Interpreter::of_this_thread().compile(
-        ProgramKind::kLibrary, digest_of(source).text(), source);
+        tariff_at(keys.feature_level()), ProgramKind::kLibrary, digest_of(source).text(), source);
     if (!program) return tl::unexpected(program.error());
     steps += kStepsPerLibrary + (*program)->steps;
     libraries.push_back({(*program)->name, std::move(source), {}});
@@ -95,7 +96,7 @@ void function_load(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (shebang && options.empty() && Catalog(keys).library(shebang->name)) {
     return reply.error(fmt::format("ERR Library '{}' already exists", shebang->name));
   }
-  const auto libraries = compile_libraries({std::string(args.back())});
+  const auto libraries = compile_libraries(keys, {std::string(args.back())});
   if (!libraries) return reply.error(libraries.error().message);
   const Status stored = store_libraries(keys, *libraries, LoadPolicy::kReplace);
   stored ? reply.bulk(libraries->front().name) : reply.error(stored.error().message);
@@ -111,7 +112,9 @@ void function_restore(Keyspace& keys, Args args, ReplyWriter& reply) {
     }
     policy = is_word(args[3], "flush") ? LoadPolicy::kFlush : LoadPolicy::kReplace;
   }
-  const auto libraries = rdb::decode_libraries(args[2]).and_then(compile_libraries);
+  auto sources = rdb::decode_libraries(args[2]);
+  if (!sources) return reply.error(sources.error().message);
+  const auto libraries = compile_libraries(keys, std::move(*sources));
   if (!libraries) return reply.error(libraries.error().message);
   write_status(store_libraries(keys, *libraries, policy), reply);
 }

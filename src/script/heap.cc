@@ -9,7 +9,7 @@
 namespace kvorum::script {
 namespace {
 
-constexpr size_t kHeapBytes = size_t{1} << 30;
+constexpr size_t kBlockBytesMax = size_t{1} << 30;
 constexpr size_t kHeapBytesKept = 4 << 20;
 // A free block is only used again for its own size. All blocks may take this many times the limit.
 constexpr uint64_t kWasteMax = 4;
@@ -34,11 +34,16 @@ struct alignas(8) Heap::Head {
   uint32_t end = sizeof(Head);
   uint32_t used_bytes = 0;
   // A free block begins with the offset of the next one; 0: none.
-  std::array<uint32_t, class_of(kHeapBytes).number + 1> first_free{};
+  std::array<uint32_t, class_of(kBlockBytesMax).number + 1> first_free{};
 };
 
-Heap::Heap() : area_(kHeapBytes), base_(area_.base()), used_bytes_max_(kHeapBytesKept) {
+Heap::Heap() : area_(kAnySizeTariff.heap_bytes_max), base_(area_.base()) {
+  clear();
+}
+
+void Heap::clear() {
   new (base_) Head;
+  used_bytes_max_ = end_max_ = kHeapBytesKept;
 }
 
 Heap::Head& Heap::head() const {
@@ -53,12 +58,14 @@ std::string Heap::image() const {
   return {base_, head().end};
 }
 
-void Heap::restore(std::string_view image, uint64_t bytes_max, bool may_starve) {
+void Heap::restore(std::string_view image, const Tariff& tariff, uint64_t bytes_max,
+                   bool may_starve) {
   may_starve_ = may_starve;
   starved_ = false;
   if (image.size() > area_.bytes()) area_.grow(image.size());
   std::memcpy(base_, image.data(), image.size());
-  used_bytes_max_ = used_bytes() + std::min(bytes_max, kHeapBytes / kWasteMax);
+  used_bytes_max_ = used_bytes() + std::min(bytes_max, tariff.used_bytes_max);
+  end_max_ = std::min(tariff.heap_bytes_max, kWasteMax * used_bytes_max_);
 }
 
 void Heap::trim() {
@@ -79,7 +86,7 @@ void* Heap::allocate(size_t size) {
   if (offset != 0) {
     std::memcpy(&state.first_free[number], base_ + offset, sizeof(offset));
   } else {
-    if (state.end + bytes > std::min(kHeapBytes, kWasteMax * used_bytes_max_)) return nullptr;
+    if (state.end + bytes > end_max_) return nullptr;
     if (state.end + bytes > area_.bytes() && !make_room(state.end + bytes)) return nullptr;
     offset = state.end;
     state.end += static_cast<uint32_t>(bytes);
@@ -97,7 +104,7 @@ void Heap::release(void* block, size_t size) {
 }
 
 void* Heap::resize(void* block, size_t old_size, size_t size) {
-  if (size > used_bytes_max_) return nullptr;
+  if (size > used_bytes_max_ || size > kBlockBytesMax) return nullptr;
   if (block == nullptr) return size == 0 ? nullptr : allocate(size);
   void* moved = nullptr;
   if (size > 0) {

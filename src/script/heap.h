@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/growing_area.h"
+#include "script/tariff.h"
 
 namespace kvorum::script {
 
@@ -18,17 +19,23 @@ class Heap {
   Heap(const Heap&) = delete;
   Heap& operator=(const Heap&) = delete;
 
+  const char* base() const { return base_; }
+  // Releases all blocks, to begin another Lua state.
+  void clear();
   // Only valid for this heap.
   std::string image() const;
   // From here on, the blocks in use may grow by `bytes_max`. With `may_starve`, resize() also fails
   // if the system has no memory. That differs between nodes, so a log entry must not allow it.
-  void restore(std::string_view image, uint64_t bytes_max, bool may_starve = false);
+  void restore(std::string_view image, const Tariff& tariff, uint64_t bytes_max,
+               bool may_starve = false);
   // Returns memory to the system if much was used. The next call must be restore().
   void trim();
 
   // Like realloc, but `block` has `old_size` bytes. Null if `size` is 0 or exceeds the limit.
   void* resize(void* block, size_t old_size, size_t size);
   uint64_t used_bytes() const;
+  // By how much they may still grow.
+  uint64_t room_bytes() const { return used_bytes_max_ - used_bytes(); }
   // Whether resize() has failed for that reason since restore().
   bool starved() const { return starved_; }
 
@@ -42,6 +49,7 @@ class Heap {
   GrowingArea area_;
   char* const base_;
   uint64_t used_bytes_max_ = 0;
+  uint64_t end_max_ = 0;
   bool may_starve_ = false;
   bool starved_ = false;
 };

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/machine_memory.h"
 #include "script/conversion.h"
+#include "script/lua_runtime.h"
 #include "script/redis_api.h"
 #include "script/registration.h"
 #include "script/sandbox.h"
@@ -16,7 +17,7 @@ namespace kvorum::script {
 namespace {
 
 // Fixed, because a program that was stored must compile again whenever it is needed.
-constexpr Interpreter::Limits kCompileLimits{.steps = 20'000'000, .bytes = 16 << 20};
+constexpr uint64_t kCompileBytesMax = 16 << 20;
 
 constexpr size_t kCachedBytesMax = 64 << 20;
 constexpr size_t kImageBytesPerStep = 128;
@@ -120,6 +121,7 @@ void prepare_image(lua_State* lua, const Heap& heap) {
   lua_gc(lua, LUA_GCSETPAUSE, LUAI_GCPAUSE + longer);
   lua_gc(lua, LUA_GCCOLLECT, 0);
   lua_gc(lua, LUA_GCSETPAUSE, LUAI_GCPAUSE);
+  if (current_meter().tariff().thorough) make_room_for_calls(lua);
 }
 
 }  // namespace
@@ -130,7 +132,12 @@ Interpreter& Interpreter::of_this_thread() {
 }
 
 Interpreter::Interpreter() {
-  const Stop stopped = Meter(heap_, kCompileLimits.steps).run([this] {
+  interpreter_count.fetch_add(1);
+}
+
+void Interpreter::open(const Tariff& tariff) {
+  heap_.clear();
+  const Stop stopped = Meter(heap_, tariff, tariff.compile_steps_max).run([this] {
     lua_ = open_sandbox();
     lua_pushvalue(lua_, LUA_GLOBALSINDEX);
     push_redis_api(lua_);
@@ -143,27 +150,28 @@ Interpreter::Interpreter() {
   });
   CHECK(stopped == Stop::kNone);
   first_image_ = heap_.image();
-  interpreter_count.fetch_add(1);
+  first_tariff_ = &tariff;
 }
 
 Interpreter::~Interpreter() {
   interpreter_count.fetch_sub(1);
 }
 
-const Program* Interpreter::find(ProgramKind kind, std::string_view digest,
+const Program* Interpreter::find(const Tariff& tariff, ProgramKind kind, std::string_view digest,
                                  std::string_view source) {
   const auto found = by_digest_.find(digest);
   if (found == by_digest_.end() || found->second->program.kind != kind) return nullptr;
+  if (found->second->program.tariff != &tariff) return nullptr;
   // Two sources with the same SHA-1 can be made, and other nodes may have seen only one of them.
   if (found->second->source != source) return nullptr;
   programs_.splice(programs_.begin(), programs_, found->second);
   return &found->second->program;
 }
 
-Result<const Program*> Interpreter::compile(ProgramKind kind, std::string_view digest,
-                                            std::string_view source) {
-  if (const Program* known = find(kind, digest, source)) return known;
-  Result<Program> program = build(kind, source);
+Result<const Program*> Interpreter::compile(const Tariff& tariff, ProgramKind kind,
+                                            std::string_view digest, std::string_view source) {
+  if (const Program* known = find(tariff, kind, digest, source)) return known;
+  Result<Program> program = build(tariff, kind, source);
   heap_.trim();
   if (!program) return tl::unexpected(program.error());
   if (const auto twin = by_digest_.find(digest); twin != by_digest_.end()) forget(twin->second);
@@ -181,7 +189,8 @@ void Interpreter::forget(std::list<Cached>::iterator cached) {
   programs_.erase(cached);
 }
 
-Result<Program> Interpreter::build(ProgramKind kind, std::string_view source) {
+Result<Program> Interpreter::build(const Tariff& tariff, ProgramKind kind,
+                                   std::string_view source) {
   if (source.size() > kSourceBytesMax) {
     return fail("ERR a script or library may have at most {} bytes: pass data as arguments",
                 kSourceBytesMax);
@@ -191,20 +200,22 @@ Result<Program> Interpreter::build(ProgramKind kind, std::string_view source) {
   Program program;
   program.kind = kind;
   program.name = shebang->name;
-  heap_.restore(first_image_, kCompileLimits.bytes);
+  program.tariff = &tariff;
+  if (first_tariff_ != &tariff) open(tariff);
+  heap_.restore(first_image_, tariff, kCompileBytesMax);
   const char* error = nullptr;
-  Meter meter(heap_, kCompileLimits.steps);
+  Meter meter(heap_, tariff, tariff.compile_steps_max);
   const Stop stopped = meter.run([&] {
     error = (kind == ProgramKind::kScript ? load_script : load_library)(lua_, *shebang, program);
     if (error == nullptr) prepare_image(lua_, heap_);
   });
   if (stopped != Stop::kNone) {
     return fail("ERR loading this code takes more than {} steps or {} bytes: split it up",
-                kCompileLimits.steps, kCompileLimits.bytes);
+                tariff.compile_steps_max, kCompileBytesMax);
   }
   if (error != nullptr) return fail("{}", error);
   program.image = heap_.image();
-  program.steps = kCompileLimits.steps - meter.steps_left();
+  program.steps = tariff.compile_steps_max - meter.steps_left();
   return program;
 }
 
@@ -221,11 +232,12 @@ void Interpreter::push_call(const Call& call) {
 
 Interpreter::Outcome Interpreter::run(const Call& call, const Limits& limits, Host& host,
                                       resp::ReplyWriter& reply) {
-  Meter meter(heap_, limits.steps);
+  const Tariff& tariff = *call.program.tariff;
+  Meter meter(heap_, tariff, limits.steps);
   uint64_t left_for_reply = 0;
   const auto work = [&] {
     charge(call.program.image.size() / kImageBytesPerStep);
-    heap_.restore(call.program.image, limits.bytes, limits.may_starve);
+    heap_.restore(call.program.image, tariff, limits.bytes, limits.may_starve);
     set_host(lua_, host);
     push_call(call);
     const int arguments = lua_gettop(lua_) - kErrorHandler - 1;
@@ -234,7 +246,10 @@ Interpreter::Outcome Interpreter::run(const Call& call, const Limits& limits, Ho
     // elements after they were counted.
     lua_gc(lua_, LUA_GCSTOP, 0);
     left_for_reply = meter.steps_left();
-    returned ? write_value(lua_, host.protocol, reply) : write_error(lua_, call.name, reply);
+    // A table can hold one long string a million times.
+    const uint64_t reply_bytes_max = tariff.thorough ? limits.bytes : resp::ReplyWriter::kUnbounded;
+    returned ? write_value(lua_, host.protocol, reply_bytes_max, reply)
+             : write_error(lua_, call.name, reply);
   };
   const Stop stopped = meter.run(std::cref(work));
   heap_.trim();

@@ -12,6 +12,7 @@
 #include "command/qualified_command.h"
 #include "resp/quoting.h"
 #include "script/callable.h"
+#include "script/command_cost.h"
 #include "state/database.h"
 
 namespace kvorum::script {
@@ -23,16 +24,17 @@ using command::Keyspace;
 using command::ScriptTrace;
 using resp::ReplyWriter;
 
-constexpr uint64_t kStepsPerCall = 150;
-constexpr uint64_t kStepsPerCallArgument = 30;
-constexpr uint64_t kWrittenBytesPerStep = 4;
+constexpr uint64_t kStepsPerSelector = 30;
+// Beyond these, the trace only counts how often each command was called.
+constexpr size_t kSingleCallsMax = 64;
 constexpr size_t kLogLinesMax = 100;
 constexpr size_t kLogLineBytesMax = 1024;
 
 class CommandHost final : public Host {
  public:
-  CommandHost(Keyspace& keys, bool read_only)
+  CommandHost(Keyspace& keys, const Tariff& tariff, bool read_only)
       : keys_(keys),
+        tariff_(tariff),
         trace_(keys.script().trace),
         read_only_(read_only),
         weight_before_(keys.weight()) {
@@ -42,8 +44,9 @@ class CommandHost final : public Host {
 
   Answer call(Args given, uint64_t steps_left) override {
     reply_.clear();
-    ReplyWriter reply(reply_, protocol, keys_.work_limits().script_bytes_max);
-    const uint64_t steps = kStepsPerCall + given.size() * kStepsPerCallArgument;
+    const uint64_t reply_bytes_max = affordable_reply_bytes(steps_left);
+    ReplyWriter reply(reply_, protocol, reply_bytes_max);
+    const uint64_t steps = tariff_.steps_per_call + given.size() * tariff_.steps_per_call_argument;
     const CommandSpec* spec = find_row(given);
     if (const std::string error = refusal(spec, given); !error.empty()) {
       reply.error(error);
@@ -57,12 +60,13 @@ class CommandHost final : public Host {
       return {.stop = true};
     }
     const Args args = qualified(*spec, given);
-    keys_.allow(steps_left);
-    const uint64_t written = run(*spec, args, reply);
-    if (keys_.out_of_steps()) return {.steps = steps_left + 1};
+    const uint64_t work = tariff_.thorough ? run_measured(*spec, args, steps_left, reply)
+                                           : run_declared(*spec, args, steps_left, reply);
+    const bool unaffordable =
+        reply.incomplete() && reply_bytes_max < keys_.work_limits().script_bytes_max;
+    if (keys_.out_of_steps() || unaffordable) return {.steps = steps_left + 1};
     note(*spec, args);
-    const uint64_t spent = steps_left - keys_.steps_left();
-    return {reply_, steps + spent + written / kWrittenBytesPerStep, must_stop(reply)};
+    return {reply_, steps + work, must_stop(reply)};
   }
 
   // Only a pattern with a star before its end has to search a whole name.
@@ -72,7 +76,7 @@ class CommandHost final : public Host {
     for (std::string_view arg : args) bytes += arg.size();
     uint64_t steps = 0;
     for (const command::acl::Selector& selector : keys_.script().user->selectors) {
-      steps += kStepsPerCallArgument + 4 * (selector.commands.size() + args.size());
+      steps += kStepsPerSelector + 4 * (selector.commands.size() + args.size());
       for (const auto* patterns : {&selector.keys.some, &selector.channels.some}) {
         for (const command::acl::Pattern& pattern : *patterns) {
           const bool searches = pattern.text.find('*') < pattern.text.size() - 1;
@@ -151,40 +155,77 @@ class CommandHost final : public Host {
     return qualified_.set(spec, views_, keys_.database());
   }
 
-  // Returns how many bytes a write has handled.
-  uint64_t run(const CommandSpec& spec, Args args, ReplyWriter& reply) {
+  // A longer reply could not be turned into Lua's values, so a client loop need not copy it.
+  uint64_t affordable_reply_bytes(uint64_t steps_left) const {
+    constexpr uint64_t kBytesPerStep = 16;
+    const uint64_t limit = keys_.work_limits().script_bytes_max;
+    const bool affordable = !tariff_.thorough || steps_left >= limit / kBytesPerStep;
+    return affordable ? limit : steps_left * kBytesPerStep;
+  }
+
+  bool within_limits(const CommandSpec& spec, Args args, ReplyWriter& reply) const {
     const command::ArgumentLimits limits{keys_.work_limits().key_bytes_max, keys_.value_bytes_max(),
                                          keys_.feature_level()};
-    if (!command::within_limits(spec, args, limits, reply)) return 0;
-    if (!is_write(spec)) {
-      command::run_read(command::read_of(spec), keys_, args, reply);
-      return 0;
+    return command::within_limits(spec, args, limits, reply);
+  }
+
+  void run(const CommandSpec& spec, Args args, ReplyWriter& reply) {
+    if (is_write(spec)) return std::get<command::Write>(spec.handler).run(keys_, args, reply);
+    command::run_read(command::read_of(spec), keys_, args, reply);
+  }
+
+  // These two return the steps of the command's own work.
+  uint64_t run_measured(const CommandSpec& spec, Args args, uint64_t steps_left,
+                        ReplyWriter& reply) {
+    keys_.allow(steps_left);
+    if (!within_limits(spec, args, reply)) return 0;
+    if ((spec.flags & command::kFlagPublishes) != 0) {
+      published_bytes_ += command::kChangeOverhead + args[1].size() + args[2].size();
     }
-    const auto& write = std::get<command::Write>(spec.handler);
-    const uint64_t handled = command::handled_bytes(write, keys_, args);
+    const CommandCost cost(keys_, spec, args, steps_left);
+    run(spec, args, reply);
+    return cost.steps();
+  }
+
+  uint64_t run_declared(const CommandSpec& spec, Args args, uint64_t steps_left,
+                        ReplyWriter& reply) {
+    constexpr uint64_t kWrittenBytesPerStep = 4;
+    keys_.allow(steps_left);
+    if (!within_limits(spec, args, reply)) return 0;
+    const auto* write = std::get_if<command::Write>(&spec.handler);
+    const uint64_t handled = write != nullptr ? command::handled_bytes(*write, keys_, args) : 0;
     const uint64_t weight = keys_.weight();
     const uint64_t changes = keys_.changes();
-    write.run(keys_, args, reply);
+    run(spec, args, reply);
     const uint64_t of_events = (keys_.changes() - changes) * command::kChangeOverhead;
-    return std::max({handled, keys_.weight() - weight, of_events});
+    const uint64_t written = std::max({handled, keys_.weight() - weight, of_events});
+    return steps_left - keys_.steps_left() + written / kWrittenBytesPerStep;
   }
 
   void note(const CommandSpec& spec, Args args) {
     if (trace_ == nullptr) return;
-    trace_->calls.push_back(
-        {&spec, reply_.starts_with('-'), keys_.database(), keys_.changes(), {}});
-    if (trace_->with_arguments) trace_->calls.back().args.assign(args.begin(), args.end());
+    const bool failed = reply_.starts_with('-');
+    std::vector<ScriptTrace::Call>& calls = trace_->calls;
+    if (!trace_->with_arguments && calls.size() > kSingleCallsMax) {
+      for (ScriptTrace::Call& earlier : std::span(calls).subspan(kSingleCallsMax)) {
+        if (earlier.spec != &spec || earlier.failed != failed) continue;
+        ++earlier.times;
+        return;
+      }
+    }
+    calls.push_back({&spec, failed, keys_.database(), keys_.changes(), {}});
+    if (trace_->with_arguments) calls.back().args.assign(args.begin(), args.end());
   }
 
   bool must_stop(const ReplyWriter& reply) {
     const uint64_t weight_max = command::kTransactionValuesMax * keys_.value_bytes_max();
     if (keys_.in_write() && keys_.failed()) {
       stop_error_ = "TRYAGAIN the store has failed";  // the entry is executed again
-    } else if (reply.incomplete()) {
+    } else if (reply.incomplete() || published_bytes_ > keys_.work_limits().script_bytes_max) {
       stop_error_ = too_much_memory(keys_);
     } else if (std::string_view(reply_).substr(1).starts_with(command::kNotReturned)) {
       stop_error_ = command::kNotReturned;
-    } else if (keys_.weight() - weight_before_ > weight_max) {
+    } else if (!tariff_.thorough && keys_.weight() - weight_before_ > weight_max) {
       stop_error_ = fmt::format(
           "ERR the script would write more than {} bytes, {} times storage.max_value_bytes, "
           "so it was stopped and has changed nothing: write less at once",
@@ -194,9 +235,11 @@ class CommandHost final : public Host {
   }
 
   Keyspace& keys_;
+  const Tariff& tariff_;
   ScriptTrace* const trace_;
   const bool read_only_;
   const uint64_t weight_before_;
+  uint64_t published_bytes_ = 0;  // messages stay in memory until the commit
   std::string reply_;
   std::string stop_error_;
   std::vector<std::string> copies_;
@@ -238,14 +281,23 @@ Interpreter::Outcome run_call(Keyspace& keys, const Interpreter::Call& call, uin
   return outcome;
 }
 
+// `amount` * `part` / `whole`, for a product that may not fit an integer.
+uint64_t share_of(uint64_t amount, uint64_t part, uint64_t whole) {
+  const double share = static_cast<double>(part) / static_cast<double>(whole);
+  return static_cast<uint64_t>(std::min(share * static_cast<double>(amount), 0x1p62));
+}
+
 void invoke_as_write(Keyspace& keys, const Interpreter::Call& call, CommandHost& host,
                      ReplyWriter& reply) {
   keys.make_atomic();
   const uint64_t returned_before = keys.returned_bytes();
   const bool wanted = reply.buffer_bytes_max() > 0;
   ReplyWriter whole(reply.buffer(), reply.protocol(), wanted ? ReplyWriter::kUnbounded : 0);
-  const auto outcome = run_call(keys, call, keys.work_limits().script_steps_max, host, whole);
-  keys.script().steps += outcome.steps;
+  const uint64_t max_steps = keys.work_limits().script_steps_max;
+  const uint64_t limit = call.program.tariff->meter_steps(max_steps);
+  const auto outcome = run_call(keys, call, limit, host, whole);
+  keys.script().steps +=
+      limit == max_steps ? outcome.steps : share_of(max_steps, outcome.steps, limit);
   if (outcome.stop == Stop::kNone) {
     make_room_for_reply(keys, outcome.reply_bytes, keys.returned_bytes() - returned_before);
   } else {
@@ -256,7 +308,7 @@ void invoke_as_write(Keyspace& keys, const Interpreter::Call& call, CommandHost&
 void invoke_as_read(Keyspace& keys, const Interpreter::Call& call, CommandHost& host,
                     ReplyWriter& reply) {
   if (keys.out_of_steps()) return reply.leave_out();
-  const uint64_t limit = keys.work_limits().script_steps_max;
+  const uint64_t limit = call.program.tariff->meter_steps(keys.work_limits().script_steps_max);
   const size_t begin = reply.buffer().size();
   ReplyWriter result(reply.buffer(), reply.protocol(), reply.buffer_bytes_max());
   const auto outcome = run_call(keys, call, std::min(limit, keys.steps_left()), host, result);
@@ -278,12 +330,13 @@ const Program* compile_for(Keyspace& keys, ProgramKind kind, std::string_view di
                            std::string_view source, ReplyWriter& reply) {
   constexpr uint64_t kStepsPerByte = 4;
   Interpreter& interpreter = Interpreter::of_this_thread();
-  if (const Program* known = interpreter.find(kind, digest, source)) return known;
+  const Tariff& tariff = tariff_at(keys.feature_level());
+  if (const Program* known = interpreter.find(tariff, kind, digest, source)) return known;
   if (!keys.in_write() && !keys.spend(source.size() * kStepsPerByte)) {
     reply.leave_out();
     return nullptr;
   }
-  const Result<const Program*> program = interpreter.compile(kind, digest, source);
+  const Result<const Program*> program = interpreter.compile(tariff, kind, digest, source);
   if (!program) reply.error(program.error().message);
   return program.value_or(nullptr);
 }
@@ -293,7 +346,7 @@ void invoke(Keyspace& keys, const Interpreter::Call& call, bool read_only, Reply
   if (read_only && call.function.flags && !no_writes) {
     return reply.error("ERR Can not execute a script with write flag using *_ro command.");
   }
-  CommandHost host(keys, read_only || no_writes);
+  CommandHost host(keys, *call.program.tariff, read_only || no_writes);
   (keys.in_write() ? invoke_as_write : invoke_as_read)(keys, call, host, reply);
 }
 

@@ -1,14 +1,8 @@
 #include "script/meter.h"
 
 #include "base/check.h"
-#include "script/heap.h"
 
 namespace kvorum::script {
-namespace {
-
-thread_local Meter* running_meter = nullptr;
-
-}  // namespace
 
 Stop Meter::run(const std::function<void()>& work) {
   CHECK(running_meter == nullptr, "a script does not run another one");
@@ -18,8 +12,15 @@ Stop Meter::run(const std::function<void()>& work) {
   return stopped_;
 }
 
-Meter& current_meter() {
-  return *running_meter;
+void Meter::touch_far(uintptr_t offset) {
+  constexpr uint64_t kStepsPerMiss = 8;
+  // Keeps arrays whose distance is a power of two from evicting each other all the time.
+  constexpr uint64_t kSpread = 197;
+  const auto region = static_cast<uint16_t>(offset / kCachedBytes);
+  uint16_t& cached = cached_pages_[(offset / kPageBytes + region * kSpread) % cached_pages_.size()];
+  if (cached == region) return;
+  cached = region;
+  charge(kStepsPerMiss);
 }
 
 void stop(Stop why) {
@@ -27,23 +28,17 @@ void stop(Stop why) {
   std::longjmp(running_meter->exit_, 1);
 }
 
-void charge(uint64_t steps) {
-  uint64_t& left = running_meter->steps_left_;
-  if (steps > left) [[unlikely]] {
-    left = 0;
-    stop(Stop::kSteps);
-  }
-  left -= steps;
-}
-
 void* resize_block(void* block, size_t old_size, size_t size) {
-  // This pays for collecting the block as well.
+  // This pays for filling and releasing the block as well.
   constexpr uint64_t kStepsPerBlock = 4;
-  void* resized = running_meter->heap().resize(block, old_size, size);
+  constexpr uint64_t kAllocatedBytesPerStep = 16;
+  Meter& meter = current_meter();
+  void* resized = meter.heap().resize(block, old_size, size);
+  meter.new_blocks += (resized != nullptr ? 1 : 0) - (block != nullptr ? 1 : 0);
   if (size == 0) return nullptr;
-  if (resized == nullptr) stop(running_meter->heap().starved() ? Stop::kStarved : Stop::kMemory);
-  charge(kStepsPerBlock);
-  charge_bytes(size);
+  if (resized == nullptr) stop(meter.heap().starved() ? Stop::kStarved : Stop::kMemory);
+  meter.charge(kStepsPerBlock + size / kAllocatedBytesPerStep);
+  if (meter.tariff().thorough) meter.touch(resized);
   return resized;
 }
 

@@ -1,15 +1,17 @@
 // Meter: counts the work of the script that runs on this thread, and stops it at its limit. A step
-// is one instruction of Lua, or other work of about five nanoseconds. What is charged must be the
+// is one instruction of Lua, or other work of about ten nanoseconds. What is charged must be the
 // same on every node. Lua calls the C library without any context, so the thread knows its meter.
 #pragma once
 
+#include <array>
 #include <csetjmp>
 #include <cstdint>
 #include <functional>
 
-namespace kvorum::script {
+#include "script/heap.h"
+#include "script/tariff.h"
 
-class Heap;
+namespace kvorum::script {
 
 // Why a script was stopped. It cannot catch this.
 enum class Stop : uint8_t { kNone, kSteps, kMemory, kStarved, kByHost };
@@ -19,33 +21,79 @@ enum class Stop : uint8_t { kNone, kSteps, kMemory, kStarved, kByHost };
 
 class Meter {
  public:
-  Meter(Heap& heap, uint64_t steps) : heap_(heap), steps_left_(steps) {}
+  Meter(Heap& heap, const Tariff& tariff, uint64_t steps)
+      : heap_(heap), base_(heap.base()), tariff_(tariff), steps_left_(steps) {}
 
   // Unless this returns kNone, `work` was left halfway, and the heap's content is useless.
   Stop run(const std::function<void()>& work);
   uint64_t steps_left() const { return steps_left_; }
   Heap& heap() { return heap_; }
+  const Tariff& tariff() const { return tariff_; }
+
+  void charge(uint64_t steps) {
+    if (steps > steps_left_) [[unlikely]] {
+      steps_left_ = 0;
+      stop(Stop::kSteps);
+    }
+    steps_left_ -= steps;
+  }
+
+  // Charges for a cache miss if the address is in the heap, and a model of the processor's cache
+  // lacks its page. The model only sees offsets, so it is the same on every node.
+  void touch(const void* address) {
+    const uintptr_t offset =
+        reinterpret_cast<uintptr_t>(address) - reinterpret_cast<uintptr_t>(base_);
+    if (offset - kCachedBytes < kAnySizeTariff.heap_bytes_max - kCachedBytes) touch_far(offset);
+  }
+  static constexpr uint64_t kCachedBytes = 2 << 20;
+
+  // All slots of this table before `slot` are empty (lua_tables.cc).
+  struct EmptyPrefix {
+    const void* table = nullptr;
+    size_t slot = 0;
+  };
+  EmptyPrefix empty_prefix;
+  int64_t new_blocks = 0;  // allocated minus released
 
  private:
-  friend void charge(uint64_t steps);
   friend void stop(Stop why);
+  void touch_far(uintptr_t offset);
+
+  static constexpr uint64_t kPageBytes = 4096;
 
   Heap& heap_;
+  const char* const base_;
+  const Tariff tariff_;
   uint64_t steps_left_;
   Stop stopped_ = Stop::kNone;
   std::jmp_buf exit_{};
+  std::array<uint16_t, kCachedBytes / kPageBytes> cached_pages_{};
 };
 
-// Only during Meter::run().
-Meter& current_meter();
-void charge(uint64_t steps);
-// Heap::resize, but stops the script instead of failing.
-void* resize_block(void* block, size_t old_size, size_t size);
+inline constinit thread_local Meter* running_meter = nullptr;
+
+// The rest only works during Meter::run().
+inline Meter& current_meter() {
+  return *running_meter;
+}
+
+inline void charge(uint64_t steps) {
+  current_meter().charge(steps);
+}
+
+// For work that only a thorough tariff counts.
+inline void surcharge(uint64_t steps) {
+  Meter& meter = current_meter();
+  if (meter.tariff().thorough) meter.charge(steps);
+}
 
 // For bytes that are copied or compared as a block.
 inline void charge_bytes(uint64_t bytes) {
-  constexpr uint64_t kBytesPerStep = 16;
-  charge(bytes / kBytesPerStep);
+  Meter& meter = current_meter();
+  meter.charge(bytes >> meter.tariff().copied_bytes_shift);
 }
+
+// Heap::resize, but stops the script instead of failing.
+void* resize_block(void* block, size_t old_size, size_t size);
 
 }  // namespace kvorum::script

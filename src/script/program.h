@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "command/parse.h"
+#include "script/tariff.h"
 
 namespace kvorum::script {
 
@@ -35,6 +36,7 @@ enum class ProgramKind : uint8_t { kScript, kLibrary };
 
 struct Program {
   ProgramKind kind = ProgramKind::kScript;
+  const Tariff* tariff = nullptr;   // it only runs under this one
   std::string name;                 // of a library
   std::vector<Function> functions;  // a script is one function without a name
   std::string image;                // see Heap

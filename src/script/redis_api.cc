@@ -1,6 +1,8 @@
 #include "script/redis_api.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <cmath>
 #include <memory>
 #include <optional>
@@ -11,6 +13,7 @@
 #include "script/digest.h"
 #include "script/host.h"
 #include "script/meter.h"
+#include "script/numbers.h"
 
 namespace kvorum::script {
 namespace {
@@ -35,14 +38,53 @@ void replace_with_text(lua_State* lua, int index) {
   lua_replace(lua, index);
 }
 
+// Spares most calls any allocation in Lua.
+struct ShortCommand {
+  static constexpr int kArgumentsMax = 16;
+  std::array<std::string_view, kArgumentsMax> args;
+  std::array<std::array<char, 20>, kArgumentsMax> digits;
+};
+
+// False if the command is long, or has anything but strings and integers.
+bool read_short_command(lua_State* lua, int count, ShortCommand& command) {
+  constexpr uint64_t kStepsPerInteger = 4;
+  if (count > ShortCommand::kArgumentsMax) return false;
+  uint64_t steps = 0;
+  for (size_t i = 0; i < static_cast<size_t>(count); ++i) {
+    const int index = static_cast<int>(i) + 1;
+    const int type = lua_type(lua, index);
+    if (type == LUA_TSTRING) {
+      command.args[i] = string_at(lua, index);
+      steps += command.args[i].size() / 4;
+      continue;
+    }
+    if (type != LUA_TNUMBER) return false;
+    const double number = lua_tonumber(lua, index);
+    if (!(std::abs(number) < 0x1p62) || static_cast<double>(to_integer(number)) != number) {
+      return false;
+    }
+    char* const begin = command.digits[i].data();
+    const char* end =
+        std::to_chars(begin, begin + command.digits[i].size(), to_integer(number)).ptr;
+    command.args[i] = {begin, static_cast<size_t>(end - begin)};
+    steps += kStepsPerInteger;
+  }
+  charge(steps);
+  return true;
+}
+
 // All arguments of the function, as a command. nullopt: pushes an error reply.
-std::optional<command::Args> command_arguments(lua_State* lua) {
+std::optional<command::Args> command_arguments(lua_State* lua, ShortCommand& room) {
   const int count = lua_gettop(lua);
   if (count == 0) {
     push_tagged(lua, "err", "ERR Please specify at least one argument for this redis lib call");
     return std::nullopt;
   }
   const auto size = static_cast<size_t>(count);
+  // Where blocks are allocated shows in results, so the first tariff has no shortcut.
+  if (current_meter().tariff().thorough && read_short_command(lua, count, room)) {
+    return command::Args(room.args.data(), size);
+  }
   auto* args =
       static_cast<std::string_view*>(lua_newuserdata(lua, size * sizeof(std::string_view)));
   for (int i = 1; i <= count; ++i) {
@@ -58,7 +100,8 @@ std::optional<command::Args> command_arguments(lua_State* lua) {
 
 // Pushes the reply. False if it is an error.
 bool call_command(lua_State* lua) {
-  const std::optional<command::Args> args = command_arguments(lua);
+  ShortCommand room;
+  const std::optional<command::Args> args = command_arguments(lua, room);
   if (!args) return false;
   charge(current_host(lua).steps_to_check(*args));
   const Host::Answer answer = current_host(lua).call(*args, current_meter().steps_left());
@@ -80,7 +123,8 @@ int redis_pcall(lua_State* lua) {
 int redis_acl_check_cmd(lua_State* lua) {
   constexpr uint64_t kSteps = 100;
   charge(kSteps);
-  const std::optional<command::Args> args = command_arguments(lua);
+  ShortCommand room;
+  const std::optional<command::Args> args = command_arguments(lua, room);
   if (!args) return lua_error(lua);
   charge(current_host(lua).steps_to_check(*args));
   const Host::Permission permission = current_host(lua).permission(*args);

@@ -5,6 +5,8 @@
 #include "script/heap.h"
 #include "script/host.h"
 #include "script/libraries/libraries.h"
+#include "script/lua_runtime.h"
+#include "script/lua_tables.h"
 #include "script/meter.h"
 #include "script/numbers.h"
 
@@ -14,15 +16,10 @@ extern "C" int luaopen_bit(lua_State* lua);
 namespace kvorum::script {
 namespace {
 
-constexpr int kInstructionsPerHook = 100;
 constexpr uint64_t kStepsPerSourceByte = 4;
 
 void* allocate_for_lua(void*, void* block, size_t old_size, size_t size) {
   return resize_block(block, old_size, size);
-}
-
-void count_instructions(lua_State*, lua_Debug*) {
-  charge(kInstructionsPerHook);
 }
 
 // Replaces a function of the table on top of the stack with one that ends in call_original().
@@ -76,7 +73,9 @@ int guard_collectgarbage(lua_State* lua) {
     lua_pushinteger(lua, LUAI_GCPAUSE);
     return 1;
   }
-  if (option != "count") charge(current_meter().heap().used_bytes() / 4);
+  // A thorough tariff charges where the collector works.
+  Meter& meter = current_meter();
+  if (option != "count" && !meter.tariff().thorough) charge(meter.heap().used_bytes() / 4);
   return call_original(lua);
 }
 
@@ -228,7 +227,9 @@ void open_libraries(lua_State* lua) {
 
 lua_State* open_sandbox() {
   lua_State* lua = lua_newstate(allocate_for_lua, nullptr);
-  lua_sethook(lua, count_instructions, LUA_MASKCOUNT, kInstructionsPerHook);
+  lua_sethook(lua, count_instructions, LUA_MASKCOUNT,
+              current_meter().tariff().instructions_per_hook);
+  if (current_meter().tariff().thorough) prepare_tables(lua);
   open_base(lua);
   open_libraries(lua);
   return lua;

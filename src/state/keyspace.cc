@@ -68,14 +68,24 @@ uint64_t Keyspace::next_random() {
   return splitmix64(write_random_ ? *write_random_ : random_);
 }
 
-std::optional<Record> Keyspace::find(std::string_view key, Miss miss) {
+std::optional<Record> Keyspace::get_counted(std::string_view key) {
   std::optional<Record> record = keys_.get(key);
+  ++script_.reads.lookups;
+  if (record && record->header.type != storage::ValueType::kString) {
+    script_.reads.packed_bytes += record->value.size();
+  }
+  return record;
+}
+
+std::optional<Record> Keyspace::find(std::string_view key, Miss miss) {
+  std::optional<Record> record = get_counted(key);
   if (record && due(record->header)) record.reset();
   count_look(record.has_value(), key, miss);
   return record;
 }
 
 std::optional<KeyHeader> Keyspace::find_header(std::string_view key, Miss miss) {
+  ++script_.reads.lookups;
   std::optional<KeyHeader> header = keys_.header(key);
   if (header && due(*header)) header.reset();
   count_look(header.has_value(), key, miss);
@@ -88,7 +98,7 @@ void Keyspace::count_look(bool found, std::string_view key, Miss miss) {
 }
 
 std::optional<Record> Keyspace::open(std::string_view key, Miss miss) {
-  std::optional<Record> record = keys_.get(key);
+  std::optional<Record> record = get_counted(key);
   if (record && due(record->header)) {
     expire(key);
     record.reset();
@@ -98,6 +108,7 @@ std::optional<Record> Keyspace::open(std::string_view key, Miss miss) {
 }
 
 std::optional<KeyHeader> Keyspace::open_header(std::string_view key) {
+  ++script_.reads.lookups;
   std::optional<KeyHeader> header = keys_.header(key);
   if (header && due(*header)) {
     expire(key);

@@ -190,6 +190,7 @@ class Keyspace {
   void emit(EventId id, const EventKind& kind, std::string_view key,
             std::optional<std::string_view> value = std::nullopt);
   void notify(const EventKind& notice, std::string_view key);
+  std::optional<storage::Record> get_counted(std::string_view key);
   void count_look(bool found, std::string_view key, Miss miss);
   bool wants_events() const { return events_ != nullptr || history_->recording(); }
   EventId created_for(std::string_view key, const Old& old, EventId id) const;

@@ -23,6 +23,7 @@ struct ScriptTrace {
     uint32_t database = 0;
     uint64_t changes = 0;           // of the revision, up to and including this call
     std::vector<std::string> args;  // qualified; only `with_arguments`
+    uint64_t times = 1;             // without arguments, it may stand for later calls too
   };
   struct LogLine {
     enum class Level : uint8_t { kDebug, kVerbose, kNotice, kWarning };
@@ -59,9 +60,19 @@ struct ScriptMessage {
   bool shard = false;
 };
 
+// What a command has read. A script pays for it, so it must be the same on every node: a read that
+// depends on whether this node wants events or replies must not be counted.
+struct RowReads {
+  uint64_t lookups = 0;
+  uint64_t walked = 0;
+  uint64_t row_bytes = 0;     // of the rows of bodies
+  uint64_t packed_bytes = 0;  // of collections that are stored with their keys
+};
+
 struct ScriptContext {
   ScriptTrace* trace = nullptr;     // null if nobody wants it
   const acl::User* user = nullptr;  // null if everything is allowed
+  RowReads reads;
 
   // The rest is for scripts that are executed from the log.
   std::vector<ScriptMessage>* messages = nullptr;

@@ -1,5 +1,6 @@
 #include <thread>
 
+#include "base/feature_level.h"
 #include "script/digest.h"
 #include "script_fixture.h"
 
@@ -57,6 +58,7 @@ TEST_F(ScriptTest, AnEntryOfEndlessScriptsRunsOnlyAFew) {
 }
 
 TEST_F(ScriptTest, WhatAScriptRemovesIsReturnedOrStays) {
+  store_.set_feature_level(kAnySize - 1);
   command::BatchBuilder batch;
   for (const char* key : {"1", "2", "3", "4", "5", "6", "7", "8"}) {
     run.run({"SET", key, std::string(7'000'000, 'v')});
@@ -92,16 +94,18 @@ TEST_F(ScriptTest, ResultsDependNeitherOnTheThreadNorOnWhatRanBefore) {
 // Nodes of different versions execute the same log. If this fails, the change needs a feature
 // level.
 TEST_F(ScriptTest, TheHeapAndTheStepsAreThoseOfEarlierVersions) {
-  EXPECT_EQ(eval(kShowsTheHeap), "\"1760eab3ca8b7a62028160fac046817140ac2d58\"");
   const std::string work =
       "redis.call('set', 'k', cjson.encode({2 ^ 0.5, ('ab'):rep(900):gsub('a', "
       "'%0%0')})) return cmsgpack.pack(redis.call('get', 'k'):upper())";
-  uint64_t too_few = 0;
-  for (uint64_t step = 1 << 18; step > 0; step /= 2) {
-    limits_.script_steps_max = too_few + step;
-    if (eval(work).starts_with("(error)")) too_few += step;
+  // Twice, because a thread may see both levels in any order.
+  for (int round = 0; round < 2; ++round) {
+    store_.set_feature_level(kAnySize - 1);
+    EXPECT_EQ(eval(kShowsTheHeap), "\"1760eab3ca8b7a62028160fac046817140ac2d58\"");
+    EXPECT_EQ(steps_of(work), 15480U);
+    store_.set_feature_level(kAnySize);
+    EXPECT_EQ(eval(kShowsTheHeap), "\"27166a41bbe92ec434a7740f18379c68540df531\"");
+    EXPECT_EQ(steps_of(work), 9299U);
   }
-  EXPECT_EQ(too_few, 15479U);
 }
 
 TEST_F(ScriptTest, BinaryNumbersHaveNoPrefixWithAnyCLibrary) {

@@ -34,9 +34,9 @@ TEST_F(ScriptTest, ExcessiveScriptsAreStoppedAndCannotCatchIt) {
            "while true do redis.call('set', 'big', s) end",
            "while true do redis.call('publish', 'c', s) end",
            "while true do redis.call('setrange', 'big', 8e6, 'x') end",
-           "for i = 1, 1000 do redis.call('set', i, i) end for i = 1, 99 do redis.call('swapdb', "
+           "for i = 1, 1000 do redis.call('set', i, i) end for i = 1, 200 do redis.call('swapdb', "
            "0, 1) end",
-           "for i = 1, 1000 do redis.call('randomkey') end",
+           "for i = 1, 5000 do redis.call('randomkey') end",
        }) {
     const std::string prelude = "redis.call('set', 'k', 1) local s = ('x'):rep(1000):rep(500); ";
     EXPECT_THAT(eval(prelude + source), HasSubstr("has changed nothing")) << source;

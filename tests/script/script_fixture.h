@@ -28,7 +28,19 @@ class ScriptTest : public ::testing::Test {
   }
   std::string eval(const std::string& source) { return apply({{"EVAL", source, "0"}}).front(); }
 
-  command::WorkLimits limits_{.script_steps_max = 3'000'000, .script_bytes_max = 8 << 20};
+  // The lowest limit with which the script is not stopped.
+  uint64_t steps_of(const std::string& source) {
+    const uint64_t limit = limits_.script_steps_max;
+    uint64_t too_few = 0;
+    for (uint64_t step = 1 << 18; step > 0; step /= 2) {
+      limits_.script_steps_max = too_few + step;
+      if (eval(source).starts_with("(error)")) too_few += step;
+    }
+    limits_.script_steps_max = limit;
+    return too_few + 1;
+  }
+
+  command::WorkLimits limits_{.script_steps_max = 1'500'000, .script_bytes_max = 8 << 20};
   TestStore store_{StoreKind::kMemory};
   CommandRunner run{store_.get()};
 };

@@ -101,6 +101,7 @@ int Matcher::push_captures() const {
 
 // A failure leaves the captures as they were.
 bool Matcher::match_rest(Cursor at) {
+  surcharge(1);
   if (++depth_ > kMatchDepthMax) raise_error(lua_, "pattern too complex");
   Progress progress = Progress::kAdvanced;
   while (progress == Progress::kAdvanced) progress = match_item(at);

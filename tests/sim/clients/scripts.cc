@@ -8,7 +8,7 @@ namespace kvorum::sim {
 namespace {
 
 // About half of the calls that use up to this much exceed their limit.
-constexpr uint64_t kLoopsMax = 100'000;
+constexpr uint64_t kLoopsMax = 200'000;
 constexpr uint64_t kHeldBytesMax = 80'000;
 
 // RANDOMKEY avoids database 0, where it could draw the key that makes a member's state wrong. It

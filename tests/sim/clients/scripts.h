@@ -43,7 +43,8 @@ class Scripts {
 
     bool is_light() const { return loops == 0 && bytes == 0; }
     bool exceeds_limits() const {
-      return loops > limits.script_steps_max || bytes > limits.script_bytes_max;
+      // A turn of the loop is one instruction. See Tariff::meter_steps.
+      return loops / 2 > limits.script_steps_max || bytes > limits.script_bytes_max;
     }
   };
 

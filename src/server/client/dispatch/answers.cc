@@ -67,9 +67,9 @@ void Answers::account_scripts(Session& session, const command::ScriptTrace& trac
     const bool is_ours = !call.spec->group.empty();
     CommandStats& stats =
         stats_.by_command[is_ours ? call.spec : node_.table.find_name(call.spec->name)];
-    ++stats_.commands;
-    ++stats.calls;  // the script's duration includes theirs
-    stats.failed += call.failed ? 1 : 0;
+    stats_.commands += call.times;
+    stats.calls += call.times;  // the script's duration includes theirs
+    stats.failed += call.failed ? call.times : 0;
     if (call.args.empty()) continue;
     const std::vector<std::string_view> args(call.args.begin(), call.args.end());
     if (node_.monitors.load(std::memory_order_relaxed) > 0) {

@@ -32,11 +32,13 @@ class WritingScripts {
     script = {id, std::max<uint64_t>(trace.steps, reply.size()), wrote ? before + 1 : 0};
   }
 
-  // Trying it as a read would probably be a waste.
+  // Trying it as a read would probably be a waste, or a large one.
   bool keeps_writing(command::Args args) const {
     constexpr uint64_t kOften = 4;
+    constexpr uint64_t kStepsOfLong = 1 << 20;
     const Script* script = find(args);
-    return script != nullptr && script->writes_in_a_row >= kOften;
+    return script != nullptr &&
+           script->writes_in_a_row >= (script->bytes > kStepsOfLong ? 1 : kOften);
   }
 
   // For WriteBatcher::has_room_for. A step takes about as long as writing a byte.
