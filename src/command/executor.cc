@@ -214,7 +214,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   const bool plain_keys = has_plain_keys(reader, keys.feature_level());
   bool part = false;
   for (; reader.next(item_); ++item) {
-    part = keys.weight() >= part_weight_max_ || scripts_end_part(keys);
+    part = keys.weight() + keys.snapshot_bytes() >= part_weight_max_ || scripts_end_part(keys);
     if (part) break;
     if (plain_keys) qualify_keys(table_, item_, qualified_keys_);
     if (replies == nullptr) out.clear();

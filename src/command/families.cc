@@ -57,14 +57,6 @@ bool spend_elements(Keyspace& keys, uint64_t count, ReplyWriter& reply) {
   return false;
 }
 
-std::string padded_copy(const std::optional<storage::Record>& record, size_t bytes_min) {
-  std::string value;
-  value.reserve(bytes_min);
-  if (record) value.assign(record->value);
-  if (value.size() < bytes_min) value.resize(bytes_min);
-  return value;
-}
-
 void update_string(Keyspace& keys, std::string_view key,
                    const std::optional<storage::Record>& record, std::string_view value,
                    EventKind event) {

@@ -28,8 +28,6 @@ using storage::ValueType;
 [[nodiscard]] bool spend_elements(Keyspace& keys, uint64_t count, ReplyWriter& reply);
 
 // For commands that change a string instead of replacing it. `record` is what open() returned.
-// Copies the string, which is only valid until the next call, and appends zeros up to `bytes_min`.
-std::string padded_copy(const std::optional<storage::Record>& record, size_t bytes_min);
 // The key keeps its deadline.
 void update_string(Keyspace& keys, std::string_view key,
                    const std::optional<storage::Record>& record, std::string_view value,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/feature_level.h"
 #include "command/batch.h"
 #include "command/executor.h"
 #include "state/collection/list.h"
@@ -35,10 +36,14 @@ uint64_t scored_element_bytes(Keyspace& keys, std::string_view stored) {
 }
 
 uint64_t value_bytes(Keyspace& keys, std::string_view key, const HandledValue& handled) {
-  const std::optional<storage::Record> record = keys.keys().get(key);
+  const std::optional<storage::Record> record = keys.keys().stored(key);
   if (!record) return 0;
   const storage::ValueType type = record->header.type;
   if (type == storage::ValueType::kString) return record->value.size();
+  if (type == storage::kChunkedString) {
+    const bool all = handled.all_chunks || handled.elements_max > 0;
+    return all ? StringHead::decode(record->value).size : record->value.size();
+  }
   if (type == storage::ValueType::kList && handled.elements_max > 0) {
     return List::summary_of(record->value).bytes_max(handled.elements_max);
   }
@@ -74,13 +79,14 @@ uint64_t handled_bytes(const Write& write, Keyspace& keys, Args args) {
     bytes = handled->only_smallest ? std::min(bytes, more) : bytes + more;
   }
   bytes = std::max(bytes, handled->bytes_min);
+  if (keys.feature_level() < kAnySize) bytes = std::max(bytes, handled->padded_to);
   if (!handled->number) return bytes;
   return bytes > kNumberBytesMax ? 0 : bytes * bytes / kNumberShare;
 }
 
 std::optional<storage::Record> peek_value(Keyspace& keys, std::string_view key,
                                           storage::ValueType type) {
-  const std::optional<storage::Record> record = keys.keys().get(key);
+  const std::optional<storage::Record> record = keys.keys().stored(key);
   return record && record->header.type == type ? record : std::nullopt;
 }
 

@@ -33,6 +33,8 @@ struct HandledValue {
   bool compared = false;       // a large collection is searched, element by element
   Args more_keys = {};         // their values are handled too
   bool only_smallest = false;  // no more than the smallest of all these values is
+  bool all_chunks = false;     // a string with chunks is read completely, not only its head
+  uint64_t padded_to = 0;      // like bytes_min, but only while strings have no chunks
 };
 
 // For a read that can wait until one of its keys has something for it (XREAD).

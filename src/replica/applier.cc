@@ -230,7 +230,7 @@ size_t Applier::apply_some(Chunk entries) {
   // Clients that subscribed in the meantime may have read the state before these changes.
   const bool dropped = !wanted || live.events.dropped_any();
   const bool unheard = dropped && state_.interest.version() != listeners;
-  if (unheard || (wanted && weight_ > kLiveBytesMax)) {
+  if (unheard || (wanted && weight_ > kLiveBytesMax) || live.events.overflowed()) {
     clients_.events_skipped();
     live = LiveEvents();
   }

@@ -129,14 +129,19 @@ Databases::Counts Databases::counts(uint32_t database, const Counts& all) const 
 }
 
 std::string Databases::stored_name(uint32_t space, std::string_view key) const {
-  if (space == 0 && !is_marked(key)) return std::string(key);
-  std::string stored;
-  stored.reserve(marker_.size() + kSpaceBytes + key.size());
-  ByteWriter writer(stored);
-  writer.raw(marker_);
-  writer.u32_be(space);
+  std::string name;
+  stored_name(space, key, name);
+  return name;
+}
+
+void Databases::stored_name(uint32_t space, std::string_view key, std::string& name) const {
+  name.clear();
+  ByteWriter writer(name);
+  if (space != 0 || is_marked(key)) {
+    writer.raw(marker_);
+    writer.u32_be(space);
+  }
   writer.raw(key);
-  return stored;
 }
 
 QualifiedKey Databases::split(std::string_view stored) const {

@@ -43,6 +43,8 @@ class Databases {
   //   stored name = key                        in space 0, unless it begins with the marker
   //               | marker space:u32be key
   std::string stored_name(uint32_t space, std::string_view key) const;
+  // The same without an allocation. `key` must not point into `name`.
+  void stored_name(uint32_t space, std::string_view key, std::string& name) const;
   // `database` of the result is the space.
   QualifiedKey split(std::string_view stored) const;
   // It begins with kDatabaseMarker.

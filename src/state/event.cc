@@ -16,6 +16,16 @@ void EventBatch::add(EventId id, const EventKind& kind, std::string_view key,
   append(id, *known, key, value);
 }
 
+bool EventBatch::wants_long_value(std::string_view key) {
+  constexpr size_t kBytesMax = 64 << 20;
+  if (interest_ != nullptr && !interest_->has_value_of(key)) {
+    dropped_any_ = true;
+    return false;
+  }
+  overflowed_ |= bytes_.size() > kBytesMax;
+  return !overflowed_;
+}
+
 void EventBatch::add_notice(EventId before, const EventKind& notice, std::string_view key) {
   const bool miss = notice.notify == NotifyClass::kKeyMiss;
   if (!(miss ? notices_.misses : notices_.new_keys)) return;

@@ -209,6 +209,9 @@ struct HistoryEvent {
   std::optional<std::string_view> value;  // the key's new value, if the change set one
   bool ends_revision = false;             // only known for events read from a row
   uint64_t stamp = 0;                     // of its entry; the same
+  // Only for events read from a row; see history_values.h. A delta stands for the value.
+  std::string_view delta = {};
+  std::string_view snapshot = {};
   bool is_notice() const { return kind->number == 0; }
 };
 
@@ -231,10 +234,14 @@ class EventBatch {
            std::optional<std::string_view> value);
   // `notice` is events::kKeyMiss or events::kNewKey. It is dropped unless the batch collects it.
   void add_notice(EventId before, const EventKind& notice, std::string_view key);
+  // Whether the next event, a small change of a long string, needs the whole string as its value.
+  bool wants_long_value(std::string_view key);
+  // Such values took too much memory, so some are missing. The events must not be passed on.
+  bool overflowed() const { return overflowed_; }
   size_t size() const { return events_.size(); }
   bool empty() const { return events_.empty(); }
   size_t bytes() const { return bytes_.size() + events_.size() * sizeof(Piece); }
-  // Whether any event was dropped because its key is not in `interest`.
+  // Whether any event or value was dropped because its key is not in `interest`.
   bool dropped_any() const { return dropped_any_; }
   // Valid until the batch changes.
   HistoryEvent operator[](size_t number) const;
@@ -275,6 +282,7 @@ class EventBatch {
   const KeyInterest* interest_;
   WantedNotices notices_;
   bool dropped_any_ = false;
+  bool overflowed_ = false;
   std::vector<Piece> events_;
   std::string bytes_;
 };

@@ -13,6 +13,9 @@ namespace {
 constexpr uint64_t kHasValue = 2;
 constexpr uint64_t kEndsRevision = 1;
 constexpr uint64_t kKindFactor = 4;
+// No event has the kind 0.
+constexpr uint64_t kSnapshotFollows = 0;
+constexpr uint64_t kDeltaFollows = 1;
 
 // Larger buffers are freed after use.
 constexpr size_t kBufferBytesKept = size_t{1} << 20;
@@ -31,13 +34,21 @@ bool HistoryRowWriter::is_next(EventId id) const {
 }
 
 void HistoryRowWriter::add(EventId id, const EventKind& kind, std::string_view key,
-                           std::optional<std::string_view> value) {
+                           std::optional<std::string_view> value, const StringChange& change) {
   CHECK(is_next(id) && kind.number != 0);
   if (empty()) first_ = id;
   last_ = id;
   revision_ended_ = false;
-  last_head_ = buffer_.size();
   ByteWriter writer(buffer_);
+  if (!change.snapshot.empty()) {
+    writer.varint(kSnapshotFollows);
+    writer.string(change.snapshot);
+  }
+  if (!change.delta.empty()) {
+    writer.varint(kDeltaFollows);
+    writer.string(change.delta);
+  }
+  last_head_ = buffer_.size();
   writer.varint(kind.number * kKindFactor + (value ? kHasValue : 0));
   writer.string(key);
   if (value) writer.string(*value);
@@ -88,7 +99,16 @@ bool HistoryRowReader::next(HistoryEvent& event) {
 }
 
 bool HistoryRowReader::read(HistoryEvent& event) {
-  const uint64_t head = reader_.varint();
+  uint64_t head = reader_.varint();
+  event.snapshot = event.delta = {};
+  if (head == kSnapshotFollows) {
+    event.snapshot = reader_.string();
+    head = reader_.varint();
+  }
+  if (head == kDeltaFollows) {
+    event.delta = reader_.string();
+    head = reader_.varint();
+  }
   event.id = next_;
   event.stamp = stamp_;
   event.kind = find_event_kind(head / kKindFactor);

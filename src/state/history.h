@@ -2,8 +2,10 @@
 // consecutive events of one log entry. Their ids are not stored, but counted from the row's key.
 //
 //   row   = stamp:varint revisions:varint change:varint event+
-//   event = head:varint key:string [value:string]
+//   event = [0 snapshot:string] [1 delta:string] head:varint key:string [value:string]
 //   head  = kind * 4, plus 2 if a value follows, plus 1 if it is the last event of its revision
+//
+// Snapshots and deltas exist since feature level 7: see history_values.h.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +20,20 @@
 
 namespace kvorum::command {
 
+// What an event of a string with chunks may carry. Empty: none.
+struct StringChange {
+  std::string_view snapshot;
+  std::string_view delta;
+};
+
+inline void write_event_id(ByteWriter& writer, EventId id) {
+  writer.varint(id.revision);
+  writer.varint(id.change);
+}
+inline EventId read_event_id(ByteReader& reader) {
+  return {reader.varint(), static_cast<uint32_t>(reader.varint())};
+}
+
 // `stamp` is that of the entry. `kind` is a number from event.h. The id of the last event is
 // <revision of the first + revisions>-<change>. The last event of a revision is followed by the
 // first change of the next revision, any other event by the next change of the same one.
@@ -30,7 +46,7 @@ class HistoryRowWriter {
   // Whether the event with this id can be added next.
   bool is_next(EventId id) const;
   void add(EventId id, const EventKind& kind, std::string_view key,
-           std::optional<std::string_view> value);
+           std::optional<std::string_view> value, const StringChange& change = {});
   // Marks the event that was added last as the last one of its revision.
   void end_revision();
   // Returns the row, which is valid until the next change.

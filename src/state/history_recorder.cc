@@ -34,19 +34,20 @@ void HistoryRecorder::begin(storage::Transaction& transaction, UnixMillis stamp)
 }
 
 void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view key,
-                             std::optional<std::string_view> value) {
+                             std::optional<std::string_view> value, const StringChange& change) {
   if (!row_.is_next(id)) {
     CHECK(transaction_->failed(), "event {} does not follow {}", id, row_.last());
     return;
   }
-  const size_t bytes = key.size() + (value ? value->size() : 0);
+  const size_t bytes =
+      key.size() + (value ? value->size() : 0) + change.snapshot.size() + change.delta.size();
   // The id of a row's first event is its key, so events that share an id (there are more changes
   // than an id can count) must be in the same row.
   if (!row_.empty() && row_.bytes() + bytes > kHistoryRowBytes && id != row_.last()) {
     append_row();
     if (bytes_appended_ > kHistoryEntryBytesMax) return leave_gap();
   }
-  row_.add(id, kind, key, value);
+  row_.add(id, kind, key, value, change);
 }
 
 void HistoryRecorder::append_row() {

@@ -33,9 +33,11 @@ class HistoryRecorder {
   // Whether events are recorded at the moment. add() checks this too.
   bool recording() const { return recording_; }
   void add(EventId id, const EventKind& kind, std::string_view key,
-           std::optional<std::string_view> value) {
-    if (recording_) record(id, kind, key, value);
+           std::optional<std::string_view> value, const StringChange& change = {}) {
+    if (recording_) record(id, kind, key, value, change);
   }
+  // Whether readers may still get this event after the current revision.
+  bool holds(EventId id) const { return recording_ && id > state_.floor; }
   // Does not record the changes of this revision.
   void leave_gap();
   // `last` is the id of the revision's last change.
@@ -48,7 +50,7 @@ class HistoryRecorder {
 
  private:
   void record(EventId id, const EventKind& kind, std::string_view key,
-              std::optional<std::string_view> value);
+              std::optional<std::string_view> value, const StringChange& change);
   void append_row();
   void trim();
   bool may_trim(EventId first, uint64_t removed, uint64_t freed) const;

@@ -58,6 +58,11 @@ void KeyInterest::count_all(int change) {
   count_listener(change);
 }
 
+void KeyInterest::count_all_names(int change) {
+  all_names_.fetch_add(change);
+  count_listener(change);
+}
+
 // The version changes last. If it changed first, a caller could see the new version, get an answer
 // from before the addition, and take it for a current one.
 void KeyInterest::count_listener(int change) {
@@ -65,7 +70,7 @@ void KeyInterest::count_listener(int change) {
   if (change > 0) version_.fetch_add(1);
 }
 
-bool KeyInterest::has(std::string_view key) const {
+bool KeyInterest::has_value_of(std::string_view key) const {
   if (all_.load(std::memory_order_relaxed) > 0) return true;
   if (keys_.load(std::memory_order_relaxed) > 0 && counts(key, kKeySeed)) return true;
   uint64_t lengths = prefix_lengths_.load(std::memory_order_relaxed);

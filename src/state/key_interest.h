@@ -24,9 +24,15 @@ class KeyInterest {
   // Every key.
   void add_all() { count_all(1); }
   void remove_all() { count_all(-1); }
+  // Every key, for a listener that does not look at values.
+  void add_all_names() { count_all_names(1); }
+  void remove_all_names() { count_all_names(-1); }
 
   bool any() const { return listeners_.load() > 0; }
-  bool has(std::string_view key) const;
+  bool has(std::string_view key) const {
+    return all_names_.load(std::memory_order_relaxed) > 0 || has_value_of(key);
+  }
+  bool has_value_of(std::string_view key) const;
   // Incremented by each addition. If it has not changed across several calls of has(), their
   // answers cover all current listeners.
   uint64_t version() const { return version_.load(); }
@@ -46,6 +52,7 @@ class KeyInterest {
   void count_glob(std::string_view glob, int change);
   void count_prefix(std::string_view prefix, int change);
   void count_all(int change);
+  void count_all_names(int change);
   void count_listener(int change);
 
   const std::unique_ptr<Count[]> places_;
@@ -53,6 +60,7 @@ class KeyInterest {
   std::atomic<uint64_t> prefix_lengths_{0};       // bit n: a prefix of length n was ever added
   Count keys_{0};
   Count all_{0};
+  Count all_names_{0};
   Count listeners_{0};
   std::atomic<uint64_t> version_{0};
 };

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/feature_level.h"
 #include "state/database.h"
+#include "state/string_value.h"
 
 namespace kvorum::command {
 namespace {
@@ -40,8 +41,14 @@ std::string_view KeyStore::stored_name(std::string_view key) {
   if (!databases_->moved() && !is_qualified(key)) [[likely]]
     return key;
   const auto [database, plain] = split_key(key);
-  name_ = databases_->stored_name(databases_->space_of(database), plain);
+  databases_->stored_name(databases_->space_of(database), plain, name_);
   return name_;
+}
+
+Record KeyStore::whole(const Record& stored) {
+  if (stored.header.type != storage::kChunkedString) return stored;
+  const StringValue string(view_, stored);
+  return {*string.header(), string.whole(whole_)};
 }
 
 std::optional<std::string> KeyStore::qualified_name(std::string_view stored) const {
@@ -72,7 +79,10 @@ void KeyStore::put(std::string_view key, const KeyHeader& header, std::string_vi
 size_t KeyStore::put_header(std::string_view key, const KeyHeader& header) {
   const std::string_view name = stored_name(key);
   note_change(name, &header);
-  return transaction_->put_header(name, header);
+  if (!met_chunks_) return transaction_->put_header(name, header);
+  KeyHeader as_stored = header;
+  as_stored.type = view_.header(name).value_or(header).type;
+  return transaction_->put_header(name, as_stored);
 }
 
 void KeyStore::erase(std::string_view key) {

@@ -20,10 +20,32 @@ class KeyStore {
   explicit KeyStore(storage::View& view);
   explicit KeyStore(storage::Transaction& transaction);
 
-  std::optional<storage::Record> get(std::string_view key) { return view_.get(stored_name(key)); }
-  std::optional<storage::KeyHeader> header(std::string_view key) {
-    return view_.header(stored_name(key));
+  // A string with chunks (string_value.h) looks like any other here.
+  std::optional<storage::Record> get(std::string_view key) {
+    std::optional<storage::Record> record = stored(key);
+    if (record && record->header.type == storage::kChunkedString) [[unlikely]]
+      record = whole(*record);
+    return record;
   }
+  std::optional<storage::KeyHeader> header(std::string_view key) {
+    std::optional<storage::KeyHeader> header = view_.header(stored_name(key));
+    if (header && header->type == storage::kChunkedString) [[unlikely]] {
+      met_chunks_ = true;
+      header->type = storage::ValueType::kString;
+    }
+    return header;
+  }
+  // Here it has the type kChunkedString, and its head as its value.
+  std::optional<storage::Record> stored(std::string_view key) {
+    std::optional<storage::Record> record = view_.get(stored_name(key));
+    met_chunks_ |= record && record->header.type == storage::kChunkedString;
+    return record;
+  }
+  // A stored record as get() returns it. Valid until the next call.
+  storage::Record whole(const storage::Record& stored);
+  // False: no string that these functions have returned has chunks.
+  bool met_chunks() const { return met_chunks_; }
+
   void put(std::string_view key, const storage::KeyHeader& header, std::string_view value);
   size_t put_header(std::string_view key, const storage::KeyHeader& header);
   void erase(std::string_view key);
@@ -38,7 +60,7 @@ class KeyStore {
   // The same number of keys, but also right during a repair, when it visits them.
   uint64_t exact_count(uint32_t database);
   // The keys of a database that begin with `prefix`, in byte order, until `visit` returns false.
-  // Neither the prefix nor the keys are qualified.
+  // Neither the prefix nor the keys are qualified. The records are as stored: see whole().
   void for_each(uint32_t database, std::string_view prefix, const storage::View::Visit& visit);
   // Keys of all databases, newest first (storage::View). `key` is null if it is in another one.
   using VisitCreated = std::function<bool(EventId created, std::optional<std::string_view> key)>;
@@ -84,7 +106,9 @@ class KeyStore {
   const Databases* databases_;
   bool changed_ = false;
   uint32_t needed_level_ = 0;
+  bool met_chunks_ = false;
   std::string name_;
+  std::string whole_;
 };
 
 }  // namespace kvorum::command

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/check.h"
+#include "base/feature_level.h"
 #include "base/splitmix64.h"
 #include "state/collection/due_work.h"
 #include "state/collection/elements.h"
@@ -69,15 +70,28 @@ uint64_t Keyspace::next_random() {
 }
 
 std::optional<Record> Keyspace::get_counted(std::string_view key) {
-  std::optional<Record> record = keys_.get(key);
+  std::optional<Record> record = keys_.stored(key);
   ++script_.reads.lookups;
-  if (record && record->header.type != storage::ValueType::kString) {
+  if (record && record->header.type != storage::ValueType::kString &&
+      record->header.type != storage::kChunkedString) {
     script_.reads.packed_bytes += record->value.size();
   }
   return record;
 }
 
+Record Keyspace::whole_counted(const Record& stored) {
+  const Record record = keys_.whole(stored);
+  script_.reads.row_bytes += record.value.size();
+  return record;
+}
+
 std::optional<Record> Keyspace::find(std::string_view key, Miss miss) {
+  std::optional<Record> record = find_stored(key, miss);
+  if (record && record->header.type == storage::kChunkedString) record = whole_counted(*record);
+  return record;
+}
+
+std::optional<Record> Keyspace::find_stored(std::string_view key, Miss miss) {
   std::optional<Record> record = get_counted(key);
   if (record && due(record->header)) record.reset();
   count_look(record.has_value(), key, miss);
@@ -98,6 +112,12 @@ void Keyspace::count_look(bool found, std::string_view key, Miss miss) {
 }
 
 std::optional<Record> Keyspace::open(std::string_view key, Miss miss) {
+  std::optional<Record> record = open_stored(key, miss);
+  if (record && record->header.type == storage::kChunkedString) record = whole_counted(*record);
+  return record;
+}
+
+std::optional<Record> Keyspace::open_stored(std::string_view key, Miss miss) {
   std::optional<Record> record = get_counted(key);
   if (record && due(record->header)) {
     expire(key);
@@ -129,10 +149,15 @@ void Keyspace::put(std::string_view key, const Old& old, std::string_view value,
   header.created = created_for(key, old, id);
   header.modified = last;
   header.deadline = put.deadline;
-  keys_.put(key, header, value);
-  weigh(recorded(key).size() + value.size());
   const bool is_string = put.type == storage::ValueType::kString;
-  emit(id, put.event, key, is_string ? std::optional(value) : std::nullopt);
+  if (put.type == storage::kChunkedString ||
+      (is_string && value.size() > kWholeRowBytesMax && feature_level() >= kAnySize)) {
+    put_long_string(key, header, value, id, put.event);
+  } else {
+    keys_.put(key, header, value);
+    weigh(recorded(key).size() + value.size());
+    emit(id, put.event, key, is_string ? std::optional(value) : std::nullopt);
+  }
   if (put.announce_deadline) emit(last, events::kExpire, key);
 }
 
@@ -181,15 +206,16 @@ void Keyspace::reschedule(std::string_view key, UnixMillis old, UnixMillis due) 
 
 // The rows of a large collection are removed later, in steps.
 void Keyspace::leave_value(std::string_view stored_name, const KeyHeader& header, Value value) {
-  if (header.type == storage::ValueType::kString) return;
+  if (header.type == storage::ValueType::kString && !keys_.met_chunks()) return;
   const std::optional<Record> record = view_.get(stored_name);
-  if (!record) return;
+  if (!record || record->header.type == storage::ValueType::kString) return;
+  if (record->header.type == storage::kChunkedString) return leave_chunks(*record, value);
   const auto large = read_large(record->value);
   if (header.type == storage::ValueType::kHash) {
     const UnixMillis due = due_of(record->value);
     if (due != 0) erase_element(expire_fields_row(stored_name, due));
   }
-  if (large && value == Value::kRemoved) abandon_body(*this, large->body);
+  if (large && value != Value::kMoved) abandon_body(*this, large->body);
 }
 
 void Keyspace::set_deadline(std::string_view key, const KeyHeader& old, UnixMillis deadline,
@@ -243,7 +269,8 @@ bool Keyspace::tell_cleared(uint32_t database) {
   const uint64_t keys = keys_.exact_count(database);
   if (keys == 0) return keys_.databases().recount_from() != nullptr;
   change_many(keys, [this, database] {
-    keys_.for_each(database, {}, [&](std::string_view key, const Record&) {
+    keys_.for_each(database, {}, [&](std::string_view key, const Record& record) {
+      keep_for_history(record);
       emit(next_id(), events::kFlushed, qualify(database, key));
       return wants_events();
     });
@@ -255,7 +282,8 @@ void Keyspace::swap(uint32_t first, uint32_t second) {
   CHECK(transaction_ != nullptr);
   change_many(2 * (keys_.exact_count(first) + keys_.exact_count(second)), [&] {
     for (const uint32_t source : {first, second}) {
-      keys_.for_each(source, {}, [&](std::string_view key, const Record&) {
+      keys_.for_each(source, {}, [&](std::string_view key, const Record& record) {
+        keep_for_history(record);
         emit(next_id(), events::kSwapDb, qualify(first, key));
         emit(next_id(), events::kSwapDb, qualify(second, key));
         return wants_events();
@@ -268,7 +296,7 @@ void Keyspace::swap(uint32_t first, uint32_t second) {
 void Keyspace::remove_replaced(const std::string& stored_name) {
   const std::optional<KeyHeader> header = view_.header(stored_name);
   if (!header) return;
-  leave_value(stored_name, *header, Value::kRemoved);
+  leave_value(stored_name, *header, Value::kHidden);
   keys_.erase_replaced(stored_name);
   weigh(stored_name.size());
 }
@@ -320,7 +348,8 @@ EventId Keyspace::last_change() const {
 
 void Keyspace::emit(EventId id, const EventKind& kind, std::string_view key,
                     std::optional<std::string_view> value) {
-  history_->add(id, kind, recorded(key), value);
+  history_->add(id, kind, recorded(key), value, {snapshot_, {}});
+  snapshot_.clear();
   if (events_ != nullptr) events_->add(id, kind, key, value);
 }
 

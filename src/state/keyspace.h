@@ -9,6 +9,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -18,6 +19,7 @@
 #include "state/history_recorder.h"
 #include "state/key_store.h"
 #include "state/script_context.h"
+#include "state/string_value.h"
 #include "state/work_limits.h"
 #include "storage/store/store.h"
 
@@ -69,6 +71,8 @@ class Keyspace {
   // next call on this keyspace.
   std::optional<storage::Record> find(std::string_view key, Miss miss = Miss::kTold);
   std::optional<storage::KeyHeader> find_header(std::string_view key, Miss miss = Miss::kTold);
+  // Like find(), but does not assemble a string from its chunks: see KeyStore::stored().
+  std::optional<storage::Record> find_stored(std::string_view key, Miss miss = Miss::kTold);
   // For reads that may take long. Announces the next steps, of a few nanoseconds each. False: this
   // exceeds the caller's limit, so stop and call leave_out() on the reply.
   [[nodiscard]] bool spend(uint64_t steps) {
@@ -90,6 +94,7 @@ class Keyspace {
   // For commands that write: a due key is removed first, with its `expired` event.
   std::optional<storage::Record> open(std::string_view key, Miss miss = Miss::kQuiet);
   std::optional<storage::KeyHeader> open_header(std::string_view key);
+  std::optional<storage::Record> open_stored(std::string_view key, Miss miss = Miss::kQuiet);
 
   // Functions that change keys. `old` is the header that open() or open_header() returned for the
   // key in the same command.
@@ -101,8 +106,19 @@ class Keyspace {
     bool announce_deadline = false;  // an `expire` event follows
     bool announce_new = true;        // a `new` notice precedes it if the key did not exist
   };
-  // `value` must not point into a record of this keyspace: copy it first.
+  // `value` must not point into a record of this keyspace: copy it first. With the type
+  // kChunkedString, it is a head that was moved or copied.
   void put(std::string_view key, const Old& old, std::string_view value, const Put& put);
+  // Changes parts of a string, which `old` has from open_stored(). The key keeps its deadline.
+  struct Patches {
+    std::span<const StringPatch> list;
+    uint64_t size_min = 0;  // zeros are appended up to this size, which covers the patches
+    EventKind event;
+    std::string_view note = {};  // see StringHead; dropped if the string has no chunks
+  };
+  void patch(std::string_view key, const StringValue& old, const Patches& patches);
+  // Copies the chunks of a head to a new body, and returns the head for that.
+  std::string copy_chunks(std::string_view stored);
   // Puts a collection that was changed in place. Its elements' changes were told one by one, the
   // first of them with the id `first`.
   void put_collection(std::string_view key, const Old& old, std::string_view stored,
@@ -113,8 +129,9 @@ class Keyspace {
                std::optional<std::string_view> detail);
   void set_deadline(std::string_view key, const storage::KeyHeader& old, UnixMillis deadline,
                     EventKind event);
-  // The key must exist. With kMoved, the value is put under another name afterwards.
-  enum class Value : uint8_t { kRemoved, kMoved };
+  // The key must exist. With kMoved, the value is put under another name afterwards. kHidden is
+  // for remove_replaced(), which has no event.
+  enum class Value : uint8_t { kRemoved, kMoved, kHidden };
   void remove(std::string_view key, const storage::KeyHeader& old, EventKind event,
               Value value = Value::kRemoved);
   // Removes every key of all databases, or of one, due or not. Each is one change, in the order of
@@ -156,6 +173,8 @@ class Keyspace {
   // The weight of all changes since this keyspace was created: about how many bytes a transaction
   // needs to hold them. The same on every node.
   uint64_t weight() const { return weight_; }
+  // What the history got besides: snapshots of strings. They count for no limit of a write.
+  uint64_t snapshot_bytes() const { return snapshot_bytes_; }
   // What writes have removed and returned since this keyspace was created, in bytes. See
   // may_return().
   uint64_t returned_bytes() const { return returned_bytes_; }
@@ -191,9 +210,25 @@ class Keyspace {
             std::optional<std::string_view> value = std::nullopt);
   void notify(const EventKind& notice, std::string_view key);
   std::optional<storage::Record> get_counted(std::string_view key);
+  storage::Record whole_counted(const storage::Record& stored);
   void count_look(bool found, std::string_view key, Miss miss);
   bool wants_events() const { return events_ != nullptr || history_->recording(); }
   EventId created_for(std::string_view key, const Old& old, EventId id) const;
+
+  // In keyspace_strings.cc.
+  bool events_carry(uint64_t string_bytes) const;
+  std::string_view store_in_chunks(std::string_view value);
+  std::string_view adopt_chunks(std::string_view stored, EventId id);
+  void put_long_string(std::string_view key, storage::KeyHeader header, std::string_view value,
+                       EventId id, const EventKind& event);
+  StringHead head_for_patches(const StringValue& old);
+  void patch_long_string(std::string_view key, const StringValue& old, const Patches& patches);
+  void count_delta(StringHead& head, EventId id);
+  // Call this before readers of the history can no longer find a string under its name. If deltas
+  // depend on it, the next event carries a snapshot.
+  void keep_for_history(const StringValue& string);
+  void keep_for_history(const storage::Record& stored);
+  void leave_chunks(const storage::Record& stored, Value value);
 
   storage::View& view_;
   storage::Transaction* const transaction_;  // null for reads
@@ -220,6 +255,12 @@ class Keyspace {
   uint64_t steps_left_ = std::numeric_limits<uint64_t>::max();
   bool out_of_steps_ = false;
   std::map<std::string, EventId, std::less<>> created_before_;
+  std::string snapshot_;  // for the next event
+  uint64_t snapshot_bytes_ = 0;
+  // Buffers that changes of strings reuse.
+  std::string head_;
+  std::string chunk_;
+  std::string delta_;
 };
 
 }  // namespace kvorum::command

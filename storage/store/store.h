@@ -34,6 +34,8 @@ enum class ValueType : uint8_t {
   kHash = 4,
   kStream = 5
 };
+// Only in stored headers: commands see kString (src/state/string_value.h).
+inline constexpr ValueType kChunkedString{6};
 
 struct KeyHeader {
   ValueType type = ValueType::kString;

@@ -23,14 +23,14 @@ TEST(Bits, AreCountedAndFoundAsOneByOne) {
     std::string bytes(random() % 40, i % 2 == 0 ? '\0' : '\xff');
     for (uint64_t flips = random() % 4; flips > 0 && !bytes.empty(); --flips) {
       const uint64_t bit = random() % (bytes.size() * 8);
-      set_bit(bytes, bit, !bit_at(bytes, bit));
+      set_bit(bytes[bit / 8], bit, !bit_in(bytes[bit / 8], bit));
     }
     BitRange range{random() % (bytes.size() * 8 + 1), random() % (bytes.size() * 8 + 1)};
     if (range.begin > range.end) std::swap(range.begin, range.end);
     uint64_t ones = 0;
     std::optional<uint64_t> first[2];
     for (uint64_t at = range.begin; at < range.end; ++at) {
-      const bool on = bit_at(bytes, at);
+      const bool on = bit_in(bytes[at / 8], at);
       ones += uint64_t{on};
       if (!first[on]) first[on] = at;
     }
@@ -157,9 +157,9 @@ TEST_P(BitmapCommands, TellHowMuchTheyHandle) {
     return handled_bytes(std::get<Write>(test_table().find(args)->handler), keys, args);
   };
   EXPECT_EQ(handled("SETBIT a 1 1"), 1000U);
-  EXPECT_EQ(handled("SETBIT a 79999 1"), 10'000U);
+  EXPECT_EQ(handled("SETBIT a 79999 1"), 1000U);
   EXPECT_EQ(handled("BITFIELD a GET u8 0"), 0U);
-  EXPECT_EQ(handled("BITFIELD none SET u8 7999 0"), 1001U);
+  EXPECT_EQ(handled("BITFIELD none SET u8 7999 0"), 0U);
   EXPECT_EQ(handled("BITOP OR none a b none"), 1500U);
   EXPECT_EQ(handled("PFADD a 1"), 1000U);
   EXPECT_EQ(handled("PFMERGE a b b"), 2000U);

@@ -12,6 +12,7 @@
 #include "resp/reply_parser.h"
 #include "script/commands.h"
 #include "state/database.h"
+#include "state/history_values.h"
 #include "tests/base/sanitized.h"
 #include "tests/base/scratch.h"
 
@@ -174,11 +175,15 @@ std::vector<std::string> CommandRunner::history() {
   std::vector<std::string> list;
   storage::View& view = reader_->begin();
   const EventId floor = view.applied_state().history.floor;
+  HistoryValues values;
   view.for_each_history(floor, [&](EventId first, std::string_view row) {
     HistoryRowReader rows(first, row);
     HistoryEvent event;
     while (rows.next(event)) {
-      if (event.id > floor) list.push_back(worded(event));
+      if (event.id <= floor) continue;
+      size_t budget = SIZE_MAX;
+      if (!event.delta.empty()) event.value = values.value_of(event, view, *reader_, budget);
+      list.push_back(worded(event));
     }
     EXPECT_TRUE(rows.ok());
     return true;

@@ -72,6 +72,8 @@ void add_large_collections(storage::Store& store, const std::vector<std::string_
     commands.push_back({"XADD", "x", number, "f", "v"});
   }
   run.exec(commands);
+  run("SETRANGE b 1000 first");
+  run("SETRANGE b 5000 last");
   run("XREADGROUP GROUP g c COUNT 20 STREAMS x >");
   for (std::string_view change : changes)
     ASSERT_FALSE(run(change).starts_with("(error)")) << change;
@@ -89,7 +91,9 @@ constexpr std::string_view kReadsOfLostViews[] = {
     "XREAD STREAMS x 5", "XREAD STREAMS x +", "XPENDING x g", "XPENDING x g - + 9 c",
     "XPENDING x g - + 9", "XINFO STREAM x", "XINFO STREAM x FULL", "XINFO GROUPS x",
     "XINFO CONSUMERS x g", "DUMP h", "DUMP s", "DUMP z", "DUMP l", "DUMP x", "MEMORY USAGE l",
-    "OBJECT ENCODING z", "SCAN 0", "KEYS *", "RANDOMKEY"};
+    "OBJECT ENCODING z", "SCAN 0", "KEYS *", "RANDOMKEY", "GET b", "GETRANGE b 1001 1030",
+    "GETRANGE b 1002 -2", "GETBIT b 8001", "BITCOUNT b", "BITPOS b 1 2000", "DUMP b",
+    "FETCHALL b*"};
 // clang-format on
 
 void read_while_views_are_lost(storage::Store& later) {
@@ -129,7 +133,8 @@ TEST(LostViews, ThatShowANewerStateEndReadsWithoutHarm) {
   MemoryStore later;
   add_large_collections(
       later, {"SPOP s 299", "ZPOPMIN z 170", "ZPOPMAX z 100", "LPOP l 155", "RPOP l 100",
-              "LSET l 0 short", "XGROUP DELCONSUMER x g c", "XTRIM x MAXLEN 0", "HDEL h 7"});
+              "LSET l 0 short", "XGROUP DELCONSUMER x g c", "XTRIM x MAXLEN 0", "HDEL h 7",
+              "APPEND b more", "SETBIT b 99999 1"});
   read_while_views_are_lost(later);
 }
 

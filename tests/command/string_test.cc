@@ -1,3 +1,4 @@
+#include "base/feature_level.h"
 #include "command_fixture.h"
 
 namespace kvorum::command::testing {
@@ -315,9 +316,13 @@ TEST_P(StringCommands, LongestCommonSubsequence) {
 
 TEST_P(StringCommands, LongestCommonSubsequenceIsBounded) {
   run.run({"SET", "a", std::string(5000, 'a')});
-  EXPECT_EQ(run("LCS a a LEN"),
-            "(error) ERR Insufficient memory, transient memory for LCS exceeds "
-            "proto-max-bulk-len");
+  run.run({"SET", "b", std::string(11'585, 'b')});
+  const std::string refused =
+      "(error) ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len";
+  EXPECT_EQ(run("LCS a a LEN"), "5000");
+  EXPECT_EQ(run("LCS b b LEN"), refused);
+  store_.set_feature_level(kAnySize - 1);
+  EXPECT_EQ(run("LCS a a LEN"), refused);
 }
 
 TEST_P(StringCommands, ChangesMakeEvents) {

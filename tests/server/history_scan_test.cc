@@ -375,5 +375,37 @@ TEST_F(HistoryScanTest, IsWholeInAnyOrderOfThings) {
   EXPECT_GT(refused, 20U);
 }
 
+TEST(HistoryScanOfLongStrings, RebuildsValuesInSlicesInBothDirections) {
+  command::testing::MemoryStore store;
+  command::testing::CommandRunner run(store);
+  run.keep_history(1 << 20);
+  std::vector<std::string> live;
+  for (int round = 0; round < 3; ++round) {
+    run.exec({{"SETRANGE", "k", "3000", "a"}, {"APPEND", "k", "b"}, {"APPEND", "k", "c"}});
+    std::ranges::copy(run.events(), std::back_inserter(live));
+    run(round == 1 ? "DEL k" : "SETBIT k 9 1");
+    std::ranges::copy(run.events(), std::back_inserter(live));
+  }
+  const auto reader = store.new_reader();
+  storage::View& view = reader->begin();
+  const EventId last = view.applied_state().history.last;
+  for (HistoryScan scan : {HistoryScan::forward(kBeginning, last, std::nullopt),
+                           HistoryScan::backward(kBeginning, last, std::nullopt)}) {
+    std::vector<std::string> found;
+    const auto take = [&found](const command::HistoryEvent& event) {
+      found.push_back(command::testing::worded(event));
+      return true;
+    };
+    Stop stop = Stop::kBudget;
+    for (int slices = 0; stop == Stop::kBudget && slices < 100; ++slices) {
+      size_t budget = 1;
+      stop = scan.advance(view, *reader, budget, take);
+    }
+    EXPECT_TRUE(found == live);
+    std::ranges::reverse(live);
+  }
+  reader->end();
+}
+
 }  // namespace
 }  // namespace kvorum::server

@@ -108,7 +108,7 @@ void export_keys(Keyspace& keys, rdb::FileWriter& file) {
     if (keys.keys().counts(database).keys == 0) continue;
     file.database(database);
     keys.keys().for_each(database, {}, [&](std::string_view name, const storage::Record& record) {
-      if (!keys.due(record.header)) KeyExport(keys, name, record, file).write();
+      if (!keys.due(record.header)) KeyExport(keys, name, keys.keys().whole(record), file).write();
       return file.spill();
     });
   }

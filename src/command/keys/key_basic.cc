@@ -18,10 +18,10 @@ std::optional<HandledValue> copied_value(Args args) {
 
 enum class IfTargetExists : uint8_t { kReplace, kRefuse };
 
-// The value of a key that exists. Copied as late as possible, because the target may prevent the
-// change.
+// The stored value of a key that exists. Copied as late as possible, because the target may prevent
+// the change.
 std::string value_of(Keyspace& keys, std::string_view key) {
-  const std::optional<Record> record = keys.open(key);
+  const std::optional<Record> record = keys.open_stored(key);
   // If there is no record, the transaction has failed and will be executed again.
   return record ? std::string(record->value) : std::string();
 }
@@ -32,7 +32,7 @@ void rename_to(Keyspace& keys, Args args, IfTargetExists policy, ReplyWriter& re
   const std::string_view from = args[1];
   const std::string_view to = args[2];
   const bool refuse = policy == IfTargetExists::kRefuse;
-  const std::optional<Record> source = keys.open(from);
+  const std::optional<Record> source = keys.open_stored(from);
   if (!source) return reply.error(errors::kNoSuchKey);
   if (from == to) return refuse ? reply.integer(0) : reply.ok();
   const KeyHeader header = source->header;
@@ -139,14 +139,18 @@ bool check_copy(Args args, ReplyWriter& reply) {
 void copy(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<CopyOptions> options = parse_copy(args, reply);
   if (!options) return;
-  const std::optional<Record> source = keys.open(args[1], Keyspace::Miss::kTold);
+  const std::optional<Record> source = keys.open_stored(args[1], Keyspace::Miss::kTold);
   if (!source) return reply.integer(0);
   const KeyHeader header = source->header;
   const std::string& to = options->target;
   const Keyspace::Old target = keys.open_header(to);
   if (target && options->policy == IfTargetExists::kRefuse) return reply.integer(0);
   std::optional<std::string> value = value_of(keys, args[1]);
-  if (header.type != ValueType::kString) value = copy_collection(keys, *value, reply);
+  if (header.type == storage::kChunkedString) {
+    value = keys.copy_chunks(*value);
+  } else if (header.type != ValueType::kString) {
+    value = copy_collection(keys, *value, reply);
+  }
   if (!value) return;
   keys.announce_new(to);
   keys.put(to, target, *value,
@@ -168,12 +172,13 @@ bool check_move(Args args, ReplyWriter& reply) {
 void move(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!check_move(args, reply)) return;
   const std::string to = qualify(*parse_database(args[2], reply), shown_key(args[1]));
-  const std::optional<KeyHeader> source = keys.open_header(args[1]);
+  const std::optional<Record> source = keys.open_stored(args[1]);
   if (!source || keys.open_header(to)) return reply.integer(0);
+  const KeyHeader header = source->header;
   const std::string value = value_of(keys, args[1]);
-  keys.remove(args[1], *source, events::kMoveFrom, Keyspace::Value::kMoved);
+  keys.remove(args[1], header, events::kMoveFrom, Keyspace::Value::kMoved);
   keys.put(to, std::nullopt, value,
-           {.type = source->type, .deadline = source->deadline, .event = events::kMoveTo});
+           {.type = header.type, .deadline = header.deadline, .event = events::kMoveTo});
   reply.integer(1);
 }
 

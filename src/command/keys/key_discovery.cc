@@ -144,7 +144,8 @@ void fetchall(Keyspace& keys, Args args, ReplyWriter& reply) {
     if (!keys.spend(kStepsEach + key.size() * (1 + readable.some.size()))) return false;
     const bool wanted = (!page->after || key > *page->after) && !keys.due(record.header) &&
                         glob.matches(key) && readable.allow(key, acl::kMayRead);
-    return !wanted || (fetched.add(key, record) && fetched.count() < page->count);
+    return !wanted ||
+           (fetched.add(key, keys.keys().whole(record)) && fetched.count() < page->count);
   };
   walk_prefix(keys, literal_prefix(args[1]).text, page->after.value_or(""), visit);
   fetched.finish();

@@ -20,7 +20,8 @@ constexpr size_t kDeadlineOverheadBytes = 32;
 constexpr Keyspace::Miss kQuiet = Keyspace::Miss::kQuiet;
 
 void object_encoding(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(args[2], kQuiet);
+  const std::optional<Record> record = keys.find_stored(args[2], kQuiet);
+  if (record && record->header.type == storage::kChunkedString) return reply.bulk("raw");
   record ? reply.bulk(redis_encoding(keys, *record)) : reply.null();
 }
 
@@ -82,7 +83,7 @@ std::optional<uint64_t> parse_samples(Args options, ReplyWriter& reply) {
 void memory_usage(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<uint64_t> samples = parse_samples(args.subspan(3), reply);
   if (!samples) return;
-  const std::optional<Record> record = keys.find(args[2], kQuiet);
+  const std::optional<Record> record = keys.find_stored(args[2], kQuiet);
   if (!record) return reply.null();
   // The key is in the table of keys and in the order of creation.
   uint64_t bytes = 2 * args[2].size() + record->value.size() + kKeyOverheadBytes;

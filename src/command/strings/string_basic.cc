@@ -113,12 +113,16 @@ void set(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!options->get) allowed ? reply.ok() : reply.null();
 }
 
+std::optional<HandledValue> handled_whole_string(Args args) {
+  return HandledValue{.key = args[1], .all_chunks = true};
+}
+
 // SET returns the old value if GET is among the options.
 std::optional<HandledValue> handled_by_set(Args args) {
   const bool answers = args.size() > 3 && std::ranges::any_of(args.subspan(3), [](auto option) {
                          return is_word(option, "get");
                        });
-  return answers ? handled_value(args) : std::nullopt;
+  return answers ? handled_whole_string(args) : std::nullopt;
 }
 
 void setnx(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -144,8 +148,11 @@ bool check_psetex(Args args, ReplyWriter& reply) {
 }
 
 uint64_t returned_string(Keyspace& keys, Args args) {
-  const auto record = peek_value(keys, args[1], storage::ValueType::kString);
-  return record ? record->value.size() : 0;
+  const std::optional<Record> stored = keys.keys().stored(args[1]);
+  if (!stored) return 0;
+  const ValueType type = stored->header.type;
+  const bool string = type == ValueType::kString || type == storage::kChunkedString;
+  return string ? StringValue(keys.view(), stored).size() : 0;
 }
 
 void getset(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -328,7 +335,7 @@ constexpr CommandSpec kStringBasicRows[] = {
      .summary = "Gives the string at a key and sets or clears the key's time to live",
      .syntax = "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | "
                "PXAT unix-time-milliseconds | PERSIST]",
-     .handler = Write{getex, handled_value},
+     .handler = Write{getex, handled_whole_string},
      .check = check_getex},
     {.name = "delifeq",
      .arity = 3,

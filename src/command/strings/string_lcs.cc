@@ -1,7 +1,10 @@
 #include <algorithm>
+#include <bit>
+#include <cstring>
 #include <string>
 #include <vector>
 
+#include "base/bytes.h"
 #include "command/families.h"
 
 namespace kvorum::command {
@@ -10,8 +13,9 @@ using storage::Record;
 
 namespace {
 
-// The maximum product of the lengths. Limits the memory and the time that one read takes.
-constexpr uint64_t kLcsCellsMax = 16 << 20;
+// The maximum product of the lengths: that of Redis, and the one below kAnySize.
+constexpr uint64_t kLcsCellsMax = 128 << 20;
+constexpr uint64_t kLcsCellsMaxEarly = 16 << 20;
 
 struct LcsOptions {
   bool length = false;
@@ -46,23 +50,52 @@ std::optional<LcsOptions> parse_lcs_options(Args args, ReplyWriter& reply) {
 }
 
 // at(i, j) is the length of the longest common subsequence of the first i bytes of a and the first
-// j bytes of b.
+// j bytes of b. There is a row for each prefix of the longer string, with a bit for each byte of
+// the shorter one, which is 0 where the length grows (Hyyrö, "Bit-parallel LCS-length computation
+// revisited").
 class LcsTable {
  public:
-  LcsTable(std::string_view a, std::string_view b)
-      : width_(b.size() + 1), cells_((a.size() + 1) * width_) {
-    for (size_t i = 1; i <= a.size(); ++i) {
-      for (size_t j = 1; j <= b.size(); ++j) {
-        cells_[i * width_ + j] =
-            a[i - 1] == b[j - 1] ? at(i - 1, j - 1) + 1 : std::max(at(i - 1, j), at(i, j - 1));
-      }
-    }
+  LcsTable(std::string_view a, std::string_view b) : swapped_(a.size() < b.size()) {
+    if (swapped_) std::swap(a, b);
+    row_bytes_ = (b.size() + 7) / 8;
+    rows_.assign((a.size() + 1) * row_bytes_ + sizeof(uint64_t), '\xff');
+    if (!b.empty()) fill(a, b);
   }
-  uint32_t at(size_t i, size_t j) const { return cells_[i * width_ + j]; }
+
+  uint32_t at(size_t i, size_t j) const {
+    if (swapped_) std::swap(i, j);
+    int length = 0;
+    for (size_t bit = 0; bit < j; bit += 64) {
+      const uint64_t grows = ~get_u64_le(rows_.data() + i * row_bytes_ + bit / 8);
+      length += std::popcount(j - bit < 64 ? grows << (64 - (j - bit)) : grows);
+    }
+    return static_cast<uint32_t>(length);
+  }
 
  private:
-  size_t width_;
-  std::vector<uint32_t> cells_;
+  void fill(std::string_view longer, std::string_view shorter) {
+    const size_t words = (shorter.size() + 63) / 64;
+    std::vector<uint64_t> places(256 * words);  // of each byte value in `shorter`
+    for (size_t j = 0; j < shorter.size(); ++j) {
+      places[static_cast<uint8_t>(shorter[j]) * words + j / 64] |= uint64_t{1} << j % 64;
+    }
+    std::vector<uint64_t> row(words, ~uint64_t{0});
+    for (size_t i = 0; i < longer.size(); ++i) {
+      const uint64_t* const equal = &places[static_cast<uint8_t>(longer[i]) * words];
+      bool carry = false;
+      for (size_t word = 0; word < words; ++word) {
+        uint64_t sum = 0;
+        const bool wrapped = __builtin_add_overflow(row[word], row[word] & equal[word], &sum);
+        carry = __builtin_add_overflow(sum, uint64_t{carry}, &sum) || wrapped;
+        row[word] = sum | (row[word] & ~equal[word]);
+      }
+      std::memcpy(rows_.data() + (i + 1) * row_bytes_, row.data(), row_bytes_);
+    }
+  }
+
+  bool swapped_;
+  size_t row_bytes_ = 0;
+  std::string rows_;
 };
 
 // A run of equal bytes: a[a_first, a_first + length) and b[b_first, b_first + length).
@@ -142,11 +175,13 @@ void lcs(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!read_string(keys, args[1], a, reply) || !read_string(keys, args[2], b, reply)) return;
   const std::optional<LcsOptions> options = parse_lcs_options(args, reply);
   if (!options) return;
-  if (uint64_t{a.size() + 1} > kLcsCellsMax / (b.size() + 1)) {
+  const bool early = keys.feature_level() < kAnySize;
+  if (uint64_t{a.size() + 1} > (early ? kLcsCellsMaxEarly : kLcsCellsMax) / (b.size() + 1)) {
     return reply.error(
         "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
   }
-  if (!keys.spend(a.size() * b.size())) return reply.leave_out();
+  const uint64_t cells = a.size() * b.size();
+  if (!keys.spend(early ? cells : cells / 16 + a.size() + b.size())) return reply.leave_out();
   const LcsTable table(a, b);
   const uint32_t length = table.at(a.size(), b.size());
   if (options->length) return reply.integer(length);

@@ -3,10 +3,9 @@
 
 #include "base/parse_number.h"
 #include "command/families.h"
+#include "command/strings/string_access.h"
 
 namespace kvorum::command {
-
-using storage::Record;
 
 namespace {
 
@@ -18,22 +17,17 @@ std::optional<int64_t> parse_offset(std::string_view text, ReplyWriter& reply) {
 }
 
 void append(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(args[1]);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  const size_t size = (record ? record->value.size() : 0) + args[2].size();
+  const std::optional<StringValue> old = open_string(keys, args[1], reply);
+  if (!old) return;
+  const uint64_t size = old->size() + args[2].size();
   if (size > keys.value_bytes_max()) return reply.error(errors::kTooLong);
-  std::string value;
-  value.reserve(size);
-  if (record) value.assign(record->value);
-  value.append(args[2]);
-  update_string(keys, args[1], record, value, events::kAppend);
+  patch_string(keys, args[1], *old, {old->size(), args[2]}, events::kAppend);
   reply.integer(static_cast<int64_t>(size));
 }
 
 void strlen(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(args[1]);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  reply.integer(record ? static_cast<int64_t>(record->value.size()) : 0);
+  const std::optional<StringValue> value = find_string(keys, args[1], reply);
+  if (value) reply.integer(static_cast<int64_t>(value->size()));
 }
 
 void getrange(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -41,17 +35,17 @@ void getrange(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!from) return;
   const std::optional<int64_t> to = parse_integer(args[3], reply);
   if (!to) return;
-  const std::optional<Record> record = keys.find(args[1]);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  const auto size = record ? static_cast<int64_t>(record->value.size()) : 0;
+  const std::optional<StringValue> value = find_string(keys, args[1], reply);
+  if (!value) return;
+  const auto size = static_cast<int64_t>(value->size());
   // If both positions count from the end and are in the wrong order, the result is empty. Clamping
   // them would return the first byte.
   if (size == 0 || (*from < 0 && *to < 0 && *from > *to)) return reply.bulk({});
   const int64_t first = std::max<int64_t>(*from < 0 ? size + *from : *from, 0);
   const int64_t last = std::min(std::max<int64_t>(*to < 0 ? size + *to : *to, 0), size - 1);
   if (first > last) return reply.bulk({});
-  reply.bulk(
-      record->value.substr(static_cast<size_t>(first), static_cast<size_t>(last - first + 1)));
+  std::string buffer;
+  reply.bulk(value->range(static_cast<uint64_t>(first), static_cast<uint64_t>(last + 1), buffer));
 }
 
 bool check_setrange(Args args, ReplyWriter& reply) {
@@ -63,23 +57,22 @@ void setrange(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!parsed) return;
   const auto offset = static_cast<uint64_t>(*parsed);
   const std::string_view part = args[3];
-  const std::optional<Record> record = keys.open(args[1]);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  const size_t old_size = record ? record->value.size() : 0;
+  const std::optional<StringValue> old = open_string(keys, args[1], reply);
+  if (!old) return;
+  const uint64_t old_size = old->size();
   if (part.empty()) return reply.integer(static_cast<int64_t>(old_size));
   // No overflow: the offset is below 2^63, and an argument is far shorter.
   const uint64_t end = offset + part.size();
   if (end > keys.value_bytes_max()) return reply.error(errors::kTooLong);
-  std::string value = padded_copy(record, end);
-  value.replace(offset, part.size(), part);
-  update_string(keys, args[1], record, value, events::kSetRange);
-  reply.integer(static_cast<int64_t>(value.size()));
+  patch_string(keys, args[1], *old, {offset, part}, events::kSetRange);
+  reply.integer(static_cast<int64_t>(std::max(old_size, end)));
 }
 
 std::optional<HandledValue> handled_by_setrange(Args args) {
   // Larger than any value. SETRANGE refuses such an offset.
   constexpr uint64_t kOffsetMax = uint64_t{1} << 30;
-  return HandledValue{args[1], std::min(parse_number<uint64_t>(args[2]).value_or(0), kOffsetMax)};
+  const uint64_t offset = parse_number<uint64_t>(args[2]).value_or(0);
+  return HandledValue{.key = args[1], .padded_to = std::min(offset, kOffsetMax)};
 }
 
 constexpr CommandSpec kStringRangesRows[] = {
@@ -90,7 +83,7 @@ constexpr CommandSpec kStringRangesRows[] = {
      .key_flags = "RW insert",
      .group = "string",
      .since = "2.0.0",
-     .complexity = "O(N) where N is the length of the string that results",
+     .complexity = "O(N) where N is the length of what is written",
      .summary = "Adds to the end of the string at a key",
      .syntax = "key value",
      .handler = Write{append, handled_value}},
@@ -132,7 +125,7 @@ constexpr CommandSpec kStringRangesRows[] = {
      .key_flags = "RW update",
      .group = "string",
      .since = "2.2.0",
-     .complexity = "O(N) where N is the length of the string that results",
+     .complexity = "O(N) where N is the length of what is written",
      .summary = "Overwrites a part of the string at a key, growing it as needed",
      .syntax = "key offset value",
      .handler = Write{setrange, handled_by_setrange},

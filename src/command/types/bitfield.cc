@@ -5,11 +5,10 @@
 #include <vector>
 
 #include "command/families.h"
+#include "command/strings/string_access.h"
 #include "command/types/bits.h"
 
 namespace kvorum::command {
-
-using storage::Record;
 
 namespace {
 
@@ -124,18 +123,22 @@ int64_t field_value(uint64_t bits, FieldType type) {
                         : static_cast<int64_t>(shifted >> unused);
 }
 
-int64_t get_field(std::string_view bytes, const FieldOperation& operation) {
+int64_t get_field(StringDraft& bytes, const FieldOperation& operation) {
   uint64_t bits = 0;
-  for (uint64_t at = operation.offset; at < operation.end(); ++at) {
-    bits = bits << 1 | uint64_t{bit_at(bytes, at)};
+  for (uint64_t at = operation.offset; at < operation.end();) {
+    const char byte = bytes.at(at / 8);
+    const uint64_t end = std::min(operation.end(), (at / 8 + 1) * 8);
+    for (; at < end; ++at) bits = bits << 1 | uint64_t{bit_in(byte, at)};
   }
   return field_value(bits, operation.type);
 }
 
-void set_field(std::string& bytes, const FieldOperation& operation, int64_t value) {
+void set_field(StringDraft& bytes, const FieldOperation& operation, int64_t value) {
   auto bits = static_cast<uint64_t>(value);
-  for (uint64_t at = operation.end(); at > operation.offset; bits >>= 1) {
-    set_bit(bytes, --at, (bits & 1) != 0);
+  for (uint64_t at = operation.end(); at > operation.offset;) {
+    char& byte = bytes.at((at - 1) / 8);
+    const uint64_t begin = std::max(operation.offset, (at - 1) / 8 * 8);
+    for (; at > begin; bits >>= 1) set_bit(byte, --at, (bits & 1) != 0);
   }
 }
 
@@ -189,15 +192,9 @@ std::optional<int64_t> next_value(const FieldOperation& operation, int64_t old) 
   return operation.overflow == OverflowPolicy::kSaturate ? wanted.limit : std::nullopt;
 }
 
-void write_fields(std::string_view bytes, const std::vector<FieldOperation>& operations,
-                  ReplyWriter& reply) {
-  reply.array(operations.size());
-  for (const FieldOperation& operation : operations) reply.integer(get_field(bytes, operation));
-}
-
 // Writes the replies too.
-void change_fields(std::string& bytes, const std::vector<FieldOperation>& operations,
-                   ReplyWriter& reply) {
+void run_field_operations(StringDraft& bytes, const std::vector<FieldOperation>& operations,
+                          ReplyWriter& reply) {
   reply.array(operations.size());
   for (const FieldOperation& operation : operations) {
     const int64_t old = get_field(bytes, operation);
@@ -226,22 +223,19 @@ void bitfield(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!operations) return reply.error(operations.error());
   const uint64_t size = written_bytes(*operations);
   if (size > keys.value_bytes_max()) return reply.error(kBadBitOffset);
-  const std::optional<Record> record =
-      keys.open(args[1], size == 0 ? Keyspace::Miss::kTold : Keyspace::Miss::kQuiet);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  if (size == 0) return write_fields(record ? record->value : "", *operations, reply);
-  std::string value = padded_copy(record, size);
-  change_fields(value, *operations, reply);
+  const std::optional<StringValue> old =
+      open_string(keys, args[1], reply, size == 0 ? Keyspace::Miss::kTold : Keyspace::Miss::kQuiet);
+  if (!old) return;
+  StringDraft draft(*old);
+  run_field_operations(draft, *operations, reply);
   // As in Redis, the string grows even if all operations fail.
-  if (!record || record->value != value) {
-    update_string(keys, args[1], record, value, events::kSetBit);
-  }
+  if (old->size() < size || draft.changed()) draft.store(keys, args[1], size, events::kSetBit);
 }
 
 std::optional<HandledValue> handled_by_bitfield(Args args) {
   const FieldOperations operations = parse_field_operations(args);
   const uint64_t size = operations ? written_bytes(*operations) : 0;
-  return size > 0 ? std::optional(HandledValue{args[1], size}) : std::nullopt;
+  return size > 0 ? std::optional(HandledValue{.key = args[1], .padded_to = size}) : std::nullopt;
 }
 
 void bitfield_ro(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -250,9 +244,10 @@ void bitfield_ro(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (written_bytes(*operations) > 0) {
     return reply.error("ERR BITFIELD_RO only supports the GET subcommand");
   }
-  const std::optional<Record> record = keys.find(args[1]);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  write_fields(record ? record->value : "", *operations, reply);
+  const std::optional<StringValue> value = find_string(keys, args[1], reply);
+  if (!value) return;
+  StringDraft draft(*value);
+  run_field_operations(draft, *operations, reply);
 }
 
 constexpr CommandSpec kBitfieldRows[] = {
@@ -263,8 +258,7 @@ constexpr CommandSpec kBitfieldRows[] = {
      .key_flags = "RW access update variable_flags",
      .group = "bitmap",
      .since = "3.2.0",
-     .complexity = "O(N) where N is the length of the string, or the number of fields if none is "
-                   "written",
+     .complexity = "O(N) where N is the number of fields",
      .summary = "Reads, sets and increments integers of any width in the string at a key",
      .syntax = "key [<GET encoding offset | OVERFLOW <WRAP | SAT | FAIL> | "
                "SET encoding offset value:integer | INCRBY encoding offset increment> ...]",

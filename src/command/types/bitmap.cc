@@ -2,13 +2,11 @@
 #include <functional>
 #include <string>
 
-#include "base/bytes.h"
 #include "command/families.h"
+#include "command/strings/string_access.h"
 #include "command/types/bits.h"
 
 namespace kvorum::command {
-
-using storage::Record;
 
 namespace {
 
@@ -34,31 +32,34 @@ void setbit(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!bit) return;
   const uint64_t size = bit->offset / 8 + 1;
   if (size > keys.value_bytes_max()) return reply.error(kBadBitOffset);
-  const std::optional<Record> record = keys.open(args[1]);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  const bool before = record && bit_at(record->value, bit->offset);
-  if (!record || record->value.size() < size || before != bit->on) {
-    std::string value = padded_copy(record, size);
-    set_bit(value, bit->offset, bit->on);
-    update_string(keys, args[1], record, value, events::kSetBit);
+  const std::optional<StringValue> old = open_string(keys, args[1], reply);
+  if (!old) return;
+  char byte = 0;
+  old->read(size - 1, {&byte, 1});
+  const bool before = bit_in(byte, bit->offset);
+  if (old->size() < size || before != bit->on) {
+    set_bit(byte, bit->offset, bit->on);
+    patch_string(keys, args[1], *old, {size - 1, {&byte, 1}}, events::kSetBit);
   }
   reply.integer(before ? 1 : 0);
 }
 
 std::optional<HandledValue> handled_by_setbit(Args args) {
-  return HandledValue{args[1], parse_bit_offset(args[2]).value_or(0) / 8 + 1};
+  return HandledValue{.key = args[1], .padded_to = parse_bit_offset(args[2]).value_or(0) / 8 + 1};
 }
 
 void getbit(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<uint64_t> offset = parse_bit_offset(args[2]);
   if (!offset) return reply.error(kBadBitOffset);
-  const std::optional<Record> record = keys.find(args[1]);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  reply.integer(record && bit_at(record->value, *offset) ? 1 : 0);
+  const std::optional<StringValue> value = find_string(keys, args[1], reply);
+  if (!value) return;
+  char byte = 0;
+  value->read(*offset / 8, {&byte, 1});
+  reply.integer(bit_in(byte, *offset) ? 1 : 0);
 }
 
-BitRange all_bits(std::string_view value) {
-  return {0, uint64_t{value.size()} * 8};
+BitRange all_bits(const StringValue& value) {
+  return {0, value.size() * 8};
 }
 
 // The unit of `start` and `end`.
@@ -72,7 +73,7 @@ std::optional<RangeUnit> parse_range_unit(std::string_view text, ReplyWriter& re
 }
 
 // The range from `start` to `end`, both included. Negative positions count from the end.
-BitRange select_bits(std::string_view value, int64_t start, int64_t end, RangeUnit unit) {
+BitRange select_bits(const StringValue& value, int64_t start, int64_t end, RangeUnit unit) {
   const int64_t unit_bits = unit == RangeUnit::kByte ? 8 : 1;
   const int64_t size = static_cast<int64_t>(value.size()) * 8 / unit_bits;
   const int64_t first = std::max<int64_t>(start < 0 ? size + start : start, 0);
@@ -81,7 +82,8 @@ BitRange select_bits(std::string_view value, int64_t start, int64_t end, RangeUn
   return {static_cast<uint64_t>(first * unit_bits), static_cast<uint64_t>((last + 1) * unit_bits)};
 }
 
-std::optional<BitRange> parse_counted_range(Args args, std::string_view value, ReplyWriter& reply) {
+std::optional<BitRange> parse_counted_range(Args args, const StringValue& value,
+                                            ReplyWriter& reply) {
   if (args.size() == 2) return all_bits(value);
   if (args.size() != 4 && args.size() != 5) {
     reply.error(errors::kSyntax);
@@ -104,18 +106,34 @@ std::optional<BitRange> parse_counted_range(Args args, std::string_view value, R
   return keys.spend(range.size() / 64);
 }
 
-// As in Redis 7.2, the other arguments are only checked if the key exists.
-void bitcount(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(args[1]);
-  if (!record) return reply.integer(0);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  const std::optional<BitRange> range = parse_counted_range(args, record->value, reply);
-  if (!range) return;
-  if (!spend_on(keys, *range)) return reply.leave_out();
-  reply.integer(static_cast<int64_t>(count_ones(record->value, *range)));
+// Calls `visit(piece, bits of the piece, bits before the piece)` until it returns false.
+template <class Visit>
+void for_each_piece_of(const StringValue& value, BitRange range, const Visit& visit) {
+  value.for_each_piece(
+      range.begin / 8, (range.end + 7) / 8, [&](uint64_t offset, std::string_view piece) {
+        const uint64_t before = offset * 8;
+        const uint64_t end = std::min<uint64_t>(range.end - before, piece.size() * 8);
+        return visit(piece, BitRange{std::max(range.begin, before) - before, end}, before);
+      });
 }
 
-std::optional<BitRange> parse_searched_range(Args args, std::string_view value,
+// As in Redis 7.2, the other arguments are only checked if the key exists.
+void bitcount(Keyspace& keys, Args args, ReplyWriter& reply) {
+  const std::optional<StringValue> value = find_string(keys, args[1], reply);
+  if (!value) return;
+  if (!value->exists()) return reply.integer(0);
+  const std::optional<BitRange> range = parse_counted_range(args, *value, reply);
+  if (!range) return;
+  if (!spend_on(keys, *range)) return reply.leave_out();
+  uint64_t ones = 0;
+  for_each_piece_of(*value, *range, [&ones](std::string_view piece, BitRange bits, uint64_t) {
+    ones += count_ones(piece, bits);
+    return true;
+  });
+  reply.integer(static_cast<int64_t>(ones));
+}
+
+std::optional<BitRange> parse_searched_range(Args args, const StringValue& value,
                                              ReplyWriter& reply) {
   if (args.size() == 3) return all_bits(value);
   if (args.size() > 6) {
@@ -137,13 +155,20 @@ void bitpos(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!bit) return;
   if (*bit != 0 && *bit != 1) return reply.error("ERR The bit argument must be 1 or 0.");
   const bool on = *bit == 1;
-  const std::optional<Record> record = keys.find(args[1]);
-  if (!record) return reply.integer(on ? -1 : 0);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  const std::optional<BitRange> range = parse_searched_range(args, record->value, reply);
+  const std::optional<StringValue> value = find_string(keys, args[1], reply);
+  if (!value) return;
+  if (!value->exists()) return reply.integer(on ? -1 : 0);
+  const std::optional<BitRange> range = parse_searched_range(args, *value, reply);
   if (!range) return;
-  if (!spend_on(keys, *range)) return reply.leave_out();
-  std::optional<uint64_t> found = find_bit(record->value, *range, on);
+  std::optional<uint64_t> found;
+  bool allowed = keys.spend(0);
+  for_each_piece_of(*value, *range, [&](std::string_view piece, BitRange bits, uint64_t before) {
+    allowed = spend_on(keys, bits);
+    if (allowed) found = find_bit(piece, bits, on);
+    if (found) *found += before;
+    return allowed && !found;
+  });
+  if (!allowed) return reply.leave_out();
   // Without an end, the string is followed by zeros.
   const bool has_end = args.size() > 4;
   if (!found && !on && !has_end && !range->empty()) found = range->end;
@@ -169,38 +194,44 @@ bool check_bitop(Args args, ReplyWriter& reply) {
   return parse_bitop(args, reply).has_value();
 }
 
-// `result` must not be shorter than `source`.
+// The inner loop has a fixed length, so that compilers use vector instructions.
 template <class Combine>
-void combine_bytes(std::string& result, std::string_view source, Combine combine) {
-  constexpr size_t kWordBytes = 8;
+void combine_bytes(char* __restrict result, const char* __restrict source, size_t size,
+                   Combine combine) {
+  constexpr size_t kBlockBytes = 64;
   size_t at = 0;
-  for (; source.size() - at >= kWordBytes; at += kWordBytes) {
-    char* const word = result.data() + at;
-    put_u64_le(word, combine(get_u64_le(word), get_u64_le(source.data() + at)));
+  for (; size - at >= kBlockBytes; at += kBlockBytes) {
+#pragma GCC unroll 4
+    for (size_t i = 0; i < kBlockBytes; ++i) {
+      result[at + i] = static_cast<char>(combine(result[at + i], source[at + i]));
+    }
   }
-  for (; at < source.size(); ++at) {
-    result[at] = static_cast<char>(combine(result[at], source[at]));
+  for (; at < size; ++at) result[at] = static_cast<char>(combine(result[at], source[at]));
+}
+
+void combine_piece(char* result, std::string_view piece, BitOperation operation) {
+  switch (operation) {
+    case BitOperation::kAnd:
+      return combine_bytes(result, piece.data(), piece.size(), std::bit_and<>());
+    case BitOperation::kOr:
+      return combine_bytes(result, piece.data(), piece.size(), std::bit_or<>());
+    case BitOperation::kXor:
+      return combine_bytes(result, piece.data(), piece.size(), std::bit_xor<>());
+    case BitOperation::kNot:
+      return combine_bytes(result, piece.data(), piece.size(),
+                           [](char, char bits) { return ~bits; });
   }
 }
 
 // The shorter string is extended with zeros.
-void combine_strings(std::string& result, std::string_view source, BitOperation operation) {
+void combine_strings(std::string& result, const StringValue& source, BitOperation operation) {
   if (result.size() < source.size()) result.resize(source.size());
-  switch (operation) {
-    case BitOperation::kAnd:
-      combine_bytes(result, source, std::bit_and<>());
-      std::fill(result.begin() + static_cast<std::ptrdiff_t>(source.size()), result.end(), '\0');
-      break;
-    case BitOperation::kOr:
-      combine_bytes(result, source, std::bit_or<>());
-      break;
-    case BitOperation::kXor:
-      combine_bytes(result, source, std::bit_xor<>());
-      break;
-    case BitOperation::kNot:
-      combine_bytes(result, source, [](auto, auto bits) { return ~bits; });
-      break;
-  }
+  source.for_each_piece(0, source.size(), [&](uint64_t offset, std::string_view piece) {
+    combine_piece(result.data() + offset, piece, operation);
+    return true;
+  });
+  if (operation != BitOperation::kAnd) return;
+  std::fill(result.begin() + static_cast<std::ptrdiff_t>(source.size()), result.end(), '\0');
 }
 
 // nullopt: an error reply was written.
@@ -209,14 +240,12 @@ std::optional<std::string> combine_values(Keyspace& keys, Args names, BitOperati
   std::string result;
   ReadAllowance allowance(keys);
   for (size_t i = 0; i < names.size(); ++i) {
-    const std::optional<Record> record = keys.find(names[i]);
-    if (!check_type(record, ValueType::kString, reply)) return std::nullopt;
-    const std::string_view value = record ? record->value : std::string_view();
-    if (!allowance.take(value.size(), reply)) return std::nullopt;
+    const std::optional<StringValue> value = find_string(keys, names[i], reply);
+    if (!value || !allowance.take(value->size(), reply)) return std::nullopt;
     if (i == 0 && operation != BitOperation::kNot) {
-      result.assign(value);
+      value->append_to(result);
     } else {
-      combine_strings(result, value, operation);
+      combine_strings(result, *value, operation);
     }
   }
   return result;
@@ -238,7 +267,9 @@ void bitop(Keyspace& keys, Args args, ReplyWriter& reply) {
 }
 
 std::optional<HandledValue> handled_by_bitop(Args args) {
-  return handled_values(args.subspan(3));
+  HandledValue handled = handled_values(args.subspan(3));
+  handled.all_chunks = true;
+  return handled;
 }
 
 constexpr CommandSpec kBitmapRows[] = {
@@ -248,7 +279,7 @@ constexpr CommandSpec kBitmapRows[] = {
      .keys = kOneKey,
      .group = "bitmap",
      .since = "2.2.0",
-     .complexity = "O(N) where N is the length of the string that results",
+     .complexity = "O(1)",
      .summary = "Sets or clears a bit of the string at a key and returns its old value",
      .syntax = "key offset value:integer",
      .handler = Write{setbit, handled_by_setbit},

@@ -1,7 +1,5 @@
 #include "command/types/bits.h"
 
-#include <bit>
-
 #include "base/bytes.h"
 #include "command/parse.h"
 
@@ -15,6 +13,33 @@ uint64_t word_at(std::string_view bytes, uint64_t offset) {
   return get_u64_le(bytes.data() + offset / 8);
 }
 
+bool bit_at(std::string_view bytes, uint64_t offset) {
+  return bit_in(bytes[offset / 8], offset);
+}
+
+[[gnu::always_inline]] inline uint64_t add_up_words(const char* words, uint64_t count) {
+  uint64_t ones = 0;
+#pragma GCC unroll 4
+  for (uint64_t i = 0; i < count; ++i) {
+    ones += static_cast<uint64_t>(__builtin_popcountll(get_u64_le(words + i * 8)));
+  }
+  return ones;
+}
+
+// The instruction is several times faster, but not part of every x86-64.
+#ifdef __x86_64__
+[[gnu::target("popcnt")]] uint64_t add_up_words_with_popcnt(const char* words, uint64_t count) {
+  return add_up_words(words, count);
+}
+#endif
+
+uint64_t ones_in_words(const char* words, uint64_t count) {
+#ifdef __x86_64__
+  if (__builtin_cpu_supports("popcnt")) return add_up_words_with_popcnt(words, count);
+#endif
+  return add_up_words(words, count);
+}
+
 }  // namespace
 
 std::optional<uint64_t> parse_bit_offset(std::string_view text) {
@@ -23,15 +48,14 @@ std::optional<uint64_t> parse_bit_offset(std::string_view text) {
   return static_cast<uint64_t>(*offset);
 }
 
-bool bit_at(std::string_view bytes, uint64_t offset) {
-  if (offset / 8 >= bytes.size()) return false;
-  return (static_cast<uint8_t>(bytes[offset / 8]) >> (7 - offset % 8) & 1) != 0;
+bool bit_in(char byte, uint64_t offset) {
+  return (static_cast<uint8_t>(byte) >> (7 - offset % 8) & 1) != 0;
 }
 
-void set_bit(std::string& bytes, uint64_t offset, bool on) {
+void set_bit(char& byte, uint64_t offset, bool on) {
   const auto mask = static_cast<uint8_t>(0x80 >> offset % 8);
-  const auto byte = static_cast<uint8_t>(bytes[offset / 8]);
-  bytes[offset / 8] = static_cast<char>(on ? byte | mask : byte & ~mask);
+  const auto old = static_cast<uint8_t>(byte);
+  byte = static_cast<char>(on ? old | mask : old & ~mask);
 }
 
 uint64_t count_ones(std::string_view bytes, BitRange range) {
@@ -39,8 +63,9 @@ uint64_t count_ones(std::string_view bytes, BitRange range) {
   uint64_t at = range.begin;
   while (at < range.end) {
     if (at % 8 == 0 && range.end - at >= kWordBits) {
-      count += static_cast<uint64_t>(std::popcount(word_at(bytes, at)));
-      at += kWordBits;
+      const uint64_t words = (range.end - at) / kWordBits;
+      count += ones_in_words(bytes.data() + at / 8, words);
+      at += words * kWordBits;
     } else {
       count += uint64_t{bit_at(bytes, at++)};
     }
@@ -52,13 +77,11 @@ std::optional<uint64_t> find_bit(std::string_view bytes, BitRange range, bool on
   const uint64_t word_without = on ? 0 : ~uint64_t{0};
   uint64_t at = range.begin;
   while (at < range.end) {
-    if (at % 8 == 0 && range.end - at >= kWordBits && word_at(bytes, at) == word_without) {
-      at += kWordBits;
-    } else if (bit_at(bytes, at) == on) {
-      return at;
-    } else {
-      ++at;
+    if (at % 8 == 0) {
+      while (range.end - at > kWordBits && word_at(bytes, at) == word_without) at += kWordBits;
     }
+    if (bit_at(bytes, at) == on) return at;
+    ++at;
   }
   return std::nullopt;
 }

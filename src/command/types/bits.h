@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <string_view>
 
 namespace kvorum::command {
@@ -18,9 +17,9 @@ inline constexpr uint64_t kBitsEnd = uint64_t{1} << 32;
 // nullopt unless the offset is below kBitsEnd.
 std::optional<uint64_t> parse_bit_offset(std::string_view text);
 
-// Bits after the end are 0.
-bool bit_at(std::string_view bytes, uint64_t offset);
-void set_bit(std::string& bytes, uint64_t offset, bool on);
+// `byte` is the one that holds the bit.
+bool bit_in(char byte, uint64_t offset);
+void set_bit(char& byte, uint64_t offset, bool on);
 
 // Bits [begin, end) of a string that has at least `end` of them. begin <= end.
 struct BitRange {

@@ -1,39 +1,62 @@
+#include <algorithm>
+#include <cstring>
 #include <string>
 
 #include "command/families.h"
+#include "command/strings/string_access.h"
 #include "command/types/hyperloglog_value.h"
 
 namespace kvorum::command {
-
-using storage::Record;
 
 namespace {
 
 constexpr std::string_view kDamagedRegisters = "INVALIDOBJ Corrupted HLL object detected";
 
-// True if the key does not exist or holds a HyperLogLog; otherwise writes the error reply.
-[[nodiscard]] bool check_hyperloglog(const std::optional<Record>& record, ReplyWriter& reply) {
-  if (!check_type(record, ValueType::kString, reply)) return false;
-  if (!record || has_hyperloglog_header(record->value)) return true;
+// A dense value that PFADD or PFMERGE has changed last has its RankCounts as its note
+// (string_value.h), without the zeros at their end. So neither PFADD nor PFCOUNT reads all of it.
+std::string_view note_of(const RankCounts& counts) {
+  size_t ranks = counts.size();
+  while (counts[ranks - 1] == 0) --ranks;
+  return {reinterpret_cast<const char*>(counts.data()), ranks * sizeof(counts[0])};
+}
+
+RankCounts noted_counts(std::string_view note) {
+  RankCounts counts{};
+  std::memcpy(counts.data(), note.data(), std::min(note.size(), sizeof(counts)));
+  return counts;
+}
+
+// The whole value, which is empty if the key does not exist. nullopt: it is not a HyperLogLog, and
+// the error reply was written.
+std::optional<std::string_view> read_hyperloglog(const StringValue& value, std::string& buffer,
+                                                 ReplyWriter& reply) {
+  const std::string_view bytes = value.whole(buffer);
+  if (!value.exists() || has_hyperloglog_header(bytes)) return bytes;
   reply.error("WRONGTYPE Key is not a valid HyperLogLog string value.");
-  return false;
+  return std::nullopt;
 }
 
 // False: the error reply was written.
-[[nodiscard]] bool put_changed(Keyspace& keys, std::string_view key,
-                               const std::optional<Record>& record, HyperLogLog& log,
-                               ReplyWriter& reply) {
+[[nodiscard]] bool put_changed(Keyspace& keys, std::string_view key, const StringValue& old,
+                               HyperLogLog& log, ReplyWriter& reply) {
   const std::string& value = log.changed_value();
   if (value.size() > keys.value_bytes_max()) {
     reply.error(errors::kTooLong);
     return false;
   }
-  update_string(keys, key, record, value, events::kPfAdd);
+  if (keys.feature_level() >= kAnySize && is_dense(value) && value.size() >= old.size()) {
+    const RankCounts counts = count_ranks(value).value();
+    patch_string(keys, key, old, {0, value}, events::kPfAdd, note_of(counts));
+  } else {
+    keys.put(key, old.header(), value,
+             {.deadline = old.exists() ? old.header()->deadline : 0, .event = events::kPfAdd});
+  }
   return true;
 }
 
 HyperLogLog::Raised add_elements(HyperLogLog& log, Args elements) {
   using Raised = HyperLogLog::Raised;
+  if (elements.size() == 1) return log.raise(rank_element(elements[0]));
   Raised any = Raised::kNo;
   // Finding a register may take long, so it is only looked up if this call has not raised it as
   // far.
@@ -49,14 +72,52 @@ HyperLogLog::Raised add_elements(HyperLogLog& log, Args elements) {
   return any;
 }
 
+// Returns the register's old rank.
+uint8_t raise_in_draft(StringDraft& draft, RankedElement element) {
+  constexpr unsigned kMask = 63;
+  const DensePlace place = dense_place(element.position);
+  char& low = draft.at(place.byte);
+  char unused = 0;
+  char& high = place.shift > 2 ? draft.at(place.byte + 1) : unused;
+  unsigned bits = static_cast<uint8_t>(low) | unsigned{static_cast<uint8_t>(high)} << 8;
+  const auto old = static_cast<uint8_t>(bits >> place.shift & kMask);
+  if (element.rank <= old) return old;
+  bits = (bits & ~(kMask << place.shift)) | unsigned{element.rank} << place.shift;
+  low = static_cast<char>(bits);
+  high = static_cast<char>(bits >> 8);
+  return old;
+}
+
+void add_in_place(Keyspace& keys, Args args, const StringValue& old, ReplyWriter& reply) {
+  StringDraft draft(old);
+  RankCounts counts = noted_counts(old.note());
+  for (std::string_view text : args.subspan(2)) {
+    const RankedElement element = rank_element(text);
+    const uint8_t before = raise_in_draft(draft, element);
+    --counts[before];
+    ++counts[std::max(before, element.rank)];
+  }
+  if (!draft.changed()) return reply.integer(0);
+  if (old.size() > keys.value_bytes_max()) return reply.error(errors::kTooLong);
+  draft.store(keys, args[1], old.size(), events::kPfAdd, note_of(counts));
+  reply.integer(1);
+}
+
 void pfadd(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(args[1]);
-  if (!check_hyperloglog(record, reply)) return;
-  HyperLogLog log = record ? HyperLogLog(record->value) : HyperLogLog();
+  // For more elements, it is faster to read the whole value.
+  constexpr size_t kInPlaceMax = 128;
+  const std::optional<StringValue> old = open_string(keys, args[1], reply);
+  if (!old) return;
+  if (!old->note().empty() && args.size() <= kInPlaceMax)
+    return add_in_place(keys, args, *old, reply);
+  std::string buffer;
+  const std::optional<std::string_view> bytes = read_hyperloglog(*old, buffer, reply);
+  if (!bytes) return;
+  HyperLogLog log = old->exists() ? HyperLogLog(*bytes) : HyperLogLog();
   const HyperLogLog::Raised raised = add_elements(log, args.subspan(2));
   if (raised == HyperLogLog::Raised::kDamaged) return reply.error(kDamagedRegisters);
-  const bool changed = !record || raised == HyperLogLog::Raised::kYes;
-  if (changed && !put_changed(keys, args[1], record, log, reply)) return;
+  const bool changed = !old->exists() || raised == HyperLogLog::Raised::kYes;
+  if (changed && !put_changed(keys, args[1], *old, log, reply)) return;
   reply.integer(changed ? 1 : 0);
 }
 
@@ -69,16 +130,18 @@ struct MergedValues {
 [[nodiscard]] bool merge_values(Keyspace& keys, Args names, MergedValues& merged,
                                 ReplyWriter& reply) {
   ReadAllowance allowance(keys);
+  std::string buffer;
   for (std::string_view name : names) {
-    const std::optional<Record> record = keys.find(name);
-    if (!check_hyperloglog(record, reply)) return false;
-    if (!record) continue;
-    if (!allowance.take(record->value.size(), reply)) return false;
-    if (!merge_registers(record->value, merged.registers)) {
+    const std::optional<StringValue> value = find_string(keys, name, reply);
+    const auto bytes = value ? read_hyperloglog(*value, buffer, reply) : std::nullopt;
+    if (!bytes) return false;
+    if (!value->exists()) continue;
+    if (!allowance.take(bytes->size(), reply)) return false;
+    if (!merge_registers(*bytes, merged.registers)) {
       reply.error(kDamagedRegisters);
       return false;
     }
-    merged.any_dense |= is_dense(record->value);
+    merged.any_dense |= is_dense(*bytes);
   }
   return true;
 }
@@ -86,28 +149,33 @@ struct MergedValues {
 void pfmerge(Keyspace& keys, Args args, ReplyWriter& reply) {
   MergedValues merged;
   if (!merge_values(keys, args.subspan(1), merged, reply)) return;
-  const std::optional<Record> record = keys.open(args[1]);
-  HyperLogLog log = record ? HyperLogLog(record->value) : HyperLogLog();
+  const std::optional<StringValue> old = open_string(keys, args[1], reply);
+  if (!old) return;
+  std::string buffer;
+  HyperLogLog log = old->exists() ? HyperLogLog(old->whole(buffer)) : HyperLogLog();
   if ((merged.any_dense && !log.make_dense()) || !log.raise_all(merged.registers)) {
     return reply.error(kDamagedRegisters);
   }
-  if (put_changed(keys, args[1], record, log, reply)) reply.ok();
+  if (put_changed(keys, args[1], *old, log, reply)) reply.ok();
 }
 
 std::optional<HandledValue> handled_by_pfmerge(Args args) {
-  return handled_values(args.subspan(1));
+  HandledValue handled = handled_values(args.subspan(1));
+  handled.all_chunks = true;
+  return handled;
 }
 
 void count_one(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(key);
-  if (!check_hyperloglog(record, reply)) return;
-  if (!record) return reply.integer(0);
-  if (const std::optional<int64_t> count = stored_count(record->value)) {
-    return reply.integer(*count);
-  }
-  Registers registers{};
-  if (!merge_registers(record->value, registers)) return reply.error(kDamagedRegisters);
-  reply.integer(estimate_count(registers));
+  const std::optional<StringValue> value = find_string(keys, key, reply);
+  if (!value) return;
+  if (!value->exists()) return reply.integer(0);
+  if (!value->note().empty()) return reply.integer(estimate_count(noted_counts(value->note())));
+  std::string buffer;
+  const std::optional<std::string_view> bytes = read_hyperloglog(*value, buffer, reply);
+  if (!bytes) return;
+  if (const std::optional<int64_t> count = stored_count(*bytes)) return reply.integer(*count);
+  const std::optional<RankCounts> counts = count_ranks(*bytes);
+  counts ? reply.integer(estimate_count(*counts)) : reply.error(kDamagedRegisters);
 }
 
 // Redis stores the estimate in the value. Here a read changes nothing.
@@ -117,7 +185,7 @@ void pfcount(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (args.size() == 2) return count_one(keys, args[1], reply);
   MergedValues merged;
   if (merge_values(keys, args.subspan(1), merged, reply)) {
-    reply.integer(estimate_count(merged.registers));
+    reply.integer(estimate_count(count_ranks(merged.registers)));
   }
 }
 

@@ -179,11 +179,45 @@ RankedElement rank_element(std::string_view element) {
   return {hash % kRegisters, static_cast<uint8_t>(std::countr_zero(rest) + 1)};
 }
 
+// Neighbours often have the same rank, so they use separate counters.
+RankCounts count_ranks(const Registers& registers) {
+  std::array<RankCounts, 4> parts{};
+  for (size_t i = 0; i < kRegisters; i += parts.size()) {
+    for (size_t part = 0; part < parts.size(); ++part) ++parts[part][registers[i + part]];
+  }
+  RankCounts counts{};
+  for (const RankCounts& part : parts) {
+    for (size_t rank = 0; rank < counts.size(); ++rank) counts[rank] += part[rank];
+  }
+  return counts;
+}
+
+std::optional<RankCounts> count_ranks(std::string_view value) {
+  if (is_dense(value)) {
+    Registers registers{};
+    merge_dense(value, registers);
+    return count_ranks(registers);
+  }
+  RankCounts counts{};
+  size_t position = 0;
+  for (size_t offset = kHeaderBytes; offset < value.size();) {
+    const Run run = run_at(value, offset);
+    if (run.length == 0 || run.length > kRegisters - position) return std::nullopt;
+    counts[run.rank] += static_cast<uint16_t>(run.length);
+    position += run.length;
+    offset += run.bytes;
+  }
+  return position == kRegisters ? std::optional(counts) : std::nullopt;
+}
+
+DensePlace dense_place(size_t position) {
+  const size_t bit = position * kRegisterBits;
+  return {kHeaderBytes + bit / 8, static_cast<unsigned>(bit % 8)};
+}
+
 // Algorithm 6 of the paper by Ertl.
-int64_t estimate_count(const Registers& registers) {
+int64_t estimate_count(const RankCounts& with_rank) {
   constexpr size_t kHashRankMax = 51;
-  std::array<uint32_t, 1 << kRegisterBits> with_rank{};
-  for (uint8_t rank : registers) ++with_rank[rank];
   const auto count = static_cast<double>(kRegisters);
   double sum = count * tau((count - with_rank[kHashRankMax]) / count);
   for (size_t rank = kHashRankMax - 1; rank > 0; --rank) sum = (sum + with_rank[rank]) / 2;

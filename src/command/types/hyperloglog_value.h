@@ -21,8 +21,11 @@ struct RankedElement {
 RankedElement rank_element(std::string_view element);
 
 using Registers = std::array<uint8_t, 16384>;
+// How many registers have each rank.
+using RankCounts = std::array<uint16_t, 64>;
+RankCounts count_ranks(const Registers& registers);
 // The approximate number of different elements.
-int64_t estimate_count(const Registers& registers);
+int64_t estimate_count(const RankCounts& with_rank);
 
 // These read a value. Its registers may be damaged even if it has a valid header.
 bool has_hyperloglog_header(std::string_view value);
@@ -31,6 +34,17 @@ bool is_dense(std::string_view value);
 std::optional<int64_t> stored_count(std::string_view value);
 // Raises registers to those of the value. False: these are damaged.
 [[nodiscard]] bool merge_registers(std::string_view value, Registers& registers);
+
+// nullopt: the registers are damaged.
+std::optional<RankCounts> count_ranks(std::string_view value);
+
+// Where a register is in a dense value: its lowest bits are the highest of this byte, from `shift`
+// on. The others, if `shift` is above 2, are in the next byte.
+struct DensePlace {
+  size_t byte = 0;
+  unsigned shift = 0;
+};
+DensePlace dense_place(size_t position);
 
 // A value that is changed.
 class HyperLogLog {

@@ -28,12 +28,26 @@ struct HistoryScan::Slice {
   const storage::Reader& reader;
   size_t& budget;
   const Take& take;
+  const NeedsValue& needs_value;
+  command::HistoryValues& values;
+  bool rebuilt_any = false;
   bool ended = false;  // no further events are wanted
   bool cut = false;    // the rest is left for a newer view
   std::optional<command::Databases> databases = {};
 
-  // Passes an event on with its key qualified, which the rows of earlier versions do not do.
+  // False if no further events are wanted, or if this one is left for a newer view.
   bool pass(const command::HistoryEvent& event) {
+    if (event.delta.empty()) return pass_qualified(event);
+    if (needs_value && !needs_value(event.key)) return take(event);
+    command::HistoryEvent whole = event;
+    if (budget > 0 || !rebuilt_any) whole.value = values.value_of(event, view, reader, budget);
+    rebuilt_any = true;
+    cut = !whole.value;
+    return !cut && take(whole);
+  }
+
+  // The rows of earlier versions do not have their keys qualified.
+  bool pass_qualified(const command::HistoryEvent& event) {
     if (!command::is_qualified(event.key)) return take(event);
     if (!databases) databases = command::Databases::read(view);
     if (!databases->is_plain_event(event.id, event.key)) return take(event);
@@ -85,9 +99,11 @@ bool HistoryScan::skip(EventId floor) {
 }
 
 HistoryScan::Stop HistoryScan::advance(storage::View& view, const storage::Reader& reader,
-                                       size_t& budget, const Take& take) {
+                                       size_t& budget, const Take& take,
+                                       const NeedsValue& needs_value,
+                                       command::HistoryValues* values) {
   const EventId floor = view.applied_state().history.floor;
-  Slice slice{view, reader, budget, take};
+  Slice slice{view, reader, budget, take, needs_value, values != nullptr ? *values : values_};
   if (!forwards_) return advance_backward(slice, floor);
   if (!skip(floor)) return Stop::kCompacted;
   return advance_forward(slice);
@@ -100,14 +116,15 @@ HistoryScan::Stop HistoryScan::advance_forward(Slice& slice) {
     if (command::HistoryRowReader(first, row).last() <= position_) return true;
     slice.ended = first > through_;
     if (slice.ended || !slice.begin_row(row.size())) return false;
-    slice.ended = !take_row(slice, first, row);
-    return !slice.ended;
+    const bool more = take_row(slice, first, row);
+    slice.ended = !more && !slice.cut;
+    return more;
   });
   if (slice.stop() == Stop::kEnd) position_ = std::max(position_, through_);
   return slice.stop();
 }
 
-// False if no further events are wanted.
+// False like Slice::pass().
 bool HistoryScan::take_row(Slice& slice, EventId first, std::string_view row) {
   return for_each_event(first, row, [&, seen = position_](const command::HistoryEvent& event) {
     if (event.id <= seen) return true;
@@ -123,8 +140,9 @@ HistoryScan::Stop HistoryScan::advance_backward(Slice& slice, EventId floor) {
   const EventId lowest = std::max(from_, floor.next());
   slice.view.for_each_history_back(position_, [&](EventId first, std::string_view row) {
     if (!slice.begin_row(row.size())) return false;
-    slice.ended = !take_row_back(slice, first, row, lowest) || first <= lowest;
-    return !slice.ended;
+    const bool more = take_row_back(slice, first, row, lowest) && first > lowest;
+    slice.ended = !more && !slice.cut;
+    return more;
   });
   return slice.stop();
 }
@@ -135,9 +153,12 @@ bool HistoryScan::take_row_back(Slice& slice, EventId first, std::string_view ro
     if (event.id >= lowest && event.id < position_) reversed_.push_back(event);
     return true;
   });
+  for (auto event = reversed_.rbegin(); event != reversed_.rend(); ++event) {
+    if (!slice.pass(*event)) return false;
+    position_ = event->id;
+  }
   position_ = first;
-  return std::all_of(reversed_.rbegin(), reversed_.rend(),
-                     [&slice](const command::HistoryEvent& event) { return slice.pass(event); });
+  return true;
 }
 
 }  // namespace kvorum::server

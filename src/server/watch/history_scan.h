@@ -14,6 +14,7 @@
 
 #include "base/event_id.h"
 #include "state/history.h"
+#include "state/history_values.h"
 #include "storage/store/store.h"
 
 namespace kvorum::server {
@@ -34,8 +35,14 @@ class HistoryScan {
   // Passes every event to `take`, in order, until it returns false. Reads about `budget` bytes of
   // rows and subtracts them from it. `view` must belong to `reader`.
   using Take = std::function<bool(const command::HistoryEvent& event)>;
-  Stop advance(storage::View& view, const storage::Reader& reader, size_t& budget,
-               const Take& take);
+  // Values that the history holds as deltas are only rebuilt for the keys that need them: all by
+  // default. Scans that continue each other share `values`.
+  using NeedsValue = std::function<bool(std::string_view key)>;
+  Stop advance(storage::View& view, const storage::Reader& reader, size_t& budget, const Take& take,
+               const NeedsValue& needs_value = {}, command::HistoryValues* values = nullptr);
+
+  // Frees memory while the scan waits.
+  void forget_values() { values_ = {}; }
 
   // For a forward scan. Everything up to here was passed on.
   EventId position() const { return position_; }
@@ -66,6 +73,7 @@ class HistoryScan {
   std::optional<EventId> needed_;
   EventId floor_;
   std::vector<command::HistoryEvent> reversed_;  // events of one row
+  command::HistoryValues values_;
 };
 
 }  // namespace kvorum::server

@@ -122,6 +122,10 @@ bool ReadQuestion::take(const command::HistoryEvent& event) {
   return full_names_ < names_.size() && bytes_ < bytes_max_;
 }
 
+bool ReadQuestion::needs_value(std::string_view key) const {
+  return by_key_.notify(key, [](Subscription&) {}) > 0;
+}
+
 void ReadQuestion::take(ReadName& name, const command::HistoryEvent& event) {
   if (event.id <= name.after || name.found == most_ || bytes_ >= bytes_max_) return;
   const size_t before = name.entries.size();

@@ -36,6 +36,8 @@ class StreamQuestion {
   virtual ~StreamQuestion() = default;
   // Takes the next event of the scan. False if no more are needed.
   virtual bool take(const command::HistoryEvent& event) = 0;
+  // Whether take() looks at the values of this key's events.
+  virtual bool needs_value(std::string_view key) const = 0;
   // Writes the reply once the scan has ended. Some questions require a forward scan.
   virtual void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const = 0;
 };
@@ -49,6 +51,7 @@ class RangeQuestion final : public StreamQuestion {
                 bool with_times = false)
       : keys_(session, target), most_(most), bytes_max_(bytes_max), with_times_(with_times) {}
   bool take(const command::HistoryEvent& event) override;
+  bool needs_value(std::string_view key) const override { return keys_.have(key); }
   void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const override;
 
  private:
@@ -66,6 +69,7 @@ class LengthQuestion final : public StreamQuestion {
  public:
   LengthQuestion(Session& session, std::string_view target) : keys_(session, target) {}
   bool take(const command::HistoryEvent& event) override;
+  bool needs_value(std::string_view) const override { return false; }
   void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const override;
 
  private:
@@ -78,6 +82,7 @@ class InfoQuestion final : public StreamQuestion {
  public:
   InfoQuestion(Session& session, std::string_view target) : keys_(session, target) {}
   bool take(const command::HistoryEvent& event) override;
+  bool needs_value(std::string_view key) const override { return keys_.have(key); }
   void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const override;
 
  private:
@@ -104,6 +109,7 @@ class ReadQuestion final : public StreamQuestion {
   ReadQuestion& operator=(const ReadQuestion&) = delete;
 
   bool take(const command::HistoryEvent& event) override;
+  bool needs_value(std::string_view key) const override;
   void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const override;
 
   // The same for one of the names that match.

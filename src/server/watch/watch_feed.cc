@@ -28,6 +28,7 @@ void WatchFeed::start(storage::View& view) {
 void WatchFeed::stop() {
   started_ = false;
   notices_.clear();
+  values_ = {};
 }
 
 void WatchFeed::watch(Subscription& subscription) {
@@ -199,18 +200,21 @@ void WatchFeed::catch_up(storage::View& view, const storage::Reader& reader, siz
     session.watcher.queued = false;
     replay(session, past);
   }
+  if (!behind_ && watchers_behind_ == 0) values_ = {};
 }
 
 // Passes the events after `position` to `visit` until it returns false. `position` must not be
 // before the floor.
-WatchFeed::Stop WatchFeed::read(Past& past, EventId position, const Visit& visit) {
+WatchFeed::Stop WatchFeed::read(Past& past, EventId position,
+                                const HistoryScan::NeedsValue& needs_value, const Visit& visit) {
   bool full = false;
   HistoryScan scan = HistoryScan::forward(position, past.end, std::nullopt);
+  const auto take = [&](const command::HistoryEvent& event) {
+    full = !visit(event);
+    return !full;
+  };
   const HistoryScan::Stop stop =
-      scan.advance(past.view, past.reader, past.budget, [&](const command::HistoryEvent& event) {
-        full = !visit(event);
-        return !full;
-      });
+      scan.advance(past.view, past.reader, past.budget, take, needs_value, &values_);
   if (full) return Stop::kFull;
   return stop == HistoryScan::Stop::kEnd ? Stop::kEnd : Stop::kBudget;
 }
@@ -218,7 +222,8 @@ WatchFeed::Stop WatchFeed::read(Past& past, EventId position, const Visit& visit
 void WatchFeed::feed_from_history(Past& past) {
   if (position_ < past.floor) lose(past.floor);
   bool whole = true;  // the position is at the end of a revision
-  const Stop stop = read(past, position_, [&](const command::HistoryEvent& event) {
+  const auto heard = [this](std::string_view key) { return interest_.has_value_of(key); };
+  const Stop stop = read(past, position_, heard, [&](const command::HistoryEvent& event) {
     pass(event);
     whole = event.ends_revision;
     return true;
@@ -277,7 +282,10 @@ void WatchFeed::replay(Session& session, Past& past) {
 WatchFeed::Stop WatchFeed::replay_rows(Session& session, Past& past) {
   Watcher& watcher = session.watcher;
   bool whole = true;
-  const Stop stop = read(past, watcher.position, [&](const command::HistoryEvent& event) {
+  const auto own = [&watcher](std::string_view key) {
+    return notify(watcher.by_key, key, [](Subscription&) {}) > 0;
+  };
+  const Stop stop = read(past, watcher.position, own, [&](const command::HistoryEvent& event) {
     if (!give_own(session, event)) return false;
     watcher.position = event.id;
     whole = event.ends_revision;

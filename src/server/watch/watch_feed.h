@@ -19,6 +19,7 @@
 #include "server/watch/pubsub.h"
 #include "state/event.h"
 #include "state/history.h"
+#include "state/history_values.h"
 #include "storage/store/store.h"
 
 namespace kvorum::server {
@@ -107,7 +108,8 @@ class WatchFeed {
   void go_live(Session& session, EventId end);
   void queue(Session& session);
 
-  static Stop read(Past& past, EventId position, const Visit& visit);
+  Stop read(Past& past, EventId position,
+            const std::function<bool(std::string_view key)>& needs_value, const Visit& visit);
   void feed_from_history(Past& past);
   void replay(Session& session, Past& past);
   Stop replay_rows(Session& session, Past& past);
@@ -138,6 +140,7 @@ class WatchFeed {
   uint64_t catch_ups_ = 0;
   // Marked watches that got an event since the last mark.
   std::vector<Subscription*> touched_;
+  command::HistoryValues values_;  // empty while nobody is behind
 };
 
 }  // namespace kvorum::server

@@ -119,6 +119,7 @@ uint64_t stream_rows(Keyspace& keys, std::string_view stored, uint64_t samples) 
 uint64_t estimate_element_rows(Keyspace& keys, const storage::Record& record, uint64_t samples) {
   using storage::ValueType;
   const ValueType type = record.header.type;
+  if (type == storage::kChunkedString) return StringHead::decode(record.value).size;
   if (type == ValueType::kString || !read_large(record.value)) return 0;
   switch (type) {
     case ValueType::kString:

@@ -74,13 +74,13 @@ void Subscribers::update_listening() {
   const bool notifies =
       pubsub().notified() > 0 && loop_.config().watch.notify_keyspace_events.active();
   const bool to_all = notifies || std::ranges::any_of(needs_changes_, std::identity());
+  command::KeyInterest& interest = loop_.node.state.interest;
   if (std::exchange(listens_to_all_, to_all) != to_all) {
-    command::KeyInterest& interest = loop_.node.state.interest;
-    if (to_all) {
-      interest.add_all();
-    } else {
-      interest.remove_all();
-    }
+    to_all ? interest.add_all_names() : interest.remove_all_names();
+  }
+  const bool values = needs_changes_[static_cast<size_t>(ChangeReader::kStreams)];
+  if (std::exchange(needs_all_values_, values) != values) {
+    values ? interest.add_all() : interest.remove_all();
   }
   const bool wanted = to_all || pubsub().watches() + awaited_keys_ > 0;
   if (listening_.exchange(wanted) == wanted) return;

@@ -63,6 +63,7 @@ class Subscribers {
   std::array<bool, 2> needs_changes_{};  // by ChangeReader
   size_t awaited_keys_ = 0;
   bool listens_to_all_ = false;  // to the changes of all keys, not only of watched ones
+  bool needs_all_values_ = false;
   std::atomic<bool> listening_{false};
 };
 

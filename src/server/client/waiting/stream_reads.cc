@@ -57,7 +57,8 @@ void StreamReads::serve(uint64_t session_id, size_t& budget) {
   if (may_block(job)) job.scan.extend(view.applied_state().history.last);
   const HistoryScan::Stop stop = job.scan.advance(
       view, reader_.reader(), budget,
-      [&](const command::HistoryEvent& event) { return job.question->take(event); });
+      [&](const command::HistoryEvent& event) { return job.question->take(event); },
+      [&](std::string_view key) { return job.question->needs_value(key); });
   if (stop == HistoryScan::Stop::kCompacted) {
     const EventId floor = view.applied_state().history.floor;
     return refuse(session_id, fmt::format("COMPACTED oldest id is {}", floor));
@@ -76,6 +77,7 @@ bool StreamReads::may_block(const Job& job) const {
 
 void StreamReads::block(uint64_t session_id, Job& job) {
   job.blocked = true;
+  job.scan.forget_values();
   ++blocked_;
   for (ReadName& name : job.read->names()) awaited_.subscribe(name);
   if (!job.deadline) return;

@@ -1,0 +1,63 @@
+#include "command/strings/string_access.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "command/families.h"
+
+namespace kvorum::command {
+namespace {
+
+std::optional<StringValue> as_string_value(Keyspace& keys,
+                                           const std::optional<storage::Record>& stored,
+                                           ReplyWriter& reply) {
+  const bool chunked = stored && stored->header.type == storage::kChunkedString;
+  if (!chunked && !check_type(stored, ValueType::kString, reply)) return std::nullopt;
+  return StringValue(keys.view(), stored);
+}
+
+}  // namespace
+
+std::optional<StringValue> find_string(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
+  return as_string_value(keys, keys.find_stored(key), reply);
+}
+
+std::optional<StringValue> open_string(Keyspace& keys, std::string_view key, ReplyWriter& reply,
+                                       Keyspace::Miss miss) {
+  return as_string_value(keys, keys.open_stored(key, miss), reply);
+}
+
+void patch_string(Keyspace& keys, std::string_view key, const StringValue& old, StringPatch patch,
+                  const EventKind& event, std::string_view note) {
+  keys.patch(key, old, {{&patch, 1}, patch.offset + patch.bytes.size(), event, note});
+}
+
+char& StringDraft::at(uint64_t offset) {
+  const auto [place, added] = blocks_.try_emplace(offset - offset % kBlockBytes);
+  Block& block = place->second;
+  if (added) {
+    old_.read(place->first, block.before);
+    block.after = block.before;
+  }
+  return block.after[offset % kBlockBytes];
+}
+
+bool StringDraft::changed() const {
+  return std::ranges::any_of(
+      blocks_, [](const auto& block) { return block.second.before != block.second.after; });
+}
+
+void StringDraft::store(Keyspace& keys, std::string_view key, uint64_t size_min,
+                        const EventKind& event, std::string_view note) const {
+  std::vector<StringPatch> patches;
+  for (const auto& [offset, block] : blocks_) {
+    size_t begin = 0;
+    size_t end = kBlockBytes;
+    while (begin < end && block.before[begin] == block.after[begin]) ++begin;
+    while (begin < end && block.before[end - 1] == block.after[end - 1]) --end;
+    if (begin < end) patches.push_back({offset + begin, {&block.after[begin], end - begin}});
+  }
+  keys.patch(key, old_, {patches, size_min, event, note});
+}
+
+}  // namespace kvorum::command

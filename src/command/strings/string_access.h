@@ -1,0 +1,50 @@
+// For commands that read or change a part of a string, at a cost that does not depend on its size.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string_view>
+
+#include "resp/reply_writer.h"
+#include "state/keyspace.h"
+#include "state/string_value.h"
+
+namespace kvorum::command {
+
+// Like Keyspace::find() and open(). nullopt: the key has another type, and the error was written.
+std::optional<StringValue> find_string(Keyspace& keys, std::string_view key,
+                                       resp::ReplyWriter& reply);
+std::optional<StringValue> open_string(Keyspace& keys, std::string_view key,
+                                       resp::ReplyWriter& reply,
+                                       Keyspace::Miss miss = Keyspace::Miss::kQuiet);
+
+// Replaces bytes of a string, which grows as needed.
+void patch_string(Keyspace& keys, std::string_view key, const StringValue& old, StringPatch patch,
+                  const EventKind& event, std::string_view note = {});
+
+// Scattered changes of a string that are not stored yet.
+class StringDraft {
+ public:
+  explicit StringDraft(const StringValue& old) : old_(old) {}
+
+  // Bytes after the end are zeros.
+  char& at(uint64_t offset);
+  bool changed() const;
+  // The string grows to `size_min`, which must cover all changed bytes.
+  void store(Keyspace& keys, std::string_view key, uint64_t size_min, const EventKind& event,
+             std::string_view note = {}) const;
+
+ private:
+  static constexpr size_t kBlockBytes = 32;
+  struct Block {
+    std::array<char, kBlockBytes> before;
+    std::array<char, kBlockBytes> after;
+  };
+
+  const StringValue& old_;
+  std::map<uint64_t, Block> blocks_;  // by offset
+};
+
+}  // namespace kvorum::command
