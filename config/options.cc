@@ -272,11 +272,12 @@ void add_scripts(Rows& rows) {
        noted(FIELD(given.max_steps), number(FIELD(scripts.max_steps), 10'000, 100'000'000'000)),
        "Work after which a Lua script is stopped and rolled back. An instruction is one "
        "step, a command a few hundred. All other writes wait for a script that writes, "
-       "about 10 ms for a million steps."});
+       "about 5 ms for a million steps."});
   rows.push_back(
       {"scripts.max_memory_bytes", "scripts.max_memory_bytes", "", kAtRunTime,
        noted(FIELD(given.max_memory_bytes), bytes(FIELD(scripts.max_memory_bytes), kMiB, kGiB)),
-       "Memory after which a Lua script is stopped and rolled back."});
+       "Memory after which a Lua script is stopped and rolled back. Unless this is set, a node "
+       "allows its clients a quarter of storage.cache_bytes, from 64 MiB to 1 GiB."});
 }
 
 void add_watch(Rows& rows) {

@@ -22,8 +22,15 @@ constexpr WriteLimits limits_in(const Config::Server& server, const Config::Stor
 
 WriteLimits write_limits_of(const Config& config, uint32_t feature_level) {
   WriteLimits limits = limits_in(config.server, config.storage, config.scripts);
-  if (feature_level >= kAnySize) return limits;
   static const WriteLimits defaults = limits_in({}, {}, {});
+  if (feature_level >= kAnySize) {
+    // Otherwise a runaway script would end a node in a small container, and again at each replay.
+    if (!config.given.max_memory_bytes && limits.script_bytes == defaults.script_bytes) {
+      limits.script_bytes = std::clamp(cache_bytes_of(config) / 4, kEarlierDefaults.script_bytes,
+                                       limits.script_bytes);
+    }
+    return limits;
+  }
   const auto lower = [&limits](uint64_t WriteLimits::*limit, bool given) {
     const bool is_set = given || limits.*limit != defaults.*limit;
     limits.*limit =

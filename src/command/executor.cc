@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <array>
+
 #include "base/check.h"
 #include "base/feature_level.h"
 #include "command/acl/user.h"
@@ -50,7 +52,7 @@ bool is_next(const storage::AppliedState& state, const BatchIdentity& identity) 
 uint64_t read_reply_bytes_max(const Keyspace& keys, const ReplyBuffer& replies) {
   constexpr uint64_t kOthers = 16 << 20;
   const uint64_t limit = keys.size_limits().reply_bytes_max;
-  return (limit < kNoLimit ? limit : std::min<uint64_t>(limit, replies.bytes_max)) + kOthers;
+  return (limit < kNoLimit ? limit : std::min<uint64_t>(limit, replies.bytes_max / 2)) + kOthers;
 }
 
 // Lets a write that has added this weight remove about as many abandoned rows as it has written.
@@ -104,6 +106,9 @@ void run_write_at_level(const CommandSpec& spec, Keyspace& keys, Args args,
 uint64_t steps_of_scripts_max(const Keyspace& keys) {
   return 2 * std::max(keys.work_limits().script_steps_max, WorkLimits{}.script_steps_max);
 }
+
+constexpr size_t kItemsExpected = 16;
+constexpr uint64_t kKeysInProcessorCache = 20'000;
 
 // Each abandoned item makes everything before it run again.
 constexpr uint32_t kAbandonedInPartMax = 3;
@@ -216,6 +221,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   for (; reader.next(item_); ++item) {
     part = keys.weight() + keys.snapshot_bytes() >= part_weight_max_ || scripts_end_part(keys);
     if (part) break;
+    if (item % kItemsExpected == 0) expect_keys(reader, transaction);
     if (plain_keys) qualify_keys(table_, item_, qualified_keys_);
     if (replies == nullptr) out.clear();
     resp::ReplyWriter reply(out.bytes,
@@ -245,6 +251,20 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   weight_ = keys.weight();
   if (transaction.failed()) return Executed::kFailed;
   return part ? Executed::kPart : Executed::kDone;
+}
+
+// Has the keys of the next commands fetched from memory at once, not one after the other. Most
+// commands begin with their key, and a wrong guess does no harm.
+void Executor::expect_keys(BatchReader reader, storage::Transaction& transaction) {
+  if (transaction.applied_state().key_count < kKeysInProcessorCache) return;
+  std::array<std::string_view, kItemsExpected> keys;
+  size_t count = 0;
+  while (count < keys.size() && reader.next(upcoming_)) {
+    const auto* command = std::get_if<BatchCommand>(&upcoming_);
+    if (command == nullptr || command->args.size() < 2) break;
+    keys[count++] = command->args[1];
+  }
+  if (count > 1) transaction.expect(std::span(keys).first(count));
 }
 
 // False: the store's transaction cannot be committed.

@@ -126,6 +126,7 @@ class Executor {
   Executed run_items(const raft::Entry& entry, storage::Transaction& transaction,
                      EventBatch* events, std::span<const resp::Protocol> protocols,
                      ReplyBuffer* replies);
+  void expect_keys(BatchReader reader, storage::Transaction& transaction);
   bool run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply, ReplyBuffer* replies);
   bool run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
                     ReplyBuffer* replies);
@@ -158,6 +159,7 @@ class Executor {
   std::shared_ptr<const acl::User> user_;
   ScriptTrace trace_;                       // of the current item
   BatchItem item_;                          // a member so that its vectors keep their memory
+  BatchItem upcoming_;                      // the same
   ReplyBuffer discarded_;                   // receives the replies that nobody waits for
   std::deque<std::string> qualified_keys_;  // of item_, if its batch has plain keys
 };
