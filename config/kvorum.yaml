@@ -80,8 +80,8 @@ server:
   #max_inflight_bytes: 0
 
   # Maximum total size of pending client data: incomplete or waiting commands, and unread replies.
-  # Above it, the clients with the most pending data are closed. 0 means a quarter of the cache, but
-  # at least 256 MiB.
+  # Above it, the clients with the most pending data are closed. 0 means a quarter of
+  # storage.cache_bytes, but at least 1280 MiB or a quarter of the memory.
   # CONFIG SET maxmemory-clients
   #max_pending_bytes: 0
 
@@ -333,8 +333,9 @@ reads:
   #default_consistency: lease
 
 storage:
-  # Memory for cached data; there may be far more on disk. 0 means half of the memory beyond the
-  # first GiB that the machine, its container and ulimit allow.
+  # The node's memory budget: for data, the log and events. There may be far more data on disk. 0
+  # means half of the memory beyond the first GiB that the machine, its container and ulimit allow,
+  # but at least 256 MiB or half of that memory.
   #cache_bytes: 0
 
   # Maximum size of a key.
@@ -353,10 +354,10 @@ storage:
   # CONFIG SET storage.checkpoint_interval_s
   #checkpoint_interval_s: 60
 
-  # Bytes of log after which a checkpoint is taken early, at most half of the cache. A restart
-  # replays at most about this much.
+  # Bytes of log after which a checkpoint is taken early, at most half of storage.cache_bytes. A
+  # restart replays at most about this much.
   # CONFIG SET storage.checkpoint_log_bytes
-  #checkpoint_log_bytes: 64MiB
+  #checkpoint_log_bytes: 256MiB
 
   # Size of one file of the write-ahead log.
   #wal_segment_bytes: 64MiB
@@ -373,11 +374,12 @@ expiry:
 
 scripts:
   # Work after which a Lua script is stopped and rolled back. An instruction is one step, a command
-  # a few hundred. All other writes wait for a script that writes, about 10 ms for a million steps.
+  # a few hundred. All other writes wait for a script that writes, about 5 ms for a million steps.
   # CONFIG SET scripts.max_steps
   #max_steps: 1000000000
 
-  # Memory after which a Lua script is stopped and rolled back.
+  # Memory after which a Lua script is stopped and rolled back. Unless this is set, a node allows
+  # its clients a quarter of storage.cache_bytes, from 64 MiB to 1 GiB.
   # CONFIG SET scripts.max_memory_bytes
   #max_memory_bytes: 1GiB
 

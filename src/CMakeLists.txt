@@ -14,7 +14,10 @@ add_subdirectory(node)
 add_subdirectory(embedded)
 add_subdirectory(cli)
 
-add_executable(kvorum main.cc)
+# The linker takes the first copy of an inline function that it finds. The optimized ones must come
+# before those of the modules that are optimized less.
+add_executable(kvorum main.cc $<TARGET_OBJECTS:kvorum_state> $<TARGET_OBJECTS:kvorum_command>
+  $<TARGET_OBJECTS:kvorum_server> $<TARGET_OBJECTS:kvorum_storage>)
 target_link_libraries(kvorum PRIVATE kvorum_node kvorum_cli kvorum_import kvorum_maintenance)
 # The storage engine allocates each update on one thread and frees it on another, which jemalloc does
 # much better than libc. Sanitizers bring their own allocator.

@@ -32,6 +32,7 @@ constexpr uint64_t kLookCacheBytes = uint64_t{1} << 20;
 
 // The most that changing one short row rewrites.
 constexpr uint64_t kPageBytesMax = 16 << 10;
+constexpr uint64_t kUnwrittenRowsMin = 4096;
 // A transaction that has made less than this never spills.
 constexpr uint64_t kUnspilledBytes = 8 << 20;
 
@@ -106,7 +107,7 @@ class WtStore final : public Store {
  private:
   WorkingSetOptions working_set_options();
   bool maintain();
-  bool wants_write_back();
+  bool limit_changes_to_disk();
   // The caller must hold `disk_` for the following.
   AppliedState write_back_now();
   Result<AppliedState> checkpoint_now();
@@ -131,7 +132,8 @@ class WtStore final : public Store {
   StoreEngine engine_;
   StoreThread thread_;
   WorkingSet set_;
-  uint64_t engine_bytes_ = 0;      // the size that its cache was last given
+  uint64_t engine_bytes_ = 0;  // the size that its cache was last given
+  uint64_t checkpointed_file_bytes_ = 0;
   std::atomic<bool> held_{false};  // a BackupSource exists
   std::atomic<uint64_t> reusable_bytes_{0};
   std::atomic<uint64_t> removed_at_checkpoint_{0};
@@ -158,20 +160,28 @@ WorkingSetOptions WtStore::working_set_options() {
 }
 
 // Scattered changes rewrite far more than their own size, and a write-back can't stop halfway. So
-// they must not pile up beyond what the disk can take.
-bool WtStore::wants_write_back() {
-  if (set_.wants_write_back()) return true;
-  const uint64_t page_bytes = set_.unwritten().rows * kPageBytesMax;
-  if (page_bytes == 0) return false;
-  const uint64_t spare = free_store_bytes(folder_) / 4;
-  return page_bytes > spare && folder_bytes(folder_) > spare;
+// they must not pile up beyond what the disk can take. Returns whether that limits them.
+bool WtStore::limit_changes_to_disk() {
+  const uint64_t spare = free_store_bytes(folder_) / 2 + reusable_bytes_.load() / 4;
+  const bool limits = folder_bytes(folder_) > spare;
+  set_.limit_unwritten_rows(limits ? std::max(spare / kPageBytesMax, kUnwrittenRowsMin)
+                                   : UINT64_MAX);
+  return limits;
 }
 
 bool WtStore::maintain() {
-  if (!wants_write_back()) return set_.tidy();
+  if (set_.tidy() && !set_.wants_write_back()) return true;
+  if (set_.unwritten().rows > 0) limit_changes_to_disk();
+  if (!set_.wants_write_back()) return false;
   const std::lock_guard alone(disk_);
-  if (wants_write_back()) write_back_now();
-  return set_.wants_write_back();
+  if (!set_.wants_write_back()) return true;
+  write_back_now();
+  // Only a checkpoint frees the old places of the pages. The owner's checkpoints report a refusal.
+  if (limit_changes_to_disk() &&
+      folder_bytes(folder_) > checkpointed_file_bytes_ + free_store_bytes(folder_) / 2) {
+    static_cast<void>(checkpoint_engine());
+  }
+  return true;
 }
 
 void WtStore::write_back() {
@@ -213,7 +223,8 @@ Status WtStore::checkpoint_engine() {
   wt_check(code, "take a checkpoint");
   removed_at_checkpoint_.store(removed);
   measure_reusable(session);
-  const uint64_t bytes = engine_bytes_for(options_, folder_bytes(folder_));
+  checkpointed_file_bytes_ = folder_bytes(folder_);
+  const uint64_t bytes = engine_bytes_for(options_, checkpointed_file_bytes_);
   if (std::exchange(engine_bytes_, bytes) != bytes) engine_.connection().resize_cache(bytes);
   return ok();
 }
@@ -266,14 +277,19 @@ bool WtStore::checkpoint_fits(const StoreStats& stats) {
          growth + kDiskSlack - std::min(unused, kDiskSlack - kMetadataBytes);
 }
 
+// In slices, because no write-back can run during one.
 bool WtStore::compact(std::chrono::seconds time_max) {
+  const auto end = std::chrono::steady_clock::now() + time_max;
   std::lock_guard alone(disk_);
   if (!checkpoint_now()) return true;
   WtSession session(engine_.connection());
-  const std::string options = fmt::format("timeout={}", time_max.count());
   bool more = false;
   for (const char* uri : tables_of(engine_.connection())) {
-    const int code = session.get()->compact(session.get(), uri, options.c_str());
+    int code = 0;
+    do {
+      if (set_.wants_write_back()) write_back_now();
+      code = session.get()->compact(session.get(), uri, "timeout=2");
+    } while (code == ETIMEDOUT && std::chrono::steady_clock::now() < end);
     // Out of time, or a checkpoint is held open.
     more = code == ETIMEDOUT || code == EBUSY || wt_retryable(code);
     if (more) break;

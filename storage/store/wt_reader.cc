@@ -125,7 +125,7 @@ class WtCursor final : public BackingCursor {
 };
 
 std::optional<std::string_view> WtReader::find(Table table, std::string_view key) {
-  if (!exists(table)) return std::nullopt;
+  if (!exists(table) || (key.empty() && table != Table::kKeys)) return std::nullopt;
   WT_CURSOR*& cursor = handles_->finders[static_cast<size_t>(table)];
   if (cursor == nullptr) cursor = handles_->session.open_cursor(uri_of(table));
   const std::string_view stored = table == Table::kKeys ? escape_key(key, escaped_) : key;

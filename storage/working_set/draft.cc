@@ -46,10 +46,11 @@ void Draft::load_key(Table table, std::string_view key) {
   ++loads_;
   backing_->begin();
   if (has_room()) {
-    load_rows(table, Direction::kForward, key, kBlockRows);
+    load_rows(table, Direction::kForward, key, kBlockRows, false);
     // More new keys are likely to fall into the same gap.
-    if (rows(table).locate(key).marker && !key.empty())
-      load_rows(table, Direction::kBackward, key, 1);
+    if (rows(table).locate(key).marker && !key.empty()) {
+      load_rows(table, Direction::kBackward, key, 1, false);
+    }
   } else {
     load_row(table, key);
   }
@@ -59,18 +60,26 @@ void Draft::load_key(Table table, std::string_view key) {
 void Draft::load(Table table, Direction direction, std::string_view bound) {
   ++loads_;
   backing_->begin();
-  load_rows(table, direction, bound, has_room() ? kBlockRows : kBlockRowsWhenFull);
+  load_rows(table, direction, bound, has_room() ? kBlockRows : kBlockRowsWhenFull, true);
   backing_->end();
 }
 
-void Draft::load_rows(Table table, Direction direction, std::string_view bound, size_t rows_max) {
+void Draft::load_rows(Table table, Direction direction, std::string_view bound, size_t rows_max,
+                      bool must_advance) {
   Tree& tree = rows(table);
   const TableVersion erased = of(table).version();
   std::optional<std::string> last;  // none: the table ends
+  std::string previous;
   size_t loaded = 0;
   size_t bytes = 0;
   for (auto stored = backing_->walk(table, direction, bound); stored->valid(); stored->advance()) {
     const std::string_view key = stored->key();
+    const bool needed = key == bound || (must_advance && loaded == 0);
+    if (!needed && stored->value().size() > kBlockBytes) {
+      last = loaded > 0 ? std::string_view(previous) : bound;
+      break;
+    }
+    previous = key;
     const TreeEntry entry = tree.locate(key);
     const bool rest_known = entry.row != nullptr && tree.is_known_toward(direction);
     if (!entry.known && !erased.is_erased(key)) {

@@ -83,7 +83,9 @@ class Draft {
   void load_row(Table table, std::string_view key);
   // Makes the gaps from `bound` on known, for a few rows.
   void load(Table table, Direction direction, std::string_view bound);
-  void load_rows(Table table, Direction direction, std::string_view bound, size_t rows_max);
+  // Ends before a large row, unless it is at `bound` or the load `must_advance` by it.
+  void load_rows(Table table, Direction direction, std::string_view bound, size_t rows_max,
+                 bool must_advance);
   void add_marker(Tree& tree, std::string_view key);
   void add_erasure(TableDraft& table, std::string_view key);
   void count(const Row& change, bool added);

@@ -21,7 +21,7 @@ void Eviction::written_back() {
   for (size_t i = 0; i < kTableCount; ++i) {
     const auto table = static_cast<Table>(i);
     const bool is_data = table == Table::kKeys || table == Table::kElements;
-    if (!is_data || heap_.has_spilled()) passes_[i].emplace();
+    if (heap_.has_spilled() || (!is_data && !passes_[i])) passes_[i].emplace();
     passes_left_ += passes_[i] ? 1U : 0U;
   }
 }

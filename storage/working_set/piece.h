@@ -9,6 +9,13 @@
 
 namespace kvorum::storage {
 
+// Begins to fetch a cache line. Without the statement, GCC drops calls of functions that do nothing
+// else.
+inline void prefetch_line(const void* address) {
+  __builtin_prefetch(address);
+  asm volatile("");
+}
+
 struct Piece {
   enum Flag : uint8_t {
     kNode = 1,

@@ -10,9 +10,15 @@
 namespace kvorum::storage {
 namespace {
 
+#ifdef KVORUM_SANITIZE
+constexpr uint32_t kSparesMax = 0;  // so that the sanitizer sees each piece end
+#else
+constexpr uint32_t kSparesMax = 1024;  // of each size
+#endif
+
 // Allocators round up to one of four sizes for each power of two.
-size_t allocated_bytes(size_t bytes) {
-  const size_t unit = std::max<size_t>(16, std::bit_floor(bytes - 1) / 4);
+inline size_t allocated_bytes(size_t bytes) {
+  const size_t unit = size_t{1} << (std::bit_width((bytes - 1) | 64) - 3);
   return (bytes + unit - 1) & ~(unit - 1);
 }
 
@@ -35,19 +41,30 @@ PieceHeap::Memory PieceHeap::allocate(size_t bytes, bool may_spill) {
   if (bytes_ > spill_beyond_ && may_spill) [[unlikely]] {
     if (void* address = spill_.allocate((bytes + 15) / 16 * 16)) return {address, Piece::kSpilled};
   }
-  bytes_ += allocated_bytes(bytes);
-  return {::operator new(bytes), 0};
+  const size_t allocated = allocated_bytes(bytes);
+  bytes_ += allocated;
+  if (allocated > kSparePieceBytesMax) return {::operator new(bytes), 0};
+  const size_t size = allocated / kSpareUnitBytes;
+  if (spares_[size] == nullptr) return {::operator new(allocated), 0};
+  --spare_counts_[size];
+  return {std::exchange(spares_[size], spares_[size]->next), 0};
 }
 
 void PieceHeap::free(const Piece* piece) {
   if (piece->is(Piece::kSpilled)) return spill_.release(piece);
-  const size_t bytes = size_of_piece(*piece);
-  bytes_ -= allocated_bytes(bytes);
-#ifdef __cpp_sized_deallocation
-  ::operator delete(const_cast<Piece*>(piece), bytes);
-#else
-  ::operator delete(const_cast<Piece*>(piece));
-#endif
+  const size_t allocated = bytes_of(*piece);
+  bytes_ -= allocated;
+  void* const memory = const_cast<Piece*>(piece);
+  const size_t size = allocated / kSpareUnitBytes;
+  if (size >= spares_.size() || spare_counts_[size] == kSparesMax) return ::operator delete(memory);
+  ++spare_counts_[size];
+  spares_[size] = new (memory) Spare{spares_[size]};
+}
+
+PieceHeap::~PieceHeap() {
+  for (Spare* spare : spares_) {
+    while (spare != nullptr) ::operator delete(std::exchange(spare, spare->next));
+  }
 }
 
 Row* PieceHeap::make_row(uint8_t flags, std::string_view key, size_t value_bytes, bool may_spill) {
@@ -151,7 +168,7 @@ void PieceHeap::take_apart(Garbage& garbage) {
     garbage_bytes_ += bytes_in_memory(*piece);
     garbage.pieces.push_back(piece);
   };
-  for (unsigned i = 0; i < node->count; ++i) __builtin_prefetch(node->rows[i]);
+  for (unsigned i = 0; i < node->count; ++i) prefetch_line(node->rows[i]);
   for (unsigned i = 0; i < node->count; ++i) add(node->rows[i]);
   for (unsigned i = 0; !node->is_leaf() && i <= node->count; ++i) {
     garbage.trees.push_back(node->child(i));

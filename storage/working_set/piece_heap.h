@@ -2,6 +2,8 @@
 // the working set's turn.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -25,6 +27,9 @@ struct Garbage {
 class PieceHeap {
  public:
   explicit PieceHeap(std::string spill_folder) : spill_(std::move(spill_folder)) {}
+  ~PieceHeap();
+  PieceHeap(const PieceHeap&) = delete;
+  PieceHeap& operator=(const PieceHeap&) = delete;
 
   // The version that is being made. Only its pieces may change.
   uint64_t version() const { return version_; }
@@ -84,6 +89,16 @@ class PieceHeap {
   Row* make_row(uint8_t flags, std::string_view key, size_t value_bytes, bool may_spill);
   void free(const Piece* piece);
   void free_unsettled();
+
+  // Freed memory waits here for the next pieces of its size, because a commit frees more at once
+  // than the allocator keeps at hand.
+  struct Spare {
+    Spare* next;
+  };
+  static constexpr size_t kSpareUnitBytes = 16;
+  static constexpr size_t kSparePieceBytesMax = 1024;
+  std::array<Spare*, kSparePieceBytesMax / kSpareUnitBytes + 1> spares_{};
+  std::array<uint32_t, kSparePieceBytesMax / kSpareUnitBytes + 1> spare_counts_{};
 
   SpillArea spill_;
   uint64_t spill_beyond_ = kNever;

@@ -13,6 +13,8 @@ constexpr unsigned kEntriesMax = TreeNode::kEntriesMax;
 constexpr unsigned kEntriesFew = kEntriesMax / 4;
 constexpr unsigned kEntriesJoinedMax = kEntriesMax - kEntriesFew;
 
+constexpr size_t kWholeSeparatorBytesMax = 256;
+
 // The shortest key that is above `low` and at most `high`.
 std::string_view separator_between(std::string_view low, std::string_view high) {
   const auto common = std::ranges::mismatch(low, high).in2 - high.begin();
@@ -99,7 +101,9 @@ void Tree::split_leaf(const Row* row, bool marker) {
   }
   const std::string_view first = right.rows[0]->key();
   const std::string_view last = left.rows[left.count - 1U]->key();
-  add_child(1, heap_.new_key(in_order ? first : separator_between(last, first)), &right);
+  // The keys that follow in order should stay on the left.
+  const bool whole = in_order && first.size() <= kWholeSeparatorBytesMax;
+  add_child(1, heap_.new_key(whole ? first : separator_between(last, first)), &right);
   located_ = false;
 }
 
@@ -216,7 +220,7 @@ bool Tree::sweep(std::string& hand, const std::function<bool(const Row&)>& evict
   const Row* const next = at_.upper_separator();
   hand = next != nullptr ? next->key() : std::string_view();
   const TreeNode& seen = *at_.leaf();
-  for (unsigned i = at_.index(); i < seen.count; ++i) __builtin_prefetch(seen.rows[i]);
+  for (unsigned i = at_.index(); i < seen.count; ++i) prefetch_line(seen.rows[i]);
   uint32_t evicted = 0;
   for (unsigned i = at_.index(); i < seen.count; ++i) {
     if (seen.is_marker(i) || evicts(*seen.rows[i])) evicted |= 1U << i;

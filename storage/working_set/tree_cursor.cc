@@ -71,8 +71,7 @@ bool TreeCursor::start(const TreeRoot& root, Direction direction, std::string_vi
   return seek(root, Probe(bound)) && direction == Direction::kForward;
 }
 
-bool TreeCursor::change_leaf(Direction toward) {
-  const bool forward = toward == Direction::kForward;
+bool TreeCursor::move_to_leaf(bool forward) {
   unsigned level = 1;
   while (level <= top_ && path_[level].index == (forward ? path_[level].node->count : 0U)) ++level;
   if (level > top_) return false;
@@ -82,11 +81,31 @@ bool TreeCursor::change_leaf(Direction toward) {
     path_[level - 1].node = child;
     path_[level - 1].index = forward ? 0U : child->count;
   }
+  return true;
+}
+
+void TreeCursor::prefetch_skimmed(const TreeNode* last) const {
+  if (top_ == 0 || leaf() == last) return;
+  const TreeNode& parent = *path_[1].node;
+  for (unsigned i = path_[1].index + 1; i <= parent.count && parent.child(i) != last; ++i) {
+    prefetch_line(parent.child(i));
+  }
+}
+
+bool TreeCursor::skim_leaf() {
+  if (!move_to_leaf(true)) return false;
+  if (path_[1].index == 0) prefetch_skimmed(nullptr);
+  return true;
+}
+
+bool TreeCursor::change_leaf(Direction toward) {
+  const bool forward = toward == Direction::kForward;
+  if (!move_to_leaf(forward)) return false;
   const unsigned after = forward ? path_[1].index + 1 : path_[1].index - 1;  // may wrap
   if (after <= path_[1].node->count) path_[1].node->child(after)->prefetch();
   const unsigned count = leaf()->count;
   for (unsigned i = 0; i < std::min(kRowsAhead, count); ++i) {
-    __builtin_prefetch(leaf()->rows[forward ? i : count - 1 - i]);
+    prefetch_line(leaf()->rows[forward ? i : count - 1 - i]);
   }
   return true;
 }
@@ -125,8 +144,8 @@ void prefetch_entries(const TreeRoot& root, std::span<const std::string_view> ke
   for (size_t i = 0; i < count; ++i) {
     const auto* row = reinterpret_cast<const char*>(likely_row(*nodes[i], *probes[i]));
     if (row == nullptr) continue;
-    __builtin_prefetch(row);
-    __builtin_prefetch(row + kCacheLineBytes);
+    prefetch_line(row);
+    prefetch_line(row + kCacheLineBytes);
   }
 }
 
@@ -137,6 +156,7 @@ std::optional<uint64_t> count_rows(const TreeRoot& root, std::string_view start,
   last.seek(root, Probe(end));
   TreeCursor cursor;
   const bool exact = cursor.seek(root, Probe(start));
+  cursor.prefetch_skimmed(last.leaf());
   unsigned first_gap = cursor.index() + (exact ? 1U : 0U);
   for (uint64_t rows = 0;; first_gap = 0) {
     const TreeNode& leaf = *cursor.leaf();
@@ -145,13 +165,14 @@ std::optional<uint64_t> count_rows(const TreeRoot& root, std::string_view start,
     if (!all_known(leaf, first_gap, last_gap)) return std::nullopt;
     rows += rows_between(leaf, cursor.index(), last_gap);
     if (ends) return rows;
-    cursor.change_leaf(Direction::kForward);
+    cursor.skim_leaf();
   }
 }
 
 const Row* row_after(const TreeRoot& root, std::string_view start, uint64_t skipped) {
   TreeCursor cursor;
   const bool exact = cursor.seek(root, Probe(start));
+  if (skipped >= TreeNode::kEntriesMax) cursor.prefetch_skimmed(nullptr);
   for (unsigned first_gap = cursor.index() + (exact ? 1U : 0U);; first_gap = 0) {
     const TreeNode& leaf = *cursor.leaf();
     const unsigned rows = rows_between(leaf, cursor.index(), leaf.count);
@@ -162,7 +183,7 @@ const Row* row_after(const TreeRoot& root, std::string_view start, uint64_t skip
     }
     skipped -= rows;
     if (!all_known(leaf, first_gap, leaf.count)) return nullptr;
-    if (!cursor.change_leaf(Direction::kForward)) return nullptr;
+    if (!cursor.skim_leaf()) return nullptr;
   }
 }
 

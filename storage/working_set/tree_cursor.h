@@ -42,6 +42,10 @@ class TreeCursor {
   TreeEntry previous();
   // Goes to the nearest gap of the neighbouring leaf. False: there is none.
   bool change_leaf(Direction toward);
+  // The same forward, for a caller that reads only the first cache line of each leaf.
+  bool skim_leaf();
+  // Fetches these lines for the next leaves with the same parent, up to `last`, which may be null.
+  void prefetch_skimmed(const TreeNode* last) const;
 
   TreeNode* leaf() const { return path_[0].node; }
   unsigned index() const { return path_[0].index; }
@@ -55,6 +59,8 @@ class TreeCursor {
     TreeNode* node;
     unsigned index;
   };
+
+  bool move_to_leaf(bool forward);
 
   // Rows are fetched from memory so many steps before they are read.
   static constexpr unsigned kRowsAhead = 4;
@@ -82,7 +88,7 @@ inline TreeEntry TreeCursor::next() {
     known = known && leaf()->is_known(0);
   }
   const unsigned at = path_[0].index++;
-  if (at + kRowsAhead < leaf()->count) __builtin_prefetch(leaf()->rows[at + kRowsAhead]);
+  if (at + kRowsAhead < leaf()->count) prefetch_line(leaf()->rows[at + kRowsAhead]);
   return {leaf()->rows[at], leaf()->is_marker(at), known};
 }
 
@@ -93,7 +99,7 @@ inline TreeEntry TreeCursor::previous() {
     known = known && leaf()->is_known(index());
   }
   const unsigned at = --path_[0].index;
-  if (at >= kRowsAhead) __builtin_prefetch(leaf()->rows[at - kRowsAhead]);
+  if (at >= kRowsAhead) prefetch_line(leaf()->rows[at - kRowsAhead]);
   return {leaf()->rows[at], leaf()->is_marker(at), known};
 }
 

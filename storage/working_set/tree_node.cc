@@ -57,7 +57,7 @@ void TreeNode::refit() {
   std::fill(heads.begin() + count, heads.end(), kNoHead);
   prefix_bytes = 0;
   if (count == 0) return;
-  for (unsigned i = 0; i < count; ++i) __builtin_prefetch(rows[i]);
+  for (unsigned i = 0; i < count; ++i) prefetch_line(rows[i]);
   const Probe first(rows[0]->key());
   const size_t bytes = common_bytes(first, Probe(rows[count - 1U]->key()));
   prefix_bytes = static_cast<uint8_t>(bytes);

@@ -125,7 +125,7 @@ inline void TreeNode::set_child(unsigned index, TreeNode* node) {
 inline void TreeNode::prefetch() const {
 #pragma GCC unroll 8
   for (size_t at = 0; at < sizeof(TreeNode); at += kCacheLineBytes) {
-    __builtin_prefetch(reinterpret_cast<const char*>(this) + at);
+    prefetch_line(reinterpret_cast<const char*>(this) + at);
   }
 }
 

@@ -58,7 +58,7 @@ void Versions::sort_out(Garbage& garbage, Published* older, size_t& pieces_left)
     if (pieces.empty()) heap_.take_apart(garbage);
     const Piece* const piece = pieces.back();
     pieces.pop_back();
-    if (pieces.size() >= kPiecesAhead) __builtin_prefetch(pieces[pieces.size() - kPiecesAhead]);
+    if (pieces.size() >= kPiecesAhead) prefetch_line(pieces[pieces.size() - kPiecesAhead]);
     const uint64_t born = piece->born();
     if (older != nullptr && born <= older->version.number) {
       older->garbage.pieces.push_back(piece);
@@ -79,9 +79,10 @@ bool Versions::reclaim(size_t more) {
       if (const Version* version = slot->held_.load()) held_.push_back(version);
     }
   }
-  // A huge transaction should not pay for all of its garbage before it is answered.
+  // Twice the share, to work off erasures and kept changes too. But a huge transaction should not
+  // pay for all of its garbage before it is answered.
   constexpr size_t kPiecesDueMax = 1 << 16;
-  size_t left = std::min(std::exchange(pieces_due_, 0), kPiecesDueMax) + more;
+  size_t left = std::min(2 * std::exchange(pieces_due_, 0), kPiecesDueMax) + more;
   Published* older = nullptr;  // the last held version so far
   for (auto at = published_.begin(); std::next(at) != published_.end();) {
     const auto published = at++;

@@ -8,6 +8,7 @@ namespace {
 // What is loaded after one view, while the applier may wait: a few milliseconds of work.
 constexpr size_t kMissesMax = 64;
 constexpr size_t kMissedRowsMax = 4096;
+constexpr uint64_t kLoadedValueBytesMax = 1 << 20;
 // When memory is full, only one in so many misses is loaded, and only a few rows of it. So reading
 // everything once costs little and does not evict what is read often.
 constexpr uint32_t kLoadedWhenFull = 16;
@@ -21,10 +22,11 @@ WorkingReader::~WorkingReader() {
 
 View& WorkingReader::begin() {
   CHECK(version_ == nullptr, "end() comes before the next begin()");
-  for (;; close()) {
+  // After a lost view, the caller tries the same again.
+  for (const bool opens = lost_ || kind_ == Kind::kLongViews;; close()) {
     version_ = &slot_.hold();
     lost_ = false;
-    if (kind_ == Kind::kLongViews) backing();
+    if (opens) backing();
     if (!lost_) return *this;
   }
 }
@@ -72,6 +74,10 @@ void WorkingReader::expect(std::span<const std::string_view> keys) {
   slot_.release();
 }
 
+bool WorkingReader::is_worth_loading(std::string_view value) const {
+  return value.size() <= std::min(set_.options_.bytes_max / 64, kLoadedValueBytesMax);
+}
+
 bool WorkingReader::note_miss(Table table, std::string_view key, Direction direction, size_t rows) {
   if (kind_ == Kind::kLongViews || table == Table::kHistory) return false;
   if (misses_.size() == kMissesMax || missed_rows_ >= kMissedRowsMax) return false;
@@ -88,8 +94,9 @@ std::optional<std::string_view> WorkingReader::find(Table table, std::string_vie
     return entry.row->value();
   }
   if (version_->table(table).is_erased(key)) return std::nullopt;
-  note_miss(table, key, Direction::kForward, 0);
-  return backing().find(table, key);
+  const std::optional<std::string_view> value = backing().find(table, key);
+  if (!value || is_worth_loading(*value)) note_miss(table, key, Direction::kForward, 0);
+  return value;
 }
 
 bool WorkingReader::walk_gap(Walk& walk, const Row* end, const VisitElement& each) {
@@ -111,6 +118,9 @@ bool WorkingReader::walk_gap(Walk& walk, const Row* end, const VisitElement& eac
   for (; stored.valid() && (end == nullptr || before(stored.key(), end->key())); stored.advance()) {
     if (!goes_on()) return false;
     if (table.is_erased(stored.key())) continue;
+    if (walk.miss && !is_worth_loading(stored.value())) {
+      --misses_[*std::exchange(walk.miss, std::nullopt)].rows;
+    }
     if (!each(stored.key(), stored.value())) return false;
     if (walk.miss && missed_rows_ < rows_max) {
       ++missed_rows_;

@@ -64,7 +64,8 @@ class WorkingReader final : public Reader, public TableView<View, WorkingReader>
   void close();
   bool goes_on() { return ++steps_ % kStepsUnchecked != 0 || is_wanted(); }
   bool is_wanted();
-  // False: it is not worth loading.
+  bool is_worth_loading(std::string_view value) const;
+  // False: it will not be loaded.
   bool note_miss(Table table, std::string_view key, Direction direction, size_t rows);
 
   static constexpr uint32_t kStepsUnchecked = 64;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <new>
 #include <utility>
 
 #include "storage/working_set/working_reader.h"
@@ -18,6 +19,11 @@ constexpr size_t kTidiedPieces = 1024;
 constexpr uint64_t kBytesPerSweptLeaf = 256;
 constexpr uint64_t kSweptLeavesMax = 4096;
 
+// A write-back begins at the first of these shares. From the second on, pauses grow with the
+// backlog, and at the third nothing goes on.
+constexpr double kBacklogWritten = 0.25;
+constexpr double kBacklogPausing = 0.5;
+constexpr double kBacklogMax = 0.75;
 constexpr std::chrono::microseconds kPauseMax{4000};
 // A change takes at least eight times the memory of its place in the list.
 constexpr uint64_t kBytesPerListedChange = 128;
@@ -66,6 +72,7 @@ void WorkingSet::publish_figures() {
   constexpr auto kRelaxed = std::memory_order_relaxed;
   bytes_.store(heap_.bytes(), kRelaxed);
   changed_bytes_.store(changed.bytes, kRelaxed);
+  changed_rows_.store(changed.rows, kRelaxed);
   unwritten_bytes_.store(changed.bytes + frozen_.bytes, kRelaxed);
   unwritten_erasure_bytes_.store(changed.erasure_bytes + frozen_.erasure_bytes, kRelaxed);
   unwritten_rows_.store(changed.rows + frozen_.rows, kRelaxed);
@@ -84,13 +91,26 @@ bool WorkingSet::publish(const AppliedState& state) {
   return more_garbage || eviction_.has_work();
 }
 
-// Pauses grow with the backlog, from half of the budget on. At three quarters, nothing goes on.
+double WorkingSet::backlog(uint64_t bytes, uint64_t rows) const {
+  return std::max(static_cast<double>(bytes) / static_cast<double>(options_.bytes_max + 1),
+                  static_cast<double>(rows) / static_cast<double>(rows_max_.load()));
+}
+
+bool WorkingSet::wants_write_back() const {
+  return backlog(changed_bytes_.load(), changed_rows_.load()) > kBacklogWritten;
+}
+
+bool WorkingSet::is_behind() const {
+  return backlog(unwritten_bytes_.load(), unwritten_rows_.load()) > kBacklogPausing;
+}
+
 void WorkingSet::wait_for_write_backs() {
-  const uint64_t half = options_.bytes_max / 2;
-  for (uint64_t bytes = unwritten_bytes_.load(); bytes > half; bytes = unwritten_bytes_.load()) {
-    const double share = static_cast<double>(bytes - half) / static_cast<double>(half / 2 + 1);
-    options_.pause(std::chrono::duration_cast<std::chrono::microseconds>(
-        kPauseMax * std::min(share * share, 1.0)));
+  while (is_behind()) {
+    const double beyond =
+        backlog(unwritten_bytes_.load(), unwritten_rows_.load()) - kBacklogPausing;
+    const double share = std::clamp(beyond / (kBacklogMax - kBacklogPausing), 0.0, 1.0);
+    options_.pause(
+        std::chrono::duration_cast<std::chrono::microseconds>(kPauseMax * share * share));
     if (share < 1) return;
   }
 }
@@ -98,6 +118,9 @@ void WorkingSet::wait_for_write_backs() {
 void WorkingSet::begin() {
   if (options_.pause) wait_for_write_backs();
   turn_.lock();
+  // Commits only tidy a little, which is not enough after large ones.
+  while ((heap_.bytes() > options_.bytes_max || heap_.has_spilled()) && tidy_step()) {
+  }
   heap_.spill_beyond(options_.bytes_max, options_.spill_after_bytes);
 }
 
@@ -153,6 +176,10 @@ AppliedState WorkingSet::write_back(BackingWriter& backing) {
 bool WorkingSet::tidy() {
   const std::unique_lock turn(turn_, std::try_to_lock);
   if (!turn || std::exchange(commits_tidied_, commits_) != commits_) return false;
+  return tidy_step();
+}
+
+bool WorkingSet::tidy_step() {
   if (eviction_.has_work()) return publish(versions_.newest().state);
   if (!versions_.has_garbage()) return false;
   const bool more = versions_.reclaim(kTidiedPieces);
@@ -170,19 +197,26 @@ void WorkingSet::replace(const std::function<void(const Exchanged&)>& exchange) 
 }
 
 bool WorkingSet::try_load(std::span<const Miss> misses) {
-  const std::unique_lock turn(turn_, std::try_to_lock);
-  if (!turn) return false;
-  for (const Miss& miss : misses) {
-    if (miss.rows == 0) {
-      draft_.find(miss.table, miss.key);
-      continue;
-    }
+  if (!turn_.try_lock()) return false;
+  // The caller may be a thread of an embedding program, which would go on after an exception.
+  try {
+    for (const Miss& miss : misses) load(miss);
+    publish(versions_.newest().state);
+  } catch (const std::bad_alloc&) {
+    die("out of memory. Lower storage.cache_bytes, or give the process more memory");
+  }
+  turn_.unlock();
+  return true;
+}
+
+void WorkingSet::load(const Miss& miss) {
+  if (miss.rows == 0) {
+    draft_.find(miss.table, miss.key);
+  } else {
     size_t left = miss.rows;
     draft_.walk(miss.table, miss.direction, miss.key,
                 [&left](std::string_view, std::string_view) { return --left > 0; });
   }
-  publish(versions_.newest().state);
-  return true;
 }
 
 }  // namespace kvorum::storage

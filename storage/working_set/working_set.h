@@ -52,9 +52,11 @@ class WorkingSet {
   // Brings the backing to the state of the last commit, and returns that state. Waits for an open
   // transaction, but then transactions continue. One call at a time, and none during replace().
   AppliedState write_back(BackingWriter& backing);
-  bool wants_write_back() const { return changed_bytes_.load() > options_.bytes_max / 4; }
+  bool wants_write_back() const;
   // Whether transactions have to pause.
-  bool is_behind() const { return unwritten_bytes_.load() > options_.bytes_max / 2; }
+  bool is_behind() const;
+  // A second budget for unwritten changes, since each may rewrite a page on the disk. Not 0.
+  void limit_unwritten_rows(uint64_t rows) { rows_max_.store(rows); }
   // Evicts and frees a little, as each commit does. True: call it again.
   bool tidy();
   // Forgets everything. `exchange` is called with the turn, and with a function that it must call
@@ -79,6 +81,7 @@ class WorkingSet {
   };
   // Loads them, unless somebody else has the turn.
   bool try_load(std::span<const Miss> misses);
+  void load(const Miss& miss);
   bool has_room() const { return bytes() < roomy_bytes(); }
   uint64_t roomy_bytes() const { return options_.bytes_max / 4 * 3; }
   // Whether the backing has changes that this version lacks.
@@ -89,7 +92,10 @@ class WorkingSet {
   void commit(const AppliedState& state);
   void roll_back();
 
+  // The share of the budgets that so many changes take.
+  double backlog(uint64_t bytes, uint64_t rows) const;
   void wait_for_write_backs();
+  bool tidy_step();
   // Publishes the draft. Returns true if there is more to tidy.
   bool publish(const AppliedState& state);
   void publish_figures();
@@ -109,6 +115,8 @@ class WorkingSet {
   std::atomic<uint64_t> begun_{0};
   std::atomic<uint64_t> bytes_{0};
   std::atomic<uint64_t> changed_bytes_{0};  // since the last write-back began
+  std::atomic<uint64_t> changed_rows_{0};   // the same
+  std::atomic<uint64_t> rows_max_{~uint64_t{0}};
   std::atomic<uint64_t> unwritten_bytes_{0};
   std::atomic<uint64_t> unwritten_erasure_bytes_{0};
   std::atomic<uint64_t> unwritten_rows_{0};

@@ -41,7 +41,7 @@ class ChangedRows {
   void enter(const TreeNode* node) {
     if (node->born() <= since_) return;
     path_.emplace_back(node, 0);
-    for (unsigned i = 0; node->is_leaf() && i < node->count; ++i) __builtin_prefetch(node->rows[i]);
+    for (unsigned i = 0; node->is_leaf() && i < node->count; ++i) prefetch_line(node->rows[i]);
   }
 
   const uint64_t since_;

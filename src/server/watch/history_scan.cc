@@ -114,7 +114,8 @@ HistoryScan::Stop HistoryScan::advance_forward(Slice& slice) {
   slice.view.for_each_history(position_, [&](EventId first, std::string_view row) {
     // A row that was read completely costs nothing. Otherwise a long one could use up every budget.
     if (command::HistoryRowReader(first, row).last() <= position_) return true;
-    slice.ended = first > through_;
+    // A lost view may lack the rows before this one.
+    slice.ended = first > through_ && slice.reader.consistent();
     if (slice.ended || !slice.begin_row(row.size())) return false;
     const bool more = take_row(slice, first, row);
     slice.ended = !more && !slice.cut;
