@@ -44,14 +44,13 @@ void spoil(std::string& value) {
   value.clear();
 }
 
-// The sum of these does not depend on the order of changes.
-uint64_t hash_of_element(std::string_view key, std::string_view value) {
+}  // namespace
+
+uint64_t MemoryStore::hash_of_element(std::string_view key, std::string_view value) {
   uint64_t state = std::hash<std::string_view>()(key);
   state = splitmix64(state) + std::hash<std::string_view>()(value);
   return splitmix64(state);
 }
-
-}  // namespace
 
 std::unique_ptr<storage::Reader> MemoryStore::new_reader() {
   return std::make_unique<MemoryReader>(*this);

@@ -35,6 +35,8 @@ class MemoryStore final : public storage::Store {
   storage::StoreStats stats() override { return {}; }
   // A hash of all element rows. Maintained with each change, because stores are compared often.
   uint64_t elements_hash() const { return elements_hash_; }
+  // That hash is the sum of these, so it does not depend on the order of changes.
+  static uint64_t hash_of_element(std::string_view key, std::string_view value);
 
   // Called at every step of a transaction: each read, each change, the commit. Returning true fails
   // the transaction, as the engine does when it runs out of cache.

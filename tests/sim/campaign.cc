@@ -19,10 +19,11 @@ uint64_t new_seed() {
 std::string describe(const SimulationReport& sum, uint64_t runs, double seconds) {
   return fmt::format(
       "{} runs in {:.1f} s, {:.1f} million messages a minute: {} messages, {} events, {} nodes, {} "
-      "elections, {} crashes, {} snapshots, {} batches acknowledged, {} not, {} reads",
+      "elections, {} crashes, {} snapshots, {} batches acknowledged, {} not, {} reads, "
+      "{} write-backs, {} crashes within them",
       runs, seconds, static_cast<double>(sum.messages) * 60 / seconds / 1e6, sum.messages,
       sum.events, sum.nodes, sum.elections, sum.crashes, sum.snapshots, sum.acknowledged,
-      sum.errors, sum.reads);
+      sum.errors, sum.reads, sum.working.write_backs, sum.working.crashes);
 }
 
 }  // namespace kvorum::sim

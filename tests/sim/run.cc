@@ -15,13 +15,14 @@ using namespace kvorum::sim;
 constexpr std::string_view kUsage =
     "usage: sim_run [--seconds N] [--seed S] [--mutation NAME] [--with NAME]... [--without "
     "NAME]...\n"
-    "               [--trace]\n"
+    "               [--working-sets] [--trace]\n"
     "  --seconds   of new seeds, drawn from the clock (20)\n"
     "  --seed      this one alone, which runs as it did the first time\n"
     "  --mutation  with a deliberate bug (mutation.h)\n"
     "  --with, --without   a hazard: rollbacks, wrong_clocks, unequal_options, hanging_disks,\n"
     "              low_disks, old_folders, founding, wiped_disks, moves,\n"
     "              wrong_states, scripts, changed_timeouts, or all\n"
+    "  --working-sets   in every seed, not only in a fifth\n"
     "  --trace     what happens, on standard error\n";
 
 struct HazardName {
@@ -66,6 +67,10 @@ Arguments parse(int count, char** values) {
     const std::string_view name = values[i];
     if (name == "--trace") {
       arguments.options.trace = true;
+      continue;
+    }
+    if (name == "--working-sets") {
+      arguments.options.working_set_percent = 100;
       continue;
     }
     if (i + 1 == count) {

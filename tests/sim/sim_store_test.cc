@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/sim/world.h"
 #include "tests/storage/store/store_testing.h"
 
 namespace kvorum::sim {
@@ -23,6 +24,7 @@ class SimStoreTest : public testing::Test {
         .take_time = [] {},
         .has_room = [] { return true; },
         .step_fails = {},
+        .working = working_,
     });
   }
   template <class Change>
@@ -43,8 +45,70 @@ class SimStoreTest : public testing::Test {
 
   Image durable_ = std::make_shared<const command::testing::MemoryStore>();
   std::map<std::string, Image> snapshots_;
+  void use_working_set(uint64_t bytes_max) {
+    working_ = WorkingOptions{bytes_max, [this] { before_step_(); }, &counts_};
+  }
+  // Changes every table.
+  void write_revision(uint64_t revision) {
+    write([revision](storage::Transaction& t) {
+      const EventId id{revision, 0};
+      t.erase(fmt::format("key{}", revision - 1));
+      t.put(fmt::format("key{}", revision), {.modified = id, .created = id, .deadline = 9}, "v");
+      t.put_element(fmt::format("row{}", revision), "v");
+      append_row(t, id, "event");
+      t.set_applied({raft::Term(1), raft::Index(revision)}, 1, revision);
+    });
+  }
+
+  WorkingCounts counts_;
+  std::function<void()> before_step_ = [] {};
+  std::optional<WorkingOptions> working_;
   std::unique_ptr<SimStore> store_;
 };
+
+TEST_F(SimStoreTest, HasItsLastCheckpointAfterACrashAtEachStepOfAWriteBack) {
+  use_working_set(0);
+  crash();
+  write_revision(1);
+  ASSERT_TRUE(store_->checkpoint());
+  const uint64_t hash = store_->hash();
+  for (uint64_t step = 0; store_->hash() == hash; ++step) {
+    ASSERT_EQ(counts_.crashes, step);
+    write_revision(2);
+    const uint64_t newer = store_->hash();
+    before_step_ = [this, newer, left = step]() mutable {
+      EXPECT_EQ(store_->hash(), newer);
+      if (left-- == 0) throw PowerCut();
+    };
+    try {
+      ASSERT_TRUE(store_->checkpoint());
+      crash();
+      ASSERT_EQ(store_->hash(), newer);
+    } catch (const PowerCut&) {
+      crash();
+      ASSERT_EQ(store_->hash(), hash);
+    }
+  }
+  EXPECT_GT(counts_.crashes, storage::kTableCount);
+}
+
+TEST_F(SimStoreTest, ExchangesImagesWithAWorkingSet) {
+  write_revision(1);
+  ASSERT_TRUE(store_->checkpoint());
+  snapshots_["snapshot"] = durable_;
+  write_revision(2);
+  const uint64_t hash = store_->hash();
+  use_working_set(1 << 20);
+  crash();
+  write_revision(7);
+  ASSERT_TRUE(store_->replace("snapshot"));
+  write_revision(2);
+  EXPECT_EQ(store_->hash(), hash);
+  ASSERT_TRUE(store_->checkpoint());
+  working_.reset();
+  crash();
+  EXPECT_EQ(store_->hash(), hash);
+}
 
 TEST_F(SimStoreTest, HasItsLastCheckpointAfterACrash) {
   write([](storage::Transaction& t) {

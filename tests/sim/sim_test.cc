@@ -32,6 +32,22 @@ TEST(Simulation, KeepsEveryPromise) {
   EXPECT_GT(sum.crashes, 0U);
 }
 
+TEST(Simulation, CrashesWithinWriteBacksAndLoadsWhatWasEvicted) {
+  SimulationOptions options;
+  options.working_set_percent = 100;
+  SimulationReport sum;
+  const WorkingCounts& counts = sum.working;
+  for (options.seed = 1; options.seed <= 20; ++options.seed) {
+    const std::optional<std::string> failure = failure_of(options, sum);
+    ASSERT_FALSE(failure) << *failure << " --working-sets";
+    if (counts.crashes > 0 && counts.evicted > 0) break;
+  }
+  EXPECT_GT(counts.write_backs, 0U);
+  EXPECT_GT(counts.crashes, 0U);
+  EXPECT_GT(counts.loads, 0U);
+  EXPECT_GT(counts.evicted, 0U);
+}
+
 TEST(CostlySimulation, PassesEverySeedThatFailedOnce) {
   std::ifstream file(SIM_SEEDS);
   ASSERT_TRUE(file.is_open());

@@ -23,6 +23,7 @@ constexpr Time kAnswerTime = 4 * kSecond;
 constexpr size_t kNodesMax = 9;
 constexpr std::array<uint64_t, 4> kTicksMs = {10, 10, 5, 20};
 constexpr std::array<uint64_t, 4> kElectionTimeoutsMs = {100, 100, 200, 400};
+constexpr std::array<uint64_t, 5> kBudgets = {0, 8 << 10, 32 << 10, 128 << 10, 64 << 20};
 
 raft::Member member(NodeId id) {
   return {id, fmt::format("n{}:1", id), fmt::format("n{}:2", id)};
@@ -40,6 +41,7 @@ void SimulationReport::add(const SimulationReport& other) {
   crashes += other.crashes;
   snapshots += other.snapshots;
   nodes += other.nodes;
+  working.add(other.working);
 }
 
 Simulation::Simulation(const SimulationOptions& options)
@@ -83,6 +85,14 @@ void Simulation::choose_options() {
   // Either the maximum that the lease allows for, or a realistic value.
   drift_ppm_ = world_.chance(50) ? 50'000 : 100;
   unequal_ = options_.hazards.unequal_options && world_.chance(50);
+  budget_random_ = ~options_.seed;
+  has_working_sets_ = options_.mutation == Mutation::kNone &&
+                      splitmix64(budget_random_) % 100 < options_.working_set_percent;
+}
+
+std::optional<uint64_t> Simulation::draw_budget() {
+  if (!has_working_sets_ || splitmix64(budget_random_) % 3 == 0) return std::nullopt;
+  return kBudgets[splitmix64(budget_random_) % kBudgets.size()];
 }
 
 // Options may differ, as while an operator changes the configuration node by node. Only options
@@ -347,6 +357,7 @@ SimulationReport Simulation::report() {
   report.crashes = crashes_;
   report.snapshots = network_->snapshots_installed();
   report.nodes = nodes_.size();
+  report.working = working_counts_;
   return report;
 }
 

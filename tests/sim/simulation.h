@@ -47,6 +47,8 @@ struct SimulationOptions {
   bool trace = false;
   bool liveness = true;  // false: check only safety
   Hazards hazards;
+  // The share of seeds in which members have working sets. Runs with a mutation have none.
+  uint64_t working_set_percent = 20;
 };
 
 struct SimulationReport {
@@ -59,6 +61,7 @@ struct SimulationReport {
   uint64_t crashes = 0;
   uint64_t snapshots = 0;
   uint64_t nodes = 0;
+  WorkingCounts working;
 
   void add(const SimulationReport& other);
 };
@@ -83,6 +86,9 @@ class Simulation {
   const Hazards& hazards() const { return options_.hazards; }
   // Options for the next start of a node.
   MemberOptions draw_member_options(raft::NodeId id);
+  // The budget of its working set; none: it has a MemoryStore.
+  std::optional<uint64_t> draw_budget();
+  WorkingCounts& working_counts() { return working_counts_; }
   bool has_wrong_clock(raft::NodeId id) const { return id == wrong_clock_; }
   uint64_t segment_bytes() const { return segment_bytes_; }
   // How many microseconds pass on a node's clock per second, within the limit of drift.
@@ -132,6 +138,9 @@ class Simulation {
   bool faulty_ = true;
   bool loaded_ = true;
   uint64_t crashes_ = 0;
+  uint64_t budget_random_ = 0;  // a stream of its own, so that other runs do not depend on it
+  bool has_working_sets_ = false;
+  WorkingCounts working_counts_;
   std::unique_ptr<Watchers> watchers_;  // must outlive the nodes, which report to them
   std::vector<std::unique_ptr<Node>> nodes_;
   std::unique_ptr<Network> network_;

@@ -266,7 +266,7 @@ void Writes::check_counter(std::string_view name, const Counter& counter, uint64
 }
 
 void Writes::check_final_state(Node& node) {
-  auto reader = node.store().new_reader();
+  auto reader = node.store().new_long_reader();
   storage::View& view = reader->begin();
   auto text_at = [&](const std::string& key) {
     std::optional<storage::Record> record = view.get(key);

@@ -138,6 +138,7 @@ void Node::start() {
   }
   world_.trace("n{} starts at index {}", id_, state().applied_index.load());
   schedule_tick();
+  schedule_write_back();
   wake(kRaft);
   simulation_.network().connect(*this);
 }
@@ -149,7 +150,8 @@ void Node::open_stages() {
                         .take_time = [this] { take_time(delays_[kApply]); },
                         .has_room = [this] { return !disk_low_ && !world_.one_in(20); },
                         .step_fails = [this] { return store_step_fails(); },
-                        .mutation = simulation_.mutation()});
+                        .mutation = simulation_.mutation(),
+                        .working = draw_working_options()});
   const storage::AppliedState applied = stages->store.applied_state();
   storage::WalOptions options{"wal", simulation_.segment_bytes(), id_.value()};
   storage::WalRecovery recovery;
@@ -320,6 +322,9 @@ void Node::run_turn(Kind kind) {
     const Time left = std::min(disk_hangs_until_ - world_.now(), 50 * kMillisecond);
     return when_awake(left, [this, kind] { run_turn(kind); });
   }
+  if (maintains_store_ && kind == kSnapshot && !turns_[kApply].running) {
+    return when_awake(kMillisecond, [this, kind] { run_turn(kind); });
+  }
   turn.scheduled = false;
   turn.running = true;
   try {
@@ -361,7 +366,7 @@ bool Node::busy() const {
   for (const Turn& turn : turns_) {
     if (turn.running) return true;
   }
-  return false;
+  return maintains_store_;
 }
 
 void Node::take_time(Time max) {

@@ -188,6 +188,9 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   // Lets time pass inside an operation, during which the node may crash.
   void take_time(Time max);
   bool store_step_fails();
+  std::optional<WorkingOptions> draw_working_options();
+  void schedule_write_back();
+  void before_write_back_step();
   void on_disk_operation(bool sync);
   bool busy() const;
   void fall();
@@ -211,6 +214,7 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   std::unique_ptr<Stages> stages_;
   uint64_t incarnation_ = 0;
   bool crash_pending_ = false;
+  bool maintains_store_ = false;  // it is in a write-back that no stage has asked for
   bool gone_ = false;
   uint64_t last_incarnation_ = 0;  // durable
   bool may_die_ = false;

@@ -54,10 +54,36 @@ Image healed(const Image& image) {
 }
 
 SimStore::SimStore(Context context) : context_(std::move(context)) {
-  take(*context_.durable);
+  if (context_.working) {
+    working_ = std::make_unique<WorkingState>(*context_.working, *context_.durable);
+  } else {
+    take(*context_.durable);
+  }
+}
+
+std::unique_ptr<storage::Reader> SimStore::new_reader() {
+  return working_ ? working_->set().new_reader() : memory_.new_reader();
+}
+
+std::unique_ptr<storage::Reader> SimStore::new_long_reader() {
+  return working_ ? working_->set().new_long_reader() : memory_.new_reader();
+}
+
+std::unique_ptr<storage::Writer> SimStore::new_writer() {
+  return working_ ? working_->set().new_writer() : memory_.new_writer();
+}
+
+storage::AppliedState SimStore::applied_state() {
+  return working_ ? working_->set().applied_state() : memory_.applied_state();
+}
+
+void SimStore::maintain(bool forced) {
+  if (!writing_back() && (forced || working_->set().wants_write_back())) working_->write_back();
+  working_->set().tidy();
 }
 
 void SimStore::take(const command::testing::MemoryStore& content) {
+  if (working_) return working_->replace(content);
   memory_ = content;
   memory_.set_fails(context_.step_fails);
   if (context_.mutation == Mutation::kKeepItemsDone) memory_.set_keeps_items_done();
@@ -65,11 +91,14 @@ void SimStore::take(const command::testing::MemoryStore& content) {
 }
 
 // The content of a checkpoint is determined at its start, unless the whole state is replaced
-// meanwhile.
+// meanwhile. Where the real store would wait for a running write-back, this one refuses.
 Result<storage::AppliedState> SimStore::checkpoint() {
   for (;;) {
     if (!context_.has_room()) return fail("the disk has no room for a checkpoint");
-    auto image = std::make_shared<command::testing::MemoryStore>(memory_);
+    if (writing_back()) return fail("a write-back is running");
+    if (working_) working_->write_back();
+    auto image =
+        std::make_shared<command::testing::MemoryStore>(working_ ? working_->written() : memory_);
     image->set_fails({});
     const uint64_t replacements = replacements_;
     context_.take_time();
@@ -85,15 +114,16 @@ Result<storage::AppliedState> SimStore::replace(const std::string& folder) {
   if (snapshot == context_.snapshots.end()) return fail("there is no {}", folder);
   context_.take_time();
   if (!context_.has_room()) return fail("the disk has no room for it");
+  if (writing_back()) return fail("a write-back is running");
   if (context_.mutation != Mutation::kReplaceNotDurable) context_.durable = snapshot->second;
   take(*snapshot->second);
   ++replacements_;
   context_.take_time();
-  return memory_.applied_state();
+  return applied_state();
 }
 
 void SimStore::spoil(bool element) {
-  auto writer = memory_.new_writer();
+  auto writer = new_writer();
   storage::Transaction& transaction = writer->begin();
   if (element) {
     transaction.put_element(kSpoiledElement, "x");
@@ -104,14 +134,26 @@ void SimStore::spoil(bool element) {
 }
 
 bool SimStore::spoiled() {
-  auto reader = memory_.new_reader();
+  auto reader = new_long_reader();
   storage::View& view = reader->begin();
-  return view.get(kSpoiledKey).has_value() || view.element(kSpoiledElement).has_value();
+  const bool found = view.get(kSpoiledKey).has_value() || view.element(kSpoiledElement).has_value();
+  reader->end();
+  return found;
+}
+
+uint64_t SimStore::elements_hash(storage::View& view) const {
+  if (!working_) return memory_.elements_hash();
+  uint64_t sum = 0;
+  view.for_each_element({}, [&sum](std::string_view key, std::string_view value) {
+    sum += command::testing::MemoryStore::hash_of_element(key, value);
+    return true;
+  });
+  return sum;
 }
 
 uint64_t SimStore::hash() {
   Hasher hasher;
-  auto reader = memory_.new_reader();
+  auto reader = new_long_reader();
   storage::View& view = reader->begin();
   view.for_each("", [&](std::string_view key, const storage::Record& record) {
     hasher.text(key);
@@ -121,7 +163,7 @@ uint64_t SimStore::hash() {
     hasher.number(record.header.deadline);
     return true;
   });
-  hasher.number(memory_.elements_hash());
+  hasher.number(elements_hash(view));
   view.for_each_history({}, [&](EventId first, std::string_view row) {
     hasher.event(first);
     hasher.text(row);
