@@ -250,7 +250,7 @@ TestStore::TestStore(StoreKind kind) {
   folder_ = new_scratch_folder();
   storage::StoreOptions options;
   options.folder = folder_ + "/store";
-  options.cache_bytes = 512 << 20;
+  options.cache_bytes = kind == StoreKind::kEvicting ? 1 << 20 : 512 << 20;
   auto opened = storage::Store::open(options);
   CHECK(opened.has_value(), "{}", opened.error().message);
   store_ = std::move(*opened);
@@ -267,6 +267,7 @@ TestStore::~TestStore() {
 }
 
 std::string name_of_store(const ::testing::TestParamInfo<StoreKind>& info) {
+  if (info.param == StoreKind::kEvicting) return "Evicting";
   return info.param == StoreKind::kMemory ? "Memory" : "WiredTiger";
 }
 

@@ -86,7 +86,12 @@ class CommandRunner {
   uint64_t index_ = 0;
 };
 
-enum class StoreKind : uint8_t { kMemory, kWiredTiger };
+enum class StoreKind : uint8_t {
+  kMemory,
+  kWiredTiger,
+  // The real store with no bytes for its working set: each transaction waits for a write-back.
+  kEvicting,
+};
 
 // A store of the given kind. If it is on disk, its folder is removed with it.
 class TestStore {

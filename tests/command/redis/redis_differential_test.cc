@@ -163,6 +163,8 @@ std::string shown(const Words& args) {
 
 class RedisDifferential : public ::testing::TestWithParam<resp::Protocol> {
  protected:
+  explicit RedisDifferential(StoreKind kind = StoreKind::kMemory) : held_(kind) {}
+
   void SetUp() override {
     KVORUM_NEEDS(RedisProcess::available(), "redis-server");
     redis_.emplace();
@@ -184,25 +186,41 @@ class RedisDifferential : public ::testing::TestWithParam<resp::Protocol> {
         << shown(args) << "\nours:   " << readable(ours) << "\ntheirs: " << readable(theirs);
   }
 
+  void compare_random_commands(int commands);
+  void compare_large_collections(uint64_t size, int rounds);
+
   std::optional<RedisProcess> redis_;
   uint32_t database_ = 0;
-  TestStore held_{StoreKind::kMemory};
+  TestStore held_;
   storage::Store& store_ = held_.get();
   CommandRunner run_{store_};
   SystemClock clock_;
 };
 
-TEST_P(RedisDifferential, AnswersRandomCommandsAsRedisDoes) {
-  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
+class EvictingRedisDifferential : public RedisDifferential {
+ protected:
+  EvictingRedisDifferential() : RedisDifferential(StoreKind::kEvicting) {}
+};
+
+void RedisDifferential::compare_random_commands(int commands) {
   uint64_t seed = 1;
   if (const char* chosen = std::getenv("KVORUM_SEED")) seed = std::strtoull(chosen, nullptr, 10);
   RedisCommands generator(seed);
-  const int commands = scaled(10'000, 10'000, 2500);
   for (int i = 0; i < commands && !HasFailure(); ++i) {
     const Words args = generator.command();
     if (comparable(args)) compare(args);
   }
   EXPECT_FALSE(HasFailure()) << "seed " << seed;
+}
+
+TEST_P(RedisDifferential, AnswersRandomCommandsAsRedisDoes) {
+  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
+  compare_random_commands(scaled(10'000, 10'000, 2500));
+}
+
+TEST_P(EvictingRedisDifferential, AnswersRandomCommandsAsRedisDoes) {
+  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
+  compare_random_commands(scaled(10'000, 4000, 1000));
 }
 
 TEST_P(RedisDifferential, AnswersTransactionsAsRedisDoes) {
@@ -283,11 +301,9 @@ constexpr std::string_view kLargeLines[] = {"LPOP l #",
                                             "XPENDING x g",
                                             "XREVRANGE x + - COUNT #"};
 
-TEST_P(RedisDifferential, AnswersOnLargeCollectionsAsRedisDoes) {
-  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
+void RedisDifferential::compare_large_collections(uint64_t size, int rounds) {
   run_.work_limits.bulk_rows_max = 0;
   RedisCommands generator(11);
-  const auto size = static_cast<uint64_t>(scaled(40'000, 8000, 3000));
   const auto number = [&] { return std::to_string(1 + generator.below(size)); };
   const auto add = [&](Words command, uint64_t numbers) {
     while (numbers-- > 0) command.push_back(number());
@@ -296,7 +312,7 @@ TEST_P(RedisDifferential, AnswersOnLargeCollectionsAsRedisDoes) {
   compare(words("XGROUP CREATE x g 0 MKSTREAM"));
   for (uint64_t i = 0; i < size; ++i) compare({"XADD", "x", "1-*", "f", number()});
   std::vector<std::string_view> lines(std::begin(kLargeLines), std::end(kLargeLines));
-  for (int round = 0; round < scaled(6, 2, 1) && !HasFailure(); ++round) {
+  for (int round = 0; round < rounds && !HasFailure(); ++round) {
     add({"RPUSH", "l"}, 2 * size);
     add({"ZADD", "z"}, 2 * size);
     add({"SADD", "t"}, size / 2);
@@ -310,6 +326,16 @@ TEST_P(RedisDifferential, AnswersOnLargeCollectionsAsRedisDoes) {
       compare(args);
     }
   }
+}
+
+TEST_P(RedisDifferential, AnswersOnLargeCollectionsAsRedisDoes) {
+  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
+  compare_large_collections(static_cast<uint64_t>(scaled(40'000, 8000, 3000)), scaled(6, 2, 1));
+}
+
+TEST_P(EvictingRedisDifferential, AnswersOnLargeCollectionsAsRedisDoes) {
+  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
+  compare_large_collections(static_cast<uint64_t>(scaled(8000, 1000, 400)), scaled(2, 1, 1));
 }
 
 TEST_P(RedisDifferential, RefusesOtherTypesAsRedisDoes) {
@@ -371,6 +397,8 @@ INSTANTIATE_TEST_SUITE_P(In, RedisDifferential,
                          [](const auto& info) {
                            return info.param == resp::Protocol::kResp2 ? "Resp2" : "Resp3";
                          });
+INSTANTIATE_TEST_SUITE_P(In, EvictingRedisDifferential, ::testing::Values(resp::Protocol::kResp2),
+                         [](const auto&) { return "Resp2"; });
 
 }  // namespace
 
