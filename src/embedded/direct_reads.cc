@@ -64,7 +64,7 @@ DirectReads::Slot* DirectReads::take_slot() {
 template <class Use>
 std::optional<Outcome> DirectReads::with_slot(Consistency consistency, const Use& use) {
   const bool may_read =
-      consistency == Consistency::kEventual || node_.state.alone.load() ||
+      consistency == Consistency::kEventual ||
       (consistency == Consistency::kLease && server::lease_covers_view(node_.state, node_.clock));
   Slot* slot = may_read ? take_slot() : nullptr;
   if (slot == nullptr) return std::nullopt;

@@ -196,14 +196,14 @@ class LongWrites(unittest.TestCase):
         for _ in range(10):
             harness.wait_until(executing, "the script is executed", pause=0.01)
 
-    def test_the_only_member_answers_all_reads(self):
+    def test_the_only_member_answers_lease_reads(self):
         with Cluster(1, self.OPTIONS, proxied=False) as cluster:
             node = cluster.wait_leader()
             node.call("SET", "key", "old")
             client, reader = self.enterContext(connect(node)), self.enterContext(connect(node))
             client.send("EVAL", ENDLESS, 0)
             self.wait_until_executing(node, client)
-            for level in ("EVENTUAL", "LEASE", "LINEARIZABLE"):
+            for level in ("EVENTUAL", "LEASE"):
                 reader.call("CLIENT", "CONSISTENCY", level)
                 self.assertEqual(reader.call("GET", "key"), b"old")
             self.assertFalse(answered(client))

@@ -64,7 +64,7 @@ TEST(ConfigGet, AnswersWhatRedisToolsAskFor) {
   EXPECT_EQ(value_of(settings, "databases"), "16");
   EXPECT_EQ(value_of(settings, "bind"), "127.0.0.1 -::1");
   EXPECT_EQ(value_of(settings, "protected-mode"), "yes");
-  EXPECT_EQ(value_of(settings, "proto-max-bulk-len"), "67108864");
+  EXPECT_EQ(value_of(settings, "proto-max-bulk-len"), "536870912");
   EXPECT_EQ(value_of(settings, "unixsocketperm"), "0");
   EXPECT_EQ(value_of(settings, "client-output-buffer-limit"),
             "normal 0 0 0 pubsub 33554432 8388608 60");

@@ -45,6 +45,10 @@ class LargeWorkTest : public testing::Test {
 
 TEST_F(LargeWorkTest, ExcusesAMessageOnlyWhileItsPiecesArrive) {
   EXPECT_EQ(pass(100), 100U);
+  for (int piece = 0; piece < 2; ++piece) {
+    work_.receiving();
+    EXPECT_EQ(pass(6), 6U);
+  }
   work_.receiving();
   EXPECT_EQ(pass(50), 0U);
   EXPECT_EQ(Monotonic(state_.excused_ns.load()), 50 * options_.tick);
@@ -57,11 +61,13 @@ TEST_F(LargeWorkTest, ExcusesTheDiskUntilALargeEntryIsWrittenOrOverdue) {
   EXPECT_EQ(pass(10), 10U);
   log(2, 8 << 20);
   work_.persisted(raft::WriteToken(1));
+  EXPECT_GT(pass(12), 8U);
   EXPECT_EQ(pass(10), 0U);
   work_.persisted(raft::WriteToken(2));
   EXPECT_EQ(pass(10), 10U);
   log(3, 8 << 20);
-  EXPECT_EQ(pass(99), 0U);
+  pass(12);
+  EXPECT_EQ(pass(87), 0U);
   EXPECT_EQ(pass(10), 10U);
 }
 
@@ -78,6 +84,15 @@ TEST_F(LargeWorkTest, ExcusesAnEntryOnlyWhileItsThreadWorks) {
   EXPECT_EQ(work_and_pass(), 0U);
   pass(22);
   EXPECT_EQ(pass(100), 100U) << "it hangs";
+}
+
+TEST_F(LargeWorkTest, DoesNotExcuseForever) {
+  for (int piece = 0; piece < 2500; ++piece) {
+    work_.receiving();
+    pass(5);
+  }
+  work_.receiving();
+  EXPECT_EQ(pass(5), 5U);
 }
 
 TEST_F(LargeWorkTest, BelievesOnlyItsLeader) {

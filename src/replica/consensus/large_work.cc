@@ -17,6 +17,10 @@ constexpr std::string_view kBusyNote = "busy";
 constexpr std::chrono::milliseconds kBusyNotePeriod{250};
 // How long a note, or a piece of a message, shows that the work goes on.
 constexpr std::chrono::milliseconds kBusyFor{750};
+// Work that ends sooner is ordinary, and excuses nothing.
+constexpr std::chrono::milliseconds kUnexcused{100};
+// One large entry after the other must not keep requests from ever timing out.
+constexpr std::chrono::milliseconds kExcusedMax{120'000};
 constexpr std::chrono::milliseconds kSamplePeriod{100};
 // A thread that uses less than this part of a processor is taken to hang.
 constexpr int kWorkingShare = 32;
@@ -30,13 +34,18 @@ LargeWork::LargeWork(raft::Core& core, const Ticks& ticks, NodeState& state, Pee
     : core_(core), ticks_(ticks), state_(state), peers_(peers), self_(core.status().id) {}
 
 void LargeWork::receiving() {
-  receiving_until_tick_ = ticks_.after(kBusyFor);
+  if (ticks_.now() >= piece_until_tick_) receiving_from_tick_ = ticks_.after(kUnexcused);
+  piece_until_tick_ = ticks_.after(kUnexcused);
+  if (ticks_.now() >= receiving_from_tick_ || ticks_.now() < receiving_until_tick_) {
+    receiving_until_tick_ = ticks_.after(kBusyFor);
+  }
 }
 
 void LargeWork::logging(const raft::PersistRequest& request) {
   for (const raft::EntryPtr& entry : request.entries) {
     if (entry->bytes() < kLargeEntryBytes) continue;
     const auto mebibytes = static_cast<int64_t>(entry->bytes() >> 20);
+    if (ticks_.now() >= logging_until_tick_) logging_from_tick_ = ticks_.after(kUnexcused);
     logging_ = request.token;
     logging_until_tick_ = std::max(logging_until_tick_, ticks_.after(mebibytes * kWritingOneMiB));
   }
@@ -60,9 +69,14 @@ void LargeWork::tick() {
   const uint64_t now = ticks_.now();
   const uint64_t before = std::exchange(last_tick_, now);
   // The applier and the log writer share a thread.
-  const bool log_waits = executes() || now < logging_until_tick_;
+  const bool log_waits = executes() || (now >= logging_from_tick_ && now < logging_until_tick_);
   const bool here = log_waits || now < receiving_until_tick_;
-  if (!here && now >= heard_until_tick_) return;
+  if (!here && now >= heard_until_tick_) {
+    recently_excused_ticks_ -= std::min(recently_excused_ticks_, now - before);
+    return;
+  }
+  if (recently_excused_ticks_ >= ticks_.of(kExcusedMax)) return;
+  recently_excused_ticks_ += now - before;
   excused_ticks_ += now - before;
   state_.excused_ns.fetch_add((ticks_.due_at(now) - ticks_.due_at(before)).count());
   if (log_waits) core_.excuse_disk();

@@ -52,12 +52,16 @@ class LargeWork {
   Sample sample_;
   bool executes_ = false;     // between the last two samples
   raft::WriteToken logging_;  // the last write with a large entry
+  uint64_t logging_from_tick_ = 0;
   uint64_t logging_until_tick_ = 0;
+  uint64_t piece_until_tick_ = 0;  // the next piece continues a series
+  uint64_t receiving_from_tick_ = 0;
   uint64_t receiving_until_tick_ = 0;
   uint64_t heard_until_tick_ = 0;
   uint64_t next_note_tick_ = 0;
   uint64_t last_tick_ = 0;
   uint64_t excused_ticks_ = 0;
+  uint64_t recently_excused_ticks_ = 0;  // falls again while there is no large work
 };
 
 }  // namespace kvorum::replica

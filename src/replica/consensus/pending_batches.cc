@@ -1,5 +1,6 @@
 #include "replica/consensus/pending_batches.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace kvorum::replica {
@@ -12,6 +13,11 @@ void PendingBatches::add(BatchOrigin origin, std::string data, uint64_t deadline
   batch.spare = std::move(spare);
   batch.deadline_tick = deadline_tick;
   batches_.push_back(std::move(batch));
+}
+
+bool PendingBatches::has_large() const {
+  return std::ranges::any_of(
+      batches_, [](const Batch& batch) { return batch.data.size() >= kLargeEntryBytes; });
 }
 
 void PendingBatches::announce() {

@@ -35,6 +35,7 @@ class PendingBatches {
   raft::NodeId node() const { return node_; }
   uint64_t incarnation() const { return incarnation_; }
   bool empty() const { return batches_.empty(); }
+  bool has_large() const;
   size_t size() const { return batches_.size(); }
 
   // `spare` is empty or a copy of `data`, with room for an identity. A large batch comes with one,

@@ -126,7 +126,9 @@ bool Writes::take_forwarded(const command::BatchIdentity& identity, std::string 
 void Writes::refused_by(raft::NodeId from, const peer::BatchRefused& refused) {
   if (from != core_.leader()) return;
   pending_batches_.lost_from(refused.incarnation, refused.sequence);
-  paused_until_tick_ = ticks_.now() + kRefusedPauseTicks;
+  // Sending a large batch again copies it.
+  const bool large = pending_batches_.has_large();
+  paused_until_tick_ = large ? ticks_.after(options_.resend) : ticks_.now() + kRefusedPauseTicks;
 }
 
 void Writes::propose(std::string data, const command::BatchIdentity& identity) {

@@ -13,7 +13,7 @@ bool lease_covers_view(const replica::NodeState& state, const Clock& clock) {
 
 bool may_read(const Session& session, const replica::NodeState& state, const Clock& clock) {
   if (session.consistency == Consistency::kEventual) return true;
-  if (session.input.command_end <= session.read_point.granted_to || state.alone.load()) return true;
+  if (session.input.command_end <= session.read_point.granted_to) return true;
   return session.consistency == Consistency::kLease && lease_covers_view(state, clock);
 }
 
