@@ -17,15 +17,19 @@ namespace kvorum::command {
 
 namespace {
 
-// Removes keys that are due, earliest first. All of them share one revision.
-void expire_due(Keyspace& keys, uint64_t most) {
+// Removes keys that are due, earliest first. All of them share one revision, whose history
+// has a limit. So the rest stay for later once the snapshots of strings fill a part.
+void expire_due(Keyspace& keys, uint64_t most, uint64_t part_weight_max) {
   std::vector<std::string> due;
   if (most == 0) return;
   keys.view().for_each_due(keys.now(), [&](UnixMillis, std::string_view key) {
     due.emplace_back(key);
     return due.size() < most;
   });
-  for (const std::string& key : due) keys.expire_stored(key);
+  for (const std::string& key : due) {
+    keys.expire_stored(key);
+    if (keys.snapshot_bytes() >= part_weight_max && keys.feature_level() >= kAnySize) break;
+  }
   do_due_work(keys, most);
 }
 
@@ -278,7 +282,7 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
     clean_up_after(keys, keys.weight() - weight_before);
     if (replies != nullptr && trace_.steps > 0) replies->scripts.emplace_back(id.second, trace_);
   } else if (auto* due = std::get_if<BatchExpireDue>(&item_)) {
-    expire_due(keys, due->most);
+    expire_due(keys, due->most, part_weight_max_);
     history_.trim_more(due->most);
   } else if (auto* policy = std::get_if<BatchHistoryPolicy>(&item_)) {
     history_.set_policy(policy->max_bytes, policy->max_age_ms);

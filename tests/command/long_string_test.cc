@@ -147,6 +147,59 @@ TEST_P(LongStrings, GrowToTheSizeOfRedis) {
   EXPECT_EQ(element_rows(), 2U);
 }
 
+TEST_P(LongStrings, AreOnlyAssembledForRepliesThatHoldThem) {
+  run("SETRANGE k 99999 a");
+  run("SETRANGE sparse 99999 a");
+  run.run({"SETRANGE", "sparse", "0", "HYLL\1"});
+  const auto reader = store_.get().new_reader();
+  const auto assembled = [&](std::string_view line, size_t room, uint64_t steps) {
+    const Words list = words(line);
+    const std::vector<std::string_view> args(list.begin(), list.end());
+    Keyspace keys(reader->begin(), run.now, 0);
+    keys.allow(steps);
+    std::string out;
+    resp::ReplyWriter reply(out, resp::Protocol::kResp2, room);
+    run_read(std::get<Read>(test_table().find(args)->handler), keys, args, reply);
+    reader->end();
+    return keys.script().reads.row_bytes;
+  };
+  constexpr size_t kMuch = 1 << 20;
+  for (std::string_view line :
+       {"PFCOUNT k", "LLEN k", "HLEN k", "SUNION k", "ZUNION 1 k", "XLEN k", "SORT k"}) {
+    EXPECT_EQ(assembled(line, kMuch, kMuch), 0U) << line;
+  }
+  EXPECT_EQ(assembled("PFCOUNT sparse", kMuch, kMuch), 100'000U);
+  EXPECT_EQ(assembled("GET k", kMuch, kMuch), 100'000U);
+  EXPECT_EQ(assembled("GET k", 1000, kMuch), 0U);
+  EXPECT_EQ(assembled("GET k", kMuch, 1000), 0U);
+  EXPECT_EQ(assembled("MGET k k k", 150'000, kMuch), 100'000U);
+}
+
+TEST_P(LongStrings, AreComparedAndRefusedAsNumbers) {
+  run("SETRANGE k 99999 a");
+  const std::string value = std::string(99'999, '\0') + "a";
+  EXPECT_EQ(run("INCR k"), "(error) ERR value is not an integer or out of range");
+  EXPECT_EQ(run("INCRBYFLOAT k 1"), "(error) ERR value is not a valid float");
+  EXPECT_EQ(run.run({"DELIFEQ", "k", ""}), "0");
+  EXPECT_EQ(run.raw({"SET", "k", "v", "IFEQ", ""}), "$-1\r\n");
+  EXPECT_EQ(run.run({"RENEW", "k", value, "1000"}), "1");
+  EXPECT_EQ(run.run({"DELIFEQ", "k", value}), "1");
+  EXPECT_EQ(element_rows(), 0U);
+}
+
+TEST_P(LongStrings, ExpireInStepsIfTheyHaveSnapshots) {
+  run.keep_history(64 << 20);
+  for (const char* key : {"a", "b"}) {
+    run.run({"SETRANGE", key, std::to_string(kPartWeightMax), "x"});
+    run.run({"PEXPIRE", key, "10"});
+  }
+  run.now += 20;
+  for (int step = 0; step < 2; ++step) {
+    run.expire_due(1000);
+    EXPECT_EQ(run.events().size(), 1U);
+  }
+}
+
 TEST_P(LongStrings, HaveValuesInEventsUpToALimitThatWasChosen) {
   run.keep_history(64 << 20);
   run.limits.value_bytes_max = 512 << 20;

@@ -7,6 +7,7 @@
 #include "base/glob.h"
 #include "command/acl/permissions.h"
 #include "command/families.h"
+#include "command/strings/string_access.h"
 #include "state/collection/hash.h"
 #include "state/database.h"
 
@@ -156,10 +157,10 @@ void renew(Keyspace& keys, Args args, ReplyWriter& reply) {
   const auto deadline =
       parse_deadline(args[3], TimeUnit::kMilliseconds, TimeBase::kNow, keys.now(), "renew", reply);
   if (!deadline) return;
-  const std::optional<storage::Record> record = keys.open(args[1]);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  if (!record || record->value != args[2]) return reply.integer(0);
-  storage::KeyHeader header = record->header;
+  const std::optional<StringValue> value = open_string(keys, args[1], reply);
+  if (!value) return;
+  if (!string_equals(keys, *value, args[2])) return reply.integer(0);
+  storage::KeyHeader header = *value->header();
   if (header.deadline != 0 && header.deadline < *deadline) {
     header.deadline = *deadline;
     keys.keys().put_header(args[1], header);

@@ -27,6 +27,17 @@ std::optional<StringValue> open_string(Keyspace& keys, std::string_view key, Rep
   return as_string_value(keys, keys.open_stored(key, miss), reply);
 }
 
+std::string_view read_whole_string(Keyspace& keys, const StringValue& value, std::string& buffer) {
+  if (value.head()) keys.script().reads.row_bytes += value.size();
+  return value.whole(buffer);
+}
+
+bool string_equals(Keyspace& keys, const StringValue& value, std::string_view bytes) {
+  if (!value.exists() || value.size() != bytes.size()) return false;
+  std::string buffer;
+  return read_whole_string(keys, value, buffer) == bytes;
+}
+
 void patch_string(Keyspace& keys, std::string_view key, const StringValue& old, StringPatch patch,
                   const EventKind& event, std::string_view note) {
   keys.patch(key, old, {{&patch, 1}, patch.offset + patch.bytes.size(), event, note});

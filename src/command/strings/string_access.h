@@ -20,6 +20,11 @@ std::optional<StringValue> open_string(Keyspace& keys, std::string_view key,
                                        resp::ReplyWriter& reply,
                                        Keyspace::Miss miss = Keyspace::Miss::kQuiet);
 
+// Like StringValue::whole(), but a script pays for the chunks.
+std::string_view read_whole_string(Keyspace& keys, const StringValue& value, std::string& buffer);
+// Whether the string exists and has these bytes. One of another size is not read.
+bool string_equals(Keyspace& keys, const StringValue& value, std::string_view bytes);
+
 // Replaces bytes of a string, which grows as needed.
 void patch_string(Keyspace& keys, std::string_view key, const StringValue& old, StringPatch patch,
                   const EventKind& event, std::string_view note = {});

@@ -1,8 +1,10 @@
 #include <algorithm>
 
+#include "base/feature_level.h"
 #include "command/families.h"
 #include "command/handled_value.h"
 #include "command/strings/set_options.h"
+#include "command/strings/string_access.h"
 
 namespace kvorum::command {
 
@@ -13,6 +15,22 @@ namespace {
 
 void write_value(const std::optional<Record>& record, ReplyWriter& reply) {
   record ? reply.bulk(record->value) : reply.null();
+}
+
+// A string is only assembled if the read has the time for it, and the reply has the room.
+void write_chunked(Keyspace& keys, const Record& stored, ReplyWriter& reply) {
+  constexpr uint64_t kBytesPerStep = 16;
+  const StringValue value(keys.view(), stored);
+  if (!keys.spend(value.size() / kBytesPerStep) ||
+      reply.buffer().size() + value.size() > reply.buffer_bytes_max()) {
+    return reply.leave_out();
+  }
+  std::string buffer;
+  reply.bulk(read_whole_string(keys, value, buffer));
+}
+
+bool has_chunks(const std::optional<Record>& stored) {
+  return stored && stored->header.type == storage::kChunkedString;
 }
 
 Keyspace::Old header_of(const std::optional<Record>& record) {
@@ -30,7 +48,7 @@ std::optional<Record> open_unread(Keyspace& keys, std::string_view key) {
   return header ? std::optional<Record>({*header, {}}) : std::nullopt;
 }
 
-bool allows(const SetOptions& options, const std::optional<Record>& old) {
+bool allows(const SetOptions& options, const std::optional<Record>& old, bool equal) {
   switch (options.condition) {
     case SetCondition::kAlways:
       return true;
@@ -39,7 +57,7 @@ bool allows(const SetOptions& options, const std::optional<Record>& old) {
     case SetCondition::kIfPresent:
       return old.has_value();
     case SetCondition::kIfEqual:
-      return old && old->value == options.compare;
+      return equal;
   }
   return false;
 }
@@ -71,7 +89,8 @@ bool check_time(std::string_view text, TimeUnit unit, TimeBase base, std::string
 }
 
 void get(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(args[1]);
+  const std::optional<Record> record = keys.find_stored(args[1]);
+  if (has_chunks(record)) return write_chunked(keys, *record, reply);
   if (check_type(record, ValueType::kString, reply)) write_value(record, reply);
 }
 
@@ -98,12 +117,21 @@ void set(Keyspace& keys, Args args, ReplyWriter& reply) {
     deadline = *time;
   }
   // The old value is only read, and its type only checked, if an option refers to it.
-  const bool reads_old = options->get || options->condition == SetCondition::kIfEqual;
-  const auto miss = options->get ? Keyspace::Miss::kTold : Keyspace::Miss::kQuiet;
-  const std::optional<Record> old =
-      reads_old ? keys.open(args[1], miss) : open_unread(keys, args[1]);
-  if (reads_old && !check_type(old, ValueType::kString, reply)) return;
-  const bool allowed = allows(*options, old);
+  std::optional<Record> old;
+  bool equal = false;
+  if (options->get) {
+    old = keys.open(args[1], Keyspace::Miss::kTold);
+    if (!check_type(old, ValueType::kString, reply)) return;
+    equal = old && old->value == options->compare;
+  } else if (options->condition == SetCondition::kIfEqual) {
+    const std::optional<StringValue> value = open_string(keys, args[1], reply);
+    if (!value) return;
+    if (value->exists()) old = Record{*value->header(), {}};
+    equal = string_equals(keys, *value, options->compare);
+  } else {
+    old = open_unread(keys, args[1]);
+  }
+  const bool allowed = allows(*options, old, equal);
   if (options->get) write_value(old, reply);
   if (allowed) {
     if (options->keep_deadline && old) deadline = old->header.deadline;
@@ -201,17 +229,23 @@ void getex(Keyspace& keys, Args args, ReplyWriter& reply) {
 }
 
 void delifeq(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> old = keys.open(args[1]);
-  if (!check_type(old, ValueType::kString, reply)) return;
-  if (!old || old->value != args[2]) return reply.integer(0);
-  keys.remove(args[1], old->header, events::kDel);
+  const std::optional<StringValue> old = open_string(keys, args[1], reply);
+  if (!old) return;
+  if (!string_equals(keys, *old, args[2])) return reply.integer(0);
+  keys.remove(args[1], *old->header(), events::kDel);
   reply.integer(1);
 }
 
 void mget(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.array(args.size() - 1);
   for (std::string_view key : args.subspan(1)) {
-    const std::optional<Record> record = keys.find(key);
+    // Below that level, a script pays for every lookup as it does on older members.
+    if (reply.incomplete() && keys.feature_level() >= kAnySize) return;
+    const std::optional<Record> record = keys.find_stored(key);
+    if (has_chunks(record)) {
+      write_chunked(keys, *record, reply);
+      continue;
+    }
     const bool string = record && record->header.type == storage::ValueType::kString;
     string ? reply.bulk(record->value) : reply.null();
   }

@@ -5,6 +5,7 @@
 #include <tl/expected.hpp>
 
 #include "command/families.h"
+#include "command/handled_value.h"
 #include "command/real.h"
 
 namespace kvorum::command {
@@ -13,8 +14,18 @@ using storage::Record;
 
 namespace {
 
+// Like Keyspace::open(), but chunks that are too long for a number are not read. The value is then
+// empty, which is no number either.
+std::optional<Record> open_number(Keyspace& keys, std::string_view key) {
+  const std::optional<Record> stored = keys.open_stored(key);
+  if (!stored || stored->header.type != storage::kChunkedString) return stored;
+  const StringValue value(keys.view(), stored);
+  if (value.size() > kNumberBytesMax) return Record{*value.header(), {}};
+  return keys.open(key);
+}
+
 void add_integer(Keyspace& keys, std::string_view key, int64_t increment, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(key);
+  const std::optional<Record> record = open_number(keys, key);
   if (!check_type(record, ValueType::kString, reply)) return;
   const std::optional<int64_t> value = record ? parse_integer(record->value, reply) : 0;
   if (!value) return;
@@ -87,7 +98,7 @@ void decrby(Keyspace& keys, Args args, ReplyWriter& reply) {
 void incrbyfloat(Keyspace& keys, Args args, ReplyWriter& reply) {
   // Below level 1, older members may execute this entry with the processor's own arithmetic.
   const auto add_up = keys.feature_level() >= 1 ? add_reals : add_long_doubles;
-  const std::optional<Record> record = keys.open(args[1]);
+  const std::optional<Record> record = open_number(keys, args[1]);
   if (!check_type(record, ValueType::kString, reply)) return;
   const std::string_view value = record ? record->value : "0";
   const FloatSum sum = add_up(value, args[2]);

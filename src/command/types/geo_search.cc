@@ -290,7 +290,7 @@ template <const GeoDialect& kDialect>
 void geosearch(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::string_view key = args[kDialect.key_at];
   const std::optional<Record> record =
-      kDialect.is_write ? keys.open(key, Keyspace::Miss::kTold) : keys.find(key);
+      kDialect.is_write ? keys.open_stored(key, Keyspace::Miss::kTold) : keys.find_stored(key);
   if (!check_type(record, ValueType::kZset, reply)) return;
   SortedSet set(keys, record ? record->value : std::string_view());
   const std::optional<GeoSearch> search =

@@ -13,13 +13,13 @@ namespace kvorum::command {
 using storage::Record;
 
 std::optional<Hash> find_hash(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(key);
+  const std::optional<Record> record = keys.find_stored(key);
   if (!check_type(record, ValueType::kHash, reply)) return std::nullopt;
   return std::optional<Hash>(std::in_place, keys, record ? record->value : std::string_view());
 }
 
 std::optional<HashEdit> open_hash(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(key);
+  const std::optional<Record> record = keys.open_stored(key);
   if (!check_type(record, ValueType::kHash, reply)) return std::nullopt;
   return std::optional<HashEdit>(std::in_place, keys, key, record);
 }

@@ -28,10 +28,13 @@ RankCounts noted_counts(std::string_view note) {
 
 // The whole value, which is empty if the key does not exist. nullopt: it is not a HyperLogLog, and
 // the error reply was written.
-std::optional<std::string_view> read_hyperloglog(const StringValue& value, std::string& buffer,
-                                                 ReplyWriter& reply) {
-  const std::string_view bytes = value.whole(buffer);
-  if (!value.exists() || has_hyperloglog_header(bytes)) return bytes;
+std::optional<std::string_view> read_hyperloglog(Keyspace& keys, const StringValue& value,
+                                                 std::string& buffer, ReplyWriter& reply) {
+  const std::string_view start =
+      value.range(0, std::min<uint64_t>(value.size(), kHyperLogLogHeaderBytes), buffer);
+  if (!value.exists() || has_hyperloglog_header(start, value.size())) {
+    return read_whole_string(keys, value, buffer);
+  }
   reply.error("WRONGTYPE Key is not a valid HyperLogLog string value.");
   return std::nullopt;
 }
@@ -111,7 +114,7 @@ void pfadd(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!old->note().empty() && args.size() <= kInPlaceMax)
     return add_in_place(keys, args, *old, reply);
   std::string buffer;
-  const std::optional<std::string_view> bytes = read_hyperloglog(*old, buffer, reply);
+  const std::optional<std::string_view> bytes = read_hyperloglog(keys, *old, buffer, reply);
   if (!bytes) return;
   HyperLogLog log = old->exists() ? HyperLogLog(*bytes) : HyperLogLog();
   const HyperLogLog::Raised raised = add_elements(log, args.subspan(2));
@@ -133,7 +136,7 @@ struct MergedValues {
   std::string buffer;
   for (std::string_view name : names) {
     const std::optional<StringValue> value = find_string(keys, name, reply);
-    const auto bytes = value ? read_hyperloglog(*value, buffer, reply) : std::nullopt;
+    const auto bytes = value ? read_hyperloglog(keys, *value, buffer, reply) : std::nullopt;
     if (!bytes) return false;
     if (!value->exists()) continue;
     if (!allowance.take(bytes->size(), reply)) return false;
@@ -171,7 +174,7 @@ void count_one(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
   if (!value->exists()) return reply.integer(0);
   if (!value->note().empty()) return reply.integer(estimate_count(noted_counts(value->note())));
   std::string buffer;
-  const std::optional<std::string_view> bytes = read_hyperloglog(*value, buffer, reply);
+  const std::optional<std::string_view> bytes = read_hyperloglog(keys, *value, buffer, reply);
   if (!bytes) return;
   if (const std::optional<int64_t> count = stored_count(*bytes)) return reply.integer(*count);
   const std::optional<RankCounts> counts = count_ranks(*bytes);

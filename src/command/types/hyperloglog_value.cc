@@ -28,7 +28,7 @@ constexpr size_t kEncodingAt = 4;
 constexpr char kDenseEncoding = 0;
 constexpr char kSparseEncoding = 1;
 constexpr size_t kCountAt = 8;
-constexpr size_t kHeaderBytes = 16;
+constexpr size_t kHeaderBytes = kHyperLogLogHeaderBytes;
 constexpr uint64_t kCountInvalid = uint64_t{1} << 63;
 
 constexpr size_t kRegisters = std::tuple_size_v<Registers>;
@@ -226,9 +226,9 @@ int64_t estimate_count(const RankCounts& with_rank) {
   return std::llround(kAlpha * count * count / sum);
 }
 
-bool has_hyperloglog_header(std::string_view value) {
-  if (value.size() < kHeaderBytes || !value.starts_with(kMagic)) return false;
-  return value[kEncodingAt] == kSparseEncoding || (is_dense(value) && value.size() == kDenseBytes);
+bool has_hyperloglog_header(std::string_view start, uint64_t size) {
+  if (start.size() < kHeaderBytes || !start.starts_with(kMagic)) return false;
+  return start[kEncodingAt] == kSparseEncoding || (is_dense(start) && size == kDenseBytes);
 }
 
 bool is_dense(std::string_view value) {

@@ -27,8 +27,11 @@ RankCounts count_ranks(const Registers& registers);
 // The approximate number of different elements.
 int64_t estimate_count(const RankCounts& with_rank);
 
+inline constexpr size_t kHyperLogLogHeaderBytes = 16;
+// Whether a string of `size` bytes that begins with `start` has a valid header.
+bool has_hyperloglog_header(std::string_view start, uint64_t size);
+
 // These read a value. Its registers may be damaged even if it has a valid header.
-bool has_hyperloglog_header(std::string_view value);
 bool is_dense(std::string_view value);
 // The estimate that Redis stored in the value, unless elements were added since.
 std::optional<int64_t> stored_count(std::string_view value);

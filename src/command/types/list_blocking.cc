@@ -8,7 +8,7 @@ namespace kvorum::command {
 namespace {
 
 uint64_t elements_at(Keyspace& keys, Args, std::string_view key) {
-  const std::optional<storage::Record> record = keys.find(key, Keyspace::Miss::kQuiet);
+  const std::optional<storage::Record> record = keys.find_stored(key, Keyspace::Miss::kQuiet);
   const bool is_list = record && record->header.type == ValueType::kList;
   return is_list ? List::summary_of(record->value).count : 0;
 }

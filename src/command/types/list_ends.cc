@@ -10,13 +10,13 @@ namespace kvorum::command {
 using storage::Record;
 
 std::optional<List> find_list(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(key);
+  const std::optional<Record> record = keys.find_stored(key);
   if (!check_type(record, ValueType::kList, reply)) return std::nullopt;
   return std::optional<List>(std::in_place, keys, record ? record->value : std::string_view());
 }
 
 std::optional<ListEdit> open_list(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(key);
+  const std::optional<Record> record = keys.open_stored(key);
   if (!check_type(record, ValueType::kList, reply)) return std::nullopt;
   return std::optional<ListEdit>(std::in_place, keys, key, record);
 }

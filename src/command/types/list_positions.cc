@@ -52,7 +52,7 @@ ListSection section_of(const List& list, const ListRange& range) {
 }
 
 void llen(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<storage::Record> list = keys.find(args[1]);
+  const std::optional<storage::Record> list = keys.find_stored(args[1]);
   if (!check_type(list, ValueType::kList, reply)) return;
   reply.integer(list ? static_cast<int64_t>(List::summary_of(list->value).count) : 0);
 }

@@ -126,7 +126,7 @@ void combine(const Keyspace& keys, SetOperation operation, Sets& sets, const Vis
 std::optional<Sets> find_sets(Keyspace& keys, Args names, SetOperation operation,
                               ReplyWriter& reply) {
   std::optional<Sets> sets = load_sets(
-      keys, names, [&keys](std::string_view name) { return keys.find(name); }, reply);
+      keys, names, [&keys](std::string_view name) { return keys.find_stored(name); }, reply);
   if (!sets || !spend_elements(keys, elements_read(keys, operation, *sets), reply))
     return std::nullopt;
   return sets;
@@ -145,7 +145,7 @@ void read_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
 template <SetOperation operation, const EventKind& event>
 void store_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
   const auto open = [&keys](std::string_view name) {
-    return keys.open(name, Keyspace::Miss::kTold);
+    return keys.open_stored(name, Keyspace::Miss::kTold);
   };
   std::optional<Sets> sets = load_sets(keys, args.subspan(2), open, reply);
   if (!sets) return;

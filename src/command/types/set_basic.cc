@@ -14,13 +14,13 @@ namespace kvorum::command {
 using storage::Record;
 
 std::optional<Elements> find_set(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(key);
+  const std::optional<Record> record = keys.find_stored(key);
   if (!check_type(record, ValueType::kSet, reply)) return std::nullopt;
   return std::optional<Elements>(std::in_place, keys, record ? record->value : std::string_view());
 }
 
 std::optional<SetEdit> open_set(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(key);
+  const std::optional<Record> record = keys.open_stored(key);
   if (!check_type(record, ValueType::kSet, reply)) return std::nullopt;
   return std::optional<SetEdit>(std::in_place, keys, key, record);
 }
@@ -48,7 +48,7 @@ void srem(Keyspace& keys, Args args, ReplyWriter& reply) {
 // As in Redis, the type of the destination does not matter if there is no source.
 void smove(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::string_view member = args[3];
-  const std::optional<Record> record = keys.open(args[1]);
+  const std::optional<Record> record = keys.open_stored(args[1]);
   if (!record) return reply.integer(0);
   if (!check_type(record, ValueType::kSet, reply)) return;
   SetEdit source(keys, args[1], record);

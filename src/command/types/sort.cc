@@ -57,7 +57,7 @@ class Sorter {
   // The selected elements in their order. nullopt: an error reply was written, or it takes too
   // long.
   std::optional<std::vector<SortItem>> run(std::string_view key) {
-    const std::optional<Record> record = keys_.find(key);
+    const std::optional<Record> record = keys_.find_stored(key);
     if (record && !load(*record)) return std::nullopt;
     if (!sorts()) return std::move(items_);
     if (!weigh()) return std::nullopt;

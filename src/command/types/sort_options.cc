@@ -26,7 +26,8 @@ std::optional<std::string> SortPattern::find(Keyspace& keys, std::string_view el
   if (is_element_) return std::string(element);
   if (!is_variable_) return std::nullopt;
   const std::string name = fmt::format("{}{}{}", before_, element, after_);
-  const std::optional<Record> record = keys.find(qualify(keys.database(), name));
+  const std::string key = qualify(keys.database(), name);
+  const std::optional<Record> record = field_.empty() ? keys.find(key) : keys.find_stored(key);
   const ValueType expected = field_.empty() ? ValueType::kString : ValueType::kHash;
   if (!record || record->header.type != expected) return std::nullopt;
   if (field_.empty()) return std::string(record->value);

@@ -141,7 +141,7 @@ StreamId new_id(const XAddOptions& options, StreamId last, UnixMillis now) {
 void xadd(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<XAddOptions> options = parse_xadd(args, reply);
   if (!options) return;
-  const std::optional<Record> record = keys.open(args[1]);
+  const std::optional<Record> record = keys.open_stored(args[1]);
   if (!check_type(record, ValueType::kStream, reply)) return;
   if (!record && !options->may_create) return reply.null();
   StreamEdit stream(keys, args[1], record);
@@ -168,7 +168,7 @@ bool check_xtrim(Args args, ReplyWriter& reply) {
 void xtrim(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<XAddOptions> options = parse_options(args, false, reply);
   if (!options) return;
-  const std::optional<Record> record = keys.open(args[1]);
+  const std::optional<Record> record = keys.open_stored(args[1]);
   if (!check_type(record, ValueType::kStream, reply)) return;
   if (!record) return reply.integer(0);
   StreamEdit stream(keys, args[1], record);
@@ -177,7 +177,7 @@ void xtrim(Keyspace& keys, Args args, ReplyWriter& reply) {
 }
 
 void xdel(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(args[1]);
+  const std::optional<Record> record = keys.open_stored(args[1]);
   if (!check_type(record, ValueType::kStream, reply)) return;
   if (!record) return reply.integer(0);
   const std::optional<std::vector<StreamId>> ids = parse_ids(args, 2, reply);
@@ -241,7 +241,7 @@ std::string_view refusal_of(const SetIdOptions& options, Stream& stream) {
 void xsetid(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<SetIdOptions> options = parse_xsetid(args, reply);
   if (!options) return;
-  const std::optional<Record> record = keys.open(args[1]);
+  const std::optional<Record> record = keys.open_stored(args[1]);
   if (!record) return reply.error(errors::kNoSuchKey);
   if (!check_type(record, ValueType::kStream, reply)) return;
   StreamEdit stream(keys, args[1], record);
@@ -286,7 +286,7 @@ template <bool kBack>
 void xrange(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<StreamRange> range = parse_range<kBack>(args, reply);
   if (!range) return;
-  const std::optional<Record> record = keys.find(args[1]);
+  const std::optional<Record> record = keys.find_stored(args[1]);
   if (!record) return reply.array(0);
   if (!check_type(record, ValueType::kStream, reply)) return;
   if (range->most == 0) return reply.null_array();

@@ -32,7 +32,7 @@ std::optional<Edge> parse_edge(std::string_view text, uint64_t missing_seq, Repl
 }  // namespace
 
 std::optional<Stream> find_stream(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
-  const std::optional<storage::Record> record = keys.find(key);
+  const std::optional<storage::Record> record = keys.find_stored(key);
   if (!check_type(record, ValueType::kStream, reply)) return std::nullopt;
   return std::optional<Stream>(std::in_place, keys, record ? record->value : std::string_view());
 }

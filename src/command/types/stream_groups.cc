@@ -60,7 +60,7 @@ bool check_xgroup_setid(Args args, ReplyWriter& reply) {
 // The stream that a subcommand changes. nullopt: an error reply was written.
 std::optional<StreamEdit> open_stream_of_groups(Keyspace& keys, Args args, bool may_create,
                                                 ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(args[2]);
+  const std::optional<Record> record = keys.open_stored(args[2]);
   if (!check_type(record, ValueType::kStream, reply)) return std::nullopt;
   if (!record && !may_create) {
     reply.error(
@@ -186,7 +186,7 @@ void xgroup_help(Keyspace&, Args, ReplyWriter& reply) {
 }
 
 void xack(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(args[1]);
+  const std::optional<Record> record = keys.open_stored(args[1]);
   if (!check_type(record, ValueType::kStream, reply)) return;
   if (!record) return reply.integer(0);
   Stream stream(keys, record->value);

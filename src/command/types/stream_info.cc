@@ -159,7 +159,7 @@ std::optional<InfoOptions> parse_info(Args args, ReplyWriter& reply) {
 
 // The stream that a subcommand describes. nullopt: an error reply was written.
 std::optional<Stream> stream_to_describe(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(args[2]);
+  const std::optional<Record> record = keys.find_stored(args[2]);
   if (!record) {
     reply.error(errors::kNoSuchKey);
     return std::nullopt;

@@ -123,7 +123,7 @@ void write_pending_entries(Keyspace& keys, StreamGroup& group, const PendingQuer
 void xpending(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<PendingQuery> query = parse_xpending(args, reply);
   if (!query) return;
-  const std::optional<Record> record = keys.find(args[1]);
+  const std::optional<Record> record = keys.find_stored(args[1]);
   if (!check_type(record, ValueType::kStream, reply)) return;
   if (!record) return write_no_key_or_group(args[1], args[2], reply);
   Stream stream(keys, record->value);
@@ -253,7 +253,7 @@ void claim_each(Keyspace& keys, StreamEdit& stream, StreamGroup& group, Claim& c
 }
 
 void xclaim(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(args[1]);
+  const std::optional<Record> record = keys.open_stored(args[1]);
   if (!check_type(record, ValueType::kStream, reply)) return;
   if (!record) return write_no_key_or_group(args[1], args[2], reply);
   StreamEdit stream(keys, args[1], record);
@@ -314,7 +314,7 @@ void xautoclaim(Keyspace& keys, Args args, ReplyWriter& reply) {
   constexpr uint64_t kLooksPerClaim = 10;
   const std::optional<AutoClaimOptions> options = parse_xautoclaim(args, reply);
   if (!options) return;
-  const std::optional<Record> record = keys.open(args[1]);
+  const std::optional<Record> record = keys.open_stored(args[1]);
   if (!check_type(record, ValueType::kStream, reply)) return;
   if (!record) return write_no_key_or_group(args[1], args[2], reply);
   StreamEdit stream(keys, args[1], record);

@@ -183,7 +183,7 @@ void write_streams_after(Keyspace& keys, const StreamReadRequest& request,
                          const std::vector<StreamId>& positions, ReplyWriter& reply) {
   StreamsReply streams(reply);
   for (size_t i = 0; i < request.keys.size(); ++i) {
-    const std::optional<Record> record = keys.find(request.keys[i], Keyspace::Miss::kQuiet);
+    const std::optional<Record> record = keys.find_stored(request.keys[i], Keyspace::Miss::kQuiet);
     if (!record || record->header.type != ValueType::kStream) continue;
     Stream stream(keys, record->value);
     if (stream.length() == 0 || stream.top() <= positions[i]) continue;
@@ -257,7 +257,7 @@ class GroupRead {
         request_(request),
         key_(key),
         budget_(budget),
-        stream_(keys, key, keys.open(key)) {}
+        stream_(keys, key, keys.open_stored(key)) {}
 
   void run(StreamId after, StreamsReply& streams) {
     std::optional<StreamGroup> group = StreamGroup::find(stream_, *request_.group);
@@ -329,7 +329,7 @@ class GroupRead {
 // The position of a group's read in one stream. nullopt: an error was written.
 std::optional<StreamId> group_position(Keyspace& keys, const StreamReadRequest& request, size_t i,
                                        ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(request.keys[i], Keyspace::Miss::kTold);
+  const std::optional<Record> record = keys.open_stored(request.keys[i], Keyspace::Miss::kTold);
   if (!check_type(record, ValueType::kStream, reply)) return std::nullopt;
   bool has_group = false;
   if (record) {
@@ -419,7 +419,7 @@ uint64_t group_reads_served(Keyspace& keys, Args args, std::string_view key) {
   std::string unused;
   ReplyWriter reply(unused, resp::Protocol::kResp2);
   const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
-  const std::optional<Record> record = keys.find(key, Keyspace::Miss::kQuiet);
+  const std::optional<Record> record = keys.find_stored(key, Keyspace::Miss::kQuiet);
   if (!request || !record || record->header.type != ValueType::kStream) return kAll;
   Stream stream(keys, record->value);
   const std::optional<StreamGroup> group = StreamGroup::find(stream, *request->group);

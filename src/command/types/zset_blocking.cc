@@ -7,7 +7,7 @@ namespace kvorum::command {
 namespace {
 
 uint64_t scored_elements_at(Keyspace& keys, Args, std::string_view key) {
-  const std::optional<storage::Record> record = keys.find(key, Keyspace::Miss::kQuiet);
+  const std::optional<storage::Record> record = keys.find_stored(key, Keyspace::Miss::kQuiet);
   const bool is_sorted_set = record && record->header.type == ValueType::kZset;
   return is_sorted_set ? SortedSet(keys, record->value).count() : 0;
 }

@@ -262,7 +262,8 @@ class Combination {
     for (std::string_view name : names) {
       Elements*& elements = loaded[name];
       if (elements == nullptr) {
-        const auto record = stores_ ? keys.open(name, Keyspace::Miss::kTold) : keys.find(name);
+        const auto record =
+            stores_ ? keys.open_stored(name, Keyspace::Miss::kTold) : keys.find_stored(name);
         const bool is_set = record && record->header.type == ValueType::kSet;
         if (!is_set && !check_type(record, ValueType::kZset, reply)) return false;
         elements = &elements_.emplace_back(keys, record ? record->value : std::string_view());

@@ -7,14 +7,14 @@ namespace kvorum::command {
 using storage::Record;
 
 std::optional<SortedSet> find_sorted_set(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(key);
+  const std::optional<Record> record = keys.find_stored(key);
   if (!check_type(record, ValueType::kZset, reply)) return std::nullopt;
   return std::optional<SortedSet>(std::in_place, keys, record ? record->value : std::string_view());
 }
 
 std::optional<SortedSetEdit> open_sorted_set(Keyspace& keys, std::string_view key,
                                              ReplyWriter& reply) {
-  const std::optional<Record> record = keys.open(key);
+  const std::optional<Record> record = keys.open_stored(key);
   if (!check_type(record, ValueType::kZset, reply)) return std::nullopt;
   return std::optional<SortedSetEdit>(std::in_place, keys, key, record);
 }

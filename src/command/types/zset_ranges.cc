@@ -36,7 +36,7 @@ void read_range(Keyspace& keys, Args args, ReplyWriter& reply) {
 void zrangestore(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<RangeCall> call = parse_range(args, kZRangeStore, reply);
   if (!call) return;
-  const std::optional<Record> record = keys.open(args[2], Keyspace::Miss::kTold);
+  const std::optional<Record> record = keys.open_stored(args[2], Keyspace::Miss::kTold);
   if (!check_type(record, ValueType::kZset, reply)) return;
   SortedSet set(keys, record ? record->value : std::string_view());
   BulkChange change(keys, kSortedElementRows, kSortedElementBytes);
