@@ -42,7 +42,8 @@ uint64_t store_bytes_of(const Config& config) {
 
 uint64_t pending_bytes_max_of(const Config& config) {
   if (config.server.max_pending_bytes != 0) return config.server.max_pending_bytes;
-  return std::max(cache_bytes_of(config) / 4, std::min(kPendingBytesMin, machine_bytes() / 4));
+  const uint64_t usual = config.storage.cache_bytes == 0 ? kPendingBytesMin : kCacheBytesMin;
+  return std::max(cache_bytes_of(config) / 4, std::min(usual, machine_bytes() / 4));
 }
 
 const char* to_string(LogLevel level) {

@@ -81,7 +81,8 @@ server:
 
   # Maximum total size of pending client data: incomplete or waiting commands, and unread replies.
   # Above it, the clients with the most pending data are closed. 0 means a quarter of
-  # storage.cache_bytes, but at least 1280 MiB or a quarter of the memory.
+  # storage.cache_bytes, but at least 1280 MiB (256 MiB if that option is set) or a quarter of the
+  # memory.
   # CONFIG SET maxmemory-clients
   #max_pending_bytes: 0
 

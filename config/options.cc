@@ -107,8 +107,8 @@ void add_clients(Rows& rows) {
                   bytes(FIELD(server.max_pending_bytes), 0, kTiB),
                   "Maximum total size of pending client data: incomplete or waiting commands, and "
                   "unread replies. Above it, the clients with the most pending data are closed. 0 "
-                  "means a quarter of storage.cache_bytes, but at least 1280 MiB or a quarter of "
-                  "the memory."});
+                  "means a quarter of storage.cache_bytes, but at least 1280 MiB (256 MiB if "
+                  "that option is set) or a quarter of the memory."});
   rows.push_back({"server.max_subscription_bytes", "server.max_subscription_bytes", "", kAtRunTime,
                   bytes(FIELD(server.max_subscription_bytes), kMiB, kTiB),
                   "Maximum memory for the channels, patterns and watches of one connection. Each "

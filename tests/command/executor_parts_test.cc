@@ -58,6 +58,7 @@ TEST_P(Parts, AreNotMadeOfWhatIsLight) {
 
 // The size of what is written counts, not the size of the command.
 TEST_P(Parts, AreMadeOfSmallCommandsThatWriteMuch) {
+  store_.set_feature_level(kAnySize - 1);  // since then, these change only chunks
   run.run({"SET", "k", large_value()});
   for (const Words& command :
        {Words{"APPEND", "k", "y"}, Words{"SETRANGE", "k", "0", "x"}, Words{"EXPIRE", "k", "100"},

@@ -132,22 +132,27 @@ TEST(StoreThreads, ShowEveryReaderWholeTransactionsOnly) {
 }
 
 // Makes the engine refuse an operation now and then, as it does when its cache is full.
-TEST(StoreThreads, RepeatAStepOfAWriteBackThatTheEngineRefuses) {
-  StoreFolder folder;
-  fill_pairs(*open_store(folder.path())->new_writer());
+// The store is never closed, because the engine would refuse its own updates then.
+[[noreturn]] void write_while_refused(const StoreFolder& folder) {
   // With so little memory, each transaction is written back and evicted.
   auto store = open_store(folder.path(), 1 << 20, "debug_mode=(rollback_error=7)");
   auto writer = store->new_writer();
   for (uint64_t revision = 2; revision <= 500; ++revision) {
     std::mt19937_64 random(revision);
-    ASSERT_TRUE(move(*writer, revision, random));
+    CHECK(move(*writer, revision, random));
   }
   auto reader = store->new_long_reader();
   View& view = reader->begin();
   expect_sum(view);
   EXPECT_EQ(view.applied_state().revision, 500U);
   expect_indexes_match(view);
-  reader->end();
+  std::_Exit(testing::Test::HasFailure() ? 1 : 0);
+}
+
+TEST(StoreThreadsDeathTest, RepeatAStepOfAWriteBackThatTheEngineRefuses) {
+  StoreFolder folder;
+  fill_pairs(*open_store(folder.path())->new_writer());
+  EXPECT_EXIT(write_while_refused(folder), testing::ExitedWithCode(0), "");
 }
 
 }  // namespace
