@@ -79,7 +79,7 @@ class WtCursor final : public BackingCursor {
   void advance() override {
     if (renewals_ == reader_.renewals_) {
       const int code = move();
-      if (!reader_.renews(code, "walk through a table")) return arrive(code);
+      if (!reader_.renews(code, "read the rows of a table")) return arrive(code);
     }
     if (forward_) key_.push_back('\0');
     seek();
@@ -100,7 +100,7 @@ class WtCursor final : public BackingCursor {
   }
   void seek() {
     int code = search();
-    while (reader_.renews(code, "walk through a table")) code = search();
+    while (reader_.renews(code, "read the rows of a table")) code = search();
     arrive(code);
   }
   void arrive(int code) {
