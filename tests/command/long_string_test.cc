@@ -7,6 +7,7 @@
 
 #include "base/feature_level.h"
 #include "base/splitmix64.h"
+#include "command/executable.h"
 #include "command_fixture.h"
 #include "memory_store.h"
 #include "state/history_values.h"

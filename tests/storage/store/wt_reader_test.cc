@@ -64,7 +64,7 @@ class RenewedView : public testing::Test {
     reader_->begin();
     connection->open_session = real_open_session;
   }
-  ~RenewedView() override {
+  void TearDown() override {
     calls_left = -1;
     reader_->end();
   }
