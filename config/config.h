@@ -221,8 +221,8 @@ std::string backup_folder_of(const Config& config);
 uint64_t cache_bytes_of(const Config& config);
 // The store's share of it. The rest is for the log, events and the process itself.
 uint64_t store_bytes_of(const Config& config);
-// server.max_pending_bytes; by default a quarter of the budget, and at least 1280 MiB or a quarter
-// of the machine's memory.
+// server.max_pending_bytes; by default a quarter of the budget, and at least 1280 MiB (256 MiB if
+// the budget is set) or a quarter of the machine's memory.
 uint64_t pending_bytes_max_of(const Config& config);
 
 // The name in log.level: "info".

@@ -71,7 +71,7 @@ StringValue value_with(storage::View& view, std::string_view head) {
 
 }  // namespace
 
-// An operator who has chosen a limit for values gets them all.
+// If the operator has set a limit for values, events carry every string within it.
 bool Keyspace::events_carry(uint64_t string_bytes) const {
   return string_bytes <= kEventStringBytesMax ||
          (value_bytes_max_ != kRedisStringBytesMax && string_bytes <= value_bytes_max_);

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The sweep has a cell for every data command, its cells work, and wrong answers do not count."""
+"""The sweep has a working cell for every data command, and a wrong reply fails its cell."""
 
 import os
 import pathlib

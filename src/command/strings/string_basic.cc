@@ -239,7 +239,7 @@ void delifeq(Keyspace& keys, Args args, ReplyWriter& reply) {
 void mget(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.array(args.size() - 1);
   for (std::string_view key : args.subspan(1)) {
-    // Below that level, a script pays for every lookup as it does on older members.
+    // Below kAnySize, all lookups must run, because older members charge a script for each.
     if (reply.incomplete() && keys.feature_level() >= kAnySize) return;
     const std::optional<Record> record = keys.find_stored(key);
     if (has_chunks(record)) {

@@ -42,7 +42,7 @@ class BatchOrder {
   // room.
   [[nodiscard]] bool hold(const command::BatchIdentity& identity, std::string data);
   // Passes the held batches whose turn has come to `propose`, in order, until it returns false.
-  // `propose` calls proposed() for every batch that it accepts, and may take the data of these.
+  // If `propose` accepts a batch, it calls proposed() and may move from `data`.
   using Propose = std::function<bool(const command::BatchIdentity& identity, std::string& data)>;
   void release(const Propose& propose);
 
