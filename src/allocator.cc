@@ -3,6 +3,12 @@
 // engine's trees is a walk through all of memory, and with small pages nearly every step would also
 // have to look its address up.
 
+#include <jemalloc/jemalloc.h>
+
+#include <new>
+#include <optional>
+
+#include "base/lasting_memory.h"
 #include "base/machine_memory.h"
 
 #define KVORUM_MALLOC_CONF \
@@ -25,4 +31,26 @@ void unmap_under_limits(int, char**, char**) {
   gnu::section(".preinit_array")]] void (*const kBeforeAllocations)(int, char**,
                                                                     char**) = unmap_under_limits;
 
+std::optional<unsigned> create(const char* control) {
+  unsigned number = 0;
+  size_t bytes = sizeof(number);
+  if (mallctl(control, &number, &bytes, nullptr, 0) != 0) return std::nullopt;
+  return number;
+}
+
+// A thread's usual cache would mix the arenas.
+int flags_for_lasting() {
+  static const std::optional<unsigned> arena = create("arenas.create");
+  const std::optional<unsigned> cache = arena ? create("tcache.create") : std::nullopt;
+  return arena && cache ? MALLOCX_ARENA(*arena) | MALLOCX_TCACHE(*cache) : 0;
+}
+
 }  // namespace
+
+// Giving back a part of a large page breaks it up. So what lasts has an arena of its own, where
+// nothing short-lived leaves holes.
+void* kvorum::allocate_lasting(size_t bytes) {
+  thread_local const int flags = flags_for_lasting();
+  void* const memory = mallocx(bytes, flags);
+  return memory != nullptr ? memory : ::operator new(bytes);
+}

@@ -1,7 +1,7 @@
 file(GLOB sources CONFIGURE_DEPENDS files/*.cc wal/*.cc working_set/*.cc store/*.cc)
 kvorum_module(kvorum_storage
   SOURCES ${sources}
-  DEPENDS kvorum_base kvorum_raft PkgConfig::WIREDTIGER
+  DEPENDS kvorum_base kvorum_raft PkgConfig::WIREDTIGER PkgConfig::LZ4
 )
 # The engine looks this function up by its name, in the program itself.
 target_link_options(kvorum_storage INTERFACE LINKER:--export-dynamic-symbol=kvorum_use_files)

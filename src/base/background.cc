@@ -5,16 +5,12 @@
 
 namespace kvorum {
 
-namespace {
-
-// Each step of niceness changes the share of the processor by about a quarter.
-constexpr int kNice = 10;
-
-}  // namespace
-
-void yield_to_others() {
+void keep_pace(Pace pace) {
+  if (pace == Pace::kEqual) return;
+  // Each step of niceness changes the share of the processor by about a quarter.
+  const int nice = pace == Pace::kPolite ? 5 : 10;
   // Linux applies niceness per thread. Raising it needs no permission, so this cannot fail.
-  static_cast<void>(::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNice));
+  static_cast<void>(::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), nice));
 }
 
 }  // namespace kvorum

@@ -1,10 +1,18 @@
 // For background work that must not slow down other threads.
 #pragma once
 
+#include <cstdint>
+
 namespace kvorum {
 
-// Lowers the priority of the calling thread permanently. When all processors are busy it gets about
-// a tenth of another thread's share, so it still makes progress.
-void yield_to_others();
+// What a thread gets of another thread's share when all processors are busy.
+enum class Pace : uint8_t {
+  kEqual,
+  kPolite,    // a third: for work that writes have to wait for if it falls behind
+  kYielding,  // a tenth, so it still makes progress
+};
+
+// Lowers the priority of the calling thread permanently.
+void keep_pace(Pace pace);
 
 }  // namespace kvorum

@@ -101,16 +101,11 @@ class ByteReader {
   uint32_t u32_be() { return fixed<uint32_t>(get_u32_be); }
   uint64_t u64_be() { return fixed<uint64_t>(get_u64_be); }
 
-  uint64_t varint() {
-    uint64_t value = 0;
-    for (int shift = 0; shift < 64; shift += 7) {
-      uint8_t byte = u8();
-      if (!ok_) return 0;
-      if (shift == 63 && byte > 1) break;
-      value |= static_cast<uint64_t>(byte & 0x7f) << shift;
-      if ((byte & 0x80) == 0) return value;
-    }
-    return bad<uint64_t>();
+  [[gnu::always_inline]] uint64_t varint() {
+    if (in_.empty() || static_cast<uint8_t>(in_.front()) >= 0x80) return long_varint();
+    const auto value = static_cast<uint8_t>(in_.front());
+    in_.remove_prefix(1);
+    return value;
   }
   std::string_view raw(uint64_t size) {
     if (!ok_ || size > in_.size()) return bad<std::string_view>();
@@ -121,6 +116,18 @@ class ByteReader {
   std::string_view string() { return raw(varint()); }
 
  private:
+  [[gnu::noinline]] uint64_t long_varint() {
+    uint64_t value = 0;
+    for (size_t i = 0, shift = 0; i < in_.size() && shift < 64; ++i, shift += 7) {
+      const auto byte = static_cast<uint8_t>(in_[i]);
+      if (shift == 63 && byte > 1) break;
+      value |= static_cast<uint64_t>(byte & 0x7f) << shift;
+      if (byte >= 0x80) continue;
+      in_.remove_prefix(i + 1);
+      return value;
+    }
+    return bad<uint64_t>();
+  }
   template <class T>
   T bad() {
     ok_ = false;

@@ -27,7 +27,7 @@ bool StageThread::drain_all() {
 }
 
 void StageThread::run() {
-  if (pace_ == Pace::kYielding) yield_to_others();
+  keep_pace(pace_);
   while (true) {
     bool last_round = stopping_.load();
     while (drain_all()) {

@@ -8,17 +8,13 @@
 #include <thread>
 #include <vector>
 
+#include "base/background.h"
 #include "base/waker.h"
 
 namespace kvorum {
 
 class StageThread {
  public:
-  enum class Pace : uint8_t {
-    kEqual,
-    kYielding,  // see yield_to_others()
-  };
-
   // `name` is shown by the operating system, at most 15 bytes.
   explicit StageThread(std::string name, Pace pace = Pace::kEqual)
       : name_(std::move(name)), pace_(pace) {}

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "storage/store/disk_room.h"
+#include "storage/store/redo_files.h"
 #include "storage/store/store_backup.h"
 #include "storage/store/store_copy.h"
 #include "storage/store/store_engine.h"
@@ -22,17 +24,9 @@
 namespace kvorum::storage {
 namespace {
 
-// Space that a checkpoint needs besides the dirty pages: for internal pages, block lists, metadata.
-constexpr uint64_t kDiskSlack = uint64_t{8} << 20;
-// The part of it that can't go into the free blocks of a table.
-constexpr uint64_t kMetadataBytes = uint64_t{1} << 20;
-
 // Reading only the state of a store needs hardly any cache.
 constexpr uint64_t kLookCacheBytes = uint64_t{1} << 20;
 
-// The most that changing one short row rewrites.
-constexpr uint64_t kPageBytesMax = 16 << 10;
-constexpr uint64_t kUnwrittenRowsMin = 4096;
 // A transaction that has made less than this never spills.
 constexpr uint64_t kUnspilledBytes = 8 << 20;
 
@@ -52,24 +46,6 @@ StoreOptions for_engine(StoreOptions options) {
   return options;
 }
 
-uint64_t bytes_on_disk(uint64_t dirty_bytes) {
-  return dirty_bytes + dirty_bytes / 8;
-}
-
-uint64_t room_to_write(uint64_t dirty_bytes) {
-  return bytes_on_disk(dirty_bytes) + kDiskSlack;
-}
-
-uint64_t statistic_of(WT_CURSOR* cursor, int which) {
-  const char* description = nullptr;
-  const char* printed = nullptr;
-  int64_t value = 0;
-  cursor->set_key(cursor, which);
-  wt_check(cursor->search(cursor), "read statistics");
-  wt_check(cursor->get_value(cursor, &description, &printed, &value), "read statistics");
-  return static_cast<uint64_t>(std::max<int64_t>(value, 0));
-}
-
 Result<AppliedState> state_in(const std::string& folder) {
   StoreOptions options;
   options.folder = folder;
@@ -84,8 +60,9 @@ class WtStore final : public Store {
   WtStore(std::unique_ptr<WtConnection> connection, StoreOptions options, const AppliedState& state)
       : options_(std::move(options)),
         engine_(std::move(connection)),
-        set_(working_set_options(), state) {
-    thread_.start([this] { return maintain(); });
+        set_(working_set_options(), state),
+        written_(state) {
+    thread_.start("write-back", [this] { return maintain(); });
   }
   ~WtStore() override;
   WtStore(const WtStore&) = delete;
@@ -98,6 +75,12 @@ class WtStore final : public Store {
   Result<AppliedState> checkpoint() override;
   void write_back() override;
   bool is_behind() const override { return set_.is_behind(); }
+  void open_redo(const std::string& folder,
+                 const std::function<bool(raft::EntryId)>& is_logged) override {
+    redo_.open(folder, is_logged);
+  }
+  bool extend_redo() override { return redo_.extend(); }
+  void drop_redo() override { redo_.drop(); }
   bool compact(std::chrono::seconds time_max) override;
   Result<std::unique_ptr<BackupSource>> open_backup() override;
   Status backup(const std::string& folder) override;
@@ -107,22 +90,12 @@ class WtStore final : public Store {
  private:
   WorkingSetOptions working_set_options();
   bool maintain();
-  bool limit_changes_to_disk();
   // The caller must hold `disk_` for the following.
   AppliedState write_back_now();
   Result<AppliedState> checkpoint_now();
   Status checkpoint_engine();
-  // Whether there is room for what the engine has not written, and for so many bytes of rows.
-  Status check_room(uint64_t more_bytes);
-  Status check_room_for_rows();
-  bool checkpoint_fits(const StoreStats& stats);
-  void measure_reusable(WtSession& session);
   Status may_replace(const std::string& folder);
   void exchange(const std::string& folder, const AppliedState& expected);
-
-  // As if the working set were empty.
-  StoreStats engine_stats();
-  void read_cache_statistics(StoreStats& stats);
 
   const StoreOptions options_;
   const std::string& folder_ = options_.folder;
@@ -130,13 +103,12 @@ class WtStore final : public Store {
   // engine take a checkpoint. So no checkpoint contains half of a write-back.
   std::mutex disk_;
   StoreEngine engine_;
+  DiskRoom room_{engine_, options_};
   StoreThread thread_;
   WorkingSet set_;
-  uint64_t engine_bytes_ = 0;  // the size that its cache was last given
-  uint64_t checkpointed_file_bytes_ = 0;
+  RedoFiles redo_{set_};
+  AppliedState written_;           // of the last write-back
   std::atomic<bool> held_{false};  // a BackupSource exists
-  std::atomic<uint64_t> reusable_bytes_{0};
-  std::atomic<uint64_t> removed_at_checkpoint_{0};
   std::atomic<uint64_t> checkpoints_{0};
   std::atomic<uint64_t> checkpoint_last_ms_{0};
 };
@@ -145,7 +117,8 @@ class WtStore final : public Store {
 WtStore::~WtStore() {
   CHECK(!held_.load(), "a store outlives its backups");
   thread_.stop();
-  if (check_room_for_rows()) write_back_now();
+  redo_.close();
+  if (room_.check_for(set_.unwritten())) write_back_now();
 }
 
 WorkingSetOptions WtStore::working_set_options() {
@@ -159,28 +132,19 @@ WorkingSetOptions WtStore::working_set_options() {
           .pause = [this](std::chrono::microseconds time) { thread_.await_write_back(time); }};
 }
 
-// Scattered changes rewrite far more than their own size, and a write-back can't stop halfway. So
-// they must not pile up beyond what the disk can take. Returns whether that limits them.
-bool WtStore::limit_changes_to_disk() {
-  const uint64_t spare = free_store_bytes(folder_) / 2 + reusable_bytes_.load() / 4;
-  const bool limits = folder_bytes(folder_) > spare;
-  set_.limit_unwritten_rows(limits ? std::max(spare / kPageBytesMax, kUnwrittenRowsMin)
-                                   : UINT64_MAX);
-  return limits;
-}
-
 bool WtStore::maintain() {
   if (set_.tidy() && !set_.wants_write_back()) return true;
-  if (set_.unwritten().rows > 0) limit_changes_to_disk();
-  if (!set_.wants_write_back()) return false;
+  if (!set_.wants_write_back()) {
+    if (set_.unwritten().rows > 0) set_.limit_unwritten_rows(room_.limit().unwritten_rows);
+    return set_.wants_write_back();
+  }
   const std::lock_guard alone(disk_);
   if (!set_.wants_write_back()) return true;
   write_back_now();
-  // Only a checkpoint frees the old places of the pages. The owner's checkpoints report a refusal.
-  if (limit_changes_to_disk() &&
-      folder_bytes(folder_) > checkpointed_file_bytes_ + free_store_bytes(folder_) / 2) {
-    static_cast<void>(checkpoint_engine());
-  }
+  const DiskRoom::Limit limit = room_.limit();
+  set_.limit_unwritten_rows(limit.unwritten_rows);
+  // The owner's checkpoints report a refusal.
+  if (limit.wants_checkpoint) static_cast<void>(checkpoint_engine());
   return true;
 }
 
@@ -190,9 +154,9 @@ void WtStore::write_back() {
 }
 
 AppliedState WtStore::write_back_now() {
-  AppliedState state = set_.write_back(*new_wt_writer(engine_));
+  written_ = set_.write_back(*new_wt_writer(engine_));
   thread_.note_write_back();
-  return state;
+  return written_;
 }
 
 Result<AppliedState> WtStore::checkpoint() {
@@ -203,7 +167,7 @@ Result<AppliedState> WtStore::checkpoint() {
 Result<AppliedState> WtStore::checkpoint_now() {
   using Clock = std::chrono::steady_clock;
   const Clock::time_point begin = Clock::now();
-  if (Status fits = check_room_for_rows(); !fits) return tl::unexpected(fits.error());
+  if (Status fits = room_.check_for(set_.unwritten()); !fits) return tl::unexpected(fits.error());
   AppliedState contained = write_back_now();
   if (Status taken = checkpoint_engine(); !taken) return tl::unexpected(taken.error());
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
@@ -213,7 +177,7 @@ Result<AppliedState> WtStore::checkpoint_now() {
 }
 
 Status WtStore::checkpoint_engine() {
-  if (Status fits = check_room(0); !fits) return fits;
+  if (Status fits = room_.check_for_checkpoint(); !fits) return fits;
   const uint64_t removed = engine_.removed_bytes().load();
   WtSession session(engine_.connection());
   const int code = session.get()->checkpoint(session.get(), nullptr);
@@ -221,60 +185,9 @@ Status WtStore::checkpoint_engine() {
     return fail("no checkpoint in {}: the engine is too busy for it; try again", folder_);
   }
   wt_check(code, "take a checkpoint");
-  removed_at_checkpoint_.store(removed);
-  measure_reusable(session);
-  checkpointed_file_bytes_ = folder_bytes(folder_);
-  const uint64_t bytes = engine_bytes_for(options_, checkpointed_file_bytes_);
-  if (std::exchange(engine_bytes_, bytes) != bytes) engine_.connection().resize_cache(bytes);
+  redo_.note_checkpoint(written_);
+  engine_.connection().resize_cache(engine_bytes_for(options_, room_.note_checkpoint(removed)));
   return ok();
-}
-
-// A few rows stay in the engine's cache, and their pages can then be judged exactly.
-Status WtStore::check_room_for_rows() {
-  const Unwritten unwritten = set_.unwritten();
-  const uint64_t bytes = unwritten.bytes - unwritten.erasure_bytes;
-  return bytes > kDiskSlack ? check_room(bytes) : ok();
-}
-
-// If the disk filled up during a checkpoint, all threads would have to wait.
-Status WtStore::check_room(uint64_t more_bytes) {
-  StoreStats now;
-  const auto fits = [&] {
-    now = engine_stats();
-    const uint64_t more = bytes_on_disk(more_bytes);
-    const uint64_t growth = more - std::min(more, now.file_bytes_reusable / 2);
-    if (growth > now.disk_bytes_free) return false;
-    StoreStats after = now;
-    after.disk_bytes_free -= growth;
-    return checkpoint_fits(after);
-  };
-  if (fits()) return ok();
-  // The owner may have a reserve for this.
-  if (options_.disk_full) options_.disk_full();
-  if (fits()) return ok();
-  return fail("no checkpoint in {}: it may need {} MiB and the disk has {} MiB left", folder_,
-              (now.disk_bytes_needed_min + bytes_on_disk(more_bytes)) >> 20,
-              now.disk_bytes_free >> 20);
-}
-
-// Pages go into the free blocks of their file first. If that did not count, files that have grown
-// to fill the disk would never get the checkpoint with which a compaction begins.
-bool WtStore::checkpoint_fits(const StoreStats& stats) {
-  if (stats.disk_bytes_free >= stats.disk_bytes_needed_min) return true;
-  WtSession session(engine_.connection());
-  uint64_t growth = 0;
-  uint64_t unused = 0;
-  for (const char* table : tables_of(engine_.connection())) {
-    const std::string uri = fmt::format("statistics:{}", table);
-    WtWalk walk(session, uri.c_str());
-    const uint64_t pages = bytes_on_disk(statistic_of(walk.get(), WT_STAT_DSRC_CACHE_BYTES_DIRTY));
-    // Half, because a gap may be too short for a page.
-    const uint64_t gaps = statistic_of(walk.get(), WT_STAT_DSRC_BLOCK_REUSE_BYTES) / 2;
-    growth += pages - std::min(pages, gaps);
-    unused += gaps - std::min(pages, gaps);
-  }
-  return stats.disk_bytes_free >=
-         growth + kDiskSlack - std::min(unused, kDiskSlack - kMetadataBytes);
 }
 
 // In slices, because no write-back can run during one.
@@ -295,7 +208,7 @@ bool WtStore::compact(std::chrono::seconds time_max) {
     if (more) break;
     wt_check(code, "compact a table");
   }
-  measure_reusable(session);
+  room_.measure_reusable();
   return more;
 }
 
@@ -339,6 +252,8 @@ Result<AppliedState> WtStore::replace(const std::string& folder) {
     exchanged(*state);
     engine_.open();
   });
+  written_ = *state;
+  redo_.note_checkpoint(written_);
   if (Status removed = remove_swapped(folder_); !removed && options_.log) {
     options_.log(StoreSeverity::kWarning, removed.error().message);
   }
@@ -358,51 +273,10 @@ void WtStore::exchange(const std::string& folder, const AppliedState& expected) 
   engine_.start(std::move(*connection));
 }
 
-void WtStore::read_cache_statistics(StoreStats& stats) {
-  WtSession session(engine_.connection());
-  WtWalk walk(session, "statistics:");
-  stats.cache_bytes_used = statistic_of(walk.get(), WT_STAT_CONN_CACHE_BYTES_INUSE);
-  stats.cache_bytes_dirty = statistic_of(walk.get(), WT_STAT_CONN_CACHE_BYTES_DIRTY);
-}
-
-// Not part of stats(), because the statistics of a table may have to wait for a checkpoint.
-void WtStore::measure_reusable(WtSession& session) {
-  uint64_t bytes = 0;
-  for (const char* table : tables_of(engine_.connection())) {
-    const std::string uri = fmt::format("statistics:{}", table);
-    WtWalk walk(session, uri.c_str());
-    bytes += statistic_of(walk.get(), WT_STAT_DSRC_BLOCK_REUSE_BYTES);
-  }
-  reusable_bytes_.store(bytes);
-}
-
 StoreStats WtStore::stats() {
-  StoreStats stats = engine_stats();
-  const Unwritten unwritten = set_.unwritten();
+  StoreStats stats = room_.stats(set_.unwritten());
   stats.cache_bytes_used += set_.bytes();
-  stats.cache_bytes_dirty += unwritten.bytes;
-  stats.page_bytes_unwritten = std::min(unwritten.rows * kPageBytesMax, stats.file_bytes);
-  stats.disk_bytes_needed += bytes_on_disk(unwritten.bytes);
-  stats.disk_bytes_needed_min += bytes_on_disk(unwritten.bytes - unwritten.erasure_bytes);
-  return stats;
-}
-
-StoreStats WtStore::engine_stats() {
-  StoreStats stats;
-  // The caller may be reading, so this must never wait. There are no cache statistics while the
-  // engine is being replaced.
-  if (engine_.try_enter()) {
-    read_cache_statistics(stats);
-    engine_.leave();
-  }
-  stats.file_bytes = folder_bytes(folder_);
-  stats.disk_bytes_free = free_store_bytes(folder_);
-  stats.disk_bytes_needed = room_to_write(stats.cache_bytes_dirty);
-  const uint64_t checkpointed = removed_at_checkpoint_.load();  // first, so that it is not ahead
-  stats.removed_bytes = engine_.removed_bytes().load();
-  const uint64_t removed = std::min(stats.removed_bytes - checkpointed, stats.cache_bytes_dirty);
-  stats.disk_bytes_needed_min = room_to_write(stats.cache_bytes_dirty - removed);
-  stats.file_bytes_reusable = reusable_bytes_.load();
+  stats.redo_bytes = redo_.bytes();
   stats.checkpoints = checkpoints_.load();
   stats.checkpoint_last_ms = checkpoint_last_ms_.load();
   return stats;

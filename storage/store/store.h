@@ -161,7 +161,8 @@ class View {
   // Rows before `end`, which is not empty, in descending order.
   virtual void for_each_element_back(std::string_view end, const VisitElement& visit) = 0;
   // The number of element rows from `start` on and before `end`.
-  virtual uint64_t count_elements(std::string_view start, std::string_view end) {
+  uint64_t count_elements(std::string_view start, std::string_view end) {
+    if (const std::optional<uint64_t> known = count_elements_in_memory(start, end)) return *known;
     uint64_t count = 0;
     for_each_element(
         start, [&](std::string_view key, std::string_view) { return key < end && ++count > 0; });
@@ -169,26 +170,41 @@ class View {
   }
   // The key of the element row that follows `skipped` others, counted from `start` on. nullopt:
   // there is none.
-  virtual std::optional<std::string> element_after(std::string_view start, uint64_t skipped) {
-    std::optional<std::string> found;
+  std::optional<std::string> element_after(std::string_view start, uint64_t skipped) {
+    std::optional<std::string> found = element_after_in_memory(start, skipped);
+    if (found) return found;
     for_each_element(start, [&](std::string_view key, std::string_view) {
       if (skipped-- == 0) found = key;
       return !found;
     });
     return found;
   }
+  // The same two in logarithmic time. nullopt: not all of these rows are in memory. That differs
+  // between members, so it must not show in any result.
+  virtual std::optional<uint64_t> count_elements_in_memory(std::string_view /*start*/,
+                                                           std::string_view /*end*/) {
+    return std::nullopt;
+  }
+  virtual std::optional<std::string> element_after_in_memory(std::string_view /*start*/,
+                                                             uint64_t /*skipped*/) {
+    return std::nullopt;
+  }
+
+  // Announce up to kExpectedMax rows that are about to be used, so that they are fetched from
+  // memory together.
+  static constexpr size_t kExpectedMax = 16;
+  static constexpr uint64_t kRowsInProcessorCache = 20'000;  // among fewer, it gains nothing
+  virtual void expect_keys(std::span<const std::string_view> /*keys*/) {}
+  virtual void expect_elements(std::span<const std::string_view> /*keys*/) {}
 
   virtual const AppliedState& applied_state() = 0;
 };
 
-// The only writer. Its reads see its own writes, and it may have any size. If a store wants it to
-// be retried, `failed()` becomes true, further operations have no effect, and commit() returns
-// false.
+// The only writer. Its reads see its own writes, and it may have any size. If it refuses a change,
+// as that of a dry run does, `failed()` becomes true, further changes have no effect, and commit()
+// returns false.
 class Transaction : public View {
  public:
-  // Announces keys that are about to be used, so that they can be prefetched from memory.
-  virtual void expect(std::span<const std::string_view> keys) { static_cast<void>(keys); }
-
   virtual void put(std::string_view key, const KeyHeader& header, std::string_view value) = 0;
   // Changes only the header, and returns the size of the value. The key must exist.
   virtual size_t put_header(std::string_view key, const KeyHeader& header) = 0;
@@ -200,6 +216,15 @@ class Transaction : public View {
   virtual void put_element(std::string_view key, std::string_view value) = 0;
   // The row should exist, which the tests' store checks. A missing one is ignored.
   virtual void erase_element(std::string_view key) = 0;
+  // The rows from `first` to `last`, which must not point into rows. For more than a few rows, this
+  // is much faster.
+  virtual void erase_elements(std::string_view first, std::string_view last) {
+    for_each_element(first, [&](std::string_view key, std::string_view) {
+      if (key > last) return false;
+      erase_element(key);
+      return true;
+    });
+  }
 
   // What commit() stores besides the keys. put() and erase() update key_count.
   virtual void set_applied(raft::EntryId applied, UnixMillis stamp, uint64_t revision) = 0;
@@ -245,6 +270,11 @@ class Writer {
  public:
   virtual ~Writer() = default;
   virtual Transaction& begin() = 0;
+  // For a transaction that takes little time, and must be committed. It is faster, but views that
+  // begin meanwhile may wait for it.
+  virtual Transaction& begin_brief() { return begin(); }
+  // Whether that pays, and probably nobody would wait.
+  virtual bool prefers_brief() const { return false; }
 };
 
 // A checkpoint held open, so that its files can be read while the store continues to work. A store
@@ -291,6 +321,7 @@ struct StoreStats {
   uint64_t page_bytes_unwritten = 0;
   uint64_t file_bytes = 0;
   uint64_t file_bytes_reusable = 0;  // free space within the files, as of the last checkpoint
+  uint64_t redo_bytes = 0;           // not a part of file_bytes
   uint64_t removed_bytes = 0;        // about what was removed since the store was opened; may wrap
   uint64_t disk_bytes_free = 0;
   // What the next checkpoint may have to write. The engine may also write between checkpoints, and
@@ -332,6 +363,17 @@ class Store {
   virtual void write_back() {}
   // Whether transactions have to pause for write-backs.
   virtual bool is_behind() const { return false; }
+
+  // Redo files (redo_files.h) shorten the replay after a crash. This loads those in `folder` that
+  // lead on from the checkpoint, as far as their entries are in the log, and writes new ones there.
+  // Call it before the first transaction.
+  virtual void open_redo(const std::string& /*folder*/,
+                         const std::function<bool(raft::EntryId)>& /*is_logged*/) {}
+  // Has the commits so far added to them soon. False: only a checkpoint can keep a start short.
+  virtual bool extend_redo() { return false; }
+  // Has them removed soon, to make room on the disk.
+  virtual void drop_redo() {}
+
   // Gives the disk the space that the files no longer need, for about `time_max`. Returns true if
   // another call may give back more. Blocks; readers and the writer continue. A store without files
   // has nothing to give back.

@@ -1,5 +1,5 @@
-// The formats of the store's tables. Equal state has equal bytes on every node. Fields have a fixed
-// width, because a header is written with every change.
+// The formats of the store's tables, before record_compression.h. Equal state has equal rows on
+// every node. Fields have a fixed width, because a header is written with every change.
 //   keys       escaped-key                            -> header value-bytes
 //   created    revision:u64be change:u32be key        -> (nothing)
 //   deadlines  deadline:u64be key                     -> (nothing)   only keys that have one
@@ -21,7 +21,9 @@
 namespace kvorum::storage {
 
 // Increased when an older version can't read what a newer one writes, or vice versa.
-inline constexpr uint32_t kStoreFormat = 3;
+inline constexpr uint32_t kStoreFormat = 4;
+// A store has this one until feature level 7, from which on records may be compressed.
+inline constexpr uint32_t kPlainStoreFormat = 3;
 
 inline constexpr std::string_view kMetaFormat = "format";                // format:u32le
 inline constexpr std::string_view kMetaApplied = "applied";              // see encode_applied

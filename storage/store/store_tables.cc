@@ -117,11 +117,11 @@ Status check_tables(WtConnection& connection, WtSession& session, uint32_t forma
         "{}",
         folder, format, kStoreFormat);
   }
-  if (format < kStoreFormat) {
+  if (format < kPlainStoreFormat) {
     return fail(
-        "the store in {} has format {}, made by an older version of kvorum; this one reads only "
-        "format {}. Start the version that made it",
-        folder, format, kStoreFormat);
+        "the store in {} has format {}, made by an older version of kvorum; this one reads "
+        "formats from {} on. Start the version that made it",
+        folder, format, kPlainStoreFormat);
   }
   for (const TableSpec& table : kTables) {
     if (Status opens = try_table(connection, session, table.uri, folder); !opens) return opens;
@@ -140,7 +140,7 @@ Status make_tables(WtConnection& connection, WtSession& session, const std::stri
   char applied[kAppliedBytesMin];
   encode_applied({}, applied);
   char format[sizeof(uint32_t)];
-  put_u32_le(format, kStoreFormat);
+  put_u32_le(format, kPlainStoreFormat);
   {
     WtWalk meta(session, kMetaUri);
     session.begin();

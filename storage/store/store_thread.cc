@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/background.h"
 #include "base/compartment.h"
 
 namespace kvorum::storage {
@@ -13,9 +14,10 @@ constexpr std::chrono::milliseconds kRestMax{250};
 
 }  // namespace
 
-void StoreThread::start(std::function<bool()> work) {
-  thread_ = start_thread([this, work = std::move(work)] {
-    pthread_setname_np(pthread_self(), "write-back");
+void StoreThread::start(const char* name, std::function<bool()> work) {
+  thread_ = start_thread([this, name, work = std::move(work)] {
+    pthread_setname_np(pthread_self(), name);
+    keep_pace(Pace::kPolite);
     for (bool more = false; rest(more); more = work()) halt_if_failed();
   });
 }

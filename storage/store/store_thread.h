@@ -1,4 +1,4 @@
-// StoreThread: the store's own thread, which writes back and tidies between checkpoints.
+// StoreThread: a thread for the store's background work, such as write-backs between checkpoints.
 #pragma once
 
 #include <chrono>
@@ -18,7 +18,7 @@ class StoreThread {
   StoreThread& operator=(const StoreThread&) = delete;
 
   // Calls `work` when it is woken, a few times a second, and again at once if it returns true.
-  void start(std::function<bool()> work);
+  void start(const char* name, std::function<bool()> work);
   void stop();
 
   // These may be called from any thread.

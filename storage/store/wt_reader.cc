@@ -1,6 +1,7 @@
 #include <array>
 #include <string>
 
+#include "storage/store/record_compression.h"
 #include "storage/store/store_format.h"
 #include "storage/store/store_tables.h"
 #include "storage/store/wt_backing.h"
@@ -55,6 +56,7 @@ class WtReader final : public BackingReader {
   EngineHandles<Handles> handles_;
   uint64_t renewals_ = 0;
   std::string escaped_;
+  std::string expanded_;  // of the key that was found last
 };
 
 class WtCursor final : public BackingCursor {
@@ -74,7 +76,10 @@ class WtCursor final : public BackingCursor {
   }
   // A call on the same reader may have renewed the view since this cursor moved.
   std::string_view value() const override {
-    return renewals_ == reader_.renewals_ ? value_of(loan_->get()) : value_again();
+    if (renewals_ != reader_.renewals_) return value_again();
+    if (table_ != Table::kKeys) return value_of(loan_->get());
+    if (!record_) record_ = expand_record(value_of(loan_->get()), expanded_);
+    return *record_;
   }
   void advance() override {
     if (renewals_ == reader_.renewals_) {
@@ -106,6 +111,7 @@ class WtCursor final : public BackingCursor {
   void arrive(int code) {
     renewals_ = reader_.renewals_;
     valid_ = code == 0;
+    record_.reset();
     if (valid_) key_ = key_of(loan_->get());
   }
   // If the row is gone, so is the caller's view. It gets the shortest row of its table.
@@ -119,7 +125,9 @@ class WtCursor final : public BackingCursor {
   const Table table_;
   const bool forward_;
   std::optional<WtSpareCursors::Loan> loan_;
-  std::string key_;  // as it is stored
+  std::string key_;                                 // as it is stored
+  mutable std::optional<std::string_view> record_;  // of that key, once it was asked for
+  mutable std::string expanded_;
   bool valid_ = false;
   uint64_t renewals_ = 0;  // the reader's, when this cursor moved
 };
@@ -134,7 +142,8 @@ std::optional<std::string_view> WtReader::find(Table table, std::string_view key
     set_key(cursor, stored);
     code = cursor->search(cursor);
   } while (renews(code, "read a row"));
-  return code == 0 ? std::optional(value_of(cursor)) : std::nullopt;
+  if (code != 0) return std::nullopt;
+  return table == Table::kKeys ? expand_record(value_of(cursor), expanded_) : value_of(cursor);
 }
 
 std::unique_ptr<BackingCursor> WtReader::walk(Table table, Direction direction,

@@ -47,6 +47,7 @@ Result<std::unique_ptr<WtConnection>> WtConnection::open(const std::string& fold
   int code = wiredtiger_open(folder.c_str(), &opened->events_, configuration.c_str(), &connection);
   if (code != 0) return tl::unexpected(opened->opening_failed(code, folder));
   opened->connection_ = connection;
+  opened->cache_.emplace(connection);
   return opened;
 }
 
@@ -77,14 +78,10 @@ Error WtConnection::opening_failed(int code, const std::string& folder) {
   }
 }
 
-void WtConnection::resize_cache(uint64_t bytes) {
-  const std::string options = fmt::format("cache_size={}", bytes);
-  wt_check(connection_->reconfigure(connection_, options.c_str()), "resize the cache");
-}
-
 WtConnection::~WtConnection() {
   if (connection_ == nullptr) return;
   CHECK(sessions_.load() == 0, "a store outlives its readers and its writer");
+  cache_.reset();
   int code = connection_->close(connection_, nullptr);
   if (code == WT_PANIC && !events_.opening()) wt_fatal(code, "close the store");
 }

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -14,6 +15,7 @@
 
 #include "base/result.h"
 #include "storage/store/store.h"
+#include "storage/store/wt_cache.h"
 #include "storage/store/wt_files.h"
 
 namespace kvorum::storage {
@@ -102,7 +104,7 @@ class WtConnection {
   Error opening_failed(int code, const std::string& folder);
   // From now on errors are logged, and a failure of the engine ends the process.
   void opened() { events_.opened(); }
-  void resize_cache(uint64_t bytes);
+  void resize_cache(uint64_t bytes) { cache_->resize(bytes); }
   // Whether the table of element rows exists. Looking for a missing table is slow.
   bool has_elements() const { return has_elements_.load(std::memory_order_acquire); }
   void note_elements() { has_elements_.store(true, std::memory_order_release); }
@@ -117,6 +119,7 @@ class WtConnection {
   WtEvents events_;
   WtFiles files_;
   WT_CONNECTION* connection_ = nullptr;
+  std::optional<WtCache> cache_;
   std::atomic<int> sessions_{0};
   std::atomic<bool> has_elements_{false};
 };

@@ -2,6 +2,8 @@
 #include <string>
 
 #include "base/compartment.h"
+#include "base/feature_level.h"
+#include "storage/store/record_compression.h"
 #include "storage/store/store_format.h"
 #include "storage/store/store_tables.h"
 #include "storage/store/wt_backing.h"
@@ -17,6 +19,9 @@ class WtWriter final : public BackingWriter {
  public:
   explicit WtWriter(StoreEngine& engine) : engine_(engine), session_(engine.connection()) {}
 
+  void begin(const AppliedState& state) override {
+    compresses_ = state.configuration->level >= kAnySize;
+  }
   void erase_all() override;
   void write(Table table, std::span<const BackingChange> changes) override;
   void finish(const AppliedState& state) override;
@@ -45,6 +50,8 @@ class WtWriter final : public BackingWriter {
   WtSession session_;
   std::array<WT_CURSOR*, kTableCount> cursors_{};
   std::string escaped_;
+  bool compresses_ = false;
+  std::string compressed_;
 };
 
 // Truncation drops the pages that are on disk without reading them.
@@ -79,7 +86,8 @@ bool WtWriter::try_write(Table table, std::span<const BackingChange> changes) {
   const auto apply = [&](const BackingChange& change) {
     set_key(cursor, table == Table::kKeys ? escape_key(change.key, escaped_) : change.key);
     if (change.value) {
-      set_value(cursor, *change.value);
+      const bool compresses = compresses_ && table == Table::kKeys;
+      set_value(cursor, compresses ? compress_record(*change.value, compressed_) : *change.value);
       return cursor->insert(cursor);
     }
     const int code = cursor->search(cursor);
@@ -126,6 +134,11 @@ void WtWriter::put_meta(WT_CURSOR* meta, std::string_view name, std::string_view
 
 void WtWriter::finish(const AppliedState& state) {
   WtWalk meta(session_, kMetaUri);
+  if (compresses_) {
+    std::array<char, sizeof(kStoreFormat)> format{};
+    put_u32_le(format.data(), kStoreFormat);
+    put_meta(meta.get(), kMetaFormat, {format.data(), format.size()});
+  }
   if (state.configuration_changes > 0) {
     put_meta(meta.get(), kMetaConfiguration, raft::encode(*state.configuration));
   }

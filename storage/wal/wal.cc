@@ -23,7 +23,7 @@ using wal::Segment;
 // write. For large frames this does not pay off: their space would be written twice.
 constexpr uint64_t kZerosAhead = 1 << 20;
 constexpr uint64_t kZeroedFrameMax = 16 << 10;
-// Size of a segment that is created while the disk is low on space.
+// Size of a segment that is created while the disk is low on space, or the log is at rest.
 constexpr uint64_t kSegmentBytesLow = 1 << 20;
 
 bool is_disk_full(const IoError& error) {
@@ -90,6 +90,10 @@ class SegmentedWal final : public Wal {
 
   Status compact(raft::Index index) override {
     if (failed_) return tl::unexpected<Error>(*failed_);
+    if (is_at_rest(index)) {
+      // On a full disk, the old segment stays.
+      if (auto begun = start_segment(0, true); !begun) return tl::unexpected(begun.error());
+    }
     size_t obsolete = 0;
     while (obsolete + 1 < segments_.size() && segments_[obsolete].highest <= index) ++obsolete;
     return remove_oldest(obsolete);
@@ -122,6 +126,13 @@ class SegmentedWal final : public Wal {
     raft::HardState hard_state;
     raft::Index highest;
   };
+
+  // Whether nothing was written during the checkpoint, and a small segment would save space. A
+  // segment that is mostly unused stays, or each checkpoint of a quiet node would make two.
+  bool is_at_rest(raft::Index checkpointed) const {
+    return !unsynced_ && last_.index <= checkpointed && segments_.back().highest <= checkpointed &&
+           segments_.back().end > kSegmentBytesLow;
+  }
 
   Tail encode(std::span<const WalBatch> batches) {
     Tail tail{last_, hard_state_, {}};
@@ -183,14 +194,15 @@ class SegmentedWal final : public Wal {
 
   // Starts a segment that continues the log and has room for a frame of `frame_bytes`. It repeats
   // the hard state, so the segments before it are never needed for that.
-  Result<AppendOutcome> start_segment(uint64_t frame_bytes) {
+  Result<AppendOutcome> start_segment(uint64_t frame_bytes, bool small = false) {
     first_.clear();
     first_.add_start(last_);
     first_.add(hard_state_);
     const uint64_t needed = wal::kSegmentHeaderBytes + first_.disk_bytes() + frame_bytes;
     const uint64_t usual = std::max(options_.segment_bytes, needed);
     const uint64_t least = std::max(std::min(options_.segment_bytes, kSegmentBytesLow), needed);
-    if (options_.disk_low != nullptr && options_.disk_low->load()) return write_segment(least);
+    if (small || (options_.disk_low != nullptr && options_.disk_low->load()))
+      return write_segment(least);
     auto begun = write_segment(usual);
     // If there is no room for a normal segment, a few small entries may still fit.
     const bool full = begun && *begun == AppendOutcome::kDiskFull;

@@ -71,7 +71,8 @@ class Wal {
   virtual bool sync_ends_within(std::chrono::milliseconds) { return true; }
   virtual Status sync() = 0;
   // Removes segments that only hold entries up to `index`, oldest first. `index` must not be
-  // greater than the checkpointed index. The current segment stays.
+  // greater than the checkpointed index. If that is all of a long log, it goes on in a small
+  // segment.
   virtual Status compact(raft::Index index) = 0;
   // Starts the log again after a snapshot was installed: the next entry is last.index + 1. The
   // store must already hold `last` durably. Otherwise open() would find a gap after a crash.

@@ -60,6 +60,8 @@ struct BackingChange {
 class BackingWriter {
  public:
   virtual ~BackingWriter() = default;
+  // The tables will be in this state.
+  virtual void begin(const AppliedState& /*state*/) {}
   // Empties all tables but the history.
   virtual void erase_all() = 0;
   // A few rows, in ascending order.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "storage/working_set/tree_ranks.h"
 
 namespace kvorum::storage {
 namespace {
@@ -13,6 +14,10 @@ namespace {
 constexpr size_t kBlockRows = 64;
 constexpr size_t kBlockRowsWhenFull = 8;
 constexpr size_t kBlockBytes = 32 << 10;
+// The neighbours of a key are rarely used with it. So keys are loaded one by one, until that has
+// cost about as much as loading all of them in long blocks would.
+constexpr uint64_t kKeysPerSingleLoad = 32;
+constexpr size_t kKeyBlockRows = 256;
 // A row's share of its leaf.
 constexpr uint64_t kEntryBytes = 26;
 
@@ -22,9 +27,8 @@ Draft::Draft(PieceHeap& heap, std::unique_ptr<BackingReader> backing, uint64_t r
     : heap_(heap), backing_(std::move(backing)), roomy_bytes_(roomy_bytes) {
   tables_.reserve(kTableCount);
   while (tables_.size() < kTableCount) {
-    TableDraft& table = tables_.emplace_back(heap);
-    table.rows.clear(false);
-    table.erasures.clear(true);
+    TableDraft& table = tables_.emplace_back(heap, static_cast<Table>(tables_.size()));
+    for (Tree* tree : table.trees()) tree->clear(tree != &table.rows);
   }
 }
 
@@ -44,9 +48,11 @@ std::optional<std::string_view> Draft::find(Table table, std::string_view key) {
 // erasure here, and those are not loaded.
 void Draft::load_key(Table table, std::string_view key) {
   ++loads_;
+  data_missed_ |= is_data(table);
   backing_->begin();
-  if (has_room()) {
-    load_rows(table, Direction::kForward, key, kBlockRows, false);
+  const bool of_keys = table == Table::kKeys;
+  if (has_room() && (!of_keys || ++key_loads_ > key_count_ / kKeysPerSingleLoad)) {
+    load_rows(table, Direction::kForward, key, of_keys ? kKeyBlockRows : kBlockRows, false);
     // More new keys are likely to fall into the same gap.
     if (rows(table).locate(key).marker && !key.empty()) {
       load_rows(table, Direction::kBackward, key, 1, false);
@@ -59,6 +65,7 @@ void Draft::load_key(Table table, std::string_view key) {
 
 void Draft::load(Table table, Direction direction, std::string_view bound) {
   ++loads_;
+  data_missed_ |= is_data(table);
   backing_->begin();
   load_rows(table, direction, bound, has_room() ? kBlockRows : kBlockRowsWhenFull, true);
   backing_->end();
@@ -83,7 +90,7 @@ void Draft::load_rows(Table table, Direction direction, std::string_view bound, 
     const TreeEntry entry = tree.locate(key);
     const bool rest_known = entry.row != nullptr && tree.is_known_toward(direction);
     if (!entry.known && !erased.is_erased(key)) {
-      tree.insert(heap_.new_row(0, key, stored->value(), {}), false);
+      tree.insert(tree.new_row(0, key, stored->value(), {}), false);
     }
     bytes += key.size() + stored->value().size();
     if (key != bound && (++loaded >= rows_max || bytes >= kBlockBytes || rest_known)) {
@@ -106,12 +113,13 @@ void Draft::load_rows(Table table, Direction direction, std::string_view bound, 
 // For a key in a gap that is not known.
 void Draft::load_row(Table table, std::string_view key) {
   const std::optional<std::string_view> value = backing_->find(table, key);
-  rows(table).locate(key);
-  rows(table).insert(value ? heap_.new_row(0, key, *value, {}) : heap_.new_key(key), !value);
+  Tree& tree = rows(table);
+  tree.locate(key);
+  tree.insert(value ? tree.new_row(0, key, *value, {}) : tree.new_key(key), !value);
 }
 
 void Draft::add_marker(Tree& tree, std::string_view key) {
-  if (tree.locate(key).row == nullptr) tree.insert(heap_.new_key(key), true);
+  if (tree.locate(key).row == nullptr) tree.insert(tree.new_key(key), true);
 }
 
 std::optional<std::string> Draft::random_stored_key() {
@@ -144,8 +152,9 @@ void Draft::put(Table table, std::string_view key, std::string_view front, std::
     return;
   }
   const bool fresh = old != nullptr ? is_fresh(*old) : entry.known || is_new;
-  Row* const row =
-      heap_.new_row(fresh ? Piece::kChange | Piece::kFresh : Piece::kChange, key, front, back);
+  const bool since_cut = old != nullptr ? is_new_since_cut(*old) : fresh;
+  const int flags = Piece::kChange | (fresh ? Piece::kFresh : 0) | (since_cut ? Piece::kNew : 0);
+  Row* const row = tree.new_row(static_cast<uint8_t>(flags), key, front, back);
   row->used = old != nullptr ? 1 : 0;
   count(*row, true);
   if (old != nullptr && old->changed_since(frozen_)) count(*old, false);
@@ -157,11 +166,14 @@ bool Draft::erase(Table table, std::string_view key) {
   const TreeEntry entry = tree.locate(key);
   if (entry.known && (entry.row == nullptr || entry.marker)) return false;
   if (entry.row == nullptr || !is_fresh(*entry.row)) add_erasure(of(table), key);
+  if (entry.row == nullptr || !is_new_since_cut(*entry.row)) {
+    note_erasure({RowChange::Kind::kErase, table, key});
+  }
   if (entry.row == nullptr) return true;
   if (entry.row->changed_since(frozen_)) count(*entry.row, false);
   // Otherwise the front of a queue would be forgotten with each pop.
   if (tree.is_known_toward(Direction::kForward) != tree.is_known_toward(Direction::kBackward)) {
-    tree.replace(heap_.new_key(key), true);
+    tree.replace(tree.new_key(key), true);
   } else {
     tree.remove();
   }
@@ -175,56 +187,111 @@ void Draft::add_erasure(TableDraft& table, std::string_view key) {
   table.erasures.insert(erasure, false);
 }
 
+void Draft::erase_range(Table table, std::string_view first, std::string_view last) {
+  Tree& tree = rows(table);
+  const bool all_known = count_rows(tree.root(), first, std::string(last) + '\0').has_value();
+  uint64_t stored = 0;
+  tree.remove_range(first, last, [&](const Row& row) {
+    stored += is_fresh(row) ? 0U : 1U;
+    if (row.changed_since(frozen_)) count(row, false);
+  });
+  if (stored > 0 || !all_known) add_range(of(table), first, last);
+  // They take no memory, but the write-back has to remove each, and must not fall far behind.
+  unwritten_.rows += stored;
+  unwritten_.bytes += stored * kEntryBytes;
+  unwritten_.erasure_bytes += stored * kEntryBytes;
+  note_erasure({RowChange::Kind::kEraseRange, table, first, last});
+  add_marker(tree, first);
+  add_marker(tree, last);
+  tree.mark_known(first, last);
+}
+
+// Joins it with those that it overlaps. Retired rows stay readable.
+void Draft::add_range(TableDraft& table, std::string_view first, std::string_view last) {
+  for (const Row* other = first_entry_from(table.ranges.root(), first);
+       other != nullptr && other->value() <= last;
+       other = first_entry_from(table.ranges.root(), first)) {
+    first = std::min(first, other->value());
+    last = std::max(last, other->key());
+    table.ranges.locate(other->key());
+    table.ranges.remove();
+  }
+  const Row* const range = heap_.new_row(Piece::kChange | Piece::kErasure, last, {}, first);
+  count(*range, true);
+  table.ranges.locate(last);
+  table.ranges.insert(range, false);
+}
+
+void Draft::note_erasure(const RowChange& erasure) {
+  if (!erased_) return;
+  append_change(*erased_, erasure);
+  if (erased_->size() > erased_bytes_max_) erased_.reset();
+}
+
+SinceCut Draft::cut(uint64_t erasure_bytes_max) {
+  const uint64_t grown = unwritten_.bytes - std::min(unwritten_.bytes, unwritten_bytes_at_cut_);
+  // A row takes at least a quarter of its memory in a ChangeSet.
+  SinceCut since{heap_.cut(), std::exchange(erased_, std::string()), grown / 4};
+  heap_.cut_before_new();
+  erased_bytes_max_ = erasure_bytes_max;
+  erased_bytes_committed_ = 0;
+  unwritten_bytes_at_cut_ = unwritten_.bytes;
+  return since;
+}
+
 // No gap becomes unknown before a row is evicted, and so before the backing is emptied too.
 void Draft::erase_all() {
   for (const Table which : {Table::kKeys, Table::kCreated, Table::kDeadlines, Table::kElements}) {
-    for (Tree* tree : {&of(which).rows, &of(which).erasures}) {
+    for (Tree* tree : of(which).trees()) {
       heap_.retire_tree(tree->root().node);
       tree->clear(true);
     }
   }
   unwritten_.erased_all = true;
+  erased_.reset();
 }
 
-void Draft::describe(Version& version) const {
+void Draft::describe(Version& version) {
+  erased_bytes_committed_ = erased_ ? erased_->size() : 0;
   for (size_t i = 0; i < kTableCount; ++i) version.tables[i] = tables_[i].version();
   version.unwritten = unwritten_;
 }
 
 void Draft::roll_back(const Version& newest) {
   for (size_t i = 0; i < kTableCount; ++i) {
-    heap_.free_new(tables_[i].rows.root().node);
-    heap_.free_new(tables_[i].erasures.root().node);
+    for (const Tree* tree : tables_[i].trees()) heap_.free_new(tree->root().node);
     tables_[i].rows.restore(newest.tables[i].rows);
-    tables_[i].erasures.restore(newest.tables[i].erasures);
+    tables_[i].erasures.restore(newest.tables[i].erased.keys);
+    tables_[i].ranges.restore(newest.tables[i].erased.ranges);
   }
+  if (erased_) erased_->resize(erased_bytes_committed_);
   heap_.roll_back();
   unwritten_ = newest.unwritten;
 }
 
 void Draft::retire_all() {
   finish_write_back();
-  for (const TableDraft& table : tables_) {
-    heap_.retire_old_tree(table.rows.root().node);
-    heap_.retire_old_tree(table.erasures.root().node);
+  for (TableDraft& table : tables_) {
+    for (const Tree* tree : table.trees()) heap_.retire_old_tree(tree->root().node);
   }
 }
 
 void Draft::forget_all() {
   retire_all();
   for (TableDraft& table : tables_) {
-    table.rows.clear(false);
-    table.erasures.clear(true);
+    for (Tree* tree : table.trees()) tree->clear(tree != &table.rows);
   }
   unwritten_ = {};
+  key_loads_ = 0;
   frozen_ = written_ = heap_.version();
 }
 
 Unwritten Draft::freeze() {
   CHECK(frozen_ == written_, "one write-back at a time");
   for (TableDraft& table : tables_) {
-    table.frozen_erasures = table.erasures.root();
+    table.frozen = table.version().erased;
     table.erasures.clear(true);
+    table.ranges.clear(true);
   }
   frozen_ = heap_.version();
   return std::exchange(unwritten_, {});
@@ -232,8 +299,10 @@ Unwritten Draft::freeze() {
 
 void Draft::finish_write_back() {
   for (TableDraft& table : tables_) {
-    const TreeRoot erasures = std::exchange(table.frozen_erasures, {});
-    if (erasures.node != nullptr) heap_.retire_old_tree(erasures.node);
+    const TableVersion::Erasures frozen = std::exchange(table.frozen, {});
+    if (frozen.keys.node == nullptr) continue;
+    heap_.retire_old_tree(frozen.keys.node);
+    heap_.retire_old_tree(frozen.ranges.node);
   }
   written_ = frozen_;
 }

@@ -3,17 +3,27 @@
 // version. Used by whoever has the turn.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "storage/working_set/backing.h"
+#include "storage/working_set/change_set.h"
+#include "storage/working_set/row_change.h"
 #include "storage/working_set/tree.h"
 #include "storage/working_set/versions.h"
 
 namespace kvorum::storage {
+
+// The others are indexes and the history, which are mostly written and rarely read.
+constexpr bool is_data(Table table) {
+  return table == Table::kKeys || table == Table::kElements;
+}
 
 class Draft {
  public:
@@ -33,6 +43,8 @@ class Draft {
            bool is_new);
   // False if the row is known not to exist.
   bool erase(Table table, std::string_view key);
+  // Erases the rows from `first` to `last`. Neither may point into a row.
+  void erase_range(Table table, std::string_view first, std::string_view last);
   // Empties all tables but the history.
   void erase_all();
   // Call this after changes, when their arguments are no longer needed.
@@ -44,9 +56,17 @@ class Draft {
   bool has_room() const { return heap_.live_bytes() < roomy_bytes_; }
   // Counts loads, after which there may be something to evict.
   uint64_t loads() const { return loads_; }
+  // Whether there was one of keys or elements since the last call.
+  bool take_data_missed() { return std::exchange(data_missed_, false); }
+  // Of all keys, in memory or not.
+  void set_key_count(uint64_t count) { key_count_ = count; }
 
-  // Sets the tables and what is unwritten.
-  void describe(Version& version) const;
+  // Returns what was noted since the last call. From now on, erasures are noted up to so many
+  // bytes.
+  SinceCut cut(uint64_t erasure_bytes_max);
+
+  // Sets the tables and what is unwritten. The changes so far will not be rolled back.
+  void describe(Version& version);
   void roll_back(const Version& newest);
   // Forgets everything, also changes.
   void forget_all();
@@ -63,12 +83,15 @@ class Draft {
 
  private:
   struct TableDraft {
-    explicit TableDraft(PieceHeap& heap) : rows(heap), erasures(heap) {}
-    TableVersion version() const { return {rows.root(), erasures.root(), frozen_erasures}; }
+    TableDraft(PieceHeap& heap, Table table)
+        : rows(heap, is_data(table) ? Piece::kLasting : 0), erasures(heap), ranges(heap) {}
+    TableVersion version() const { return {rows.root(), {erasures.root(), ranges.root()}, frozen}; }
+    std::array<Tree*, 3> trees() { return {&rows, &erasures, &ranges}; }
 
     Tree rows;
     Tree erasures;
-    TreeRoot frozen_erasures;
+    Tree ranges;
+    TableVersion::Erasures frozen;
   };
   struct Walking {
     explicit Walking(int& count) : walks(count) { ++walks; }
@@ -88,9 +111,14 @@ class Draft {
                  bool must_advance);
   void add_marker(Tree& tree, std::string_view key);
   void add_erasure(TableDraft& table, std::string_view key);
+  void add_range(TableDraft& table, std::string_view first, std::string_view last);
+  void note_erasure(const RowChange& erasure);
   void count(const Row& change, bool added);
   bool is_fresh(const Row& row) const {
     return row.is(Piece::kFresh) && row.changed_since(frozen_);
+  }
+  bool is_new_since_cut(const Row& row) const {
+    return row.is(Piece::kNew) && row.changed_since(heap_.cut());
   }
 
   PieceHeap& heap_;
@@ -101,13 +129,22 @@ class Draft {
   uint64_t frozen_ = 0;
   uint64_t written_ = 0;
   uint64_t loads_ = 0;
+  bool data_missed_ = false;
+  uint64_t key_loads_ = 0;  // of keys that were looked up while there was room
+  uint64_t key_count_ = 0;
   int walks_ = 0;  // in progress
+
+  // For the next cut.
+  std::optional<std::string> erased_;
+  size_t erased_bytes_max_ = 0;
+  size_t erased_bytes_committed_ = 0;
+  uint64_t unwritten_bytes_at_cut_ = 0;
 };
 
 template <class Each>
 void Draft::walk(Table table, Direction direction, std::string_view bound, const Each& each) {
   const Walking walking(walks_);
-  const Tree& tree = rows(table);
+  Tree& tree = rows(table);
   bool passed = false;  // the walk has passed an entry, whose key is `bound`
   for (;;) {
     TreeCursor cursor;
@@ -126,7 +163,10 @@ void Draft::walk(Table table, Direction direction, std::string_view bound, const
       bound = entry.row->key();
       passed = true;
       entry.row->set_used(true);
-      if (!entry.marker && !each(bound, entry.row->value())) return;
+      if (!entry.marker && !each(bound, entry.row->value())) {
+        if (edits == tree.edits()) tree.expect_near(cursor);
+        return;
+      }
       if (direction == Direction::kBackward && bound.empty()) return;
     }
   }

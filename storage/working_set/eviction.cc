@@ -14,14 +14,13 @@ bool Eviction::needs_room() const {
   return heap_.live_bytes() > bytes_max_ && (rounds_ < kRoundsMax || loads_ != draft_.loads());
 }
 
-// Indexes and the history are mostly written and rarely read, so they leave memory at once.
+// Indexes and the history leave memory at once.
 void Eviction::written_back() {
   rounds_ = 0;
   passes_left_ = 0;
   for (size_t i = 0; i < kTableCount; ++i) {
-    const auto table = static_cast<Table>(i);
-    const bool is_data = table == Table::kKeys || table == Table::kElements;
-    if (heap_.has_spilled() || (!is_data && !passes_[i])) passes_[i].emplace();
+    if (heap_.has_spilled() || (!is_data(static_cast<Table>(i)) && !passes_[i]))
+      passes_[i].emplace();
     passes_left_ += passes_[i] ? 1U : 0U;
   }
 }

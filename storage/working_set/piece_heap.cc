@@ -6,6 +6,7 @@
 #include <new>
 
 #include "base/check.h"
+#include "base/lasting_memory.h"
 
 namespace kvorum::storage {
 namespace {
@@ -15,6 +16,9 @@ constexpr uint32_t kSparesMax = 0;  // so that the sanitizer sees each piece end
 #else
 constexpr uint32_t kSparesMax = 1024;  // of each size
 #endif
+
+// Below this, large pages for lasting pieces would be mostly empty.
+constexpr uint64_t kApartFromBytes = 8 << 20;
 
 // Allocators round up to one of four sizes for each power of two.
 inline size_t allocated_bytes(size_t bytes) {
@@ -37,17 +41,26 @@ size_t PieceHeap::bytes_of(const Piece& piece) {
   return allocated_bytes(size_of_piece(piece));
 }
 
-PieceHeap::Memory PieceHeap::allocate(size_t bytes, bool may_spill) {
+PieceHeap::Memory PieceHeap::allocate(size_t bytes, uint8_t flags, bool may_spill) {
   if (bytes_ > spill_beyond_ && may_spill) [[unlikely]] {
-    if (void* address = spill_.allocate((bytes + 15) / 16 * 16)) return {address, Piece::kSpilled};
+    void* const address = spill_.allocate((bytes + 15) / 16 * 16);
+    if (address != nullptr) return {address, static_cast<uint8_t>(flags | Piece::kSpilled)};
   }
   const size_t allocated = allocated_bytes(bytes);
   bytes_ += allocated;
-  if (allocated > kSparePieceBytesMax) return {::operator new(bytes), 0};
+  if (allocated > kSparePieceBytesMax) return {::operator new(bytes), flags};
   const size_t size = allocated / kSpareUnitBytes;
-  if (spares_[size] == nullptr) return {::operator new(allocated), 0};
+  if (spares_[size] == nullptr) {
+    const bool apart = (flags & Piece::kLasting) != 0 && bytes_ >= kApartFromBytes;
+    return {apart ? allocate_lasting(allocated) : ::operator new(allocated), flags};
+  }
   --spare_counts_[size];
-  return {std::exchange(spares_[size], spares_[size]->next), 0};
+  Spare* const spare = std::exchange(spares_[size], spares_[size]->next);
+  const auto* const next = reinterpret_cast<const char*>(spares_[size]);
+  for (size_t at = 0; next != nullptr && at < allocated; at += kCacheLineBytes) {
+    prefetch_line(next + at);
+  }
+  return {spare, flags};
 }
 
 void PieceHeap::free(const Piece* piece) {
@@ -69,10 +82,10 @@ PieceHeap::~PieceHeap() {
 
 Row* PieceHeap::make_row(uint8_t flags, std::string_view key, size_t value_bytes, bool may_spill) {
   CHECK(key.size() + value_bytes <= std::numeric_limits<uint32_t>::max());
-  const Memory memory = allocate(sizeof(Row) + key.size() + value_bytes, may_spill);
+  const Memory memory = allocate(sizeof(Row) + key.size() + value_bytes, flags, may_spill);
   Row* const row = new (memory.address) Row;
   row->set_born(version_);
-  row->flags = flags | memory.flags;
+  row->flags = memory.flags;
   row->used = 0;
   row->key_bytes = static_cast<uint32_t>(key.size());
   row->value_bytes = static_cast<uint32_t>(value_bytes);
@@ -88,12 +101,13 @@ Row* PieceHeap::new_row(uint8_t flags, std::string_view key, std::string_view fr
   return row;
 }
 
-Row* PieceHeap::new_key(std::string_view key) {
-  return make_row(0, key, 0, false);
+Row* PieceHeap::new_key(uint8_t flags, std::string_view key) {
+  return make_row(flags, key, 0, false);
 }
 
-TreeNode* PieceHeap::new_node(unsigned level) {
-  const Memory memory = allocate(level == 0 ? sizeof(TreeNode) : sizeof(InnerNode), level == 0);
+TreeNode* PieceHeap::new_node(uint8_t flags, unsigned level) {
+  const Memory memory =
+      allocate(level == 0 ? sizeof(TreeNode) : sizeof(InnerNode), flags, level == 0);
   TreeNode* const node =
       level == 0 ? new (memory.address) TreeNode : new (memory.address) InnerNode;
   node->set_born(version_);
@@ -103,16 +117,25 @@ TreeNode* PieceHeap::new_node(unsigned level) {
 }
 
 TreeNode* PieceHeap::copy(const TreeNode& node) {
-  const Memory memory = allocate(node.bytes(), node.is_leaf());
-  auto* const made = static_cast<TreeNode*>(std::memcpy(memory.address, &node, node.bytes()));
-  made->set_born(version_);
+  const Memory memory = allocate(node.bytes(), node.flags & Piece::kLasting, node.is_leaf());
+  const size_t bytes = node.bytes() - (node.is_leaf() ? 0 : sizeof(InnerNode::count_plus_one));
+  auto* const made = static_cast<TreeNode*>(std::memcpy(memory.address, &node, bytes));
   made->flags = Piece::kNode | memory.flags;
   retire(&node);
   return made;
 }
 
+// A copy brings a spilled leaf back to memory.
+TreeNode* PieceHeap::renew(TreeNode& node) {
+  TreeNode* const made = node.born() > shared_ && !node.is(Piece::kSpilled) ? &node : copy(node);
+  if (!made->is_leaf()) static_cast<InnerNode*>(made)->forget_count();
+  if (made->born() <= cut_) made->recent = 0;
+  made->set_born(version_);
+  return made;
+}
+
 void PieceHeap::retire(const Piece* piece) {
-  if (!is_new(*piece)) {
+  if (piece->born() <= shared_) {
     retired_bytes_ += bytes_in_memory(*piece);
     retired_.pieces.push_back(piece);
   } else if (piece->is(Piece::kNode)) {
@@ -137,7 +160,7 @@ void PieceHeap::commit(Garbage& garbage) {
   settle();
   std::swap(garbage, retired_);
   garbage_bytes_ += std::exchange(retired_bytes_, 0);
-  ++version_;
+  shared_ = version_++;
 }
 
 // A new piece is only ever linked from a new node.

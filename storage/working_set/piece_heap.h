@@ -34,14 +34,21 @@ class PieceHeap {
   // The version that is being made. Only its pieces may change.
   uint64_t version() const { return version_; }
   bool is_new(const Piece& piece) const { return piece.born() == version_; }
+  // Until the commit, nobody needs the versions after `shared`. So the pieces that were born in
+  // them are taken over instead of copied, and freed at once. There can be no rollback.
+  void take_over_after(uint64_t shared) { shared_ = shared; }
+
+  // The last version that belongs to a ChangeSet.
+  uint64_t cut() const { return cut_; }
+  void cut_before_new() { cut_ = version_ - 1; }
 
   // The value is `front` followed by `back`.
   Row* new_row(uint8_t flags, std::string_view key, std::string_view front, std::string_view back);
   // A separator or a marker. These may stay for long, so they never spill.
-  Row* new_key(std::string_view key);
-  TreeNode* new_node(unsigned level);
-  // Retires the original.
-  TreeNode* copy(const TreeNode& node);
+  Row* new_key(uint8_t flags, std::string_view key);
+  TreeNode* new_node(uint8_t flags, unsigned level);
+  // A new node with the same content, which replaces this one.
+  TreeNode* renew(TreeNode& node);
 
   // The version that is being made no longer has the piece. A row stays readable until settle().
   void retire(const Piece* piece);
@@ -85,8 +92,10 @@ class PieceHeap {
     void* address;
     uint8_t flags;
   };
-  Memory allocate(size_t bytes, bool may_spill);
+  // The result has these flags too.
+  Memory allocate(size_t bytes, uint8_t flags, bool may_spill);
   Row* make_row(uint8_t flags, std::string_view key, size_t value_bytes, bool may_spill);
+  TreeNode* copy(const TreeNode& node);
   void free(const Piece* piece);
   void free_unsettled();
 
@@ -103,6 +112,8 @@ class PieceHeap {
   SpillArea spill_;
   uint64_t spill_beyond_ = kNever;
   uint64_t version_ = 1;
+  uint64_t shared_ = 0;  // the last version whose pieces others may use
+  uint64_t cut_ = 0;
   uint64_t bytes_ = 0;
   uint64_t garbage_bytes_ = 0;  // retired by earlier versions
   uint64_t retired_bytes_ = 0;  // by this one

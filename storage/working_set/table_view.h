@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -14,6 +15,7 @@
 #include "storage/store/store.h"
 #include "storage/store/store_format.h"
 #include "storage/working_set/tree_cursor.h"
+#include "storage/working_set/tree_ranks.h"
 
 namespace kvorum::storage {
 
@@ -90,6 +92,13 @@ class TableView : public Interface {
     });
   }
 
+  void expect_keys(std::span<const std::string_view> keys) final {
+    prefetch_entries(self().root(Table::kKeys), keys);
+  }
+  void expect_elements(std::span<const std::string_view> keys) final {
+    prefetch_entries(self().root(Table::kElements), keys);
+  }
+
   std::optional<std::string_view> element(std::string_view key) final {
     return self().find(Table::kElements, key);
   }
@@ -100,13 +109,14 @@ class TableView : public Interface {
     CHECK(!end.empty());
     self().walk(Table::kElements, Direction::kBackward, end, visit);
   }
-  uint64_t count_elements(std::string_view start, std::string_view end) final {
-    const std::optional<uint64_t> count = count_rows(self().root(Table::kElements), start, end);
-    return count ? *count : View::count_elements(start, end);
+  std::optional<uint64_t> count_elements_in_memory(std::string_view start,
+                                                   std::string_view end) final {
+    return count_rows(self().root(Table::kElements), start, end);
   }
-  std::optional<std::string> element_after(std::string_view start, uint64_t skipped) final {
+  std::optional<std::string> element_after_in_memory(std::string_view start,
+                                                     uint64_t skipped) final {
     const Row* const row = row_after(self().root(Table::kElements), start, skipped);
-    return row != nullptr ? std::string(row->key()) : View::element_after(start, skipped);
+    return row != nullptr ? std::optional<std::string>(row->key()) : std::nullopt;
   }
 
  protected:
@@ -133,7 +143,9 @@ std::optional<std::string> TableView<Interface, Rows>::random_key(uint64_t rando
   std::string start;
   uint64_t steps = 1;
   if (splitmix64(random) % keys < self().root(Table::kKeys).rows) {
-    if (const Row* row = random_entry(self().root(Table::kKeys), random)) start = row->key();
+    const TreeEntry drawn = random_entry(self().root(Table::kKeys), random);
+    if (drawn.row != nullptr) start = drawn.row->key();
+    if (drawn.row != nullptr && !drawn.marker) return start;
   } else {
     start = self().random_stored_key().value_or("");
     steps += splitmix64(random) % kStepsMax;

@@ -30,30 +30,41 @@ void Tree::restore(const TreeRoot& root) {
 }
 
 void Tree::clear(bool known) {
-  restore({heap_.new_node(0), 0});
+  restore({heap_.new_node(flags_, 0), 0});
   root_.node->known = known ? 1 : 0;
 }
 
-// Whether the key belongs into the leaf that was located last. If so, it is located.
-bool Tree::is_near(const Probe& probe) {
-  const TreeNode::Found found = at_.leaf()->search(probe);
-  const bool inside =
-      found.exact ||
-      (found.index > 0 && (found.index < at_.leaf()->count || at_.upper_separator() == nullptr));
-  at_.path_[0].index = found.index;
-  exact_ = found.exact;
-  return inside;
+bool Tree::is_before_next_leaf(std::string_view key) const {
+  const Row* const separator = at_.upper_separator();
+  return separator == nullptr || key < separator->key();
+}
+
+// Whether it is the entry that was located last, or the next of keys that arrive in order. If so,
+// it is located.
+bool Tree::is_next(std::string_view key) {
+  const TreeNode& leaf = *at_.leaf();
+  const int order = key.compare(leaf.rows[at_.index()]->key());
+  if (order == 0) return true;
+  if (order < 0 || at_.index() + 1 != leaf.count || !is_before_next_leaf(key)) return false;
+  at_.path_[0].index = leaf.count;
+  exact_ = false;
+  return true;
 }
 
 TreeEntry Tree::locate(std::string_view key) {
-  if (!located_ || !exact_ || at_.leaf()->rows[at_.index()]->key() != key) {
+  if (!located_ || !exact_ || !is_next(key)) {
     const Probe probe(key);
-    if (!located_ || !is_near(probe)) exact_ = at_.seek(root_, probe);
+    exact_ = located_ ? at_.seek_near(root_, probe) : at_.seek(root_, probe);
     located_ = true;
   }
-  const TreeNode& leaf = *at_.leaf();
-  if (!exact_) return {nullptr, false, leaf.is_known(at_.index())};
-  return {leaf.rows[at_.index()], leaf.is_marker(at_.index()), true};
+  return at_.entry(exact_);
+}
+
+void Tree::expect_near(const TreeCursor& cursor) {
+  at_.top_ = cursor.top_;
+  std::copy_n(cursor.path_.begin(), cursor.top_ + 1, at_.path_.begin());
+  located_ = true;
+  exact_ = false;
 }
 
 bool Tree::is_known_toward(Direction direction) const {
@@ -62,18 +73,23 @@ bool Tree::is_known_toward(Direction direction) const {
 
 TreeNode* Tree::own_child(TreeNode& parent, unsigned index) {
   if (!heap_.is_new(*parent.child(index)))
-    parent.set_child(index, heap_.copy(*parent.child(index)));
+    parent.set_child(index, heap_.renew(*parent.child(index)));
+  if (parent.level > 1) static_cast<InnerNode*>(parent.child(index))->forget_count();
   return parent.child(index);
 }
 
 // Makes the nodes of the located path changeable, and returns its leaf.
 TreeNode* Tree::own_path() {
   ++edits_;
-  if (heap_.is_new(*at_.leaf())) return at_.leaf();
-  if (!heap_.is_new(*root_.node)) root_.node = heap_.copy(*root_.node);
-  at_.path_[at_.top_].node = root_.node;
-  for (unsigned level = at_.top_; level > 0; --level) {
-    at_.path_[level - 1].node = own_child(*at_.path_[level].node, at_.path_[level].index);
+  if (!heap_.is_new(*at_.leaf())) {
+    if (!heap_.is_new(*root_.node)) root_.node = heap_.renew(*root_.node);
+    at_.path_[at_.top_].node = root_.node;
+    for (unsigned level = at_.top_; level > 0; --level) {
+      at_.path_[level - 1].node = own_child(*at_.path_[level].node, at_.path_[level].index);
+    }
+  }
+  for (unsigned level = 1; level <= at_.top_; ++level) {
+    static_cast<InnerNode*>(at_.path_[level].node)->forget_count();
   }
   return at_.leaf();
 }
@@ -92,7 +108,7 @@ void Tree::split_leaf(const Row* row, bool marker) {
   const unsigned index = at_.index();
   const bool in_order = index > 0 && index == left.last_inserted;
   const unsigned cut = in_order ? index : kEntriesMax / 2;
-  TreeNode& right = *heap_.new_node(0);
+  TreeNode& right = *heap_.new_node(flags_, 0);
   left.divide(cut, right);
   if (index <= cut && cut < kEntriesMax) {
     left.insert(index, row, marker);
@@ -103,7 +119,7 @@ void Tree::split_leaf(const Row* row, bool marker) {
   const std::string_view last = left.rows[left.count - 1U]->key();
   // The keys that follow in order should stay on the left.
   const bool whole = in_order && first.size() <= kWholeSeparatorBytesMax;
-  add_child(1, heap_.new_key(whole ? first : separator_between(last, first)), &right);
+  add_child(1, new_key(whole ? first : separator_between(last, first)), &right);
   located_ = false;
 }
 
@@ -111,7 +127,7 @@ void Tree::split_leaf(const Row* row, bool marker) {
 void Tree::add_child(unsigned level, const Row* separator, TreeNode* right) {
   if (level > at_.top_) {
     CHECK(level < TreeCursor::kLevelsMax);
-    TreeNode* const root = heap_.new_node(level);
+    TreeNode* const root = heap_.new_node(flags_, level);
     root->set_child(0, root_.node);
     root->insert_child(0, separator, right);
     root_.node = root;
@@ -123,7 +139,7 @@ void Tree::add_child(unsigned level, const Row* separator, TreeNode* right) {
   const bool appends = index == kEntriesMax && node.last_inserted == index;
   const unsigned cut = appends ? kEntriesMax - 1 : kEntriesMax / 2;
   const Row* const rising = node.rows[cut];
-  TreeNode& sibling = *heap_.new_node(level);
+  TreeNode& sibling = *heap_.new_node(flags_, level);
   node.divide(cut, sibling);
   if (index <= cut) {
     node.insert_child(index, separator, right);
@@ -140,6 +156,7 @@ void Tree::replace(const Row* row, bool marker) {
   root_.rows -= marker ? 1U : 0U;
   heap_.retire(std::exchange(leaf->rows[index], row));
   leaf->markers = (leaf->markers & ~(1U << index)) | (marker ? 1U << index : 0);
+  leaf->recent |= 1U << index;
 }
 
 void Tree::remove() {
@@ -149,6 +166,34 @@ void Tree::remove() {
   leaf->remove(at_.index());
   exact_ = false;
   if (leaf->count < kEntriesFew) rebalance();
+}
+
+void Tree::remove_range(std::string_view first, std::string_view last,
+                        const FunctionRef<void(const Row&)>& removed) {
+  const Probe until(last);
+  // Retired separators stay readable.
+  for (std::optional<std::string_view> hand = first; hand;) {
+    at_.seek(root_, Probe(*hand));
+    const Row* const next = at_.upper_separator();
+    hand = next != nullptr && next->key() <= last ? std::optional(next->key()) : std::nullopt;
+    const TreeNode::Found found = at_.leaf()->search(until);
+    const unsigned begin = at_.index();
+    const unsigned end = found.index + (found.exact ? 1U : 0U);
+    if (begin >= end) continue;
+    for (unsigned i = begin; i < end; ++i) prefetch_line(at_.leaf()->rows[i]);
+    if (hand) at_.prefetch_following_leaves();
+    TreeNode& leaf = *own_path();
+    for (unsigned i = end; i-- > begin;) {
+      if (!leaf.is_marker(i)) {
+        removed(*leaf.rows[i]);
+        --root_.rows;
+      }
+      heap_.retire(leaf.rows[i]);
+      leaf.remove(i);
+    }
+    rebalance();
+  }
+  located_ = false;
 }
 
 // Joins the path's node at `level` with a neighbour that has the same parent, if they fit.

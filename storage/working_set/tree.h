@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/function_ref.h"
 #include "storage/working_set/piece_heap.h"
 #include "storage/working_set/tree_cursor.h"
 
@@ -16,8 +17,14 @@ namespace kvorum::storage {
 
 class Tree {
  public:
-  // Call clear() or restore() first.
-  explicit Tree(PieceHeap& heap) : heap_(heap) {}
+  // Call clear() or restore() first. All its pieces get these flags.
+  explicit Tree(PieceHeap& heap, uint8_t flags = 0) : heap_(heap), flags_(flags) {}
+
+  // See PieceHeap.
+  Row* new_row(uint8_t flags, std::string_view key, std::string_view front, std::string_view back) {
+    return heap_.new_row(flags | flags_, key, front, back);
+  }
+  Row* new_key(std::string_view key) { return heap_.new_key(flags_, key); }
 
   const TreeRoot& root() const { return root_; }
   // Continues with another root. The caller takes care of the present one.
@@ -28,6 +35,8 @@ class Tree {
   uint64_t edits() const { return edits_; }
 
   TreeEntry locate(std::string_view key);
+  // The next locate() is likely to be near this cursor, which must be valid.
+  void expect_near(const TreeCursor& cursor);
   // Whether the gap next to the located entry is known, as far as it is in the same leaf.
   bool is_known_toward(Direction direction) const;
 
@@ -38,6 +47,10 @@ class Tree {
   // The gap that it leaves is known if both around it were.
   void remove();
 
+  // Removes the entries from `first` to `last`. `removed` sees each that is a row.
+  void remove_range(std::string_view first, std::string_view last,
+                    const FunctionRef<void(const Row&)>& removed);
+
   // Makes all gaps between two entries known; none stands for an end of the tree. Removes the
   // markers that this makes needless.
   void mark_known(std::optional<std::string_view> low, std::optional<std::string_view> high);
@@ -47,7 +60,8 @@ class Tree {
   bool sweep(std::string& hand, const std::function<bool(const Row&)>& evicts);
 
  private:
-  bool is_near(const Probe& probe);
+  bool is_before_next_leaf(std::string_view key) const;
+  bool is_next(std::string_view key);
   TreeNode* own_path();
   TreeNode* own_child(TreeNode& parent, unsigned index);
   void split_leaf(const Row* row, bool marker);
@@ -57,6 +71,7 @@ class Tree {
   void remove_if_needless(std::string_view marker);
 
   PieceHeap& heap_;
+  uint8_t flags_;
   TreeRoot root_;
   TreeCursor at_;
   bool located_ = false;  // `at_` is a path of this tree

@@ -1,7 +1,6 @@
 #include "storage/working_set/tree_cursor.h"
 
 #include <algorithm>
-#include <bit>
 
 #include "base/splitmix64.h"
 
@@ -10,21 +9,11 @@ namespace {
 
 // Smaller trees stay in the processor's caches.
 constexpr unsigned kPrefetchedLevelsMin = 3;
-constexpr size_t kPrefetchedKeysMax = 16;
+constexpr size_t kPrefetchedKeysMax = View::kExpectedMax;
 
 unsigned child_index(const TreeNode& node, const Probe& probe) {
   const TreeNode::Found found = node.search(probe);
   return found.index + (found.exact ? 1U : 0U);
-}
-
-bool all_known(const TreeNode& leaf, unsigned first_gap, unsigned last_gap) {
-  const uint32_t gaps = bits_between(first_gap, last_gap + 1);
-  return (leaf.known & gaps) == gaps;
-}
-
-unsigned rows_between(const TreeNode& leaf, unsigned first, unsigned end) {
-  if (leaf.markers == 0) return end - first;
-  return static_cast<unsigned>(std::popcount(~leaf.markers & bits_between(first, end)));
 }
 
 // The row of the entry that may have the key. Unlike a search, this does not wait for a row.
@@ -52,6 +41,24 @@ bool TreeCursor::seek(const TreeRoot& root, const Probe& probe) {
   return found.exact;
 }
 
+// A key between two entries of a node belongs below it.
+bool TreeCursor::seek_near(const TreeRoot& root, const Probe& probe) {
+  const auto is_inside = [](const TreeNode& node, TreeNode::Found found) {
+    return found.exact || (found.index > 0 && found.index < node.count);
+  };
+  TreeNode::Found found = leaf()->search(probe);
+  if (top_ > 0 && !is_inside(*leaf(), found)) {
+    const TreeNode::Found above = node(1).search(probe);
+    if (top_ > 1 && !is_inside(node(1), above)) return seek(root, probe);
+    path_[1].index = above.index + (above.exact ? 1U : 0U);
+    path_[0].node = node(1).child(path_[1].index);
+    leaf()->prefetch();
+    found = leaf()->search(probe);
+  }
+  path_[0].index = found.index;
+  return found.exact;
+}
+
 void TreeCursor::seek_end(const TreeRoot& root) {
   TreeNode* node = root.node;
   top_ = node->level;
@@ -71,7 +78,8 @@ bool TreeCursor::start(const TreeRoot& root, Direction direction, std::string_vi
   return seek(root, Probe(bound)) && direction == Direction::kForward;
 }
 
-bool TreeCursor::move_to_leaf(bool forward) {
+bool TreeCursor::change_leaf(Direction toward) {
+  const bool forward = toward == Direction::kForward;
   unsigned level = 1;
   while (level <= top_ && path_[level].index == (forward ? path_[level].node->count : 0U)) ++level;
   if (level > top_) return false;
@@ -81,26 +89,6 @@ bool TreeCursor::move_to_leaf(bool forward) {
     path_[level - 1].node = child;
     path_[level - 1].index = forward ? 0U : child->count;
   }
-  return true;
-}
-
-void TreeCursor::prefetch_skimmed(const TreeNode* last) const {
-  if (top_ == 0 || leaf() == last) return;
-  const TreeNode& parent = *path_[1].node;
-  for (unsigned i = path_[1].index + 1; i <= parent.count && parent.child(i) != last; ++i) {
-    prefetch_line(parent.child(i));
-  }
-}
-
-bool TreeCursor::skim_leaf() {
-  if (!move_to_leaf(true)) return false;
-  if (path_[1].index == 0) prefetch_skimmed(nullptr);
-  return true;
-}
-
-bool TreeCursor::change_leaf(Direction toward) {
-  const bool forward = toward == Direction::kForward;
-  if (!move_to_leaf(forward)) return false;
   const unsigned after = forward ? path_[1].index + 1 : path_[1].index - 1;  // may wrap
   if (after <= path_[1].node->count) path_[1].node->child(after)->prefetch();
   const unsigned count = leaf()->count;
@@ -108,6 +96,13 @@ bool TreeCursor::change_leaf(Direction toward) {
     prefetch_line(leaf()->rows[forward ? i : count - 1 - i]);
   }
   return true;
+}
+
+void TreeCursor::prefetch_following_leaves() const {
+  if (top_ == 0 || index(1) == node(1).count) return;
+  if (index(1) + 1 < node(1).count) node(1).child(index(1) + 2)->prefetch();
+  const TreeNode& next = *node(1).child(index(1) + 1);
+  for (unsigned i = 0; i < next.count; ++i) prefetch_line(next.rows[i]);
 }
 
 const Row* TreeCursor::upper_separator() const {
@@ -120,10 +115,13 @@ const Row* TreeCursor::upper_separator() const {
 
 TreeEntry find_entry(const TreeRoot& root, std::string_view key) {
   TreeCursor cursor;
-  const bool exact = cursor.seek(root, Probe(key));
-  const TreeNode& leaf = *cursor.leaf();
-  if (!exact) return {nullptr, false, leaf.is_known(cursor.index())};
-  return {leaf.rows[cursor.index()], leaf.is_marker(cursor.index()), true};
+  return cursor.entry(cursor.seek(root, Probe(key)));
+}
+
+const Row* first_entry_from(const TreeRoot& root, std::string_view key) {
+  TreeCursor cursor;
+  cursor.seek(root, Probe(key));
+  return cursor.next().row;
 }
 
 void prefetch_entries(const TreeRoot& root, std::span<const std::string_view> keys) {
@@ -149,56 +147,18 @@ void prefetch_entries(const TreeRoot& root, std::span<const std::string_view> ke
   }
 }
 
-std::optional<uint64_t> count_rows(const TreeRoot& root, std::string_view start,
-                                   std::string_view end) {
-  if (end <= start) return 0;
-  TreeCursor last;
-  last.seek(root, Probe(end));
-  TreeCursor cursor;
-  const bool exact = cursor.seek(root, Probe(start));
-  cursor.prefetch_skimmed(last.leaf());
-  unsigned first_gap = cursor.index() + (exact ? 1U : 0U);
-  for (uint64_t rows = 0;; first_gap = 0) {
-    const TreeNode& leaf = *cursor.leaf();
-    const bool ends = &leaf == last.leaf();
-    const unsigned last_gap = ends ? last.index() : leaf.count;
-    if (!all_known(leaf, first_gap, last_gap)) return std::nullopt;
-    rows += rows_between(leaf, cursor.index(), last_gap);
-    if (ends) return rows;
-    cursor.skim_leaf();
-  }
-}
-
-const Row* row_after(const TreeRoot& root, std::string_view start, uint64_t skipped) {
-  TreeCursor cursor;
-  const bool exact = cursor.seek(root, Probe(start));
-  if (skipped >= TreeNode::kEntriesMax) cursor.prefetch_skimmed(nullptr);
-  for (unsigned first_gap = cursor.index() + (exact ? 1U : 0U);; first_gap = 0) {
-    const TreeNode& leaf = *cursor.leaf();
-    const unsigned rows = rows_between(leaf, cursor.index(), leaf.count);
-    if (skipped < rows) {
-      unsigned at = cursor.index();
-      while (leaf.is_marker(at) || skipped-- > 0) ++at;
-      return all_known(leaf, first_gap, at) ? leaf.rows[at] : nullptr;
-    }
-    skipped -= rows;
-    if (!all_known(leaf, first_gap, leaf.count)) return nullptr;
-    if (!cursor.skim_leaf()) return nullptr;
-  }
-}
-
 // A draw among all slots of each node, repeated if it hits an empty one, is uniform.
-const Row* random_entry(const TreeRoot& root, uint64_t random) {
+TreeEntry random_entry(const TreeRoot& root, uint64_t random) {
   constexpr int kFairDrawsMax = 64;
   for (int draws = 0;; ++draws) {
     const bool fair = draws < kFairDrawsMax;
     for (const TreeNode* node = root.node;;) {
       const unsigned used = node->is_leaf() ? node->count : node->count + 1U;
       const unsigned slots = fair && node != root.node ? TreeNode::kEntriesMax + 1 : used;
-      if (slots == 0) return nullptr;
+      if (slots == 0) return {};
       const auto slot = static_cast<unsigned>(splitmix64(random) % slots);
       if (slot >= used) break;
-      if (node->is_leaf()) return node->rows[slot];
+      if (node->is_leaf()) return {node->rows[slot], node->is_marker(slot), true};
       node = node->child(slot);
     }
   }

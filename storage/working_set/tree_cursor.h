@@ -31,6 +31,13 @@ class TreeCursor {
 
   // Goes to the gap that holds the key, or before its entry. Returns whether it has an entry.
   bool seek(const TreeRoot& root, const Probe& probe);
+  // The same for a cursor that is in this tree. It is faster if the key is near.
+  bool seek_near(const TreeRoot& root, const Probe& probe);
+  // What a search has found, by its result.
+  TreeEntry entry(bool exact) const {
+    if (!exact) return {nullptr, false, leaf()->is_known(index())};
+    return {leaf()->rows[index()], leaf()->is_marker(index()), true};
+  }
   void seek_end(const TreeRoot& root);
   // Goes to where a walk begins; see BackingReader::walk() about `bound`. Returns true if the first
   // step passes no key that belongs to the walk.
@@ -42,13 +49,16 @@ class TreeCursor {
   TreeEntry previous();
   // Goes to the nearest gap of the neighbouring leaf. False: there is none.
   bool change_leaf(Direction toward);
-  // The same forward, for a caller that reads only the first cache line of each leaf.
-  bool skim_leaf();
-  // Fetches these lines for the next leaves with the same parent, up to `last`, which may be null.
-  void prefetch_skimmed(const TreeNode* last) const;
+
+  // Begins to fetch the rows of the next leaf and the leaf after that, if they have its parent.
+  void prefetch_following_leaves() const;
 
   TreeNode* leaf() const { return path_[0].node; }
   unsigned index() const { return path_[0].index; }
+  // The path's node at a level from 1 to top(), and which of its children is next on the path.
+  unsigned top() const { return top_; }
+  const TreeNode& node(unsigned level) const { return *path_[level].node; }
+  unsigned index(unsigned level) const { return path_[level].index; }
   // The separator after the leaf; null for the last one.
   const Row* upper_separator() const;
 
@@ -60,8 +70,6 @@ class TreeCursor {
     unsigned index;
   };
 
-  bool move_to_leaf(bool forward);
-
   // Rows are fetched from memory so many steps before they are read.
   static constexpr unsigned kRowsAhead = 4;
 
@@ -72,14 +80,12 @@ class TreeCursor {
 };
 
 TreeEntry find_entry(const TreeRoot& root, std::string_view key);
+// Null if all entries are before the key.
+const Row* first_entry_from(const TreeRoot& root, std::string_view key);
 // Fetches from memory what finding these keys will read, for all of them at once.
 void prefetch_entries(const TreeRoot& root, std::span<const std::string_view> keys);
-// These two go by whole leaves. They give up if they meet a gap that is not known.
-std::optional<uint64_t> count_rows(const TreeRoot& root, std::string_view start,
-                                   std::string_view end);
-const Row* row_after(const TreeRoot& root, std::string_view start, uint64_t skipped);
-// Roughly uniform. Null if the leaf that was drawn is empty.
-const Row* random_entry(const TreeRoot& root, uint64_t random);
+// Roughly uniform. None if the leaf that was drawn is empty.
+TreeEntry random_entry(const TreeRoot& root, uint64_t random);
 
 inline TreeEntry TreeCursor::next() {
   bool known = leaf()->is_known(index());

@@ -49,8 +49,9 @@ TreeNode::Found TreeNode::search_equal_heads(unsigned first, std::string_view ke
 void TreeNode::clear(unsigned node_level) {
   count = prefix_bytes = last_inserted = 0;
   level = static_cast<uint8_t>(node_level);
-  known = markers = 0;
+  known = markers = recent = 0;
   heads.fill(kNoHead);
+  if (!is_leaf()) static_cast<InnerNode*>(this)->forget_count();
 }
 
 void TreeNode::refit() {
@@ -74,6 +75,7 @@ void TreeNode::insert(unsigned index, const Row* row, bool marker) {
   last_inserted = static_cast<uint8_t>(index + 1);
   known = with_bit_doubled(known, index);
   markers = (with_bit_doubled(markers, index) & ~(1U << index)) | (marker ? 1U << index : 0);
+  recent = with_bit_doubled(recent, index) | 1U << index;
   const Probe probe(row->key());
   if (compare_prefix(probe) != 0) return refit();
   heads[index] = probe.head(prefix_bytes);
@@ -98,6 +100,7 @@ void TreeNode::remove(unsigned index) {
   heads[--count] = kNoHead;
   known = without_bit(known, is_known(index) ? index : index + 1);
   markers = without_bit(markers, index);
+  recent = without_bit(recent, index);
 }
 
 void TreeNode::divide(unsigned cut, TreeNode& right) {
@@ -110,10 +113,12 @@ void TreeNode::divide(unsigned cut, TreeNode& right) {
   right.count = static_cast<uint8_t>(count - first);
   right.known = known >> cut;
   right.markers = markers >> cut;
+  right.recent = recent >> cut;
   right.refit();
   count = static_cast<uint8_t>(cut);
   known &= bits_between(0, cut + 1);
   markers &= bits_between(0, cut);
+  recent &= bits_between(0, cut);
   refit();
 }
 
@@ -122,13 +127,22 @@ void TreeNode::join(const Row* separator, const TreeNode& right) {
     const uint32_t after = right.known & (is_known(count) ? ~0U : ~1U);
     known = (known & bits_between(0, count)) | after << count;
     markers |= right.markers << count;
+    recent |= right.recent << count;
   } else {
     rows[count++] = separator;
     for (unsigned i = 0; i <= right.count; ++i) set_child(count + i, right.child(i));
   }
   std::copy_n(right.rows.begin(), right.count, rows.begin() + count);
+  const bool was_empty = count == 0;
   count = static_cast<uint8_t>(count + right.count);
-  refit();
+  // Without reading the rows, if one leaf was emptied.
+  if (was_empty) {
+    prefix_bytes = right.prefix_bytes;
+    prefix = right.prefix;
+    heads = right.heads;
+  } else if (right.count > 0 || !is_leaf()) {
+    refit();
+  }
 }
 
 }  // namespace kvorum::storage

@@ -8,8 +8,10 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "base/bytes.h"
@@ -91,6 +93,7 @@ struct TreeNode : Piece {
   uint8_t last_inserted;  // its index plus one, to recognize keys that arrive in order
   uint32_t known;         // a bit for each gap
   uint32_t markers;       // a bit for each entry
+  uint32_t recent;        // the same: it may have come after the last cut before this leaf's birth
   std::array<uint64_t, kPrefixWords> prefix;
   std::array<uint64_t, kEntriesMax> heads;  // unused ones have all bits set
   std::array<const Row*, kEntriesMax> rows;
@@ -104,7 +107,19 @@ struct TreeNode : Piece {
 
 // Its entries are separators: the keys of a child are at least the separator before it.
 struct InnerNode : TreeNode {
+  // The rows below it, if somebody has counted them and found all gaps known. Any thread may note
+  // that, since all find the same. A change below the node must forget it.
+  std::optional<uint64_t> counted() const {
+    const uint64_t noted = std::atomic_ref(count_plus_one).load(std::memory_order_relaxed);
+    return noted != 0 ? std::optional(noted - 1) : std::nullopt;
+  }
+  void note_count(uint64_t below) const {
+    std::atomic_ref(count_plus_one).store(below + 1, std::memory_order_relaxed);
+  }
+  void forget_count() { count_plus_one = 0; }
+
   std::array<TreeNode*, kEntriesMax + 1> children;
+  mutable uint64_t count_plus_one;  // the last member, because copies leave it out
 };
 
 // The bits from `first` up to `end`, which is at most 31.

@@ -1,10 +1,13 @@
 #include "storage/working_set/versions.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <limits>
+#include <thread>
 
 #include "base/check.h"
+#include "base/compartment.h"
 
 namespace kvorum::storage {
 namespace {
@@ -20,6 +23,11 @@ void shrink(Garbage& garbage) {
 
 }  // namespace
 
+bool TableVersion::Erasures::in_range(std::string_view key) const {
+  const Row* const range = first_entry_from(ranges, key);
+  return range != nullptr && range->value() <= key;
+}
+
 Versions::Slot::Slot(Versions& versions) : versions_(versions) {
   const std::lock_guard lock(versions_.slots_mutex_);
   versions_.slots_.push_back(this);
@@ -28,6 +36,12 @@ Versions::Slot::Slot(Versions& versions) : versions_(versions) {
 Versions::Slot::~Slot() {
   const std::lock_guard lock(versions_.slots_mutex_);
   std::erase(versions_.slots_, this);
+}
+
+// In an embedded node that has failed, no version will come.
+void Versions::Slot::pause() {
+  halt_if_failed();
+  std::this_thread::sleep_for(std::chrono::microseconds(20));
 }
 
 Versions::~Versions() {
@@ -71,22 +85,44 @@ void Versions::sort_out(Garbage& garbage, Published* older, size_t& pieces_left)
   shrink(garbage);
 }
 
-bool Versions::reclaim(size_t more) {
+// A slot may name a version that is gone, until its thread notices. So these are only compared.
+void Versions::find_held() {
   held_.clear();
-  {
-    const std::lock_guard lock(slots_mutex_);
-    for (const Slot* slot : slots_) {
-      if (const Version* version = slot->held_.load()) held_.push_back(version);
-    }
+  const std::lock_guard lock(slots_mutex_);
+  for (const Slot* slot : slots_) {
+    if (const Version* version = slot->held_.load()) held_.push_back(version);
   }
+}
+
+bool Versions::is_held(const Version& version) const {
+  return std::ranges::find(held_, &version) != held_.end();
+}
+
+// Either hold() sees that the version is gone, or this sees its slot.
+void Versions::withdraw_newest() {
+  newest_.store(nullptr);
+  find_held();
+  if (is_held(newest())) return newest_.store(&newest());
+  uint64_t shared = kept_until_;
+  for (const Published& published : published_) {
+    if (is_held(published.version)) shared = std::max(shared, published.version.number);
+  }
+  heap_.take_over_after(shared);
+}
+
+bool Versions::reclaim(size_t more) {
+  find_held();
   // Twice the share, to work off erasures and kept changes too. But a huge transaction should not
   // pay for all of its garbage before it is answered.
-  constexpr size_t kPiecesDueMax = 1 << 16;
-  size_t left = std::min(2 * std::exchange(pieces_due_, 0), kPiecesDueMax) + more;
+  constexpr size_t kPiecesDueMax = 1 << 12;
+  constexpr size_t kPiecesOwedMax = 1 << 17;
+  const size_t due = 2 * std::exchange(pieces_due_, 0);
+  const size_t paid = std::min(due, kPiecesDueMax);
+  size_t left = paid + std::exchange(pieces_owed_, std::min(due - paid, kPiecesOwedMax)) + more;
   Published* older = nullptr;  // the last held version so far
   for (auto at = published_.begin(); std::next(at) != published_.end();) {
     const auto published = at++;
-    if (std::ranges::find(held_, &published->version) != held_.end()) {
+    if (is_held(published->version)) {
       older = &*published;
       continue;
     }

@@ -18,16 +18,25 @@
 namespace kvorum::storage {
 
 // What memory knows of a table. For a key without an entry in `rows` whose gap is not known, the
-// backing's row counts, unless it has an erasure.
+// backing's row counts, unless it is erased.
 struct TableVersion {
-  bool is_erased(std::string_view key) const {
-    return (erasures.rows > 0 && find_entry(erasures, key).row != nullptr) ||
-           (frozen_erasures.rows > 0 && find_entry(frozen_erasures, key).row != nullptr);
-  }
+  struct Erasures {
+    bool cover(std::string_view key) const {
+      return (keys.rows > 0 && find_entry(keys, key).row != nullptr) ||
+             (ranges.rows > 0 && in_range(key));
+    }
+    bool in_range(std::string_view key) const;
+
+    TreeRoot keys;
+    // They do not overlap. The key of a row is the last one of its range, and its value the first.
+    TreeRoot ranges;
+  };
+
+  bool is_erased(std::string_view key) const { return erased.cover(key) || frozen.cover(key); }
 
   TreeRoot rows;
-  TreeRoot erasures;
-  TreeRoot frozen_erasures;  // of the write-back that is running
+  Erasures erased;
+  Erasures frozen;  // of the write-back that is running
 };
 
 // What one write-back has to write.
@@ -57,12 +66,16 @@ class Versions {
     Slot(const Slot&) = delete;
     Slot& operator=(const Slot&) = delete;
 
-    // The newest version. It is valid until the next call.
+    // The newest version. It is valid until the next call. Waits while that is withdrawn.
     const Version& hold();
+    // The same, but null instead of waiting.
+    const Version* try_hold();
     void release() { held_.store(nullptr, std::memory_order_release); }
 
    private:
     friend class Versions;
+    static void pause();
+
     Versions& versions_;
     std::atomic<const Version*> held_{nullptr};
   };
@@ -81,6 +94,10 @@ class Versions {
     publish_prepared();
   }
 
+  // Takes the newest version away until the next publish(), unless somebody holds it. Meanwhile,
+  // the heap takes over its pieces, and hold() waits.
+  void withdraw_newest();
+
   // Frees what nobody can see: the garbage of the last commit, and about `more` other pieces.
   // Returns true if another call could free more.
   bool reclaim(size_t more);
@@ -98,6 +115,9 @@ class Versions {
     Garbage garbage;  // what the versions after it no longer have
   };
 
+  // Fills `held_`.
+  void find_held();
+  bool is_held(const Version& version) const;
   Version& prepare();
   void publish_prepared();
   // Moves to `older`, which may be null, what that version has.
@@ -106,24 +126,34 @@ class Versions {
   PieceHeap& heap_;
   std::list<Published> published_;  // oldest first
   std::list<Published> spare_;
-  alignas(kCacheLineBytes) std::atomic<const Version*> newest_{nullptr};
+  alignas(kCacheLineBytes) std::atomic<const Version*> newest_{nullptr};  // null: withdrawn
   alignas(kCacheLineBytes) std::mutex slots_mutex_;
   std::vector<const Slot*> slots_;
   std::vector<const Version*> held_;
-  size_t pieces_due_ = 0;  // retired since the last reclaim()
+  size_t pieces_due_ = 0;   // retired since the last reclaim()
+  size_t pieces_owed_ = 0;  // what that left to the next one
   uint64_t kept_after_ = 0;
   uint64_t kept_until_ = 0;
   std::vector<const Piece*> kept_;
   Garbage loose_;  // no version has it
 };
 
-inline const Version& Versions::Slot::hold() {
+inline const Version* Versions::Slot::try_hold() {
   const Version* version = versions_.newest_.load();
   for (;;) {
     held_.store(version);
     const Version* const newest = versions_.newest_.load();
-    if (newest == version) return *version;
+    if (newest == version) return version;
     version = newest;
+  }
+}
+
+inline const Version& Versions::Slot::hold() {
+  for (;;) {
+    if (const Version* version = try_hold()) [[likely]] {
+      return *version;
+    }
+    pause();
   }
 }
 

@@ -22,6 +22,7 @@ WorkingReader::~WorkingReader() {
 
 View& WorkingReader::begin() {
   CHECK(version_ == nullptr, "end() comes before the next begin()");
+  if (kind_ == Kind::kShortViews) set_.note_view();
   // After a lost view, the caller tries the same again.
   for (const bool opens = lost_ || kind_ == Kind::kLongViews;; close()) {
     version_ = &slot_.hold();
@@ -35,6 +36,7 @@ void WorkingReader::close() {
   if (std::exchange(backing_open_, false)) backing_->end();
   slot_.release();
   version_ = nullptr;
+  has_near_ = false;
 }
 
 void WorkingReader::end() {
@@ -70,7 +72,8 @@ bool WorkingReader::is_wanted() {
 
 void WorkingReader::expect(std::span<const std::string_view> keys) {
   if (version_ != nullptr) return prefetch_entries(root(Table::kKeys), keys);
-  prefetch_entries(slot_.hold().table(Table::kKeys).rows, keys);
+  const Version* const newest = slot_.try_hold();
+  if (newest != nullptr) prefetch_entries(newest->table(Table::kKeys).rows, keys);
   slot_.release();
 }
 
@@ -86,8 +89,17 @@ bool WorkingReader::note_miss(Table table, std::string_view key, Direction direc
   return true;
 }
 
+// Intersections look for members in the order of their rows.
+TreeEntry WorkingReader::find_element(std::string_view key) {
+  const TreeRoot& elements = root(Table::kElements);
+  const Probe probe(key);
+  const bool near = std::exchange(has_near_, true);
+  return near_.entry(near ? near_.seek_near(elements, probe) : near_.seek(elements, probe));
+}
+
 std::optional<std::string_view> WorkingReader::find(Table table, std::string_view key) {
-  const TreeEntry entry = find_entry(root(table), key);
+  const TreeEntry entry =
+      table == Table::kElements ? find_element(key) : find_entry(root(table), key);
   if (entry.known) [[likely]] {
     if (entry.row == nullptr || entry.marker) return std::nullopt;
     entry.row->set_used(true);

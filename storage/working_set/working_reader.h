@@ -54,6 +54,7 @@ class WorkingReader final : public Reader, public TableView<View, WorkingReader>
 
   const TreeRoot& root(Table table) const { return version_->table(table).rows; }
   std::optional<std::string_view> find(Table table, std::string_view key);
+  TreeEntry find_element(std::string_view key);
   template <class Each>
   void walk(Table table, Direction direction, std::string_view bound, const Each& each);
   // Shows the backing's rows up to `end`; null: all. False: the walk ends.
@@ -77,6 +78,8 @@ class WorkingReader final : public Reader, public TableView<View, WorkingReader>
   std::unique_ptr<BackingReader> backing_;  // made at its first use
   bool backing_open_ = false;
   bool lost_ = false;
+  bool has_near_ = false;
+  TreeCursor near_;  // at the element that this view has looked up last
   uint32_t steps_ = 0;
   std::atomic<bool> interrupted_{false};
   std::vector<WorkingSet::Miss> misses_;

@@ -28,6 +28,14 @@ constexpr std::chrono::microseconds kPauseMax{4000};
 // A change takes at least eight times the memory of its place in the list.
 constexpr uint64_t kBytesPerListedChange = 128;
 
+// After so many commits without a view or a miss, probably nobody waits for the next one, and it
+// does not wait for the disk.
+constexpr uint64_t kLoneCommitsMin = 32;
+// Smaller trees stay in the processor's caches, where copying their nodes costs little.
+constexpr uint64_t kCachedBytes = 1 << 20;
+
+constexpr uint64_t kNotedErasureBytesMax = 16 << 20;
+
 }  // namespace
 
 WorkingSet::WorkingSet(WorkingSetOptions options, const AppliedState& state)
@@ -85,6 +93,7 @@ bool WorkingSet::publish(const AppliedState& state) {
     draft_.describe(version);
     version.state = state;
   });
+  draft_.set_key_count(state.key_count);
   const bool more_garbage = versions_.reclaim(kTidiedPieces);
   live_before_ = heap_.live_bytes();
   publish_figures();
@@ -115,6 +124,11 @@ void WorkingSet::wait_for_write_backs() {
   }
 }
 
+bool WorkingSet::prefers_brief() const {
+  return lone_commits_.load() >= kLoneCommitsMin && !viewed_.load(std::memory_order_relaxed) &&
+         bytes() >= kCachedBytes;
+}
+
 void WorkingSet::begin() {
   if (options_.pause) wait_for_write_backs();
   turn_.lock();
@@ -127,6 +141,9 @@ void WorkingSet::begin() {
 void WorkingSet::commit(const AppliedState& state) {
   heap_.stop_spilling();
   ++commits_;
+  const bool viewed = viewed_.exchange(false, std::memory_order_relaxed);
+  const bool missed = draft_.take_data_missed();
+  lone_commits_.store(viewed || missed ? 0 : lone_commits_.load() + 1, std::memory_order_relaxed);
   const bool wanted = wants_write_back();
   publish(state);
   const bool wakes = !wanted && wants_write_back() && options_.wake;
@@ -150,13 +167,16 @@ AppliedState WorkingSet::write_back(BackingWriter& backing) {
   publish(versions_.newest().state);
   begun_.store(draft_.frozen());
   const Version& frozen = slot.hold();
+  pass_changes(true);
   turn.unlock();
 
   AppliedState state = frozen.state;
+  backing.begin(state);
   if (erased_all) backing.erase_all();
   const uint64_t listed_max = options_.bytes_max / kBytesPerListedChange + 1;
   write_changes(
-      frozen, written, listed_max, [&slot] { slot.release(); }, backing);
+      frozen, written, listed_max, [&slot] { slot.release(); }, *options_.new_backing_reader(),
+      backing);
   backing.finish(state);
 
   turn.lock();
@@ -193,7 +213,52 @@ void WorkingSet::replace(const std::function<void(const Exchanged&)>& exchange) 
     draft_.forget_all();
     publish(state);
     begun_.store(draft_.frozen());
+    begin_change_set();
   });
+}
+
+SinceCut WorkingSet::begin_change_set() {
+  cut_state_ = versions_.newest().state;
+  return draft_.cut(receive_changes_ ? std::min(options_.bytes_max / 32, kNotedErasureBytesMax)
+                                     : 0);
+}
+
+void WorkingSet::pass_changes(bool is_written_back) {
+  if (!receive_changes_) return;
+  AppliedState from = std::move(cut_state_);
+  receive_changes_(
+      std::make_unique<ChangeSet>(versions_, std::move(from), begin_change_set(), is_written_back));
+}
+
+void WorkingSet::pass_changes_to(ReceiveChanges receive) {
+  const std::lock_guard turn(turn_);
+  receive_changes_ = std::move(receive);
+  begin_change_set();
+}
+
+void WorkingSet::cut_changes() {
+  const std::lock_guard turn(turn_);
+  pass_changes(false);
+}
+
+bool WorkingSet::redo(const AppliedState& state,
+                      const FunctionRef<bool(const MakeChange&)>& changes) {
+  using enum RowChange::Kind;
+  begin();
+  const bool whole = changes([this](const RowChange& change) {
+    if (change.kind == kErase) {
+      draft_.erase(change.table, change.key);
+    } else if (change.kind == kEraseRange) {
+      draft_.erase_range(change.table, change.key, change.value);
+    } else {
+      const bool is_new =
+          change.kind == kPutNew && draft_.rows(change.table).locate(change.key).row == nullptr;
+      draft_.put(change.table, change.key, {}, change.value, is_new);
+    }
+    draft_.settle();
+  });
+  whole ? commit(state) : roll_back();
+  return whole;
 }
 
 bool WorkingSet::try_load(std::span<const Miss> misses) {

@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 
+#include "base/function_ref.h"
 #include "storage/store/store.h"
 #include "storage/working_set/backing.h"
 #include "storage/working_set/draft.h"
@@ -64,6 +65,16 @@ class WorkingSet {
   using Exchanged = std::function<void(const AppliedState& state)>;
   void replace(const std::function<void(const Exchanged& exchanged)>& exchange);
 
+  // From now on, `receive` gets all changes as ChangeSets, in order: one for each cut_changes() and
+  // each write-back. It is called with the turn. Empty: nobody gets them.
+  using ReceiveChanges = std::function<void(std::unique_ptr<ChangeSet>)>;
+  void pass_changes_to(ReceiveChanges receive);
+  void cut_changes();
+  // Makes the changes of a ChangeSet again, in one transaction that ends in `state`. If `changes`
+  // returns false, so does this, and nothing has changed.
+  using MakeChange = FunctionRef<void(const RowChange&)>;
+  bool redo(const AppliedState& state, const FunctionRef<bool(const MakeChange&)>& changes);
+
   uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   // What the backing lacks.
   Unwritten unwritten() const;
@@ -87,6 +98,11 @@ class WorkingSet {
   // Whether the backing has changes that this version lacks.
   bool backing_is_ahead_of(const Version& version) const { return begun_.load() > version.number; }
 
+  void note_view() {
+    if (!viewed_.load(std::memory_order_relaxed)) viewed_.store(true, std::memory_order_relaxed);
+  }
+  bool prefers_brief() const;
+
   // For transactions, which have the turn from begin() to one of the others.
   void begin();
   void commit(const AppliedState& state);
@@ -96,6 +112,8 @@ class WorkingSet {
   double backlog(uint64_t bytes, uint64_t rows) const;
   void wait_for_write_backs();
   bool tidy_step();
+  SinceCut begin_change_set();
+  void pass_changes(bool is_written_back);
   // Publishes the draft. Returns true if there is more to tidy.
   bool publish(const AppliedState& state);
   void publish_figures();
@@ -111,6 +129,9 @@ class WorkingSet {
   uint64_t commits_ = 0;         // of transactions
   uint64_t commits_tidied_ = 0;  // when tidy() was last called
 
+  ReceiveChanges receive_changes_;
+  AppliedState cut_state_;  // where the next ChangeSet begins
+
   // The newest version whose changes may be in the backing.
   std::atomic<uint64_t> begun_{0};
   std::atomic<uint64_t> bytes_{0};
@@ -120,6 +141,8 @@ class WorkingSet {
   std::atomic<uint64_t> unwritten_bytes_{0};
   std::atomic<uint64_t> unwritten_erasure_bytes_{0};
   std::atomic<uint64_t> unwritten_rows_{0};
+  std::atomic<uint64_t> lone_commits_{0};                     // since the last short view or miss
+  alignas(kCacheLineBytes) std::atomic<bool> viewed_{false};  // since the last commit
 };
 
 }  // namespace kvorum::storage

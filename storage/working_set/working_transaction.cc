@@ -14,7 +14,15 @@ Transaction& WorkingTransaction::begin() {
   CHECK(!active_, "one transaction at a time");
   set_.begin();
   active_ = true;
+  brief_ = false;
   state_ = set_.versions_.newest().state;
+  return *this;
+}
+
+Transaction& WorkingTransaction::begin_brief() {
+  begin();
+  brief_ = true;
+  set_.versions_.withdraw_newest();
   return *this;
 }
 
@@ -26,7 +34,7 @@ bool WorkingTransaction::commit() {
 }
 
 void WorkingTransaction::rollback() {
-  CHECK(active_);
+  CHECK(active_ && !brief_, "a brief transaction must be committed");
   active_ = false;
   state_ = set_.versions_.newest().state;
   set_.roll_back();
@@ -103,6 +111,11 @@ void WorkingTransaction::put_element(std::string_view key, std::string_view valu
 
 void WorkingTransaction::erase_element(std::string_view key) {
   draft_.erase(Table::kElements, key);
+  draft_.settle();
+}
+
+void WorkingTransaction::erase_elements(std::string_view first, std::string_view last) {
+  draft_.erase_range(Table::kElements, first, last);
   draft_.settle();
 }
 

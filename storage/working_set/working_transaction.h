@@ -3,7 +3,6 @@
 #pragma once
 
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 
@@ -20,14 +19,13 @@ class WorkingTransaction final : public Writer, public TableView<Transaction, Wo
   WorkingTransaction& operator=(const WorkingTransaction&) = delete;
 
   Transaction& begin() override;
+  Transaction& begin_brief() override;
+  bool prefers_brief() const override { return set_.prefers_brief(); }
   bool failed() const override { return false; }
   bool commit() override;
   void rollback() override;
 
   const AppliedState& applied_state() override { return state_; }
-  void expect(std::span<const std::string_view> keys) override {
-    prefetch_entries(root(Table::kKeys), keys);
-  }
 
   void put(std::string_view key, const KeyHeader& header, std::string_view value) override;
   size_t put_header(std::string_view key, const KeyHeader& header) override;
@@ -35,6 +33,7 @@ class WorkingTransaction final : public Writer, public TableView<Transaction, Wo
   void erase_all() override;
   void put_element(std::string_view key, std::string_view value) override;
   void erase_element(std::string_view key) override;
+  void erase_elements(std::string_view first, std::string_view last) override;
   void set_applied(raft::EntryId applied, UnixMillis stamp, uint64_t revision) override;
   void set_partly_applied(uint64_t items, uint64_t revision) override;
   void set_configuration(const raft::Configuration& configuration) override {
@@ -68,6 +67,7 @@ class WorkingTransaction final : public Writer, public TableView<Transaction, Wo
   WorkingSet& set_;
   Draft& draft_;
   bool active_ = false;
+  bool brief_ = false;
   AppliedState state_;
   std::string index_key_;
 };

@@ -2,8 +2,11 @@
 
 #include <array>
 #include <deque>
+#include <string>
 #include <utility>
 #include <vector>
+
+#include "storage/working_set/changed_rows.h"
 
 namespace kvorum::storage {
 namespace {
@@ -12,47 +15,36 @@ namespace {
 constexpr size_t kStepRowsMax = 64;
 constexpr size_t kStepBytesMax = 256 << 10;
 
-// The changes in a tree that were born after a version, in order. Older nodes have none.
-class ChangedRows {
- public:
-  ChangedRows(const TreeRoot& root, uint64_t since) : since_(since) {
-    enter(root.node);
-    advance();
-  }
-
-  // Null after the last one.
-  const Row* row() const { return row_; }
-  void advance() {
-    row_ = nullptr;
-    while (row_ == nullptr && !path_.empty()) {
-      const TreeNode& node = *path_.back().first;
-      const unsigned index = path_.back().second++;
-      if (index >= (node.is_leaf() ? node.count : node.count + 1U)) {
-        path_.pop_back();
-      } else if (!node.is_leaf()) {
-        enter(node.child(index));
-      } else if (node.rows[index]->changed_since(since_)) {
-        row_ = node.rows[index];
-      }
+// Only the backing knows which rows it has in a range.
+void erase_stored(Table table, const Row& range, BackingReader& stored, BackingWriter& backing) {
+  std::vector<std::string> keys;
+  std::vector<BackingChange> step;
+  for (std::string hand(range.value());; hand = keys.back() + '\0') {
+    keys.clear();
+    stored.begin();
+    size_t bytes = 0;
+    for (auto at = stored.walk(table, Direction::kForward, hand);
+         at->valid() && at->key() <= range.key(); at->advance()) {
+      bytes += keys.emplace_back(at->key()).size() + at->value().size();
+      if (keys.size() == kStepRowsMax || bytes >= kStepBytesMax) break;
     }
+    stored.end();
+    if (keys.empty()) return;
+    step.clear();
+    for (const std::string& key : keys) step.push_back({key, std::nullopt});
+    backing.write(table, step);
   }
-
- private:
-  void enter(const TreeNode* node) {
-    if (node->born() <= since_) return;
-    path_.emplace_back(node, 0);
-    for (unsigned i = 0; node->is_leaf() && i < node->count; ++i) prefetch_line(node->rows[i]);
-  }
-
-  const uint64_t since_;
-  std::vector<std::pair<const TreeNode*, unsigned>> path_;  // each with its next entry or child
-  const Row* row_ = nullptr;
-};
+}
 
 class ChangeList {
  public:
-  ChangeList(BackingWriter& backing, size_t listed_max)
-      : backing_(backing), listed_max_(listed_max) {}
+  ChangeList(const Version& frozen, BackingReader& stored, BackingWriter& backing,
+             size_t listed_max)
+      : stored_(stored), backing_(backing), listed_max_(listed_max) {
+    for (size_t table = 0; table < kTableCount; ++table) {
+      ranges_[table].emplace(frozen.tables[table].frozen.ranges, 0);
+    }
+  }
 
   void add(size_t table, const Row* change) {
     listed_[table].push_back(change);
@@ -60,6 +52,10 @@ class ChangeList {
   }
   void write() {
     for (size_t table = 0; table < kTableCount; ++table) {
+      // A row within a range is newer than the range's erasure.
+      for (ChangedRows& ranges = *ranges_[table]; ranges.row() != nullptr; ranges.advance()) {
+        erase_stored(static_cast<Table>(table), *ranges.row(), stored_, backing_);
+      }
       while (!listed_[table].empty()) write_step(static_cast<Table>(table), listed_[table]);
     }
     count_ = 0;
@@ -78,9 +74,11 @@ class ChangeList {
     backing_.write(table, step_);
   }
 
+  BackingReader& stored_;
   BackingWriter& backing_;
   const size_t listed_max_;
   std::array<std::deque<const Row*>, kTableCount> listed_;
+  std::array<std::optional<ChangedRows>, kTableCount> ranges_;
   size_t count_ = 0;
   std::vector<BackingChange> step_;
 };
@@ -88,7 +86,7 @@ class ChangeList {
 // A row is newer than an erasure of the same key.
 void list_changes(const Version& frozen, size_t table, uint64_t written, ChangeList& list) {
   ChangedRows rows(frozen.tables[table].rows, written);
-  ChangedRows erasures(frozen.tables[table].frozen_erasures, 0);
+  ChangedRows erasures(frozen.tables[table].frozen.keys, 0);
   while (rows.row() != nullptr || erasures.row() != nullptr) {
     int order = rows.row() == nullptr ? 1 : -1;
     if (rows.row() != nullptr && erasures.row() != nullptr) {
@@ -103,8 +101,9 @@ void list_changes(const Version& frozen, size_t table, uint64_t written, ChangeL
 }  // namespace
 
 void write_changes(const Version& frozen, uint64_t written, size_t listed_max,
-                   const std::function<void()>& release, BackingWriter& backing) {
-  ChangeList list(backing, listed_max);
+                   const std::function<void()>& release, BackingReader& stored,
+                   BackingWriter& backing) {
+  ChangeList list(frozen, stored, backing, listed_max);
   for (size_t table = 0; table < kTableCount; ++table) list_changes(frozen, table, written, list);
   release();
   list.write();

@@ -7,7 +7,7 @@ include(GNUInstallDirs)
 set(modules embedded node sentinel dns http server client replica peer script command state rdb net
   storage raft config resp base)
 pkg_check_modules(NEEDED REQUIRED wiredtiger hiredis spdlog fmt yaml-cpp mpfr libknot libzscanner
-  libevent libssl libcrypto)
+  libevent libssl libcrypto liblz4)
 set(needed ${NEEDED_LDFLAGS} -lstdc++ -lm)
 list(TRANSFORM CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES PREPEND -L OUTPUT_VARIABLE implicit)
 list(REMOVE_ITEM needed ${implicit})

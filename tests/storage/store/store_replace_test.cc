@@ -284,7 +284,9 @@ void check_damage_is_named(const std::string& folder, const std::string& table) 
   CHECK(contains(state.error().message, "is damaged"), "{}", state.error().message);
   CHECK(contains(state.error().message, table), "{}", state.error().message);
   CHECK(entries_in("/proc/self/fd") == descriptors);
-  CHECK(entries_in("/proc/self/task") == threads);
+  // A thread that was joined may still be listed for a moment.
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  while (entries_in("/proc/self/task") > threads) CHECK(std::chrono::steady_clock::now() < until);
   // The result must not be remembered for another copy in the same place.
   fs::remove_all(folder);
   const AppliedState expected = make_store(folder, 4);

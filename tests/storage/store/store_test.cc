@@ -395,6 +395,7 @@ TEST_F(CostlyStoreTest, HoldsTheLargestKeysAndValues) {
   write([&](Transaction& t) { t.put("big", made_at(3), value); });
   write([&](Transaction& t) { t.put_header("big", made_at(3, 0, 6)); });
   for (int pass = 0; pass < 2; ++pass) {
+    reader_ = store_->new_long_reader();  // a short view could be lost to the write-back
     read([&](View& view) {
       EXPECT_TRUE(view.get("big")->value == value);
       EXPECT_TRUE(view.get(key));
@@ -408,7 +409,22 @@ TEST_F(CostlyStoreTest, HoldsTheLargestKeysAndValues) {
     EXPECT_TRUE(t.erase("big"));
     EXPECT_TRUE(t.erase(key));
   });
+  reader_ = store_->new_long_reader();
   read(expect_indexes_match);
+}
+
+// The cursor keeps the huge page in the cache while it reads the next one.
+TEST_F(CostlyStoreTest, ReadsOnFromAValueThatFillsTheEnginesCache) {
+  cache_bytes_ = 16 << 20;
+  reopen();
+  put("a", std::string(size_t{32} << 20, 'v'));
+  for (int i = 0; i < 100; ++i) put(fmt::format("b{}", i), std::string(1000, 'v'));
+  ASSERT_TRUE(store_->checkpoint());
+  reopen();
+  write([](Transaction& t) { t.put_header("a", made_at(1, 0, 6)); });
+  ASSERT_TRUE(store_->checkpoint());
+  reopen();
+  read([](View& view) { EXPECT_EQ(contents(view).size(), 101u); });
 }
 
 TEST_F(StoreTest, AgreesWithAMapUnderRandomChanges) {

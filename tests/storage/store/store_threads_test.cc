@@ -39,7 +39,7 @@ bool move(Writer& writer, uint64_t revision, std::mt19937_64& random) {
   const std::string from = account(random());
   const std::string to = account(random());
   const int64_t amount = static_cast<int64_t>(random() % 50);
-  Transaction& transaction = writer.begin();
+  Transaction& transaction = revision % 3 == 0 ? writer.begin() : writer.begin_brief();
   auto change = [&](const std::string& key, int64_t by) {
     auto record = transaction.get(key);
     if (!record) {

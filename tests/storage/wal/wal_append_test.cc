@@ -165,6 +165,32 @@ TEST_F(WalAppend, CompactingKeepsTheCurrentSegment) {
   EXPECT_EQ(reopened(20).entries.size(), 2U);
 }
 
+// Power is cut after each step, and then never.
+TEST(WalAtRest, GoesOnInASmallSegment) {
+  constexpr uint64_t kSegmentBytes = 4 << 20;
+  bool compacted = false;
+  for (uint64_t steps = 0; !compacted; ++steps) {
+    FaultFileSystem files;
+    OpenLog log = open_log(files, 0, kSegmentBytes);
+    append(*log.wal, {make_entry(3, 1, std::string(1 << 20, 'v')), make_entry(3, 2)},
+           make_hard_state(4, 9, 2));
+    ASSERT_TRUE(log.wal->compact(raft::Index(1)));
+    ASSERT_TRUE(files.exists(segment_path(1)));
+    files.cut_power_after(steps);
+    compacted = log.wal->compact(raft::Index(2)).has_value();
+    log.wal.reset();
+    files.crash(steps);
+    log = open_log(files, 2, kSegmentBytes);
+    ASSERT_TRUE(log.wal) << log.error;
+    EXPECT_EQ(log.recovery.hard_state, make_hard_state(4, 9, 2));
+    EXPECT_EQ(log.recovery.compacted_term, raft::Term(3));
+    append(*log.wal, {make_entry(4, 3)});
+    if (!compacted) continue;
+    EXPECT_FALSE(files.exists(segment_path(1)));
+    EXPECT_EQ(files.contents(segment_path(2)).size(), 1U << 20);
+  }
+}
+
 TEST_F(WalAppend, CompactingWaitsForEntriesThatWereReplaced) {
   open();
   fill(1, 20);

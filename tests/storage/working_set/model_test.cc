@@ -42,6 +42,18 @@ class WorkingSetModel : public WorkingSetTest, public testing::WithParamInterfac
   }
   std::string any_key() { return key_number(below(range_)); }
 
+  // Its ends are rows or not.
+  void erase_range(Transaction& transaction, ModelRows& rows, const std::string& first,
+                   size_t most) {
+    std::string last = first;
+    for (auto at = rows.lower_bound(first); at != rows.end() && most > 0; ++at, --most) {
+      last = at->first;
+    }
+    if (below(2) == 0) last.push_back('\0');
+    transaction.erase_elements(first, last);
+    rows.erase(rows.lower_bound(first), rows.upper_bound(last));
+  }
+
   void change_elements(Transaction& transaction, ModelRows& rows) {
     const size_t first = below(range_);
     const size_t run = below(8) == 0 ? below(200) : 1;
@@ -54,6 +66,8 @@ class WorkingSetModel : public WorkingSetTest, public testing::WithParamInterfac
     } else if (below(2) == 0) {
       transaction.erase_element(key_number(first));
       rows.erase(key_number(first));
+    } else if (below(3) == 0) {
+      erase_range(transaction, rows, key_number(first), run * (1 + below(4)));
     } else {
       size_t left = run;
       transaction.for_each_element(key_number(first), [&](std::string_view key, std::string_view) {
@@ -123,12 +137,13 @@ class WorkingSetModel : public WorkingSetTest, public testing::WithParamInterfac
 
   void transact() {
     Model changed = model_;
-    Transaction& transaction = writer_->begin();
+    const bool brief = below(2) == 0;
+    Transaction& transaction = brief ? writer_->begin_brief() : writer_->begin();
     for (size_t left = below(30); left > 0; --left) {
       change(transaction, changed);
       ASSERT_TRUE(look(transaction, changed));
     }
-    if (below(5) == 0) return transaction.rollback();
+    if (!brief && below(3) == 0) return transaction.rollback();
     ASSERT_TRUE(transaction.commit());
     model_ = std::move(changed);
   }
@@ -157,6 +172,9 @@ class WorkingSetModel : public WorkingSetTest, public testing::WithParamInterfac
     const auto& tables = backing_.content().tables;
     ASSERT_EQ(*tables[static_cast<size_t>(Table::kElements)], frozen.elements);
     ASSERT_EQ(tables[static_cast<size_t>(Table::kKeys)]->size(), frozen.keys.size());
+    for (size_t table = 0; follower_ && table < kTableCount; ++table) {
+      ASSERT_EQ(*followed_.content().tables[table], *tables[table]) << "table " << table;
+    }
     written_ = frozen;
     View& view = reader_->begin();
     const std::map<std::string, std::string> keys(model_.keys.begin(), model_.keys.end());
@@ -165,26 +183,61 @@ class WorkingSetModel : public WorkingSetTest, public testing::WithParamInterfac
     reader_->end();
   }
 
+  // Another working set follows by the ChangeSets alone.
+  void begin_to_follow() {
+    follower_.reset();
+    followed_.set_content(backing_.content());
+    follower_.emplace(
+        WorkingSetOptions{.bytes_max = below(2) * 100'000,
+                          .new_backing_reader = [this] { return followed_.new_reader(); }},
+        followed_.content().state);
+    set_->pass_changes_to([this](std::unique_ptr<ChangeSet> changes) { follow(*changes); });
+  }
+
+  void follow(const ChangeSet& changes) {
+    if (!follower_) return;
+    std::string encoded;
+    const auto collect = [&encoded](std::string_view some) {
+      return !encoded.append(some).empty();
+    };
+    // After erase_all(), or with a small budget.
+    if (!changes.encode(UINT64_MAX, collect)) return follower_.reset();
+    ASSERT_EQ(follower_->applied_state(), changes.from());
+    follower_->redo(changes.to(), [&encoded](const WorkingSet::MakeChange& make) {
+      for (ByteReader reader(encoded); !reader.done();) make(read_change(reader).value());
+      return true;
+    });
+    ++followed_sets_;
+    if (changes.is_written_back()) follower_->write_back(followed_);
+  }
+
   std::mt19937_64 random_{GetParam()};
   const size_t range_ = GetParam() % 2 == 0 ? 400 : static_cast<size_t>(scaled(6000, 1200, 1200));
   uint64_t revision_ = 0;
   Model model_;
   Model written_;
   std::vector<OpenView> views_;
+  MapBacking followed_;
+  std::optional<WorkingSet> follower_;
+  int followed_sets_ = 0;
 };
 
 TEST_P(WorkingSetModel, AgreesWithAMap) {
   constexpr std::array<uint64_t, 4> kBudgets = {0, 30'000, 150'000, 1 << 30};
   open(kBudgets[GetParam() / 2 % kBudgets.size()]);
+  begin_to_follow();
   backing_.set_before_step([this] {
     if (below(4) == 0) below(2) == 0 ? transact() : read();
+    if (below(16) == 0) set_->cut_changes();
   });
   for (int step = 0; step < scaled(2000, 150, 80) && !HasFailure(); ++step) {
     const size_t choice = below(100);
     if (choice < 50) {
       transact();
-    } else if (choice < 90) {
+    } else if (choice < 80) {
       read();
+    } else if (choice < 90) {
+      set_->cut_changes();
     } else if (choice < 92) {
       set_->tidy();
     } else if (choice < 99) {
@@ -193,7 +246,11 @@ TEST_P(WorkingSetModel, AgreesWithAMap) {
       views_.clear();
       open(kBudgets[below(kBudgets.size())]);
       model_ = written_;
+      begin_to_follow();
     }
+  }
+  if (kBudgets[GetParam() / 2 % kBudgets.size()] > 1 << 20) {
+    EXPECT_GT(followed_sets_, 0);
   }
 }
 

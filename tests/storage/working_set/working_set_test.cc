@@ -1,4 +1,8 @@
 // What the working set costs: rows written and read, and memory.
+#include <numeric>
+#include <random>
+#include <vector>
+
 #include "tests/storage/working_set/working_set_fixture.h"
 
 namespace kvorum::storage {
@@ -77,6 +81,18 @@ TEST_F(WorkingSetTest, PopsFromAStoredQueueInLinearTime) {
   EXPECT_LT(backing_.rows_read(), 2U * kRows);
 }
 
+// They take no memory, but the write-back has to remove each row.
+TEST_F(WorkingSetTest, CountsTheStoredRowsOfAnErasedRangeAsBacklog) {
+  open(64 * kMiB);
+  write([](Transaction& t) { put_rows(t, 0, 1000, 10); });
+  write_back_and_tidy();
+  set_->limit_unwritten_rows(1000);
+  write([](Transaction& t) { t.erase_elements(numbered(0), numbered(899)); });
+  EXPECT_TRUE(set_->is_behind());
+  write_back_and_tidy();
+  EXPECT_FALSE(set_->is_behind());
+}
+
 TEST_F(WorkingSetTest, StaysWithinItsBudgetAndKeepsWhatIsUsed) {
   open(kMiB);
   write([](Transaction& t) { t.put_element("hot", "v"); });
@@ -88,6 +104,42 @@ TEST_F(WorkingSetTest, StaysWithinItsBudgetAndKeepsWhatIsUsed) {
     EXPECT_TRUE(reader_->begin().element("hot"));
     reader_->end();
     ASSERT_EQ(backing_.rows_read(), read);
+  }
+}
+
+TEST_F(WorkingSetTest, CountsRowsInMemoryWhileTheyChange) {
+  constexpr int kRows = 60'000;
+  open(64 * kMiB);
+  std::vector<int> present(kRows);
+  std::iota(present.begin(), present.end(), 0);
+  std::mt19937 random(1);
+  const auto draw = [&] { return random() % present.size(); };
+  const auto check = [&](View& view) {
+    const size_t first = draw();
+    const size_t skipped = draw() % (present.size() - first);
+    const std::string end = numbered(present[first + skipped]);
+    ASSERT_EQ(view.count_elements_in_memory(numbered(present[first]), end), skipped);
+    ASSERT_EQ(view.element_after_in_memory(numbered(present[first]), skipped), end);
+  };
+  write([](Transaction& t) {
+    t.erase_all();
+    put_rows(t, 0, kRows, 1);
+  });
+  for (int round = 0; round < 100 && !HasFailure(); ++round) {
+    write([&](Transaction& t) {
+      check(t);
+      const size_t first = draw();
+      const size_t end = std::min(present.size(), first + random() % 900);
+      for (size_t i = first; i < end; ++i) t.erase_element(numbered(present[i]));
+      const auto at = present.erase(present.begin() + static_cast<ptrdiff_t>(first),
+                                    present.begin() + static_cast<ptrdiff_t>(end));
+      check(t);
+      if (at == present.end() || at == present.begin() || *at - *(at - 1) == 1) return;
+      t.put_element(numbered(*at - 1), "back");
+      present.insert(at, *at - 1);
+    });
+    check(reader_->begin());
+    reader_->end();
   }
 }
 
@@ -103,6 +155,38 @@ TEST_F(WorkingSetTest, FreesOldVersionsOnceNoViewHasThem) {
   reader_->end();
   write([](Transaction&) {});
   EXPECT_LT(set_->bytes(), 5 * kMiB / 4);
+}
+
+TEST_F(WorkingSetTest, PrefersBriefTransactionsOnlyWithoutViewsAndMisses) {
+  open(64 * kMiB);
+  write([](Transaction& t) { put_rows(t, 0, 20'000, 100); });
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_FALSE(writer_->prefers_brief());
+    for (int i = 0; i < 100; ++i) write([](Transaction&) {});
+    EXPECT_TRUE(writer_->prefers_brief());
+    reader_->begin();
+    reader_->end();
+  }
+  for (int i = 0; i < 100; ++i) write([](Transaction&) {});
+  write([](Transaction& t) { EXPECT_FALSE(t.get("not in memory")); });
+  EXPECT_FALSE(writer_->prefers_brief());
+}
+
+TEST_F(WorkingSetTest, KeepsWhatAViewHasThroughABriefTransaction) {
+  open(64 * kMiB);
+  write([](Transaction& t) { put_rows(t, 0, 1000, 1000); });
+  View& view = reader_->begin();
+  write([](Transaction& t) { put_rows(t, 0, 500, 1001); });
+  Transaction& transaction = writer_->begin_brief();
+  // Prefetching does not wait.
+  const std::array<std::string_view, 2> keys{"a", "b"};
+  set_->new_reader()->expect(keys);
+  put_rows(transaction, 0, 1000, 1002);
+  ASSERT_TRUE(transaction.commit());
+  for (const int row : {7, 707}) EXPECT_EQ(view.element(numbered(row))->size(), 1000U);
+  reader_->end();
+  EXPECT_EQ(reader_->begin().element(numbered(707))->size(), 1002U);
+  reader_->end();
 }
 
 TEST_F(WorkingSetTest, SpillsATransactionThatExceedsTheBudget) {

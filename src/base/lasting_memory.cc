@@ -1,0 +1,11 @@
+#include "base/lasting_memory.h"
+
+#include <new>
+
+namespace kvorum {
+
+[[gnu::weak]] void* allocate_lasting(size_t bytes) {
+  return ::operator new(bytes);
+}
+
+}  // namespace kvorum
