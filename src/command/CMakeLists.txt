@@ -5,3 +5,5 @@ kvorum_module(kvorum_command
   SOURCES ${sources}
   DEPENDS kvorum_state kvorum_rdb PkgConfig::LIBCRYPTO PkgConfig::MPFR
 )
+# The header of the processor's instructions is long, so no other file should have to parse it.
+set_source_files_properties(types/hyperloglog_dense.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

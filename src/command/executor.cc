@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <array>
-
 #include "base/check.h"
 #include "base/feature_level.h"
 #include "command/acl/user.h"
@@ -111,8 +109,7 @@ uint64_t steps_of_scripts_max(const Keyspace& keys) {
   return 2 * std::max(keys.work_limits().script_steps_max, WorkLimits{}.script_steps_max);
 }
 
-constexpr size_t kItemsExpected = 16;
-constexpr uint64_t kKeysInProcessorCache = 20'000;
+constexpr size_t kItemsForLookaheadMin = 3;
 
 // Each abandoned item makes everything before it run again.
 constexpr uint32_t kAbandonedInPartMax = 3;
@@ -225,8 +222,8 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   for (; reader.next(item_); ++item) {
     part = keys.weight() + keys.snapshot_bytes() >= part_weight_max_ || scripts_end_part(keys);
     if (part) break;
-    if (item % kItemsExpected == 0) expect_keys(reader, transaction);
     if (plain_keys) qualify_keys(table_, item_, qualified_keys_);
+    if (item % Lookahead::kItems == 0) look_ahead(reader, keys);
     if (replies == nullptr) out.clear();
     resp::ReplyWriter reply(out.bytes,
                             item < protocols.size() ? protocols[item] : resp::Protocol::kResp2);
@@ -257,18 +254,13 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   return part ? Executed::kPart : Executed::kDone;
 }
 
-// Has the keys of the next commands fetched from memory at once, not one after the other. Most
-// commands begin with their key, and a wrong guess does no harm.
-void Executor::expect_keys(BatchReader reader, storage::Transaction& transaction) {
-  if (transaction.applied_state().key_count < kKeysInProcessorCache) return;
-  std::array<std::string_view, kItemsExpected> keys;
-  size_t count = 0;
-  while (count < keys.size() && reader.next(upcoming_)) {
-    const auto* command = std::get_if<BatchCommand>(&upcoming_);
-    if (command == nullptr || command->args.size() < 2) break;
-    keys[count++] = command->args[1];
+void Executor::look_ahead(const BatchReader& reader, Keyspace& keys) {
+  if (reader.items() < kItemsForLookaheadMin) return;
+  lookahead_.expect_keys(reader, keys);
+  const auto* command = std::get_if<BatchCommand>(&item_);
+  if (command != nullptr && row_of(command->args).keys.first == 1) {
+    lookahead_.expect_members(reader, keys, command->args[1]);
   }
-  if (count > 1) transaction.expect(std::span(keys).first(count));
 }
 
 // False: the store's transaction cannot be committed.

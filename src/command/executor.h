@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "command/batch.h"
+#include "command/lookahead.h"
 #include "command/table.h"
 #include "raft/types.h"
 #include "resp/protocol.h"
@@ -126,7 +127,7 @@ class Executor {
   Executed run_items(const raft::Entry& entry, storage::Transaction& transaction,
                      EventBatch* events, std::span<const resp::Protocol> protocols,
                      ReplyBuffer* replies);
-  void expect_keys(BatchReader reader, storage::Transaction& transaction);
+  void look_ahead(const BatchReader& reader, Keyspace& keys);
   bool run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply, ReplyBuffer* replies);
   bool run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
                     ReplyBuffer* replies);
@@ -142,6 +143,7 @@ class Executor {
   const CommandTable& table_;
   const uint64_t part_weight_max_;
   HistoryRecorder history_;
+  Lookahead lookahead_;
   uint64_t expired_ = 0;  // since the last commit
   uint64_t weight_ = 0;
   // Items that exceeded a limit halfway and are not committed yet, with their errors. They are
@@ -159,7 +161,6 @@ class Executor {
   std::shared_ptr<const acl::User> user_;
   ScriptTrace trace_;                       // of the current item
   BatchItem item_;                          // a member so that its vectors keep their memory
-  BatchItem upcoming_;                      // the same
   ReplyBuffer discarded_;                   // receives the replies that nobody waits for
   std::deque<std::string> qualified_keys_;  // of item_, if its batch has plain keys
 };

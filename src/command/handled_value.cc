@@ -21,6 +21,8 @@ constexpr uint64_t kNumberShare = 32;
 constexpr uint64_t kElementBytes = 128;
 // Comparing an element takes about as long as writing so many bytes.
 constexpr uint64_t kComparedBytes = 8;
+// About how many elements a range has.
+constexpr uint64_t kSelectedElements = 128;
 
 // About what the elements at the ends of a large sorted set take.
 uint64_t scored_element_bytes(Keyspace& keys, std::string_view stored) {
@@ -50,7 +52,8 @@ uint64_t value_bytes(Keyspace& keys, std::string_view key, const HandledValue& h
   const auto large = read_large(record->value);
   if (!large) return record->value.size();
   if (handled.compared) return large->count * kComparedBytes;
-  const uint64_t elements = std::min(large->count, handled.elements_max);
+  const bool few = handled.selected && keys.feature_level() >= kAnySize;
+  const uint64_t elements = std::min(large->count, few ? kSelectedElements : handled.elements_max);
   const bool pops =
       type == storage::ValueType::kZset && handled.elements_max <= kEarlySizeLimits.popped_max;
   return elements * (pops ? scored_element_bytes(keys, record->value) : kElementBytes);

@@ -52,8 +52,26 @@ std::optional<int32_t> parse_int(std::string_view text, resp::ReplyWriter& reply
   return std::nullopt;
 }
 
+namespace {
+
+// Digits and a point, too few to be out of range.
+std::optional<double> parse_plain_decimal(std::string_view text) {
+  constexpr size_t kBytesMax = 32;
+  if (text.size() > kBytesMax) return std::nullopt;
+  double value = 0;
+  const char* const end = text.data() + text.size();
+  const auto parsed = std::from_chars(text.data(), end, value, std::chars_format::fixed);
+  const bool whole = parsed.ec == std::errc() && parsed.ptr == end && std::isfinite(value);
+  return whole ? std::optional(value) : std::nullopt;
+}
+
+}  // namespace
+
 std::optional<double> parse_double(std::string_view text) {
   if (text.empty() || std::isspace(static_cast<unsigned char>(text[0])) != 0) return std::nullopt;
+  // These two round as strtod does, and are much faster.
+  if (const std::optional<int64_t> whole = parse_integer(text)) return static_cast<double>(*whole);
+  if (const std::optional<double> plain = parse_plain_decimal(text)) return plain;
   const std::string terminated(text);
   char* end = nullptr;
   errno = 0;

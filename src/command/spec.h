@@ -35,6 +35,7 @@ struct HandledValue {
   bool only_smallest = false;  // no more than the smallest of all these values is
   bool all_chunks = false;     // a string with chunks is read completely, not only its head
   uint64_t padded_to = 0;      // like bytes_min, but only while strings have no chunks
+  bool selected = false;       // only a range is, which is taken to be short since kAnySize
 };
 
 // For a read that can wait until one of its keys has something for it (XREAD).

@@ -58,6 +58,12 @@ std::string unknown_subcommand(Args args) {
 
 }  // namespace
 
+size_t CommandTable::NameHash::operator()(std::string_view name) const noexcept {
+  size_t hash = 0;
+  for (const char c : name) hash = hash * 33 + static_cast<uint8_t>(c);
+  return hash;
+}
+
 void CommandTable::add(std::span<const CommandSpec> rows) {
   for (const CommandSpec& row : rows) {
     CHECK(row.name.size() <= kNameBytesMax, "{}", row.name);

@@ -41,7 +41,12 @@ class CommandTable {
   };
   const Entry* lookup(std::string_view name) const;
 
-  std::unordered_map<std::string_view, Entry> by_name_;  // the keys are the rows' names
+  // Names are short, and no client can add one.
+  struct NameHash {
+    size_t operator()(std::string_view name) const noexcept;
+  };
+
+  std::unordered_map<std::string_view, Entry, NameHash> by_name_;  // the keys are the rows' names
 };
 
 // The keys among the arguments of a call (COMMAND GETKEYS, access rules).

@@ -36,6 +36,7 @@ uint64_t crc64(std::string_view bytes, uint64_t crc) {
   while (bytes.size() >= 8) {
     const uint64_t word = crc ^ get_u64_le(bytes.data());
     crc = 0;
+#pragma GCC unroll 8
     for (size_t i = 0; i < 8; ++i) crc ^= kCrcTables[7 - i][word >> (8 * i) & 0xff];
     bytes.remove_prefix(8);
   }

@@ -30,6 +30,7 @@ void HistoryRecorder::begin(storage::Transaction& transaction, UnixMillis stamp)
   recording_ = state_.max_bytes > 0;
   rows_appended_ = 0;
   bytes_appended_ = 0;
+  snapshot_bytes_ = 0;
   rows_to_trim_ = 0;
 }
 
@@ -45,8 +46,9 @@ void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view
   // than an id can count) must be in the same row.
   if (!row_.empty() && row_.bytes() + bytes > kHistoryRowBytes && id != row_.last()) {
     append_row();
-    if (bytes_appended_ > kHistoryEntryBytesMax) return leave_gap();
+    if (is_full()) return leave_gap();
   }
+  snapshot_bytes_ += change.snapshot.size();
   row_.add(id, kind, key, value, change);
 }
 
@@ -77,7 +79,7 @@ void HistoryRecorder::end_revision(EventId last) {
     return;
   }
   state_.floor = last;
-  recording_ = state_.max_bytes > 0 && bytes_appended_ <= kHistoryEntryBytesMax;
+  recording_ = state_.max_bytes > 0 && !is_full();
 }
 
 void HistoryRecorder::set_policy(uint64_t max_bytes, uint64_t max_age_ms) {
@@ -87,7 +89,7 @@ void HistoryRecorder::set_policy(uint64_t max_bytes, uint64_t max_age_ms) {
     leave_gap();
     state_.floor = state_.last;
   } else if (!recording_) {
-    recording_ = bytes_appended_ <= kHistoryEntryBytesMax;
+    recording_ = !is_full();
   }
 }
 

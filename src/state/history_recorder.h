@@ -3,6 +3,7 @@
 // the state alone. Owned by the executor.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -17,9 +18,8 @@ namespace kvorum::command {
 
 // The maximum size of a row. A larger event has a row to itself.
 inline constexpr size_t kHistoryRowBytes = 64 << 10;
-// Limits on what is recorded for one entry, or one part of it, because a transaction must fit into
-// the engine's cache: the bytes, and the keys of a FLUSHALL. Changes beyond these limits are not
-// recorded, and the floor rises above them.
+// Limits on what is recorded for one entry, or one part of it: the bytes, and the keys of a
+// FLUSHALL. Changes beyond these limits are not recorded, and the floor rises above them.
 inline constexpr uint64_t kHistoryEntryBytesMax = 64 << 20;
 inline constexpr uint64_t kHistoryFlushKeysMax = 1 << 20;
 
@@ -52,6 +52,10 @@ class HistoryRecorder {
   void record(EventId id, const EventKind& kind, std::string_view key,
               std::optional<std::string_view> value, const StringChange& change);
   void append_row();
+  // Snapshots stand for the values of earlier events, so they only count beyond the history's size.
+  bool is_full() const {
+    return bytes_appended_ > kHistoryEntryBytesMax + std::min(snapshot_bytes_, state_.max_bytes);
+  }
   void trim();
   bool may_trim(EventId first, uint64_t removed, uint64_t freed) const;
 
@@ -63,6 +67,7 @@ class HistoryRecorder {
   // For the current entry or part.
   uint64_t rows_appended_ = 0;
   uint64_t bytes_appended_ = 0;
+  uint64_t snapshot_bytes_ = 0;
   EventId row_appended_;  // first event of the row appended last
   uint64_t rows_to_trim_ = 0;
 };

@@ -1,6 +1,7 @@
 #include "state/keyspace.h"
 
 #include <algorithm>
+#include <array>
 #include <limits>
 
 #include "base/check.h"
@@ -195,6 +196,20 @@ void Keyspace::erase_element(std::string_view row) {
   CHECK(transaction_ != nullptr);
   transaction_->erase_element(row);
   weigh(row.size());
+}
+
+void Keyspace::erase_elements(std::string_view first, std::string_view last, uint64_t rows,
+                              uint64_t bytes) {
+  CHECK(transaction_ != nullptr);
+  transaction_->erase_elements(first, last);
+  weight_ += bytes + rows * kChangeOverhead;
+}
+
+void Keyspace::expect(std::span<const std::string_view> keys, size_t step) {
+  std::array<std::string_view, storage::View::kExpectedMax> some;
+  size_t count = 0;
+  for (size_t i = 0; i < keys.size() && count < some.size(); i += step) some[count++] = keys[i];
+  if (count > 1) view_.expect_keys(std::span(some).first(count));
 }
 
 void Keyspace::reschedule(std::string_view key, UnixMillis old, UnixMillis due) {

@@ -73,6 +73,8 @@ class Keyspace {
   std::optional<storage::KeyHeader> find_header(std::string_view key, Miss miss = Miss::kTold);
   // Like find(), but does not assemble a string from its chunks: see KeyStore::stored().
   std::optional<storage::Record> find_stored(std::string_view key, Miss miss = Miss::kTold);
+  // Announces that every `step`-th of these keys is about to be used. Only the first few count.
+  void expect(std::span<const std::string_view> keys, size_t step = 1);
   // For reads that may take long. Announces the next steps, of a few nanoseconds each. False: this
   // exceeds the caller's limit, so stop and call leave_out() on the reply.
   [[nodiscard]] bool spend(uint64_t steps) {
@@ -150,6 +152,8 @@ class Keyspace {
   EventId new_body() { return {revision_, bodies_++}; }
   void put_element(std::string_view row, std::string_view value);
   void erase_element(std::string_view row);
+  // See storage::Transaction. It weighs as much as erasing `rows` whose keys have `bytes` together.
+  void erase_elements(std::string_view first, std::string_view last, uint64_t rows, uint64_t bytes);
 
   // The earliest deadline among the fields of the hash at `key` has changed; 0: none has one.
   void reschedule(std::string_view key, UnixMillis old, UnixMillis due);

@@ -59,13 +59,15 @@ struct SizeLimits {
   uint64_t sorted_element_bytes = 32;  // what SORT counts for an element besides its length
 
   // These only decide how work is done, which shows in rows, weights and the order of replies.
-  bool merges_sets = true;           // see for_each_merged()
-  uint64_t portion_max = 1 << 16;    // changes of a sorted set that are held in memory
-  uint64_t drawn_share = 32;         // a sample of less than this share is drawn; see Elements
-  uint64_t counted_rows_max = 1024;  // see Ranks::Table
-  uint64_t walked_rows_max = 32;     // the same
-  uint64_t removal_speedup = 16;     // see do_due_work()
-  bool writes_remove_rows = true;    // see remove_abandoned_rows()
+  bool merges_sets = true;             // see for_each_merged()
+  uint64_t portion_max = 1 << 16;      // changes of a sorted set that are held in memory
+  uint64_t drawn_share = 32;           // a sample of less than this share is drawn; see Elements
+  uint64_t counted_rows_max = 1024;    // see Ranks::Table
+  uint64_t walked_rows_max = 32;       // the same
+  bool lists_get_upper_groups = true;  // see ListBlocks
+  uint64_t dropped_singly_max = 4096;  // elements; see ListBlocks::drop()
+  uint64_t removal_speedup = 16;       // see do_due_work()
+  bool writes_remove_rows = true;      // see remove_abandoned_rows()
 };
 
 // What so many values take, or values of the default size if that is more.
@@ -98,6 +100,8 @@ constexpr SizeLimits size_limits(uint32_t level, uint64_t value_bytes_max = kVal
           .drawn_share = 3,
           .counted_rows_max = 256,
           .walked_rows_max = 256,
+          .lists_get_upper_groups = false,
+          .dropped_singly_max = kNoLimit,
           .removal_speedup = 1,
           .writes_remove_rows = false};
 }

@@ -99,6 +99,25 @@ TEST_P(AnySize, SortedSetsLoseLongRanges) {
   EXPECT_EQ(run(fmt::format("ZRANK z {}", size - 1)), "199");
   EXPECT_EQ(run("ZRANGE z 99 100"), fmt::format(R"(["99", "{}"])", size - 100));
   EXPECT_EQ(run("ZSCORE z 100"), "(nil)");
+  EXPECT_EQ(run(fmt::format("ZMSCORE z {} {}", size - 101, size - 100)),
+            fmt::format(R"([(nil), "{}"])", size - 100));
+  EXPECT_EQ(run("ZCARD z"), "200");
+}
+
+// This store cannot count rows, so the ranks come from their groups.
+TEST(CostlyRanks, AreRightAfterMoreThanAPortionWasRemoved) {
+  TestStore store(StoreKind::kMemory);
+  CommandRunner run(store.get());
+  run.work_limits.bulk_rows_max = 0;
+  Words line{"ZADD", "z"};
+  for (int i = 0; i < 74'000; ++i) line.insert(line.end(), 2, std::to_string(i));
+  run.run(line);
+  EXPECT_EQ(run("ZREMRANGEBYSCORE z 700 (71000"), "70300");
+  for (int rank = 0; rank < 3700; rank += 37) {
+    const int member = rank < 700 ? rank : rank + 70'300;
+    ASSERT_EQ(run(fmt::format("ZRANK z {}", member)), std::to_string(rank));
+    ASSERT_EQ(run(fmt::format("ZRANGE z {0} {0}", rank)), fmt::format(R"(["{}"])", member));
+  }
 }
 
 TEST_P(AnySize, LargeAndSmallSetsAreCombined) {

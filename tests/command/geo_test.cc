@@ -148,11 +148,29 @@ TEST(SearchArea, IsCoveredByItsCells) {
       std::uniform_real_distribution<double> near(-degrees, degrees);
       const GeoPosition position{area.center.longitude + near(random),
                                  area.center.latitude + near(random)};
-      if (!is_on_map(position) || !area.distance_to(position)) continue;
+      if (!is_on_map(position) || !AreaFilter(area).contains(position)) continue;
       const double score = geo_score(position);
       EXPECT_TRUE(std::ranges::any_of(cells, [score](const GeoCell& cell) {
         return cell.first_score() <= score && score < cell.end_score();
       })) << area.radius;
+    }
+  }
+}
+
+TEST(DistanceLimit, DecidesLikeTheExactDistance) {
+  std::mt19937_64 random(1);
+  for (int i = 0; i < 20'000; ++i) {
+    const GeoPosition a = random_position(random);
+    const GeoPosition far = random_position(random);
+    const double share = std::pow(10, -(i % 10));
+    const GeoPosition b{i % 7 == 0 ? a.longitude : std::lerp(a.longitude, far.longitude, share),
+                        std::lerp(a.latitude, far.latitude, share)};
+    const double exact = distance_between(a, b);
+    if (exact < kEarthRadius) {
+      ASSERT_NEAR(estimated_distance(a, b), exact, exact * kEstimateMargin / 100);
+    }
+    for (const double factor : {0.5, 1 - 1e-8, 1 - 1e-15, 1.0, 1 + 1e-8, 2.0}) {
+      ASSERT_EQ(DistanceLimit(exact * factor).allows(a, b), exact <= exact * factor);
     }
   }
 }

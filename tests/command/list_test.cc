@@ -475,5 +475,42 @@ TEST_P(ListCommands, BehaveLikeDeques) {
   }
 }
 
+TEST_P(ListCommands, GoOnWhereLongTrimsHaveRemovedBlocks) {
+  ListModel model(run, 5);
+  for (int round = 0; round < scaled(6, 2, 2) && !HasFatalFailure(); ++round) {
+    while (model.elements().size() < 14'000) model.push(1000);
+    const size_t size = model.elements().size();
+    const size_t start = round % 3 == 1 ? 0 : 4500 + model.below(1500);
+    model.trim(start, size - 1 - (round % 3 == 2 ? 0 : 4500 + model.below(1500)));
+    for (int i = 0; i < 30; ++i) {
+      model.look(5);
+      i % 2 == 0 ? model.change() : model.pop();
+    }
+    model.compare_all();
+  }
+}
+
+// Only the list that was made after the level rose has groups of groups.
+TEST_P(ListCommands, FindAnyIndexWhicheverLevelTheListWasMadeAt) {
+  constexpr int kElements = 3000;
+  const auto element = [](int number) { return fmt::format("{:01000}", number); };
+  const auto push = [&](const std::string& key, int first, int end) {
+    Words line{"RPUSH", key};
+    for (int i = first; i < end; ++i) line.push_back(element(i));
+    run.run(line);
+  };
+  store_.set_feature_level(kAnySize - 1);
+  push("early", 0, kElements / 2);
+  store_.set_feature_level(kAnySize);
+  push("early", kElements / 2, kElements);
+  for (int i = 0; i < kElements; i += 100) push("late", i, i + 100);
+  for (const std::string key : {"early", "late"}) {
+    run.raw({"LPOP", key, "700"});
+    for (int i = 700; i < kElements; i += 23) {
+      ASSERT_EQ(run.run({"LINDEX", key, std::to_string(i - 700)}), '"' + element(i) + '"') << key;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::command::testing

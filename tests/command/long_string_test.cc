@@ -201,6 +201,15 @@ TEST_P(LongStrings, ExpireInStepsIfTheyHaveSnapshots) {
   }
 }
 
+TEST_P(LongStrings, StayInTheHistoryWhenManyAreRemovedAtOnce) {
+  run.keep_history(256 << 20);
+  const std::vector<std::string> keys{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"};
+  for (const std::string& key : keys) run.run({"SETRANGE", key, "8000000", "x"});
+  for (const std::string& key : keys) run.run({"SETRANGE", key, "0", "y"});
+  run.run({"DEL", "a", "b", "c", "d", "e", "f", "g", "h", "i", "j"});
+  EXPECT_EQ(run.applied().history.floor, EventId{});
+}
+
 TEST_P(LongStrings, HaveValuesInEventsUpToALimitThatWasChosen) {
   run.keep_history(64 << 20);
   run.limits.value_bytes_max = 512 << 20;

@@ -49,6 +49,15 @@ uint64_t score_bits(double score) {
                                                : std::numeric_limits<int64_t>::min());
 }
 
+double estimated_haversine(const GeoPosition& a, const GeoPosition& b) {
+  const double latitude_a = a.latitude * kRadiansPerDegree;
+  const double latitude_b = b.latitude * kRadiansPerDegree;
+  const double u = std::sin((latitude_b - latitude_a) / 2);
+  const double v =
+      std::sin((b.longitude * kRadiansPerDegree - a.longitude * kRadiansPerDegree) / 2);
+  return v == 0 ? u * u : u * u + std::cos(latitude_a) * std::cos(latitude_b) * v * v;
+}
+
 }  // namespace
 
 bool is_on_map(const GeoPosition& position) {
@@ -93,6 +102,26 @@ double distance_between(const GeoPosition& a, const GeoPosition& b) {
   const double u = sine((latitude_b - latitude_a) / 2);
   const double square = u * u + cosine(latitude_a) * cosine(latitude_b) * v * v;
   return 2 * kEarthRadius * arcsine(std::sqrt(square));
+}
+
+double estimated_distance(const GeoPosition& a, const GeoPosition& b) {
+  return 2 * kEarthRadius * std::asin(std::min(1.0, std::sqrt(estimated_haversine(a, b))));
+}
+
+DistanceLimit::DistanceLimit(double meters) : meters_(meters) {
+  const bool usual = meters > 1e-3 && meters < kEarthRadius;
+  const double half = usual ? std::sin(meters / kEarthRadius / 2) : 0;
+  haversine_ = half * half;
+}
+
+bool DistanceLimit::allows(const GeoPosition& a, const GeoPosition& b) const {
+  if (haversine_ > 0) {
+    const double north = a.latitude * kRadiansPerDegree - b.latitude * kRadiansPerDegree;
+    if (kEarthRadius * std::fabs(north) > meters_ * (1 + kEstimateMargin)) return false;
+    const double excess = estimated_haversine(a, b) - haversine_;
+    if (std::fabs(excess) > haversine_ * kEstimateMargin) return excess < 0;
+  }
+  return distance_between(a, b) <= meters_;
 }
 
 GeoCell GeoCell::at(const GeoPosition& position, int steps) {

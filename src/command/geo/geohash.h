@@ -31,6 +31,22 @@ std::string geohash_text(const GeoPosition& position);
 
 // In meters, on a sphere.
 double distance_between(const GeoPosition& a, const GeoPosition& b);
+// Several times faster, and differs between processors. Up to kEarthRadius, it is within
+// kEstimateMargin of that distance.
+double estimated_distance(const GeoPosition& a, const GeoPosition& b);
+inline constexpr double kEstimateMargin = 1e-9;  // relative
+
+// Compares distances with a limit. The results are those of distance_between(), which is only
+// called if a faster estimate is too close to the limit.
+class DistanceLimit {
+ public:
+  explicit DistanceLimit(double meters);
+  bool allows(const GeoPosition& a, const GeoPosition& b) const;
+
+ private:
+  double meters_;
+  double haversine_;  // of its angle; 0: estimates are not precise enough for this limit
+};
 
 // A cell of the grid that divides the map into 2^steps columns and as many rows.
 struct GeoCell {

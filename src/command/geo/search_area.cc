@@ -54,16 +54,14 @@ bool is_too_small(const GeoCell& cell, const GeoBounds& bounds) {
 
 }  // namespace
 
-std::optional<double> SearchArea::distance_to(const GeoPosition& position) const {
-  if (is_box) {
-    const GeoPosition beside{center.longitude, position.latitude};
-    const GeoPosition above{position.longitude, center.latitude};
-    if (distance_between(position, above) > height / 2) return std::nullopt;
-    if (distance_between(position, beside) > width / 2) return std::nullopt;
-    return distance_between(center, position);
-  }
-  const double distance = distance_between(center, position);
-  return distance <= radius ? std::optional(distance) : std::nullopt;
+AreaFilter::AreaFilter(const SearchArea& area)
+    : area_(area), across_(area.is_box ? area.width / 2 : area.radius), along_(area.height / 2) {}
+
+bool AreaFilter::contains(const GeoPosition& position) const {
+  if (!area_.is_box) return across_.allows(area_.center, position);
+  const GeoPosition beside{area_.center.longitude, position.latitude};
+  const GeoPosition above{position.longitude, area_.center.latitude};
+  return along_.allows(position, above) && across_.allows(position, beside);
 }
 
 std::vector<GeoCell> SearchArea::cells() const {

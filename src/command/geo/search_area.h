@@ -1,7 +1,6 @@
 // SearchArea: the circle or box around a position in which GEOSEARCH and its relatives search.
 #pragma once
 
-#include <optional>
 #include <vector>
 
 #include "command/geo/geohash.h"
@@ -15,10 +14,19 @@ struct SearchArea {
   double width = 0;
   double height = 0;
 
-  // The distance from the center. nullopt: the position is outside.
-  std::optional<double> distance_to(const GeoPosition& position) const;
   // Different cells that cover the area, as Redis chooses them: results are in their order.
   std::vector<GeoCell> cells() const;
+};
+
+class AreaFilter {
+ public:
+  explicit AreaFilter(const SearchArea& area);
+  bool contains(const GeoPosition& position) const;
+
+ private:
+  const SearchArea& area_;
+  const DistanceLimit across_;  // the radius, or half of the width
+  const DistanceLimit along_;   // half of the height
 };
 
 }  // namespace kvorum::command

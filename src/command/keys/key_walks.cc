@@ -99,8 +99,9 @@ ScanPage read_page(Keyspace& keys, uint64_t cursor, const ScanOptions& options) 
   return page;
 }
 
-bool wanted(Keyspace& keys, std::string_view key, const ScanOptions& options) {
+bool wanted(Keyspace& keys, std::string_view key, const ScanOptions& options, bool may_hide) {
   if (options.pattern && !options.pattern->matches(key)) return false;
+  if (!may_hide && !options.type) return true;
   const std::optional<KeyHeader> header =
       keys.find_header(qualify(keys.database(), key), Keyspace::Miss::kQuiet);
   return header && (!options.type || is_word(*options.type, type_name(header->type)));
@@ -144,7 +145,13 @@ void scan(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!options) return;
   ScanPage page = read_page(keys, *cursor, *options);
   if (page.too_long) return reply.leave_out();
-  std::erase_if(page.keys, [&](const std::string& key) { return !wanted(keys, key, *options); });
+  const UnixMillis first_deadline = keys.view().first_deadline();
+  // Until the repair has ended, some stored names belong to no key (KeyStore::repair).
+  const bool may_hide = (first_deadline != 0 && first_deadline <= keys.now()) ||
+                        keys.feature_level() < kEarlyKeysKept ||
+                        keys.keys().databases().recount_from() != nullptr;
+  std::erase_if(page.keys,
+                [&](const std::string& key) { return !wanted(keys, key, *options, may_hide); });
   reply.array(2);
   reply.bulk(std::to_string(page.cursor));
   reply.array(page.keys.size());

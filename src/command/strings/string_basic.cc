@@ -238,6 +238,7 @@ void delifeq(Keyspace& keys, Args args, ReplyWriter& reply) {
 
 void mget(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.array(args.size() - 1);
+  keys.expect(args.subspan(1));
   for (std::string_view key : args.subspan(1)) {
     // Below kAnySize, all lookups must run, because older members charge a script for each.
     if (reply.incomplete() && keys.feature_level() >= kAnySize) return;
@@ -257,6 +258,7 @@ bool check_mset(Args args, ReplyWriter& reply) {
 
 void mset(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!check_mset(args, reply)) return;
+  keys.expect(args.subspan(1), 2);
   for (size_t i = 1; i < args.size(); i += 2) {
     put_string(keys, args[i], keys.open_header(args[i]), args[i + 1]);
   }

@@ -1,5 +1,7 @@
 #include "command/types/bits.h"
 
+#include <cstring>
+
 #include "base/bytes.h"
 #include "command/parse.h"
 
@@ -74,10 +76,16 @@ uint64_t count_ones(std::string_view bytes, BitRange range) {
 }
 
 std::optional<uint64_t> find_bit(std::string_view bytes, BitRange range, bool on) {
+  constexpr uint64_t kBlockBits = uint64_t{8} * 512;
   const uint64_t word_without = on ? 0 : ~uint64_t{0};
   uint64_t at = range.begin;
   while (at < range.end) {
     if (at % 8 == 0) {
+      // The C library compares with the widest instructions that the processor has.
+      while (range.end - at > kBlockBits && word_at(bytes, at) == word_without &&
+             std::memcmp(&bytes[at / 8], &bytes[at / 8 + 1], kBlockBits / 8 - 1) == 0) {
+        at += kBlockBits;
+      }
       while (range.end - at > kWordBits && word_at(bytes, at) == word_without) at += kWordBits;
     }
     if (bit_at(bytes, at) == on) return at;

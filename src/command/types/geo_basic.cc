@@ -1,5 +1,8 @@
 #include <fmt/format.h>
 
+#include <array>
+#include <charconv>
+
 #include "command/types/geo_common.h"
 
 namespace kvorum::command {
@@ -29,14 +32,29 @@ std::optional<GeoPosition> position_of_member(SortedSet& set, std::string_view m
   return score ? std::optional(position_of(*score)) : std::nullopt;
 }
 
+namespace {
+
+// For numbers below 10^20.
+std::string_view fixed_text(double number, int decimals, std::array<char, 48>& buffer) {
+  const auto written = std::to_chars(buffer.data(), buffer.data() + buffer.size(), number,
+                                     std::chars_format::fixed, decimals);
+  return {buffer.data(), written.ptr};
+}
+
+}  // namespace
+
 void write_distance(double distance, ReplyWriter& reply) {
-  reply.bulk(fmt::format("{:.4f}", distance));
+  std::array<char, 48> buffer{};
+  reply.bulk(fixed_text(distance, 4, buffer));
 }
 
 void write_position(const GeoPosition& position, ReplyWriter& reply) {
   reply.array(2);
   for (const double degrees : {position.longitude, position.latitude}) {
-    const std::string text = format_long_double(degrees);
+    std::array<char, 48> buffer{};
+    std::string_view text = fixed_text(degrees, 17, buffer);
+    text = text.substr(0, text.find_last_not_of('0') + 1);
+    if (text.ends_with('.')) text.remove_suffix(1);
     const bool has_reals = reply.protocol() == resp::Protocol::kResp3;
     has_reals ? reply.raw(fmt::format(",{}\r\n", text)) : reply.bulk(text);
   }

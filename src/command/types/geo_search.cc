@@ -231,27 +231,48 @@ class GeoSearchParser {
 struct GeoMatch {
   std::string member;
   double score = 0;
-  double distance = 0;  // in meters
+  double distance = 0;  // in meters; only exact if it is shown or stored
 };
+
+// If the distances only decide the order, estimates will do, unless two are too close to tell.
+void measure_matches(std::vector<GeoMatch>& matches, const GeoSearch& search) {
+  if (!search.with_distance && !search.store_distances) {
+    if (search.sort == GeoSort::kNone || matches.empty()) return;
+    std::vector<double> estimates;
+    estimates.reserve(matches.size());
+    for (GeoMatch& match : matches) {
+      match.distance = estimated_distance(search.area.center, position_of(match.score));
+      estimates.push_back(match.distance);
+    }
+    std::ranges::sort(estimates);
+    const auto close = [](double a, double b) { return b - a <= 2 * b * kEstimateMargin; };
+    const bool distinct = std::ranges::adjacent_find(estimates, close) == estimates.end();
+    if (distinct && estimates.back() < kEarthRadius) return;
+  }
+  for (GeoMatch& match : matches) {
+    match.distance = distance_between(search.area.center, position_of(match.score));
+  }
+}
 
 // `continues` is asked before each element that is examined.
 template <class Continues>
 std::vector<GeoMatch> matches_of(SortedSet& set, const GeoSearch& search,
                                  const Continues& continues) {
   std::vector<GeoMatch> matches;
+  const AreaFilter filter(search.area);
   bool done = false;
   for (const GeoCell& cell : search.area.cells()) {
     const SortedRange range{.begin = sort_key(cell.first_score()),
                             .end = sort_key(cell.end_score())};
     set.for_each(range, [&](std::string_view member, double score) {
       if (!continues()) return false;
-      const std::optional<double> distance = search.area.distance_to(position_of(score));
-      if (distance) matches.push_back({std::string(member), score, *distance});
+      if (filter.contains(position_of(score))) matches.push_back({std::string(member), score, 0});
       done = search.any && matches.size() == search.count;
       return !done;
     });
     if (done) break;
   }
+  measure_matches(matches, search);
   if (search.sort == GeoSort::kNearestFirst) {
     std::ranges::stable_sort(matches, {}, &GeoMatch::distance);
   } else if (search.sort == GeoSort::kFarthestFirst) {
@@ -312,7 +333,8 @@ void geosearch(Keyspace& keys, Args args, ReplyWriter& reply) {
 
 template <const GeoDialect& kDialect>
 std::optional<HandledValue> handled_by_geosearch(Args args) {
-  return HandledValue{.key = args[kDialect.key_at], .elements_max = SortedRange::kAll};
+  return HandledValue{
+      .key = args[kDialect.key_at], .elements_max = SortedRange::kAll, .selected = true};
 }
 
 // The keys of GEORADIUS and GEORADIUSBYMEMBER.

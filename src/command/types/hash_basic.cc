@@ -52,6 +52,7 @@ std::optional<int64_t> set_fields(Keyspace& keys, Args args, ReplyWriter& reply)
   std::optional<HashEdit> hash = open_hash(keys, args[1], reply);
   if (!hash) return std::nullopt;
   int64_t added = 0;
+  hash->expect(args.subspan(2), 2);
   for (size_t i = 2; i + 1 < args.size(); i += 2) added += hash->set(args[i], args[i + 1]) ? 1 : 0;
   hash->finish();
   return added;
@@ -85,6 +86,7 @@ void hmget(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Hash> hash = find_hash(keys, args[1], reply);
   if (!hash) return;
   reply.array(args.size() - 2);
+  hash->expect(args.subspan(2));
   for (std::string_view field : args.subspan(2)) write_field_value(hash->find(field), reply);
 }
 

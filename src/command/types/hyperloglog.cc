@@ -41,15 +41,17 @@ std::optional<std::string_view> read_hyperloglog(Keyspace& keys, const StringVal
 
 // False: the error reply was written.
 [[nodiscard]] bool put_changed(Keyspace& keys, std::string_view key, const StringValue& old,
-                               HyperLogLog& log, ReplyWriter& reply) {
+                               std::string_view old_bytes, HyperLogLog& log, ReplyWriter& reply) {
   const std::string& value = log.changed_value();
   if (value.size() > keys.value_bytes_max()) {
     reply.error(errors::kTooLong);
     return false;
   }
   if (keys.feature_level() >= kAnySize && is_dense(value) && value.size() >= old.size()) {
-    const RankCounts counts = count_ranks(value).value();
-    patch_string(keys, key, old, {0, value}, events::kPfAdd, note_of(counts));
+    const bool same = !old.note().empty() && value == old_bytes;
+    const RankCounts counts = same ? noted_counts(old.note()) : count_ranks(value).value();
+    const std::string_view changed = same ? std::string_view() : value;
+    patch_string(keys, key, old, {0, changed}, events::kPfAdd, note_of(counts));
   } else {
     keys.put(key, old.header(), value,
              {.deadline = old.exists() ? old.header()->deadline : 0, .event = events::kPfAdd});
@@ -75,28 +77,13 @@ HyperLogLog::Raised add_elements(HyperLogLog& log, Args elements) {
   return any;
 }
 
-// Returns the register's old rank.
-uint8_t raise_in_draft(StringDraft& draft, RankedElement element) {
-  constexpr unsigned kMask = 63;
-  const DensePlace place = dense_place(element.position);
-  char& low = draft.at(place.byte);
-  char unused = 0;
-  char& high = place.shift > 2 ? draft.at(place.byte + 1) : unused;
-  unsigned bits = static_cast<uint8_t>(low) | unsigned{static_cast<uint8_t>(high)} << 8;
-  const auto old = static_cast<uint8_t>(bits >> place.shift & kMask);
-  if (element.rank <= old) return old;
-  bits = (bits & ~(kMask << place.shift)) | unsigned{element.rank} << place.shift;
-  low = static_cast<char>(bits);
-  high = static_cast<char>(bits >> 8);
-  return old;
-}
-
 void add_in_place(Keyspace& keys, Args args, const StringValue& old, ReplyWriter& reply) {
   StringDraft draft(old);
   RankCounts counts = noted_counts(old.note());
   for (std::string_view text : args.subspan(2)) {
     const RankedElement element = rank_element(text);
-    const uint8_t before = raise_in_draft(draft, element);
+    const uint8_t before =
+        raise_register(element, [&draft](size_t byte) -> char& { return draft.at(byte); });
     --counts[before];
     ++counts[std::max(before, element.rank)];
   }
@@ -120,7 +107,7 @@ void pfadd(Keyspace& keys, Args args, ReplyWriter& reply) {
   const HyperLogLog::Raised raised = add_elements(log, args.subspan(2));
   if (raised == HyperLogLog::Raised::kDamaged) return reply.error(kDamagedRegisters);
   const bool changed = !old->exists() || raised == HyperLogLog::Raised::kYes;
-  if (changed && !put_changed(keys, args[1], *old, log, reply)) return;
+  if (changed && !put_changed(keys, args[1], *old, *bytes, log, reply)) return;
   reply.integer(changed ? 1 : 0);
 }
 
@@ -155,11 +142,12 @@ void pfmerge(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<StringValue> old = open_string(keys, args[1], reply);
   if (!old) return;
   std::string buffer;
-  HyperLogLog log = old->exists() ? HyperLogLog(old->whole(buffer)) : HyperLogLog();
+  const std::string_view bytes = old->whole(buffer);
+  HyperLogLog log = old->exists() ? HyperLogLog(bytes) : HyperLogLog();
   if ((merged.any_dense && !log.make_dense()) || !log.raise_all(merged.registers)) {
     return reply.error(kDamagedRegisters);
   }
-  if (put_changed(keys, args[1], *old, log, reply)) reply.ok();
+  if (put_changed(keys, args[1], *old, bytes, log, reply)) reply.ok();
 }
 
 std::optional<HandledValue> handled_by_pfmerge(Args args) {

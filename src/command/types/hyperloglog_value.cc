@@ -8,6 +8,7 @@
 #include <numbers>
 
 #include "base/bytes.h"
+#include "command/types/hyperloglog_dense.h"
 
 namespace kvorum::command {
 
@@ -32,7 +33,6 @@ constexpr size_t kHeaderBytes = kHyperLogLogHeaderBytes;
 constexpr uint64_t kCountInvalid = uint64_t{1} << 63;
 
 constexpr size_t kRegisters = std::tuple_size_v<Registers>;
-constexpr unsigned kRegisterBits = 6;
 constexpr size_t kDenseBytes = kHeaderBytes + kRegisters * kRegisterBits / 8;
 
 // A longer value becomes dense. The default of Redis' option hll-sparse-max-bytes.
@@ -61,43 +61,8 @@ uint64_t murmur_hash(std::string_view bytes) {
   return hash ^ (hash >> kShift);
 }
 
-// Eight registers of a dense value take six bytes. They are read and written together, each in a
-// byte of its own: first 24 bits move to each half of the word, then 12 to each quarter, then 6.
-constexpr size_t kGroupRegisters = 8;
-constexpr size_t kGroupBytes = 6;
-
-uint64_t get_group(const char* group) {
-  uint16_t last = 0;
-  std::memcpy(&last, group + sizeof(uint32_t), sizeof(last));
-  uint64_t bits = get_u32_le(group) | uint64_t{last} << 32;
-  bits = (bits & 0x0000000000ffffff) | (bits & 0x0000ffffff000000) << 8;
-  bits = (bits & 0x00000fff00000fff) | (bits & 0x00fff00000fff000) << 4;
-  return (bits & 0x003f003f003f003f) | (bits & 0x0fc00fc00fc00fc0) << 2;
-}
-
-void put_group(char* group, uint64_t bits) {
-  bits = (bits & 0x003f003f003f003f) | (bits & 0x3f003f003f003f00) >> 2;
-  bits = (bits & 0x00000fff00000fff) | (bits & 0x0fff00000fff0000) >> 4;
-  bits = (bits & 0x0000000000ffffff) | (bits & 0x00ffffff00000000) >> 8;
-  std::memcpy(group, &bits, kGroupBytes);
-}
-
-// The larger one of each pair of bytes. All are below 128.
-uint64_t max_of_bytes(uint64_t a, uint64_t b) {
-  constexpr uint64_t kHighBits = 0x8080808080808080;
-  const uint64_t a_is_larger = (((a | kHighBits) - b) & kHighBits) >> 7;
-  const uint64_t mask = a_is_larger * 0xff;
-  return (a & mask) | (b & ~mask);
-}
-
 void merge_dense(std::string_view value, Registers& registers) {
-  const char* group = value.data() + kHeaderBytes;
-  for (size_t i = 0; i < kRegisters; i += kGroupRegisters, group += kGroupBytes) {
-    uint64_t eight = 0;
-    std::memcpy(&eight, &registers[i], kGroupRegisters);
-    eight = max_of_bytes(eight, get_group(group));
-    std::memcpy(&registers[i], &eight, kGroupRegisters);
-  }
+  fastest_dense_code().merge(value.data() + kHeaderBytes, registers);
 }
 
 struct Run {
@@ -179,17 +144,8 @@ RankedElement rank_element(std::string_view element) {
   return {hash % kRegisters, static_cast<uint8_t>(std::countr_zero(rest) + 1)};
 }
 
-// Neighbours often have the same rank, so they use separate counters.
 RankCounts count_ranks(const Registers& registers) {
-  std::array<RankCounts, 4> parts{};
-  for (size_t i = 0; i < kRegisters; i += parts.size()) {
-    for (size_t part = 0; part < parts.size(); ++part) ++parts[part][registers[i + part]];
-  }
-  RankCounts counts{};
-  for (const RankCounts& part : parts) {
-    for (size_t rank = 0; rank < counts.size(); ++rank) counts[rank] += part[rank];
-  }
-  return counts;
+  return fastest_dense_code().count_ranks(registers);
 }
 
 std::optional<RankCounts> count_ranks(std::string_view value) {
@@ -208,11 +164,6 @@ std::optional<RankCounts> count_ranks(std::string_view value) {
     offset += run.bytes;
   }
   return position == kRegisters ? std::optional(counts) : std::nullopt;
-}
-
-DensePlace dense_place(size_t position) {
-  const size_t bit = position * kRegisterBits;
-  return {kHeaderBytes + bit / 8, static_cast<unsigned>(bit % 8)};
 }
 
 // Algorithm 6 of the paper by Ertl.
@@ -272,23 +223,14 @@ bool HyperLogLog::make_dense() {
 void HyperLogLog::store_dense(const Registers& registers) {
   value_.resize(kDenseBytes);
   value_[kEncodingAt] = kDenseEncoding;
-  char* group = value_.data() + kHeaderBytes;
-  for (size_t i = 0; i < kRegisters; i += kGroupRegisters, group += kGroupBytes) {
-    uint64_t eight = 0;
-    std::memcpy(&eight, &registers[i], kGroupRegisters);
-    put_group(group, eight);
-  }
+  fastest_dense_code().pack(registers, value_.data() + kHeaderBytes);
 }
 
 bool HyperLogLog::raise_all(const Registers& registers) {
   for (size_t i = 0; i < kRegisters && !is_dense(value_); ++i) {
     if (registers[i] > 0 && raise({i, registers[i]}) == Raised::kDamaged) return false;
   }
-  if (is_dense(value_)) {
-    Registers highest = registers;
-    merge_dense(value_, highest);
-    store_dense(highest);
-  }
+  if (is_dense(value_)) store_dense(registers);
   return true;
 }
 
@@ -298,14 +240,9 @@ HyperLogLog::Raised HyperLogLog::raise(RankedElement element) {
 }
 
 HyperLogLog::Raised HyperLogLog::raise_dense(RankedElement element) {
-  const size_t number = element.position / kGroupRegisters;
-  char* const group = value_.data() + kHeaderBytes + number * kGroupBytes;
-  const size_t shift = element.position % kGroupRegisters * 8;
-  const uint64_t old = get_group(group);
-  const uint64_t raised = max_of_bytes(old, uint64_t{element.rank} << shift);
-  if (raised == old) return Raised::kNo;
-  put_group(group, raised);
-  return Raised::kYes;
+  const uint8_t old =
+      raise_register(element, [this](size_t byte) -> char& { return value_[byte]; });
+  return old < element.rank ? Raised::kYes : Raised::kNo;
 }
 
 // Splits and joins runs in the same way as Redis, so that the bytes are the same.

@@ -41,13 +41,24 @@ std::optional<int64_t> stored_count(std::string_view value);
 // nullopt: the registers are damaged.
 std::optional<RankCounts> count_ranks(std::string_view value);
 
-// Where a register is in a dense value: its lowest bits are the highest of this byte, from `shift`
-// on. The others, if `shift` is above 2, are in the next byte.
-struct DensePlace {
-  size_t byte = 0;
-  unsigned shift = 0;
-};
-DensePlace dense_place(size_t position);
+inline constexpr unsigned kRegisterBits = 6;
+// For a dense value, whose bytes are `byte_at(offset)`. Returns the register's old rank.
+template <class ByteAt>
+uint8_t raise_register(RankedElement element, const ByteAt& byte_at) {
+  constexpr unsigned kMask = (1U << kRegisterBits) - 1;
+  const size_t byte = kHyperLogLogHeaderBytes + element.position * kRegisterBits / 8;
+  const unsigned shift = element.position * kRegisterBits % 8;
+  char& low = byte_at(byte);
+  char unused = 0;
+  char& high = shift + kRegisterBits > 8 ? byte_at(byte + 1) : unused;
+  unsigned bits = static_cast<uint8_t>(low) | unsigned{static_cast<uint8_t>(high)} << 8;
+  const auto old = static_cast<uint8_t>(bits >> shift & kMask);
+  if (element.rank <= old) return old;
+  bits = (bits & ~(kMask << shift)) | unsigned{element.rank} << shift;
+  low = static_cast<char>(bits);
+  high = static_cast<char>(bits >> 8);
+  return old;
+}
 
 // A value that is changed.
 class HyperLogLog {
@@ -60,7 +71,8 @@ class HyperLogLog {
   enum class Raised : uint8_t { kNo, kYes, kDamaged };
   // Raises a register to `rank` unless it is as high.
   Raised raise(RankedElement element);
-  // Raises all registers to these. False: the value's registers are damaged.
+  // Raises all registers to these, of which none is lower. False: the value's registers are
+  // damaged.
   [[nodiscard]] bool raise_all(const Registers& registers);
   // False: the registers are damaged.
   [[nodiscard]] bool make_dense();

@@ -71,6 +71,7 @@ void smismember(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Elements> set = find_set(keys, args[1], reply);
   if (!set) return;
   reply.array(args.size() - 2);
+  set->expect(args.subspan(2));
   for (std::string_view member : args.subspan(2)) reply.integer(set->find(member) ? 1 : 0);
 }
 

@@ -104,6 +104,7 @@ void zmscore(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<SortedSet> set = find_sorted_set(keys, args[1], reply);
   if (!set) return;
   reply.array(args.size() - 2);
+  set->expect(args.subspan(2));
   for (std::string_view member : args.subspan(2)) write_score_of(*set, member, reply);
 }
 

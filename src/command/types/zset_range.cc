@@ -20,6 +20,9 @@ struct ScoreLimit {
 // As in Redis, this accepts whatever strtod does, even an empty text.
 std::optional<ScoreLimit> parse_score_limit(std::string_view text) {
   const bool exclusive = text.starts_with('(');
+  if (const std::optional<int64_t> whole = parse_integer(text.substr(exclusive ? 1 : 0))) {
+    return ScoreLimit{static_cast<double>(*whole), exclusive};
+  }
   const std::string number(text.substr(exclusive ? 1 : 0));
   char* end = nullptr;
   const double score = std::strtod(number.c_str(), &end);

@@ -47,7 +47,7 @@ void zrangestore(Keyspace& keys, Args args, ReplyWriter& reply) {
 }
 
 std::optional<HandledValue> handled_by_zrangestore(Args args) {
-  return HandledValue{.key = args[2], .elements_max = SortedRange::kAll};
+  return HandledValue{.key = args[2], .elements_max = SortedRange::kAll, .selected = true};
 }
 
 template <RangeBy kBy>

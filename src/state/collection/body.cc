@@ -5,14 +5,26 @@
 namespace kvorum::command {
 namespace {
 
+uint64_t first_word(std::string_view text) {
+  char bytes[sizeof(uint64_t)] = {};
+  text.copy(bytes, sizeof(bytes));
+  return get_u64_le(bytes);
+}
+
 // Counts the rows of a walk. Its lambda captures only this, so std::function does not allocate.
 struct BodyWalk {
   RowReads& reads;
   std::string_view prefix;
   const Body::Visit& visit;
+  uint64_t prefix_word = first_word(prefix);
 
+  bool is_own(std::string_view key) const {
+    constexpr size_t kWord = sizeof(uint64_t);
+    if (key.size() < kWord || prefix.size() > kWord) return key.starts_with(prefix);
+    return (get_u64_le(key.data()) ^ prefix_word) << 8 * (kWord - prefix.size()) == 0;
+  }
   bool pass(std::string_view key, std::string_view value) const {
-    if (!key.starts_with(prefix)) return false;
+    if (!is_own(key)) return false;
     ++reads.walked;
     reads.row_bytes += key.size() + value.size();
     return visit(key.substr(prefix.size()), value);
@@ -40,6 +52,12 @@ void Body::erase(char table, std::string_view key) {
   keys_.erase_element(row_key(table, key));
 }
 
+void Body::erase_range(char table, std::string_view first, std::string_view last, uint64_t rows,
+                       uint64_t bytes) {
+  keys_.erase_elements(row_key(table, first), row_key(table, last), rows,
+                       bytes + rows * (id_bytes_.size() + 1));
+}
+
 void Body::for_each(char table, std::string_view start, const Visit& visit) {
   const Joined from = row_key(table, start);
   const std::string_view prefix = from.view().substr(0, id_bytes_.size() + 1);
@@ -65,13 +83,26 @@ uint64_t Body::count(char table, std::string_view start, std::string_view end) {
 }
 
 std::optional<std::string> Body::key_after(char table, std::string_view start, uint64_t skipped) {
-  const Joined from = row_key(table, start);
-  const std::string_view prefix = from.view().substr(0, id_bytes_.size() + 1);
   keys_.script().reads.lookups += 2;
-  std::optional<std::string> key = keys_.view().element_after(from, skipped);
-  if (!key || !key->starts_with(prefix)) return std::nullopt;
-  key->erase(0, prefix.size());
-  return key;
+  return own_key(table, keys_.view().element_after(row_key(table, start), skipped));
+}
+
+std::optional<uint64_t> Body::count_in_memory(char table, std::string_view start,
+                                              std::string_view end) {
+  return keys_.view().count_elements_in_memory(row_key(table, start), row_key(table, end));
+}
+
+std::optional<std::string> Body::key_after_in_memory(char table, std::string_view start,
+                                                     uint64_t skipped) {
+  return own_key(table, keys_.view().element_after_in_memory(row_key(table, start), skipped));
+}
+
+// The key within the table, if the row belongs to it.
+std::optional<std::string> Body::own_key(char table, std::optional<std::string> row) const {
+  const Joined prefix = row_key(table, {});
+  if (!row || !row->starts_with(prefix.view())) return std::nullopt;
+  row->erase(0, prefix.view().size());
+  return row;
 }
 
 }  // namespace kvorum::command

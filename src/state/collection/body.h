@@ -3,6 +3,7 @@
 //   row key = body-id table:u8 key
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,6 +22,9 @@ class Body {
   EventId id() const { return id_; }
   SizeLimits size_limits() const { return keys_.size_limits(); }
   // The whole key of a row.
+  Joined row_key(char table, std::string_view key) const {
+    return Joined(id_bytes_, NumberBytes::u8(table), key);
+  }
   std::string row(char table, std::string_view key) { return std::string(row_key(table, key)); }
 
   // The value is valid until the next call on the keyspace.
@@ -29,6 +33,10 @@ class Body {
   void put(char table, std::string_view key, std::string_view value);
   // The row must exist.
   void erase(char table, std::string_view key);
+
+  // The rows from `first` to `last`. They count as `rows` whose keys have `bytes` together.
+  void erase_range(char table, std::string_view first, std::string_view last, uint64_t rows,
+                   uint64_t bytes);
 
   // Rows at or after `start` in byte order, until `visit` returns false. `visit` may change rows.
   using Visit = FunctionRef<bool(std::string_view key, std::string_view value)>;
@@ -39,15 +47,37 @@ class Body {
   uint64_t count(char table, std::string_view start, std::string_view end);
   // The key of the row that follows `skipped` others, counted from `start` on.
   std::optional<std::string> key_after(char table, std::string_view start, uint64_t skipped);
+  // The same two, if memory can tell at once. They count as no reads; see storage::View.
+  std::optional<uint64_t> count_in_memory(char table, std::string_view start, std::string_view end);
+  std::optional<std::string> key_after_in_memory(char table, std::string_view start,
+                                                 uint64_t skipped);
+  // What scripts are charged for.
+  RowReads& reads() { return keys_.script().reads; }
 
  private:
-  Joined row_key(char table, std::string_view key) const {
-    return Joined(id_bytes_, NumberBytes::u8(table), key);
-  }
+  std::optional<std::string> own_key(char table, std::optional<std::string> row) const;
 
   Keyspace& keys_;
   const EventId id_;
   std::string id_bytes_;
+};
+
+// Rows that are about to be used; see storage::View::expect_elements(). Only the first few count.
+class ExpectedRows {
+ public:
+  void add(std::string_view row) {
+    if (count_ == rows_.size()) return;
+    rows_[count_] = {bytes_[count_].data(), row.copy(bytes_[count_].data(), kBytesMax)};
+    ++count_;
+  }
+  void fetch(Keyspace& keys) { keys.view().expect_elements(std::span(rows_).first(count_)); }
+
+ private:
+  static constexpr size_t kBytesMax = 48;  // enough to tell where a row is
+
+  std::array<std::array<char, kBytesMax>, storage::View::kExpectedMax> bytes_;
+  std::array<std::string_view, storage::View::kExpectedMax> rows_;
+  size_t count_ = 0;
 };
 
 }  // namespace kvorum::command

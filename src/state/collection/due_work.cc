@@ -8,7 +8,6 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "state/collection/hash.h"
-#include "state/collection/packed.h"
 #include "state/collection/stored.h"
 
 namespace kvorum::command {
@@ -60,24 +59,28 @@ std::optional<Piece> next_piece(Keyspace& keys) {
 template <class Abandoned>
 uint64_t remove_rows(Keyspace& keys, const Piece& piece, std::string_view start, uint64_t rows_max,
                      const Abandoned& abandoned) {
-  PackedStrings rows;
+  std::string last;
   std::string next;
+  uint64_t rows = 0;
+  uint64_t bytes = 0;
   keys.view().for_each_element(start, [&](std::string_view row, std::string_view) {
     if (!abandoned(row)) return false;
-    if (rows.count() == rows_max) {
+    if (rows == rows_max) {
       next = row;
       return false;
     }
-    rows.add(row);
+    last = row;
+    ++rows;
+    bytes += row.size();
     return true;
   });
-  for (PackedReader reader = rows.reader(); !reader.done();) keys.erase_element(reader.next());
+  if (rows > 0) keys.erase_elements(start, last, rows, bytes);
   if (next.empty()) {
     keys.erase_element(piece.row);
   } else {
     keys.put_element(piece.row, next);
   }
-  return rows.count() + 1;
+  return rows + 1;
 }
 
 uint64_t remove_body(Keyspace& keys, const Piece& piece, uint64_t rows_max) {

@@ -119,6 +119,16 @@ size_t Elements::sorted_place(std::string_view member, std::string_view value) c
   return content_.size();
 }
 
+void Elements::expect(std::span<const std::string_view> members, size_t step) {
+  if (count_ < storage::View::kRowsInProcessorCache || members.size() <= step) return;
+  ExpectedRows rows;
+  for (size_t i = 0; i < std::min(members.size(), step * storage::View::kExpectedMax); i += step) {
+    // The place decides where a row is.
+    rows.add(body_->row_key(kMembers, row_at(place_of_member(members[i]))));
+  }
+  rows.fetch(keys_);
+}
+
 std::optional<std::string_view> Elements::find(std::string_view member) {
   if (body_) return body_->find(kMembers, row_of(member));
   const std::optional<Place> place = place_of(member);
@@ -193,6 +203,20 @@ void Elements::flush() {
   if (!body_) return;
   added_.flush(*body_);
   erased_.flush(*body_);
+}
+
+void Elements::erase_if(const FunctionRef<bool(std::string_view, std::string_view)>& selects) {
+  // So few that their rows are still in the processor's cache.
+  constexpr uint64_t kPortionRows = 256;
+  uint64_t erased = 0;
+  body_->for_each(kMembers, {}, [&](std::string_view row, std::string_view value) {
+    if (!selects(row.substr(kPlaceBytes), value)) return true;
+    erased_.add(*body_, Joined(row));
+    if (++erased % kPortionRows == 0) erased_.flush(*body_);
+    return true;
+  });
+  erased_.flush(*body_);
+  count_ -= erased;
 }
 
 void Elements::grow() {

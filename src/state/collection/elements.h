@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -45,11 +46,14 @@ class Elements {
   // A time that belongs to the collection; 0: none. See Hash.
   UnixMillis due() const { return due_; }
   void set_due(UnixMillis due) { due_ = due; }
+  Keyspace& keys() { return keys_; }
   // Only for a large collection.
   Body& body() { return *body_; }
   // What the key's row must hold after changes.
   std::string stored() const;
 
+  // Like Keyspace::expect().
+  void expect(std::span<const std::string_view> members, size_t step = 1);
   // The value is valid until the next call on this object or the keyspace.
   std::optional<std::string_view> find(std::string_view member);
   // Returns whether the member is new. `value` must not point into these elements.
@@ -64,6 +68,9 @@ class Elements {
   void add_later(std::string_view member, std::string_view value);
   void erase_later(std::string_view member);
   void flush();
+
+  // Only for a large collection.
+  void erase_if(const FunctionRef<bool(std::string_view member, std::string_view value)>& selects);
 
   // Every element, until `visit` returns false. `visit` must not change the collection.
   using Visit = FunctionRef<bool(std::string_view member, std::string_view value)>;

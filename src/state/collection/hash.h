@@ -36,6 +36,9 @@ class Hash {
   // Includes due fields, as in Redis.
   uint64_t count() const { return elements_.count(); }
   bool is_large() const { return elements_.is_large(); }
+  void expect(std::span<const std::string_view> fields, size_t step = 1) {
+    elements_.expect(fields, step);
+  }
   // Valid until the next call on this object or the keyspace.
   std::optional<HashField> find(std::string_view field);
 

@@ -12,6 +12,7 @@ namespace {
 
 constexpr char kBlocks = 'b';
 constexpr char kBlockGroups = 'g';
+constexpr char kUpperBlockGroups = 'h';
 
 std::string key_of_label(uint64_t label) {
   std::string key;
@@ -64,7 +65,13 @@ std::vector<ListRun> divide(const ListRun& run) {
 
 // Groups are divided when blocks are added. The groups of large elements become smaller this way.
 Ranks ListBlocks::ranks(uint64_t elements_usual) {
-  return {body_, {kBlocks, kBlockGroups, elements_of_block, std::max<uint64_t>(elements_usual, 1)}};
+  if (!has_upper_groups_) {
+    has_upper_groups_ = body_.size_limits().lists_get_upper_groups &&
+                        (was_empty_ || body_.find(kUpperBlockGroups, {}).has_value());
+  }
+  return {body_,
+          {kBlocks, kBlockGroups, elements_of_block, std::max<uint64_t>(elements_usual, 1),
+           *has_upper_groups_ ? kUpperBlockGroups : '\0'}};
 }
 
 void ListBlocks::put(uint64_t label, const ListRun& run, uint64_t elements_before) {
@@ -118,8 +125,26 @@ uint64_t ListBlocks::blocks_within(Side side, uint64_t elements_max, uint64_t bl
   return blocks;
 }
 
+// Does not read the blocks that it removes. There must be more than `elements_max`.
+void ListBlocks::drop_range(Side side, uint64_t elements_max) {
+  const bool left = side == Side::kLeft;
+  const std::optional<Position> kept = at(left ? elements_max : elements_ - 1 - elements_max);
+  const std::optional<Block> block = kept ? find(kept->label) : std::nullopt;
+  if (!block || block->label == end(side)) return;
+  const uint64_t dropped =
+      elements_max - (left ? kept->offset : block->elements - 1 - kept->offset);
+  body_.erase_range(kBlocks, key_of_label(left ? labels_.first : kept->label + 1),
+                    key_of_label(left ? kept->label - 1 : labels_.last), 1, 0);
+  end(side) = kept->label;
+  elements_ -= dropped;
+  ranks(kBlockElementsMax).removed_outermost(left, dropped, elements_);
+}
+
 uint64_t ListBlocks::drop(Side side, uint64_t elements_max) {
   const uint64_t before = elements_;
+  if (std::min(elements_max, elements_) > body_.size_limits().dropped_singly_max) {
+    drop_range(side, std::min(elements_max, elements_ - 1));
+  }
   std::vector<Reduced> blocks;
   do {
     blocks.clear();

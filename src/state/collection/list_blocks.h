@@ -3,7 +3,9 @@
 // is added between two others gets a label between theirs.
 //
 //   body = 'b' label:u64be -> elements:varint packed
-//        | 'g'                                          see Ranks
+//        | 'g' … | 'h' …                                see Ranks
+//
+// A list whose first block came before feature level 7 has no groups of groups ('h').
 #pragma once
 
 #include <cstdint>
@@ -50,7 +52,11 @@ class ListBlocks {
 
   ListBlocks(Keyspace& keys, EventId body, const EndLabels& labels, uint64_t elements,
              uint64_t gap = kGap)
-      : body_(keys, body), labels_(labels), elements_(elements), gap_(gap) {}
+      : body_(keys, body),
+        labels_(labels),
+        elements_(elements),
+        gap_(gap),
+        was_empty_(elements == 0) {}
 
   EventId body() const { return body_.id(); }
   const EndLabels& labels() const { return labels_; }
@@ -100,6 +106,7 @@ class ListBlocks {
   static constexpr size_t kReducedMax = 4096;
 
  private:
+  void drop_range(Side side, uint64_t elements_max);
   void for_each_within(Side side, uint64_t elements_max, const Visit& visit);
   Ranks ranks(uint64_t elements_usual);
   // `elements_before`: how many the block had; 0 if it is new.
@@ -114,6 +121,8 @@ class ListBlocks {
   EndLabels labels_;
   uint64_t elements_;
   const uint64_t gap_;
+  const bool was_empty_;
+  std::optional<bool> has_upper_groups_;  // found out at the first use
 };
 
 }  // namespace kvorum::command

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "state/collection/packed.h"
@@ -27,12 +28,20 @@ class PlacedElements {
     entries_.clear();
     texts_.clear();
   }
+  // Each large source has added a run that is in order.
   void sort() {
-    std::sort(entries_.begin(), entries_.end(), [this](const Entry& a, const Entry& b) {
+    constexpr int kMergedRunsMax = 4;
+    const auto precedes = [this](const Entry& a, const Entry& b) {
       if (a.place != b.place) return a.place < b.place;
       const int order = member(a).compare(member(b));
       return order != 0 ? order < 0 : a.source < b.source;
-    });
+    };
+    auto sorted = std::is_sorted_until(entries_.begin(), entries_.end(), precedes);
+    for (int runs = 1; sorted != entries_.end(); ++runs) {
+      if (runs == kMergedRunsMax) return std::sort(entries_.begin(), entries_.end(), precedes);
+      const auto next = std::is_sorted_until(sorted, entries_.end(), precedes);
+      std::inplace_merge(entries_.begin(), std::exchange(sorted, next), next, precedes);
+    }
   }
   const std::vector<Entry>& entries() const { return entries_; }
   std::string_view member(const Entry& entry) const { return packed_at(texts_, entry.at); }
@@ -48,10 +57,12 @@ class PlacedElements {
     std::vector<Occurrence> found;
     for (size_t i = 0; i < entries_.size();) {
       const std::string_view current = member(entries_[i]);
+      const uint64_t place = entries_[i].place;
       found.clear();
-      for (; i < entries_.size() && member(entries_[i]) == current; ++i) {
+      do {
         found.push_back({entries_[i].source, value(entries_[i])});
-      }
+      } while (++i < entries_.size() && entries_[i].place == place &&
+               member(entries_[i]) == current);
       if (!visit(current, found)) return false;
     }
     return true;

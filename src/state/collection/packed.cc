@@ -40,9 +40,10 @@ size_t packed_bytes(std::string_view text) {
 }
 
 void append_packed(std::string& packed, std::string_view text) {
-  char length[kLengthBytesMax];
-  packed.append(length, encode_length(text.size(), length));
-  packed.append(text);
+  size_t length = text.size();
+  for (; length >= 0x80; length >>= 7) packed.push_back(static_cast<char>(length | 0x80));
+  packed.push_back(static_cast<char>(length));
+  if (!text.empty()) packed.append(text);
 }
 
 void replace_packed(std::string& packed, size_t begin, size_t end, std::string_view text) {

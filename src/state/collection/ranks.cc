@@ -18,19 +18,41 @@ uint64_t read_elements(std::string_view value) {
   return elements;
 }
 
+// Scripts pay the same for a rank, whether or not the rows are in memory.
+class FlatCharge {
+ public:
+  explicit FlatCharge(RowReads& reads) : reads_(reads), before_(reads) {}
+  ~FlatCharge() {
+    constexpr uint64_t kLookups = 4;
+    reads_ = before_;
+    reads_.lookups += kLookups;
+  }
+  FlatCharge(const FlatCharge&) = delete;
+  FlatCharge& operator=(const FlatCharge&) = delete;
+
+ private:
+  RowReads& reads_;
+  const RowReads before_;
+};
+
 }  // namespace
 
+// Of a group, if groups form groups.
+uint64_t Ranks::rows_max() const {
+  const SizeLimits limits = body_.size_limits();
+  return table_.elements_of == nullptr ? limits.counted_rows_max : limits.walked_rows_max;
+}
+
 Ranks Ranks::upper() const {
-  const uint64_t usual = body_.size_limits().counted_rows_max / 2 * table_.elements_usual;
+  const uint64_t usual = rows_max() / 2 * table_.elements_usual;
   return {body_, {table_.groups, table_.upper_groups, read_elements, usual}};
 }
 
 // The square root of a number below 2^53 is the same on every processor.
 uint64_t Ranks::elements_max(uint64_t total) const {
-  const SizeLimits limits = body_.size_limits();
-  if (table_.upper_groups != 0) return limits.counted_rows_max * table_.elements_usual;
+  if (table_.upper_groups != 0) return rows_max() * table_.elements_usual;
   const double all = static_cast<double>(total) * static_cast<double>(table_.elements_usual);
-  return std::max(limits.walked_rows_max * table_.elements_usual,
+  return std::max(body_.size_limits().walked_rows_max * table_.elements_usual,
                   2 * static_cast<uint64_t>(std::sqrt(all)));
 }
 
@@ -85,6 +107,19 @@ void Ranks::changed(std::span<Change> changes, uint64_t total) {
   if (!groups.empty()) upper().changed(groups, total);
 }
 
+void Ranks::removed_outermost(bool first, uint64_t elements, uint64_t total) {
+  std::vector<Change> changes;
+  const auto reduce = [&](std::string_view group, std::string_view value) {
+    const uint64_t removed = std::min(elements, read_elements(value));
+    changes.push_back({std::string(group), -static_cast<int64_t>(removed)});
+    elements -= removed;
+    return elements > 0;
+  };
+  first ? body_.for_each(table_.groups, {}, reduce)
+        : body_.for_each_back(table_.groups, std::nullopt, reduce);
+  changed(changes, total);
+}
+
 std::vector<Ranks::Group> Ranks::parts_of(const Group& group, uint64_t max) {
   const uint64_t count = group.elements / (max / 2);
   std::vector<Group> parts{{group.first_key, 0}};
@@ -118,6 +153,27 @@ Ranks::Group Ranks::elements_before_group(std::string_view key) {
 }
 
 uint64_t Ranks::before(std::string_view key) {
+  return between({}, key);
+}
+
+uint64_t Ranks::between(std::string_view start, std::string_view end) {
+  std::optional<FlatCharge> charge;
+  if (table_.elements_of == nullptr) {
+    charge.emplace(body_.reads());
+    if (const auto counted = body_.count_in_memory(table_.rows, start, end)) return *counted;
+  }
+  const uint64_t elements = before_by_groups(end);
+  return elements - (start.empty() ? 0 : std::min(elements, before_by_groups(start)));
+}
+
+std::optional<Ranks::Position> Ranks::at(uint64_t index) {
+  if (table_.elements_of != nullptr) return at_by_groups(index);
+  const FlatCharge charge(body_.reads());
+  std::optional<std::string> row = body_.key_after_in_memory(table_.rows, {}, index);
+  return row ? Position{*std::move(row), 0} : at_by_groups(index);
+}
+
+uint64_t Ranks::before_by_groups(std::string_view key) {
   const Group group = elements_before_group(key);
   uint64_t elements = group.elements;
   if (table_.elements_of == nullptr)
@@ -130,7 +186,7 @@ uint64_t Ranks::before(std::string_view key) {
   return elements;
 }
 
-std::optional<Ranks::Position> Ranks::at(uint64_t index) {
+std::optional<Ranks::Position> Ranks::at_by_groups(uint64_t index) {
   std::optional<Position> position;
   // Finds the row that contains the element, from `start` on.
   const auto find = [&](char table, std::string_view start, auto elements_of) {

@@ -2,7 +2,8 @@
 // row, without reading most of the rows. For this, consecutive rows form groups, whose numbers of
 // elements are stored. Groups grow with the square root of the collection, so that looking through
 // all groups takes as long as looking through the rows of one. Groups can form groups themselves:
-// then those of rows stay small.
+// then those of rows stay small. If each row is one element and all are in memory, the store counts
+// them faster than that.
 //
 //   body = groups-table first-key -> elements:varint     the first group begins at the empty key
 #pragma once
@@ -22,7 +23,7 @@ class Ranks {
  public:
   // A group is divided when it has more rows than the square root suggests, and more than
   // SizeLimits::walked_rows_max. If groups form groups, those of rows have a fixed limit:
-  // counted_rows_max.
+  // counted_rows_max if the store can count them, and walked_rows_max otherwise.
   struct Table {
     char rows;    // the table of rows, in order
     char groups;  // the table for the groups
@@ -46,8 +47,13 @@ class Ranks {
     changed({&change, 1}, total);
   }
 
+  // The same after the first or the last so many elements were removed.
+  void removed_outermost(bool first, uint64_t elements, uint64_t total);
+
   // The number of elements in the rows before `key`.
   uint64_t before(std::string_view key);
+  // The same from `start` on, which is before `end`.
+  uint64_t between(std::string_view start, std::string_view end);
 
   struct Position {
     std::string key;      // of the row
@@ -61,6 +67,8 @@ class Ranks {
     std::string first_key;
     uint64_t elements = 0;
   };
+  uint64_t before_by_groups(std::string_view key);
+  std::optional<Position> at_by_groups(uint64_t index);
   // The group that contains `key`.
   Group group_of(std::string_view key);
   // The same, but with the number of elements before the group.
@@ -70,6 +78,7 @@ class Ranks {
   // The ranks of the groups.
   Ranks upper() const;
   void put(const Group& group);
+  uint64_t rows_max() const;
   uint64_t elements_max(uint64_t total) const;
 
   Body& body_;

@@ -27,8 +27,10 @@ void RowBatch::flush(Body& body) {
   if (!std::is_sorted(rows_.begin(), rows_.end(), precedes)) {
     std::sort(rows_.begin(), rows_.end(), precedes);
   }
-  for (const Row& row : rows_) {
-    PackedReader reader(std::string_view(texts_).substr(row.at));
+  constexpr size_t kRowsAhead = 8;
+  for (size_t i = 0; i < rows_.size(); ++i) {
+    if (i + kRowsAhead < rows_.size()) __builtin_prefetch(&texts_[rows_[i + kRowsAhead].at]);
+    PackedReader reader(std::string_view(texts_).substr(rows_[i].at));
     const std::string_view key = reader.next();
     change(body, key, reader.next());
   }

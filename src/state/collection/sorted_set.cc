@@ -16,8 +16,10 @@ constexpr uint64_t kSkippedMax = 64;
 
 // Whether the element of a small set is before a place in the order.
 bool is_before(std::string_view member, std::string_view score, std::string_view place) {
-  const int order = score.compare(place.substr(0, kScoreBytes));
-  return order != 0 ? order < 0 : member < place.substr(kScoreBytes);
+  if (place.size() < kScoreBytes || score.size() != kScoreBytes) return score < place;
+  const uint64_t own = get_u64_be(score.data());
+  const uint64_t other = get_u64_be(place.data());
+  return own != other ? own < other : member < place.substr(kScoreBytes);
 }
 
 bool is_in(const SortedRange& range, std::string_view sort_key) {
@@ -54,6 +56,23 @@ Ranks SortedSet::ranks() {
   return {elements_.body(), {kOrder, kRankGroups, nullptr, 1, kUpperRankRankGroups}};
 }
 
+// Scripts do not pay for this.
+void SortedSet::expect_changes(std::span<const std::string_view> members,
+                               std::span<const std::optional<double>> scores) {
+  Body& body = elements_.body();
+  const RowReads reads = body.reads();
+  expect(members);
+  for (const bool old : {false, true}) {
+    ExpectedRows rows;
+    for (size_t i = 0; i < members.size(); ++i) {
+      const std::optional<double> score = old ? find(members[i]) : scores[i];
+      if (score) rows.add(body.row_key(kOrder, Joined(sort_key(*score), members[i])));
+    }
+    rows.fetch(elements_.keys());
+  }
+  body.reads() = reads;
+}
+
 std::optional<double> SortedSet::find(std::string_view member) {
   const std::optional<std::string_view> value = elements_.find(member);
   return value ? std::optional(score_of(*value)) : std::nullopt;
@@ -70,6 +89,9 @@ uint64_t SortedSet::before(std::string_view place) {
 }
 
 uint64_t SortedSet::count_in(const SortedRange& range) {
+  if (is_large() && range.end) {
+    return range.begin < *range.end ? ranks().between(range.begin, *range.end) : 0;
+  }
   const uint64_t end = range.end ? before(*range.end) : count();
   return end - std::min(end, before(range.begin));
 }
@@ -191,9 +213,52 @@ void SortedSet::put(std::string_view member, double score, std::optional<double>
 void SortedSet::index(std::string sort_key, bool present) {
   Body& body = elements_.body();
   present ? body.put(kOrder, sort_key, {}) : body.erase(kOrder, sort_key);
+  note_rank_change(std::move(sort_key), present ? 1 : -1);
+}
+
+void SortedSet::erase_from_index(const PackedStrings& sort_keys) {
+  constexpr uint64_t kRangeRowsMin = 32;
+  const bool as_range = sort_keys.count() >= kRangeRowsMin;
+  std::string_view key;
+  uint64_t bytes = 0;
+  for (PackedReader reader = sort_keys.reader(); !reader.done();) {
+    key = reader.next();
+    bytes += key.size();
+    as_range ? note_rank_change(std::string(key), -1) : index(std::string(key), false);
+  }
+  if (!as_range) return;
+  const std::string_view first = sort_keys.at(0);
+  elements_.body().erase_range(kOrder, std::min(first, key), std::max(first, key),
+                               sort_keys.count(), bytes);
+}
+
+// Notes one change for each group of ranks, not for each element.
+void SortedSet::erase_run(const PackedStrings& sort_keys, std::string_view last) {
+  update_ranks();
+  Body& body = elements_.body();
+  const std::string_view first = sort_keys.at(0);
+  body.erase_range(kOrder, first, last, sort_keys.count(), sort_keys.bytes());
+  PackedReader reader = sort_keys.reader();
+  std::string_view key = reader.next();
+  changes_.push_back({std::string(key), -1});
+  body.for_each(kRankGroups, Joined(first, NumberBytes::u8(0)),
+                [&](std::string_view group, std::string_view) {
+                  if (group > last) return false;
+                  while (key < group) {
+                    key = reader.next();
+                    if (key >= group) changes_.push_back({std::string(key), 0});
+                    --changes_.back().difference;
+                  }
+                  return true;
+                });
+  for (; !reader.done(); reader.next()) --changes_.back().difference;
+  update_ranks();
+}
+
+void SortedSet::note_rank_change(std::string sort_key, int64_t difference) {
   if (changes_.empty()) changes_.reserve(2);
-  changes_.push_back({std::move(sort_key), present ? 1 : -1});
-  if (changes_.size() >= body.size_limits().portion_max) update_ranks();
+  changes_.push_back({std::move(sort_key), difference});
+  if (changes_.size() >= elements_.body().size_limits().portion_max) update_ranks();
 }
 
 void SortedSet::update_ranks() {
@@ -244,13 +309,12 @@ void SortedSetEdit::remove_all(const EventKind& event) {
 void SortedSetEdit::remove(const PackedStrings& sort_keys, const EventKind& event) {
   if (is_large() && sort_keys.count() == count()) return remove_all(event);
   for (PackedReader reader = sort_keys.reader(); !reader.done();) {
-    const std::string_view key = reader.next();
-    const std::string_view member = key.substr(kScoreBytes);
+    const std::string_view member = reader.next().substr(kScoreBytes);
     elements_.erase_later(member);
-    if (is_large()) index(std::string(key), false);
     edit_.tell(event, member);
   }
   elements_.flush();
+  if (is_large()) erase_from_index(sort_keys);
 }
 
 uint64_t SortedSetEdit::remove(SortedRange range, const EventKind& event, BulkChange& change) {
@@ -276,8 +340,48 @@ uint64_t SortedSetEdit::remove(SortedRange range, const EventKind& event, BulkCh
     more = portion.count() == portion_max;
     if (more) update_ranks();
     range.limit -= portion.count();
+    if (more && is_large_share(range)) {
+      remove_large_share(range, event);
+      break;
+    }
   }
   return count_before - count();
+}
+
+// Whether going through all members is faster than finding those of the range.
+bool SortedSetEdit::is_large_share(const SortedRange& range) {
+  constexpr uint64_t kShare = 8;
+  const uint64_t inside = count_in(range);
+  const uint64_t selected = std::min(inside - std::min(inside, range.offset), range.limit);
+  return !range.reverse && selected > count() / kShare && selected < count();
+}
+
+void SortedSetEdit::remove_large_share(SortedRange range, const EventKind& event) {
+  const uint64_t portion_max = elements_.body().size_limits().portion_max;
+  std::string first;
+  std::string last;
+  for (bool more = true; more;) {
+    PackedStrings portion;
+    size_t last_at = 0;
+    for_each(range, [&](std::string_view member, double score) {
+      last_at = portion.add(Joined(sort_key(score), member));
+      return portion.count() < portion_max;
+    });
+    if (portion.count() == 0) break;
+    if (first.empty()) first = portion.at(0);
+    last = portion.at(last_at);
+    for (PackedReader reader = portion.reader(); !reader.done();) {
+      edit_.tell(event, reader.next().substr(kScoreBytes));
+    }
+    erase_run(portion, last);
+    more = portion.count() == portion_max;
+    range.limit -= portion.count();
+  }
+  if (first.empty()) return;  // the view is lost
+  last.push_back('\0');
+  elements_.erase_if([&](std::string_view member, std::string_view score) {
+    return !is_before(member, score, first) && is_before(member, score, last);
+  });
 }
 
 void SortedSetEdit::finish() {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -53,6 +54,10 @@ class SortedSet {
   bool is_large() const { return elements_.is_large(); }
   std::string stored() const { return elements_.stored(); }
 
+  void expect(std::span<const std::string_view> members) { elements_.expect(members); }
+  // The same for members of a large set that are about to get these scores, or to be removed.
+  void expect_changes(std::span<const std::string_view> members,
+                      std::span<const std::optional<double>> scores);
   // The member's score.
   std::optional<double> find(std::string_view member);
   // The number of elements before a place in the order.
@@ -81,6 +86,10 @@ class SortedSet {
   void put(std::string_view member, double score, std::optional<double> old);
   // Adds or erases the row that gives an element of a large set its order.
   void index(std::string sort_key, bool present);
+  // Erases those rows of consecutive elements, which may be in descending order.
+  void erase_from_index(const PackedStrings& sort_keys);
+  // The same for many in ascending order, up to `last`. It updates the ranks.
+  void erase_run(const PackedStrings& sort_keys, std::string_view last);
   // Call this after all changes of a command. Until then, ranks may be those from before.
   void update_ranks();
   bool is_whole(const SortedRange& range);
@@ -95,6 +104,7 @@ class SortedSet {
   void visit_forward(const SortedRange& range, const Visit& visit);
   void visit_backward(const SortedRange& range, const Visit& visit);
   void index_all();
+  void note_rank_change(std::string sort_key, int64_t difference);
 
   std::vector<Ranks::Change> changes_;
 };
@@ -109,7 +119,7 @@ class SortedSetEdit : public SortedSet {
            const EventKind& event = events::kZAdd);
   // Returns whether the member existed.
   bool remove(std::string_view member, const EventKind& event = events::kZRem);
-  // Removes some elements of this set, given by their sort keys. If these are all of a large set,
+  // Removes consecutive elements, given by their sort keys. If these are all of a large set,
   // this is one event without an element.
   void remove(const PackedStrings& sort_keys, const EventKind& event);
   // The same for a range, unless it is too much for `change`. Returns how many elements it removed.
@@ -119,6 +129,8 @@ class SortedSetEdit : public SortedSet {
 
  private:
   void remove_all(const EventKind& event);
+  bool is_large_share(const SortedRange& range);
+  void remove_large_share(SortedRange range, const EventKind& event);
 
   CollectionEdit edit_;
   bool removed_all_ = false;

@@ -1,0 +1,73 @@
+#include "command/brief.h"
+
+#include <algorithm>
+#include <array>
+#include <variant>
+
+#include "command/batch.h"
+#include "command/parse.h"
+
+namespace kvorum::command {
+namespace {
+
+constexpr std::array<std::string_view, 4> kEditsOfStrings{"append", "setrange", "setbit",
+                                                          "bitfield"};
+// Brief, although Redis does not call them fast. Removing a large value is left to due work.
+constexpr std::array<std::string_view, 5> kOtherBriefWrites{"set", "setex", "psetex", "mset",
+                                                            "del"};
+constexpr size_t kBriefBatchBytesMax = 128 << 10;
+
+bool is_one_of(const CommandSpec& spec, std::span<const std::string_view> names) {
+  return std::ranges::find(names, spec.name) != names.end();
+}
+
+// With `~`, XADD removes a limited number of entries, unless LIMIT says otherwise.
+bool may_trim_much(Args args) {
+  const size_t at = is_word(args[2], "nomkstream") ? 3 : 2;
+  if (!is_word(args[at], "maxlen") && !is_word(args[at], "minid")) return false;
+  return at + 3 >= args.size() || args[at + 1] != "~" || is_word(args[at + 3], "limit");
+}
+
+// Such as a pop with a count, or GETDEL.
+bool may_handle_much(const CommandSpec& spec, Args args) {
+  if (spec.group != "string") return is_pop(spec) && args.size() > 2;
+  const auto* write = std::get_if<Write>(&spec.handler);
+  if (write == nullptr || is_pop(spec) || write->returns != nullptr) return true;
+  return write->handles != nullptr && !edits_string(spec) && write->handles(args).has_value();
+}
+
+}  // namespace
+
+bool edits_string(const CommandSpec& spec) {
+  return is_one_of(spec, kEditsOfStrings);
+}
+
+bool is_brief(const CommandSpec& spec, Args args) {
+  if (spec.group == "stream") {
+    return spec.name == "xadd" ? !may_trim_much(args) : spec.name == "xack";
+  }
+  // Unlike in Redis, it has an event for each key.
+  if (spec.name == "swapdb") return false;
+  return has_flag(spec, kFlagFast | kFlagPops) || is_one_of(spec, kOtherBriefWrites) ||
+         edits_string(spec);
+}
+
+bool is_brief_batch(const CommandTable& table, std::string_view data) {
+  if (data.size() > kBriefBatchBytesMax) return false;
+  const auto is_brief_call = [&table](Args args) {
+    const CommandSpec* const spec = table.find(args);
+    return spec != nullptr && is_brief(*spec, args) && !may_handle_much(*spec, args);
+  };
+  const auto is_brief_item = [&](const BatchItem& item) {
+    if (const auto* command = std::get_if<BatchCommand>(&item)) return is_brief_call(command->args);
+    const auto* transaction = std::get_if<BatchTransaction>(&item);
+    return transaction != nullptr && std::ranges::all_of(transaction->commands, is_brief_call);
+  };
+  BatchReader reader(data);
+  for (BatchItem item; reader.next(item);) {
+    if (!is_brief_item(item)) return false;
+  }
+  return reader.ok();
+}
+
+}  // namespace kvorum::command

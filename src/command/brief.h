@@ -1,0 +1,23 @@
+// Which writes take little time, however much data there is. None of them runs a script. So at the
+// highest feature level, none is abandoned halfway.
+#pragma once
+
+#include <string_view>
+
+#include "command/spec.h"
+#include "command/table.h"
+
+namespace kvorum::command {
+
+// Since kAnySize, it only touches the chunks of a string that it changes.
+bool edits_string(const CommandSpec& spec);
+
+// Whether its time only depends on its arguments, and on the values that it handles
+// (handled_value.h).
+bool is_brief(const CommandSpec& spec, Args args);
+
+// Whether the data of an entry is short, and has only such commands. Nobody knows here what they
+// handle, so those that may handle much are not brief.
+bool is_brief_batch(const CommandTable& table, std::string_view data);
+
+}  // namespace kvorum::command
