@@ -224,7 +224,8 @@ void Core::Impl::compact() {
                 .soft_max = tail_max,
                 .hard_max = 2 * tail_max,
                 .needed_from = needed_from(),
-                .needed_max = options_.catch_up_bytes_max});
+                .needed_max = options_.catch_up_bytes_max,
+                .awaited_from = awaited_from()});
 }
 
 bool Core::Impl::begin_restore(EntryId last) {

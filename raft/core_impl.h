@@ -152,6 +152,7 @@ class Core::Impl {
   void feed(Progress& peer);
   Index send_entries(Progress& peer);
   Index needed_from() const;
+  std::optional<Index> awaited_from() const;
   void on_append_reply(NodeId from, const AppendReply& reply);
   void extend_lease(Progress& peer, const AppendReply& reply);
   void on_accepted(Progress& peer, Index match);

@@ -6,6 +6,11 @@
 #include "base/check.h"
 
 namespace kvorum::raft {
+namespace {
+
+constexpr size_t kOrdinaryEntryBytesMax = 1 << 20;
+
+}  // namespace
 
 RaftLog::RaftLog(EntryId base, UnixMillis base_stamp) {
   reset(base, base_stamp);
@@ -17,7 +22,7 @@ void RaftLog::reset(EntryId base, UnixMillis base_stamp) {
   base_stamp_ = base_stamp;
   unwritten_ = base.index.next();
   persisted_ = committed_ = emitted_ = applied_ = base.index;
-  bytes_ = uncommitted_bytes_ = unapplied_bytes_ = 0;
+  bytes_ = largest_bytes_ = uncommitted_bytes_ = unapplied_bytes_ = 0;
 }
 
 std::optional<Term> RaftLog::term_at(Index index) const {
@@ -81,6 +86,10 @@ void RaftLog::append(EntryPtr entry) {
   CHECK(entry->stamp >= last_stamp(), "stamp {} after {}", entry->stamp, last_stamp());
   bytes_ += entry->bytes();
   uncommitted_bytes_ += entry->bytes();
+  if (entry->bytes() >= largest_bytes_) {
+    largest_index_ = entry->id.index;
+    largest_bytes_ = entry->bytes();
+  }
   entries_.push_back(std::move(entry));
 }
 
@@ -97,6 +106,7 @@ void RaftLog::truncate_from(Index index) {
     uncommitted_bytes_ -= entries_.back()->bytes();
     entries_.pop_back();
   }
+  if (largest_index_ >= index) largest_bytes_ = 0;
   unwritten_ = std::min(unwritten_, index);
   persisted_ = std::min(persisted_, index.prev());
 }
@@ -143,11 +153,15 @@ void RaftLog::compact(const Tail& tail) {
   while (base_.index < applied_) {
     size_t kept_max = first_index() <= tail.checkpoint ? tail.soft_max : tail.hard_max;
     if (first_index() >= tail.needed_from) kept_max = std::max(kept_max, tail.needed_max);
+    const bool awaited = tail.awaited_from && first_index() >= *tail.awaited_from;
+    const bool large = largest_bytes_ > std::max(tail.soft_max / 2, kOrdinaryEntryBytesMax);
+    if (awaited && large) kept_max += 2 * largest_bytes_;
     if (bytes_ <= kept_max) return;
     const EntryPtr& front = entries_.front();
     base_ = front->id;
     base_stamp_ = front->stamp;
     bytes_ -= front->bytes();
+    if (front->id.index == largest_index_) largest_bytes_ = 0;
     entries_.pop_front();
   }
 }

@@ -72,6 +72,9 @@ class RaftLog {
     size_t hard_max = 0;     // after the checkpoint
     Index needed_from = {};  // from here on needed_max applies, if it is larger
     size_t needed_max = 0;
+    // The first entry that a peer which answers still lacks. From here on, two entries that are
+    // large compared with the limits do not count. Otherwise each could cost that peer a snapshot.
+    std::optional<Index> awaited_from = {};
   };
   // Drops applied entries from the front.
   void compact(const Tail& tail);
@@ -94,6 +97,9 @@ class RaftLog {
   Index emitted_;
   Index applied_;
   size_t bytes_ = 0;
+  // The largest entry that was appended since the previous one was removed; 0 bytes: none.
+  Index largest_index_;
+  size_t largest_bytes_ = 0;
   size_t uncommitted_bytes_ = 0;  // of (committed_, last]
   size_t unapplied_bytes_ = 0;    // of (applied_, committed_]
 };

@@ -148,6 +148,15 @@ Index Core::Impl::needed_from() const {
   return first;
 }
 
+std::optional<Index> Core::Impl::awaited_from() const {
+  std::optional<Index> first;
+  for (const Progress& peer : lead_.peers) {
+    if (peer.state != ReplicationState::kReplicate || !recently_active(peer)) continue;
+    first = std::min(first.value_or(peer.match.next()), peer.match.next());
+  }
+  return first;
+}
+
 // Returns the index of the last entry sent.
 Index Core::Impl::send_entries(Progress& peer) {
   AppendRequest request{.previous = {*log_.term_at(peer.next.prev()), peer.next.prev()},

@@ -224,8 +224,8 @@ Status Node::open_storage() {
   storage::WalRecovery& recovery = stored->recovery;
   if (Status s = check_log_level(recovery, folder_.path()); !s) return s;
   if (Status s = first_configuration(recovery); !s) return s;
-  const storage::AppliedState state = store_->applied_state();
-  state_.checkpoint_index.store(state.applied.index.value());
+  state_.checkpoint_index.store(store_->applied_state().applied.index.value());
+  const storage::AppliedState state = load_redo_files(*store_, folder_, recovery);
   state_.checkpoint_unix_s.store(clock_.wall_ms() / 1000);
   state_.key_count.store(state.key_count);
   state_.expiring_count.store(state.expiring_count);
@@ -241,15 +241,16 @@ Status Node::open_storage() {
         "data as they are",
         folder_.divergence_path());
   }
+  raft::Recovered recovered = recovered_from(std::move(recovery), state);
   log_info("node {} of cluster {}: {} keys at index {}, {} entries to replay", folder_.node(),
-           folder_.cluster(), state.key_count, state.applied.index, recovery.entries.size());
+           folder_.cluster(), state.key_count, state.applied.index, recovered.entries.size());
   const storage::Proposer* own = state.find_proposer(folder_.node());
   Result<replica::Incarnation> incarnation =
       folder_.begin_incarnation(own != nullptr ? own->incarnation : 0);
   if (!incarnation) return tl::unexpected(incarnation.error());
   if (Status s = begin_promises(); !s) return s;
-  raft::Recovered recovered = recovered_from(std::move(recovery), state);
   recovered.defends_ms = promised_ms_;
+  replayed_from_ = state.applied.index;
   replayed_to_ = known_committed(recovered, state);
   replay_reader_ = std::make_unique<replica::ReplayReader>(*store_, state_,
                                                            entries_up_to(recovered, replayed_to_));
@@ -504,7 +505,7 @@ void Node::become_ready() {
 // A short start goes unnoticed, because clients simply wait. In a long one they get an error.
 void Node::begin_to_load() {
   const Monotonic now = clock_.monotonic();
-  state_.loading.begin(state_.checkpoint_index.load(), replayed_to_.value(), now, clock_.wall_ms());
+  state_.loading.begin(replayed_from_.value(), replayed_to_.value(), now, clock_.wall_ms());
   progress_told_at_ = now;
   open_to_clients();
 }
@@ -547,13 +548,13 @@ void Node::look_after_disk() {
   options.checkpoint_log_bytes = log_memory_of(*config).replayed_bytes;
   const storage::StoreStats stats = store_->stats();
   state_.disk_free_bytes.store(stats.disk_bytes_free);
-  state_.disk_used_bytes.store(stats.file_bytes + state_.wal_bytes.load());
+  state_.disk_used_bytes.store(stats.file_bytes + stats.redo_bytes + state_.wal_bytes.load());
   if (http_) http_->look(stats);
   disk_.look(margin_.look(stats, options.min_free_bytes),
              std::min(options.min_free_bytes, kReserveBytesMax));
   // No checkpoint while the data must be replaced, because the log has to reach back to the
   // snapshot that replaces them.
-  if (state_.rebuild_from.load() == 0) checkpoints_.look(options, *snapshotter_);
+  if (state_.rebuild_from.load() == 0) checkpoints_.look(options, *store_, *snapshotter_);
   reclaimer_.look(stats, *snapshotter_);
 }
 

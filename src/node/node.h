@@ -126,7 +126,7 @@ class Node {
   net::EventLoop control_;
   InlineWaker raft_waker_;
   SharedHost write_host_{"log-writer"};
-  StageThread snapshotter_thread_{"snapshotter"};
+  StageThread snapshotter_thread_{"snapshotter", Pace::kPolite};
   StageThread long_reads_thread_{"long-reads"};
 
   LoopGroup loops_;
@@ -152,6 +152,7 @@ class Node {
   std::vector<std::pair<net::Socket, const PortPolicy*>> early_sockets_;
   bool loops_started_ = false;
   std::unique_ptr<replica::ReplayReader> replay_reader_;  // while the node starts
+  raft::Index replayed_from_;
   raft::Index replayed_to_;  // clients are only served once the log is executed up to here
   Monotonic running_since_{0};
   Monotonic progress_told_at_{0};

@@ -112,7 +112,7 @@ class SnapshotReceiver::Impl {
 };
 
 void SnapshotReceiver::Impl::run() {
-  yield_to_others();
+  keep_pace(Pace::kYielding);
   std::vector<Arrival> inbox;
   while (!stopping_.load()) {
     // Read from the sender first, because it may be about to be dropped for its silence.

@@ -78,7 +78,7 @@ class SnapshotSender::Impl final : public Stage {
   Published<Access> access_{std::make_shared<const Access>(identity_.access)};
   const SnapshotSenderOptions options_;
   CancellableWait wait_;
-  StageThread thread_{"snapshot-out", StageThread::Pace::kYielding};
+  StageThread thread_{"snapshot-out", Pace::kYielding};
   Mailbox<Order> mailbox_{size_t{1} << 20, thread_.waker()};
   std::vector<Order> inbox_;
 };

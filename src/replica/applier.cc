@@ -4,6 +4,8 @@
 #include <iterator>
 
 #include "base/check.h"
+#include "base/feature_level.h"
+#include "command/brief.h"
 #include "command/plain_keys.h"
 #include "replica/entry_execution.h"
 #include "replica/log_writer.h"
@@ -17,9 +19,7 @@ namespace kvorum::replica {
 
 namespace {
 
-// A transaction takes entries until they and their changes reach this size. The engine keeps every
-// page that a transaction has changed in its cache until the commit, and each small random write
-// changes a different page.
+// A transaction takes entries until they and their changes reach this size.
 constexpr uint64_t kTransactionBytes = 64 << 10;
 // The limit if clients of this node are waiting: they can read, and send more requests, while the
 // rest is executed.
@@ -171,6 +171,7 @@ void Applier::install(Install& request) {
   Snapshot& snapshot = request.snapshot;
   // A check holds a view open, and the store can't be replaced until the view is closed.
   for (int open = checks_.load(); open != 0; open = checks_.load()) checks_.wait(open);
+  show_up_to(snapshot.meta.last.index);
   Result<storage::AppliedState> replaced = store_.replace(snapshot.folder);
   if (request.keeps_log) {
     return request.done(replaced ? ok() : Status(tl::unexpected(replaced.error())));
@@ -257,11 +258,17 @@ void Applier::take_back(const Mark& mark, command::EventBatch& events) {
 
 std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBatch* events) {
   using command::Executed;
-  storage::Transaction& transaction = writer_->begin();
+  const bool brief =
+      writer_->prefers_brief() && !state_.short_of_disk() && is_briefly_executed(entries.front());
+  storage::Transaction& transaction = brief ? writer_->begin_brief() : writer_->begin();
   Attempt done;
   uint64_t bytes_max = kTransactionBytes;
   for (uint64_t bytes = 0; done.entries < entries.size() && bytes < bytes_max;) {
     CommittedEntry& committed = entries[done.entries];
+    if (done.entries > 0 &&
+        (needs_own_transaction(committed) || (brief && !is_briefly_executed(committed)))) {
+      break;
+    }
     if (committed.origin) bytes_max = kAwaitedBytes;
     const Executed executed = execute(committed, transaction, events);
     if (executed == Executed::kFailed) {
@@ -278,8 +285,30 @@ std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBa
     if (is_check(*committed.entry)) break;
   }
   executed_ = published_of(transaction.applied_state(), command::first_due(transaction));
+  show_up_to(done.part ? executed_.index.next() : executed_.index);
   if (!transaction.commit()) return std::nullopt;
   return done;
+}
+
+// If an entry takes long, reads can only go on once this node has committed all entries before it,
+// since another member may have (ReadPolls).
+bool Applier::needs_own_transaction(const CommittedEntry& committed) const {
+  return !(committed.origin && committed.origin->brief) && !state_.loading.active() &&
+         state_.has_peers.load(std::memory_order_relaxed);
+}
+
+// It takes little time, and is never rolled back. At earlier levels, any write may be.
+bool Applier::is_briefly_executed(const CommittedEntry& committed) const {
+  return state_.feature_level.load(std::memory_order_relaxed) == kFeatureLevelMax &&
+         committed.entry->kind == raft::EntryKind::kCommands &&
+         (committed.origin ? committed.origin->brief
+                           : command::is_brief_batch(table_, committed.entry->data));
+}
+
+void Applier::show_up_to(raft::Index index) {
+  if (index.value() > state_.visible_index.load(std::memory_order_relaxed)) {
+    state_.visible_index.store(index.value());
+  }
 }
 
 bool Applier::keeps_history() const {

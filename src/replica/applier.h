@@ -107,6 +107,9 @@ class Applier final : public Stage {
     bool part = false;   // part of the next entry was executed as well
   };
   std::optional<Attempt> attempt(Chunk entries, command::EventBatch* events);
+  bool is_briefly_executed(const CommittedEntry& committed) const;
+  bool needs_own_transaction(const CommittedEntry& committed) const;
+  void show_up_to(raft::Index index);
   command::Executed execute(const CommittedEntry& committed, storage::Transaction& transaction,
                             command::EventBatch* events);
   void finish(CommittedEntry& committed);

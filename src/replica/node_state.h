@@ -20,6 +20,8 @@ struct NodeState {
   // index.
   std::atomic<uint64_t> applied_index{0};
   std::atomic<uint64_t> applied_stamp{0};
+  // Written before the commit instead: no view has anything of a later entry.
+  std::atomic<uint64_t> visible_index{0};
   std::atomic<uint64_t> revision{0};
   std::atomic<uint64_t> key_count{0};
   std::atomic<uint64_t> expiring_count{0};  // keys with a deadline

@@ -11,7 +11,8 @@ namespace kvorum::replica {
 namespace {
 
 constexpr std::chrono::seconds kWhileDiskIsLow{1};
-// After a crash, the entries since the last checkpoint take about as long again.
+// After a crash, the entries since the last checkpoint or redo file take about as long again.
+constexpr std::chrono::nanoseconds kApplyTimeForRedo = std::chrono::milliseconds(200);
 constexpr std::chrono::nanoseconds kApplyTimeMax = std::chrono::seconds(2);
 
 }  // namespace
@@ -19,20 +20,31 @@ constexpr std::chrono::nanoseconds kApplyTimeMax = std::chrono::seconds(2);
 bool PeriodicCheckpoints::due(const Config::Storage& options) const {
   if (state_.applied_index.load() <= state_.checkpoint_index.load()) return false;
   if (state_.checkpoint_running.load()) return false;
+  // It would take the processor and the disk from the replay, unless the log needs the room.
+  if (state_.loading.active() && !state_.refuses_writes()) return false;
   std::chrono::seconds interval(options.checkpoint_interval_s);
   if (state_.checkpoint_refused.load() || state_.refuses_writes()) {
     interval = std::min(interval, kWhileDiskIsLow);
   }
-  const std::chrono::nanoseconds applying(state_.apply_times.sum_ns() - asked_apply_ns_);
+  const std::chrono::nanoseconds applying(state_.apply_times.sum_ns() - saved_apply_ns_);
   return clock_.monotonic() - asked_at_ >= interval || applying >= kApplyTimeMax ||
          state_.wal_appended_bytes.load() - asked_bytes_ >= options.checkpoint_log_bytes;
 }
 
-void PeriodicCheckpoints::look(const Config::Storage& options, Snapshotter& snapshotter) {
+void PeriodicCheckpoints::extend_redo(storage::Store& store) {
+  if (state_.short_of_disk()) return store.drop_redo();
+  const uint64_t apply_ns = state_.apply_times.sum_ns();
+  if (std::chrono::nanoseconds(apply_ns - saved_apply_ns_) < kApplyTimeForRedo) return;
+  if (store.extend_redo()) saved_apply_ns_ = apply_ns;
+}
+
+void PeriodicCheckpoints::look(const Config::Storage& options, storage::Store& store,
+                               Snapshotter& snapshotter) {
+  extend_redo(store);
   if (!due(options)) return;
   asked_at_ = clock_.monotonic();
   asked_bytes_ = state_.wal_appended_bytes.load();
-  asked_apply_ns_ = state_.apply_times.sum_ns();
+  saved_apply_ns_ = state_.apply_times.sum_ns();
   // The log can't grow any more, and only a checkpoint can shorten it.
   if (state_.log_blocked.load()) disk_.give_up_reserve();
   snapshotter.post_checkpoint([this](const Status& taken) { ended(taken); });

@@ -1,7 +1,8 @@
 // PeriodicCheckpoints: requests a checkpoint when one is due: some time after the last one, or when
 // much was logged or executed since. While the disk is low, checkpoints are due more often, because
 // only they shorten the log. A checkpoint that is refused for lack of space does no harm: the log
-// still has everything, and it is tried again. Owned by the control loop.
+// still has everything, and it is tried again. In between, it has the store extend its redo files.
+// Owned by the control loop.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,7 @@
 #include "config/config.h"
 #include "replica/disk_watch.h"
 #include "replica/node_state.h"
+#include "storage/store/store.h"
 
 namespace kvorum::replica {
 
@@ -22,9 +24,10 @@ class PeriodicCheckpoints {
       : clock_(clock), state_(state), disk_(disk), asked_at_(clock.monotonic()) {}
 
   // Called regularly.
-  void look(const Config::Storage& options, Snapshotter& snapshotter);
+  void look(const Config::Storage& options, storage::Store& store, Snapshotter& snapshotter);
 
  private:
+  void extend_redo(storage::Store& store);
   bool due(const Config::Storage& options) const;
   // Called by the snapshotter.
   void ended(const Status& taken);
@@ -34,7 +37,7 @@ class PeriodicCheckpoints {
   DiskWatch& disk_;
   Monotonic asked_at_;
   uint64_t asked_bytes_ = 0;
-  uint64_t asked_apply_ns_ = 0;
+  uint64_t saved_apply_ns_ = 0;  // the applier's time that a start need not spend again
 };
 
 }  // namespace kvorum::replica

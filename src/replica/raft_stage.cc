@@ -51,7 +51,8 @@ RaftStage::RaftStage(raft::Core core, Incarnation incarnation, RaftStageOptions 
       incarnations_(core_, incarnation, peers),
       writes_(core_, incarnation.number, options_, ticks_, large_, time_, clients, peers),
       upkeep_(core_, options_, state, time_, writes_.order()),
-      reads_(core_, options_, ticks_, clock, state, time_, clients),
+      polls_(core_, incarnation.number, ticks_, state, clients, peers),
+      reads_(core_, options_, ticks_, clock, state, time_, polls_, clients),
       status_(core_, ticks_, clock, state, time_, writes_, reads_, administration_) {
   set_options();
   links_.update();
@@ -101,6 +102,7 @@ bool RaftStage::drain() {
   // The last entry may have removed a member, which then has to be told. If this node is now alone,
   // there is no later heartbeat that would take care of it.
   if (links_.stale()) links_.update();
+  polls_.advance();
   status_.publish();
   return true;
 }
@@ -271,7 +273,7 @@ void RaftStage::from_peer(raft::NodeId from, peer::Request& request) {
 // Handles one-way notes. Notes from later versions are ignored.
 void RaftStage::heard_note(raft::NodeId from, const std::vector<std::string>& note) {
   if (is_incarnation_note(note)) return incarnations_.check_note(note);
-  if (time_.heard(from, note) || large_.heard(from, note)) return;
+  if (time_.heard(from, note) || large_.heard(from, note) || polls_.heard(from, note)) return;
   if (disk_handover_.heard(from, note, clock_.monotonic())) return;
   divergence_.heard(from, note);
   administration_.reported(from, note);
@@ -333,13 +335,15 @@ void RaftStage::apply(std::vector<raft::EntryPtr> entries) {
   std::vector<CommittedEntry> committed;
   committed.reserve(entries.size());
   for (raft::EntryPtr& entry : entries) {
+    // The others will not ask a former member what it has shown (ReadPolls, NodeState::alone).
+    if (links_.removed()) break;
     upkeep_.committed(entry->id.index);
     administration_.committed(entry->id);
     if (entry->kind == raft::EntryKind::kConfiguration) links_.committed(*entry);
     std::optional<BatchOrigin> origin = writes_.origin_of(*entry);
     committed.push_back({std::move(entry), std::move(origin)});
   }
-  applier_->post_apply(std::move(committed));
+  if (!committed.empty()) applier_->post_apply(std::move(committed));
 }
 
 }  // namespace kvorum::replica

@@ -191,6 +191,7 @@ class RaftStage final : public Stage {
   IncarnationGuard incarnations_;
   Writes writes_;
   Upkeep upkeep_;
+  ReadPolls polls_;
   ReadRequests reads_;
   StatusPublisher status_;
 

@@ -82,7 +82,7 @@ class ClientGateway {
                               const std::vector<command::ReachedRevision>& reached) = 0;
   virtual void events(std::shared_ptr<const LiveEvents> events) = 0;
   // A read that was requested with `context` may run once `index` is applied. If `granted` is
-  // false, the loop must ask again.
+  // false, the loop must ask again. A second grant with a lower index may follow (ReadPolls).
   virtual void read_granted(uint32_t loop, uint64_t context, bool granted, raft::Index index) = 0;
   // Some changes will not arrive as events, for example because a snapshot contained them.
   virtual void events_skipped() = 0;

@@ -22,6 +22,7 @@ STRING_BYTES = harness.sized(9 * MIB, 512 * MIB)
 TIMEOUT_SECONDS = 600
 # Replies may take half of this. A node would choose as much on a large machine.
 ROOM = ["--server.max-pending-bytes", "2GiB"]
+ROOM += harness.sized([], ["--storage.cache-bytes", "4GiB"])
 
 # Laravel's queue releases the jobs that are due.
 RELEASE = """
@@ -196,17 +197,25 @@ class LongWrites(unittest.TestCase):
         for _ in range(10):
             harness.wait_until(executing, "the script is executed", pause=0.01)
 
-    def test_the_only_member_answers_lease_reads(self):
-        with Cluster(1, self.OPTIONS, proxied=False) as cluster:
-            node = cluster.wait_leader()
-            node.call("SET", "key", "old")
-            client, reader = self.enterContext(connect(node)), self.enterContext(connect(node))
+    def read_beside_a_long_script(self, size):
+        with Cluster(size, self.OPTIONS, proxied=False) as cluster:
+            leader = cluster.wait_leader()
+            leader.call("SET", "key", "old")
+            client = self.enterContext(connect(leader))
             client.send("EVAL", ENDLESS, 0)
-            self.wait_until_executing(node, client)
-            for level in ("EVENTUAL", "LEASE"):
-                reader.call("CLIENT", "CONSISTENCY", level)
-                self.assertEqual(reader.call("GET", "key"), b"old")
-            self.assertFalse(answered(client))
+            for node in cluster.nodes:
+                self.wait_until_executing(node, client)
+                with connect(node) as reader:
+                    for level in ("EVENTUAL", "LEASE"):
+                        reader.call("CLIENT", "CONSISTENCY", level)
+                        self.assertEqual(reader.call("GET", "key"), b"old")
+                self.wait_until_executing(node, client)
+
+    def test_the_only_member_answers_lease_reads(self):
+        self.read_beside_a_long_script(1)
+
+    def test_so_does_each_of_three(self):
+        self.read_beside_a_long_script(3)
 
     def test_a_follower_stays_ready_and_answers_eventual_reads(self):
         def run():

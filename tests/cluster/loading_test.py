@@ -3,6 +3,7 @@
 reads its data, and INFO says how far it is."""
 
 import pathlib
+import shutil
 import sys
 import time
 import unittest
@@ -31,6 +32,8 @@ class Loading(unittest.TestCase):
                     client.call("EVAL", SLOW, 0)
                 client.call("SET", "last", "written")
             server.kill()
+            # As after a power cut.
+            shutil.rmtree(server.folder / "data" / "redo", ignore_errors=True)
             server.launch()
             self.refused_until_done(server)
             with server.client() as client:

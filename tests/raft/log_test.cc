@@ -29,6 +29,28 @@ TEST(RaftLog, KnowsTheTermsFromItsBaseToItsEnd) {
   EXPECT_FALSE(log.contains(id_of(3, 12)));
 }
 
+TEST(RaftLog, KeepsLargeEntriesThatAPeerAwaits) {
+  RaftLog log({}, 0);
+  for (const EntryPtr& entry : make_entries({1, 1, 1, 1}, 1)) {
+    Entry large = *entry;
+    large.data.assign(2 << 20, 'x');
+    log.append(std::make_shared<const Entry>(std::move(large)));
+  }
+  persist_all(log);
+  log.commit_to(Index(4));
+  log.take_emittable(SIZE_MAX);
+  log.set_applied(Index(4));
+  RaftLog::Tail tail{.checkpoint = {}, .soft_max = 100, .hard_max = 200, .awaited_from = Index(1)};
+  log.compact(tail);
+  EXPECT_EQ(log.first_index(), Index(3)) << "but only two";
+  tail.awaited_from = Index(4);
+  log.compact(tail);
+  EXPECT_EQ(log.first_index(), Index(4));
+  tail.awaited_from.reset();
+  log.compact(tail);
+  EXPECT_EQ(log.first_index(), Index(5));
+}
+
 TEST(RaftLog, FindsWhereTermsBeginAndEnd) {
   RaftLog log = log_of({2, 2, 4, 4, 4, 7}, id_of(1, 10));
   EXPECT_EQ(log.first_of_term_at(Index(15)), Index(13));

@@ -265,5 +265,32 @@ TEST_F(ApplierTest, TellsOfEveryKeyWhileThereIsNoHistory) {
   EXPECT_THAT(listener_.heard, ElementsAre("executed 2/1: 1", "1 events", "done 2/1"));
 }
 
+TEST_F(ApplierTest, RollsBackAScriptThatFollowsBriefEntries) {
+  Applier applier{store_.get(), command::testing::test_table(), clock_, state_, listener_, waker_};
+  applier.attach(*raft_, *log_writer_, snapshotter_);
+  const auto post = [&](std::vector<std::string_view> words) {
+    command::BatchBuilder batch;
+    batch.set_work_limits({.script_steps_max = 10'000});
+    batch.add(words);
+    auto entry = std::make_shared<raft::Entry>();
+    entry->id = {raft::Term(1), raft::Index(++index_)};
+    entry->kind = raft::EntryKind::kCommands;
+    entry->data = batch.take();
+    applier.post_apply({{entry, std::nullopt}});
+  };
+  for (int i = 0; i < 100; ++i) {
+    post({"SET", std::to_string(i), std::string(20'000, 'v')});
+    applier.drain();
+  }
+  ASSERT_TRUE(store_.get().new_writer()->prefers_brief());
+  post({"DEL", "1"});
+  post({"EVAL", "redis.call('DEL', '2') while true do end", "0"});
+  post({"DEL", "3"});
+  applier.drain();
+  command::testing::CommandRunner run(store_.get());
+  EXPECT_EQ(run("EXISTS 1 3"), "0");
+  EXPECT_EQ(run("EXISTS 2"), "1");
+}
+
 }  // namespace
 }  // namespace kvorum::replica

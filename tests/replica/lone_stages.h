@@ -24,7 +24,7 @@ class NoClients : public ClientGateway {
   void slow(SlowNote) override {}
 };
 
-class NoPeers final : public PeerGateway {
+class NoPeers : public PeerGateway {
  public:
   void send(raft::NodeId, peer::Message) override {}
   void members_changed(const std::vector<raft::Member>&) override {}

@@ -36,7 +36,7 @@ struct PendingBatchesTest : testing::Test {
     return send();
   }
   // Sends the unsent batches, and returns their identities.
-  std::vector<std::string> send(bool answer = true) {
+  std::vector<std::string> send(bool answer = true, size_t window_bytes = SIZE_MAX) {
     std::vector<std::string> sent;
     writes.send(
         [&](const std::string& data, const PendingBatches::Copy& copy) {
@@ -47,7 +47,7 @@ struct PendingBatchesTest : testing::Test {
               fmt::format("{}/{}", identity.incarnation - kIncarnation, identity.sequence));
           return answer;
         },
-        now);
+        now, window_bytes);
     return sent;
   }
   // Returns the batch that is answered by a committed entry with this identity; 0 for none.
@@ -261,6 +261,17 @@ TEST_F(PendingBatchesTest, DoesNotSendALargeBatchAgainWhileItIsWorkedOn) {
   executed(10, 0, 1);
   EXPECT_THAT(resent_at(200, 29), IsEmpty());
   EXPECT_THAT(resent_at(201, 30), ElementsAre("0/2", "0/3"));
+}
+
+TEST_F(PendingBatchesTest, HoldsBatchesBackWhileTheWindowIsFull) {
+  add(1);
+  add_large(2);
+  add_large(3);
+  EXPECT_THAT(send(true, 1000), ElementsAre("0/1", "0/2"));
+  hand_over(0, 1, 10);
+  EXPECT_THAT(send(true, 1000), IsEmpty());
+  hand_over(0, 2, 11);
+  EXPECT_THAT(send(true, 1000), ElementsAre("0/3"));
 }
 
 TEST_F(PendingBatchesTest, IsNotMisledByTheSessionBefore) {

@@ -21,9 +21,11 @@ namespace kvorum::server {
 //   <data>/session    the same number in the format of older versions, to make a downgrade possible
 //   <data>/diverged   text, only while the state must be replaced: how it differs from the others'
 //   <data>/stopped    text, only if the node founded a second cluster by mistake: why it must not
-//   run <data>/promise    checked lines: for how long a run may have promised to defend a leader
+//                     run
+//   <data>/promise    checked lines: for how long a run may have promised to defend a leader
 //   <data>/wal/       the write-ahead log
 //   <data>/store/     the state machine
+//   <data>/redo/      files that shorten the replay of the log; they may be removed
 class DataFolder {
  public:
   // Returns the cluster that a new node joins, or nothing if it founds one. Called if the folder

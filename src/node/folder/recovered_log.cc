@@ -52,6 +52,18 @@ Status check_log_level(const storage::WalRecovery& recovery, const std::string& 
   return ok();
 }
 
+// A follower may have executed entries that its own log has lost, because they were not synced yet.
+storage::AppliedState load_redo_files(storage::Store& store, const DataFolder& folder,
+                                      const storage::WalRecovery& log) {
+  const raft::EntryId checkpointed = store.applied_state().applied;
+  store.open_redo(folder.path() + "/redo", [&](raft::EntryId id) {
+    const auto found = std::ranges::lower_bound(
+        log.entries, id.index, {}, [](const raft::EntryPtr& entry) { return entry->id.index; });
+    return id == checkpointed || (found != log.entries.end() && (*found)->id == id);
+  });
+  return store.applied_state();
+}
+
 raft::Recovered recovered_from(storage::WalRecovery wal, const storage::AppliedState& applied) {
   raft::Recovered recovered;
   recovered.hard_state = wal.hard_state;

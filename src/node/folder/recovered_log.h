@@ -22,6 +22,11 @@ Status forget_join(DataFolder folder);
 // Fails if the log has a configuration that this version can't read. It must not reach the core.
 Status check_log_level(const storage::WalRecovery& recovery, const std::string& folder);
 
+// Takes the store from its checkpoint as far into the log as its redo files lead. Returns its
+// state.
+storage::AppliedState load_redo_files(storage::Store& store, const DataFolder& folder,
+                                      const storage::WalRecovery& log);
+
 // The entries that `applied` does not cover, and the state that the core begins with.
 raft::Recovered recovered_from(storage::WalRecovery wal, const storage::AppliedState& applied);
 

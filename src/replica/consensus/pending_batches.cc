@@ -33,9 +33,13 @@ std::string PendingBatches::Batch::copy() {
   return std::exchange(spare, {});
 }
 
-void PendingBatches::send(const Propose& propose, Moment now) {
+void PendingBatches::send(const Propose& propose, Moment now, size_t window_bytes) {
+  size_t bytes_before = 0;
   for (Batch& batch : batches_) {
-    if (batch.under_way || batch.handed_over != raft::Index()) continue;
+    if (batch.handed_over != raft::Index()) continue;
+    if (bytes_before > window_bytes) return;
+    bytes_before += batch.data.size();
+    if (batch.under_way) continue;
     const bool first_time = batch.sequence == 0;
     if (first_time) {
       batch.sequence = ++last_sequence_;

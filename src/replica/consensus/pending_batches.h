@@ -46,11 +46,11 @@ class PendingBatches {
   void announce();
 
   // Sends the unsent batches in order, until `propose` returns false: it can't be sent now. `copy`
-  // returns a copy of `data`.
+  // returns a copy of `data`. None is sent while more than `window_bytes` are not committed.
   using Copy = std::function<std::string()>;
   using Propose = std::function<bool(const std::string& data, const Copy& copy)>;
   using Refuse = std::function<void(const BatchOrigin& origin)>;
-  void send(const Propose& propose, Moment now);
+  void send(const Propose& propose, Moment now, size_t window_bytes = SIZE_MAX);
   // If the oldest batch was sent too long ago, it and those after it are considered lost. A large
   // one is given more time, and the time of large work does not count for it.
   void lose_overdue(Moment now, uint64_t resend_ticks);

@@ -21,7 +21,9 @@ void ReadRequests::answer(uint64_t core_context, bool granted, raft::Index index
   const PendingRead read = *found;
   pending_reads_.erase(found);
   if (granted && !freshness_) freshness_ = {index, read.asked};
-  if (read.loop) clients_.read_granted(*read.loop, read.context, granted, index);
+  if (!read.loop) return;
+  clients_.read_granted(*read.loop, read.context, granted, index);
+  if (granted && read.lease) polls_.granted(*read.loop, read.context, index);
 }
 
 void ReadRequests::linked(raft::NodeId peer) {

@@ -8,6 +8,7 @@
 
 #include "raft/core.h"
 #include "replica/consensus/cluster_time.h"
+#include "replica/consensus/read_polls.h"
 #include "replica/consensus/ticks.h"
 #include "replica/node_state.h"
 #include "replica/stage_messages.h"
@@ -17,7 +18,7 @@ namespace kvorum::replica {
 class ReadRequests {
  public:
   ReadRequests(raft::Core& core, const RaftStageOptions& options, const Ticks& ticks,
-               const Clock& clock, const NodeState& state, ClusterTime& time,
+               const Clock& clock, const NodeState& state, ClusterTime& time, ReadPolls& polls,
                ClientGateway& clients)
       : core_(core),
         options_(options),
@@ -25,6 +26,7 @@ class ReadRequests {
         clock_(clock),
         state_(state),
         time_(time),
+        polls_(polls),
         clients_(clients) {}
 
   // `loop` gets the answer together with `context`. With `lease`, the leader lease is sufficient.
@@ -67,6 +69,7 @@ class ReadRequests {
   const Clock& clock_;
   const NodeState& state_;
   ClusterTime& time_;
+  ReadPolls& polls_;
   ClientGateway& clients_;
 
   std::deque<PendingRead> pending_reads_;

@@ -26,6 +26,8 @@ constexpr std::string_view kTooLong =
 
 // A refused batch is sent again after this many ticks.
 constexpr uint64_t kRefusedPauseTicks = 2;
+// With more than this unsent, the link to the leader may drop a large batch.
+constexpr size_t kForwardedBytesMax = 8 << 20;
 
 }  // namespace
 
@@ -60,7 +62,7 @@ void Writes::send_pending_batches() {
   if (pending_batches_.empty()) return withdrawals_.clear();
   pending_batches_.send([this](const std::string& data,
                                const PendingBatches::Copy& copy) { return send_batch(data, copy); },
-                        now());
+                        now(), core_.role() == raft::Role::kLeader ? SIZE_MAX : kForwardedBytesMax);
   // A batch is rewritten once, however many of its clients have left.
   std::map<std::pair<uint32_t, uint64_t>, std::vector<Withdraw>> by_batch;
   for (Withdraw& each : std::exchange(withdrawals_, {})) {

@@ -25,7 +25,9 @@ void MemberLinks::committed(const raft::Entry& entry) {
   // This entry is being replayed: the log had a newer configuration when this node started.
   if (entry.id.index < member_since_) return;
   const bool member = raft::find_member(configuration.members, self_) != nullptr;
-  if (std::exchange(member_, member) && !member) peers_.removed();
+  if (!std::exchange(member_, member) || member) return;
+  removed_ = true;
+  peers_.removed();
 }
 
 // Links exist to the members of the newest configuration. Members that it removes stay linked until

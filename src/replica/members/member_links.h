@@ -19,6 +19,8 @@ class MemberLinks {
   // Called for each committed configuration, in order. The links are stale until the next update().
   void committed(const raft::Entry& entry);
   bool stale() const { return stale_; }
+  // Whether the removal of this node was committed.
+  bool removed() const { return removed_; }
 
  private:
   const raft::Core& core_;
@@ -29,6 +31,7 @@ class MemberLinks {
   raft::Configuration known_configuration_;
   std::vector<raft::Member> committed_members_;
   bool stale_ = true;
+  bool removed_ = false;
   bool member_;                     // in the newest committed configuration
   const raft::Index member_since_;  // index of the configuration that member_ started with
 };
