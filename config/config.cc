@@ -36,8 +36,9 @@ uint64_t cache_bytes_of(const Config& config) {
 
 // The parts of the log's memory are rarely full at the same time (log_memory.h).
 uint64_t store_bytes_of(const Config& config) {
+  constexpr uint64_t kProgramBytes = 24 << 20;  // code, stacks and buffers of an idle node
   const uint64_t cache = cache_bytes_of(config);
-  return cache - std::min(cache / 8 * 3, kGiB / 2);
+  return cache - std::min(cache / 8 * 3, kGiB / 2) - std::min(cache / 4, kProgramBytes);
 }
 
 uint64_t pending_bytes_max_of(const Config& config) {

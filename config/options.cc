@@ -21,6 +21,7 @@ Value noted(BoolField given, Value value) {
     if (!error) given(config) = true;
     return error;
   };
+  value.is_noted = true;
   return value;
 }
 

@@ -184,13 +184,14 @@ Result<std::string> edit_yaml(std::string_view text, std::string_view file_name,
   std::vector<const Option*> absent;
   for (const Option* option : changed) {
     const std::string value = option->value.file_text(config);
-    if (value == option->value.file_text(before->config)) continue;
+    const bool differs = value != option->value.file_text(before->config);
     auto entry = std::find_if(before->entries.begin(), before->entries.end(),
                               [&](const FileEntry& e) { return e.option == option; });
     if (entry == before->entries.end()) {
-      absent.push_back(option);
+      if (differs || option->value.is_noted) absent.push_back(option);
       continue;
     }
+    if (!differs) continue;
     std::string& line = lines[static_cast<size_t>(entry->line - 1)];
     std::optional<ValueSpan> span = find_value(line, option->name());
     if (!span) {

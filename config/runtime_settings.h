@@ -88,6 +88,8 @@ class SettingsView {
     }
     return *config_;
   }
+  // Of what get() has returned last.
+  uint64_t version() const { return version_; }
 
  private:
   const RuntimeSettings& settings_;

@@ -31,6 +31,7 @@ struct Value {
   std::function<std::string(const Config&)> file_text;    // as in the YAML file
   bool is_list = false;                                   // written as a sequence in the file
   bool is_secret = false;  // config_text only shows whether it is set
+  bool is_noted = false;   // setting it to its default differs from leaving it out (Config::Given)
 };
 
 // Building blocks of the functions below.

@@ -17,6 +17,7 @@ constexpr size_t kUnauthenticatedBulkBytesMax = 16384;
 // What a connection keeps allocated between requests; memory for rare larger ones is released.
 constexpr size_t kArgumentsKept = 1024;
 constexpr size_t kInlineBytesKept = 1024;
+constexpr size_t kShortHeaderBytesMax = 7;
 // Ensures that sums of limits do not overflow.
 constexpr size_t kLimitMax = size_t{1} << 48;
 
@@ -52,6 +53,18 @@ char unescape(char c) {
     default:
       return c;
   }
+}
+
+// Takes "<type><number>\r\n" off the front of `rest`, if the number is short and has no sign.
+inline bool take_short_header(std::string_view& rest, char type, size_t& number) {
+  if (rest.size() < kShortHeaderBytesMax || rest[0] != type) return false;
+  size_t at = 1;
+  for (number = 0; at < kShortHeaderBytesMax - 2 && rest[at] >= '0' && rest[at] <= '9'; ++at) {
+    number = number * 10 + static_cast<size_t>(rest[at] - '0');
+  }
+  if (at == 1 || rest[at] != '\r' || (rest[1] == '0' && at > 2)) return false;
+  rest.remove_prefix(at + 2);
+  return true;
 }
 
 // Splits the line of an inline request into words like redis-cli splits its input.
@@ -149,6 +162,13 @@ ParseResult RequestParser::next(std::string_view input, std::vector<std::string_
     return {ParseStatus::kError, 0, error_};
   CHECK(input.size() >= position_ + scanned_, "input went back: {} bytes after {}", input.size(),
         position_ + scanned_);
+  if (position_ + scanned_ == 0 && authenticated_) {
+    if (const size_t bytes = parse_usual(input, args); bytes > 0) {
+      wanted_ = 0;
+      return {ParseStatus::kRequest, bytes, {}};
+    }
+    args.clear();
+  }
   size_t consumed = 0;
   while (consumed < input.size()) {
     const std::string_view request = input.substr(consumed);
@@ -164,6 +184,27 @@ ParseResult RequestParser::next(std::string_view input, std::vector<std::string_
     if (!args.empty()) return {ParseStatus::kRequest, consumed, {}};
   }
   return {ParseStatus::kIncomplete, consumed, {}};
+}
+
+// Most requests arrive whole and are far from any limit.
+size_t RequestParser::parse_usual(std::string_view request,
+                                  std::vector<std::string_view>& args) const {
+  std::string_view rest = request;
+  size_t count = 0;
+  if (limits_.inline_bytes_max < kShortHeaderBytesMax || !take_short_header(rest, '*', count) ||
+      count == 0 || count > limits_.arguments_max) {
+    return 0;
+  }
+  for (size_t bytes = 0; count > 0; --count) {
+    if (!take_short_header(rest, '$', bytes) || bytes > limits_.bulk_bytes_max ||
+        rest.size() < bytes + 2) {
+      return 0;
+    }
+    args.emplace_back(rest.data(), bytes);
+    rest.remove_prefix(bytes + 2);
+  }
+  const size_t bytes = request.size() - rest.size();
+  return bytes <= limits_.request_bytes_max ? bytes : 0;
 }
 
 RequestParser::Step RequestParser::parse_multibulk(std::string_view request,

@@ -66,6 +66,8 @@ class RequestParser {
     size_t size;
   };
 
+  // Returns the size of the request, or 0 if the general way must decide about it.
+  size_t parse_usual(std::string_view request, std::vector<std::string_view>& args) const;
   Step parse_multibulk(std::string_view request, std::vector<std::string_view>& args);
   Step parse_inline(std::string_view request, std::vector<std::string_view>& args);
   Step parse_count(std::string_view request);

@@ -51,6 +51,11 @@ TEST(EditYaml, LeavesAValueAloneThatIsAlreadySet) {
   EXPECT_EQ(edit(text, {{"storage.min_free_bytes", "64mb"}, {"log.level", "info"}}), text + "\n");
 }
 
+TEST(EditYaml, WritesALimitThatWasSetToItsDefault) {
+  EXPECT_EQ(edit("", {{"storage.max_value_bytes", "512mb"}, {"log.level", "info"}}),
+            "storage:\n  max_value_bytes: 512MiB\n");
+}
+
 TEST(EditYaml, PutsANewOptionAfterItsCommentedDefault) {
   EXPECT_EQ(edit("server:\n  # Connections.\n  #max_clients: 10000\n\n  # Port.\n  port: 1\n",
                  {{"server.max_clients", "6"}}),

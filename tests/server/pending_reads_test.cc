@@ -78,6 +78,17 @@ TEST_F(PendingReadsTest, WaitForTheirIndexToBeApplied) {
   EXPECT_FALSE(points_.awaits(raft::Index(11)));
 }
 
+TEST_F(PendingReadsTest, GoOnWhenASecondAnswerLowersTheirIndex) {
+  const uint64_t context = request(100);
+  points_.answered(context, true, raft::Index(9));
+  points_.answered(context + 1, true, raft::Index(8));
+  points_.applied(raft::Index(8));
+  EXPECT_FALSE(may_read(100)) << "that answer was for other reads";
+  points_.answered(context, true, raft::Index(8));
+  points_.applied(raft::Index(8));
+  EXPECT_TRUE(may_read(100));
+}
+
 TEST_F(PendingReadsTest, AreRefusedWhenTheirIndexIsNotAppliedInTime) {
   points_.answered(request(100, seconds(100)), true, raft::Index(9));
   session_.input.received = 200;

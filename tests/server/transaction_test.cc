@@ -35,6 +35,34 @@ TEST(Transaction, PutsRepliesOfLocalCommandsInTheirPlaces) {
   }
 }
 
+TEST(Transaction, KeepsTheOrderOfRepliesInAPipeline) {
+  NodeHarness harness;
+  TestClient client(harness);
+  constexpr int kRounds = 200;
+  std::string pipeline;
+  for (int i = 0; i < kRounds; ++i) {
+    pipeline +=
+        "INCR n\r\nMULTI\r\nINCR n\r\nMULTI\r\nGET n\r\nEXEC\r\nSELECT 1\r\nSELECT x\r\n"
+        "MULTI\r\nINCR n\r\nEXEC\r\nSELECT 0\r\n";
+    if (i % 10 == 0) pipeline += "MULTI\r\nINCR\r\nEXEC\r\nMULTI\r\nGET n\r\nPING\r\nEXEC\r\n";
+  }
+  client.send_bytes(pipeline);
+  const auto expect = [&](std::initializer_list<std::string> replies) {
+    for (const std::string& reply : replies) {
+      EXPECT_THAT(client.receive_text(), testing::StartsWith(reply));
+    }
+  };
+  for (int i = 0; i < kRounds && !HasFailure(); ++i) {
+    const std::string even = std::to_string(2 * i + 2);
+    expect({std::to_string(2 * i + 1), "OK", "QUEUED", "(error) ERR MULTI", "QUEUED",
+            "[" + even + ", \"" + even + "\"]", "OK", "(error) ERR", "OK", "QUEUED",
+            "[" + std::to_string(i + 1) + "]", "OK"});
+    if (i % 10 != 0) continue;
+    expect({"OK", "(error) ERR wrong", "(error) EXECABORT", "OK", "QUEUED", "QUEUED",
+            "[\"" + even + "\", PONG]"});
+  }
+}
+
 TEST(Transaction, IsAbortedByAMistakeWhileQueuing) {
   NodeHarness harness;
   TestClient client(harness);

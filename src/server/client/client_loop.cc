@@ -98,7 +98,7 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
       holds_(node, waits_, answers_),
       short_reads_(context_, reader_, answers_),
       read_commands_(*this, context_, answers_, holds_, short_reads_),
-      write_commands_(*this, context_, writes_, answers_, holds_),
+      write_commands_(*this, context_, reader_, writes_, answers_, holds_),
       script_commands_(*this, node, answers_, holds_, short_reads_, read_commands_,
                        write_commands_),
       transaction_replies_(*this, node, answers_, write_commands_),

@@ -35,7 +35,10 @@ UnixMillis LocalReader::now(Monotonic at) const {
 }
 
 int LocalReader::look_ahead(std::string_view input) {
-  constexpr size_t kAhead = 16;
+  constexpr size_t kAhead = storage::View::kExpectedMax;
+  if (state_.key_count.load(std::memory_order_relaxed) < storage::View::kRowsInProcessorCache) {
+    return kAhead;
+  }
   std::array<std::string_view, kAhead> keys;
   const size_t found = resp::upcoming_keys(input, keys);
   if (found > 1) reader_->expect(std::span(keys).first(found));

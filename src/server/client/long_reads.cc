@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/splitmix64.h"
-#include "server/client/command_limits.h"
 #include "server/client/loop_group.h"
 #include "server/client/transaction_reads.h"
 #include "server/client_memory.h"
+#include "server/command_limits.h"
 
 namespace kvorum::server {
 

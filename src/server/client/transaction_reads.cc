@@ -72,6 +72,10 @@ EventId seen_after(const command::ReachedRevision& reached, uint64_t changes) {
   return {reached.revision, static_cast<uint32_t>(std::min(changes - 1, kChangeMax))};
 }
 
+bool changes_data(const QueuedCommand& command) {
+  return is_write(*command.spec);
+}
+
 bool on_data(const QueuedCommand& command) {
   return !std::holds_alternative<command::Local>(command.spec->handler);
 }

@@ -30,6 +30,7 @@ EventId seen_after(const command::ReachedRevision& reached, uint64_t changes);
 
 // Whether the command reads or changes keys. All others are run by the connection's loop alone.
 bool on_data(const QueuedCommand& command);
+bool changes_data(const QueuedCommand& command);
 
 // The last change of a key; {} if the key does not exist. This does not count as an access by a
 // command.

@@ -145,6 +145,7 @@ void WriteBatcher::complete(replica::BatchOutcome outcome, const Deliver& delive
     ++first_sent_;
     in_flight_bytes_ -= done.bytes;
     handled_in_flight_ -= done.handled_bytes;
+    last_failed_ = !done.outcome.error.empty();
     deliver_all(done, deliver);
   }
 }

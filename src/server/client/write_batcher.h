@@ -49,7 +49,7 @@ struct WriteTarget {
   uint64_t script = 0;     // not 0: the script that it runs (WritingScripts)
   uint64_t deferral = 0;   // not 0: it answers a deferred command (Users)
   bool pops = false;       // a transaction that contains a pop
-  bool brief = false;      // see is_brief()
+  bool brief = false;      // see command::is_brief()
 };
 
 struct WriteReply {
@@ -84,6 +84,8 @@ class WriteBatcher {
     return handled_bytes == 0 || sum == 0 || sum + handled_bytes <= kHandledBytesMax;
   }
   bool idle() const { return sent_.empty() && building_.empty(); }
+  // Whether a write that was answered with an error may still be executed.
+  bool has_open_outcome() const { return last_failed_; }
 
   void set_work_limits(const command::WorkLimits& limits) { work_limits_ = limits; }
   void set_value_bytes_max(uint64_t bytes);
@@ -169,6 +171,7 @@ class WriteBatcher {
   uint64_t first_sent_ = 1;  // the number of sent_.front()
   size_t in_flight_bytes_ = 0;
   uint64_t handled_in_flight_ = 0;
+  bool last_failed_ = false;  // the batch that was answered last
 };
 
 }  // namespace kvorum::server

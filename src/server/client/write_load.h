@@ -27,7 +27,4 @@ WriteLoad write_load(const command::CommandSpec& spec, command::Args args, comma
 WriteLoad write_load(const command::CommandSpec& spec, command::Args args, LocalReader& reader,
                      Monotonic now);
 
-// Whether the command takes little time, as long as its arguments and its load are small.
-bool is_brief(const command::CommandSpec& spec, command::Args args);
-
 }  // namespace kvorum::server

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "config/runtime_settings.h"
 #include "net/event_loop.h"
+#include "server/command_limits.h"
 #include "server/loop_stats.h"
 #include "server/node_services.h"
 #include "server/session/session_table.h"
@@ -19,17 +20,22 @@ struct LoopContext {
       : number(loop_number), node(services), settings(services.settings) {}
 
   Monotonic now() const { return events.now(); }
-  // Valid until the next call.
   // For timeouts: like now(), but it stands still during large work (replica::LargeWork).
   Monotonic patient_now() const { return now() - Monotonic(node.state.excused_ns.load()); }
   uint32_t feature_level() const {
     return node.state.feature_level.load(std::memory_order_relaxed);
   }
+  // These two are valid until the next call.
   const Config& config() const { return settings.get(); }
+  const CommandLimits& limits(uint32_t level) const {
+    kept_limits.update(settings, level);
+    return kept_limits;
+  }
 
   const uint32_t number;
   NodeServices& node;
   mutable SettingsView settings;
+  mutable CommandLimits kept_limits;
   net::EventLoop events;
   // Declared after `events`: the handlers are destroyed before the connections that call them.
   SessionTable sessions;

@@ -18,6 +18,7 @@
 #include "resp/protocol.h"
 #include "resp/request_parser.h"
 #include "server/session/account.h"
+#include "server/session/held_replies.h"
 #include "server/session/port_policy.h"
 #include "server/session/subscription.h"
 #include "server/session/tracking_state.h"
@@ -156,9 +157,10 @@ struct Session {
   // respond to that.
   Monotonic waited_until{0};
 
-  // Writes that were sent for replication and not answered yet. All commands except further writes
-  // wait for them.
+  // Writes that were sent for replication and not answered yet. Most other commands wait for them
+  // (Dispatcher::may_follow_writes).
   uint32_t writes_in_flight = 0;
+  HeldReplies held_replies;
   // A command was accepted that will be answered later (Deferred). Nothing else runs until then.
   bool deferred = false;
   uint64_t deferral = 0;  // the number of the latest such command

@@ -21,9 +21,12 @@ class Answers {
   // Where the reply is written. If CLIENT REPLY suppresses it, this is an empty buffer that the
   // next call clears.
   std::string& output(Session& session) {
-    if (!session.silent()) return session.connection->out();
-    dropped_.clear();
-    return dropped_;
+    if (session.silent()) {
+      dropped_.clear();
+      return dropped_;
+    }
+    return session.writes_in_flight == 0 ? session.connection->out()
+                                         : session.held_replies.behind(session.writes_in_flight);
   }
   // Answers with an error, which also breaks an open transaction. Always kDone.
   Verdict refuse(Session& session, const Call& call, std::string_view error);

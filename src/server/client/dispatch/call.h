@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "command/table.h"
-#include "server/client/command_limits.h"
+#include "server/command_limits.h"
 
 namespace kvorum::server {
 

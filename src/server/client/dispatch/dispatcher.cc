@@ -10,6 +10,7 @@
 #include "server/client/client_loop.h"
 #include "server/client/disk_admission.h"
 #include "server/client/text.h"
+#include "server/client/transaction_reads.h"
 #include "server/session/authentication.h"
 #include "server/watch/watch_channel.h"
 
@@ -86,6 +87,8 @@ Dispatcher::Dispatcher(ClientLoop& loop, LoopContext& context, Answers& answers,
       scripts_(scripts),
       transactions_(transactions),
       exec_(node_.table.find_name("exec")),
+      multi_(node_.table.find_name("multi")),
+      select_(node_.table.find_name("select")),
       watch_(node_.table.find_name("watch")),
       auth_(node_.table.find_name("auth")),
       hello_(node_.table.find_name("hello")) {}
@@ -100,12 +103,9 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
     return Verdict::kDone;
   }
   std::string error = refusal(session, call);
-  // Replies keep the order of requests. While a write is in flight, only another write may follow
-  // it.
-  bool pipelines = error.empty() && is_write(*call.spec) && !is_blocking(call) &&
-                   !session.transaction.open && !session.running &&
-                   !(session.tracking != nullptr && session.tracking->caching);
-  if (session.writes_in_flight > 0 && !pipelines) return Verdict::kWait;
+  if (session.writes_in_flight > 0 && (!error.empty() || !may_follow_writes(session, call))) {
+    return Verdict::kWait;
+  }
   if (!error.empty()) {
     if (call.spec == exec_) error = abort_transaction(session, error);
     return answers_.refuse(session, call, error);
@@ -169,6 +169,26 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
     return "ERR Command not allowed inside a transaction";
   }
   return {};
+}
+
+// Whether the command neither reads what these writes change, nor changes how they are answered.
+bool Dispatcher::may_follow_writes(const Session& session, const Call& call) const {
+  if (session.running) return false;
+  if (is_write(*call.spec) && !session.transaction.open) {
+    return !is_blocking(call) && !(session.tracking != nullptr && session.tracking->caching);
+  }
+  if (session.tracking != nullptr || session.held_replies.is_full()) return false;
+  if (call.spec == exec_) return is_only_logged(session);
+  return queues(session, call) ? !is_local(*call.spec)
+                               : call.spec == multi_ || call.spec == select_;
+}
+
+// Whether the session's EXEC is executed entirely from the log, as a single write is.
+bool Dispatcher::is_only_logged(const Session& session) const {
+  const std::vector<QueuedCommand>& commands = session.transaction.commands;
+  return session.transaction.open && !will_abort(session) &&
+         node_.state.feature_level.load(std::memory_order_relaxed) >= kAnySize &&
+         std::ranges::all_of(commands, on_data) && std::ranges::any_of(commands, changes_data);
 }
 
 Verdict Dispatcher::deny(Session& session, const Call& call, const command::acl::Denial& denial) {
@@ -248,7 +268,8 @@ Verdict Dispatcher::route_shown(Session& session, const Call& call) {
 Verdict Dispatcher::run_local(Session& session, const Call& call) {
   if (reads_store(*call.spec)) {
     if (const std::optional<Verdict> held = holds_.before_read(session, call)) return *held;
-  } else if (needs_read_point(session, call) && !may_read(session, node_.state, node_.clock)) {
+  } else if (needs_read_point(session, call) && !(call.spec == exec_ && is_only_logged(session)) &&
+             !may_read(session, node_.state, node_.clock)) {
     return holds_.until_read_point(session, call);
   }
   if (call.spec == exec_ && !transactions_.has_room(session)) {

@@ -27,6 +27,8 @@ class Dispatcher {
  private:
   // Why the session's current state forbids the command; empty if it may run.
   std::string refusal(const Session& session, const Call& call) const;
+  bool may_follow_writes(const Session& session, const Call& call) const;
+  bool is_only_logged(const Session& session) const;
   Verdict deny(Session& session, const Call& call, const command::acl::Denial& denial);
   bool needs_read_point(const Session& session, const Call& call) const;
   bool needs_current_users(const Session& session, const Call& call) const;
@@ -49,6 +51,8 @@ class Dispatcher {
   Transactions& transactions_;
   command::QualifiedCommand qualified_;
   const command::CommandSpec* const exec_;
+  const command::CommandSpec* const multi_;
+  const command::CommandSpec* const select_;
   const command::CommandSpec* const watch_;
   const command::CommandSpec* const auth_;
   const command::CommandSpec* const hello_;

@@ -20,9 +20,8 @@ ReadCommands::Attempt ReadCommands::attempt(Session& session, const Call& call,
   answers_.lap();
   std::string& out = answers_.output(session);
   Attempt tried{{out, session.protocol, out.size() + short_reads_.reply_bytes_here()}, out.size()};
-  tried.ran = command::admissible(*call.spec, call.args,
-                                  argument_limits(context_.config(), context_.feature_level()),
-                                  tried.reply);
+  tried.ran = command::admissible(
+      *call.spec, call.args, context_.limits(context_.feature_level()).arguments(), tried.reply);
   if (!tried.ran) return tried;
   tried.looked = short_reads_.read(session, [&](command::Keyspace& keys) {
     out.resize(tried.reply_at);

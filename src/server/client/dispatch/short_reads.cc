@@ -30,7 +30,7 @@ ShortReads::ShortReads(const LoopContext& context, LocalReader& reader, Answers&
       random_(context.node.clock.wall_us() + context.number) {}
 
 void ShortReads::set_limits(command::Keyspace& keys, const Session& session) {
-  keys.set_work_limits(work_limits_of(context_.config(), keys.feature_level()));
+  keys.set_work_limits(context_.limits(keys.feature_level()).work());
   keys.script().user = session.account->restricted();
   budget_.limit(keys);
 }
@@ -41,7 +41,7 @@ uint64_t ShortReads::next_random() {
 
 size_t ShortReads::reply_bytes_here() const {
   constexpr size_t kBytesMax = 4 << 20;
-  return std::min(kBytesMax, reply_bytes_max(context_.config()));
+  return std::min(kBytesMax, context_.limits(context_.feature_level()).reply_bytes());
 }
 
 bool ShortReads::pass_on(Session& session, std::unique_ptr<LongRead> read) {

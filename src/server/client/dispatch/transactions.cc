@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/feature_level.h"
+#include "command/brief.h"
 #include "command/executable.h"
 #include "command/parse.h"
 #include "server/client/client_loop.h"
@@ -18,10 +19,6 @@
 namespace kvorum::server {
 
 namespace {
-
-bool changes_data(const QueuedCommand& command) {
-  return is_write(*command.spec);
-}
 
 // Takes their arguments, unless `commands` is still needed.
 std::vector<std::vector<std::string>> data_commands(std::vector<QueuedCommand>& commands,
@@ -43,7 +40,7 @@ bool are_brief(const std::vector<QueuedCommand>& commands) {
   std::vector<std::string_view> args;
   return std::ranges::all_of(commands, [&args](const QueuedCommand& queued) {
     args.assign(queued.args.begin(), queued.args.end());
-    return !on_data(queued) || is_brief(*queued.spec, args);
+    return !on_data(queued) || command::is_brief(*queued.spec, args);
   });
 }
 

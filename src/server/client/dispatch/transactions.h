@@ -40,7 +40,7 @@ class Transactions {
   void send(Session& session, RunningTransaction running, uint64_t handled_bytes);
   void read(ClientContext& client, RunningTransaction running);
   command::ArgumentLimits limits() const {
-    return argument_limits(context_.config(), context_.feature_level());
+    return context_.limits(context_.feature_level()).arguments();
   }
 
   ClientLoop& loop_;

@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "base/check.h"
+#include "command/brief.h"
 #include "command/executable.h"
 #include "server/client/client_loop.h"
 #include "server/client/disk_admission.h"
@@ -22,15 +23,14 @@ Verdict WriteCommands::run(Session& session, const Call& call) {
       context_.node.state.short_of_disk()) {
     return Verdict::kWait;
   }
-  const Config& config = context_.config();
   const uint32_t level = context_.feature_level();
   const uint64_t bytes = session.input.command_end - session.input.next;
-  if (const std::string_view why = length_refusal(bytes, config, level); !why.empty()) {
+  if (const std::string_view why = length_refusal(bytes, context_.config(), level); !why.empty()) {
     return answers_.refuse_in_turn(session, call, why);
   }
   error_.clear();
   resp::ReplyWriter error(error_, session.protocol);
-  if (!command::admissible(*call.spec, call.args, argument_limits(config, level), error)) {
+  if (!command::admissible(*call.spec, call.args, context_.limits(level).arguments(), error)) {
     if (session.writes_in_flight > 0) return Verdict::kWait;
     if (!session.silent()) session.connection->out().append(error_);
     context_.stats.note_error(error_);
@@ -38,13 +38,13 @@ Verdict WriteCommands::run(Session& session, const Call& call) {
     return Verdict::kDone;
   }
   const WriteLoad load = load_of(call);
-  if (load.returned > 0 && load.returned > reply_bytes_max(config)) {
+  if (load.returned > 0 && load.returned > context_.limits(level).reply_bytes()) {
     return answers_.refuse_in_turn(session, call, kReturnsTooMuch);
   }
   if (!batcher_.has_room_for(load.bytes())) return holds_.until_room(session, call);
   if (is_blocking(call)) {
     start_blocking(session, call, load.bytes());
-  } else {
+  } else if (bytes + load.bytes() > kDryRunBytesMax || !dry_runs_.answer(session, call)) {
     send(session, call, load.bytes());
   }
   return Verdict::kDone;
@@ -57,7 +57,7 @@ WriteLoad WriteCommands::load_of(const Call& call) {
 
 void WriteCommands::send(Session& session, const Call& call, uint64_t handled) {
   WriteTarget target{session.slot, session.id, session.silent(), false, call.spec};
-  target.brief = is_brief(*call.spec, call.args);
+  target.brief = command::is_brief(*call.spec, call.args);
   if (runs_script(*call.spec)) {
     target.script = WritingScripts::id_of(call.args);
     batcher_.restrict_scripts(session.account->permissions);
@@ -90,6 +90,7 @@ void WriteCommands::done(Session& session, const WriteTarget& target, const Writ
     if (reply.bytes.starts_with('-')) ++stats.failed;
   }
   if (!target.silent) session.connection->out().append(reply.bytes);
+  session.held_replies.write_answered(session.connection->out());
   if (reply.bytes.starts_with('-')) context_.stats.note_error(reply.bytes);
   if (reply.scripts != nullptr) answers_.account_scripts(session, *reply.scripts, reply.reached);
   if (session.tracking == nullptr) return;

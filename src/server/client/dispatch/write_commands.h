@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "server/client/dispatch/dry_runs.h"
 #include "server/client/dispatch/holds.h"
 #include "server/client/dispatch/writing_scripts.h"
 #include "server/client/write_batcher.h"
@@ -17,9 +18,14 @@ bool is_blocking(const Call& call);
 
 class WriteCommands {
  public:
-  WriteCommands(ClientLoop& loop, LoopContext& context, WriteBatcher& batcher, Answers& answers,
-                Holds& holds)
-      : loop_(loop), context_(context), batcher_(batcher), answers_(answers), holds_(holds) {}
+  WriteCommands(ClientLoop& loop, LoopContext& context, LocalReader& reader, WriteBatcher& batcher,
+                Answers& answers, Holds& holds)
+      : loop_(loop),
+        context_(context),
+        batcher_(batcher),
+        answers_(answers),
+        holds_(holds),
+        dry_runs_(context, reader, batcher, answers) {}
 
   Verdict run(Session& session, const Call& call);
   // Without checks, and even if there is no room.
@@ -39,6 +45,7 @@ class WriteCommands {
   WriteBatcher& batcher_;
   Answers& answers_;
   Holds& holds_;
+  DryRuns dry_runs_;
   std::string error_;
   WritingScripts recent_scripts_;
 };

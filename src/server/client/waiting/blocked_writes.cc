@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/feature_level.h"
+#include "command/brief.h"
 #include "command/handled_value.h"
 #include "command/parse.h"
 #include "command/table.h"
@@ -158,7 +159,7 @@ void BlockedWrites::send(uint64_t number, Waiter& waiter, Args args, uint64_t ha
   waiter.in_flight = true;
   WriteTarget target{waiter.session.slot, waiter.session.session_id, false, false, waiter.spec};
   target.blocked = number;
-  target.brief = is_brief(*waiter.spec, args);
+  target.brief = command::is_brief(*waiter.spec, args);
   waiter.write = writes_.next();
   writes_.add(target, waiter.deferred.protocol(), args, handled_bytes);
 }

@@ -45,14 +45,24 @@ void PendingReads::finish_turn() {
 
 void PendingReads::answered(uint64_t context, bool granted, raft::Index index) {
   const auto asked = std::ranges::find(asked_, context, &Asked::context);
-  if (asked == asked_.end()) return;
+  if (asked == asked_.end()) {
+    if (granted) lower(context, index);
+    return;
+  }
   const std::vector<Waiting> sessions = std::move(asked->sessions);
   asked_.erase(asked);
   if (!granted) {
     unanswered_.insert(unanswered_.end(), sessions.begin(), sessions.end());
     return;
   }
-  for (const Waiting& session : sessions) granted_.push_back({index, session});
+  for (const Waiting& session : sessions) granted_.push_back({index, context, session});
+  note_lowest_awaited();
+}
+
+void PendingReads::lower(uint64_t context, raft::Index index) {
+  for (Granted& read : granted_) {
+    if (read.context == context) read.index = std::min(read.index, index);
+  }
   note_lowest_awaited();
 }
 

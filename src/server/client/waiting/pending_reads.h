@@ -42,8 +42,8 @@ class PendingReads {
   void request(Session& session, Monotonic now);
   // Sends the requests of this turn.
   void finish_turn();
-  // The raft stage's answer. The caller must then call applied(), because the applier may have
-  // passed `index` before it saw that a read waits for it.
+  // The raft stage's answer. A second one may lower the index. The caller must then call applied(),
+  // because the applier may have passed `index` before it saw that a read waits for it.
   void answered(uint64_t context, bool granted, raft::Index index);
   // This node has applied everything up to `applied`.
   void applied(raft::Index applied);
@@ -69,11 +69,13 @@ class PendingReads {
   };
   struct Granted {
     raft::Index index;
+    uint64_t context = 0;
     Waiting session;
   };
 
   Session* find(const Waiting& waiting);
   void grant(const Waiting& waiting);
+  void lower(uint64_t context, raft::Index index);
   void note_lowest_awaited();
   bool refuse_late(const Waiting& waiting, std::string_view why, Monotonic since_before);
 

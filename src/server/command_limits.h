@@ -1,0 +1,51 @@
+// The limits that this node's options set for commands, at a feature level of the cluster.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "command/table.h"
+#include "config/config.h"
+#include "config/runtime_settings.h"
+#include "config/write_limits.h"
+#include "server/client_memory.h"
+#include "state/work_limits.h"
+
+namespace kvorum::server {
+
+inline command::ArgumentLimits argument_limits(const Config& config, uint32_t level) {
+  return {config.storage.max_key_bytes, write_limits_of(config, level).value_bytes, level};
+}
+
+inline command::WorkLimits work_limits_of(const Config& config, uint32_t level) {
+  const WriteLimits limits = write_limits_of(config, level);
+  return {.bulk_rows_max = limits.bulk_rows,
+          .script_steps_max = limits.script_steps,
+          .script_bytes_max = limits.script_bytes,
+          .key_bytes_max = config.storage.max_key_bytes};
+}
+
+// These and the size of a reply, kept for a thread that needs them for each command.
+class CommandLimits {
+ public:
+  // Call this before the others.
+  void update(SettingsView& settings, uint32_t level) {
+    const Config& config = settings.get();
+    if (settings_version_ == settings.version() && arguments_.feature_level == level) return;
+    settings_version_ = settings.version();
+    arguments_ = argument_limits(config, level);
+    work_ = work_limits_of(config, level);
+    reply_bytes_ = reply_bytes_max(config);
+  }
+  const command::ArgumentLimits& arguments() const { return arguments_; }
+  const command::WorkLimits& work() const { return work_; }
+  size_t reply_bytes() const { return reply_bytes_; }
+
+ private:
+  std::optional<uint64_t> settings_version_;
+  command::ArgumentLimits arguments_;
+  command::WorkLimits work_;
+  size_t reply_bytes_ = 0;
+};
+
+}  // namespace kvorum::server
