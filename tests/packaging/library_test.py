@@ -103,8 +103,12 @@ def wait_for_writes(writers):
 
 
 def wait_for_voters(writers):
+    def voters(writer):
+        # The word alone also occurs in a learner's "it is about to become a voter".
+        return " ".join(writer.ask("RAFT MEMBERS")).count("kind voter")
+
     for writer in writers:
-        wait(lambda: writer.ask("RAFT MEMBERS").count("voter") == 3, "three voters")
+        wait(lambda: voters(writer) == 3, "three voters")
 
 
 def install_and_build():

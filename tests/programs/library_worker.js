@@ -66,6 +66,18 @@ async function bottleneck(Bottleneck) {
   });
   limiter.on('error', fail);
   await limiter.ready();
+  // A pause of a second, as in a fail-over, makes the others drop this worker. The library then
+  // registers it again, but does not know the error by the "ERR" that it has had since Redis 7.
+  const {client} = limiter.clients();
+  const send = client.sendCommand.bind(client);
+  client.sendCommand = (command, ...rest) => {
+    const {reject} = command;
+    command.reject = (error) => {
+      error.message = error.message.replace('ERR UNKNOWN_CLIENT', 'UNKNOWN_CLIENT');
+      reject(error);
+    };
+    return send(command, ...rest);
+  };
   return {round: () => limiter.schedule(criticalSection, () => limiter.running())};
 }
 
