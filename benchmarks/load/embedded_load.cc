@@ -49,6 +49,12 @@ class Load {
       return repeat(reading(Consistency::kLinearizable), kInFlight, seconds);
     // These reads have ended when get() returns, so each thread has only one in flight.
     const auto read = reading(workload == "lease" ? Consistency::kLease : Consistency::kEventual);
+    if (workload == "beside") {
+      auto writes = std::async(std::launch::async, [&] { repeat(write, kInFlight, seconds); });
+      const Measurement reads = repeat(read, 1, seconds);
+      writes.get();
+      return reads;
+    }
     auto thread = std::async(std::launch::async, [&] { return repeat(read, 1, seconds); });
     const Measurement own = repeat(read, 1, seconds);
     const Measurement other = thread.get();

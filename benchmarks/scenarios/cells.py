@@ -41,11 +41,15 @@ class Cell:
     def name(self) -> str:
         return f"{'+'.join(self.commands()).replace('|', ' ')} {self.label}".strip()
 
+    def waits(self) -> bool:
+        """Clients send nothing behind a command that may block, nor between WATCH and its reply."""
+        return re.search(r"\b(WATCH|BLOCK|B[LRZ](POP|MOVE|MPOP)\w*)\b", self.step) is not None
+
     def shape(self, wanted: Shape) -> Shape:
         """Costly commands get shorter pipelines first, and then fewer connections."""
         in_flight = max(1, WORK_IN_FLIGHT // max(1, self.work))
         connections = 1 if self.serial else min(wanted.connections, in_flight)
-        pipeline = min(wanted.pipeline, in_flight // connections)
+        pipeline = 1 if self.waits() else min(wanted.pipeline, in_flight // connections)
         return dataclasses.replace(wanted, connections=connections, pipeline=pipeline)
 
 

@@ -112,8 +112,8 @@ def memory(server):
     }
 
 
-def disk_mib(server):
-    total = sum(f.stat().st_blocks for f in server.folder.rglob("*") if f.is_file())
+def disk_mib(server, pattern="*"):
+    total = sum(f.stat().st_blocks for f in server.folder.rglob(pattern) if f.is_file())
     return total * 512 >> 20
 
 

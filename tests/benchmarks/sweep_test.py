@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The sweep has a working cell for every data command, and a wrong reply fails its cell."""
+"""The sweep measures every data command, and treats a wrong reply as a failure."""
 
 import os
 import pathlib
