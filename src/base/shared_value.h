@@ -10,7 +10,7 @@ namespace kvorum {
 template <class T>
 class SharedValue {
  public:
-  SharedValue() : value_(initial()) {}
+  SharedValue() : value_(std::shared_ptr<const T>(), &initial()) {}
   explicit SharedValue(T value) : value_(std::make_shared<const T>(std::move(value))) {}
 
   const T& operator*() const { return *value_; }
@@ -20,9 +20,10 @@ class SharedValue {
   }
 
  private:
-  static const std::shared_ptr<const T>& initial() {
-    static const auto value = std::make_shared<const T>();
-    return value;
+  // Never destroyed: an embedded node may outlive the static objects of its program.
+  static const T& initial() {
+    static const T& kValue = *new T();
+    return kValue;
   }
 
   std::shared_ptr<const T> value_;
