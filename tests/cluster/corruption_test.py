@@ -5,6 +5,7 @@ without an error. With an empty folder, the member can join again and receives e
 
 import os
 import pathlib
+import random
 import sys
 import unittest
 
@@ -29,7 +30,8 @@ def mark(number):
 
 
 def value(number):
-    return mark(number) * (VALUE_BYTES // len(mark(number)))
+    """Mostly random, so that the store does not compress it."""
+    return mark(number) + random.Random(number).randbytes(VALUE_BYTES)
 
 
 def flip(path, found, at=0):
