@@ -329,6 +329,7 @@ void Node::make_stages(raft::Recovered recovered, replica::Incarnation incarnati
   write_host_.host(*applier_);
   snapshotter_ = std::make_unique<replica::Snapshotter>(*store_, clock_, state_, loops_,
                                                         snapshotter_thread_.waker());
+  snapshotter_thread_.host(time_lag_);
   snapshotter_thread_.host(*snapshotter_);
   raft_->attach(*log_writer_, *applier_);
   log_writer_->attach(*raft_, *applier_);
@@ -396,6 +397,7 @@ Status Node::run(bool handle_signals) {
   disk_timer_->every(kDiskPeriod);
   look_timer_ = std::make_unique<net::Timer>(control_, [this] {
     peers_->post_look();
+    time_lag_.look();
     certificates_.look(static_cast<int64_t>(clock_.wall_ms() / 1000));
   });
   look_timer_->every(kLookPeriod);

@@ -20,6 +20,7 @@
 #include "net/timer.h"
 #include "node/certificates.h"
 #include "node/folder/data_folder.h"
+#include "node/folder/stored_time_lag.h"
 #include "node/peers/first_start.h"
 #include "node/peers/peers.h"
 #include "replica/applier.h"
@@ -128,6 +129,7 @@ class Node {
   SharedHost write_host_{"log-writer"};
   StageThread snapshotter_thread_{"snapshotter", Pace::kPolite};
   StageThread long_reads_thread_{"long-reads"};
+  StoredTimeLag time_lag_{folder_, state_.cluster_time, snapshotter_thread_.waker()};
 
   LoopGroup loops_;
   std::unique_ptr<Peers> peers_;

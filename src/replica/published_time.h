@@ -52,11 +52,17 @@ class PublishedTime {
   // has.
   void new_term() { told_.store(0, std::memory_order_release); }
 
+  // By how much the cluster time is behind this node's wall clock. Until the time is known, this is
+  // what the last incarnation has stored.
+  uint64_t lag_ms() const { return lag_ms_.load(std::memory_order_relaxed); }
+  void set_lag_ms(uint64_t ms) { lag_ms_.store(ms, std::memory_order_relaxed); }
+
  private:
   // Readers may read the clock slightly later than the raft stage did.
   static constexpr int64_t kReadersAheadUs = 1000;
 
   std::atomic<int64_t> offset_us_{0};
+  std::atomic<uint64_t> lag_ms_{0};
   std::atomic<bool> leads_{false};
   std::atomic<UnixMillis> told_{0};
   std::atomic<int64_t> floor_us_{0};  // what readers may have seen before the offset decreased

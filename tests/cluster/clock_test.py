@@ -124,6 +124,32 @@ class WrongClocks(unittest.TestCase):
                 self.assertIsNone(other.call("GET", key))
 
 
+class LaggingTime(unittest.TestCase):
+    def test_a_restart_of_all_nodes_does_not_make_up_for_the_lag(self):
+        lag_seconds = 30
+        with Cluster(3, faulty_clocks=True) as cluster:
+            cluster.write("lasts", "x")
+            for node in cluster.nodes:
+                node.clock.wrong_by(lag_seconds)
+            sent = time.monotonic()
+            cluster.wait_leader().call("EXPIRE", "lasts", HOUR_SECONDS)
+            for node in cluster.nodes:
+                path = node.folder / "data/lag"
+                harness.wait_until(
+                    lambda: path.exists() and int(path.read_text().split()[1]) > 900 * lag_seconds,
+                    "the lag is stored",
+                )
+            for node in cluster.nodes:
+                node.kill()
+            for node in cluster.nodes:
+                node.launch()
+            for node in cluster.nodes:
+                harness.wait_until(node.ready, f"node {node.name} answers")
+            cluster.write("time passes", "x")
+            left = cluster.wait_leader().call("PTTL", "lasts") / 1000
+            self.assertGreater(left, HOUR_SECONDS - (time.monotonic() - sent) - 1)
+
+
 class LateLinks(unittest.TestCase):
     def test_a_leader_that_lacks_the_clock_of_another_does_not_go_by_its_own(self):
         """All nodes restart. The one whose clock is ahead is elected by the second node, and the

@@ -160,6 +160,27 @@ TEST_F(ClusterTimeTest, ALeaderWithAWrongClockWaitsForTheOthers) {
   expect_near(now(1), true_time(), 100);
 }
 
+TEST_F(ClusterTimeTest, ARestartOfAllKeepsTheLagAndThenWorksItOff) {
+  for (const uint64_t id : {1, 2, 3}) {
+    members_[id].published.set_lag_ms(5000);
+    start(id);
+  }
+  elect(1);
+  pass(1000);
+  expect_near(now(1), true_time() - 5000, 50);
+  pass(100'000);
+  expect_near(now(1), true_time() - 4000, 50);
+  expect_near(members_[2].published.lag_ms(), 4000, 50);
+}
+
+TEST_F(ClusterTimeTest, TheLagOfOneMemberDelaysNothing) {
+  members_[1].published.set_lag_ms(5000);
+  for (const uint64_t id : {1, 2, 3}) start(id);
+  elect(1);
+  pass(1000);
+  expect_near(now(1), true_time(), 50);
+}
+
 // A single node after a restart. `stamped` is the timestamp of its last entry.
 struct Alone {
   Alone(UnixMillis stamped, UnixMillis wall) : clock(wall) {
@@ -212,6 +233,7 @@ TEST(ClusterTimeAlone, AfterTimeInWhichItWasDownItCatchesUpAtOnce) {
   clock.advance_ms(1000);
   time.advance();
   EXPECT_LE(time.now(), kTrueTime + kDay + 1010);
+  EXPECT_EQ(alone.published.lag_ms(), 0U) << "a restart corrects so long a lag";
 }
 
 }  // namespace

@@ -98,6 +98,21 @@ tl::unexpected<Error> damaged(const std::string& path) {
   return fail("{} is damaged (its checksum does not fit). {}", path, kDamageAdvice);
 }
 
+// In milliseconds; 0 if there is no such file.
+Result<uint64_t> read_duration(const std::string& path) {
+  const Result<std::optional<std::string>> text = read_if_there(path);
+  if (!text) return tl::unexpected(text.error());
+  uint64_t ms = 0;
+  if (!*text) return ms;
+  const std::optional<std::string_view> lines = without_checksum(**text);
+  if (!lines || !parse_number(named_values(*lines)["ms"], ms)) return damaged(path);
+  return ms;
+}
+
+Status write_duration(const std::string& path, uint64_t ms) {
+  return replace_file(path, with_checksum(fmt::format("ms {}\n", ms)));
+}
+
 }  // namespace
 
 uint64_t random_u64() {
@@ -261,18 +276,19 @@ Result<replica::Incarnation> DataFolder::begin_incarnation(uint64_t least) {
 }
 
 Result<uint64_t> DataFolder::promised_ms() const {
-  const std::string path = path_ + "/promise";
-  const Result<std::optional<std::string>> text = read_if_there(path);
-  if (!text) return tl::unexpected(text.error());
-  uint64_t ms = 0;
-  if (!*text) return ms;
-  const std::optional<std::string_view> lines = without_checksum(**text);
-  if (!lines || !parse_number(named_values(*lines)["ms"], ms)) return damaged(path);
-  return ms;
+  return read_duration(path_ + "/promise");
 }
 
 Status DataFolder::note_promise(uint64_t ms) const {
-  return replace_file(path_ + "/promise", with_checksum(fmt::format("ms {}\n", ms)));
+  return write_duration(path_ + "/promise", ms);
+}
+
+uint64_t DataFolder::time_lag_ms() const {
+  return read_duration(path_ + "/lag").value_or(0);
+}
+
+Status DataFolder::note_time_lag(uint64_t ms) const {
+  return write_duration(path_ + "/lag", ms);
 }
 
 Status DataFolder::make_identity(const ClusterToJoin& join) {

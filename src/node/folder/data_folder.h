@@ -23,6 +23,7 @@ namespace kvorum::server {
 //   <data>/stopped    text, only if the node founded a second cluster by mistake: why it must not
 //                     run
 //   <data>/promise    checked lines: for how long a run may have promised to defend a leader
+//   <data>/lag        checked lines, if any: by how much the cluster time was behind the clock
 //   <data>/wal/       the write-ahead log
 //   <data>/store/     the state machine
 //   <data>/redo/      files that shorten the replay of the log; they may be removed
@@ -67,6 +68,9 @@ class DataFolder {
   // run must store a longer promise before it makes it (raft::Recovered::defends_ms).
   Result<uint64_t> promised_ms() const;
   Status note_promise(uint64_t ms) const;
+  // See replica::PublishedTime; 0 if the file is missing or damaged.
+  uint64_t time_lag_ms() const;
+  Status note_time_lag(uint64_t ms) const;
   // Whether the node was created to join a cluster, not to form one.
   bool joined() const { return joined_; }
   // Whether this object created the identity.

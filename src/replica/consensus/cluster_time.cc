@@ -26,6 +26,10 @@ constexpr int64_t kSlowerPart = 10;
 // Notes take about this long, so a smaller difference means nothing.
 constexpr int64_t kJitterUs = 20'000;
 
+// Steering takes 100 times as long as the lag. Beyond this, absolute deadlines would be wrong for
+// hours, so a restart of all nodes corrects the time at once.
+constexpr uint64_t kKeptLagMsMax = 60'000;
+
 // Keeps every sum in microseconds within 64 bits, and far below the latest timestamp that followers
 // accept.
 constexpr UnixMillis kLatest = INT64_MAX / 8000;
@@ -51,6 +55,20 @@ void ClusterTime::advance() {
   const Monotonic now = clock_.monotonic();
   if (core_.role() == raft::Role::kLeader) lead();
   if (now - told_ >= std::clamp((now - led_since_) / 2, kTellFirst, kTellTimeEvery)) tell_others();
+  if (known_) publish_lag();
+}
+
+void ClusterTime::publish_lag() {
+  const UnixMillis wall = clock_.wall_ms();
+  const uint64_t lag = wall - std::min(wall, now());
+  published_.set_lag_ms(lag <= kKeptLagMsMax ? lag : 0);
+}
+
+// After a restart of all nodes, the time should jump by how long they were down. If it also made up
+// for an earlier lag, keys would expire early.
+int64_t ClusterTime::own_wall_us() const {
+  const uint64_t wall = clock_.wall_us();
+  return static_cast<int64_t>(wall - (known_ ? 0 : std::min(wall, published_.lag_ms() * 1000)));
 }
 
 void ClusterTime::leader_changed() {
@@ -72,7 +90,7 @@ void ClusterTime::tell_others() {
       if (member.id != core_.leader()) tell(member.id);
     }
   } else if (core_.leader() != raft::kNoNode) {
-    tell_(core_.leader(), {"clock", std::to_string(clock_.wall_ms())});
+    tell_(core_.leader(), {"clock", std::to_string(own_wall_us() / 1000)});
   }
 }
 
@@ -152,7 +170,7 @@ int64_t ClusterTime::agreed_us() const {
 }
 
 int64_t ClusterTime::wall_us_of(raft::NodeId voter, Monotonic now) const {
-  const auto own = static_cast<int64_t>(clock_.wall_us());
+  const int64_t own = own_wall_us();
   if (voter == core_.leader()) return own;
   const auto told = wall_offsets_us_.find(voter);
   if (told != wall_offsets_us_.end()) return to_us(now) + told->second;

@@ -48,6 +48,8 @@ class ClusterTime {
   void tell_others();
   void lead();
   void agree();
+  void publish_lag();
+  int64_t own_wall_us() const;
   int64_t stamped_us() const;
   int64_t agreed_us() const;
   int64_t wall_us_of(raft::NodeId voter, Monotonic now) const;

@@ -19,7 +19,7 @@ LOOK_EVERY_SECONDS = 0.05
 FASTER_PART = 0.01
 SLOWER_PART = 0.1
 # While a node is unreachable, a clock that is behind can slow the cluster's time down, or hide how
-# long all nodes were stopped. The next restart of all nodes corrects this at once.
+# long all nodes were stopped. A restart of all nodes corrects the part that was not stored yet.
 EARLY_SECONDS = 1.0
 LATE_SECONDS = 4.0
 
