@@ -1,8 +1,10 @@
 #include "replica/log_writer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
+#include "command/batch.h"
 #include "replica/applier.h"
 #include "replica/raft_stage.h"
 
@@ -18,6 +20,11 @@ size_t bytes_of(const raft::PersistRequest& request) {
   size_t bytes = sizeof(request);
   for (const raft::EntryPtr& entry : request.entries) bytes += entry->bytes();
   return bytes;
+}
+
+bool has_many_writes(const raft::EntryPtr& entry) {
+  return entry->kind == raft::EntryKind::kCommands &&
+         command::BatchReader(entry->data).items() >= kEntryWritesMax;
 }
 
 }  // namespace
@@ -41,7 +48,8 @@ void LogWriter::attach(RaftStage& raft, const Applier& applier) {
 }
 
 void LogWriter::post_persist(raft::PersistRequest request) {
-  size_t bytes = bytes_of(request);
+  const bool many = std::ranges::any_of(request.entries, has_many_writes);
+  const size_t bytes = std::max(bytes_of(request), many ? kEntryBytesMax : 0);
   mailbox_.post(std::move(request), bytes);
 }
 

@@ -20,6 +20,8 @@ namespace kvorum::replica {
 // A batch that reaches this size is sent immediately, and a second thread processes it while the
 // client loop continues to read. If a turn brings in less, the loop processes the batch itself.
 inline constexpr size_t kEntryBytesMax = 32 << 10;
+// The same for short writes, of which so many take about as long as a sync on a fast disk.
+inline constexpr size_t kEntryWritesMax = 128;
 // From this size on, an entry takes long to copy, check, send and write.
 inline constexpr size_t kLargeEntryBytes = 1 << 20;
 

@@ -74,7 +74,9 @@ void WriteBatcher::note(const WriteTarget& target, resp::Protocol protocol,
   protocols_.push_back(protocol);
   any_resp3_ |= protocol == resp::Protocol::kResp3;
   handled_building_ += handled_bytes;
-  if (building_.bytes() >= entry_bytes_max_ || handled_building_ >= kHandledBytesMax) flush();
+  const bool full =
+      building_.bytes() >= entry_bytes_max_ || targets_.size() >= replica::kEntryWritesMax;
+  if (full || handled_building_ >= kHandledBytesMax) flush();
 }
 
 bool WriteBatcher::finish_turn() {
