@@ -8,6 +8,7 @@
 #include <wiredtiger_ext.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -46,6 +47,7 @@ thread_local WtFiles* opening_files = nullptr;
 struct OpenFile : WT_FILE_HANDLE {
   WtFiles* files = nullptr;
   int number = -1;
+  std::atomic<uint64_t> written_bytes{0};
 };
 
 // The engine passes open files from thread to thread, but ThreadSanitizer cannot see how.
@@ -124,6 +126,14 @@ int read_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, size
   return 0;
 }
 
+// If a whole checkpoint went to the disk at once, the syncs of the log would wait behind it. A
+// failure is reported by the file's next sync.
+void pass_to_disk_steadily(OpenFile& file, size_t bytes) {
+  constexpr uint64_t kStepBytes = 2 << 20;
+  if (file.written_bytes.fetch_add(bytes) % kStepBytes + bytes < kStepBytes) return;
+  (void)::sync_file_range(file.number, 0, 0, SYNC_FILE_RANGE_WRITE);
+}
+
 int write_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, size_t bytes,
                const void* from) {
   [[maybe_unused]] const EnginesMemory ignored;
@@ -134,6 +144,7 @@ int write_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, siz
     const int error = file.files->attempt(
         [&] { return count = ::pwrite(file.number, next, std::min(bytes, kTransferMax), offset); });
     if (error != 0) return file.files->failed(session, error, "write", file.name);
+    pass_to_disk_steadily(file, static_cast<size_t>(count));
     next += count;
     offset += count;
     bytes -= static_cast<size_t>(count);
