@@ -88,14 +88,20 @@ else()
   target_compile_options(kvorum_cold_options INTERFACE $<$<NOT:$<CONFIG:Debug>>:-O1>)
 endif()
 
-# kvorum_module(<name> SOURCES ... [DEPENDS ...] [COLD]): a static library, one for each module. COLD
-# is for code that serves no requests: it is optimized less, to compile faster.
+# kvorum_module(<name> SOURCES ... [DEPENDS ...] [COLD | HOT]): a static library, one for each module.
+# COLD is for code that serves no requests: it is optimized less, to compile faster. HOT is for code
+# that every command runs.
 function(kvorum_module name)
-  cmake_parse_arguments(ARG "COLD" "" "SOURCES;DEPENDS" ${ARGN})
+  cmake_parse_arguments(ARG "COLD;HOT" "" "SOURCES;DEPENDS" ${ARGN})
   add_library(${name} STATIC ${ARG_SOURCES})
   target_link_libraries(${name} PUBLIC kvorum_options ${ARG_DEPENDS})
   if(ARG_COLD)
     target_link_libraries(${name} PRIVATE kvorum_cold_options)
+  endif()
+  if(ARG_HOT AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    # In a unity file, GCC's allowance for inlining runs out before the smallest functions are done.
+    target_compile_options(${name} PRIVATE -fno-plt --param=inline-unit-growth=100
+      --param=early-inlining-insns=14)
   endif()
   if(NOT KVORUM_SANITIZE)
     # The same objects make up the binary and libkvorum.so.

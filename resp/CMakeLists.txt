@@ -1,4 +1,4 @@
-kvorum_module(kvorum_resp
+kvorum_module(kvorum_resp HOT
   SOURCES quoting.cc real_text.cc reply_writer.cc request_parser.cc upcoming_keys.cc reply_parser.cc
   DEPENDS kvorum_base
 )

@@ -1,5 +1,5 @@
 file(GLOB sources CONFIGURE_DEPENDS files/*.cc wal/*.cc working_set/*.cc store/*.cc)
-kvorum_module(kvorum_storage
+kvorum_module(kvorum_storage HOT
   SOURCES ${sources}
   DEPENDS kvorum_base kvorum_raft PkgConfig::WIREDTIGER PkgConfig::LZ4
 )

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/short_bytes.h"
 
 namespace kvorum {
 
@@ -17,7 +18,7 @@ class Joined {
   explicit Joined(const Parts&... parts) : size_((std::string_view(parts).size() + ...)) {
     if (is_long()) long_.resize(size_);
     char* out = is_long() ? long_.data() : short_.data();
-    ((out += std::string_view(parts).copy(out, std::string_view::npos)), ...);
+    ((out = copy_bytes(parts, out)), ...);
   }
   Joined(const Joined&) = delete;
   Joined& operator=(const Joined&) = delete;

@@ -24,8 +24,10 @@ from tree import Tree
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
 CHECKS = ROOT / ".clang-tidy"
 MEMBER = re.compile(r'^#include "(.+\.cc)"$', re.MULTILINE)
-# Clang cannot read GCC's precompiled headers, and exempt headers may have warnings.
-IGNORED_FLAGS = re.compile(r" (-Winvalid-pch|-Werror|(-Xclang )?-include.*?cmake_pch\.hxx\S*)(?= )")
+# Clang lacks GCC's precompiled headers and parameters, and exempt headers may have warnings.
+IGNORED_FLAGS = re.compile(
+    r" (-Winvalid-pch|-Werror|--param=\S+|(-Xclang )?-include.*?cmake_pch\.hxx\S*)(?= )"
+)
 
 
 class Command:
