@@ -146,6 +146,7 @@ void Draft::walk(Table table, Direction direction, std::string_view bound, const
   const Walking walking(walks_);
   Tree& tree = rows(table);
   bool passed = false;  // the walk has passed an entry, whose key is `bound`
+  uint64_t steps = 0;
   for (;;) {
     TreeCursor cursor;
     bool at_entry = cursor.start(tree.root(), direction, bound);
@@ -154,6 +155,8 @@ void Draft::walk(Table table, Direction direction, std::string_view bound, const
       at_entry = false;
     }
     for (const uint64_t edits = tree.edits(); edits == tree.edits(); at_entry = false) {
+      // Most walks of a write end at their first row.
+      if (++steps == 2) cursor.prefetch_rows(direction);
       const TreeEntry entry = cursor.step(direction);
       if (!entry.known && !at_entry) {
         load(table, direction, bound);

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/lasting_memory.h"
+#include "base/short_bytes.h"
 
 namespace kvorum::storage {
 namespace {
@@ -89,15 +90,14 @@ Row* PieceHeap::make_row(uint8_t flags, std::string_view key, size_t value_bytes
   row->used = 0;
   row->key_bytes = static_cast<uint32_t>(key.size());
   row->value_bytes = static_cast<uint32_t>(value_bytes);
-  key.copy(row->text(), key.size());
+  copy_bytes(key, row->text());
   return row;
 }
 
 Row* PieceHeap::new_row(uint8_t flags, std::string_view key, std::string_view front,
                         std::string_view back) {
   Row* const row = make_row(flags, key, front.size() + back.size(), true);
-  front.copy(row->text() + key.size(), front.size());
-  back.copy(row->text() + key.size() + front.size(), back.size());
+  copy_bytes(back, copy_bytes(front, row->text() + key.size()));
   return row;
 }
 

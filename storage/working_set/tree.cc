@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/short_bytes.h"
 
 namespace kvorum::storage {
 namespace {
@@ -36,14 +37,14 @@ void Tree::clear(bool known) {
 
 bool Tree::is_before_next_leaf(std::string_view key) const {
   const Row* const separator = at_.upper_separator();
-  return separator == nullptr || key < separator->key();
+  return separator == nullptr || compare_bytes(key, separator->key()) < 0;
 }
 
 // Whether it is the entry that was located last, or the next of keys that arrive in order. If so,
 // it is located.
 bool Tree::is_next(std::string_view key) {
   const TreeNode& leaf = *at_.leaf();
-  const int order = key.compare(leaf.rows[at_.index()]->key());
+  const int order = compare_bytes(key, leaf.rows[at_.index()]->key());
   if (order == 0) return true;
   if (order < 0 || at_.index() + 1 != leaf.count || !is_before_next_leaf(key)) return false;
   at_.path_[0].index = leaf.count;

@@ -8,19 +8,17 @@ namespace kvorum::storage {
 namespace {
 
 // Smaller trees stay in the processor's caches.
-constexpr unsigned kPrefetchedLevelsMin = 3;
+constexpr unsigned kPrefetchedLevelsMin = 2;
 constexpr size_t kPrefetchedKeysMax = View::kExpectedMax;
 
-unsigned child_index(const TreeNode& node, const Probe& probe) {
+[[gnu::always_inline]] inline unsigned child_index(const TreeNode& node, const Probe& probe) {
   const TreeNode::Found found = node.search(probe);
   return found.index + (found.exact ? 1U : 0U);
 }
 
 // The row of the entry that may have the key. Unlike a search, this does not wait for a row.
 const Row* likely_row(const TreeNode& leaf, const Probe& probe) {
-  const uint64_t head = probe.head(leaf.prefix_bytes);
-  unsigned index = 0;
-  for (const uint64_t other : leaf.heads) index += other < head ? 1U : 0U;
+  const unsigned index = leaf.heads_below(probe.head(leaf.prefix_bytes));
   return index < leaf.count ? leaf.rows[index] : nullptr;
 }
 
@@ -33,7 +31,7 @@ bool TreeCursor::seek(const TreeRoot& root, const Probe& probe) {
     path_[level].node = node;
     path_[level].index = child_index(*node, probe);
     node = node->child(path_[level].index);
-    if (level <= 2) node->prefetch();
+    if (level <= 2) node->prefetch(level - 1);
   }
   const TreeNode::Found found = node->search(probe);
   path_[0].node = node;
@@ -91,11 +89,16 @@ bool TreeCursor::change_leaf(Direction toward) {
   }
   const unsigned after = forward ? path_[1].index + 1 : path_[1].index - 1;  // may wrap
   if (after <= path_[1].node->count) path_[1].node->child(after)->prefetch();
-  const unsigned count = leaf()->count;
-  for (unsigned i = 0; i < std::min(kRowsAhead, count); ++i) {
-    prefetch_line(leaf()->rows[forward ? i : count - 1 - i]);
-  }
+  prefetch_rows(toward);
   return true;
+}
+
+void TreeCursor::prefetch_rows(Direction toward) const {
+  const bool forward = toward == Direction::kForward;
+  const unsigned rows = std::min(kRowsAhead, forward ? leaf()->count - index() : index());
+  for (unsigned i = 0; i < rows; ++i) {
+    prefetch_line(leaf()->rows[forward ? index() + i : index() - 1 - i]);
+  }
 }
 
 void TreeCursor::prefetch_following_leaves() const {
@@ -136,7 +139,7 @@ void prefetch_entries(const TreeRoot& root, std::span<const std::string_view> ke
   for (unsigned level = root.node->level; level > 0; --level) {
     for (size_t i = 0; i < count; ++i) {
       nodes[i] = nodes[i]->child(child_index(*nodes[i], *probes[i]));
-      if (level <= 2) nodes[i]->prefetch();
+      if (level <= 3) nodes[i]->prefetch(level - 1);
     }
   }
   for (size_t i = 0; i < count; ++i) {

@@ -50,6 +50,8 @@ class TreeCursor {
   // Goes to the nearest gap of the neighbouring leaf. False: there is none.
   bool change_leaf(Direction toward);
 
+  // Begins to fetch the rows of the next steps. Steps do that for the later ones.
+  void prefetch_rows(Direction toward) const;
   // Begins to fetch the rows of the next leaf and the leaf after that, if they have its parent.
   void prefetch_following_leaves() const;
 
@@ -71,7 +73,7 @@ class TreeCursor {
   };
 
   // Rows are fetched from memory so many steps before they are read.
-  static constexpr unsigned kRowsAhead = 4;
+  static constexpr unsigned kRowsAhead = 8;
 
   unsigned top_ = 0;  // the root's level
   // By level. Not initialized, since cursors are made for single steps. With an array for each

@@ -1,6 +1,9 @@
 #include "storage/working_set/tree_node.h"
 
 #include <bit>
+#include <span>
+
+#include "base/short_bytes.h"
 
 namespace kvorum::storage {
 namespace {
@@ -16,9 +19,10 @@ uint32_t without_bit(uint32_t bits, unsigned index) {
   return (bits & bits_between(0, index)) | bits >> (index + 1) << index;
 }
 
-size_t common_bytes(const Probe& first, const Probe& last) {
+// Of two beginnings of keys, as Probe has them.
+size_t common_bytes(const uint64_t* first, const uint64_t* last) {
   for (size_t i = 0; i < kPrefixWords; ++i) {
-    const uint64_t different = first.word(i) ^ last.word(i);
+    const uint64_t different = first[i] ^ last[i];
     if (different != 0) return 8 * i + static_cast<size_t>(std::countl_zero(different)) / 8;
   }
   return 8 * kPrefixWords;
@@ -32,10 +36,11 @@ auto& children_of(TreeNode& node) {
 
 TreeNode::Found TreeNode::search_equal_heads(unsigned first, std::string_view key) const {
   unsigned end = first + 1;
-  while (end < count && heads[end] == heads[first]) ++end;
+  prefetch_line(reinterpret_cast<const char*>(rows[first]) + kCacheLineBytes);
+  while (end < count && heads[end] == heads[first]) prefetch_line(rows[end++]);
   while (first < end) {
     const unsigned middle = (first + end) / 2;
-    const int order = rows[middle]->key().compare(key);
+    const int order = compare_bytes(rows[middle]->key(), key);
     if (order == 0) return {middle, true};
     if (order < 0) {
       first = middle + 1;
@@ -50,6 +55,7 @@ void TreeNode::clear(unsigned node_level) {
   count = prefix_bytes = last_inserted = 0;
   level = static_cast<uint8_t>(node_level);
   known = markers = recent = 0;
+  prefix.fill(0);
   heads.fill(kNoHead);
   if (!is_leaf()) static_cast<InnerNode*>(this)->forget_count();
 }
@@ -60,11 +66,35 @@ void TreeNode::refit() {
   if (count == 0) return;
   for (unsigned i = 0; i < count; ++i) prefetch_line(rows[i]);
   const Probe first(rows[0]->key());
-  const size_t bytes = common_bytes(first, Probe(rows[count - 1U]->key()));
+  const size_t bytes = common_bytes(first.words(), Probe(rows[count - 1U]->key()).words());
   prefix_bytes = static_cast<uint8_t>(bytes);
   for (size_t i = 0; i < kPrefixWords; ++i) prefix[i] = first.word(i);
   if (bytes < 8 * kPrefixWords) prefix[bytes / 8] &= ~(~uint64_t{0} >> (8 * (bytes % 8)));
   for (unsigned i = 0; i < count; ++i) heads[i] = Probe(rows[i]->key()).head(bytes);
+}
+
+// A search that finds its key in a leaf reads that row anyway, so there the heads only have to
+// differ.
+void TreeNode::refit_if_blunt() {
+  if (count < 2 || prefix_bytes == 8 * kPrefixWords) return;
+  const bool shares_more = (heads[0] ^ heads[count - 1U]) >> 56 == 0;
+  const std::span used(heads.data(), count);
+  if (shares_more && (!is_leaf() || std::ranges::adjacent_find(used) != used.end())) refit();
+}
+
+void TreeNode::shorten_prefix(size_t bytes) {
+  if (bytes >= prefix_bytes) return;
+  const size_t word = bytes / 8;
+  const size_t shift = bytes % 8 * 8;
+  const size_t dropped_bits = 8 * (prefix_bytes - bytes);
+  uint64_t front = prefix[word] << shift;
+  if (shift > 0 && word + 1 < kPrefixWords) front |= prefix[word + 1] >> (64 - shift);
+  if (dropped_bits < 64) front &= ~(~uint64_t{0} >> dropped_bits);
+  for (unsigned i = 0; i < count; ++i) {
+    heads[i] = dropped_bits < 64 ? front | heads[i] >> dropped_bits : front;
+  }
+  prefix[word] &= ~(~uint64_t{0} >> shift);
+  prefix_bytes = static_cast<uint8_t>(bytes);
 }
 
 void TreeNode::insert(unsigned index, const Row* row, bool marker) {
@@ -77,8 +107,11 @@ void TreeNode::insert(unsigned index, const Row* row, bool marker) {
   markers = (with_bit_doubled(markers, index) & ~(1U << index)) | (marker ? 1U << index : 0);
   recent = with_bit_doubled(recent, index) | 1U << index;
   const Probe probe(row->key());
-  if (compare_prefix(probe) != 0) return refit();
-  heads[index] = probe.head(prefix_bytes);
+  if (compare_prefix(probe) != 0) shorten_prefix(common_bytes(prefix.data(), probe.words()));
+  const uint64_t head = heads[index] = probe.head(prefix_bytes);
+  const bool tied =
+      (index > 0 && heads[index - 1] == head) || (index + 1 < count && heads[index + 1] == head);
+  if (tied || !is_leaf()) refit_if_blunt();
 }
 
 void TreeNode::insert_child(unsigned index, const Row* separator, TreeNode* right) {
@@ -114,12 +147,16 @@ void TreeNode::divide(unsigned cut, TreeNode& right) {
   right.known = known >> cut;
   right.markers = markers >> cut;
   right.recent = recent >> cut;
-  right.refit();
+  right.prefix_bytes = prefix_bytes;
+  right.prefix = prefix;
+  std::copy_n(heads.begin() + first, right.count, right.heads.begin());
+  right.refit_if_blunt();
   count = static_cast<uint8_t>(cut);
   known &= bits_between(0, cut + 1);
   markers &= bits_between(0, cut);
   recent &= bits_between(0, cut);
-  refit();
+  std::fill(heads.begin() + cut, heads.end(), kNoHead);
+  refit_if_blunt();
 }
 
 void TreeNode::join(const Row* separator, const TreeNode& right) {

@@ -1,4 +1,4 @@
-// The nodes of a B+ tree. A node points to its rows, so copying it copies none. It also holds the
+// The nodes of a B+ tree. A node points to its rows, so copying it copies none. It also holds
 // bytes that its keys have in common, and the next eight of each, so a search rarely reads a row.
 //
 // A leaf with n entries has n + 1 gaps: before, between and after them, up to the separators around
@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/short_bytes.h"
 #include "storage/working_set/piece.h"
 
 namespace kvorum::storage {
@@ -31,17 +32,13 @@ class Probe {
     const size_t rest = bytes % 8;
     for (size_t i = 0; i < whole; ++i) words_[i] = get_u64_be(key.data() + 8 * i);
     if (rest == 0) return;
-    if (whole > 0) {
-      words_[whole] = get_u64_be(key.data() + bytes - 8) << (64 - 8 * rest);
-      return;
-    }
-    for (size_t i = 0; i < rest; ++i) {
-      words_[0] |= uint64_t{static_cast<uint8_t>(key[i])} << (56 - 8 * i);
-    }
+    words_[whole] =
+        whole > 0 ? get_u64_be(key.data() + bytes - 8) << (64 - 8 * rest) : leading_word(key);
   }
 
   std::string_view key() const { return key_; }
   uint64_t word(size_t number) const { return words_[number]; }
+  const uint64_t* words() const { return words_.data(); }
   // The eight bytes from `offset` on.
   uint64_t head(size_t offset) const {
     const size_t shift = offset % 8 * 8;
@@ -62,6 +59,7 @@ struct TreeNode : Piece {
     bool exact;
   };
   Found search(const Probe& probe) const;
+  unsigned heads_below(uint64_t head) const;
 
   bool is_leaf() const { return level == 0; }
   size_t bytes() const;
@@ -71,7 +69,8 @@ struct TreeNode : Piece {
   // Only for a leaf. Gap i is the one before entry i.
   bool is_known(unsigned gap) const { return (known >> gap & 1) != 0; }
   bool is_marker(unsigned index) const { return (markers >> index & 1) != 0; }
-  void prefetch() const;
+  // Begins to fetch what a search reads. The node's own level is not in the cache yet.
+  void prefetch(unsigned node_level = 0) const;
 
   // The following are for a node that is not published yet.
   void clear(unsigned node_level);
@@ -103,6 +102,10 @@ struct TreeNode : Piece {
   Found search_equal_heads(unsigned first, std::string_view key) const;
   // Computes the prefix and the heads from the rows.
   void refit();
+  // Does that if a longer prefix would spare searches from reading rows.
+  void refit_if_blunt();
+  // Keeps at most so many bytes of the prefix. Reads no row.
+  void shorten_prefix(size_t bytes);
 };
 
 // Its entries are separators: the keys of a child are at least the separator before it.
@@ -137,11 +140,15 @@ inline void TreeNode::set_child(unsigned index, TreeNode* node) {
   static_cast<InnerNode*>(this)->children[index] = node;
 }
 
-inline void TreeNode::prefetch() const {
-#pragma GCC unroll 8
-  for (size_t at = 0; at < sizeof(TreeNode); at += kCacheLineBytes) {
-    prefetch_line(reinterpret_cast<const char*>(this) + at);
-  }
+inline void TreeNode::prefetch(unsigned node_level) const {
+  constexpr size_t kSearchedBytes = sizeof(TreeNode) - sizeof(rows);
+  const auto* const bytes = reinterpret_cast<const char*>(this);
+#pragma GCC unroll 5
+  for (size_t at = 0; at < kSearchedBytes; at += kCacheLineBytes) prefetch_line(bytes + at);
+  // The pointers to its rows, or to its children.
+  const char* const pointers = bytes + (node_level == 0 ? kSearchedBytes : sizeof(TreeNode));
+#pragma GCC unroll 4
+  for (size_t at = 0; at < sizeof(rows); at += kCacheLineBytes) prefetch_line(pointers + at);
 }
 
 inline int TreeNode::compare_prefix(const Probe& probe) const {
@@ -157,16 +164,22 @@ inline int TreeNode::compare_prefix(const Probe& probe) const {
 }
 
 // Counts instead of branching, since the processor could not predict the branches.
-inline TreeNode::Found TreeNode::search(const Probe& probe) const {
+[[gnu::always_inline]] inline unsigned TreeNode::heads_below(uint64_t head) const {
+  constexpr unsigned kRun = kEntriesMax / 4;
+  unsigned runs = 0;
+#pragma GCC unroll 3
+  for (unsigned run = 1; run < 4; ++run) runs += heads[run * kRun - 1] < head ? 1U : 0U;
+  unsigned index = runs * kRun;
+  const uint64_t* const last_run = &heads[index];
+#pragma GCC unroll 7
+  for (unsigned i = 0; i < kRun; ++i) index += last_run[i] < head ? 1U : 0U;
+  return index;
+}
+
+[[gnu::always_inline]] inline TreeNode::Found TreeNode::search(const Probe& probe) const {
   if (const int order = compare_prefix(probe); order != 0) return {order < 0 ? 0U : count, false};
   const uint64_t head = probe.head(prefix_bytes);
-  constexpr unsigned kRun = kEntriesMax / 4;
-  unsigned first = 0;
-#pragma GCC unroll 3
-  for (unsigned run = 1; run < 4; ++run) first += heads[run * kRun - 1] < head ? kRun : 0;
-  unsigned index = first;
-#pragma GCC unroll 7
-  for (unsigned i = 0; i < kRun; ++i) index += heads[first + i] < head ? 1U : 0U;
+  const unsigned index = heads_below(head);
   if (index == count || heads[index] != head) return {index, false};
   return search_equal_heads(index, probe.key());
 }

@@ -12,7 +12,7 @@ endif()
 file(GLOB store_tests CONFIGURE_DEPENDS store/*.cc working_set/*.cc)
 kvorum_single_threaded(store_tests store store_elements store_history store_isolation
   store_new_history store_proposers store_rollback store_writer wt_reader model working_set
-  record_compression)
+  record_compression tree_node)
 kvorum_test(store_test
   SOURCES ${store_tests}
   DEPENDS kvorum_storage
