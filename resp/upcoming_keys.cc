@@ -3,7 +3,7 @@
 namespace kvorum::resp {
 namespace {
 
-constexpr std::string_view kOneArgument = "*2\r\n";
+constexpr size_t kCountBytes = 4;  // "*<digit>\r\n"
 constexpr size_t kDigitsMax = 4;
 
 // Takes "$<length>\r\n<bytes>\r\n" off the front of `input`. False if it is not there in whole.
@@ -23,12 +23,16 @@ bool take_bulk(std::string_view& input, std::string_view& bytes) {
 
 }  // namespace
 
-size_t upcoming_keys(std::string_view input, std::span<std::string_view> keys) {
+size_t upcoming_keys(std::string_view input, size_t position, std::span<std::string_view> keys) {
   size_t found = 0;
-  std::string_view name;
-  while (found < keys.size() && input.starts_with(kOneArgument)) {
-    input.remove_prefix(kOneArgument.size());
-    if (!take_bulk(input, name) || !take_bulk(input, keys[found])) break;
+  while (found < keys.size() && input.size() > kCountBytes && input[0] == '*' && input[2] == '\r') {
+    const auto words = static_cast<size_t>(input[1] - '0');
+    if (words <= position || words > 9) break;
+    input.remove_prefix(kCountBytes);
+    std::string_view other;
+    for (size_t i = 0; i < words; ++i) {
+      if (!take_bulk(input, i == position ? keys[found] : other)) return found;
+    }
     ++found;
   }
   return found;

@@ -26,4 +26,9 @@ class Lookahead {
   BatchItem item_;  // a member so that its vectors keep their memory
 };
 
+// The same for a client's pipeline. `input` has the requests that follow this call, which are
+// likely to be of its kind.
+void expect_similar_reads(Keyspace& keys, const CommandSpec& spec, Args args,
+                          std::string_view input);
+
 }  // namespace kvorum::command

@@ -193,7 +193,7 @@ class View {
   // Announce up to kExpectedMax rows that are about to be used, so that they are fetched from
   // memory together.
   static constexpr size_t kExpectedMax = 16;
-  static constexpr uint64_t kRowsInProcessorCache = 20'000;  // among fewer, it gains nothing
+  static constexpr uint64_t kRowsInProcessorCache = 4096;  // among fewer, it gains nothing
   virtual void expect_keys(std::span<const std::string_view> /*keys*/) {}
   virtual void expect_elements(std::span<const std::string_view> /*keys*/) {}
 
@@ -261,8 +261,6 @@ class Reader {
   virtual bool consistent() const { return true; }
   // Any thread: from now on, walks end early. For a reader that is no longer needed.
   virtual void interrupt() {}
-  // Announces keys that are about to be read, so that they can be prefetched from memory.
-  virtual void expect(std::span<const std::string_view> keys) { static_cast<void>(keys); }
 };
 
 // Owned by the applier. One transaction at a time. begin() pauses while write-backs are behind.

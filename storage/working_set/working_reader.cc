@@ -70,13 +70,6 @@ bool WorkingReader::is_wanted() {
   return false;
 }
 
-void WorkingReader::expect(std::span<const std::string_view> keys) {
-  if (version_ != nullptr) return prefetch_entries(root(Table::kKeys), keys);
-  const Version* const newest = slot_.try_hold();
-  if (newest != nullptr) prefetch_entries(newest->table(Table::kKeys).rows, keys);
-  slot_.release();
-}
-
 bool WorkingReader::is_worth_loading(std::string_view value) const {
   return value.size() <= std::min(set_.options_.bytes_max / 64, kLoadedValueBytesMax);
 }

@@ -7,7 +7,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,7 +35,6 @@ class WorkingReader final : public Reader, public TableView<View, WorkingReader>
   void end() override;
   bool consistent() const override;
   void interrupt() override { interrupted_.store(true, std::memory_order_relaxed); }
-  void expect(std::span<const std::string_view> keys) override;
   const AppliedState& applied_state() override { return version_->state; }
 
  private:
@@ -92,7 +90,8 @@ void WorkingReader::walk(Table table, Direction direction, std::string_view boun
                          const Each& each) {
   Walk way{table, direction, bound};
   TreeCursor cursor;
-  for (bool at_entry = cursor.start(root(table), direction, bound); goes_on(); at_entry = false) {
+  bool at_entry = cursor.start(root(table), direction, bound);
+  for (cursor.prefetch_rows(direction); goes_on(); at_entry = false) {
     const TreeEntry entry = cursor.step(direction);
     if (!entry.known && !at_entry && !walk_gap(way, entry.row, std::cref(each))) return;
     if (entry.row == nullptr) return;

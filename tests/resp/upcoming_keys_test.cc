@@ -12,9 +12,9 @@ namespace {
 
 using testing::ElementsAre;
 
-std::vector<std::string_view> keys_in(std::string_view input) {
+std::vector<std::string_view> keys_in(std::string_view input, size_t position = 1) {
   std::array<std::string_view, 3> keys;
-  const size_t found = upcoming_keys(input, keys);
+  const size_t found = upcoming_keys(input, position, keys);
   return {keys.begin(), keys.begin() + static_cast<ptrdiff_t>(found)};
 }
 
@@ -26,6 +26,13 @@ TEST(UpcomingKeys, AreThoseOfCompleteCommandsWithOneArgument) {
               ElementsAre("a", "b", "c"));
   EXPECT_THAT(keys_in(kGet + "a\r\n*1\r\n$4\r\nPING\r\n" + kGet + "b\r\n"), ElementsAre("a"));
   EXPECT_THAT(keys_in("*2\r\n$3\r\nGET\r\n$0\r\n\r\n"), ElementsAre(""));
+}
+
+TEST(UpcomingKeys, MayBeAtAnyPosition) {
+  const std::string input = "*3\r\n$4\r\nHGET\r\n$1\r\nh\r\n$1\r\nf\r\n" + kGet + "a\r\n";
+  EXPECT_THAT(keys_in(input, 1), ElementsAre("h", "a"));
+  EXPECT_THAT(keys_in(input, 2), ElementsAre("f"));
+  EXPECT_THAT(keys_in(input, 3), ElementsAre());
 }
 
 TEST(UpcomingKeys, AreNotReadBeyondTheInput) {

@@ -9,6 +9,7 @@
 #include "base/compartment.h"
 #include "base/feature_level.h"
 #include "base/logger.h"
+#include "command/lookahead.h"
 #include "config/log_memory.h"
 #include "net/connection_set.h"
 #include "replica/raft_stage.h"
@@ -366,6 +367,17 @@ void ClientLoop::begin_commands() {
   if (level >= kWorkLimits) writes_.set_work_limits(work_limits_of(config(), level));
 }
 
+// The command in `args_` has read the store, and `input` follows it.
+void ClientLoop::look_ahead(const Session& session, std::string_view input) {
+  const command::CommandSpec* const spec = node().table.find(args_);
+  if (spec == nullptr) return;
+  static_cast<void>(reader_.look([&](const command::DataView& view) {
+    command::Keyspace keys(view, 0, 0);
+    keys.select(session.database);
+    command::expect_similar_reads(keys, *spec, args_, input);
+  }));
+}
+
 size_t ClientLoop::run_commands(Session& session, std::string_view input) {
   if (wind_down_.begun()) return input.size();
   size_t consumed = 0;
@@ -383,7 +395,6 @@ size_t ClientLoop::run_commands(Session& session, std::string_view input) {
   int look_ahead_at = 0;
   while (!session.deferred && !session.closing && !session.resting) {
     std::string_view rest = input.substr(consumed);
-    if (ran == look_ahead_at) look_ahead_at += reader_.look_ahead(rest);
     resp::ParseResult parsed = session.parser.next(rest, args_);
     if (parsed.status == resp::ParseStatus::kIncomplete) {
       consume(parsed.consumed);
@@ -398,9 +409,13 @@ size_t ClientLoop::run_commands(Session& session, std::string_view input) {
       return input.size();
     }
     session.input.command_end = session.input.next + parsed.consumed;
+    const uint64_t uses = reader_.uses();
     if (dispatcher_.run(session, args_) == Verdict::kWait) break;
     consume(parsed.consumed);
-    ++ran;
+    if (++ran >= look_ahead_at && reader_.uses() != uses && consumed < input.size()) {
+      look_ahead(session, input.substr(consumed));
+      look_ahead_at = ran + static_cast<int>(command::Lookahead::kItems);
+    }
     if (session.connection->output_bytes() > until_check) {
       if (!pacing_.may_continue(session, unsent_before)) ran = kCommandsEach;
       until_check = pacing_.output_until_check(session, unsent_before);

@@ -159,6 +159,7 @@ class ClientLoop final : public Stage {
   void on_closed(Session& session);
   void apply_settings(Session& session);
   void begin_commands();
+  void look_ahead(const Session& session, std::string_view input);
   size_t run_commands(Session& session, std::string_view input);
   bool is_protected(const Session& session) const;
 

@@ -1,16 +1,14 @@
 #include "server/client/local_reader.h"
 
 #include <algorithm>
-#include <array>
-#include <span>
 
 #include "base/check.h"
-#include "resp/upcoming_keys.h"
 
 namespace kvorum::server {
 
 storage::View& LocalReader::view() {
   if (looks_ > 0) return *view_;
+  ++uses_;
   uint64_t applied = state_.applied_index.load();
   // If an entry is executed in parts, the revision changes before the index.
   const bool newest =
@@ -32,17 +30,6 @@ const command::DataView& LocalReader::data_view() {
 UnixMillis LocalReader::now(Monotonic at) const {
   return std::max(state_.applied_stamp.load(std::memory_order_relaxed),
                   state_.cluster_time.for_reads(at));
-}
-
-int LocalReader::look_ahead(std::string_view input) {
-  constexpr size_t kAhead = storage::View::kExpectedMax;
-  if (state_.key_count.load(std::memory_order_relaxed) < storage::View::kRowsInProcessorCache) {
-    return kAhead;
-  }
-  std::array<std::string_view, kAhead> keys;
-  const size_t found = resp::upcoming_keys(input, keys);
-  if (found > 1) reader_->expect(std::span(keys).first(found));
-  return kAhead;
 }
 
 void LocalReader::finish_turn() {

@@ -44,9 +44,8 @@ class LocalReader {
   }
   uint32_t feature_level() const { return state_.feature_level.load(std::memory_order_relaxed); }
   const storage::Reader& reader() const { return *reader_; }
-  // Prefetches the keys that the next commands of a connection name. Returns after how many
-  // commands it should be called again.
-  int look_ahead(std::string_view input);
+  // Grows whenever somebody asks for a view.
+  uint64_t uses() const { return uses_; }
   // The latest view contains everything up to this revision, and possibly more.
   uint64_t revision() const { return view_revision_; }
   // The time that decides which keys are due for a read at the moment `at`. It is never before what
@@ -73,6 +72,7 @@ class LocalReader {
   std::unique_ptr<storage::Reader> reader_;
   const replica::NodeState& state_;
   storage::View* view_ = nullptr;
+  uint64_t uses_ = 0;
   uint64_t view_index_ = 0;
   uint64_t view_revision_ = 0;
   std::optional<command::DataView> data_;  // of view_; made by its first look
