@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "base/check.h"
+#include "base/short_bytes.h"
 #include "resp/real_text.h"
 
 namespace kvorum::resp {
@@ -15,6 +16,7 @@ namespace {
 constexpr size_t kHeaderBytesMax = 24;
 // Up to this size a bulk string is assembled on the stack and appended at once.
 constexpr size_t kSmallBulkBytes = 232;
+constexpr size_t kStringsPerEstimate = 1024;
 
 constexpr std::array<char, 200> kDigitPairs = [] {
   std::array<char, 200> pairs{};
@@ -69,6 +71,20 @@ void ReplyWriter::header(char type, int64_t value) {
   out_.append(begin, static_cast<size_t>(end - begin));
 }
 
+void ReplyWriter::announce(char type, size_t count, size_t elements_each) {
+  announced_ += count * elements_each;
+  header(type, static_cast<int64_t>(count));
+}
+
+// A buffer that only doubles is written to fresh pages twice over. The estimate of its final size
+// is only trusted once a part of that is there.
+void ReplyWriter::grow_for_announced() {
+  constexpr size_t kGrowthMax = 16;
+  if (announced_ <= 2 * strings_ || announced_ / strings_ >= kGrowthMax) return;
+  const size_t estimate = std::min((out_.size() / strings_ + 1) * announced_, buffer_bytes_max_);
+  if (estimate > 2 * out_.capacity()) out_.reserve(estimate);
+}
+
 void ReplyWriter::simple(std::string_view text) {
   CHECK(!has_line_break(text));
   out_.reserve(out_.size() + text.size() + 3);
@@ -100,11 +116,12 @@ void ReplyWriter::integer(int64_t value) {
 void ReplyWriter::bulk(std::string_view bytes) {
   const size_t size = bytes.size();
   if (!has_room(size)) return;
+  if (++strings_ % kStringsPerEstimate == 0) grow_for_announced();
   if (size <= kSmallBulkBytes) {
     char buffer[kHeaderBytesMax + kSmallBulkBytes + 2];
     char* const payload = buffer + kHeaderBytesMax;
     const char* const begin = header_before(payload, '$', static_cast<int64_t>(size));
-    if (size > 0) std::memcpy(payload, bytes.data(), size);
+    copy_bytes(bytes, payload);
     std::memcpy(payload + size, "\r\n", 2);
     out_.append(begin, static_cast<size_t>(payload + size + 2 - begin));
     return;
@@ -132,19 +149,19 @@ void ReplyWriter::null_array() {
 }
 
 void ReplyWriter::array(size_t elements) {
-  header('*', static_cast<int64_t>(elements));
+  announce('*', elements);
 }
 
 void ReplyWriter::map(size_t pairs) {
   if (protocol_ == Protocol::kResp3) {
-    header('%', static_cast<int64_t>(pairs));
+    announce('%', pairs, 2);
   } else {
     array(2 * pairs);
   }
 }
 
 void ReplyWriter::set(size_t elements) {
-  header(protocol_ == Protocol::kResp3 ? '~' : '*', static_cast<int64_t>(elements));
+  announce(protocol_ == Protocol::kResp3 ? '~' : '*', elements);
 }
 
 void ReplyWriter::push(size_t elements) {

@@ -66,6 +66,8 @@ class ReplyWriter {
 
  private:
   void header(char type, int64_t value);
+  void announce(char type, size_t count, size_t elements_each = 1);
+  void grow_for_announced();
   bool has_room(size_t bytes) {
     const bool room = bytes <= buffer_bytes_max_ && out_.size() <= buffer_bytes_max_ - bytes;
     if (!room) leave_out();
@@ -76,6 +78,8 @@ class ReplyWriter {
   const Protocol protocol_;
   size_t buffer_bytes_max_;
   bool incomplete_ = false;
+  size_t announced_ = 0;  // elements, by all headers so far
+  size_t strings_ = 0;    // that were written
 };
 
 }  // namespace kvorum::resp
