@@ -20,7 +20,7 @@ enum class SetOperation : uint8_t { kIntersection, kUnion, kDifference };
 // A deque, because elements must not be moved.
 using Sets = std::deque<Elements>;
 // Returns false to stop.
-using VisitMember = FunctionRef<bool(std::string_view member)>;
+using VisitMember = FunctionRef<bool(const PlacedMember& member)>;
 
 // `find` finds or opens a key. nullopt: an error reply was written.
 template <class Find>
@@ -74,18 +74,18 @@ uint64_t elements_read(const Keyspace& keys, SetOperation operation, Sets& sets)
 
 void intersect(Sets& sets, const VisitMember& visit) {
   const std::vector<Elements*> sorted = smallest_first(sets);
-  sorted.front()->for_each([&](std::string_view member, std::string_view) {
-    const bool common = std::all_of(sorted.begin() + 1, sorted.end(), [member](Elements* set) {
-      return set->find(member).has_value();
+  sorted.front()->for_each_placed([&](const PlacedMember& member, std::string_view) {
+    const bool common = std::all_of(sorted.begin() + 1, sorted.end(), [&member](Elements* set) {
+      return set->find_placed(member).has_value();
     });
     return !common || visit(member);
   });
 }
 
 void subtract(Sets& sets, const VisitMember& visit) {
-  sets.front().for_each([&](std::string_view member, std::string_view) {
-    const bool removed = std::any_of(sets.begin() + 1, sets.end(), [member](Elements& set) {
-      return set.find(member).has_value();
+  sets.front().for_each_placed([&](const PlacedMember& member, std::string_view) {
+    const bool removed = std::any_of(sets.begin() + 1, sets.end(), [&member](Elements& set) {
+      return set.find_placed(member).has_value();
     });
     return removed || visit(member);
   });
@@ -96,8 +96,8 @@ void unite(Sets& sets, const VisitMember& visit) {
   bool more = true;
   for (Elements& set : sets) {
     if (!more) return;
-    set.for_each([&](std::string_view member, std::string_view) {
-      more = !met.emplace(member).second || visit(member);
+    set.for_each_placed([&](const PlacedMember& member, std::string_view) {
+      more = !met.emplace(member.name).second || visit(member);
       return more;
     });
   }
@@ -106,7 +106,7 @@ void unite(Sets& sets, const VisitMember& visit) {
 // Visits the members of the result, in the same order on every node.
 void combine(const Keyspace& keys, SetOperation operation, Sets& sets, const VisitMember& visit) {
   if (merges(keys, operation, sets)) {
-    return for_each_merged(pointers_to(sets), [&](std::string_view member,
+    return for_each_merged(pointers_to(sets), [&](const PlacedMember& member,
                                                   std::span<const Occurrence> found) {
       const bool subtracted = operation == SetOperation::kDifference && found.back().source != 0;
       return subtracted || visit(member);
@@ -137,7 +137,8 @@ void read_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Sets> sets = find_sets(keys, args.subspan(1), operation, reply);
   if (!sets) return;
   CountedStrings members(reply);
-  combine(keys, operation, *sets, [&](std::string_view member) { return members.add(member); });
+  combine(keys, operation, *sets,
+          [&](const PlacedMember& member) { return members.add(member.name); });
   members.write_set();
 }
 
@@ -151,12 +152,13 @@ void store_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!sets) return;
   BulkChange change(keys);
   if (change.limited() && change.read(elements_read(keys, operation, *sets))) {
-    combine(keys, operation, *sets, [&](std::string_view member) { return change.count(member); });
+    combine(keys, operation, *sets,
+            [&](const PlacedMember& member) { return change.count(member.name); });
   }
   if (!change.allowed(reply)) return;
   Elements result(keys, {});
-  combine(keys, operation, *sets, [&result](std::string_view member) {
-    result.add_later(member, {});
+  combine(keys, operation, *sets, [&result](const PlacedMember& member) {
+    result.add_placed_later(member, {});
     return true;
   });
   result.flush();
@@ -215,7 +217,7 @@ void sintercard(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Sets> sets = find_sets(keys, call->keys, kOperation, reply);
   if (!sets) return;
   uint64_t members = 0;
-  combine(keys, kOperation, *sets, [&](std::string_view) { return ++members != call->limit; });
+  combine(keys, kOperation, *sets, [&](const PlacedMember&) { return ++members != call->limit; });
   reply.integer(static_cast<int64_t>(members));
 }
 

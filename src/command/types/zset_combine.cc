@@ -25,12 +25,13 @@ class ScoredSource {
   void set_weight(double weight) { weight_ = weight; }
   uint64_t count() const { return elements_->count(); }
   // These give weighted scores, which may not be numbers.
-  std::optional<double> find(std::string_view member) const {
-    const std::optional<std::string_view> value = elements_->find(member);
+  std::optional<double> find(const PlacedMember& member) const {
+    const std::optional<std::string_view> value = elements_->find_placed(member);
     return value ? std::optional(weighted(*value)) : std::nullopt;
   }
-  void for_each(const SortedSet::Visit& visit) const {
-    elements_->for_each([&](std::string_view member, std::string_view value) {
+  template <class Visit>
+  void for_each(const Visit& visit) const {
+    elements_->for_each_placed([&](const PlacedMember& member, std::string_view value) {
       return visit(member, weighted(value));
     });
   }
@@ -75,40 +76,40 @@ void visit_union(const ScoredSources& sources, Aggregate aggregate, const Sorted
     return number_or_zero(sources[found.source].weighted(found.value));
   };
   for_each_merged(elements_of_sources(sources),
-                  [&](std::string_view member, std::span<const Occurrence> found) {
+                  [&](const PlacedMember& member, std::span<const Occurrence> found) {
                     double score = score_in(found.front());
                     for (const Occurrence& next : found.subspan(1))
                       score = aggregate(score, score_in(next));
-                    return visit(member, score);
+                    return visit(member.name, score);
                   });
 }
 
 void visit_intersection(const ScoredSources& sources, Aggregate aggregate,
                         const SortedSet::Visit& visit) {
-  sources[0].for_each([&](std::string_view member, double first) {
+  sources[0].for_each([&](const PlacedMember& member, double first) {
     double score = number_or_zero(first);
     for (size_t i = 1; i < sources.size(); ++i) {
       const std::optional<double> next = sources[i].find(member);
       if (!next) return true;
       score = aggregate(score, *next);
     }
-    return visit(member, score);
+    return visit(member.name, score);
   });
 }
 
 void visit_difference(const ScoredSources& sources, const SortedSet::Visit& visit) {
   const std::vector<Elements*> elements = elements_of_sources(sources);
   if (is_merging_faster(elements)) {
-    return for_each_merged(
-        elements, [&](std::string_view member, std::span<const Occurrence> found) {
-          return found.back().source != 0 || visit(member, sources[0].weighted(found[0].value));
-        });
+    return for_each_merged(elements, [&](const PlacedMember& member,
+                                         std::span<const Occurrence> found) {
+      return found.back().source != 0 || visit(member.name, sources[0].weighted(found[0].value));
+    });
   }
-  sources[0].for_each([&](std::string_view member, double score) {
+  sources[0].for_each([&](const PlacedMember& member, double score) {
     const bool elsewhere =
         std::any_of(sources.begin() + 1, sources.end(),
                     [&](const ScoredSource& other) { return other.find(member).has_value(); });
-    return elsewhere || visit(member, score);
+    return elsewhere || visit(member.name, score);
   });
 }
 

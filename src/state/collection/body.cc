@@ -1,27 +1,22 @@
 #include "state/collection/body.h"
 
+#include "base/short_bytes.h"
 #include "state/collection/stored.h"
 
 namespace kvorum::command {
 namespace {
-
-uint64_t first_word(std::string_view text) {
-  char bytes[sizeof(uint64_t)] = {};
-  text.copy(bytes, sizeof(bytes));
-  return get_u64_le(bytes);
-}
 
 // Counts the rows of a walk. Its lambda captures only this, so std::function does not allocate.
 struct BodyWalk {
   RowReads& reads;
   std::string_view prefix;
   const Body::Visit& visit;
-  uint64_t prefix_word = first_word(prefix);
+  uint64_t prefix_word = leading_word(prefix);
 
   bool is_own(std::string_view key) const {
     constexpr size_t kWord = sizeof(uint64_t);
     if (key.size() < kWord || prefix.size() > kWord) return key.starts_with(prefix);
-    return (get_u64_le(key.data()) ^ prefix_word) << 8 * (kWord - prefix.size()) == 0;
+    return (get_u64_be(key.data()) ^ prefix_word) >> 8 * (kWord - prefix.size()) == 0;
   }
   bool pass(std::string_view key, std::string_view value) const {
     if (!is_own(key)) return false;

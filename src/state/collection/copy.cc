@@ -2,8 +2,10 @@
 
 #include <iterator>
 
+#include "base/joined.h"
 #include "state/collection/bulk_change.h"
 #include "state/collection/due_work.h"
+#include "state/collection/packed.h"
 #include "state/collection/stored.h"
 
 namespace kvorum::command {
@@ -45,14 +47,23 @@ std::optional<std::string> copy_collection(Keyspace& keys, std::string_view stor
   large->body = keys.new_body();
   std::string to;
   append_body_id(to, large->body);
-  const size_t prefix = to.size();
-  std::string copy;
+  // In portions, because the walk has to find its place again after each change.
+  constexpr size_t kPortionBytes = 16 << 10;
+  std::string portion;
+  const auto put_portion = [&] {
+    for (PackedReader reader(portion); !reader.done();) {
+      const Joined row(to, reader.next());
+      keys.put_element(row, reader.next());
+    }
+    portion.clear();
+  };
   for_each_row(keys, from, [&](std::string_view row, std::string_view value) {
-    to.resize(prefix);
-    to.append(row.substr(from.size()));
-    keys.put_element(to, copy.assign(value));
+    append_packed(portion, row.substr(from.size()));
+    append_packed(portion, value);
+    if (portion.size() >= kPortionBytes) put_portion();
     return true;
   });
+  put_portion();
   return write_large(*large);
 }
 

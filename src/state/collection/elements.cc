@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/short_bytes.h"
 #include "base/sip_hash.h"
 #include "state/collection/packed.h"
 
@@ -32,9 +33,7 @@ Joined row_of(std::string_view member) {
 }
 
 uint64_t place_in(std::string_view row) {
-  char bytes[sizeof(uint64_t)] = {};
-  row.copy(bytes + sizeof(bytes) - kPlaceBytes, kPlaceBytes);
-  return get_u64_be(bytes);
+  return leading_word(row) >> 8 * (sizeof(uint64_t) - kPlaceBytes);
 }
 
 }  // namespace
@@ -129,9 +128,9 @@ void Elements::expect(std::span<const std::string_view> members, size_t step) {
   rows.fetch(keys_);
 }
 
-std::optional<std::string_view> Elements::find(std::string_view member) {
-  if (body_) return body_->find(kMembers, row_of(member));
-  const std::optional<Place> place = place_of(member);
+std::optional<std::string_view> Elements::find_placed(const PlacedMember& member) {
+  if (body_) return body_->find(kMembers, row_at(member.place(), member.name));
+  const std::optional<Place> place = place_of(member.name);
   return place ? std::optional(place->value) : std::nullopt;
 }
 
@@ -187,9 +186,9 @@ void Elements::erase_found(std::string_view member) {
   }
 }
 
-void Elements::add_later(std::string_view member, std::string_view value) {
-  if (!body_) return put_found(member, value, true);
-  added_.add(*body_, row_of(member), value);
+void Elements::add_placed_later(const PlacedMember& member, std::string_view value) {
+  if (!body_) return put_found(member.name, value, true);
+  added_.add(*body_, row_at(member.place(), member.name), value);
   ++count_;
 }
 
@@ -258,6 +257,17 @@ void Elements::for_each(const Visit& visit) {
     const std::string_view member = reader.next();
     if (!visit(member, reader.next())) return;
   }
+}
+
+void Elements::for_each_placed(
+    const FunctionRef<bool(const PlacedMember&, std::string_view)>& visit) {
+  if (!body_) {
+    return for_each(
+        [&](std::string_view member, std::string_view value) { return visit({member}, value); });
+  }
+  body_->for_each(kMembers, {}, [&](std::string_view row, std::string_view value) {
+    return visit({row.substr(kPlaceBytes), place_in(row)}, value);
+  });
 }
 
 void Elements::for_each_between(uint64_t first_place, uint64_t end_place,

@@ -26,6 +26,14 @@ inline constexpr uint64_t kMemberPlaces = uint64_t{1} << 48;
 // From 1 on, because 0 is the cursor that begins a scan.
 uint64_t place_of_member(std::string_view member);
 
+// A member on its way from one collection to another, so that its hash is not computed again.
+struct PlacedMember {
+  std::string_view name;
+  uint64_t known_place = 0;  // 0: not known
+
+  uint64_t place() const { return known_place != 0 ? known_place : place_of_member(name); }
+};
+
 // Elements::due() of a stored value.
 UnixMillis due_of(std::string_view stored);
 
@@ -55,7 +63,8 @@ class Elements {
   // Like Keyspace::expect().
   void expect(std::span<const std::string_view> members, size_t step = 1);
   // The value is valid until the next call on this object or the keyspace.
-  std::optional<std::string_view> find(std::string_view member);
+  std::optional<std::string_view> find(std::string_view member) { return find_placed({member}); }
+  std::optional<std::string_view> find_placed(const PlacedMember& member);
   // Returns whether the member is new. `value` must not point into these elements.
   bool put(std::string_view member, std::string_view value);
   bool erase(std::string_view member);
@@ -65,7 +74,10 @@ class Elements {
 
   // Faster ways to add members that are new, or to erase members that exist. Call flush() before
   // anything else.
-  void add_later(std::string_view member, std::string_view value);
+  void add_later(std::string_view member, std::string_view value) {
+    add_placed_later({member}, value);
+  }
+  void add_placed_later(const PlacedMember& member, std::string_view value);
   void erase_later(std::string_view member);
   void flush();
 
@@ -75,6 +87,7 @@ class Elements {
   // Every element, until `visit` returns false. `visit` must not change the collection.
   using Visit = FunctionRef<bool(std::string_view member, std::string_view value)>;
   void for_each(const Visit& visit);
+  void for_each_placed(const FunctionRef<bool(const PlacedMember&, std::string_view value)>& visit);
   // Visits at least `count` elements from `cursor` on, if there are so many. Returns the cursor for
   // the next call, and 0 after the last one. An element that exists throughout all calls is visited
   // exactly once.

@@ -63,7 +63,7 @@ class PlacedElements {
         found.push_back({entries_[i].source, value(entries_[i])});
       } while (++i < entries_.size() && entries_[i].place == place &&
                member(entries_[i]) == current);
-      if (!visit(current, found)) return false;
+      if (!visit({current, place}, found)) return false;
     }
     return true;
   }

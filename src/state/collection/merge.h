@@ -18,7 +18,8 @@ struct Occurrence {
 
 // Visits each member once, with its occurrences in the order of `sources`, until `visit` returns
 // false. `visit` may change other collections.
-using VisitMerged = FunctionRef<bool(std::string_view member, std::span<const Occurrence> found)>;
+using VisitMerged =
+    FunctionRef<bool(const PlacedMember& member, std::span<const Occurrence> found)>;
 void for_each_merged(std::span<Elements* const> sources, const VisitMerged& visit);
 
 // Whether that is faster than looking up each member of the first source in all others.

@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "base/bytes.h"
 #include "base/check.h"
 
 namespace kvorum::command {
@@ -40,10 +41,7 @@ size_t packed_bytes(std::string_view text) {
 }
 
 void append_packed(std::string& packed, std::string_view text) {
-  size_t length = text.size();
-  for (; length >= 0x80; length >>= 7) packed.push_back(static_cast<char>(length | 0x80));
-  packed.push_back(static_cast<char>(length));
-  if (!text.empty()) packed.append(text);
+  ByteWriter(packed).string(text);
 }
 
 void replace_packed(std::string& packed, size_t begin, size_t end, std::string_view text) {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/bytes.h"
+#include "base/short_bytes.h"
 
 namespace kvorum::command {
 
@@ -12,9 +12,7 @@ void RowBatch::add(Body& body, std::string_view key, std::string_view value) {
   if (++added_ <= kUnsortedRows || key.size() + value.size() > kPortionBytes) {
     return change(body, key, value);
   }
-  char head[sizeof(uint64_t)] = {};
-  key.copy(head, sizeof(head));
-  rows_.push_back({get_u64_be(head), texts_.size()});
+  rows_.push_back({leading_word(key), texts_.size()});
   append_packed(texts_, key);
   append_packed(texts_, value);
   if (texts_.size() + rows_.size() * sizeof(Row) > kPortionBytes) flush(body);
