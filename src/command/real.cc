@@ -1,9 +1,11 @@
 #include "command/real.h"
 
+#include <fmt/format.h>
 #include <gmp.h>
 #include <mpfr.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstdlib>
 
 #include "command/parse.h"
@@ -70,6 +72,59 @@ std::optional<Real> to_real(mpfr_ptr number, int ternary) {
   mpfr_abs(number, number, MPFR_RNDN);
   mpfr_mul_2si(number, number, -exponent, MPFR_RNDN);
   return Real{negative, false, mpfr_get_ui(number, MPFR_RNDN), static_cast<int>(exponent)};
+}
+
+__extension__ using Wide = unsigned __int128;
+
+// To the nearest integer, and from halfway to the even one.
+Wide rounded_quotient(Wide dividend, Wide divisor) {
+  const Wide quotient = dividend / divisor;
+  const Wide rest = dividend - quotient * divisor;
+  return quotient + (rest + (quotient & 1) > divisor - rest ? 1 : 0);
+}
+
+// Most numbers are a few digits, perhaps with a point. nullopt: this one is not.
+std::optional<Real> parse_short_decimal(std::string_view text) {
+  constexpr size_t kShortMax = 19;  // so that the digits fit 64 bits
+  if (text.size() > kShortMax || text.empty() || text == ".") return std::nullopt;
+  const size_t point = text.find('.');
+  uint64_t digits = 0;
+  uint64_t scale = 1;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (i == point) continue;
+    if (text[i] < '0' || text[i] > '9') return std::nullopt;
+    digits = digits * 10 + static_cast<uint64_t>(text[i] - '0');
+    if (i > point) scale *= 10;
+  }
+  if (digits == 0) return Real{};
+  const int exponent = std::countl_zero(scale) - std::countl_zero(digits);
+  digits <<= std::countl_zero(digits);
+  scale <<= std::countl_zero(scale);
+  // The quotient has exactly 64 bits, also after rounding.
+  const int shift = digits < scale ? 64 : 63;
+  const auto mantissa = static_cast<uint64_t>(rounded_quotient(Wide{digits} << shift, scale));
+  return Real{false, false, mantissa, exponent - shift};
+}
+
+// The digits of the number's magnitude times kPlacesScale, rounded to an integer.
+std::string scaled_digits(const Real& value) {
+  if (value.exponent <= 0 && value.exponent > -128) {
+    const Wide scaled =
+        rounded_quotient(Wide{value.mantissa} * kPlacesScale, Wide{1} << -value.exponent);
+    const auto whole = static_cast<uint64_t>(scaled / kPlacesScale);
+    const auto places = static_cast<uint64_t>(scaled - Wide{whole} * kPlacesScale);
+    return whole == 0 ? std::to_string(places) : fmt::format("{}{:0{}}", whole, places, kPlaces);
+  }
+  BigFloat exact(2 * kMantissaBits);
+  mpfr_set_ui_2exp(exact.get(), value.mantissa, value.exponent, MPFR_RNDN);
+  mpfr_mul_ui(exact.get(), exact.get(), kPlacesScale, MPFR_RNDN);
+  BigInteger scaled;
+  mpfr_get_z(scaled.get(), exact.get(), MPFR_RNDN);
+  // The estimate can be one too large, and GMP asks for room for a sign and a terminator.
+  std::string text(mpz_sizeinbase(scaled.get(), 10) + 2, '\0');
+  mpz_get_str(text.data(), 10, scaled.get());
+  text.resize(text.find('\0'));
+  return text;
 }
 
 // Parses what follows an optional sign. MPFR's own parser accepts more, and depends on the locale.
@@ -148,7 +203,8 @@ std::optional<Real> parse_real(std::string_view text) {
   if (text.empty() || text.size() >= kLongest) return std::nullopt;
   const bool negative = text[0] == '-';
   if (negative || text[0] == '+') text.remove_prefix(1);
-  std::optional<Real> real = RealParser(text).parse();
+  std::optional<Real> real = parse_short_decimal(text);
+  if (!real) real = RealParser(text).parse();
   if (real) real->negative = negative;
   return real;
 }
@@ -163,16 +219,8 @@ std::optional<Real> add(const Real& a, const Real& b) {
 }
 
 std::string format_real(const Real& value) {
-  BigFloat exact(2 * kMantissaBits);
-  mpfr_set_ui_2exp(exact.get(), value.mantissa, value.exponent, MPFR_RNDN);
-  mpfr_mul_ui(exact.get(), exact.get(), kPlacesScale, MPFR_RNDN);
-  BigInteger scaled;
-  mpfr_get_z(scaled.get(), exact.get(), MPFR_RNDN);
-  if (mpz_sgn(scaled.get()) == 0) return "0";
-  // The estimate can be one too large, and GMP asks for room for a sign and a terminator.
-  std::string text(mpz_sizeinbase(scaled.get(), 10) + 2, '\0');
-  mpz_get_str(text.data(), 10, scaled.get());
-  text.resize(text.find('\0'));
+  std::string text = scaled_digits(value);
+  if (text == "0") return text;
   if (text.size() <= kPlaces) text.insert(0, kPlaces + 1 - text.size(), '0');
   text.insert(text.size() - kPlaces, 1, '.');
   text.erase(text.find_last_not_of('0') + 1);

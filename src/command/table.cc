@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 
 #include "base/check.h"
 #include "command/parse.h"
@@ -58,25 +59,37 @@ std::string unknown_subcommand(Args args) {
 
 }  // namespace
 
-size_t CommandTable::NameHash::operator()(std::string_view name) const noexcept {
-  size_t hash = 0;
+size_t CommandTable::slot_of(std::string_view name) const {
+  constexpr uint64_t kMixer = 0x9e3779b97f4a7c15;
+  uint64_t hash = 0;
   for (const char c : name) hash = hash * 33 + static_cast<uint8_t>(c);
-  return hash;
+  for (size_t slot = hash * kMixer >> (64 - kSlotBits);; slot = (slot + 1) % (1U << kSlotBits)) {
+    const std::string_view other = slots_[slot].name;
+    if (other.empty() || std::ranges::equal(other, name, std::equal_to<>())) return slot;
+  }
+}
+
+CommandTable::Entry& CommandTable::entry_for(std::string_view name) {
+  Entry& entry = slots_[slot_of(name)];
+  names_ += entry.name.empty() ? 1U : 0U;
+  CHECK(names_ <= slots_.size() / 2, "the command table needs more slots");
+  entry.name = name;
+  return entry;
 }
 
 void CommandTable::add(std::span<const CommandSpec> rows) {
   for (const CommandSpec& row : rows) {
     CHECK(row.name.size() <= kNameBytesMax, "{}", row.name);
-    CHECK(by_name_[row.name].spec == nullptr, "two rows named {}", row.name);
-    by_name_[row.name].spec = &row;
+    CHECK(lookup(row.name) == nullptr, "two rows named {}", row.name);
+    entry_for(row.name).spec = &row;
     const size_t bar = row.name.find('|');
-    if (bar != std::string_view::npos) by_name_[row.name.substr(0, bar)].has_subcommands = true;
+    if (bar != std::string_view::npos) entry_for(row.name.substr(0, bar)).has_subcommands = true;
   }
 }
 
 const CommandTable::Entry* CommandTable::lookup(std::string_view name) const {
-  auto found = by_name_.find(name);
-  return found == by_name_.end() || found->second.spec == nullptr ? nullptr : &found->second;
+  const Entry& entry = slots_[slot_of(name)];
+  return entry.spec != nullptr ? &entry : nullptr;
 }
 
 const CommandSpec* CommandTable::find(Args args) const {
@@ -106,7 +119,7 @@ const CommandSpec* CommandTable::find_name(std::string_view name) const {
 
 std::vector<const CommandSpec*> CommandTable::all_rows() const {
   std::vector<const CommandSpec*> rows;
-  for (const auto& [name, entry] : by_name_) {
+  for (const Entry& entry : slots_) {
     if (entry.spec != nullptr && (entry.spec->flags & kFlagChangesUsers) == 0)
       rows.push_back(entry.spec);
   }
@@ -124,8 +137,8 @@ std::vector<const CommandSpec*> CommandTable::rows() const {
 std::vector<const CommandSpec*> CommandTable::subcommands(const CommandSpec& container) const {
   std::vector<const CommandSpec*> rows;
   const std::string prefix = fmt::format("{}|", container.name);
-  for (const auto& [name, entry] : by_name_) {
-    if (entry.spec != nullptr && name.starts_with(prefix)) rows.push_back(entry.spec);
+  for (const Entry& entry : slots_) {
+    if (entry.spec != nullptr && entry.name.starts_with(prefix)) rows.push_back(entry.spec);
   }
   std::ranges::sort(rows, {}, &CommandSpec::name);
   return rows;

@@ -6,7 +6,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "command/spec.h"
@@ -36,17 +35,19 @@ class CommandTable {
 
  private:
   struct Entry {
+    std::string_view name;  // points into a row; empty in a free slot
     const CommandSpec* spec = nullptr;
     bool has_subcommands = false;
   };
+  // The slot that has the name, or the free one that it would get.
+  size_t slot_of(std::string_view name) const;
+  Entry& entry_for(std::string_view name);
   const Entry* lookup(std::string_view name) const;
 
-  // Names are short, and no client can add one.
-  struct NameHash {
-    size_t operator()(std::string_view name) const noexcept;
-  };
-
-  std::unordered_map<std::string_view, Entry, NameHash> by_name_;  // the keys are the rows' names
+  // Open addressing, because every request is looked up. No client can add a name.
+  static constexpr unsigned kSlotBits = 11;
+  std::vector<Entry> slots_{size_t{1} << kSlotBits};
+  size_t names_ = 0;
 };
 
 // The keys among the arguments of a call (COMMAND GETKEYS, access rules).

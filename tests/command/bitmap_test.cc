@@ -40,6 +40,17 @@ TEST(Bits, AreCountedAndFoundAsOneByOne) {
   }
 }
 
+TEST(Bits, AreCountedInRunsOfAnyLength) {
+  std::mt19937_64 random(1);
+  std::string bytes(600, '\xff');
+  for (int i = 0; i < 900; ++i) bytes.push_back(static_cast<char>(random()));
+  uint64_t ones = 0;
+  for (uint64_t end = 3; end < 8 * bytes.size(); ++end) {
+    ASSERT_EQ(count_ones(bytes, {3, end}), ones) << end;
+    ones += bit_in(bytes[end / 8], end) ? 1 : 0;
+  }
+}
+
 TEST_P(BitmapCommands, SetBitGrowsTheString) {
   expect_replies(run, {{"SETBIT k 7 1", "0"},
                        {"SETBIT k 7 1", "1"},

@@ -61,6 +61,26 @@ TEST(Real, LeavesTheExponentRangeOfItsThreadAlone) {
   EXPECT_EQ(mpfr_get_emin(), before);
 }
 
+// With an exponent, a number is parsed by MPFR.
+TEST(Real, ShortDecimalsAreRoundedLikeAllOthers) {
+  std::mt19937_64 random(1);
+  for (int i = 0; i < 50'000; ++i) {
+    std::string text = std::to_string(random() >> random() % 64);
+    if (random() % 8 == 0) text.assign(text.size(), '9');
+    if (random() % 8 == 0) text.insert(0, random() % 18, '0');
+    if (random() % 8 != 0) text.insert(random() % (text.size() + 1), ".");
+    const Real quick = parse_real(text).value();
+    const Real general = parse_real(text + "e0").value();
+    ASSERT_EQ(quick.mantissa, general.mantissa) << text;
+    ASSERT_EQ(quick.exponent, general.exponent) << text;
+  }
+}
+
+TEST(Real, HalfOfTheLastPlaceIsRoundedToEven) {
+  EXPECT_EQ(sum("0x1p-18", "0"), "0.00000381469726562");
+  EXPECT_EQ(sum("0x3p-18", "0"), "0.00001144409179688");
+}
+
 // Only on processors that have the format themselves.
 #if LDBL_MANT_DIG == 64
 std::string random_number(std::mt19937_64& random) {

@@ -1,5 +1,9 @@
 #include "command/types/bits.h"
 
+#ifdef __x86_64__
+#include <immintrin.h>
+#endif
+
 #include <cstring>
 
 #include "base/bytes.h"
@@ -33,10 +37,31 @@ bool bit_at(std::string_view bytes, uint64_t offset) {
 [[gnu::target("popcnt")]] uint64_t add_up_words_with_popcnt(const char* words, uint64_t count) {
   return add_up_words(words, count);
 }
+
+// Looks up the ones of each half of a byte.
+[[gnu::target("avx2,popcnt")]] uint64_t add_up_words_with_avx2(const char* words, uint64_t count) {
+  constexpr uint64_t kBlockWords = 32;  // so few that no sum outgrows its byte
+  const __m256i ones_of =
+      _mm256_broadcastsi128_si256(_mm_setr_epi8(0, 1, 1, 2, 1, 2, 2, 3, 1, 2, 2, 3, 2, 3, 3, 4));
+  const __m256i half = _mm256_set1_epi8(0x0f);
+  __m256i sums{};
+  for (; count >= kBlockWords; count -= kBlockWords) {
+    __m256i block{};
+#pragma GCC unroll 8
+    for (uint64_t i = 0; i < kBlockWords / 4; ++i, words += sizeof(__m256i)) {
+      const __m256i bytes = _mm256_loadu_si256(reinterpret_cast<const __m256i*>(words));
+      block += _mm256_shuffle_epi8(ones_of, bytes & half) +
+               _mm256_shuffle_epi8(ones_of, _mm256_srli_epi16(bytes, 4) & half);
+    }
+    sums += _mm256_sad_epu8(block, __m256i{});
+  }
+  return static_cast<uint64_t>(sums[0] + sums[1] + sums[2] + sums[3]) + add_up_words(words, count);
+}
 #endif
 
 uint64_t ones_in_words(const char* words, uint64_t count) {
 #ifdef __x86_64__
+  if (__builtin_cpu_supports("avx2")) return add_up_words_with_avx2(words, count);
   if (__builtin_cpu_supports("popcnt")) return add_up_words_with_popcnt(words, count);
 #endif
   return add_up_words(words, count);
