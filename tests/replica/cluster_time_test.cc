@@ -173,6 +173,20 @@ TEST_F(ClusterTimeTest, ARestartOfAllKeepsTheLagAndThenWorksItOff) {
   expect_near(members_[2].published.lag_ms(), 4000, 50);
 }
 
+TEST_F(ClusterTimeTest, ALeaderThatRestartsAloneKeepsTheLag) {
+  for (const uint64_t id : {1, 2, 3}) {
+    members_[id].published.set_lag_ms(5000);
+    start(id);
+  }
+  elect(1);
+  pass(1000);
+  start(1);
+  for (auto& [id, member] : members_) member.time->leader_changed();
+  pass(1000);
+  EXPECT_TRUE(members_[1].time->known());
+  expect_near(now(1), true_time() - 5000, 50);
+}
+
 TEST_F(ClusterTimeTest, TheLagOfOneMemberDelaysNothing) {
   members_[1].published.set_lag_ms(5000);
   for (const uint64_t id : {1, 2, 3}) start(id);

@@ -29,6 +29,7 @@ constexpr int64_t kJitterUs = 20'000;
 // Steering takes 100 times as long as the lag. Beyond this, absolute deadlines would be wrong for
 // hours, so a restart of all nodes corrects the time at once.
 constexpr uint64_t kKeptLagMsMax = 60'000;
+constexpr uint64_t kKeptLagMsMin = 100;  // good clocks differ by less
 
 // Keeps every sum in microseconds within 64 bits, and far below the latest timestamp that followers
 // accept.
@@ -61,18 +62,21 @@ void ClusterTime::advance() {
 void ClusterTime::publish_lag() {
   const UnixMillis wall = clock_.wall_ms();
   const uint64_t lag = wall - std::min(wall, now());
-  published_.set_lag_ms(lag <= kKeptLagMsMax ? lag : 0);
+  published_.set_lag_ms(lag >= kKeptLagMsMin && lag <= kKeptLagMsMax ? lag : 0);
 }
 
-// After a restart of all nodes, the time should jump by how long they were down. If it also made up
-// for an earlier lag, keys would expire early.
+// A leader that has restarted should jump by how long it was down. If it also made up for an
+// earlier lag, keys would expire early.
 int64_t ClusterTime::own_wall_us() const {
+  const bool leader_knows = core_.role() == raft::Role::kLeader ? known_ : follows_;
   const uint64_t wall = clock_.wall_us();
-  return static_cast<int64_t>(wall - (known_ ? 0 : std::min(wall, published_.lag_ms() * 1000)));
+  return static_cast<int64_t>(wall -
+                              (leader_knows ? 0 : std::min(wall, published_.lag_ms() * 1000)));
 }
 
 void ClusterTime::leader_changed() {
   wall_offsets_us_.clear();
+  follows_ = false;
   published_.leader_lost(clock_.monotonic());
   if (std::exchange(term_, core_.term()) != core_.term()) published_.new_term();
   led_since_ = clock_.monotonic();
@@ -123,7 +127,7 @@ void ClusterTime::follow(UnixMillis leaders_time) {
   } else {
     steer(std::min(target + kJitterUs, now_us(now)), now);
   }
-  known_ = true;
+  known_ = follows_ = true;
 }
 
 void ClusterTime::lead() {

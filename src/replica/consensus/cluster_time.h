@@ -64,8 +64,9 @@ class ClusterTime {
   const Tell tell_;
 
   int64_t offset_us_;
-  Monotonic steered_;   // when the offset was last corrected
-  bool known_ = false;  // received the cluster time, or a majority's clocks, since the start
+  Monotonic steered_;     // when the offset was last corrected
+  bool known_ = false;    // received the cluster time, or a majority's clocks, since the start
+  bool follows_ = false;  // the current leader has sent its time
   std::map<raft::NodeId, int64_t> wall_offsets_us_;  // wall clock minus this monotonic clock
   Monotonic told_{0};
   Monotonic led_since_{0};
