@@ -77,9 +77,10 @@ void ReplyWriter::announce(char type, size_t count, size_t elements_each) {
 }
 
 // A buffer that only doubles is written to fresh pages twice over. The estimate of its final size
-// is only trusted once a part of that is there.
+// is only trusted once a part of that is there. It can be far too high, so it needs a limit.
 void ReplyWriter::grow_for_announced() {
   constexpr size_t kGrowthMax = 16;
+  if (buffer_bytes_max_ == kUnbounded) return;
   if (announced_ <= 2 * strings_ || announced_ / strings_ >= kGrowthMax) return;
   const size_t estimate = std::min((out_.size() / strings_ + 1) * announced_, buffer_bytes_max_);
   if (estimate > 2 * out_.capacity()) out_.reserve(estimate);

@@ -28,7 +28,9 @@ std::optional<storage::Record> record_with_many_members(Keyspace& keys, std::str
 }
 
 // Such as HGET key field, or HTTL key FIELDS 1 field.
-bool ends_with_only_member(Args args) {
+bool ends_with_only_member(const CommandSpec& spec, Args args) {
+  constexpr std::array<std::string_view, 4> kGroups{"hash", "set", "sorted-set", "geo"};
+  if (spec.keys.last != 1 || std::ranges::find(kGroups, spec.group) == kGroups.end()) return false;
   return args.size() == 3 || (args.size() == 5 && is_word(args[2], "fields"));
 }
 
@@ -42,7 +44,7 @@ void expect_similar_reads(Keyspace& keys, const CommandSpec& spec, Args args,
   };
   const int key_at = spec.key_count_at != 0 ? spec.key_count_at + 1 : spec.keys.first;
   if (key_at > 0 && has_many_keys(keys)) keys.expect(upcoming(static_cast<size_t>(key_at)));
-  if (key_at != 1 || !ends_with_only_member(args)) return;
+  if (key_at != 1 || !ends_with_only_member(spec, args)) return;
   if (const auto record = record_with_many_members(keys, qualify(keys.database(), args[1]))) {
     Elements(keys, record->value).expect(upcoming(args.size() - 1));
   }

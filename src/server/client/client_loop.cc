@@ -370,7 +370,7 @@ void ClientLoop::begin_commands() {
 // The command in `args_` has read the store, and `input` follows it.
 void ClientLoop::look_ahead(const Session& session, std::string_view input) {
   const command::CommandSpec* const spec = node().table.find(args_);
-  if (spec == nullptr) return;
+  if (spec == nullptr || session.deferred || session.closing) return;
   static_cast<void>(reader_.look([&](const command::DataView& view) {
     command::Keyspace keys(view, 0, 0);
     keys.select(session.database);
