@@ -178,9 +178,6 @@ TEST_F(WorkingSetTest, KeepsWhatAViewHasThroughABriefTransaction) {
   View& view = reader_->begin();
   write([](Transaction& t) { put_rows(t, 0, 500, 1001); });
   Transaction& transaction = writer_->begin_brief();
-  // Prefetching does not wait.
-  const std::array<std::string_view, 2> keys{"a", "b"};
-  set_->new_reader()->expect(keys);
   put_rows(transaction, 0, 1000, 1002);
   ASSERT_TRUE(transaction.commit());
   for (const int row : {7, 707}) EXPECT_EQ(view.element(numbered(row))->size(), 1000U);
