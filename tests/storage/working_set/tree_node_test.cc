@@ -14,8 +14,8 @@ namespace {
 
 class TreeNodeTest : public testing::Test {
  protected:
-  TreeNodeTest() { tree_.clear(true); }
-  ~TreeNodeTest() override { free_tree(); }
+  void SetUp() override { tree_.clear(true); }
+  void TearDown() override { free_tree(); }
 
   void free_tree() {
     heap_.free_new(tree_.root().node);
