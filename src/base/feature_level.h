@@ -15,6 +15,7 @@ namespace kvorum {
 //   5  batches contain limits for the work of their writes; scripts and functions; users
 //   6  corrected results of writes; each has a constant below
 //   7  writes of any size; long strings are stored in chunks
+//   8  commands of Redis 8 and Valkey 9; subscriptions and options that all members share
 inline constexpr uint32_t kReadsCarryTime = 3;
 inline constexpr uint32_t kDataTypes = 4;
 inline constexpr uint32_t kWorkLimits = 5;
@@ -24,8 +25,10 @@ inline constexpr uint32_t kUsers = 5;
 inline constexpr uint32_t kEarlyKeysKept = 6;
 inline constexpr uint32_t kShortCursors = 6;  // SCAN's cursors are exact in a double
 inline constexpr uint32_t kAnySize = 7;
+inline constexpr uint32_t kRedis8 = 8;
+inline constexpr uint32_t kOneServer = 8;
 
 // The highest level that this version supports.
-inline constexpr uint32_t kFeatureLevelMax = 7;
+inline constexpr uint32_t kFeatureLevelMax = 8;
 
 }  // namespace kvorum
