@@ -223,6 +223,11 @@ void Connection::want_drained() {
   if (output_bytes() == 0) need_attention();
 }
 
+void Connection::release_output() {
+  output_held_ = false;
+  flush();
+}
+
 void Connection::flush() {
   if (closed_ || write_blocked_) return count_held();
   const Sent sent = send_output();
@@ -251,6 +256,7 @@ bool Connection::flush_borrowed() {
 }
 
 Connection::Sent Connection::send_output() {
+  if (output_held_) return Sent::kLater;
   if (local_peer_) return pass_output();
   while (output_bytes() > 0) {
     if (socket_.handshaking() && socket_.unsent_bytes() == 0) return Sent::kLater;

@@ -75,6 +75,9 @@ class Connection {
   size_t output_bytes() const { return output_.size() + socket_.unsent_bytes(); }
   // Requests one on_drained call once output_bytes() is zero, soon if it already is.
   void want_drained();
+  // Nothing is sent until release_output(), which sends immediately.
+  void hold_output() { output_held_ = true; }
+  void release_output();
 
   // Input. Bytes received and not consumed yet.
   size_t input_bytes() const { return input_.size(); }
@@ -174,6 +177,7 @@ class Connection {
   bool input_ended_ = false;
   // The kernel's buffer is full; write_event_ is armed.
   bool write_blocked_ = false;
+  bool output_held_ = false;
   bool close_when_flushed_ = false;
   bool closed_ = false;
   // on_closed has been called.
