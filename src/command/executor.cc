@@ -341,7 +341,7 @@ bool Executor::run_command(Keyspace& keys, Args args, std::string& out, resp::Pr
   const uint64_t effects_before = effects();
   if (write != nullptr) {
     run_write_at_level(spec, keys, args, reply);
-    users_changed_ |= (spec.flags & kFlagChangesUsers) != 0;
+    shared_changed_ |= (spec.flags & kFlagChangesShared) != 0;
   } else if (reads) {
     run_read(std::get<Read>(spec.handler), keys, args, reply);
   } else {

@@ -118,7 +118,7 @@ class Executor {
   // What scripts have published. Call this after every commit.
   std::vector<ScriptMessage> take_messages() { return std::exchange(messages_, {}); }
   // Whether users may have changed since the last call.
-  bool take_users_changed() { return std::exchange(users_changed_, false); }
+  bool take_shared_changed() { return std::exchange(shared_changed_, false); }
 
  private:
   // The index of the entry, and the item's position in it.
@@ -155,7 +155,7 @@ class Executor {
   size_t read_bytes_max_ = 0;
   size_t write_bytes_max_ = 0;
   std::vector<ScriptMessage> messages_;
-  bool users_changed_ = false;
+  bool shared_changed_ = false;
   // The permissions that were decoded last.
   std::string permissions_;
   std::shared_ptr<const acl::User> user_;

@@ -116,7 +116,7 @@ enum Flag : uint32_t {
   // Runs a script. If it is a write, its handler also runs on a view, up to the script's first
   // write.
   kFlagScript = 1 << 15,
-  kFlagChangesUsers = 1 << 16,  // only in the log; clients neither see nor send it
+  kFlagOnlyInLog = 1 << 16,  // clients neither see nor send it
 
   // COMMAND does not report the following.
   // Changes the login or the protocol, or does not have exactly one reply. So it only works on a
@@ -129,7 +129,8 @@ enum Flag : uint32_t {
   kFlagPublishes = 1 << 22,
   // A local command that reads the store, but that @read must not grant (SYNC).
   kFlagReadsStore = 1 << 23,
-  kFlagFreesSpace = 1 << 24,  // only removes, although it has no kFlagWrite
+  kFlagFreesSpace = 1 << 24,     // only removes, although it has no kFlagWrite
+  kFlagChangesShared = 1 << 25,  // client loops keep copies of what it changes, such as the users
 };
 
 // The positions of the keys among the arguments, as COMMAND reports them. last < 0 counts from the

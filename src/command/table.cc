@@ -120,7 +120,7 @@ const CommandSpec* CommandTable::find_name(std::string_view name) const {
 std::vector<const CommandSpec*> CommandTable::all_rows() const {
   std::vector<const CommandSpec*> rows;
   for (const Entry& entry : slots_) {
-    if (entry.spec != nullptr && (entry.spec->flags & kFlagChangesUsers) == 0)
+    if (entry.spec != nullptr && (entry.spec->flags & kFlagOnlyInLog) == 0)
       rows.push_back(entry.spec);
   }
   return rows;

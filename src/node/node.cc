@@ -17,12 +17,14 @@
 #include "node/folder/stored_state.h"
 #include "node/peers/own_address.h"
 #include "node/ports/admission.h"
+#include "node/ports/descriptor_limits.h"
 #include "node/ports/dns_port.h"
 #include "node/ports/http_port.h"
 #include "node/process.h"
 #include "node/process_signals.h"
 #include "node/raft_settings.h"
 #include "raft/configuration.h"
+#include "server/client/cluster/surveys.h"
 #include "server/commands/command_rows.h"
 #include "server/rdb/rdb_exporter.h"
 #include "server/topology/topology_tracker.h"
@@ -43,44 +45,6 @@ constexpr std::chrono::seconds kSilentStart{1};
 constexpr std::chrono::seconds kProgressPeriod{5};
 // Tells the service manager that the start takes at least another minute.
 constexpr std::string_view kMoreTime = "EXTEND_TIMEOUT_USEC=60000000";
-
-// An HTTP connection takes a socket and one end of a socket pair. The other end is a client.
-uint32_t room_for_clients(const Config& config) {
-  const uint32_t http = config.http.port == 0 ? 0 : 2 * config.http.max_connections;
-  const uint32_t others = http + DnsPort::descriptors(config);
-  const uint32_t room = make_room_for_clients(config.server.max_clients + others);
-  return room - std::min(room, others);
-}
-
-// If descriptors are scarce, the HTTP port gets at most half of them.
-void fit_http(Config& config) {
-  if (config.http.port == 0) return;
-  const uint32_t room = make_room_for_clients(4 * config.http.max_connections) / 4;
-  if (room >= config.http.max_connections) return;
-  log_warning("http.max_connections has been reduced to {}; increase 'ulimit -n' for more", room);
-  config.http.max_connections = room;
-}
-
-// As in Redis, the node serves fewer clients if the system's limit does not allow more.
-void fit_clients(Config& config) {
-  Config::Server& server = config.server;
-  const uint32_t room = room_for_clients(config);
-  if (room >= server.max_clients) return;
-  log_line(
-      config.embedded ? LogLevel::kInfo : LogLevel::kWarning,
-      "maxclients has been reduced from {} to {} to compensate for low ulimit. If you need higher "
-      "maxclients increase 'ulimit -n'",
-      fmt::make_format_args(server.max_clients, room));
-  server.max_clients = room;
-}
-
-std::string too_many_clients(const Config& config) {
-  const uint32_t room = room_for_clients(config);
-  if (room >= config.server.max_clients) return {};
-  return fmt::format(
-      "The operating system is not able to handle the specified number of clients, try with {}",
-      room);
-}
 
 }  // namespace
 
@@ -136,7 +100,7 @@ Node::Node(Config config, std::string config_file, DataFolder folder)
       settings_(std::move(config), std::move(config_file)),
       folder_(std::move(folder)) {
   if (!config_.embedded) net::ignore_sigpipe();
-  identity_ = {folder_.node(), folder_.cluster(), random_hex(40), clock_.wall_ms()};
+  identity_ = {folder_.node(), folder_.cluster(), random_hex(40), clock_.wall_ms(), random_u64()};
   add_all_rows(table_);
   table_.add(cluster_commands(config_.server.mode));
   history_table_.add(history_commands());
@@ -353,6 +317,9 @@ void Node::make_loops() {
   for (uint32_t number = 0; number < config_.server.io_threads; ++number) {
     loops_.add(std::make_unique<ClientLoop>(number, *services_));
   }
+  peers_->on_survey_note([this](raft::NodeId from, std::vector<std::string> note) {
+    pass_survey_note(*services_, loops_started_.load(), from, std::move(note));
+  });
   // With a single loop, all writes come from it. While the disk is fast, it also runs the stages of
   // the write path itself.
   if (config_.server.io_threads == 1) {
@@ -466,6 +433,7 @@ void Node::hand_over() {
 void Node::tick() {
   raft_->post(replica::RaftStage::Tick{});
   topology_->look();
+  if (state_.has_peers.load()) loops_.use_cluster_ids(identity_.run);
   certificates_.reload_if_requested();
   if (take_stop_signal()) stop();
   hand_over();
@@ -524,7 +492,8 @@ void Node::tell_progress() {
 }
 
 void Node::open_to_clients() {
-  if (std::exchange(loops_started_, true)) return;
+  if (loops_started_.exchange(true)) return;
+  if (state_.has_peers.load() || folder_.joined()) loops_.use_cluster_ids(identity_.run);
   loops_.start();
   for (auto& [socket, port] : std::exchange(early_sockets_, {})) {
     loops_.accept(std::move(socket), *port);

@@ -152,7 +152,7 @@ class Node {
   std::unique_ptr<net::Timer> look_timer_;
   // Accepted before the loops were started.
   std::vector<std::pair<net::Socket, const PortPolicy*>> early_sockets_;
-  bool loops_started_ = false;
+  std::atomic<bool> loops_started_{false};
   std::unique_ptr<replica::ReplayReader> replay_reader_;  // while the node starts
   raft::Index replayed_from_;
   raft::Index replayed_to_;  // clients are only served once the log is executed up to here

@@ -5,9 +5,21 @@
 
 namespace kvorum::peer {
 
+namespace {
+
+// It would delay the heartbeats on the quick connection.
+bool is_long_request(const Message& message) {
+  constexpr size_t kQuickBytesMax = 64 << 10;
+  const auto* request = std::get_if<Request>(&message);
+  return request != nullptr && !request->words.empty() &&
+         request->words.back().size() > kQuickBytesMax;
+}
+
+}  // namespace
+
 // Entries and forwarded batches are useless before those preceding them, and published messages
 // must arrive in order. Heartbeats reveal lost entries, so they must stay behind the entries they
-// refer to. All other messages are small and can be handled in any order.
+// refer to. All other messages can be handled in any order.
 bool keeps_order(const Message& message) {
   const auto* envelope = std::get_if<raft::Envelope>(&message);
   if (envelope != nullptr) {
@@ -39,7 +51,7 @@ bool asks_nothing(const Message& heartbeat) {
 Route Router::route(const Message& message) {
   using Connection = Route::Connection;
   Route route;
-  if (keeps_order(message)) route.message = Connection::kBulk;
+  if (keeps_order(message) || is_long_request(message)) route.message = Connection::kBulk;
   std::optional<raft::Envelope> urgent = urgent_part(message);
   if (!urgent) return route;
   const uint64_t round = std::get<raft::AppendRequest>(urgent->message).round;

@@ -182,7 +182,7 @@ void Applier::install(Install& request) {
   CHECK(replaced->applied == snapshot.meta.last, "the snapshot is not what it was said to be");
   Published after = published_of(*replaced, first_due());
   log_writer_->post_reset(snapshot.meta.last);
-  state_.users_version.fetch_add(1);
+  state_.shared_version.fetch_add(1);
   publish(after);
   state_.checkpoint_index.store(after.index.value(), std::memory_order_relaxed);
   clients_.events_skipped();
@@ -217,7 +217,7 @@ size_t Applier::apply_some(Chunk entries) {
       take_back(before, live.events);
       continue;
     }
-    if (executor_.take_users_changed()) state_.users_version.fetch_add(1);
+    if (executor_.take_shared_changed()) state_.shared_version.fetch_add(1);
     publish(executed_);
     for (command::ScriptMessage& message : executor_.take_messages()) {
       clients_.published(std::move(message.channel), std::move(message.text), message.shard);

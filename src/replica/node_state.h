@@ -28,8 +28,9 @@ struct NodeState {
   std::atomic<uint64_t> first_deadline{0};  // 0: no key has one
   std::atomic<uint64_t> expired_keys{0};
   std::atomic<uint32_t> feature_level{0};
-  std::atomic<uint64_t> users_version{0};  // grows whenever the users may have changed
-  WorkingThread executing;                 // while entries are executed
+  // Grows whenever the users, the shared options or the reporters may have changed.
+  std::atomic<uint64_t> shared_version{0};
+  WorkingThread executing;  // while entries are executed
 
   // Set by the node at its start. If it is not 0, this node's state differs from the majority's. It
   // serves no clients until a snapshot that reaches this index has replaced that state.

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "command/families.h"
+#include "script/pubsub_calls.h"
 #include "state/database.h"
 
 namespace kvorum::script {
@@ -42,20 +43,6 @@ void call_select(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.ok();
 }
 
-// Each node has other subscribers, so the script cannot learn their number.
-template <bool kShard>
-void call_publish(Keyspace& keys, Args args, ReplyWriter& reply) {
-  if (command::is_watch_channel(args[1])) {
-    return reply.error(
-        "ERR channels that begin with __watch__: or __watch__@ carry changes of keys alone");
-  }
-  if (args[1].size() > keys.work_limits().key_bytes_max) {
-    return reply.error("ERR the channel's name is too long (storage.max_key_bytes)");
-  }
-  keys.publish({std::string(args[1]), std::string(args[2]), kShard});
-  reply.integer(0);
-}
-
 constexpr command::CommandSpec kOwnRows[] = {
     {.name = "ping",
      .arity = -1,
@@ -74,14 +61,6 @@ constexpr command::CommandSpec kOwnRows[] = {
      .flags = command::kFlagFast,
      .categories = "@connection",
      .handler = command::Read{call_select}},
-    {.name = "publish",
-     .arity = 3,
-     .flags = command::kFlagFast | command::kFlagPubSub | command::kFlagPublishes,
-     .handler = command::Write{call_publish<false>}},
-    {.name = "spublish",
-     .arity = 3,
-     .flags = command::kFlagFast | command::kFlagPubSub | command::kFlagPublishes,
-     .handler = command::Write{call_publish<true>}},
 };
 
 // Not taken from the server's table, which grows without a new feature level.
@@ -103,6 +82,7 @@ const command::CommandTable& callable_commands() {
     command::CommandTable table;
     command::add_families(table);
     table.add(kOwnRows);
+    table.add(pubsub_calls());
     return table;
   }());
   return kTable;

@@ -40,6 +40,7 @@ struct NodeIdentity {
   std::string cluster;  // 32 hexadecimal digits
   std::string run_id;   // 40 hexadecimal digits, new at every start, as in Redis
   UnixMillis started_at = 0;
+  uint64_t run = 0;  // random, new at every start
 };
 
 enum class ShutdownMode : uint8_t { kCheckpoint, kNoCheckpoint };

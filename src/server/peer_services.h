@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "config/config.h"
 #include "peer/access.h"
@@ -18,8 +19,11 @@ class PeerServices {
 
   // Whether the link from this node to a member is up.
   virtual bool reaches(raft::NodeId member) const = 0;
+  // The other members to which it is.
+  virtual std::vector<raft::NodeId> reached_members() const = 0;
   // Whether clients without a password may not do everything.
   virtual void set_users_required(bool required) = 0;
+  virtual void send(raft::NodeId to, peer::Message message) = 0;
   // Sends to all other members.
   virtual void broadcast(peer::Message message) = 0;
   // RAFT ADD: asks the node at this peer address for its identity, then has it added as a learner.

@@ -161,7 +161,7 @@ class Scripts(unittest.TestCase):
         messages = [b"first", b"second", b"third"]
         with Cluster(3, OPTIONS, proxied=False) as cluster, self.expect_news(cluster, messages):
             for node, message in zip(cluster.nodes, messages):
-                self.assertEqual(call(node, "EVAL", publish, 0, message), 0)
+                self.assertEqual(call(node, "EVAL", publish, 0, message), 3)
                 cluster.wait_caught_up()
 
 

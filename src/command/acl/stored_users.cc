@@ -72,7 +72,7 @@ void change_users(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
 constexpr CommandSpec kStoredUserRows[] = {
     {.name = "users",
      .arity = -3,
-     .flags = kFlagChangesUsers | kFlagNoSlowlog,
+     .flags = kFlagOnlyInLog | kFlagChangesShared | kFlagNoSlowlog,
      .handler = Write{change_users},
      .level = kUsers},
 };

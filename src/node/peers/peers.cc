@@ -12,6 +12,7 @@
 #include "node/raft_settings.h"
 #include "peer/handshake.h"
 #include "raft/configuration.h"
+#include "server/client/cluster/surveys.h"
 
 namespace kvorum::server {
 
@@ -127,6 +128,15 @@ bool Peers::reaches(raft::NodeId member) const {
       [member](const replica::AddressBook& book) { return book.is_linked(member); });
 }
 
+std::vector<raft::NodeId> Peers::reached_members() const {
+  const std::shared_ptr<const Members> all = members();
+  std::vector<raft::NodeId> reached;
+  for (const raft::Member& member : *all) {
+    if (member.id != self_.id && reaches(member.id)) reached.push_back(member.id);
+  }
+  return reached;
+}
+
 void Peers::set_access(peer::Access access) {
   const bool closes = access.closed() && !asker_.access()->closed();
   asker_.set_access(access);
@@ -212,6 +222,11 @@ void Peers::peer_message(raft::NodeId from, peer::Message message) {
     return book.heard_from_stranger(from);
   };
   if (raft::find_member(*members(), from) == nullptr && addresses_->with_book(is_news)) post_look();
+  auto* request = std::get_if<peer::Request>(&message);
+  if (request != nullptr && is_survey_note(*request)) {
+    if (raft::find_member(*members(), from) == nullptr) return;
+    return on_survey_note_(from, std::move(request->words));
+  }
   large_messages_->pass({from, std::move(message)});
 }
 

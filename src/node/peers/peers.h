@@ -51,6 +51,9 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
     on_diverged_ = std::move(diverged);
     on_rebuilt_ = std::move(rebuilt);
   }
+  // Sets who gets the notes of server::Surveys, on the network's thread. Call this before start().
+  using SurveyNote = std::function<void(raft::NodeId from, std::vector<std::string> note)>;
+  void on_survey_note(SurveyNote heard) { on_survey_note_ = std::move(heard); }
   void start();
   // No more messages arrive after it returns. Call this before the raft stage ends.
   void stop();
@@ -58,6 +61,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   void post_look() { joiner_->post_look(); }
 
   bool reaches(raft::NodeId member) const override;
+  std::vector<raft::NodeId> reached_members() const override;
   void set_users_required(bool required) override;
   void broadcast(peer::Message message) override { network_->post_send_all(std::move(message)); }
   void post_add(std::string address, replica::AdminDone done) override {
@@ -110,6 +114,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   const std::function<void(std::string)> on_end_;
   std::function<void(std::string)> on_diverged_;
   std::function<void()> on_rebuilt_;
+  SurveyNote on_survey_note_;
   raft::Member self_;
   Asker asker_;
   SecondClusterGuard guard_;

@@ -4,6 +4,7 @@
 
 #include <chrono>
 
+#include "base/bytes.h"
 #include "net/connection.h"
 #include "server/client/text.h"
 
@@ -15,8 +16,8 @@ int64_t seconds(Monotonic time) {
   return std::chrono::duration_cast<std::chrono::seconds>(time).count();
 }
 
-bool over_unix_socket(const Session& session) {
-  return session.address.starts_with('/') || session.address.ends_with(":0");
+bool is_unix_socket(std::string_view address) {
+  return address.starts_with('/') || address.ends_with(":0");
 }
 
 // Redis' letters, in Redis' order.
@@ -32,7 +33,7 @@ std::string flags(const Session& session, bool asks) {
     if (session.tracking->options.broadcast) letters.push_back('B');
   }
   if (session.closing) letters.push_back('c');
-  if (over_unix_socket(session)) letters.push_back('U');
+  if (is_unix_socket(session.address)) letters.push_back('U');
   if (session.consistency == Consistency::kEventual) letters.push_back('r');
   if (session.no_evict) letters.push_back('e');
   if (session.no_touch) letters.push_back('T');
@@ -103,6 +104,38 @@ bool ClientFilter::matches(const Session& session, Monotonic now) const {
          (!local_address || session.local_address == *local_address) &&
          (!user || session.account->user.name == *user) &&
          (!age_s_min || seconds(now - session.connected_at) >= *age_s_min);
+}
+
+bool ClientFilter::names_one() const {
+  return id || (address && !is_unix_socket(*address));
+}
+
+//   filter = id:varint type+1:u8 age:varint (set:u8 text:bytes){3}        a number of 0 is not set
+std::string ClientFilter::encode() const {
+  std::string encoded;
+  ByteWriter writer(encoded);
+  writer.varint(id.value_or(0));
+  writer.u8(static_cast<uint8_t>(type ? static_cast<int>(*type) + 1 : 0));
+  writer.varint(static_cast<uint64_t>(age_s_min.value_or(0)));
+  for (const auto* text : {&address, &local_address, &user}) {
+    writer.u8(text->has_value() ? 1 : 0);
+    writer.string(text->value_or(""));
+  }
+  return encoded;
+}
+
+std::optional<ClientFilter> ClientFilter::decode(std::string_view encoded) {
+  ClientFilter filter;
+  ByteReader reader(encoded);
+  if (const uint64_t number = reader.varint(); number != 0) filter.id = number;
+  if (const uint8_t kind = reader.u8(); kind != 0) filter.type = static_cast<ClientType>(kind - 1);
+  if (const uint64_t age = reader.varint(); age != 0) filter.age_s_min = static_cast<int64_t>(age);
+  for (auto* text : {&filter.address, &filter.local_address, &filter.user}) {
+    const bool set = reader.u8() != 0;
+    const std::string_view bytes = reader.string();
+    if (set) *text = bytes;
+  }
+  return reader.done() ? std::optional(filter) : std::nullopt;
 }
 
 }  // namespace kvorum::server

@@ -40,6 +40,12 @@ struct ClientFilter {
   std::optional<int64_t> age_s_min = {};
 
   bool matches(const Session& session, Monotonic now) const;
+  // Whether at most one connection in the cluster can match.
+  bool names_one() const;
+
+  // For other members.
+  std::string encode() const;
+  static std::optional<ClientFilter> decode(std::string_view encoded);
 };
 
 }  // namespace kvorum::server

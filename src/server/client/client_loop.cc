@@ -13,6 +13,7 @@
 #include "config/log_memory.h"
 #include "net/connection_set.h"
 #include "replica/raft_stage.h"
+#include "server/client/cluster/cluster_share.h"
 #include "server/client/loop_group.h"
 #include "server/client/slow_notes.h"
 #include "server/session/authentication.h"
@@ -107,9 +108,10 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
       dispatcher_(*this, context_, answers_, holds_, read_commands_, write_commands_,
                   script_commands_, transactions_),
       users_(*this),
+      cluster_(std::make_unique<ClusterShare>(*this, context_)),
       changes_(context_, output_limits_, subscribers_, tracking_, streams_, blocked_reads_,
                blocked_writes_),
-      subscribers_(context_, reader_, output_limits_, changes_),
+      subscribers_(context_, reader_, output_limits_, changes_, cluster_->reports()),
       tracking_(context_, reader_, writes_, output_limits_, subscribers_),
       streams_(context_, reader_, subscribers_),
       blocked_reads_(context_, reader_, subscribers_),
@@ -143,7 +145,7 @@ void ClientLoop::stop() {
 // Messages
 
 void ClientLoop::post_applied(raft::Index index) {
-  if (pending_reads_.awaits(index)) post(Applied{index});
+  if (pending_reads_.awaits(index) || cluster_->applied_waits().any()) post(Applied{index});
 }
 
 void ClientLoop::post_executed(uint64_t batch,
@@ -167,6 +169,7 @@ void ClientLoop::post_events(Events events) {
 bool ClientLoop::drain() {
   if (!mailbox_.drain(inbox_)) return false;
   users_.refresh();
+  cluster_->refresh();
   for (Message& message : inbox_) {
     std::visit([this](auto& content) { handle(content); }, message);
   }
@@ -179,6 +182,7 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
   if (!outcome.slow.empty()) note_slow_writes(context_, writes_, outcome);
   writes_.complete(std::move(outcome), [this](const WriteTarget& target, const WriteReply& reply) {
     if (target.blocked != 0) return blocked_writes_.tried(target.blocked, reply);
+    if (target.own) return cluster_->writes().answered(reply.bytes);
     if (target.migration != 0) return migrations_.removed(target.migration, reply);
     if (target.deferral != 0) {
       DeferredReply deferred{
@@ -228,6 +232,7 @@ void ClientLoop::handle(ReadGranted& message) {
 
 void ClientLoop::handle(Applied& message) {
   pending_reads_.applied(message.index);
+  cluster_->applied_waits().look();
 }
 
 void ClientLoop::handle(Task& task) {
@@ -380,6 +385,7 @@ void ClientLoop::look_ahead(const Session& session, std::string_view input) {
 
 size_t ClientLoop::run_commands(Session& session, std::string_view input) {
   if (wind_down_.begun()) return input.size();
+  if (session.awaited_report == Session::Report::kInFlight) return 0;
   size_t consumed = 0;
   auto consume = [&](size_t bytes) {
     consumed += bytes;
@@ -478,6 +484,7 @@ void ClientLoop::finish_turn() {
   tracking_.finish_turn();
   blocked_reads_.finish_turn();
   blocked_writes_.finish_turn();
+  cluster_->finish_turn();
   if (!writes_.finish_turn()) events().look_again();
   pending_reads_.finish_turn();
   short_reads_.finish_turn();
@@ -487,6 +494,7 @@ void ClientLoop::finish_turn() {
 void ClientLoop::housekeeping() {
   measure_rate();
   users_.look_after();
+  cluster_->look_after();
   pending_reads_.look_after(context_.patient_now(),
                             std::chrono::milliseconds(config().server.request_timeout_ms));
   replica_waits_.look_after();

@@ -41,6 +41,8 @@
 
 namespace kvorum::server {
 
+class ClusterShare;
+
 class ClientLoop final : public Stage {
  public:
   ClientLoop(uint32_t number, NodeServices& node);
@@ -102,6 +104,7 @@ class ClientLoop final : public Stage {
   OutputLimits& output_limits() { return output_limits_; }
   MemoryShare& memory() { return memory_; }
   Users& users() { return users_; }
+  ClusterShare& cluster() { return *cluster_; }
   Waits& waits() { return waits_; }
   Subscribers& subscribers() { return subscribers_; }
   Monitors& monitors() { return monitors_; }
@@ -191,6 +194,7 @@ class ClientLoop final : public Stage {
   Transactions transactions_;
   Dispatcher dispatcher_;
   Users users_;
+  std::unique_ptr<ClusterShare> cluster_;
   ChangeDelivery changes_;
   Subscribers subscribers_;
   ClientTracking tracking_;

@@ -42,6 +42,13 @@ void LoopGroup::stop() {
   for (auto& loop : loops_) loop->stop();
 }
 
+// Ids stay exact in a double, and above those of a node that began alone.
+void LoopGroup::use_cluster_ids(uint64_t random) {
+  constexpr uint64_t kFirst = uint64_t{1} << 40;
+  constexpr uint64_t kRange = uint64_t{1} << 52;
+  if (next_session_id_.load() < kFirst) next_session_id_.store(kFirst + random % kRange);
+}
+
 void LoopGroup::accept(net::Socket socket, const PortPolicy& port) {
   uint64_t id = next_session_id();
   loop_of(id).post(ClientLoop::Accepted{std::move(socket), id, nullptr, &port});

@@ -35,6 +35,9 @@ class LoopGroup final : public replica::ClientGateway {
   ClientLoop& loop_of(uint64_t session_id) { return *loops_[session_id % loops_.size()]; }
 
   uint64_t next_session_id() { return next_session_id_.fetch_add(1, std::memory_order_relaxed); }
+  // Continues at a random id, so that a CLIENT ID names one connection in the whole cluster. Only
+  // the first call has an effect.
+  void use_cluster_ids(uint64_t random);
   // Passes a new connection to the next loop. Any thread. Connections are numbered (CLIENT ID) in
   // the order of these calls.
   void accept(net::Socket socket, const PortPolicy& port);

@@ -49,7 +49,7 @@ Result<acl::StoredUsers> read_users_file(const std::string& path,
 // Following the replicated state
 
 void Users::refresh() {
-  const uint64_t version = loop_.node().state.users_version.load();
+  const uint64_t version = loop_.node().state.shared_version.load();
   if (version == version_ && loop_.config().server.requirepass == requirepass_) return;
   acl::StoredUsers stored;
   LocalReader& reader = loop_.reader();

@@ -48,6 +48,7 @@ struct WriteTarget {
   uint64_t migration = 0;  // not 0: the removal of a key by MIGRATE (Migrations)
   uint64_t script = 0;     // not 0: the script that it runs (WritingScripts)
   uint64_t deferral = 0;   // not 0: it answers a deferred command (Users)
+  bool own = false;        // no client has sent it (OwnWrites)
   bool pops = false;       // a transaction that contains a pop
   bool brief = false;      // see command::is_brief()
 };

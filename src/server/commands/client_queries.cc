@@ -8,10 +8,12 @@
 #include <utility>
 #include <vector>
 
+#include "base/parse_number.h"
 #include "net/connection.h"
 #include "resp/decimal.h"
 #include "server/client/client_lines.h"
 #include "server/client/client_loop.h"
+#include "server/client/cluster/cluster_share.h"
 #include "server/client/loop_group.h"
 #include "server/client/text.h"
 #include "server/commands/client_commands.h"
@@ -34,7 +36,31 @@ std::string unknown_type(std::string_view word) {
   return fmt::format("ERR Unknown client type '{}'", word);
 }
 
-// Replies with the lines of `ids` in their order, or with the lines of all clients that match.
+// This node's lines come first, unless `ids` gives an order.
+std::string joined_lines(std::vector<Lines> loops, const SurveyWords& others,
+                         const std::optional<std::vector<int64_t>>& ids) {
+  Lines here;
+  for (Lines& lines : loops) here.merge(lines);
+  Lines elsewhere;
+  for (size_t i = 0; i + 1 < others.size(); i += 2) {
+    elsewhere.emplace(parse_number<uint64_t>(others[i]).value_or(0), others[i + 1]);
+  }
+  std::string text;
+  if (!ids) {
+    for (const auto& [id, line] : here) text += line;
+    for (const auto& [id, line] : elsewhere) text += line;
+    return text;
+  }
+  here.merge(elsewhere);
+  for (int64_t id : *ids) {
+    auto line = here.find(static_cast<uint64_t>(id));
+    if (line != here.end()) text += line->second;
+  }
+  return text;
+}
+
+// Replies with the lines of `ids`, or of all clients that match. Programs find each other by name,
+// so that includes the named clients of other members.
 void reply_lines(ClientContext& client, ClientFilter filter,
                  std::optional<std::vector<int64_t>> ids, AskingClient who) {
   auto look = [filter, who](ClientLoop& loop) {
@@ -45,22 +71,20 @@ void reply_lines(ClientContext& client, ClientFilter filter,
     });
     return lines;
   };
-  Deferred deferred = client.defer();
-  auto finish = [deferred, ids = std::move(ids)](std::vector<Lines> answers) {
-    Lines all;
-    for (Lines& lines : answers) all.merge(lines);
-    std::string text;
-    if (ids) {
-      for (int64_t id : *ids) {
-        auto line = all.find(static_cast<uint64_t>(id));
-        if (line != all.end()) text += line->second;
-      }
-    } else {
-      for (const auto& [id, line] : all) text += line;
-    }
-    deferred.reply([&](resp::ReplyWriter& reply) { reply.verbatim("txt", text); });
+  SurveyWords question{survey::kNamedClients, filter.encode()};
+  if (ids) {
+    question = {survey::kClientsById};
+    for (int64_t id : *ids) question.push_back(std::to_string(id));
+  }
+  auto look_here = [&loop = client.loop(), deferred = client.defer(), look,
+                    ids = std::move(ids)](SurveyWords others) {
+    auto finish = [deferred, ids, others = std::move(others)](std::vector<Lines> answers) {
+      const std::string text = joined_lines(std::move(answers), others, ids);
+      deferred.reply([&](resp::ReplyWriter& reply) { reply.verbatim("txt", text); });
+    };
+    loop.node().loops.gather<Lines>(loop, look, finish);
   };
-  client.node().loops.gather<Lines>(client.loop(), look, finish);
+  survey_others(client, question, look_here);
 }
 
 struct KillOptions {
@@ -152,14 +176,22 @@ void client_kill(ClientContext& client, Args args) {
     });
     return killed;
   };
-  Deferred deferred = client.defer();
-  auto finish = [deferred, by_address_alone, kills_itself](std::vector<int64_t> counts) {
-    int64_t killed = std::accumulate(counts.begin(), counts.end(), int64_t{kills_itself ? 1 : 0});
+  auto answer = [deferred = client.defer(), by_address_alone](int64_t killed) {
     deferred.reply([&](resp::ReplyWriter& reply) {
       if (!by_address_alone) return reply.integer(killed);
       if (killed == 0) return reply.error("ERR No such client");
       reply.ok();
     });
+  };
+  // Operators drain a node with the other filters, so those stay on it.
+  const bool looks_further = options.filter.names_one() && may_reach_other_nodes(client.session());
+  auto finish = [&loop = client.loop(), answer, kills_itself, looks_further,
+                 filter = options.filter](std::vector<int64_t> counts) {
+    int64_t killed = std::accumulate(counts.begin(), counts.end(), int64_t{kills_itself ? 1 : 0});
+    if (killed > 0 || !looks_further) return answer(killed);
+    loop.cluster().surveys().ask_others(
+        {survey::kKill, filter.encode()},
+        [answer](const SurveyWords& ids) { answer(std::ssize(ids)); });
   };
   client.node().loops.gather<int64_t>(client.loop(), kill, finish);
   if (kills_itself) client.close_after_reply();

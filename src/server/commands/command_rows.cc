@@ -6,6 +6,8 @@
 
 #include "command/acl/stored_users.h"
 #include "command/families.h"
+#include "command/shared/stored_options.h"
+#include "command/shared/subscriber_counts.h"
 #include "script/commands.h"
 
 namespace kvorum::server {
@@ -18,6 +20,8 @@ void add_all_rows(command::CommandTable& table) {
   table.add(tracking_commands());
   table.add(acl_commands());
   table.add(command::acl::stored_user_commands());
+  table.add(command::stored_option_commands());
+  table.add(command::subscriber_count_commands());
   table.add(config_commands());
   table.add(command_commands());
   table.add(slow_log_commands());

@@ -6,6 +6,7 @@
 
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
+#include "server/client/cluster/cluster_share.h"
 #include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
 
@@ -33,23 +34,11 @@ void config_set(ClientContext& client, Args args) {
   if (args.size() % 2 != 0) return client.reply().error("ERR syntax error");
   std::vector<RuntimeSettings::Pair> pairs;
   for (size_t i = 2; i < args.size(); i += 2) pairs.emplace_back(args[i], args[i + 1]);
-  RuntimeSettings& settings = client.node().settings;
-  const NotifyFlags notified = settings.snapshot()->watch.notify_keyspace_events;
-  const Status status = settings.set(pairs);
-  if (notified == settings.snapshot()->watch.notify_keyspace_events) {
-    return write_status(status, client.reply());
+  const Status status = client.node().settings.set(pairs);
+  if (status && sets_shared_option(*client.node().table.find(args), args)) {
+    return client.loop().cluster().options().share(client, args);
   }
-  // Reply after every loop has updated its listening, so that subscribers are notified of every
-  // change after the reply.
-  Deferred deferred = client.defer();
-  auto listen = [](ClientLoop& loop) {
-    loop.subscribers().update_listening();
-    return char{};
-  };
-  auto answer = [deferred, status](const std::vector<char>&) {
-    deferred.reply([&](resp::ReplyWriter& reply) { write_status(status, reply); });
-  };
-  client.node().loops.gather<char>(client.loop(), listen, answer);
+  write_status(status, client.reply());
 }
 
 void config_rewrite(ClientContext& client, Args) {

@@ -1,14 +1,17 @@
 // SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and their opposites, PUBLISH, SPUBLISH, PUBSUB.
 
 #include <algorithm>
+#include <map>
 #include <numeric>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "base/parse_number.h"
 #include "net/connection.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
+#include "server/client/cluster/cluster_share.h"
 #include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
 #include "server/peer_services.h"
@@ -189,86 +192,73 @@ void publish(ClientContext& client, Args args) {
   if (args[1].size() > client.loop().config().storage.max_key_bytes) {
     return client.reply().error("ERR the channel's name is too long (storage.max_key_bytes)");
   }
+  size_t elsewhere = 0;
   if (client.node().state.has_peers.load(std::memory_order_relaxed)) {
+    // First, so that whoever is counted had subscribed before the message arrives.
+    elsewhere = client.loop().cluster().receivers_elsewhere(args[1], kShard);
     client.node().peers.broadcast(
         peer::PublishedMessage{std::string(args[1]), std::string(args[2]), kShard});
   }
   LoopGroup& loops = client.node().loops;
   if (loops.size() == 1) {
     size_t receivers = client.loop().subscribers().publish(args[1], args[2], kShard);
-    return client.reply().integer(static_cast<int64_t>(receivers));
+    return client.reply().integer(static_cast<int64_t>(receivers + elsewhere));
   }
   auto deliver = [channel = std::string(args[1]),
                   message = std::string(args[2])](ClientLoop& loop) {
     return loop.subscribers().publish(channel, message, kShard);
   };
   Deferred deferred = client.defer();
-  loops.gather<size_t>(client.loop(), deliver, [deferred](std::vector<size_t> receivers) {
-    size_t all = std::accumulate(receivers.begin(), receivers.end(), size_t{0});
-    deferred.reply([all](resp::ReplyWriter& reply) { reply.integer(static_cast<int64_t>(all)); });
-  });
-}
-
-// The names from all loops, without duplicates.
-Names merged(const std::vector<std::vector<std::string>>& answers) {
-  Names all;
-  for (const auto& names : answers) all.insert(names.begin(), names.end());
-  return all;
+  loops.gather<size_t>(
+      client.loop(), deliver, [deferred, elsewhere](std::vector<size_t> receivers) {
+        size_t all = std::accumulate(receivers.begin(), receivers.end(), elsewhere);
+        deferred.reply(
+            [all](resp::ReplyWriter& reply) { reply.integer(static_cast<int64_t>(all)); });
+      });
 }
 
 template <bool kShard>
 void pubsub_channels(ClientContext& client, Args args) {
   // The name of a watch contains that of a key.
-  auto list = [pattern = std::string(args.size() > 2 ? args[2] : ""),
-               with_watches = client.session().account->readable.all](ClientLoop& loop) {
-    std::vector<std::string> names = loop.subscribers().pubsub().channels(pattern, kShard);
+  const bool with_watches = client.session().account->readable.all;
+  const std::string pattern(args.size() > 2 ? args[2] : "");
+  auto finish = [deferred = client.defer(), with_watches](SurveyWords names) {
     if (!with_watches) std::erase_if(names, is_watch_channel);
-    return names;
+    deferred.reply([all = Names(names.begin(), names.end())](resp::ReplyWriter& reply) {
+      reply.array(all.size());
+      for (const std::string& name : all) reply.bulk(name);
+    });
   };
-  Deferred deferred = client.defer();
-  client.node().loops.gather<std::vector<std::string>>(
-      client.loop(), list, [deferred](std::vector<std::vector<std::string>> answers) {
-        deferred.reply([all = merged(answers)](resp::ReplyWriter& reply) {
-          reply.array(all.size());
-          for (const std::string& name : all) reply.bulk(name);
-        });
-      });
+  survey_all(client, {survey::kChannels, kShard ? "1" : "0", pattern}, finish);
 }
 
 template <bool kShard>
 void pubsub_numsub(ClientContext& client, Args args) {
-  std::vector<std::string> channels(args.begin() + 2, args.end());
-  auto count = [channels](ClientLoop& loop) {
-    std::vector<size_t> counts;
-    for (const std::string& channel : channels) {
-      counts.push_back(loop.subscribers().pubsub().subscribers(channel, kShard));
+  const std::vector<std::string> channels(args.begin() + 2, args.end());
+  const Names distinct(channels.begin(), channels.end());
+  SurveyWords question{survey::kSubscribers, kShard ? "1" : "0"};
+  question.insert(question.end(), distinct.begin(), distinct.end());
+  survey_all(client, question, [deferred = client.defer(), channels](const SurveyWords& answers) {
+    std::map<std::string_view, int64_t> counts;
+    for (size_t i = 0; i + 1 < answers.size(); i += 2) {
+      counts[answers[i]] += parse_number<uint32_t>(answers[i + 1]).value_or(0);
     }
-    return counts;
-  };
-  Deferred deferred = client.defer();
-  client.node().loops.gather<std::vector<size_t>>(
-      client.loop(), count, [deferred, channels](std::vector<std::vector<size_t>> answers) {
-        deferred.reply([&](resp::ReplyWriter& reply) {
-          reply.array(2 * channels.size());  // in RESP3 too, as in Redis
-          for (size_t i = 0; i < channels.size(); ++i) {
-            size_t all = 0;
-            for (const auto& counts : answers) all += counts[i];
-            reply.bulk(channels[i]);
-            reply.integer(static_cast<int64_t>(all));
-          }
-        });
-      });
+    deferred.reply([&](resp::ReplyWriter& reply) {
+      reply.array(2 * channels.size());  // in RESP3 too, as in Redis
+      for (const std::string& channel : channels) {
+        reply.bulk(channel);
+        reply.integer(counts[channel]);
+      }
+    });
+  });
 }
 
 void pubsub_numpat(ClientContext& client, Args) {
-  Deferred deferred = client.defer();
-  client.node().loops.gather<std::vector<std::string>>(
-      client.loop(), [](ClientLoop& loop) { return loop.subscribers().pubsub().patterns(); },
-      [deferred](std::vector<std::vector<std::string>> answers) {
-        deferred.reply([count = merged(answers).size()](resp::ReplyWriter& reply) {
-          reply.integer(static_cast<int64_t>(count));
-        });
-      });
+  survey_all(client, {survey::kPatterns}, [deferred = client.defer()](const SurveyWords& names) {
+    deferred.reply([count = Names(names.begin(), names.end()).size()](resp::ReplyWriter& reply) {
+      reply.integer(static_cast<int64_t>(count));
+    });
+  });
 }
 
 void pubsub_help(ClientContext& client, Args) {

@@ -5,7 +5,7 @@
 #include "command/parse.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
-#include "server/client/loop_group.h"
+#include "server/client/cluster/surveys.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
 
@@ -29,14 +29,11 @@ void client_unblock(ClientContext& client, Args args) {
   }
   const std::optional<int64_t> number = command::parse_integer(args[2], client.reply());
   if (!number) return;
-  const auto id = static_cast<uint64_t>(*number);
-  ClientLoop& there = client.node().loops.loop_of(id);
-  if (&there == &client.loop()) {
-    return client.reply().integer(there.unblock(id, how) ? 1 : 0);
-  }
-  there.post_task([deferred = client.defer(), id, how](ClientLoop& loop) {
-    const bool unblocked = loop.unblock(id, how);
-    deferred.reply([&](resp::ReplyWriter& reply) { reply.integer(unblocked ? 1 : 0); });
+  if (client.loop().unblock(static_cast<uint64_t>(*number), how)) return client.reply().integer(1);
+  const SurveyWords question{survey::kUnblock, std::to_string(*number),
+                             how == Unblock::kError ? "1" : "0"};
+  survey_all(client, question, [deferred = client.defer()](const SurveyWords& unblocked) {
+    deferred.reply([&](resp::ReplyWriter& reply) { reply.integer(unblocked.empty() ? 0 : 1); });
   });
 }
 

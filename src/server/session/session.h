@@ -178,7 +178,7 @@ struct Session {
   // until the pause ends, as in Redis.
   bool owes_reply() const {
     return writes_in_flight > 0 || deferred || read_point.request != 0 ||
-           (waits && !(paused && input_ended));
+           awaited_report != Report::kNone || (waits && !(paused && input_ended));
   }
   // What it waited for has happened: its input is processed again.
   void resume(Monotonic now);
@@ -216,6 +216,10 @@ struct Session {
   Subscriptions shard_channels;
   size_t subscription_bytes = 0;  // of all subscriptions, approximately
   size_t compared_patterns = 0;   // see PatternIndex
+  // Its output is held until a report has counted its subscriptions (SubscriberReports). While that
+  // report is in flight, its commands wait too.
+  enum class Report : uint8_t { kNone, kNext, kInFlight };
+  Report awaited_report = Report::kNone;
   Watcher watcher;
   RdbRequest rdb;
   std::unique_ptr<TrackingState> tracking;  // null while CLIENT TRACKING is off

@@ -29,7 +29,7 @@ std::string granted_key(size_t version) {
 }  // namespace
 
 const acl::StoredUsers& KnownUsers::refresh(Node& node, storage::View& view, Mutation mutation) {
-  const uint64_t version = node.state().users_version.load();
+  const uint64_t version = node.state().shared_version.load();
   if (version == version_) return users_;
   const bool first = !std::exchange(version_, version);
   const uint64_t snapshots = node.store().replacements();

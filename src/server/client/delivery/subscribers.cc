@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "resp/reply_writer.h"
+#include "server/client/cluster/subscriber_reports.h"
 
 namespace kvorum::server {
 
@@ -25,6 +26,7 @@ void Subscribers::subscribe(Subscription& subscription) {
     feed_.watch(subscription);
   } else {
     pubsub().subscribe(subscription);
+    reports_.count(subscription, true);
   }
   update_listening();
   // The feed may still have to pass older changes.
@@ -42,6 +44,7 @@ void Subscribers::unsubscribe(Subscription& subscription) {
     feed_.unwatch(subscription);
   } else {
     pubsub().unsubscribe(subscription);
+    reports_.count(subscription, false);
   }
   update_listening();
 }

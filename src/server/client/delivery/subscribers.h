@@ -19,14 +19,21 @@
 
 namespace kvorum::server {
 
+class SubscriberReports;
+
 // Parts of a client loop that need the changes of all keys while they have clients to serve.
 enum class ChangeReader : uint8_t { kTracking, kStreams };
 
 class Subscribers {
  public:
   // `sink` receives what the feed delivers.
-  Subscribers(LoopContext& loop, LocalReader& reader, OutputLimits& output, WatchSink& sink)
-      : loop_(loop), reader_(reader), output_(output), feed_(sink, loop.node.state.interest) {}
+  Subscribers(LoopContext& loop, LocalReader& reader, OutputLimits& output, WatchSink& sink,
+              SubscriberReports& reports)
+      : loop_(loop),
+        reader_(reader),
+        output_(output),
+        reports_(reports),
+        feed_(sink, loop.node.state.interest) {}
 
   PubSub& pubsub() { return feed_.pubsub(); }
   WatchFeed& feed() { return feed_; }
@@ -58,6 +65,7 @@ class Subscribers {
   LoopContext& loop_;
   LocalReader& reader_;
   OutputLimits& output_;
+  SubscriberReports& reports_;
   WatchFeed feed_;
   PubSub announcements_;
   std::array<bool, 2> needs_changes_{};  // by ChangeReader

@@ -8,6 +8,7 @@
 #include "base/logger.h"
 #include "replica/members/feature_levels.h"
 #include "server/client/client_loop.h"
+#include "server/client/cluster/shared_options.h"
 #include "server/client/disk_admission.h"
 #include "server/client/text.h"
 #include "server/client/transaction_reads.h"
@@ -64,7 +65,7 @@ bool queues(const Session& session, const Call& call) {
 const CommandSpec* find_row(const NodeServices& node, command::Args args) {
   if (command::is_qualified(args[0])) return nullptr;
   const CommandSpec* spec = node.table.find(args);
-  if (spec != nullptr && has_flag(*spec, command::kFlagChangesUsers)) return nullptr;
+  if (spec != nullptr && has_flag(*spec, command::kFlagOnlyInLog)) return nullptr;
   if (spec == nullptr || spec->group != "stream") return spec;
   const CommandSpec* of_history = node.history_table.find_name(spec->name);
   if (of_history == nullptr) return spec;
@@ -214,7 +215,8 @@ bool Dispatcher::needs_current_users(const Session& session, const Call& call) c
   if (session.input.command_end <= session.read_point.granted_to) return false;
   if (!logs_in(call)) {
     const bool changes = call.spec == exec_ || is_write(*call.spec) || call.spec->level >= kUsers;
-    return session.provisional && changes && !queues(session, call);
+    return session.provisional && (changes || sets_shared_option(*call.spec, call.args)) &&
+           !queues(session, call);
   }
   const size_t name_at = call.spec == auth_ ? 1 : 3;
   const bool can_ask = node_.state.leader_id.load() != 0 && !node_.state.loading.active() &&

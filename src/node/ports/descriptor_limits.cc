@@ -1,0 +1,51 @@
+#include "node/ports/descriptor_limits.h"
+
+#include <algorithm>
+
+#include "base/logger.h"
+#include "node/ports/admission.h"
+#include "node/ports/dns_port.h"
+
+namespace kvorum::server {
+
+namespace {
+
+// An HTTP connection takes a socket and one end of a socket pair. The other end is a client.
+uint32_t room_for_clients(const Config& config) {
+  const uint32_t http = config.http.port == 0 ? 0 : 2 * config.http.max_connections;
+  const uint32_t others = http + DnsPort::descriptors(config);
+  const uint32_t room = make_room_for_clients(config.server.max_clients + others);
+  return room - std::min(room, others);
+}
+
+}  // namespace
+
+void fit_http(Config& config) {
+  if (config.http.port == 0) return;
+  const uint32_t room = make_room_for_clients(4 * config.http.max_connections) / 4;
+  if (room >= config.http.max_connections) return;
+  log_warning("http.max_connections has been reduced to {}; increase 'ulimit -n' for more", room);
+  config.http.max_connections = room;
+}
+
+void fit_clients(Config& config) {
+  Config::Server& server = config.server;
+  const uint32_t room = room_for_clients(config);
+  if (room >= server.max_clients) return;
+  log_line(
+      config.embedded ? LogLevel::kInfo : LogLevel::kWarning,
+      "maxclients has been reduced from {} to {} to compensate for low ulimit. If you need higher "
+      "maxclients increase 'ulimit -n'",
+      fmt::make_format_args(server.max_clients, room));
+  server.max_clients = room;
+}
+
+std::string too_many_clients(const Config& config) {
+  const uint32_t room = room_for_clients(config);
+  if (room >= config.server.max_clients) return {};
+  return fmt::format(
+      "The operating system is not able to handle the specified number of clients, try with {}",
+      room);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,13 @@
+// PUBLISH, SPUBLISH and PUBSUB as scripts call them. Their numbers come from the replicated state
+// (command/shared/subscriber_counts.h), so they are the same on every node.
+#pragma once
+
+#include <span>
+
+#include "command/spec.h"
+
+namespace kvorum::script {
+
+std::span<const command::CommandSpec> pubsub_calls();
+
+}  // namespace kvorum::script

@@ -1,0 +1,77 @@
+#include "server/client/cluster/cluster_share.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/client/client_loop.h"
+#include "server/peer_services.h"
+#include "state/keyspace.h"
+
+namespace kvorum::server {
+
+ClusterShare::ClusterShare(ClientLoop& loop, LoopContext& context)
+    : loop_(loop),
+      writes_(loop.writes()),
+      surveys_(loop),
+      applied_waits_(context),
+      options_(loop),
+      reports_(context, writes_, surveys_),
+      dead_reporters_(context, writes_, surveys_) {}
+
+void ClusterShare::refresh() {
+  const uint64_t version = loop_.node().state.shared_version.load();
+  if (version == version_) return;
+  command::StoredOption option;
+  LocalReader& reader = loop_.reader();
+  do {
+    reader.finish_turn();  // the version is published before the applied index
+  } while (!reader.look([&](const command::DataView& view) {
+    reporters_ = command::read_reporters(view.rows());
+    option = SharedOptions::read(view.rows());
+  }));
+  version_ = version;
+  if (loop_.number() != 0) return;
+  options_.follow(std::move(option));
+  dead_reporters_.look(reporters_);
+}
+
+uint64_t ClusterShare::receivers_elsewhere(std::string_view channel, bool shard) {
+  constexpr size_t kKeptMax = 256;
+  const NodeServices& node = loop_.node();
+  const uint64_t applied = node.state.applied_index.load();
+  refresh();
+  const auto is_own = [&node](const auto& reporter) { return reporter.node == node.identity.node; };
+  if (std::ranges::all_of(reporters_, is_own)) return 0;
+  if (std::exchange(receivers_index_, applied) != applied || receivers_.size() >= kKeptMax) {
+    receivers_.clear();
+  }
+  const auto [kept, is_new] =
+      receivers_.try_emplace(command::topic_of(command::channel_kind(shard), channel), 0);
+  uint64_t& receivers = kept->second;
+  if (!is_new) return receivers;
+  // Without a link, the message does not arrive.
+  const auto counted = [&node](raft::NodeId other) {
+    return other != node.identity.node && node.peers.reaches(other);
+  };
+  // The message has been sent, so the last count has to do if the view is lost again and again.
+  static_cast<void>(loop_.reader().look([&](const command::DataView& view) {
+    command::Keyspace keys(view, 0, 0);
+    receivers = command::count_receivers(keys, channel, shard, counted);
+  }));
+  return receivers;
+}
+
+void ClusterShare::finish_turn() {
+  refresh();
+  reports_.finish_turn(reporters_);
+}
+
+void ClusterShare::look_after() {
+  refresh();
+  receivers_.clear();  // links come and go
+  surveys_.look_after();
+  applied_waits_.look();
+  if (loop_.number() == 0) dead_reporters_.look(reporters_);
+}
+
+}  // namespace kvorum::server

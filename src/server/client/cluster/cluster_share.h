@@ -1,0 +1,59 @@
+// ClusterShare: a client loop's part in making the members look like one server. It owns the
+// classes of this folder, and the loop's copy of the replicated state that they follow. Used by the
+// loop's thread only.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "base/string_hash.h"
+#include "server/client/cluster/applied_waits.h"
+#include "server/client/cluster/dead_reporters.h"
+#include "server/client/cluster/own_writes.h"
+#include "server/client/cluster/shared_options.h"
+#include "server/client/cluster/subscriber_reports.h"
+#include "server/client/cluster/surveys.h"
+
+namespace kvorum::server {
+
+class ClusterShare {
+ public:
+  ClusterShare(ClientLoop& loop, LoopContext& context);
+
+  OwnWrites& writes() { return writes_; }
+  Surveys& surveys() { return surveys_; }
+  AppliedWaits& applied_waits() { return applied_waits_; }
+  SharedOptions& options() { return options_; }
+  SubscriberReports& reports() { return reports_; }
+
+  // How many subscriptions on other nodes a message on this channel reaches. Never waits.
+  uint64_t receivers_elsewhere(std::string_view channel, bool shard);
+
+  // Call this before commands run or changes are delivered. Cheap if nothing has changed.
+  void refresh();
+  // Call this at the end of every turn, before the writes are sent.
+  void finish_turn();
+  // Call this regularly.
+  void look_after();
+
+ private:
+  ClientLoop& loop_;
+  OwnWrites writes_;
+  Surveys surveys_;
+  AppliedWaits applied_waits_;
+  SharedOptions options_;
+  SubscriberReports reports_;
+  DeadReporters dead_reporters_;
+
+  std::optional<uint64_t> version_;  // see NodeState::shared_version
+  std::vector<command::Reporter> reporters_;
+  // Recent results of receivers_elsewhere() by topic, and the applied index at which they hold.
+  std::unordered_map<std::string, uint64_t, StringHash, std::equal_to<>> receivers_;
+  uint64_t receivers_index_ = 0;
+};
+
+}  // namespace kvorum::server

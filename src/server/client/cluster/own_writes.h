@@ -1,0 +1,39 @@
+// OwnWrites: the commands that a client loop logs for itself. Used by the loop's thread only.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/client/write_batcher.h"
+
+namespace kvorum::server {
+
+class OwnWrites {
+ public:
+  // Gets the reply in RESP2. It must not send another write.
+  using Done = std::function<void(std::string_view reply)>;
+
+  explicit OwnWrites(WriteBatcher& batcher) : batcher_(batcher) {}
+
+  void send(const std::vector<std::string>& words, Done done) {
+    const std::vector<std::string_view> args(words.begin(), words.end());
+    waiting_.push_back(std::move(done));
+    batcher_.add({.own = true}, resp::Protocol::kResp2, args);
+  }
+  // For the oldest write in flight.
+  void answered(std::string_view reply) {
+    const Done done = std::move(waiting_.front());
+    waiting_.pop_front();
+    done(reply);
+  }
+
+ private:
+  WriteBatcher& batcher_;
+  std::deque<Done> waiting_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,113 @@
+#include "server/client/cluster/shared_options.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/feature_level.h"
+#include "base/logger.h"
+#include "config/options.h"
+#include "server/client/client_loop.h"
+#include "server/client/cluster/cluster_share.h"
+#include "server/client/loop_group.h"
+
+namespace kvorum::server {
+
+namespace {
+
+constexpr std::string_view kNotifyOption = "notify-keyspace-events";
+
+std::optional<std::string_view> shared_value_in(command::Args args) {
+  const config::Option* shared = config::find_config_name(kNotifyOption);
+  for (size_t i = 2; i + 1 < args.size(); i += 2) {
+    if (config::find_config_name(args[i]) == shared) return args[i + 1];
+  }
+  return std::nullopt;
+}
+
+void reply_not_shared(const Deferred& deferred) {
+  deferred.reply([](resp::ReplyWriter& reply) {
+    reply.error(
+        "UNCERTAIN the options were set on this node, but notify-keyspace-events could not be "
+        "stored for the others: repeat the command once writes work");
+  });
+}
+
+}  // namespace
+
+bool sets_shared_option(const command::CommandSpec& spec, command::Args args) {
+  return spec.name == "config|set" && shared_value_in(args).has_value();
+}
+
+SharedOptions::SharedOptions(ClientLoop& loop)
+    : loop_(loop), configured_(loop.config().watch.notify_keyspace_events) {}
+
+void SharedOptions::share(ClientContext& client, command::Args args) {
+  const Deferred deferred = client.defer();
+  const replica::NodeState& state = loop_.node().state;
+  const bool older = state.feature_level.load() < kOneServer;
+  if (older || state.refuses_writes()) {
+    return update_loops([deferred, enough = older || !state.has_peers.load()] {
+      enough ? deferred.complete("+OK\r\n") : reply_not_shared(deferred);
+    });
+  }
+  update_loops([] {});
+  const NotifyFlags flags =
+      NotifyFlags::parse(shared_value_in(args).value_or("")).value_or(NotifyFlags());
+  loop_.cluster().writes().send({"shareoption", std::string(kNotifyOption), flags.to_string()},
+                                [this, deferred](std::string_view reply) {
+                                  reply.starts_with('-') ? reply_not_shared(deferred)
+                                                         : spread(deferred);
+                                });
+}
+
+void SharedOptions::spread(const Deferred& deferred) {
+  const SurveyWords question{survey::kOptionSet,
+                             std::to_string(loop_.node().state.applied_index.load())};
+  loop_.cluster().surveys().ask_others(question, [this, deferred](const SurveyWords&) {
+    loop_.node().loops.loop(0).post_task([deferred](ClientLoop& first) {
+      first.cluster().options().adopt([deferred] { deferred.complete("+OK\r\n"); });
+    });
+  });
+}
+
+command::StoredOption SharedOptions::read(storage::View& view) {
+  return command::read_option(view, kNotifyOption);
+}
+
+void SharedOptions::follow(command::StoredOption stored) {
+  if (stored.changes == stored_.changes) return;
+  stored_ = std::move(stored);
+  apply();
+  update_loops([] {});
+}
+
+void SharedOptions::adopt(std::function<void()> done) {
+  configured_ = NotifyFlags();
+  loop_.cluster().refresh();
+  if (stored_.changes > 0) apply();
+  update_loops(std::move(done));
+}
+
+void SharedOptions::apply() {
+  const NotifyFlags stored = NotifyFlags::parse(stored_.value).value_or(NotifyFlags());
+  const NotifyFlags wanted(stored.bits() | configured_.bits());
+  if (wanted == loop_.config().watch.notify_keyspace_events) return;
+  const std::string letters = wanted.to_string();
+  const RuntimeSettings::Pair pair{kNotifyOption, letters};
+  if (const Status set = loop_.node().settings.set({&pair, 1}); !set) {
+    log_warning("the cluster's {} does not apply here: {}", kNotifyOption, set.error().message);
+  }
+}
+
+void SharedOptions::update_loops(std::function<void()> done) {
+  const auto listen = [](ClientLoop& loop) {
+    loop.subscribers().update_listening();
+    return char{};
+  };
+  loop_.node().loops.gather<char>(loop_, listen,
+                                  [done = std::move(done)](const std::vector<char>&) { done(); });
+}
+
+}  // namespace kvorum::server

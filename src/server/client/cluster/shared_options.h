@@ -1,0 +1,42 @@
+// SharedOptions: makes CONFIG SET notify-keyspace-events hold on every member. Any loop logs the
+// value. Only loop 0 passes it to the node's settings, so an older value never replaces a newer
+// one. Used by the loop's thread only.
+#pragma once
+
+#include <functional>
+
+#include "command/shared/stored_options.h"
+#include "config/notify_flags.h"
+#include "server/client/client_context.h"
+
+namespace kvorum::server {
+
+bool sets_shared_option(const command::CommandSpec& spec, command::Args args);
+
+class SharedOptions {
+ public:
+  explicit SharedOptions(ClientLoop& loop);
+
+  // For a CONFIG SET with sets_shared_option() that has succeeded on this node. Replies once the
+  // subscribers of all members are notified of every later change.
+  void share(ClientContext& client, command::Args args);
+
+  // The rest is for loop 0.
+  static command::StoredOption read(storage::View& view);
+  // Call this with what the replicated state has now.
+  void follow(command::StoredOption stored);
+  // A CONFIG SET was applied just now. Calls `done` once all loops listen accordingly.
+  void adopt(std::function<void()> done);
+
+ private:
+  void spread(const Deferred& deferred);
+  void apply();
+  void update_loops(std::function<void()> done);
+
+  ClientLoop& loop_;
+  // What the node was started with. It applies besides a value that was stored before that.
+  NotifyFlags configured_;
+  command::StoredOption stored_;
+};
+
+}  // namespace kvorum::server

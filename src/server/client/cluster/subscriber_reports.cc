@@ -1,0 +1,138 @@
+#include "server/client/cluster/subscriber_reports.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/feature_level.h"
+#include "net/connection.h"
+
+namespace kvorum::server {
+
+namespace {
+
+// How long a confirmation waits for a report, and the loop after one that has failed.
+constexpr std::chrono::seconds kReportPatience{2};
+constexpr size_t kReportWriteBytesMax = 256 << 10;
+// No channel is longer, whatever storage.max_key_bytes says.
+constexpr size_t kReportedNameBytesMax = 1 << 20;
+// With more changes than this besides the topics that exist, it is cheaper to report everything.
+constexpr size_t kSpareChangesMax = 10'000;
+
+std::string topic_of(const Subscription& subscription) {
+  const command::TopicKind kind =
+      subscription.kind == SubscriptionKind::kPattern
+          ? command::TopicKind::kPattern
+          : command::channel_kind(subscription.kind == SubscriptionKind::kShardChannel);
+  return command::topic_of(kind, subscription.name);
+}
+
+}  // namespace
+
+SubscriberReports::SubscriberReports(LoopContext& loop, OwnWrites& writes, Surveys& surveys)
+    : loop_(loop),
+      writes_(writes),
+      surveys_(surveys),
+      self_{loop.node.identity.node, loop.node.identity.run, loop.number} {}
+
+void SubscriberReports::count(const Subscription& subscription, bool added) {
+  if (subscription.name.size() > kReportedNameBytesMax) return;
+  std::string topic = topic_of(subscription);
+  if (added) {
+    ++counts_[topic];
+  } else if (--counts_[topic] == 0) {
+    counts_.erase(topic);
+  }
+  if (registered_) changed_.insert(std::move(topic));
+  if (changed_.size() > counts_.size() + kSpareChangesMax) {
+    registered_ = false;
+    changed_.clear();
+  }
+  loop_.events.look_again();
+  Session& session = *subscription.session;
+  if (session.awaited_report != Session::Report::kNone || !can_write() || overdue()) return;
+  session.awaited_report = Session::Report::kNext;
+  session.connection->hold_output();
+  waiting_.push_back(session.reference());
+}
+
+bool SubscriberReports::can_write() const {
+  const replica::NodeState& state = loop_.node.state;
+  return loop_.feature_level() >= kOneServer && state.leader_id.load() != 0 &&
+         !state.refuses_writes() && !(failed_ && loop_.patient_now() < began_ + kReportPatience);
+}
+
+bool SubscriberReports::overdue() const {
+  return in_flight_ && loop_.patient_now() >= began_ + kReportPatience;
+}
+
+void SubscriberReports::finish_turn(const std::vector<command::Reporter>& reporters) {
+  if (!ever_reported_ && counts_.empty() && waiting_.empty()) return;
+  if (!can_write() || overdue()) {
+    release(reported_);
+    return release(waiting_);
+  }
+  if (in_flight_) return;
+  // A leader that has not heard from this node has removed it.
+  registered_ &= std::ranges::find(reporters, self_) != reporters.end();
+  if (!registered_ || !changed_.empty()) begin_report();
+}
+
+void SubscriberReports::begin_report() {
+  in_flight_ = ever_reported_ = true;
+  failed_ = false;
+  began_ = loop_.patient_now();
+  reported_ = std::exchange(waiting_, {});
+  for (const SessionReference& reference : reported_) {
+    Session* session = loop_.sessions.find(reference);
+    if (session != nullptr) session->awaited_report = Session::Report::kInFlight;
+  }
+  if (!std::exchange(registered_, true)) {
+    for (const auto& [topic, count] : counts_) changed_.insert(changed_.end(), topic);
+    ++unanswered_writes_;
+    writes_.send({"reporter", "ADD", self_.encoded()},
+                 [this](std::string_view reply) { logged(reply.starts_with('+')); });
+  }
+  while (!changed_.empty()) send_counts();
+}
+
+void SubscriberReports::send_counts() {
+  std::vector<std::string> words{"reportcounts", self_.encoded()};
+  for (size_t bytes = 0; !changed_.empty() && bytes < kReportWriteBytesMax;) {
+    words.push_back(std::move(changed_.extract(changed_.begin()).value()));
+    bytes += 2 * sizeof(std::string) + words.back().size();
+    const auto found = counts_.find(words.back());
+    words.push_back(std::to_string(found == counts_.end() ? 0 : found->second));
+  }
+  ++unanswered_writes_;
+  writes_.send(words, [this](std::string_view reply) { logged(reply.starts_with(":1")); });
+}
+
+void SubscriberReports::logged(bool accepted) {
+  failed_ |= !accepted;
+  if (--unanswered_writes_ > 0) return;
+  if (failed_) {
+    registered_ = false;
+    changed_.clear();
+    return end_report();
+  }
+  surveys_.ask_others({survey::kApplied, std::to_string(loop_.node.state.applied_index.load())},
+                      [this](const SurveyWords&) { end_report(); });
+}
+
+void SubscriberReports::end_report() {
+  in_flight_ = false;
+  release(reported_);
+}
+
+void SubscriberReports::release(std::vector<SessionReference>& sessions) {
+  for (const SessionReference& reference : std::exchange(sessions, {})) {
+    Session* session = loop_.sessions.find(reference);
+    if (session == nullptr) continue;
+    session->awaited_report = Session::Report::kNone;
+    session->connection->release_output();
+    session->resume(loop_.now());
+  }
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,57 @@
+// SubscriberReports: logs how many subscribers this loop has for each topic, and holds their
+// confirmations back until all members have applied that. One report is in flight at a time. Counts
+// are absolute, so after any doubt the loop simply reports all of them again. While writes do not
+// work, nobody is held back. Used by the loop's thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "command/shared/subscriber_counts.h"
+#include "server/client/cluster/own_writes.h"
+#include "server/client/cluster/surveys.h"
+#include "server/session/loop_context.h"
+
+namespace kvorum::server {
+
+class SubscriberReports {
+ public:
+  SubscriberReports(LoopContext& loop, OwnWrites& writes, Surveys& surveys);
+
+  // Not for watches, which get no messages.
+  void count(const Subscription& subscription, bool added);
+  // Call this at the end of every turn, with the reporters in the replicated state.
+  void finish_turn(const std::vector<command::Reporter>& reporters);
+
+ private:
+  bool can_write() const;
+  bool overdue() const;
+  void begin_report();
+  void send_counts();
+  void logged(bool accepted);
+  void end_report();
+  void release(std::vector<SessionReference>& sessions);
+
+  LoopContext& loop_;
+  OwnWrites& writes_;
+  Surveys& surveys_;
+  const command::Reporter self_;
+
+  std::map<std::string, uint32_t> counts_;  // by topic; never 0
+  // Otherwise the next report has all counts, and `changed_` is empty.
+  bool registered_ = false;
+  bool ever_reported_ = false;
+  std::set<std::string> changed_;          // since the last report
+  std::vector<SessionReference> waiting_;  // for the next report
+
+  bool in_flight_ = false;
+  bool failed_ = false;  // the last report
+  size_t unanswered_writes_ = 0;
+  Monotonic began_{0};                      // on the patient clock
+  std::vector<SessionReference> reported_;  // they wait for the report in flight
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,132 @@
+#include "server/client/cluster/survey_answers.h"
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <span>
+#include <utility>
+
+#include "base/parse_number.h"
+#include "net/connection.h"
+#include "server/client/client_lines.h"
+#include "server/client/client_loop.h"
+#include "server/client/cluster/cluster_share.h"
+#include "server/client/loop_group.h"
+
+namespace kvorum::server {
+
+namespace {
+
+using Asked = std::span<const std::string>;
+
+SurveyWords answer_channels(ClientLoop& loop, Asked asked) {
+  return loop.subscribers().pubsub().channels(asked[1], asked[0] == "1");
+}
+
+SurveyWords answer_subscribers(ClientLoop& loop, Asked asked) {
+  SurveyWords words;
+  for (const std::string& channel : asked.subspan(1)) {
+    const size_t count = loop.subscribers().pubsub().subscribers(channel, asked[0] == "1");
+    if (count > 0) words.insert(words.end(), {channel, std::to_string(count)});
+  }
+  return words;
+}
+
+SurveyWords answer_patterns(ClientLoop& loop, Asked /*asked*/) {
+  return loop.subscribers().pubsub().patterns();
+}
+
+SurveyWords describe_clients(ClientLoop& loop, const std::function<bool(const Session&)>& wanted) {
+  SurveyWords words;
+  loop.sessions().for_each([&](const Session& session) {
+    if (!wanted(session)) return;
+    std::string line = client_line(session, loop.now(), {});
+    line.insert(line.size() - 1, fmt::format(" node={}", loop.node().identity.node));
+    words.insert(words.end(), {std::to_string(session.id), line});
+  });
+  return words;
+}
+
+SurveyWords answer_named_clients(ClientLoop& loop, Asked asked) {
+  const std::optional<ClientFilter> filter = ClientFilter::decode(asked[0]);
+  return describe_clients(loop, [&](const Session& session) {
+    return filter && !session.name.empty() && filter->matches(session, loop.now());
+  });
+}
+
+SurveyWords answer_clients_by_id(ClientLoop& loop, Asked asked) {
+  const std::set<std::string> ids(asked.begin(), asked.end());
+  return describe_clients(
+      loop, [&ids](const Session& session) { return ids.contains(std::to_string(session.id)); });
+}
+
+// An address means nothing on another machine, unless CLIENT LIST has shown it there.
+SurveyWords answer_kill(ClientLoop& loop, Asked asked) {
+  const std::optional<ClientFilter> filter = ClientFilter::decode(asked[0]);
+  SurveyWords killed;
+  loop.sessions().for_each([&](Session& session) {
+    if (!filter || session.connection->closed() || !filter->matches(session, loop.now())) return;
+    if (!filter->id && session.name.empty()) return;
+    session.close_now();
+    killed.push_back(std::to_string(session.id));
+  });
+  return killed;
+}
+
+SurveyWords answer_unblock(ClientLoop& loop, Asked asked) {
+  const uint64_t id = parse_number<uint64_t>(asked[0]).value_or(0);
+  if (!loop.unblock(id, asked[1] == "1" ? Unblock::kError : Unblock::kTimeout)) return {};
+  return {asked[0]};
+}
+
+struct LoopQuestion {
+  std::string_view name;
+  size_t words_min;
+  SurveyWords (*answer)(ClientLoop& loop, Asked asked);
+};
+
+constexpr LoopQuestion kLoopQuestions[] = {
+    {survey::kChannels, 2, answer_channels},
+    {survey::kSubscribers, 1, answer_subscribers},
+    {survey::kPatterns, 0, answer_patterns},
+    {survey::kNamedClients, 1, answer_named_clients},
+    {survey::kClientsById, 0, answer_clients_by_id},
+    {survey::kKill, 1, answer_kill},
+    {survey::kUnblock, 2, answer_unblock},
+};
+
+void answer_when_applied(ClientLoop& loop, const SurveyWords& question, SurveyDone done) {
+  const uint64_t index = parse_number<uint64_t>(question.back()).value_or(0);
+  const bool of_option = question[0] == survey::kOptionSet;
+  loop.cluster().applied_waits().wait(index, [&loop, of_option, done = std::move(done)] {
+    if (!of_option) return done({});
+    loop.cluster().options().adopt([done] { done({}); });
+  });
+}
+
+}  // namespace
+
+void answer_survey(ClientLoop& loop, const SurveyWords& question, SurveyDone done) {
+  if (question.empty()) return done({});
+  const std::string_view name = question[0];
+  if (name == survey::kRun) return done({std::to_string(loop.node().identity.run)});
+  if (name == survey::kApplied || name == survey::kOptionSet) {
+    return answer_when_applied(loop, question, std::move(done));
+  }
+  const auto* row = std::ranges::find(kLoopQuestions, name, &LoopQuestion::name);
+  if (row == std::end(kLoopQuestions) || question.size() <= row->words_min) return done({});
+  loop.node().loops.gather<SurveyWords>(
+      loop,
+      [row, question](ClientLoop& each) { return row->answer(each, Asked(question).subspan(1)); },
+      [done = std::move(done)](std::vector<SurveyWords> answers) {
+        SurveyWords all;
+        for (SurveyWords& words : answers) std::ranges::move(words, std::back_inserter(all));
+        done(std::move(all));
+      });
+}
+
+bool may_reach_other_nodes(const Session& session) {
+  return !session.provisional && session.port->serves_data();
+}
+
+}  // namespace kvorum::server

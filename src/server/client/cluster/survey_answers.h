@@ -1,0 +1,38 @@
+// What a node answers to the questions of Surveys. The answers of loops and members are simply
+// joined. An unknown question gets an empty answer.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace kvorum::server {
+
+class ClientLoop;
+struct Session;
+
+using SurveyWords = std::vector<std::string>;
+using SurveyDone = std::function<void(SurveyWords answers)>;
+
+// The first words of questions, with their other words and their answers. Flags are "0" or "1".
+namespace survey {
+inline constexpr const char* kChannels = "channels";        // shard pattern -> channel*
+inline constexpr const char* kSubscribers = "subscribers";  // shard channel* -> (channel count)*
+inline constexpr const char* kPatterns = "patterns";        // -> pattern*
+inline constexpr const char* kNamedClients = "named";       // filter -> (id line)*
+inline constexpr const char* kClientsById = "clients";      // id* -> (id line)*
+inline constexpr const char* kKill = "kill";                // filter -> id*
+inline constexpr const char* kUnblock = "unblock";          // id error -> id?
+inline constexpr const char* kRun = "run";                  // -> NodeIdentity::run
+// index -> nothing, once that entry has taken effect. kOptionSet says that it was a CONFIG SET.
+inline constexpr const char* kApplied = "applied";
+inline constexpr const char* kOptionSet = "option";
+}  // namespace survey
+
+// Calls `done` on this loop, perhaps before it returns. The last two questions are for loop 0.
+void answer_survey(ClientLoop& loop, const SurveyWords& question, SurveyDone done);
+
+// False while the session is provisional, and on ports without data.
+bool may_reach_other_nodes(const Session& session);
+
+}  // namespace kvorum::server
