@@ -72,6 +72,8 @@ kvorum_process_test(clients.tracking_differential SCRIPT tracking_differential_t
   LABELS clients IN_CI_WITH address)
 kvorum_process_test(clients.notifications_differential SCRIPT notifications_differential_test.py
   LOAD 2 LABELS clients)
+kvorum_process_test(clients.spread_differential SCRIPT spread_differential_test.py SECONDS 10 LOAD 2
+  LABELS clients IN_CI_WITH address thread)
 kvorum_process_test(clients.script_differential SCRIPT script_differential_test.py LOAD 2
   LABELS clients IN_CI_WITH address thread)
 kvorum_process_test(clients.acl_differential SCRIPT acl_differential_test.py LOAD 2 LABELS clients

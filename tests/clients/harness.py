@@ -315,6 +315,13 @@ def running(kind, *arguments, parent=None):
     """Starts a server and removes it with its folder at the end. It must still be running then and
     exit without an error, which also includes reports of a sanitizer. Its log is printed if the
     test fails."""
+    if kind == "spread":
+        sys.path.append(str(ROOT / "tests/cluster"))
+        import spread  # not at the top, because it imports this module
+
+        with spread.running(arguments) as nodes:
+            yield nodes
+        return
     server = Server(kind, arguments, parent)
     try:
         yield server.start()
@@ -397,12 +404,12 @@ def require_reference_redis():
 
 
 def parser(description):
-    """The command line of all tests: --server kvorum|redis."""
+    """The command line of all tests: --server kvorum|redis|spread."""
     arguments = argparse.ArgumentParser(description=description)
     arguments.add_argument(
         "--server",
-        choices=["kvorum", "redis"],
+        choices=["kvorum", "redis", "spread"],
         default="kvorum",
-        help="which server to run against (default: kvorum)",
+        help="which server to run against (default: kvorum); spread is three nodes of kvorum",
     )
     return arguments
