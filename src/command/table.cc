@@ -147,9 +147,9 @@ std::vector<const CommandSpec*> CommandTable::subcommands(const CommandSpec& con
 std::string CommandTable::refusal(const CommandSpec* spec, Args args) const {
   if (spec == nullptr) {
     FoldedName name;
-    const bool container = args.size() > 1 && name.append(args[0]) &&
-                           args[0].find('|') == std::string_view::npos &&
-                           lookup(name.view()) != nullptr;
+    const bool container =
+        args.size() > 1 && name.append(args[0]) && args[0].find('|') == std::string_view::npos &&
+        lookup(name.view()) != nullptr && !has_flag(*lookup(name.view())->spec, kFlagOnlyInLog);
     return container ? unknown_subcommand(args) : unknown_command(args);
   }
   const auto count = static_cast<int64_t>(args.size());
