@@ -59,8 +59,7 @@ std::string joined_lines(std::vector<Lines> loops, const SurveyWords& others,
   return text;
 }
 
-// Replies with the lines of `ids`, or of all clients that match. Programs find each other by name,
-// so that includes the named clients of other members.
+// Replies with the lines of `ids`, or of all clients that match. Those of other members count too.
 void reply_lines(ClientContext& client, ClientFilter filter,
                  std::optional<std::vector<int64_t>> ids, AskingClient who) {
   auto look = [filter, who](ClientLoop& loop) {
@@ -71,7 +70,7 @@ void reply_lines(ClientContext& client, ClientFilter filter,
     });
     return lines;
   };
-  SurveyWords question{survey::kNamedClients, filter.encode()};
+  SurveyWords question{survey::kClients, filter.encode()};
   if (ids) {
     question = {survey::kClientsById};
     for (int64_t id : *ids) question.push_back(std::to_string(id));

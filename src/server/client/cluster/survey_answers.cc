@@ -47,11 +47,10 @@ SurveyWords describe_clients(ClientLoop& loop, const std::function<bool(const Se
   return words;
 }
 
-SurveyWords answer_named_clients(ClientLoop& loop, Asked asked) {
+SurveyWords answer_clients(ClientLoop& loop, Asked asked) {
   const std::optional<ClientFilter> filter = ClientFilter::decode(asked[0]);
-  return describe_clients(loop, [&](const Session& session) {
-    return filter && !session.name.empty() && filter->matches(session, loop.now());
-  });
+  return describe_clients(
+      loop, [&](const Session& session) { return filter && filter->matches(session, loop.now()); });
 }
 
 SurveyWords answer_clients_by_id(ClientLoop& loop, Asked asked) {
@@ -60,13 +59,11 @@ SurveyWords answer_clients_by_id(ClientLoop& loop, Asked asked) {
       loop, [&ids](const Session& session) { return ids.contains(std::to_string(session.id)); });
 }
 
-// An address means nothing on another machine, unless CLIENT LIST has shown it there.
 SurveyWords answer_kill(ClientLoop& loop, Asked asked) {
   const std::optional<ClientFilter> filter = ClientFilter::decode(asked[0]);
   SurveyWords killed;
   loop.sessions().for_each([&](Session& session) {
     if (!filter || session.connection->closed() || !filter->matches(session, loop.now())) return;
-    if (!filter->id && session.name.empty()) return;
     session.close_now();
     killed.push_back(std::to_string(session.id));
   });
@@ -86,12 +83,9 @@ struct LoopQuestion {
 };
 
 constexpr LoopQuestion kLoopQuestions[] = {
-    {survey::kChannels, 2, answer_channels},
-    {survey::kSubscribers, 1, answer_subscribers},
-    {survey::kPatterns, 0, answer_patterns},
-    {survey::kNamedClients, 1, answer_named_clients},
-    {survey::kClientsById, 0, answer_clients_by_id},
-    {survey::kKill, 1, answer_kill},
+    {survey::kChannels, 2, answer_channels},         {survey::kSubscribers, 1, answer_subscribers},
+    {survey::kPatterns, 0, answer_patterns},         {survey::kClients, 1, answer_clients},
+    {survey::kClientsById, 0, answer_clients_by_id}, {survey::kKill, 1, answer_kill},
     {survey::kUnblock, 2, answer_unblock},
 };
 

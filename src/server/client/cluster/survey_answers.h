@@ -19,8 +19,8 @@ namespace survey {
 inline constexpr const char* kChannels = "channels";        // shard pattern -> channel*
 inline constexpr const char* kSubscribers = "subscribers";  // shard channel* -> (channel count)*
 inline constexpr const char* kPatterns = "patterns";        // -> pattern*
-inline constexpr const char* kNamedClients = "named";       // filter -> (id line)*
-inline constexpr const char* kClientsById = "clients";      // id* -> (id line)*
+inline constexpr const char* kClients = "clients";          // filter -> (id line)*
+inline constexpr const char* kClientsById = "ids";          // id* -> (id line)*
 inline constexpr const char* kKill = "kill";                // filter -> id*
 inline constexpr const char* kUnblock = "unblock";          // id error -> id?
 inline constexpr const char* kRun = "run";                  // -> NodeIdentity::run
