@@ -63,6 +63,8 @@ kvorum_process_test(clients.redis_py SCRIPT redis_py_test.py LABELS clients
   IN_CI_WITH address thread)
 kvorum_process_test(clients.migrate SCRIPT migrate_test.py LABELS clients IN_CI_WITH address)
 kvorum_process_test(clients.key_names SCRIPT key_names_test.py LABELS clients)
+kvorum_process_test(clients.current_commands SCRIPT current_commands_test.py LABELS clients
+  IN_CI_WITH address)
 kvorum_process_test(clients.tls SCRIPT tls_test.py ARGUMENTS Connections Options LABELS clients
   IN_CI_WITH address thread)
 kvorum_process_test(clients.users SCRIPT users_test.py LABELS clients IN_CI_WITH address thread)
@@ -82,6 +84,8 @@ kvorum_process_test(clients.acl_differential SCRIPT acl_differential_test.py LOA
 # through the same code.
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(clients.command_table SCRIPT command_table_test.py LABELS clients)
+  kvorum_process_test(clients.current_commands_of_peers SCRIPT current_commands_test.py
+    ARGUMENTS --peers LABELS clients release)
   kvorum_process_test(clients.tls_programs SCRIPT tls_test.py ARGUMENTS Programs LABELS clients)
   kvorum_process_test(clients.redis_cli SCRIPT redis_cli_test.py LABELS clients)
   kvorum_process_test(clients.ioredis SCRIPT node_client_test.py
