@@ -53,16 +53,20 @@ void postpone_argument(std::string& time, const TimeFormat& format, Position& po
   time = std::to_string(postponed(base + *number * format.unit_ms, position));
 }
 
+size_t arguments_of_pairs(const std::string& count) {
+  return size_t{2} * parse_number<uint32_t>(count).value_or(0);
+}
+
 void postpone_option(Request& command, size_t first, Position& position) {
   for (size_t i = first; i + 1 < command.size(); ++i) {
     const std::string word = upper_case(command[i]);
-    if (word == "FIELDS") return;
     const auto* format = std::ranges::find(kTimeFormats, word, &TimeFormat::option);
     if (format != std::end(kTimeFormats)) {
       command[i] = kAbsoluteMillis.option;
       return postpone_argument(command[i + 1], *format, position);
     }
-    if (word == "IFEQ") ++i;
+    if (word.starts_with("IF")) ++i;  // IFEQ and its relatives have an argument
+    if (word == "FIELDS") i += 1 + arguments_of_pairs(command[i + 1]);
   }
 }
 
@@ -135,6 +139,8 @@ void postpone_deadlines(Request& command, Position& position) {
     postpone_option(command, 3, position);
   } else if (name == "SET") {
     postpone_option(command, 3, position);
+  } else if (name == "MSETEX") {
+    postpone_option(command, 2 + arguments_of_pairs(command[1]), position);
   } else if (name == "RESTORE" && command.size() >= 4) {
     postpone_restore(command, position);
   } else if (name == "HSETEX") {
