@@ -66,6 +66,9 @@ def string_cells() -> list[Cell]:
         Cell("MSET " + f"key:<u:12> {VALUE} " * 10),
         Cell(f"SETNX {NEW_KEY} {VALUE} => :1; GETDEL {NEW_KEY} => $64"),
         Cell(f"MSETNX {NEW_KEY} {VALUE} => :1; DELIFEQ {NEW_KEY} {VALUE} => :1"),
+        Cell(f"MSETEX 1 {NEW_KEY} {VALUE} EX {DAY} => :1; DELEX {NEW_KEY} IFEQ {VALUE} => :1"),
+        Cell(f"DIGEST {KEY} => $16"),
+        Cell(f"INCREX {NEW_KEY} UBOUND 9 EX {DAY} ENX => *2; DEL {NEW_KEY} => :1"),
     ]
 
 
@@ -193,6 +196,7 @@ def long_strings(n: int) -> DataSet:
         Cell(f"BITCOUNT bits => :{4 * n}", work=work),
         Cell(f"BITPOS zeros 1 => :{8 * n - 7}", work=work),
         Cell(f"BITOP XOR out bits zeros => :{n}", work=work),
+        Cell(f"BITOP ONE out bits zeros => :{n}", "ONE", work=work),
         Cell(f"SETBIT bits <r%{8 * n}> <u%2>"),
         Cell("BITFIELD bits INCRBY u8 #<r> 1 => *1"),
     ]

@@ -13,8 +13,8 @@ namespace {
 constexpr std::array<std::string_view, 4> kEditsOfStrings{"append", "setrange", "setbit",
                                                           "bitfield"};
 // Brief, although Redis does not call them fast. Removing a large value is left to due work.
-constexpr std::array<std::string_view, 5> kOtherBriefWrites{"set", "setex", "psetex", "mset",
-                                                            "del"};
+constexpr std::array<std::string_view, 6> kOtherBriefWrites{"set",  "setex",  "psetex",
+                                                            "mset", "msetex", "del"};
 constexpr size_t kBriefBatchBytesMax = 128 << 10;
 
 bool is_one_of(const CommandSpec& spec, std::span<const std::string_view> names) {

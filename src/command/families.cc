@@ -9,6 +9,8 @@ namespace kvorum::command {
 
 void add_families(CommandTable& table) {
   table.add(string_basic_commands());
+  table.add(string_conditional_commands());
+  table.add(string_increx_commands());
   table.add(string_lcs_commands());
   table.add(string_numbers_commands());
   table.add(string_ranges_commands());

@@ -38,6 +38,8 @@ std::string_view type_name(ValueType type);
 
 // The rows of each file. add_families() must call every one of these.
 std::span<const CommandSpec> string_basic_commands();
+std::span<const CommandSpec> string_conditional_commands();
+std::span<const CommandSpec> string_increx_commands();
 std::span<const CommandSpec> string_lcs_commands();
 std::span<const CommandSpec> string_numbers_commands();
 std::span<const CommandSpec> string_ranges_commands();

@@ -75,7 +75,7 @@ HandledValue handled_values(Args keys) {
 uint64_t handled_bytes(const Write& write, Keyspace& keys, Args args) {
   const std::optional<HandledValue> handled =
       write.handles != nullptr ? write.handles(args) : std::nullopt;
-  if (!handled) return 0;
+  if (!handled || handled->level > keys.feature_level()) return 0;
   uint64_t bytes = value_bytes(keys, handled->key, *handled);
   for (std::string_view key : handled->more_keys) {
     const uint64_t more = value_bytes(keys, key, *handled);

@@ -16,7 +16,7 @@ namespace {
 
 constexpr mpfr_prec_t kMantissaBits = 64;
 constexpr int64_t kExponentMin = -16445;
-constexpr int64_t kExponentMax = 16320;
+constexpr int64_t kExponentMax = kRealMax.exponent;
 constexpr size_t kLongest = 5120;
 // Beyond the exponent of any number, whatever digits precede it.
 constexpr int64_t kExponentFar = 1'000'000;
@@ -43,6 +43,7 @@ class BigFloat {
   explicit BigFloat(mpfr_prec_t bits = kMantissaBits) { mpfr_init2(value_, bits); }
   explicit BigFloat(const Real& real) : BigFloat() {
     mpfr_set_ui_2exp(value_, real.mantissa, real.exponent, MPFR_RNDN);
+    if (real.infinite) mpfr_set_inf(value_, 1);
     if (real.negative) mpfr_neg(value_, value_, MPFR_RNDN);
   }
   ~BigFloat() { mpfr_clear(value_); }
@@ -198,6 +199,10 @@ class RealParser {
 };
 
 }  // namespace
+
+bool operator<(const Real& a, const Real& b) {
+  return mpfr_less_p(BigFloat(a).get(), BigFloat(b).get()) != 0;
+}
 
 std::optional<Real> parse_real(std::string_view text) {
   if (text.empty() || text.size() >= kLongest) return std::nullopt;

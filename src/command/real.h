@@ -19,6 +19,14 @@ struct Real {
   int exponent = 0;
 };
 
+inline constexpr Real kRealMax{.mantissa = ~uint64_t{0}, .exponent = 16320};
+
+constexpr Real operator-(Real value) {
+  value.negative = !value.negative;
+  return value;
+}
+bool operator<(const Real& a, const Real& b);
+
 // Accepts what strtold accepts, but no text before or after it. nullopt if `text` is not a number,
 // or if the number is too large or too small to be represented.
 std::optional<Real> parse_real(std::string_view text);

@@ -2,10 +2,22 @@
 
 #include <algorithm>
 
+#include "base/feature_level.h"
 #include "base/parse_number.h"
 #include "command/parse.h"
 
 namespace kvorum::command {
+
+namespace {
+
+bool omits_values(const Keyspace& keys, ScanOf what, std::string_view option) {
+  if (what == ScanOf::kFields) return is_word(option, "novalues");
+  // A script's reads must have the same result on older members.
+  return what == ScanOf::kScoredMembers && is_word(option, "noscores") &&
+         keys.feature_level() >= kRedis8;
+}
+
+}  // namespace
 
 std::optional<uint64_t> parse_cursor(std::string_view text, resp::ReplyWriter& reply) {
   // Redis accepts whatever strtoul does, except for spaces.
@@ -33,7 +45,7 @@ std::optional<ScanOptions> parse_scan_options(const Keyspace& keys, Args args, s
       options.pattern.emplace(args[++i]);
     } else if (has_value && what == ScanOf::kKeys && is_word(args[i], "type")) {
       options.type = args[++i];
-    } else if (what == ScanOf::kFields && is_word(args[i], "novalues")) {
+    } else if (omits_values(keys, what, args[i])) {
       options.no_values = true;
     } else {
       reply.error(errors::kSyntax);

@@ -11,13 +11,13 @@
 
 namespace kvorum::command {
 
-enum class ScanOf : uint8_t { kKeys, kFields, kMembers };
+enum class ScanOf : uint8_t { kKeys, kFields, kMembers, kScoredMembers };
 
 struct ScanOptions {
   uint64_t count = 10;
   std::optional<Glob> pattern;
   std::optional<std::string_view> type;  // only of keys
-  bool no_values = false;                // only of fields
+  bool no_values = false;                // NOVALUES of fields, or NOSCORES
 };
 
 // These write the error reply if they return nullopt. `begin`: the first option among `args`.

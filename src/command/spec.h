@@ -36,6 +36,7 @@ struct HandledValue {
   bool all_chunks = false;     // a string with chunks is read completely, not only its head
   uint64_t padded_to = 0;      // like bytes_min, but only while strings have no chunks
   bool selected = false;       // only a range is, which is taken to be short since kAnySize
+  uint32_t level = 0;          // below this feature level, nothing is handled
 };
 
 // For a read that can wait until one of its keys has something for it (XREAD).
@@ -153,6 +154,7 @@ struct CommandSpec {
   std::string_view key_keyword = {};
   int key_keyword_from = 1;  // the first argument that may be this word
   // Besides `keys`: this argument is a number, and as many keys follow it. 0: there is none.
+  // `keys.step` applies to them too.
   int key_count_at = 0;
   // How the keys are used, in the words of COMMAND GETKEYSANDFLAGS. "RW update" applies to all
   // keys; "RW access delete@1;OW update@2" to those that begin at the arguments with these numbers.

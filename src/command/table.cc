@@ -172,13 +172,16 @@ std::vector<std::string_view> keys_after(std::string_view keyword, int from, Arg
   return {keys.begin(), keys.end()};
 }
 
-// The keys after their number, which is at `count_at`. nullopt: there are not so many arguments.
-std::optional<Args> counted_keys(size_t count_at, Args args) {
+// The keys after their number, which is at `count_at`, with `step` arguments for each. nullopt:
+// there are not so many arguments.
+std::optional<Args> counted_keys(size_t count_at, size_t step, Args args) {
   if (count_at >= args.size()) return std::nullopt;
   const Args rest = args.subspan(count_at + 1);
   const std::optional<int64_t> count = parse_integer(args[count_at]);
-  if (!count || *count < 1 || static_cast<uint64_t>(*count) > rest.size()) return std::nullopt;
-  return rest.first(static_cast<size_t>(*count));
+  if (!count || *count < 1 || static_cast<uint64_t>(*count) > rest.size() / step) {
+    return std::nullopt;
+  }
+  return rest.first(static_cast<size_t>(*count) * step);
 }
 
 }  // namespace
@@ -198,9 +201,12 @@ std::vector<std::string_view> keys_of(const CommandSpec& spec, Args args) {
     keys.push_back(args[static_cast<size_t>(i)]);
   }
   if (spec.key_count_at == 0) return keys;
-  const std::optional<Args> counted = counted_keys(static_cast<size_t>(spec.key_count_at), args);
+  const auto step = static_cast<size_t>(std::max(spec.keys.step, 1));
+  const std::optional<Args> counted =
+      counted_keys(static_cast<size_t>(spec.key_count_at), step, args);
   if (!counted) return {};  // as in Redis, such a call names no keys at all
-  keys.insert(keys.end(), counted->begin(), counted->end());
+  keys.reserve(keys.size() + counted->size() / step);
+  for (size_t i = 0; i < counted->size(); i += step) keys.push_back((*counted)[i]);
   return keys;
 }
 

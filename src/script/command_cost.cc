@@ -45,9 +45,10 @@ PriceList special_prices() {
       {"sort", "sort_ro", "geosearch", "geosearchstore", "georadius", "georadius_ro",
        "georadiusbymember", "georadiusbymember_ro", "hscan", "sscan", "zscan", "dump"});
   add({.row_bytes = 32, .packed_bytes = 32}, {"linsert", "lpos", "lrem"});
-  add({.spent_share = 1}, {"bitcount", "bitpos", "lcs"});
+  add({.spent_share = 1}, {"bitcount", "bitpos", "digest", "lcs"});
   add({.handled_bytes = 8}, {"bitop"});
   add({.argument = 150, .handled_bytes = 8}, {"incrbyfloat", "hincrbyfloat"});
+  add({.argument = 100, .handled_bytes = 8}, {"increx"});
   add({.argument = 100}, {"geoadd", "geodist", "geohash", "geopos"});
   add({.argument = 60}, {"pfadd"});
   add({.argument = 1000, .spent_share = 1}, {"pfcount"});

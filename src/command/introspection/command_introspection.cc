@@ -81,7 +81,7 @@ void write_find_keys(const KeySpec& key, ReplyWriter& reply) {
   reply.bulk(key.counted ? "keynum" : "range");
   reply.bulk("spec");
   if (key.counted) {
-    write_numbers({{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}});
+    write_numbers({{"keynumidx", 0}, {"firstkey", 1}, {"keystep", key.step}});
   } else {
     write_numbers({{"lastkey", key.last}, {"keystep", key.step}, {"limit", key.limit}});
   }
@@ -108,7 +108,7 @@ void write_info(const CommandTable& table, const CommandSpec& spec, ReplyWriter&
   write_flags(spec.flags, reply);
   reply.integer(spec.keys.first);
   reply.integer(spec.keys.last);
-  reply.integer(spec.keys.step);
+  reply.integer(spec.keys.first == 0 ? 0 : spec.keys.step);
   write_words(categories_of(spec), reply);
   const std::vector<std::string_view> tips = split_words(spec.tips);
   reply.set(tips.size());

@@ -29,18 +29,22 @@ std::string_view default_flags(const CommandSpec& spec) {
 // Makes a group of keys contain all keys from its first argument on.
 void extend(KeySpec& key, const CommandSpec& spec) {
   key.counted = key.first == spec.key_count_at;
+  key.step = std::max(spec.keys.step, 1);
   if (key.counted) return;
   key.last = spec.keys.last < 0 ? spec.keys.last : spec.keys.last - key.first;
-  key.step = spec.keys.step;
 }
 
-// For SET and BITFIELD, whose options decide.
+// For SET, DELEX and BITFIELD, whose options decide.
 std::string_view variable_flags(const CommandSpec& spec, Args args) {
   const auto has = [args](size_t from, std::string_view option) {
     return std::ranges::any_of(args.subspan(from),
                                [option](auto arg) { return is_word(arg, option); });
   };
-  if (spec.name == "set") return has(3, "get") || has(3, "ifeq") ? "RW access update" : "OW update";
+  if (spec.name == "delex") return args.size() > 2 ? "RW delete" : "RM delete";
+  if (spec.name == "set") {
+    if (has(3, "get") || has(3, "ifeq")) return "RW access update";
+    return has(3, "ifne") || has(3, "ifdeq") || has(3, "ifdne") ? "RW update" : "OW update";
+  }
   return has(2, "set") || has(2, "incrby") ? "RW access update" : "RO access";
 }
 

@@ -19,7 +19,7 @@ struct KeySpec {
   // If not empty: the keys follow this word, which is searched for from `first` on.
   std::string_view keyword = {};
   int limit = 0;  // one in `limit` of the remaining arguments is a key; 0: all are
-  // The argument at `first` is the number of keys, which follow it. `last` and `step` don't apply.
+  // The argument at `first` is the number of keys, which follow it. `last` does not apply.
   bool counted = false;
 };
 

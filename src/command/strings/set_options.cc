@@ -4,7 +4,27 @@ namespace kvorum::command {
 
 namespace {
 
-// EX, PX, EXAT and PXAT: true if `word` is one of them.
+bool parse_condition(std::string_view word, SetOptions& options) {
+  const SetCondition condition = condition_named(word);
+  if (condition == SetCondition::kAlways) return false;
+  const bool again = options.condition == condition && !compares_value(condition);
+  if (options.condition != SetCondition::kAlways && !again) return false;
+  options.condition = condition;
+  return true;
+}
+
+}  // namespace
+
+SetCondition condition_named(std::string_view word) {
+  if (is_word(word, "nx")) return SetCondition::kIfAbsent;
+  if (is_word(word, "xx")) return SetCondition::kIfPresent;
+  if (is_word(word, "ifeq")) return SetCondition::kIfEqual;
+  if (is_word(word, "ifne")) return SetCondition::kIfNotEqual;
+  if (is_word(word, "ifdeq")) return SetCondition::kIfDigestEqual;
+  if (is_word(word, "ifdne")) return SetCondition::kIfDigestNotEqual;
+  return SetCondition::kAlways;
+}
+
 bool parse_time_option(std::string_view word, SetOptions& options) {
   struct Row {
     std::string_view word;
@@ -29,24 +49,11 @@ bool parse_time_option(std::string_view word, SetOptions& options) {
   return false;
 }
 
-bool parse_condition(std::string_view word, SetOptions& options) {
-  SetCondition condition;
-  if (is_word(word, "nx")) {
-    condition = SetCondition::kIfAbsent;
-  } else if (is_word(word, "xx")) {
-    condition = SetCondition::kIfPresent;
-  } else if (is_word(word, "ifeq")) {
-    condition = SetCondition::kIfEqual;
-  } else {
-    return false;
-  }
-  const bool again = options.condition == condition && condition != SetCondition::kIfEqual;
-  if (options.condition != SetCondition::kAlways && !again) return false;
-  options.condition = condition;
-  return true;
+std::optional<UnixMillis> deadline_in(const SetOptions& options, UnixMillis now,
+                                      std::string_view command, resp::ReplyWriter& reply) {
+  if (!options.has_time) return 0;
+  return parse_deadline(options.time, options.unit, options.base, now, command, reply);
 }
-
-}  // namespace
 
 std::optional<SetOptions> parse_set_options(Args args, size_t first, SetDialect dialect) {
   SetOptions options;
@@ -55,7 +62,7 @@ std::optional<SetOptions> parse_set_options(Args args, size_t first, SetDialect 
     const bool has_next = i + 1 < args.size();
     const bool time_is_free = !options.keep_deadline && !options.persist;
     if (set && parse_condition(args[i], options)) {
-      if (options.condition != SetCondition::kIfEqual) continue;
+      if (!compares_value(options.condition)) continue;
       if (!has_next) return std::nullopt;
       options.compare = args[++i];
     } else if (set && is_word(args[i], "get")) {

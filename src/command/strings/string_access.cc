@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "command/families.h"
+#include "command/strings/digest.h"
 
 namespace kvorum::command {
 namespace {
@@ -27,6 +28,19 @@ std::optional<StringValue> open_string(Keyspace& keys, std::string_view key, Rep
   return as_string_value(keys, keys.open_stored(key, miss), reply);
 }
 
+std::optional<storage::Record> open_number(Keyspace& keys, std::string_view key) {
+  const std::optional<storage::Record> stored = keys.open_stored(key);
+  if (!stored || stored->header.type != storage::kChunkedString) return stored;
+  const StringValue value(keys.view(), stored);
+  if (value.size() > kNumberBytesMax) return storage::Record{*value.header(), {}};
+  return keys.open(key);
+}
+
+uint64_t real_digits_max(std::string_view text) {
+  const bool plain = text.find_first_not_of("+-.0123456789") == std::string_view::npos;
+  return plain ? text.size() : kNumberBytesMax;
+}
+
 std::string_view read_whole_string(Keyspace& keys, const StringValue& value, std::string& buffer) {
   if (value.head()) keys.script().reads.row_bytes += value.size();
   return value.whole(buffer);
@@ -36,6 +50,22 @@ bool string_equals(Keyspace& keys, const StringValue& value, std::string_view by
   if (!value.exists() || value.size() != bytes.size()) return false;
   std::string buffer;
   return read_whole_string(keys, value, buffer) == bytes;
+}
+
+std::optional<bool> meets_condition(Keyspace& keys, const StringValue& value,
+                                    SetCondition condition, std::string_view argument,
+                                    ReplyWriter& reply) {
+  if (!compares_value(condition)) return existence_allows(condition, value.exists());
+  const bool wants_equal =
+      condition == SetCondition::kIfEqual || condition == SetCondition::kIfDigestEqual;
+  if (!value.exists()) return !wants_equal;
+  if (!compares_digest(condition)) return string_equals(keys, value, argument) == wants_equal;
+  if (argument.size() != kDigestDigits) {
+    reply.error("ERR must be exactly 16 hexadecimal characters");
+    return std::nullopt;
+  }
+  keys.script().reads.row_bytes += value.size();
+  return is_word(argument, string_digest(value)) == wants_equal;
 }
 
 void patch_string(Keyspace& keys, std::string_view key, const StringValue& old, StringPatch patch,

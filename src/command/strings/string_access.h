@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 
+#include "command/strings/set_options.h"
 #include "resp/reply_writer.h"
 #include "state/keyspace.h"
 #include "state/string_value.h"
@@ -20,10 +21,20 @@ std::optional<StringValue> open_string(Keyspace& keys, std::string_view key,
                                        resp::ReplyWriter& reply,
                                        Keyspace::Miss miss = Keyspace::Miss::kQuiet);
 
+// Like Keyspace::open(), but chunks that are too long for a number are not read. The value is then
+// empty, which is no number either.
+std::optional<storage::Record> open_number(Keyspace& keys, std::string_view key);
+// With an exponent, a short number can have thousands of digits.
+uint64_t real_digits_max(std::string_view text);
+
 // Like StringValue::whole(), but a script pays for the chunks.
 std::string_view read_whole_string(Keyspace& keys, const StringValue& value, std::string& buffer);
 // Whether the string exists and has these bytes. One of another size is not read.
 bool string_equals(Keyspace& keys, const StringValue& value, std::string_view bytes);
+// A missing string differs from everything. nullopt: an error reply was written.
+std::optional<bool> meets_condition(Keyspace& keys, const StringValue& value,
+                                    SetCondition condition, std::string_view argument,
+                                    resp::ReplyWriter& reply);
 
 // Replaces bytes of a string, which grows as needed.
 void patch_string(Keyspace& keys, std::string_view key, const StringValue& old, StringPatch patch,

@@ -1,5 +1,3 @@
-#include <algorithm>
-
 #include "base/feature_level.h"
 #include "command/families.h"
 #include "command/handled_value.h"
@@ -48,18 +46,10 @@ std::optional<Record> open_unread(Keyspace& keys, std::string_view key) {
   return header ? std::optional<Record>({*header, {}}) : std::nullopt;
 }
 
-bool allows(const SetOptions& options, const std::optional<Record>& old, bool equal) {
-  switch (options.condition) {
-    case SetCondition::kAlways:
-      return true;
-    case SetCondition::kIfAbsent:
-      return !old;
-    case SetCondition::kIfPresent:
-      return old.has_value();
-    case SetCondition::kIfEqual:
-      return equal;
-  }
-  return false;
+// Older members take the conditions of Redis 8 for syntax errors.
+bool level_has_condition(const Keyspace& keys, SetCondition condition) {
+  return !compares_value(condition) || condition == SetCondition::kIfEqual ||
+         keys.feature_level() >= kRedis8;
 }
 
 // SET without options, by far the most common form.
@@ -108,49 +98,53 @@ bool check_set(Args args, ReplyWriter& reply) {
 void set(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (args.size() == 3) return set_plain(keys, args, reply);
   const std::optional<SetOptions> options = parse_set_options(args, 3, SetDialect::kSet);
-  if (!options) return reply.error(errors::kSyntax);
-  UnixMillis deadline = 0;
-  if (options->has_time) {
-    const auto time =
-        parse_deadline(options->time, options->unit, options->base, keys.now(), "set", reply);
-    if (!time) return;
-    deadline = *time;
+  if (!options || !level_has_condition(keys, options->condition)) {
+    return reply.error(errors::kSyntax);
   }
+  std::optional<UnixMillis> deadline = deadline_in(*options, keys.now(), "set", reply);
+  if (!deadline) return;
   // The old value is only read, and its type only checked, if an option refers to it.
   std::optional<Record> old;
-  bool equal = false;
+  std::optional<bool> allowed;
   if (options->get) {
     old = keys.open(args[1], Keyspace::Miss::kTold);
     if (!check_type(old, ValueType::kString, reply)) return;
-    equal = old && old->value == options->compare;
-  } else if (options->condition == SetCondition::kIfEqual) {
+    const StringValue value(keys.view(), old);
+    allowed = meets_condition(keys, value, options->condition, options->compare, reply);
+  } else if (compares_value(options->condition)) {
     const std::optional<StringValue> value = open_string(keys, args[1], reply);
     if (!value) return;
     if (value->exists()) old = Record{*value->header(), {}};
-    equal = string_equals(keys, *value, options->compare);
+    allowed = meets_condition(keys, *value, options->condition, options->compare, reply);
   } else {
     old = open_unread(keys, args[1]);
+    allowed = existence_allows(options->condition, old.has_value());
   }
-  const bool allowed = allows(*options, old, equal);
+  if (!allowed) return;
   if (options->get) write_value(old, reply);
-  if (allowed) {
+  if (*allowed) {
     if (options->keep_deadline && old) deadline = old->header.deadline;
-    keys.put(args[1], header_of(old), args[2],
-             {.deadline = deadline, .event = events::kSet, .announce_deadline = options->has_time});
+    keys.put(
+        args[1], header_of(old), args[2],
+        {.deadline = *deadline, .event = events::kSet, .announce_deadline = options->has_time});
   }
-  if (!options->get) allowed ? reply.ok() : reply.null();
+  if (!options->get) (*allowed) ? reply.ok() : reply.null();
 }
 
 std::optional<HandledValue> handled_whole_string(Args args) {
   return HandledValue{.key = args[1], .all_chunks = true};
 }
 
-// SET returns the old value if GET is among the options.
+// SET reads the old value to return it, or for its digest.
 std::optional<HandledValue> handled_by_set(Args args) {
-  const bool answers = args.size() > 3 && std::ranges::any_of(args.subspan(3), [](auto option) {
-                         return is_word(option, "get");
-                       });
-  return answers ? handled_whole_string(args) : std::nullopt;
+  std::optional<HandledValue> handled;
+  for (size_t i = 3; i < args.size(); ++i) {
+    if (is_word(args[i], "get")) return handled_whole_string(args);
+    if (is_word(args[i], "ifdeq") || is_word(args[i], "ifdne")) {
+      handled = HandledValue{.key = args[1], .all_chunks = true, .level = kRedis8};
+    }
+  }
+  return handled;
 }
 
 void setnx(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -301,7 +295,8 @@ constexpr CommandSpec kStringBasicRows[] = {
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Makes a key hold a string, whatever it held, if a condition is met",
-     .syntax = "key value [NX | XX | IFEQ comparison-value] [GET] [EX seconds | PX milliseconds | "
+     .syntax = "key value [NX | XX | IFEQ comparison-value | IFNE ifne-value | "
+               "IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | "
                "EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
      .handler = Write{set, handled_by_set},
      .check = check_set},

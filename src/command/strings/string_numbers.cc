@@ -7,22 +7,13 @@
 #include "command/families.h"
 #include "command/handled_value.h"
 #include "command/real.h"
+#include "command/strings/string_access.h"
 
 namespace kvorum::command {
 
 using storage::Record;
 
 namespace {
-
-// Like Keyspace::open(), but chunks that are too long for a number are not read. The value is then
-// empty, which is no number either.
-std::optional<Record> open_number(Keyspace& keys, std::string_view key) {
-  const std::optional<Record> stored = keys.open_stored(key);
-  if (!stored || stored->header.type != storage::kChunkedString) return stored;
-  const StringValue value(keys.view(), stored);
-  if (value.size() > kNumberBytesMax) return Record{*value.header(), {}};
-  return keys.open(key);
-}
 
 void add_integer(Keyspace& keys, std::string_view key, int64_t increment, ReplyWriter& reply) {
   const std::optional<Record> record = open_number(keys, key);
@@ -107,10 +98,8 @@ void incrbyfloat(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.bulk(*sum);
 }
 
-// With an exponent, a short increment can have thousands of digits.
 std::optional<HandledValue> handled_by_incrbyfloat(Args args) {
-  const bool plain = args[2].find_first_not_of("+-.0123456789") == std::string_view::npos;
-  return HandledValue{args[1], plain ? args[2].size() : kNumberBytesMax, true};
+  return HandledValue{args[1], real_digits_max(args[2]), true};
 }
 
 constexpr CommandSpec kStringNumbersRows[] = {

@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
 #include <string>
@@ -175,23 +177,47 @@ void bitpos(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.integer(found ? static_cast<int64_t>(*found) : -1);
 }
 
-enum class BitOperation : uint8_t { kAnd, kOr, kXor, kNot };
+enum class BitOperation : uint8_t { kAnd, kOr, kXor, kNot, kDiff, kDiff1, kAndOr, kOne };
 
-std::optional<BitOperation> parse_bitop(Args args, ReplyWriter& reply) {
-  if (is_word(args[1], "and")) return BitOperation::kAnd;
-  if (is_word(args[1], "or")) return BitOperation::kOr;
-  if (is_word(args[1], "xor")) return BitOperation::kXor;
-  if (is_word(args[1], "not")) {
-    if (args.size() == 4) return BitOperation::kNot;
-    reply.error("ERR BITOP NOT must be called with a single source key.");
-  } else {
+// These combine the first source with the union of the others.
+bool singles_out_first(BitOperation operation) {
+  return operation == BitOperation::kDiff || operation == BitOperation::kDiff1 ||
+         operation == BitOperation::kAndOr;
+}
+
+std::optional<BitOperation> parse_bitop(Args args, uint32_t level, ReplyWriter& reply) {
+  struct Row {
+    std::string_view name;
+    BitOperation operation;
+    uint32_t level = 0;
+  };
+  static constexpr Row kRows[] = {
+      {"AND", BitOperation::kAnd},
+      {"OR", BitOperation::kOr},
+      {"XOR", BitOperation::kXor},
+      {"NOT", BitOperation::kNot},
+      {"DIFF", BitOperation::kDiff, kRedis8},
+      {"DIFF1", BitOperation::kDiff1, kRedis8},
+      {"ANDOR", BitOperation::kAndOr, kRedis8},
+      {"ONE", BitOperation::kOne, kRedis8},
+  };
+  const Row* row = std::ranges::find_if(
+      kRows, [args](const Row& each) { return is_word(args[1], lower_case(each.name)); });
+  if (row == std::end(kRows) || row->level > level) {
     reply.error(errors::kSyntax);
+  } else if (row->operation == BitOperation::kNot && args.size() != 4) {
+    reply.error("ERR BITOP NOT must be called with a single source key.");
+  } else if (singles_out_first(row->operation) && args.size() < 5) {
+    reply.error(
+        fmt::format("ERR BITOP {} must be called with at least two source keys.", row->name));
+  } else {
+    return row->operation;
   }
   return std::nullopt;
 }
 
 bool check_bitop(Args args, ReplyWriter& reply) {
-  return parse_bitop(args, reply).has_value();
+  return parse_bitop(args, kFeatureLevelMax, reply).has_value();
 }
 
 // The inner loop has a fixed length, so that compilers use vector instructions.
@@ -212,14 +238,22 @@ void combine_bytes(char* __restrict result, const char* __restrict source, size_
 void combine_piece(char* result, std::string_view piece, BitOperation operation) {
   switch (operation) {
     case BitOperation::kAnd:
+    case BitOperation::kAndOr:
       return combine_bytes(result, piece.data(), piece.size(), std::bit_and<>());
     case BitOperation::kOr:
       return combine_bytes(result, piece.data(), piece.size(), std::bit_or<>());
     case BitOperation::kXor:
+    case BitOperation::kOne:
       return combine_bytes(result, piece.data(), piece.size(), std::bit_xor<>());
     case BitOperation::kNot:
       return combine_bytes(result, piece.data(), piece.size(),
                            [](char, char bits) { return ~bits; });
+    case BitOperation::kDiff:
+      return combine_bytes(result, piece.data(), piece.size(),
+                           [](char first, char others) { return first & ~others; });
+    case BitOperation::kDiff1:
+      return combine_bytes(result, piece.data(), piece.size(),
+                           [](char first, char others) { return ~first & others; });
   }
 }
 
@@ -234,25 +268,50 @@ void combine_strings(std::string& result, const StringValue& source, BitOperatio
   std::fill(result.begin() + static_cast<std::ptrdiff_t>(source.size()), result.end(), '\0');
 }
 
+// Keeps the bits in `once` that exactly one source has had, and those in `seen` that any has had.
+void combine_unique_bits(std::string& once, std::string& seen, const StringValue& source) {
+  if (once.size() < source.size()) once.resize(source.size());
+  seen.resize(once.size());
+  std::string unseen;
+  source.for_each_piece(0, source.size(), [&](uint64_t offset, std::string_view piece) {
+    unseen = piece;
+    combine_piece(unseen.data(), {&seen[offset], piece.size()}, BitOperation::kDiff);
+    combine_piece(&once[offset], piece, BitOperation::kDiff);
+    combine_piece(&once[offset], unseen, BitOperation::kOr);
+    combine_piece(&seen[offset], piece, BitOperation::kOr);
+    return true;
+  });
+}
+
 // nullopt: an error reply was written.
 std::optional<std::string> combine_values(Keyspace& keys, Args names, BitOperation operation,
                                           ReplyWriter& reply) {
   std::string result;
+  std::string united;  // the union of all sources for ONE, otherwise of those after the first
   ReadAllowance allowance(keys);
   for (size_t i = 0; i < names.size(); ++i) {
     const std::optional<StringValue> value = find_string(keys, names[i], reply);
     if (!value || !allowance.take(value->size(), reply)) return std::nullopt;
-    if (i == 0 && operation != BitOperation::kNot) {
+    if (operation == BitOperation::kOne) {
+      combine_unique_bits(result, united, *value);
+    } else if (i == 0 && operation != BitOperation::kNot) {
       value->append_to(result);
+    } else if (singles_out_first(operation)) {
+      combine_strings(united, *value, BitOperation::kOr);
     } else {
       combine_strings(result, *value, operation);
     }
+  }
+  if (singles_out_first(operation)) {
+    result.resize(std::max(result.size(), united.size()));
+    united.resize(result.size());
+    combine_piece(result.data(), united, operation);
   }
   return result;
 }
 
 void bitop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<BitOperation> operation = parse_bitop(args, reply);
+  const std::optional<BitOperation> operation = parse_bitop(args, keys.feature_level(), reply);
   if (!operation) return;
   const std::optional<std::string> result =
       combine_values(keys, args.subspan(3), *operation, reply);
@@ -327,7 +386,7 @@ constexpr CommandSpec kBitmapRows[] = {
      .since = "2.6.0",
      .complexity = "O(N) where N is the total length of the strings",
      .summary = "Combines the bits of strings and stores the result at a key",
-     .syntax = "<AND | OR | XOR | NOT> destkey:key key [key ...]",
+     .syntax = "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey:key key [key ...]",
      .handler = Write{bitop, handled_by_bitop},
      .check = check_bitop,
      .level = kDataTypes},

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <vector>
 
 #include "command/handled_value.h"
 #include "command/strings/set_options.h"
@@ -301,16 +302,74 @@ void set_expiring(Keyspace& keys, HashEdit& hash, Args pairs, const FieldOptions
   }
 }
 
+struct HsetexWords {
+  SetCondition key_condition = SetCondition::kAlways;
+  std::string_view field_condition;
+  std::vector<std::string_view> expiry;  // all other options
+  Args fields;                           // from the word FIELDS on
+};
+
+// False for a syntax error.
+bool sort_hsetex_options(Args options, bool any_order, HsetexWords& words) {
+  for (size_t i = 0; i < options.size(); ++i) {
+    const std::string_view word = options[i];
+    const bool on_fields = is_word(word, "fnx") || is_word(word, "fxx");
+    const bool on_key = is_word(word, "nx") || is_word(word, "xx");
+    if (on_fields && words.field_condition.empty() && (any_order || i == 0)) {
+      words.field_condition = word;
+    } else if (on_key && words.key_condition == SetCondition::kAlways && any_order) {
+      words.key_condition = condition_named(word);
+    } else if (SetOptions time; i + 1 < options.size() && parse_time_option(word, time)) {
+      words.expiry.push_back(word);
+      words.expiry.push_back(options[++i]);
+    } else if (is_word(word, "keepttl")) {
+      words.expiry.push_back(word);
+    } else {
+      return false;
+    }
+  }
+  return true;
+}
+
+// Since kRedis8, NX and XX exist, and options may come in any order, even after the fields.
+std::optional<HsetexWords> split_hsetex(Args args, uint32_t level) {
+  const Args rest = args.subspan(2);
+  const auto fields = std::ranges::find_if(rest, [](auto arg) { return is_word(arg, "fields"); });
+  HsetexWords words;
+  words.fields = Args(fields, rest.end());
+  if (!sort_hsetex_options(Args(rest.begin(), fields), level >= kRedis8, words)) return {};
+  if (level < kRedis8 || words.fields.size() < 3) return words;
+  const auto count = static_cast<size_t>(parse_integer(words.fields[1]).value_or(0));
+  if (count == 0 || count > (words.fields.size() - 3) / 2) return words;
+  HsetexWords all = words;
+  all.fields = words.fields.first(2 + 2 * count);
+  return sort_hsetex_options(words.fields.subspan(all.fields.size()), true, all) ? all : words;
+}
+
+// A hash does not exist if all of its fields are due.
+bool hash_allows(HashEdit& hash, SetCondition condition) {
+  if (condition == SetCondition::kAlways) return true;
+  bool exists = false;
+  hash.for_each([&exists](std::string_view, const HashField&) {
+    exists = true;
+    return false;
+  });
+  return existence_allows(condition, exists);
+}
+
 void hsetex(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<HashEdit> hash = open_hash(keys, args[1], reply);
   if (!hash) return;
-  const bool conditional = is_word(args[2], "fnx") || is_word(args[2], "fxx");
+  const std::optional<HsetexWords> words = split_hsetex(args, keys.feature_level());
+  if (!words) return reply.error(errors::kSyntax);
   const std::optional<FieldOptions> options =
-      parse_field_options(args, conditional ? 3 : 2, SetDialect::kSet, "hsetex", keys.now(), reply);
+      parse_field_options(words->expiry, 0, SetDialect::kSet, "hsetex", keys.now(), reply);
   if (!options) return;
-  const std::optional<Args> pairs = parse_fields(args, options->fields_at, 2, kNoFields, reply);
+  const std::optional<Args> pairs = parse_fields(words->fields, 0, 2, kNoFields, reply);
   if (!pairs) return;
-  const bool set = !conditional || all_fit(*hash, *pairs, args[2]);
+  const bool set =
+      hash_allows(*hash, words->key_condition) &&
+      (words->field_condition.empty() || all_fit(*hash, *pairs, words->field_condition));
   if (set) set_expiring(keys, *hash, *pairs, *options);
   hash->finish();
   reply.integer(set ? 1 : 0);
@@ -413,8 +472,8 @@ constexpr CommandSpec kHashExpiryRows[] = {
      .since = "8.0.0",
      .complexity = "O(N) where N is the number of fields",
      .summary = "Sets fields of a hash and when they expire",
-     .syntax = "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
-               "unix-time-milliseconds | KEEPTTL] FIELDS numfields:integer field value "
+     .syntax = "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds "
+               "| PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields:integer field value "
                "[field value ...]",
      .handler = Write{hsetex},
      .level = kDataTypes},

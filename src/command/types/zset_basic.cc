@@ -165,13 +165,13 @@ void zscan(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!set) return;
   const std::optional<ScanOptions> options =
       set->count() == 0 ? ScanOptions()
-                        : parse_scan_options(keys, args, 3, ScanOf::kMembers, reply);
+                        : parse_scan_options(keys, args, 3, ScanOf::kScoredMembers, reply);
   if (!options || !spend_elements(keys, std::min(options->count, set->count()), reply)) return;
   CountedStrings found(reply);
   const uint64_t next =
       set->scan(*cursor, options->count, [&](std::string_view member, double score) {
         if (options->pattern && !options->pattern->matches(member)) return true;
-        return found.add(member) && found.add(resp::real_text(score));
+        return found.add(member) && (options->no_values || found.add(resp::real_text(score)));
       });
   reply.array(2);
   reply.bulk(std::to_string(next));
@@ -293,7 +293,7 @@ constexpr CommandSpec kZsetBasicRows[] = {
      .since = "2.8.0",
      .complexity = "O(N) where N is COUNT",
      .summary = "Gives the elements of a sorted set page by page",
-     .syntax = "key cursor [MATCH pattern] [COUNT count]",
+     .syntax = "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
      .tips = "nondeterministic_output",
      .handler = Read{zscan},
      .level = kDataTypes},

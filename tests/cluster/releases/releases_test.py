@@ -82,6 +82,33 @@ class Releases(unittest.TestCase):
                     expected.get(f"database {number}", {})["history"] = []
                 self.check_upgrade(server, level, expected)
 
+    def test_newer_options_and_commands_wait_for_their_level(self):
+        server = self.new_server()
+        unpack("86fee3a", "flushed", server.folder)
+        (server.folder / "flushed").rename(server.folder / "data")
+        errors = {
+            "SET k v IFNE w": "syntax error",
+            "SET k v IFDNE 0123456789abcdef": "syntax error",
+            "BITOP ONE k k": "syntax error",
+            "HSETEX h NX FIELDS 1 f v": "syntax error",
+            "HSETEX h EX 9 FNX FIELDS 1 f v": "syntax error",
+            "HSETEX h FIELDS 1 f v EX 9": "must match",
+            "ZSCAN z 0 NOSCORES": "syntax error",
+            "DIGEST k": "Unknown Redis command",
+            "DELEX k": "Unknown Redis command",
+            "MSETEX 1 k 1": "Unknown Redis command",
+            "INCREX k": "Unknown Redis command",
+        }
+        in_script = ("EVAL", "return redis.call(unpack(ARGV))", 0)
+        with server.start().client() as client:
+            client.call("ZADD", "z", 1, "member")
+            for command, error in errors.items():
+                with self.assertRaisesRegex(harness.ReplyError, error):
+                    client.call(*in_script, *command.split())
+            raise_level(client)
+            for command in errors:
+                client.call(*in_script, *command.split())
+
     def test_members_agree_on_keys_that_look_qualified(self):
         with Cluster(0, [*OPTIONS, *HOLD], proxied=False) as cluster:
             first = cluster.add_node()
