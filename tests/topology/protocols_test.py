@@ -6,7 +6,7 @@ import itertools
 import subprocess
 import unittest
 
-from deployments import MASTER, RedisSentinel, ask, harness, kvorum_cluster, pairs
+from deployments import MASTER, Cluster, RedisSentinel, ask, harness, kvorum_cluster, pairs
 
 ADDRESS = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME", MASTER)
 
@@ -160,6 +160,42 @@ def all_agree(cluster):
 
 
 class ThreeNodes(unittest.TestCase):
+    def test_without_discovery_only_role_tells_the_nodes_apart(self):
+        cluster = self.enterContext(Cluster(size=3, proxied=False))
+        for node in cluster.nodes:
+            self.assertIn(b"role:master", ask(node.port, "INFO", "replication"))
+            self.assertEqual(ask(node.port, "HELLO", 3)[b"role"], b"master")
+        eventually(
+            lambda: [ask(node.port, "ROLE")[0] for node in cluster.nodes].count(b"slave") == 2,
+            "ROLE names two followers",
+        )
+
+    def test_a_promoted_node_answers_and_closes_those_who_took_it_for_a_replica(self):
+        cluster = self.enterContext(kvorum_cluster("--server.io-threads=2"))
+        leader = cluster.wait_leader()
+        node = next(each for each in cluster.nodes if each is not leader)
+        writer, waiter, idle, untold = (
+            self.enterContext(harness.Client(node.port)) for _ in range(4)
+        )
+        self.assertIn(b"role:slave", writer.call("INFO"))
+        self.assertEqual(waiter.call("HELLO", 3)[b"role"], b"replica")
+        self.assertEqual(idle.call("ROLE")[0], b"slave")
+        node_id = untold.call("INFO", "raft").split(b"raft_node_id:")[1].split()[0]
+        waiter.send("BLPOP", "list", 0)
+        counts = [writer.call("INCR", "n")]
+        writer.send_raw(harness.encode("INCR", "n") * 20)
+        self.enterContext(harness.Client(leader.port)).send("RAFT", "TRANSFER", node_id)
+
+        def write():
+            with contextlib.suppress(OSError):
+                writer.send("INCR", "n")
+            counts.append(writer.reply())
+
+        self.assertRaises(ConnectionError, harness.wait_until, write, "it is closed", pause=0)
+        self.assertEqual(int(untold.call("GET", "n")), counts[-1])
+        self.assertRaises(ConnectionError, waiter.reply)
+        self.assertRaises(ConnectionError, idle.reply)
+
     def test_everything_follows_the_leader(self):
         options = ["--server.mode=cluster", "--server.io-threads=2"]
         cluster = self.enterContext(kvorum_cluster(*options))

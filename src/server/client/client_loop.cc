@@ -384,7 +384,7 @@ void ClientLoop::look_ahead(const Session& session, std::string_view input) {
 }
 
 size_t ClientLoop::run_commands(Session& session, std::string_view input) {
-  if (wind_down_.begun()) return input.size();
+  if (wind_down_.begun() || session.dismissed) return input.size();
   if (session.awaited_report == Session::Report::kInFlight) return 0;
   size_t consumed = 0;
   auto consume = [&](size_t bytes) {
@@ -499,6 +499,7 @@ void ClientLoop::housekeeping() {
                             std::chrono::milliseconds(config().server.request_timeout_ms));
   replica_waits_.look_after();
   waits_.look_after();
+  wind_down_.notice_promotion();
   queued_events_max_.store(config().watch.event_queue_size, std::memory_order_relaxed);
   changes_.mark_progress();
   if (blocked_reads_.blocked() + blocked_writes_.blocked() > 0) {

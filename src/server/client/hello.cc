@@ -9,7 +9,7 @@
 #include "server/client/client_loop.h"
 #include "server/client/text.h"
 #include "server/session/authentication.h"
-#include "server/topology/topology.h"
+#include "server/topology/replication.h"
 
 namespace kvorum::server {
 
@@ -89,7 +89,8 @@ void describe_server(ClientContext& client) {
     reply.bulk(client.loop().config().server.mode == ServerMode::kCluster ? "cluster"
                                                                           : "standalone");
     reply.bulk("role");
-    reply.bulk(client.node().topology()->leads() ? "master" : "replica");
+    const auto topology = client.loop().wind_down().show_role(client.session());
+    reply.bulk(appears_as_replica(*topology, client.loop().config()) ? "replica" : "master");
   }
   reply.bulk("modules");
   reply.array(0);

@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "net/connection.h"
+#include "server/topology/topology.h"
 
 namespace kvorum::server {
 
@@ -37,10 +38,14 @@ void WindDown::begin() {
 }
 
 // Reads, and commands that wait for something, can be repeated on another node.
-bool WindDown::is_served(const Session& session) const {
+bool WindDown::is_answered(const Session& session) const {
   if (session.writes_in_flight > 0 || blocked_writes_.is_trying(session)) return false;
-  if (session.deferred && !session.blocked && !session.long_read) return false;
-  return session.port->in_process || has_received_all(*session.connection);
+  return !session.deferred || session.blocked || session.long_read;
+}
+
+bool WindDown::is_served(const Session& session) const {
+  return is_answered(session) &&
+         (session.port->in_process || has_received_all(*session.connection));
 }
 
 void WindDown::look() {
@@ -55,6 +60,45 @@ void WindDown::look() {
     }
   });
   done_.store(done);
+}
+
+std::shared_ptr<const Topology> WindDown::show_role(Session& session) {
+  std::shared_ptr<const Topology> topology = loop_.node.topology();
+  const bool is_own = session.port->in_process || session.connection->relays();
+  if (!topology->leads() && loop_.config().sentinel.port != 0 && !is_own) {
+    session.saw_replica = shown_as_replica_ = true;
+  }
+  return topology;
+}
+
+void WindDown::notice_promotion() {
+  if (shown_as_replica_ && loop_.node.topology()->leads()) {
+    shown_as_replica_ = false;
+    dismissing_ = true;
+    promoted_at_ = loop_.now();
+    loop_.sessions.for_each([](Session& session) {
+      session.dismissed = session.saw_replica && !session.rdb.on_drained;
+    });
+  }
+  if (dismissing_) close_dismissed();
+}
+
+void WindDown::close_dismissed() {
+  const bool overdue = loop_.now() - promoted_at_ >
+                       std::chrono::milliseconds(loop_.config().server.request_timeout_ms);
+  dismissing_ = false;
+  loop_.sessions.for_each([&](Session& session) {
+    if (!session.dismissed || session.closing) return;
+    // A client that keeps getting messages may never have received everything.
+    const bool endless =
+        only_listens(session) || (overdue && (session.subscribed() || session.tracking));
+    if (endless ? is_answered(session) : is_served(session)) {
+      blocked_writes_.drop(session);
+      session.close_when_flushed();
+    } else {
+      dismissing_ = true;
+    }
+  });
 }
 
 }  // namespace kvorum::server

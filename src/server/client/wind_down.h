@@ -1,10 +1,13 @@
 // WindDown: a client loop's part in a planned stop. The loop begins no more commands. Each
 // connection is closed once the commands that had begun are answered and its client has received
 // the replies. So a command that got no reply had no effect, unless the node's deadline ends this
-// first. Used by the loop's thread, except for done().
+// first. In Sentinel mode, the connections that took this node for a replica end in the same way
+// when it becomes the leader: libraries only ask for the role again after they reconnect.
+// Used by the loop's thread, except for done().
 #pragma once
 
 #include <atomic>
+#include <memory>
 
 #include "net/timer.h"
 #include "server/client/waiting/blocked_writes.h"
@@ -22,14 +25,24 @@ class WindDown {
   // Whether no client is owed anything. Any thread.
   bool done() const { return done_.load(); }
 
+  // The topology from which to tell `session` this node's role.
+  std::shared_ptr<const Topology> show_role(Session& session);
+  // Call this regularly.
+  void notice_promotion();
+
  private:
   void look();
+  void close_dismissed();
+  bool is_answered(const Session& session) const;
   bool is_served(const Session& session) const;
 
   LoopContext& loop_;
   BlockedWrites& blocked_writes_;
   net::Timer timer_;
   bool begun_ = false;
+  bool shown_as_replica_ = false;
+  bool dismissing_ = false;
+  Monotonic promoted_at_{0};
   std::atomic<bool> done_{false};
 };
 

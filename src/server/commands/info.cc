@@ -196,7 +196,8 @@ void stats_section(Report& report) {
 
 void replication_section(Report& report) {
   const replica::NodeState& state = report.node.state;
-  report.text += replication_lines(*report.node.topology(), state.applied_index.load());
+  report.text +=
+      replication_lines(*report.request.topology, report.config, state.applied_index.load());
   report.field("master_failover_state", "no-failover");
   report.field("master_replid", report.node.identity.cluster + "00000000");
   report.field("master_replid2", std::string(40, '0'));
@@ -333,6 +334,10 @@ bool wants(const InfoRequest& request, const Section& section) {
 }
 
 }  // namespace
+
+bool shows_role(const InfoRequest& request) {
+  return wants(request, *std::ranges::find(kSections, &replication_section, &Section::write));
+}
 
 std::string info_text(const InfoRequest& request, NodeServices& node, const LoopStats& stats) {
   std::shared_ptr<const Config> config = node.settings.snapshot();

@@ -4,6 +4,7 @@
 // that says so.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,8 +19,10 @@ struct InfoRequest {
   // Lower case: section names, "default", "all", "everything". Empty is "default".
   std::vector<std::string> sections;
   std::vector<command::Databases::Counts> databases;  // by number
+  std::shared_ptr<const Topology> topology;           // only if shows_role()
 };
 
+bool shows_role(const InfoRequest& request);
 std::string info_text(const InfoRequest& request, NodeServices& node, const LoopStats& stats);
 
 }  // namespace kvorum::server

@@ -31,6 +31,7 @@ void info(ClientContext& client, Args args) {
   InfoRequest request;
   for (std::string_view arg : args.subspan(1)) request.sections.push_back(lower(arg));
   NodeServices& node = client.node();
+  if (shows_role(request)) request.topology = client.loop().wind_down().show_role(client.session());
   request.databases.resize(command::kDatabases);
   // Counts from a view that was lost are still good enough to show.
   static_cast<void>(client.loop().reader().look([&request](const command::DataView& view) {
@@ -57,7 +58,8 @@ void time(ClientContext& client, Args) {
 }
 
 void role(ClientContext& client, Args) {
-  write_role(*client.node().topology(), client.node().state.applied_index.load(), client.reply());
+  const auto topology = client.loop().wind_down().show_role(client.session());
+  write_role(*topology, client.node().state.applied_index.load(), client.reply());
 }
 
 // Replies with the number of other members that have every write of this connection. All these

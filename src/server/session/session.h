@@ -148,6 +148,9 @@ struct Session {
   bool paused = false;       // is on the waiting list of CLIENT PAUSE
   bool closing = false;      // close once the output buffer is sent; no more input
   bool stops_node = false;   // it has sent SHUTDOWN
+  // It was told that this node is a replica, and has to reconnect after a promotion (WindDown).
+  bool saw_replica = false;
+  bool dismissed = false;  // that has happened, so it begins no more commands
   // The next command waits for the next turn, or until the client has read earlier replies.
   bool resting = false;
   // The last login that had to wait: where it ends in the input, and what LoginQueue has decided.

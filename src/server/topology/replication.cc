@@ -37,14 +37,20 @@ void write_role(const Topology& topology, uint64_t offset, resp::ReplyWriter& re
   }
 }
 
-std::string replication_lines(const Topology& topology, uint64_t offset) {
-  if (!topology.leads()) {
+bool appears_as_replica(const Topology& topology, const Config& config) {
+  return !topology.leads() &&
+         (config.sentinel.port != 0 || config.server.mode == ServerMode::kCluster);
+}
+
+std::string replication_lines(const Topology& topology, const Config& config, uint64_t offset) {
+  if (appears_as_replica(topology, config)) {
     const net::Address master = shown_master(topology);
     return fmt::format(
         "role:slave\r\nmaster_host:{}\r\nmaster_port:{}\r\nmaster_link_status:{}\r\n"
         "slave_repl_offset:{}\r\nslave_read_only:0\r\nconnected_slaves:0\r\n",
         master.host, master.port, topology.leader != raft::kNoNode ? "up" : "down", offset);
   }
+  if (!topology.leads()) return "role:master\r\nconnected_slaves:0\r\n";
   const auto replicas = topology.live_replicas();
   std::string lines = fmt::format("role:master\r\nconnected_slaves:{}\r\n", replicas.size());
   for (size_t i = 0; i < replicas.size(); ++i) {

@@ -1,5 +1,5 @@
 // Topology: one node's view of the leader and the members' client addresses. Sentinel, CLUSTER,
-// ROLE, HELLO and INFO all describe this value, so they agree. Immutable once it is published.
+// ROLE, HELLO and INFO all describe this value. Immutable once it is published.
 #pragma once
 
 #include <cstdint>
