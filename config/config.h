@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -197,6 +198,9 @@ struct Config {
   struct Latency {
     uint64_t monitor_threshold_ms = 0;  // 0: off
   } latency;
+
+  // The values that CONFIG SET gave to Redis' options without an effect (tuning_options.cc).
+  std::map<std::string, int64_t> tuning;
 
   // Not options: whether the operator has set these, even if to their defaults (write_limits.h).
   struct Given {

@@ -23,6 +23,7 @@ using Rows = std::vector<Option>;
 
 void add_dns(Rows& rows);
 void add_http(Rows& rows);
+void add_tuning(Rows& rows);
 void add_sentinel(Rows& rows);
 void check_sentinel(const Config& config, std::vector<std::string>& errors);
 void add_tls(Rows& rows);

@@ -400,6 +400,7 @@ Rows make_rows() {
   add_tracking(rows);
   add_diagnostics(rows);
   add_redis_names(rows);
+  add_tuning(rows);
   return rows;
 }
 

@@ -26,6 +26,7 @@ struct Option {
   Change change = Change::kAtStart;
   Value value;
   std::string doc;  // full sentences; --help shows only the first
+  bool has_effect = true;
 
   bool in_file() const { return !path.empty(); }
   // "server.io-threads"

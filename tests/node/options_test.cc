@@ -539,6 +539,7 @@ std::vector<std::string> settable_options() {
   for (const config::Option& option : config::options()) {
     // These need certificates. The TLS tests in tests/clients and tests/cluster set each of them.
     if (option.path.starts_with("tls.")) continue;
+    if (!option.has_effect) continue;
     if (option.change == config::Change::kAtRunTime) names.push_back(option.config_name);
   }
   return names;
