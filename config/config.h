@@ -195,6 +195,13 @@ struct Config {
     uint64_t max_entries = 128;
   } slowlog;
 
+  struct Commandlog {
+    int64_t request_bytes = 1 << 20;  // 0: every command; -1: none
+    uint64_t max_requests = 128;
+    int64_t reply_bytes = 1 << 20;
+    uint64_t max_replies = 128;
+  } commandlog;
+
   struct Latency {
     uint64_t monitor_threshold_ms = 0;  // 0: off
   } latency;

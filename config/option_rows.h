@@ -21,6 +21,7 @@ inline constexpr Change kAtRunTime = Change::kAtRunTime;
 
 using Rows = std::vector<Option>;
 
+void add_command_log(Rows& rows);
 void add_dns(Rows& rows);
 void add_http(Rows& rows);
 void add_tuning(Rows& rows);

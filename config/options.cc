@@ -399,6 +399,7 @@ Rows make_rows() {
   add_watch(rows);
   add_tracking(rows);
   add_diagnostics(rows);
+  add_command_log(rows);
   add_redis_names(rows);
   add_tuning(rows);
   return rows;

@@ -16,6 +16,9 @@ inline constexpr std::string_view kEventCommand = "command";
 inline constexpr std::string_view kEventFastCommand = "fast-command";
 inline constexpr std::string_view kEventWalSync = "wal-sync";
 inline constexpr std::string_view kEventCheckpoint = "checkpoint";
+// Notes about sizes, for COMMANDLOG.
+inline constexpr std::string_view kEventLargeRequest = "large-request";
+inline constexpr std::string_view kEventLargeReply = "large-reply";
 
 struct SlowNote {
   std::string_view event;  // one of the names above
@@ -25,6 +28,7 @@ struct SlowNote {
   std::vector<std::string> args = {};  // shortened
   std::string address = {};
   std::string client_name = {};
+  int64_t bytes = 0;  // of a large request or reply
 };
 
 // The arguments as SLOWLOG keeps them, so that a huge command takes little memory: at most 32, of

@@ -59,6 +59,8 @@ class ClientMemory {
   void join(Share& share) { shares_.push_back(&share); }
   // On the share's thread; cheap unless `held` has changed much. It may close clients.
   void report(Share& share, size_t held, size_t bytes_max);
+  // The sum of the latest reports.
+  size_t bytes() const { return bytes_.load(); }
 
  private:
   struct Relief;

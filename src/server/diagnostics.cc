@@ -19,6 +19,12 @@ int64_t scaled(uint64_t count, int64_t nanoseconds) {
 }  // namespace
 
 void Diagnostics::add(replica::SlowNote note, const Config& config) {
+  if (note.event == replica::kEventLargeRequest) {
+    return large_requests_.add(note, config.commandlog.max_requests);
+  }
+  if (note.event == replica::kEventLargeReply) {
+    return large_replies_.add(note, config.commandlog.max_replies);
+  }
   auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(note.elapsed).count();
   uint64_t threshold_ms = config.latency.monitor_threshold_ms;
   if (threshold_ms > 0 && static_cast<uint64_t>(ms) >= threshold_ms) {

@@ -1,5 +1,5 @@
-// Diagnostics: the data behind SLOWLOG and LATENCY. Belongs to loop 0, and only its thread may use
-// it. Other threads send their notes through LoopGroup::slow.
+// Diagnostics: the data behind SLOWLOG, COMMANDLOG and LATENCY. Belongs to loop 0, and only its
+// thread may use it. Other threads send their notes through LoopGroup::slow.
 #pragma once
 
 #include "config/config.h"
@@ -14,11 +14,15 @@ class Diagnostics {
  public:
   void add(replica::SlowNote note, const Config& config);
   SlowLog& slow_log() { return slow_log_; }
+  SlowLog& large_requests() { return large_requests_; }
+  SlowLog& large_replies() { return large_replies_; }
   AclLog& acl_log() { return acl_log_; }
   Latency& latency() { return latency_; }
 
  private:
   SlowLog slow_log_;
+  SlowLog large_requests_;
+  SlowLog large_replies_;
   AclLog acl_log_;
   Latency latency_;
 };

@@ -1,5 +1,4 @@
-// SlowLog: the latest commands that ran longer than slowlog-log-slower-than, newest first. Belongs
-// to loop 0.
+// SlowLog: the latest commands that exceeded a duration or a size, newest first. Belongs to loop 0.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +19,7 @@ class SlowLog {
     std::vector<std::string> args;
     std::string address;
     std::string client_name;
+    int64_t bytes = 0;  // 0 if it was recorded for its duration
   };
 
   // Keeps at most `entries_max` entries. Moves the arguments out of `note`.

@@ -10,7 +10,6 @@ import harness
 # subcommands. Remove the line once the command exists.
 MISSING = {
     "script|debug": "a debugger would stop all writes on all nodes",
-    "module": "modules are libraries for redis-server",
     "module|": "modules are libraries for redis-server",
     "failover": "RAFT TRANSFER",
     "replicaof": "RAFT ADD",
@@ -18,10 +17,7 @@ MISSING = {
     "asking": "only exists if server.mode is cluster",
     "restore-asking": "no node redirects a client to another one",
     "cluster|": "CLUSTER is one command, which answers that cluster mode is off",
-    "memory|doctor": "INFO memory",
     "memory|malloc-stats": "about an allocator that is not used here",
-    "memory|purge": "about an allocator that is not used here",
-    "memory|stats": "INFO memory",
     "pfdebug": "tests Redis itself",
     "pfselftest": "tests Redis itself",
 }

@@ -57,6 +57,7 @@ TEMPLATES = {
     "select": ["{db}"],
     "shutdown": ["ABORT"],
     "wait": ["{count} 5"],
+    "waitaof": ["1 {count} 5"],
 }
 
 

@@ -540,6 +540,8 @@ std::vector<std::string> settable_options() {
     // These need certificates. The TLS tests in tests/clients and tests/cluster set each of them.
     if (option.path.starts_with("tls.")) continue;
     if (!option.has_effect) continue;
+    // tests/clients/server_commands_test.py sets each of these.
+    if (option.config_name.starts_with("commandlog-")) continue;
     if (option.change == config::Change::kAtRunTime) names.push_back(option.config_name);
   }
   return names;

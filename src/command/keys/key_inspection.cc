@@ -1,6 +1,8 @@
 #include <algorithm>
 #include <span>
+#include <vector>
 
+#include "base/feature_level.h"
 #include "command/families.h"
 #include "command/keys/encoding.h"
 #include "state/collection/size.h"
@@ -92,7 +94,7 @@ void memory_usage(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.integer(static_cast<int64_t>(bytes + estimate_element_rows(keys, *record, *samples)));
 }
 
-void memory_help(Keyspace&, Args, ReplyWriter& reply) {
+void memory_help(Keyspace& keys, Args, ReplyWriter& reply) {
   static constexpr std::string_view kLines[] = {
       "MEMORY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
       "USAGE <key> [SAMPLES <count>]",
@@ -103,7 +105,17 @@ void memory_help(Keyspace&, Args, ReplyWriter& reply) {
       "HELP",
       "    Print this help.",
   };
-  reply.simple_lines(kLines);
+  static constexpr std::string_view kAboutNode[] = {
+      "DOCTOR", "    Report this node's memory problems.",
+      "PURGE",  "    Return unused memory to the system.",
+      "STATS",  "    Show what this node uses its memory for.",
+  };
+  std::vector<std::string_view> lines(std::begin(kLines), std::end(kLines));
+  // A script in the log may store this reply.
+  if (keys.feature_level() >= kRedis8) {
+    lines.insert(lines.begin() + 1, std::begin(kAboutNode), std::end(kAboutNode));
+  }
+  reply.simple_lines(lines);
 }
 
 constexpr KeyRange kSubcommandKey{2, 2, 1};

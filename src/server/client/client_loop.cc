@@ -248,6 +248,7 @@ void ClientLoop::handle(DeferredReply& message) {
     transaction_replies_.deferred_done(*session, message.reply);
   } else if (!session->deferred_silent) {
     session->connection->out().append(message.reply);
+    answers_.measure_deferred_reply(*session, message.reply.size());
   }
   session->resume(now());
 }

@@ -21,6 +21,20 @@ void note_slow_command(const LoopContext& loop, const Session& session,
                                         session.address, session.name));
 }
 
+void note_large(const LoopContext& loop, const Session& session, const command::CommandSpec& spec,
+                command::Args args, std::string_view event, size_t bytes) {
+  replica::SlowNote note{event, loop.node.clock.wall_ms()};
+  if (args.empty() || has_flag(spec, command::kFlagNoSlowlog)) {
+    note.args.emplace_back(spec.name);
+  } else {
+    note.args = replica::shortened(replica::redacted(spec, args));
+  }
+  note.address = session.address;
+  note.client_name = session.name;
+  note.bytes = static_cast<int64_t>(bytes);
+  note_slow(loop, std::move(note));
+}
+
 // The applier knows the command. Only the loop knows which client sent it.
 void note_slow_writes(const LoopContext& loop, const WriteBatcher& writes,
                       replica::BatchOutcome& outcome) {

@@ -171,11 +171,18 @@ void client_consistency(ClientContext& client, Args args) {
   client.reply().ok();
 }
 
+// Valkey's only capability is to follow redirections, and no node sends any.
+void client_capa(ClientContext& client, Args) {
+  client.reply().ok();
+}
+
 void client_help(ClientContext& client, Args) {
   static constexpr std::string_view kLines[] = {
       "CLIENT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
       "CACHING (YES|NO)",
       "    Enable/disable tracking of the keys for next command in OPTIN/OPTOUT modes.",
+      "CAPA <capability> [<capability> ...]",
+      "    Announce what the client supports. This has no effect.",
       "CONSISTENCY [LINEARIZABLE|LEASE|EVENTUAL [MAXSTALE <milliseconds>]]",
       "    Show or set what reads of the current connection promise.",
       "GETREDIR",
@@ -276,6 +283,8 @@ constexpr CommandSpec kClientRows[] = {
     local_row(kConnectionPlain, "client|no-touch", 3, "7.2.0", "O(1)",
               "Choose whether commands of the current connection count as accesses", "<ON | OFF>",
               client_no_touch),
+    local_row(kConnectionPlain, "client|capa", -3, "8.0.0", "O(1)",
+              "Announce what the client supports", "capability [capability ...]", client_capa),
     local_row(kConnectionSetting, "client|consistency", -2, "7.2.0", "O(1)",
               "Show or choose what reads of the current connection promise",
               "[LINEARIZABLE | LEASE | EVENTUAL [MAXSTALE milliseconds]]", client_consistency),

@@ -26,6 +26,8 @@ void add_all_rows(command::CommandTable& table) {
   table.add(command_commands());
   table.add(slow_log_commands());
   table.add(latency_commands());
+  table.add(command_log_commands());
+  table.add(memory_commands());
   table.add(monitor_commands());
   table.add(migrate_commands());
   table.add(sync_commands());

@@ -19,6 +19,8 @@ std::span<const command::CommandSpec> config_commands();
 std::span<const command::CommandSpec> command_commands();
 std::span<const command::CommandSpec> slow_log_commands();
 std::span<const command::CommandSpec> latency_commands();
+std::span<const command::CommandSpec> command_log_commands();
+std::span<const command::CommandSpec> memory_commands();
 std::span<const command::CommandSpec> monitor_commands();
 std::span<const command::CommandSpec> migrate_commands();
 std::span<const command::CommandSpec> sync_commands();

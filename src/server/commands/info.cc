@@ -1,15 +1,14 @@
 #include "server/commands/info.h"
 
-#include <malloc.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
 #include <map>
 
 #include "server/peer_services.h"
+#include "server/process_memory.h"
 #include "server/session/authentication.h"
 #include "server/topology/replication.h"
 
@@ -38,35 +37,6 @@ std::string human_bytes(uint64_t bytes) {
     if (value < 1024 || unit == 'P') return fmt::format("{:.2f}{}", value, unit);
   }
   return {};
-}
-
-// jemalloc's statistics, if the program is linked with it.
-extern "C" int mallctl(const char*, void*, size_t*, void*, size_t) __attribute__((weak));
-
-bool has_jemalloc() {
-  return mallctl != nullptr;
-}
-
-uint64_t allocated_bytes() {
-  if (!has_jemalloc()) return mallinfo2().uordblks + mallinfo2().hblkhd;
-  uint64_t epoch = 1;
-  size_t size = sizeof(epoch);
-  mallctl("epoch", &epoch, &size, &epoch, size);
-  size_t allocated = 0;
-  size = sizeof(allocated);
-  mallctl("stats.allocated", &allocated, &size, nullptr, 0);
-  return allocated;
-}
-
-// `VmRSS`, `VmHWM` and similar fields of /proc/self/status, in bytes; 0 if there is no such field.
-uint64_t process_memory(std::string_view name) {
-  std::ifstream status("/proc/self/status");
-  std::string word;
-  while (status >> word) {
-    uint64_t kib = 0;
-    if (word == std::string(name) + ":" && status >> kib) return kib * 1024;
-  }
-  return 0;
 }
 
 void server_section(Report& report) {

@@ -1,4 +1,4 @@
-// INFO, TIME, ROLE, WAIT, LASTSAVE, SAVE, BGSAVE, SHUTDOWN, DEBUG, LOLWUT.
+// INFO, TIME, ROLE, WAIT, WAITAOF, MODULE, LASTSAVE, SAVE, BGSAVE, SHUTDOWN, DEBUG, LOLWUT.
 
 #include <chrono>
 #include <optional>
@@ -65,21 +65,51 @@ void role(ClientContext& client, Args) {
 // Replies with the number of other members that have every write of this connection. All these
 // writes were acknowledged, so a majority has them. A wait for more members lasts until they are
 // added, or until its timeout.
-void wait(ClientContext& client, Args args) {
-  const std::optional<int64_t> replicas = command::parse_integer(args[1], client.reply());
-  if (!replicas) return;
-  const std::optional<int64_t> timeout_ms = resp::parse_integer(args[2]);
+void wait_for_replicas(ClientContext& client, ReplicaWaits::Command asked, int64_t replicas,
+                       std::string_view timeout_text) {
+  const std::optional<int64_t> timeout_ms = resp::parse_integer(timeout_text);
   if (!timeout_ms) return client.reply().error("ERR timeout is not an integer or out of range");
   if (*timeout_ms < 0) return client.reply().error("ERR timeout is negative");
   const Session& session = client.session();
   ReplicaWaits& waits = client.loop().replica_waits();
   // A transaction never waits, and neither does a client that may have disconnected.
-  if (*replicas <= waits.replicas() || session.running || session.input_ended) {
-    return client.reply().integer(waits.replicas());
+  if (replicas <= waits.replicas() || session.running || session.input_ended) {
+    return waits.write_reply(asked, client.reply());
   }
   std::optional<std::chrono::milliseconds> timeout;
   if (*timeout_ms > 0) timeout = std::chrono::milliseconds(*timeout_ms);
-  waits.start(client, *replicas, timeout);
+  waits.start(client, asked, replicas, timeout);
+}
+
+void wait(ClientContext& client, Args args) {
+  const std::optional<int64_t> replicas = command::parse_integer(args[1], client.reply());
+  if (replicas) wait_for_replicas(client, ReplicaWaits::Command::kWait, *replicas, args[2]);
+}
+
+void waitaof(ClientContext& client, Args args) {
+  const std::optional<int64_t> local = command::parse_integer(args[1], client.reply());
+  if (!local) return;
+  if (*local != 0 && *local != 1) {
+    return client.reply().error("ERR value is out of range, value must between 0 and 1");
+  }
+  const int64_t replicas = resp::parse_integer(args[2]).value_or(-1);
+  if (replicas < 0) return client.reply().error("ERR value is out of range, must be positive");
+  wait_for_replicas(client, ReplicaWaits::Command::kWaitAof, replicas, args[3]);
+}
+
+void module_list(ClientContext& client, Args) {
+  client.reply().array(0);
+}
+
+void module_help(ClientContext& client, Args) {
+  static constexpr std::string_view kLines[] = {
+      "MODULE has these subcommands:",
+      "LIST",
+      "    Return an empty list, because kvorum loads no modules.",
+      "HELP",
+      "    Print this help.",
+  };
+  client.reply().simple_lines(kLines);
 }
 
 void lastsave(ClientContext& client, Args) {
@@ -199,6 +229,13 @@ constexpr CommandSpec kServerRows[] = {
         "Wait for the synchronous replication of all the write commands sent in the context of the "
         "current connection",
         "numreplicas timeout", wait),
+    local_row({"generic", "@slow @connection", command::kFlagNoScript}, "waitaof", 4, "7.2.0",
+              "O(1)", "Wait until the writes of the current connection are on enough disks",
+              "numlocal numreplicas timeout", waitaof),
+    container_row({"server", "@slow"}, "module", "4.0.0", "A container for module commands"),
+    local_row(kServerAdmin, "module|list", 2, "4.0.0", "O(1)", "List the modules: there are none",
+              "", module_list),
+    help_row({"server", "@slow", kLoadingStale}, "module|help", "5.0.0", module_help),
     local_row(kFastAdmin, "lastsave", 1, "1.0.0", "O(1)",
               "Get the UNIX time stamp of the last successful save to disk", "", lastsave),
     local_row(kServerAdmin.with(command::kFlagNoMulti), "save", 1, "1.0.0",

@@ -19,6 +19,10 @@ void log_script_line(const command::ScriptTrace::LogLine& line) {
   log_debug("script: {}", line.text);
 }
 
+bool reaches_threshold(size_t bytes, int64_t threshold) {
+  return static_cast<int64_t>(bytes) >= threshold && threshold >= 0 && bytes > 0;
+}
+
 }  // namespace
 
 Verdict Answers::refuse(Session& session, const Call& call, std::string_view error) {
@@ -47,9 +51,27 @@ void Answers::account(Session& session, const Call& call, std::string_view reply
     ++stats.failed;
     stats_.note_error(reply);
   }
+  // TransactionReplies measures the reply to EXEC.
+  if (call.spec->name != "exec") measure_reply(session, call, reply.size());
   if (elapsed.count() >= node_.state.slow_command_ns.load(std::memory_order_relaxed)) {
     note_slow_command(context_, session, *call.spec, call.args, elapsed);
   }
+}
+
+void Answers::measure_request(const Session& session, const Call& call) const {
+  const size_t bytes = session.input.command_end - session.input.next;
+  if (!reaches_threshold(bytes, context_.config().commandlog.request_bytes)) return;
+  note_large(context_, session, *call.spec, call.args, replica::kEventLargeRequest, bytes);
+}
+
+void Answers::measure_reply(const Session& session, const Call& call, size_t bytes) const {
+  if (!reaches_threshold(bytes, context_.config().commandlog.reply_bytes)) return;
+  note_large(context_, session, *call.spec, call.args, replica::kEventLargeReply, bytes);
+}
+
+void Answers::measure_deferred_reply(const Session& session, size_t bytes) const {
+  const command::CommandSpec* spec = node_.table.find_name(session.last_command);
+  if (spec != nullptr) measure_reply(session, {spec, {}}, bytes);
 }
 
 bool Answers::wants_script_arguments(const Session& session) const {

@@ -46,6 +46,12 @@ class Answers {
   void account(Session& session, const Call& call, std::string_view reply);
   void account(Session& session, const Call& call, std::string_view reply, Monotonic elapsed);
 
+  // For COMMANDLOG. account() measures the replies that it gets. The call of a later reply may
+  // lack its arguments.
+  void measure_request(const Session& session, const Call& call) const;
+  void measure_reply(const Session& session, const Call& call, size_t bytes) const;
+  void measure_deferred_reply(const Session& session, size_t bytes) const;
+
   // Whether account_scripts() needs the arguments of the commands that scripts call.
   bool wants_script_arguments(const Session& session) const;
   // Counts, shows and tracks what scripts did. Call this after the reply was written.

@@ -295,6 +295,7 @@ void Dispatcher::after_command(Session& session, const Call& call) {
   ++stats_.commands;
   ++session.commands;
   session.last_command = call.spec->name;
+  answers_.measure_request(session, call);
   scripts_.after_command(session);
   // While an EXEC or a long read is running, its reply is still to come.
   if (!session.running && !session.long_read) session.end_skipping();

@@ -102,6 +102,7 @@ bool TransactionReplies::assemble(Session& session) {
     std::get<command::Local>(queued.spec->handler).run(client, args);
     if (session.deferred) return false;
   }
+  answers_.measure_reply(session, {exec_, {}}, running.reply.size());
   session.connection->send(std::move(running.reply));
   answers_.account_scripts(session, running.scripts, running.reached);
   const WriteReference write = running.write;

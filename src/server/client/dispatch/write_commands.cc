@@ -90,6 +90,7 @@ void WriteCommands::done(Session& session, const WriteTarget& target, const Writ
     if (reply.bytes.starts_with('-')) ++stats.failed;
   }
   if (!target.silent) session.connection->out().append(reply.bytes);
+  answers_.measure_reply(session, {target.spec, {}}, reply.bytes.size());
   session.held_replies.write_answered(session.connection->out());
   if (reply.bytes.starts_with('-')) context_.stats.note_error(reply.bytes);
   if (reply.scripts != nullptr) answers_.account_scripts(session, *reply.scripts, reply.reached);

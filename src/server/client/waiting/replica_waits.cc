@@ -5,13 +5,21 @@
 
 namespace kvorum::server {
 
-void ReplicaWaits::start(ClientContext& client, int64_t wanted,
+void ReplicaWaits::write_reply(Command asked, resp::ReplyWriter& reply) const {
+  if (asked == Command::kWaitAof) {
+    reply.array(2);
+    reply.integer(1);
+  }
+  reply.integer(replicas());
+}
+
+void ReplicaWaits::start(ClientContext& client, Command asked, int64_t wanted,
                          std::optional<std::chrono::milliseconds> timeout) {
   const uint64_t session_id = client.session().id;
   client.session().blocked = true;
   std::optional<Monotonic> deadline;
   if (timeout) deadline = events_.now() + std::min(*timeout, kTimeoutMax);
-  waits_.emplace(session_id, Wait{client.defer(), wanted, deadline});
+  waits_.emplace(session_id, Wait{client.defer(), asked, wanted, deadline});
   if (!deadline) return;
   deadlines_.emplace(*deadline, session_id);
   set_timer();
@@ -21,10 +29,11 @@ bool ReplicaWaits::unblock(uint64_t session_id, Unblock how) {
   const auto found = waits_.find(session_id);
   if (found == waits_.end()) return false;
   const Deferred deferred = found->second.deferred;
+  const Command asked = found->second.asked;
   remove(session_id);
   deferred.reply([&](resp::ReplyWriter& reply) {
     if (how == Unblock::kError) return reply.error(kUnblocked);
-    reply.integer(replicas());
+    write_reply(asked, reply);
   });
   return true;
 }

@@ -27,9 +27,13 @@ class ReplicaWaits {
   // How many other members hold every acknowledged write.
   int64_t replicas() const { return static_cast<int64_t>(state_.replicas_of_acknowledged.load()); }
 
+  // Members only hold what is on their disks, so these differ in nothing but their replies.
+  enum class Command : uint8_t { kWait, kWaitAof };
+  void write_reply(Command asked, resp::ReplyWriter& reply) const;
+
   // Replies to the client's command once `wanted` members hold its writes, or after `timeout` with
   // the number that do. Without a timeout it waits indefinitely.
-  void start(ClientContext& client, int64_t wanted,
+  void start(ClientContext& client, Command asked, int64_t wanted,
              std::optional<std::chrono::milliseconds> timeout);
   // False if the client does not wait here.
   bool unblock(uint64_t session_id, Unblock how);
@@ -43,6 +47,7 @@ class ReplicaWaits {
  private:
   struct Wait {
     Deferred deferred;
+    Command asked = Command::kWait;
     int64_t wanted = 0;
     std::optional<Monotonic> deadline;
   };
