@@ -16,6 +16,7 @@
 #include "config/runtime_settings.h"
 #include "raft/types.h"
 #include "replica/node_state.h"
+#include "server/awaited_moves.h"
 #include "server/client_memory.h"
 #include "server/diagnostics.h"
 #include "server/failed_logins.h"
@@ -64,6 +65,7 @@ struct NodeServices {
   FailedLogins failed_logins;
 
   ClientMemory client_memory{};
+  AwaitedMoves awaited_moves{};
   // From acl.file. Set before the loops start.
   command::acl::StoredUsers initial_users{};
   // Set before the loops start.

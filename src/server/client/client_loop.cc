@@ -250,6 +250,8 @@ void ClientLoop::handle(DeferredReply& message) {
     session->connection->out().append(message.reply);
     answers_.measure_deferred_reply(*session, message.reply.size());
   }
+  // The command may have written, as BLMOVE does, and invalidations wait for its reply.
+  if (session->tracking && !session->running) tracking_.note_answered(*session, writes_.answered());
   session->resume(now());
 }
 
@@ -501,6 +503,7 @@ void ClientLoop::housekeeping() {
   replica_waits_.look_after();
   waits_.look_after();
   wind_down_.notice_promotion();
+  blocked_writes_.chains().look_after();
   queued_events_max_.store(config().watch.event_queue_size, std::memory_order_relaxed);
   changes_.mark_progress();
   if (blocked_reads_.blocked() + blocked_writes_.blocked() > 0) {
@@ -554,6 +557,7 @@ LoopStats ClientLoop::collect_stats() {
   tracking_.count(stats);
   sessions().for_each([&](const Session& session) {
     ++stats.clients;
+    stats.blocked_clients += session.paused ? 1 : 0;
     stats.subscribers += session.subscribed() ? 1 : 0;
     stats.watching_transactions += session.watched.empty() ? 0 : 1;
   });

@@ -174,6 +174,7 @@ struct Session {
   // The deferred command waits for something that may never happen (WAIT, XREAD BLOCK). It also
   // ends with CLIENT UNBLOCK, or when the client disconnects.
   bool blocked = false;
+  bool woke_moves = false;  // see MoveChains
   InputPositions input;
   ReadPoint read_point;
   uint64_t script_stored_at = 0;  // the end of the last command whose script was sent to the log

@@ -126,6 +126,9 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
     if (turn == LoginTurn::kLater) return Verdict::kWait;
     if (turn == LoginTurn::kNever) return answers_.refuse(session, call, kTooManyLogins);
   }
+  if (is_write(*call.spec) && !is_blocking(call)) {
+    loop_.blocked_writes().chains().note_write(session, *call.spec, call.args);
+  }
   if (queues(session, call)) {
     transactions_.queue(session, call, logs_in(call));
     after_command(session, call);
@@ -249,6 +252,10 @@ Verdict Dispatcher::route(Session& session, const Call& call) {
   if (runs_script(*call.spec)) return scripts_.run(session, call);
   if (is_write(*call.spec)) return writes_.run(session, call);
   if (is_local(*call.spec)) return run_local(session, call);
+  if (session.woke_moves && session.consistency != Consistency::kEventual) {
+    loop_.blocked_writes().chains().wait(session);
+    return Verdict::kWait;
+  }
   return reads_.run(session, call);
 }
 

@@ -110,6 +110,7 @@ void BlockedWrites::start(ClientContext& client, const command::CommandSpec& spe
   }
   // First, so that whatever is not in the view yet comes as a change.
   wait_for_keys(number, waiter, args);
+  if (is_move(waiter)) loop_.node.awaited_moves.add(args[1]);
   const bool first = is_first(number, waiter);
   if (may_find_something(session, waiter, first)) {
     send(number, waiter, waiter.args, handled_bytes);
@@ -157,6 +158,10 @@ bool BlockedWrites::may_find_something(const Session& session, const Waiter& wai
 
 void BlockedWrites::send(uint64_t number, Waiter& waiter, Args args, uint64_t handled_bytes) {
   waiter.in_flight = true;
+  if (is_move(waiter)) {
+    waiter.feeds_move = loop_.node.awaited_moves.may_have(args[2]);
+    chains_.move_sent();
+  }
   WriteTarget target{waiter.session.slot, waiter.session.session_id, false, false, waiter.spec};
   target.blocked = number;
   target.brief = command::is_brief(*waiter.spec, args);
@@ -198,6 +203,11 @@ void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
   CHECK(found != waiters_.end() && found->second.in_flight, "nobody waits for write {}", number);
   Waiter& waiter = found->second;
   waiter.in_flight = false;
+  if (is_move(waiter)) {
+    // After an error, the element is still there for the next in line.
+    if (waiter.feeds_move || reply.bytes.starts_with('-')) loop_.node.awaited_moves.note_link();
+    chains_.move_tried();
+  }
   if (!waiter.tried_key.empty()) {
     --keys_.at(waiter.tried_key).queues.at(waiter.queue).in_flight;
     waiter.tried_key.clear();
@@ -246,6 +256,7 @@ void BlockedWrites::finish_turn() {
     found->second.touched = false;
     for (auto& [name, queue] : found->second.queues) serve(key, queue);
   }
+  chains_.finish_turn();
 }
 
 void BlockedWrites::serve(const std::string& key, Queue& queue) {
@@ -312,6 +323,7 @@ void BlockedWrites::answer(Waiters::iterator waiter, Unblock how) {
 
 void BlockedWrites::remove(Waiters::iterator waiter) {
   const uint64_t number = waiter->first;
+  if (is_move(waiter->second)) loop_.node.awaited_moves.remove(waiter->second.args[1]);
   for (const std::string& key : waiter->second.keys) {
     const auto awaited = keys_.find(key);
     const auto queue = awaited->second.queues.find(waiter->second.queue);

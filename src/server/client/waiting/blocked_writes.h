@@ -25,6 +25,7 @@
 #include "server/client/client_context.h"
 #include "server/client/delivery/subscribers.h"
 #include "server/client/local_reader.h"
+#include "server/client/waiting/move_chains.h"
 #include "server/client/write_batcher.h"
 #include "server/session/loop_context.h"
 #include "state/event.h"
@@ -45,6 +46,7 @@ class BlockedWrites {
         reader_(reader),
         writes_(writes),
         subscribers_(subscribers),
+        chains_(loop),
         timer_(loop.events, [this] { time_passed(); }) {}
 
   // Replies to the client's command once there is something for it, or null after its timeout.
@@ -74,6 +76,7 @@ class BlockedWrites {
   bool is_trying(const Session& session) const;
 
   size_t blocked() const { return by_session_.size(); }
+  MoveChains& chains() { return chains_; }
 
  private:
   struct Waiter {
@@ -90,6 +93,7 @@ class BlockedWrites {
     std::string tried_key;         // empty: all of its keys
     std::optional<Unblock> ended;  // while in flight
     bool gone = false;             // the client left, or was answered, while in flight
+    bool feeds_move = false;       // its try moves to a list at which another move waits
   };
   // In the order in which they began to wait.
   using Waiters = std::map<uint64_t, Waiter>;
@@ -106,6 +110,8 @@ class BlockedWrites {
   const command::Blocking& blocking(const Waiter& waiter) const {
     return *std::get<command::Write>(waiter.spec->handler).blocking;
   }
+  // The first two arguments of a move are its source and its destination.
+  bool is_move(const Waiter& waiter) const { return blocking(waiter).only_first_key; }
   void wait_for_keys(uint64_t number, Waiter& waiter, command::Args args);
   bool is_first(uint64_t number, const Waiter& waiter) const;
   bool may_find_something(const Session& session, const Waiter& waiter, bool first);
@@ -126,6 +132,7 @@ class BlockedWrites {
   LocalReader& reader_;
   WriteBatcher& writes_;
   Subscribers& subscribers_;
+  MoveChains chains_;
   Waiters waiters_;
   uint64_t last_number_ = 0;
   std::unordered_map<uint64_t, uint64_t> by_session_;  // waiters by CLIENT ID
