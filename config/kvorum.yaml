@@ -464,3 +464,20 @@ latency:
   # Duration in milliseconds from which an event is recorded in LATENCY. 0 disables it.
   # CONFIG SET latency-monitor-threshold
   #monitor_threshold_ms: 0
+
+commandlog:
+  # Size in bytes from which a request is recorded in COMMANDLOG. 0 records all, -1 none.
+  # CONFIG SET commandlog-request-larger-than
+  #request_bytes: 1048576
+
+  # Maximum number of large requests in COMMANDLOG.
+  # CONFIG SET commandlog-large-request-max-len
+  #max_requests: 128
+
+  # Size in bytes from which a reply is recorded in COMMANDLOG. 0 records all, -1 none.
+  # CONFIG SET commandlog-reply-larger-than
+  #reply_bytes: 1048576
+
+  # Maximum number of large replies in COMMANDLOG.
+  # CONFIG SET commandlog-large-reply-max-len
+  #max_replies: 128
