@@ -155,7 +155,7 @@ bool Elements::put_small(std::string_view member, std::string_view value) {
   }
   count_ += place ? 0 : 1;
   content_ = owned_;
-  if (count_ > kSmallElementsMax || owned_.size() > kSmallBytesMax) grow();
+  if (count_ > kSmallElementsMax || (owned_.size() > kSmallBytesMax && !ignores_size_)) grow();
   return !place;
 }
 

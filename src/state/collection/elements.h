@@ -48,6 +48,8 @@ class Elements {
   // first.
   Elements(Keyspace& keys, std::string_view stored, Order order = Order::kAdded);
   void own();
+  // Lets this object exceed kSmallBytesMax without becoming large.
+  void ignore_size() { ignores_size_ = true; }
 
   uint64_t count() const { return count_; }
   bool is_large() const { return body_.has_value(); }
@@ -128,6 +130,7 @@ class Elements {
   uint64_t count_ = 0;
   UnixMillis due_ = 0;
   bool is_owned_ = false;
+  bool ignores_size_ = false;
   RowBatch added_;
   RowBatch erased_;
 };

@@ -4,6 +4,8 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/feature_level.h"
+#include "rdb/types.h"
 #include "resp/quoting.h"
 
 namespace kvorum::command {
@@ -236,6 +238,15 @@ void HashEdit::finish() {
 
 std::string new_hash(Keyspace& keys, std::span<const rdb::Field> fields) {
   Elements elements(keys, {});
+  // Only a small hash keeps the order of its fields, and Redis' small hashes can be longer than
+  // ours.
+  const auto is_short = [](const rdb::Field& field) {
+    return std::max(field.name.size(), field.value.size()) <= rdb::kListpackElementBytesMax;
+  };
+  if (keys.feature_level() >= kRedis8 && fields.size() <= kSmallElementsMax &&
+      std::ranges::all_of(fields, is_short)) {
+    elements.ignore_size();
+  }
   for (const rdb::Field& field : fields) {
     elements.add_later(field.name, write_field(field.value, field.deadline));
   }
