@@ -25,6 +25,7 @@ struct OutputBufferLimit {
 
 enum class Consistency : uint8_t { kLease, kLinearizable, kEventual };
 enum class ServerMode : uint8_t { kStandalone, kCluster };
+enum class RdbFormat : uint8_t { kRedis, kValkey };
 enum class DebugCommand : uint8_t { kNo, kLocal, kYes };
 enum class ClientCertificates : uint8_t { kOff, kOptional, kRequired };
 enum class LogFormat : uint8_t { kText, kJson };
@@ -119,6 +120,7 @@ struct Config {
   struct Node {
     std::string data_dir = "data";
     std::string backup_dir;  // empty: see backup_folder_of()
+    RdbFormat rdb_format = RdbFormat::kRedis;
   } node;
 
   struct Raft {

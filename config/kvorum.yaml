@@ -258,6 +258,10 @@ node:
   # with -backups appended.
   #backup_dir: ""
 
+  # Which server can load an exported RDB file if hash fields expire: redis or valkey.
+  # CONFIG SET node.rdb_format
+  #rdb_format: redis
+
 raft:
   # Milliseconds per tick, the resolution of the times below.
   #tick_ms: 10

@@ -137,6 +137,11 @@ void add_consensus(Rows& rows) {
   rows.push_back({"node.backup_dir", "node.backup_dir", "", kAtStart, text(FIELD(node.backup_dir)),
                   "Folder that RAFT BACKUP writes to, outside node.data_dir. Empty means the name "
                   "of node.data_dir with -backups appended."});
+  rows.push_back(
+      {"node.rdb_format", "node.rdb_format", "", kAtRunTime,
+       choice(FIELD(node.rdb_format), {{"redis", static_cast<int64_t>(RdbFormat::kRedis)},
+                                       {"valkey", static_cast<int64_t>(RdbFormat::kValkey)}}),
+       "Which server can load an exported RDB file if hash fields expire: redis or valkey."});
   rows.push_back({"raft.tick_ms", "raft.tick_ms", "", kAtStart,
                   number(FIELD(raft.tick_ms), 1, 1000),
                   "Milliseconds per tick, the resolution of the times below."});

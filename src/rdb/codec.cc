@@ -38,6 +38,7 @@ std::optional<Value> read_value(Type type, Reader& reader) {
     case Type::kHashZipmap:
     case Type::kHashZiplist:
     case Type::kHashListpack:
+    case Type::kValkeyExpiringHash:
     case Type::kExpiringHash:
     case Type::kExpiringHashListpack: {
       Hash hash = read_hash(type, reader);
@@ -53,16 +54,36 @@ std::optional<Value> read_value(Type type, Reader& reader) {
     case Type::kStream1:
     case Type::kStream2:
     case Type::kStream3:
+    case Type::kStream4:
+    case Type::kStream5:
       return read_stream(type, reader);
+    case Type::kModule:
+    case Type::kArray:
+      break;
   }
   return std::nullopt;
 }
 
-bool has_footer(std::string_view payload) {
+uint16_t version_of(std::string_view payload) {
+  ByteReader footer(payload.substr(payload.size() - kFooterBytes));
+  return static_cast<uint16_t>(read_signed(footer, kVersionBytes));
+}
+
+bool is_accepted(uint16_t version, Versions versions) {
+  if (versions == Versions::kUpToRedis7) return version <= kRedis7Version;
+  return version <= kRedis8Version || version == kValkeyVersion;
+}
+
+// Redis and Valkey number their newer types independently.
+bool exists_in(uint16_t version, Type type) {
+  if (version >= kValkeyVersion) return type <= Type::kValkeyExpiringHash;
+  return type != Type::kValkeyExpiringHash && (type < Type::kStream4 || version > kRedis7Version);
+}
+
+bool has_footer(std::string_view payload, Versions versions) {
   if (payload.size() < kFooterBytes) return false;
   const std::string_view checked = payload.substr(0, payload.size() - kChecksumBytes);
-  ByteReader version(checked.substr(checked.size() - kVersionBytes));
-  return static_cast<uint16_t>(read_signed(version, kVersionBytes)) <= kNewestVersion &&
+  return is_accepted(version_of(payload), versions) &&
          get_u64_le(payload.data() + checked.size()) == crc64(checked);
 }
 
@@ -83,16 +104,34 @@ void write_library(std::string_view source, std::string& out) {
   write_string(source, out);
 }
 
-bool is_intact(std::string_view payload) {
-  return payload.size() > kFooterBytes && has_footer(payload);
+// Nine characters of six bits each, followed by ten bits of version.
+std::string module_name(uint64_t id) {
+  constexpr std::string_view kAlphabet =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  std::string name;
+  for (int shift = 58; shift >= 10; shift -= 6) name += kAlphabet[id >> shift & 63];
+  return name;
 }
 
-std::optional<Value> decode(std::string_view payload) {
-  return is_intact(payload) ? decode_unchecked(payload) : std::nullopt;
+std::optional<std::string> unsupported_type(std::string_view payload) {
+  Reader reader(payload, 0);
+  const auto type = static_cast<Type>(reader.u8());
+  if (type == Type::kModule) return module_name(reader.length());
+  if (type == Type::kArray) return "array";
+  return std::nullopt;
+}
+
+bool is_intact(std::string_view payload, Versions versions) {
+  return payload.size() > kFooterBytes && has_footer(payload, versions);
+}
+
+std::optional<Value> decode(std::string_view payload, Versions versions) {
+  return is_intact(payload, versions) ? decode_unchecked(payload) : std::nullopt;
 }
 
 std::optional<Value> decode_unchecked(std::string_view payload) {
   if (payload.size() <= kFooterBytes) return std::nullopt;
+  if (!exists_in(version_of(payload), static_cast<Type>(payload.front()))) return std::nullopt;
   return decode_body(payload.substr(0, payload.size() - kFooterBytes));
 }
 
@@ -117,8 +156,8 @@ std::string encode_libraries(const std::vector<std::string>& sources) {
   return payload;
 }
 
-Result<std::vector<std::string>> decode_libraries(std::string_view payload) {
-  if (!has_footer(payload)) return fail("ERR DUMP payload version or checksum are wrong");
+Result<std::vector<std::string>> decode_libraries(std::string_view payload, Versions versions) {
+  if (!has_footer(payload, versions)) return fail("ERR DUMP payload version or checksum are wrong");
   payload.remove_suffix(kFooterBytes);
   Reader reader(payload, memory_bytes_max(payload.size()));
   std::vector<std::string> sources;

@@ -1,5 +1,6 @@
-// The payloads of Redis' DUMP. Reads what Redis 5 to 7.4 writes, and writes what Redis 7.0 and
-// later read. Payloads come from strangers: damaged ones are refused, and memory is limited.
+// The payloads of Redis' DUMP. Reads what Redis 5 to 8.8 and Valkey up to 9.1 write, and writes
+// what Redis 7.0 and later read. Payloads come from strangers: damaged ones are refused, and memory
+// is limited.
 //
 //   payload = type:u8 value version:u16le crc64:u64le     the checksum covers everything before it
 //
@@ -11,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/feature_level.h"
 #include "base/result.h"
 #include "rdb/value.h"
 
@@ -19,8 +21,17 @@ namespace kvorum::rdb {
 // What surrounds the bytes of a string in its payload, at most.
 inline constexpr size_t kFrameBytesMax = 20;
 
+// Which payloads are accepted.
+enum class Versions : uint8_t { kUpToRedis7, kAll };
+constexpr Versions versions_at(uint32_t feature_level) {
+  return feature_level < kRedis8 ? Versions::kUpToRedis7 : Versions::kAll;
+}
+
 // Whether the checksum matches and the version is known.
-bool is_intact(std::string_view payload);
+bool is_intact(std::string_view payload, Versions versions = Versions::kAll);
+
+// The name of the payload's type if it is a known one that Value lacks: an array, or a module's.
+std::optional<std::string> unsupported_type(std::string_view payload);
 
 // Compressed values can be much larger than their payload. This is enough for a list of a million
 // short elements, however well it was compressed.
@@ -31,8 +42,8 @@ constexpr size_t memory_bytes_max(size_t payload_bytes) {
 }
 
 // nullopt if the payload is not intact, its value is empty or inconsistent, or takes more memory.
-std::optional<Value> decode(std::string_view payload);
-// Ignores version and checksum: newer servers still use the known encodings for most values.
+std::optional<Value> decode(std::string_view payload, Versions versions = Versions::kAll);
+// Accepts any version and checksum: newer servers still use the known encodings for most values.
 std::optional<Value> decode_unchecked(std::string_view payload);
 // Of a type and a value without anything after them.
 std::optional<Value> decode_body(std::string_view body);
@@ -44,6 +55,6 @@ std::string encode(const Value& value);
 // The payloads of FUNCTION DUMP and FUNCTION RESTORE, which contain the source of each library.
 std::string encode_libraries(const std::vector<std::string>& sources);
 // The error is a reply of Redis.
-Result<std::vector<std::string>> decode_libraries(std::string_view payload);
+Result<std::vector<std::string>> decode_libraries(std::string_view payload, Versions versions);
 
 }  // namespace kvorum::rdb

@@ -11,12 +11,6 @@ namespace kvorum::rdb {
 
 namespace {
 
-constexpr uint64_t kModuleValue = 7;
-// RESTORE does not accept these, so they are converted to types that it accepts.
-constexpr uint64_t kValkeyExpiringHash = 22;
-constexpr uint64_t kStreamWithProducers = 26;
-constexpr uint64_t kStreamWithReleasedEntries = 27;
-
 // In the notation of skip(): `head` occurs once, then a count and that many times `element`.
 struct ValueLayout {
   Type type;
@@ -41,21 +35,12 @@ constexpr ValueLayout kValueLayouts[] = {
     {Type::kExpiringHashListpack, "8s", ""},
 };
 
-// Nine characters of six bits each, followed by ten bits of version.
-std::string module_name(uint64_t id) {
-  constexpr std::string_view kAlphabet =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string name;
-  for (int shift = 58; shift >= 10; shift -= 6) name += kAlphabet[id >> shift & 63];
-  return name;
-}
-
 }  // namespace
 
 Result<FileItem> FileReader::next() {
   if (!started_) {
     const std::string_view magic = take(9);
-    valkey_ = magic.starts_with("VALKEY");
+    valkey_ = magic.starts_with(kValkeyFileMagic);
     if (!magic.starts_with(kFileMagic) && !valkey_) reject("unknown format");
     started_ = true;
   }
@@ -128,13 +113,12 @@ bool FileReader::skip_value(uint64_t type) {
     if (!layout->element.empty()) skip_counted(layout->element);
   } else if (known == Type::kStream1 || known == Type::kStream2 || known == Type::kStream3) {
     skip_stream(type);
-  } else if (type == kStreamWithProducers || type == kStreamWithReleasedEntries) {
+  } else if (known == Type::kStream4 || known == Type::kStream5) {
     skip_stream(type);
-    drop_producers();
-    taken_[0] = static_cast<char>(Type::kStream3);
-  } else if (type == kValkeyExpiringHash && valkey_) {
-    convert_valkey_hash();
-  } else if (type == kModuleValue) {
+    skip_producers();
+  } else if (known == Type::kValkeyExpiringHash && valkey_) {
+    skip_counted("ss8");
+  } else if (known == Type::kModule) {
     skip("l");
     skip_module_fields();
   } else {
@@ -154,34 +138,18 @@ void FileReader::skip_stream(uint64_t type) {
       skip(version >= Type::kStream3 ? "s88" : "s8");
       skip_counted("88");
     }
-    // The group still lists released entries as pending, so decoding fails if there are any.
-    const size_t end = taken_.size();
-    if (type == kStreamWithReleasedEntries) skip_counted("88");
-    taken_.resize(end);
+    if (version == Type::kStream5) skip_counted("88");
   }
 }
 
 // What XADD with IDMP remembers to recognize duplicates.
-void FileReader::drop_producers() {
-  const size_t end = taken_.size();
+void FileReader::skip_producers() {
   skip("ll");
   for (uint64_t producers = length(); producers > 0 && !error_; --producers) {
     skip("s");
     skip_counted("sll");
   }
   skip("ll");
-  taken_.resize(end);
-}
-
-//   hash = count:length (name:string value:string deadline:i64le)*       -1: no deadline
-void FileReader::convert_valkey_hash() {
-  Hash hash;
-  for (uint64_t count = length(); count > 0 && !error_; --count) {
-    hash.fields.push_back({string(), string(), u64_le()});
-    if (hash.fields.back().deadline == UINT64_MAX) hash.fields.back().deadline = 0;
-  }
-  taken_.clear();
-  write(hash, taken_);
 }
 
 // Each field starts with a tag from 1 to 5: signed, unsigned, float, double, string. 0 ends them.

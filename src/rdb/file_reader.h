@@ -46,8 +46,7 @@ class FileReader {
   void skip(std::string_view layout);
   void skip_counted(std::string_view layout);
   void skip_stream(uint64_t type);
-  void drop_producers();
-  void convert_valkey_hash();
+  void skip_producers();
   void skip_module_fields();
   bool skip_value(uint64_t type);
   void read_auxiliary();

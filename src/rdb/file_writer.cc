@@ -11,13 +11,14 @@ constexpr size_t kFileBufferBytes = 1 << 20;
 constexpr size_t kUnpackedBytesMax = 64 << 10;
 
 std::string file_header(uint8_t version) {
+  if (version == kValkeyVersion) return fmt::format("{}{:03}", kValkeyFileMagic, version);
   return fmt::format("{}{:04}", kFileMagic, version);
 }
 
 }  // namespace
 
-FileWriter::FileWriter(Write write)
-    : write_(std::move(write)), buffer_(file_header(kWrittenVersion)) {}
+FileWriter::FileWriter(Write write, Dialect dialect)
+    : write_(std::move(write)), buffer_(file_header(kWrittenVersion)), value_(buffer_, dialect) {}
 
 void FileWriter::library(std::string_view source) {
   write_library(source, buffer_);
@@ -36,7 +37,7 @@ void FileWriter::key(std::string_view name, uint64_t deadline, Type type) {
   }
   write_type(type, buffer_);
   write_string(name, buffer_);
-  needs_newest_version_ |= type == Type::kExpiringHash;
+  needs_newest_version_ |= type == Type::kExpiringHash || type == Type::kValkeyExpiringHash;
 }
 
 void FileWriter::begin_entries() {
@@ -71,7 +72,8 @@ bool FileWriter::spill() {
 
 Status FileWriter::finish() {
   ByteWriter(buffer_).u8(kEndOfFile);
-  if (needs_newest_version_) overwrite(0, file_header(kNewestVersion));
+  const uint8_t newest = value_.dialect() == Dialect::kValkey ? kValkeyVersion : kRedis7Version;
+  if (needs_newest_version_) overwrite(0, file_header(newest));
   flush();
   return status_;
 }

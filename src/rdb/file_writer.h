@@ -18,7 +18,7 @@ class FileWriter {
  public:
   // Appends, or replaces a few bytes that were written before.
   using Write = std::function<Status(uint64_t offset, std::string_view bytes)>;
-  explicit FileWriter(Write write);
+  explicit FileWriter(Write write, Dialect dialect = Dialect::kRedis);
   FileWriter(const FileWriter&) = delete;
   FileWriter& operator=(const FileWriter&) = delete;
 
@@ -47,7 +47,7 @@ class FileWriter {
 
   const Write write_;
   std::string buffer_;
-  ValueWriter value_{buffer_};
+  ValueWriter value_;
   uint64_t written_ = 0;
   Status status_;
   bool needs_newest_version_ = false;

@@ -6,6 +6,7 @@
 //   kHashListpack         = listpack                                     names and values in turn
 //   kExpiringHash         = first:u64le count:length (after:length name:string value:string)*
 //   kExpiringHashListpack = first:u64le listpack                         name, value, deadline
+//   kValkeyExpiringHash   = count:length (name:string value:string deadline:i64le)*    -1: none
 //
 // `first` is the earliest deadline. A field's deadline is `first` + `after` - 1; 0: none.
 #include <algorithm>
@@ -51,6 +52,23 @@ Hash read_fields(bool expiring, Reader& reader) {
   return hash;
 }
 
+Hash read_valkey_fields(Reader& reader) {
+  Hash hash;
+  const uint64_t count = reader.count();
+  for (uint64_t i = 0; i < count && reader.ok(); ++i) {
+    Field field;
+    field.name = reader.string();
+    field.value = reader.string();
+    if (const uint64_t deadline = reader.u64_le(); deadline != kValkeyNoDeadline) {
+      reader.expect(static_cast<int64_t>(deadline) >= 0);
+      // Valkey allows later deadlines than Redis, whose limit is in the year 4199.
+      field.deadline = std::clamp<uint64_t>(deadline, 1, kDeadlineMax);
+    }
+    hash.fields.push_back(std::move(field));
+  }
+  return hash;
+}
+
 Hash read_any_hash(Type type, Reader& reader) {
   switch (type) {
     case Type::kHashZipmap:
@@ -62,6 +80,8 @@ Hash read_any_hash(Type type, Reader& reader) {
     case Type::kExpiringHashListpack:
       reader.u64_le();
       return hash_of(read_listpack(reader), 3, reader);
+    case Type::kValkeyExpiringHash:
+      return read_valkey_fields(reader);
     default:
       return read_fields(type == Type::kExpiringHash, reader);
   }

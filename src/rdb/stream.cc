@@ -1,12 +1,14 @@
 // Streams. The parts in brackets exist since the given type.
 //
 //   stream   = nodes count:length last:id [kStream2 first:id deleted:id added:length]
-//              groups:length group*
+//              groups:length group* [kStream4 producers]
 //   id       = ms:length seq:length
 //   group    = name:string last:id [kStream2 read:length]          read 2^64 - 1: unknown
 //              pending:length (id:16 delivered:i64le deliveries:length)*
-//              consumers:length consumer*
+//              consumers:length consumer* [kStream5 released:length id:16*]
 //   consumer = name:string seen:i64le [kStream3 active:i64le] pending:length id:16*
+//   producers = seconds:length size:length count:length producer* added:length duplicates:length
+//   producer  = name:string count:length (message:string id)*
 #include <algorithm>
 
 #include "rdb/stream_nodes.h"
@@ -29,7 +31,7 @@ int64_t read_time(Reader& reader) {
 
 struct GroupPending {
   Pending entry;
-  bool has_consumer = false;
+  bool taken = false;
 };
 
 std::vector<GroupPending> read_pending(Reader& reader) {
@@ -46,26 +48,60 @@ std::vector<GroupPending> read_pending(Reader& reader) {
   return pending;
 }
 
-// The consumer's entries are among those of the group, and no other consumer has them.
-Consumer read_consumer(Type type, std::vector<GroupPending>& pending, Reader& reader) {
-  Consumer consumer;
-  consumer.name = reader.string();
-  consumer.seen_ms = read_time(reader);
-  consumer.active_ms = type == Type::kStream3 ? read_time(reader) : consumer.seen_ms;
+// Reads ids. Each must be pending in the group, and must not have been taken before.
+std::vector<Pending> take_pending(std::vector<GroupPending>& pending, Reader& reader) {
+  std::vector<Pending> taken;
   const uint64_t count = reader.count();
   for (uint64_t i = 0; i < count && reader.claim(kElementBytes); ++i) {
     const StreamId id = read_raw_id(reader);
     const auto found = std::ranges::lower_bound(
         pending, id, {}, [](const GroupPending& other) { return other.entry.id; });
-    if (found == pending.end() || found->entry.id != id || found->has_consumer) {
+    if (found == pending.end() || found->entry.id != id || found->taken) {
       reader.fail();
       break;
     }
-    found->has_consumer = true;
-    reader.expect(consumer.pending.empty() || consumer.pending.back().id < id);
-    consumer.pending.push_back(found->entry);
+    found->taken = true;
+    taken.push_back(found->entry);
   }
+  return taken;
+}
+
+Consumer read_consumer(Type type, std::vector<GroupPending>& pending, Reader& reader) {
+  Consumer consumer;
+  consumer.name = reader.string();
+  consumer.seen_ms = read_time(reader);
+  consumer.active_ms = type >= Type::kStream3 ? read_time(reader) : consumer.seen_ms;
+  consumer.pending = take_pending(pending, reader);
+  reader.expect(std::ranges::is_sorted(consumer.pending, {}, &Pending::id));
   return consumer;
+}
+
+// A Group holds the entries that XNACK has released as delivered at time 0 to the consumer with the
+// empty name. Unlike kStream5, that form can be written for Redis 7 and Valkey.
+void add_released(const std::vector<Pending>& released, Group& group) {
+  if (released.empty()) return;
+  auto holder = std::ranges::find(group.consumers, std::string(), &Consumer::name);
+  if (holder == group.consumers.end()) {
+    holder = group.consumers.emplace(group.consumers.begin());
+    holder->active_ms = -1;
+  }
+  for (const Pending& entry : released) holder->pending.push_back({entry.id, 0, entry.deliveries});
+  std::ranges::sort(holder->pending, {}, &Pending::id);
+}
+
+// What XADD with IDMP remembers to recognize duplicates.
+void drop_producers(Reader& reader) {
+  reader.length();
+  reader.length();
+  for (uint64_t producers = reader.count(); producers > 0 && reader.ok(); --producers) {
+    reader.string();
+    for (uint64_t messages = reader.count(); messages > 0 && reader.ok(); --messages) {
+      reader.string();
+      read_id(reader);
+    }
+  }
+  reader.length();
+  reader.length();
 }
 
 // Redis 7 began to count the entries that a group has read. For older streams, it knows the number
@@ -92,8 +128,9 @@ Group read_group(Type type, const Stream& stream, Reader& reader) {
   for (uint64_t i = 0; i < count && reader.claim(2 * kElementBytes); ++i) {
     group.consumers.push_back(read_consumer(type, pending, reader));
   }
+  if (type == Type::kStream5) add_released(take_pending(pending, reader), group);
   for (const Consumer& consumer : group.consumers) names.emplace_back(consumer.name);
-  reader.expect(are_distinct(names) && std::ranges::all_of(pending, &GroupPending::has_consumer));
+  reader.expect(are_distinct(names) && std::ranges::all_of(pending, &GroupPending::taken));
   return group;
 }
 
@@ -134,6 +171,7 @@ Stream read_stream(Type type, Reader& reader) {
   for (uint64_t i = 0; i < groups && reader.claim(2 * kElementBytes); ++i) {
     stream.groups.push_back(read_group(type, stream, reader));
   }
+  if (type >= Type::kStream4) drop_producers(reader);
   for (const Group& group : stream.groups) names.emplace_back(group.name);
   reader.expect(are_distinct(names));
   return stream;

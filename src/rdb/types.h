@@ -18,6 +18,7 @@ enum class Type : uint8_t {
   kSortedSetText = 3,
   kHash = 4,
   kSortedSet = 5,
+  kModule = 7,
   kHashZipmap = 9,
   kListZiplist = 10,
   kSetIntset = 11,
@@ -31,9 +32,16 @@ enum class Type : uint8_t {
   kStream2 = 19,
   kSetListpack = 20,
   kStream3 = 21,
+  kValkeyExpiringHash = 22,
   kExpiringHash = 24,
   kExpiringHashListpack = 25,
+  kStream4 = 26,
+  kStream5 = 27,
+  kArray = 28,
 };
+
+// Redis and Valkey encode the deadlines of fields differently, and neither reads the other's form.
+enum class Dialect : uint8_t { kRedis, kValkey };
 
 // What else a record of a file can begin with.
 enum Opcode : uint8_t {
@@ -49,16 +57,26 @@ enum Opcode : uint8_t {
 };
 
 inline constexpr std::string_view kFileMagic = "REDIS";
+inline constexpr std::string_view kValkeyFileMagic = "VALKEY";
 inline constexpr uint8_t kWrittenVersion = 10;  // Redis 7.0
-inline constexpr uint8_t kNewestVersion = 12;   // Redis 7.4
+inline constexpr uint8_t kRedis7Version = 12;   // Redis 7.4
+inline constexpr uint8_t kRedis8Version = 14;   // Redis 8.8
+inline constexpr uint8_t kValkeyVersion = 80;   // Valkey 9
 
 // In place of the number of entries that a group has read.
 inline constexpr uint64_t kUnknownEntriesRead = UINT64_MAX;
 
+// In place of the deadline of a field in kValkeyExpiringHash.
+inline constexpr uint64_t kValkeyNoDeadline = UINT64_MAX;
+
 // For a hash that is written field by field. `earliest` is 0 if no field has a deadline.
-constexpr Type hash_type(uint64_t earliest) {
-  return earliest == 0 ? Type::kHash : Type::kExpiringHash;
+constexpr Type hash_type(uint64_t earliest, Dialect dialect = Dialect::kRedis) {
+  if (earliest == 0) return Type::kHash;
+  return dialect == Dialect::kValkey ? Type::kValkeyExpiringHash : Type::kExpiringHash;
 }
+
+// The name in the id with which a module's data begins.
+std::string module_name(uint64_t id);
 
 List read_list(Type type, Reader& reader);
 Set read_set(Type type, Reader& reader);

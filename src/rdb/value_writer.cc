@@ -30,14 +30,18 @@ void ValueWriter::scored(std::string_view member, double score) {
 
 void ValueWriter::begin_fields(uint64_t count, uint64_t earliest) {
   earliest_ = earliest;
-  if (earliest != 0) ByteWriter(out_).u64_le(earliest);
+  if (hash_type(earliest, dialect_) == Type::kExpiringHash) ByteWriter(out_).u64_le(earliest);
   write_length(count, out_);
 }
 
 void ValueWriter::field(std::string_view name, std::string_view value, uint64_t deadline) {
-  if (earliest_ != 0) write_length(deadline == 0 ? 0 : deadline - earliest_ + 1, out_);
+  const Type type = hash_type(earliest_, dialect_);
+  if (type == Type::kExpiringHash) write_length(deadline == 0 ? 0 : deadline - earliest_ + 1, out_);
   write_string(name, out_);
   write_string(value, out_);
+  if (type == Type::kValkeyExpiringHash) {
+    ByteWriter(out_).u64_le(deadline == 0 ? kValkeyNoDeadline : deadline);
+  }
 }
 
 void ValueWriter::totals(const StreamTotals& totals) {

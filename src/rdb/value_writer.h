@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "rdb/types.h"
 #include "rdb/value.h"
 
 namespace kvorum::rdb {
@@ -24,7 +25,9 @@ struct StreamTotals {
 
 class ValueWriter {
  public:
-  explicit ValueWriter(std::string& out) : out_(out) {}
+  explicit ValueWriter(std::string& out, Dialect dialect = Dialect::kRedis)
+      : out_(out), dialect_(dialect) {}
+  Dialect dialect() const { return dialect_; }
 
   // Of the parts that follow.
   void count(uint64_t count);
@@ -33,7 +36,7 @@ class ValueWriter {
   // Of kSortedSet.
   void scored(std::string_view member, double score);
 
-  // `earliest` is 0 for kHash. For kExpiringHash, no deadline may be before it.
+  // `earliest` is 0 for kHash. Otherwise, no deadline may be before it.
   void begin_fields(uint64_t count, uint64_t earliest);
   void field(std::string_view name, std::string_view value, uint64_t deadline);
 
@@ -47,6 +50,7 @@ class ValueWriter {
 
  private:
   std::string& out_;
+  const Dialect dialect_;
   uint64_t earliest_ = 0;
 };
 

@@ -112,7 +112,7 @@ void function_restore(Keyspace& keys, Args args, ReplyWriter& reply) {
     }
     policy = is_word(args[3], "flush") ? LoadPolicy::kFlush : LoadPolicy::kReplace;
   }
-  auto sources = rdb::decode_libraries(args[2]);
+  auto sources = rdb::decode_libraries(args[2], rdb::versions_at(keys.feature_level()));
   if (!sources) return reply.error(sources.error().message);
   const auto libraries = compile_libraries(keys, std::move(*sources));
   if (!libraries) return reply.error(libraries.error().message);

@@ -4,3 +4,7 @@ endif()
 kvorum_process_test(maintenance.check SCRIPT check_test.py LABELS cli IN_CI_WITH address)
 kvorum_process_test(maintenance.backup SCRIPT backup_test.py LABELS cli IN_CI_WITH address thread)
 kvorum_process_test(maintenance.rdb SCRIPT rdb_test.py LABELS cli IN_CI_WITH address thread)
+kvorum_process_test(maintenance.new_dumps SCRIPT new_dumps_test.py ARGUMENTS Recorded LABELS cli
+  IN_CI_WITH address)
+kvorum_process_test(maintenance.new_dumps_peers SCRIPT new_dumps_test.py ARGUMENTS Peers
+  LABELS cli release)

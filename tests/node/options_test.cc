@@ -96,6 +96,16 @@ std::string answer_from_elsewhere(in_addr from, uint16_t port, std::string_view 
   return line;
 }
 
+void rdb_format(Running& node) {
+  node.set("node.rdb_format", "valkey");
+  node.client.run("HSET", "hash", "field", "value");
+  node.client.run("HEXPIRE", "hash", "100000", "FIELDS", "1", "field");
+  TestClient download(node.harness);
+  EXPECT_EQ(download.text("REPLCONF", "rdb-only", "1"), "OK");
+  download.send("SYNC");
+  EXPECT_THAT(download.receive_bytes("value"), HasSubstr("VALKEY080"));
+}
+
 void protected_mode(Running& node) {
   const std::optional<in_addr> elsewhere = other_address();
   KVORUM_NEEDS(elsewhere, "an address other than loopback");
@@ -500,6 +510,7 @@ const std::map<std::string, Show>& effects() {
       {"server.output_buffer_pubsub", unsent_messages},
       {"server.max_subscription_bytes", subscription_bytes},
       {"server.max_compared_patterns", compared_patterns},
+      {"node.rdb_format", rdb_format},
       {"raft.check_interval_s", check_interval},
       {"raft.hold_feature_level", held_feature_level},
       {"raft.secret", peer_secret},

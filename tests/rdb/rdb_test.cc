@@ -47,7 +47,11 @@ TEST(Rdb, RefusesDamagedPayloadsAndNewerVersions) {
   }
   const std::string body = "\0\x01x"s;
   EXPECT_TRUE(rdb::is_intact(sealed(body, 12)));
-  EXPECT_FALSE(rdb::is_intact(sealed(body, 13)));
+  EXPECT_FALSE(rdb::is_intact(sealed(body, 13), rdb::versions_at(kRedis8 - 1)));
+  EXPECT_FALSE(rdb::is_intact(sealed(body, 80), rdb::versions_at(kRedis8 - 1)));
+  EXPECT_TRUE(rdb::is_intact(sealed(body, 14)));
+  EXPECT_FALSE(rdb::is_intact(sealed(body, 15)));
+  EXPECT_TRUE(rdb::is_intact(sealed(body, 80)));
 }
 
 // A shorter value may still be valid: a ziplist, for example, ends with its last byte.

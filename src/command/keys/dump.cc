@@ -80,8 +80,13 @@ Result<rdb::Value> parse_dump(std::string_view payload, uint32_t feature_level,
   if (const auto old = parse_old_dump(payload)) {
     value = rdb::String(*old);
   } else if (feature_level >= kDataTypes) {
-    value = rdb::decode(payload);
-    if (!value && rdb::is_intact(payload)) return fail("ERR Bad data format");
+    const rdb::Versions versions = rdb::versions_at(feature_level);
+    value = rdb::decode(payload, versions);
+    if (!value && rdb::is_intact(payload, versions)) {
+      const std::optional<std::string> type = rdb::unsupported_type(payload);
+      if (!type || feature_level < kRedis8) return fail("ERR Bad data format");
+      return fail("ERR Bad data format: kvorum does not have the type {}", *type);
+    }
   }
   if (!value) return fail("ERR DUMP payload version or checksum are wrong");
   size_t longest = 0;
@@ -108,7 +113,9 @@ std::optional<HandledValue> restored_value(Args args) {
   uint64_t bytes = rows_of_value(*value) * kChangeOverhead;
   rdb::for_each_string(*value, [&bytes](std::string_view string) { bytes += string.size(); });
   if (bytes <= kExpansion * payload.size()) return std::nullopt;
-  return HandledValue{.key = args[1], .bytes_min = bytes};
+  // Scripts pay for handled values, but not for a payload that their level refuses.
+  const bool is_new = !rdb::is_intact(payload, rdb::Versions::kUpToRedis7);
+  return HandledValue{.key = args[1], .bytes_min = bytes, .level = is_new ? kRedis8 : 0};
 }
 
 }  // namespace kvorum::command

@@ -87,7 +87,8 @@ class KeyExport {
     Hash hash(keys_, stored_);
     const LiveFields live = live_fields(hash);
     if (live.count == 0) return;
-    begin(rdb::hash_type(live.earliest)).begin_fields(live.count, live.earliest);
+    begin(rdb::hash_type(live.earliest, file_.value().dialect()))
+        .begin_fields(live.count, live.earliest);
     hash.for_each([&](std::string_view name, const HashField& field) {
       file_.value().field(name, field.value, field.deadline);
       return file_.spill();

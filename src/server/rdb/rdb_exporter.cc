@@ -114,12 +114,17 @@ Result<RdbExporter::Spool> RdbExporter::convert(const RdbExport& job) {
                 created.error().message);
   }
   Spool spool{*std::move(created)};
+  const bool for_valkey = config->node.rdb_format == RdbFormat::kValkey;
   rdb::FileWriter file(
-      [&](uint64_t offset, std::string_view bytes) { return write(job, spool, offset, bytes); });
+      [&](uint64_t offset, std::string_view bytes) { return write(job, spool, offset, bytes); },
+      for_valkey ? rdb::Dialect::kValkey : rdb::Dialect::kRedis);
   export_libraries(keys, file);
   if (!job.functions_only) command::export_keys(keys, file);
   if (file.needs_newest_version()) {
-    log_warning("the RDB file needs Redis 7.4 or later, because hash fields have times to live");
+    log_warning(
+        "the RDB file needs {} or later, because hash fields have times to live (see "
+        "node.rdb_format)",
+        for_valkey ? "Valkey 9" : "Redis 7.4");
   }
   if (const Status finished = file.finish(); !finished) return tl::unexpected(finished.error());
   return spool;

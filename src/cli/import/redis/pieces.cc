@@ -70,7 +70,9 @@ class Pieces {
   void take_claims(const rdb::Stream& stream, rdb::Group& group, Requests& claims) const {
     for (rdb::Consumer& consumer : group.consumers) {
       for (const rdb::Pending& pending : std::exchange(consumer.pending, {})) {
-        if (!std::ranges::binary_search(stream.entries, pending.id, {}, &rdb::StreamEntry::id)) {
+        const bool released = consumer.name.empty() && pending.delivered_ms == 0;
+        if (released ||
+            !std::ranges::binary_search(stream.entries, pending.id, {}, &rdb::StreamEntry::id)) {
           consumer.pending.push_back(pending);
           continue;
         }
