@@ -8,6 +8,7 @@
 #include "base/machine_memory.h"
 #include "script/conversion.h"
 #include "script/lua_runtime.h"
+#include "script/read_only.h"
 #include "script/redis_api.h"
 #include "script/registration.h"
 #include "script/sandbox.h"
@@ -88,7 +89,7 @@ void push_strings(lua_State* lua, command::Args strings, bool are_keys) {
 void set_global_strings(lua_State* lua, const char* name, command::Args strings, bool are_keys) {
   lua_pushstring(lua, name);
   push_strings(lua, strings, are_keys);
-  lua_rawset(lua, LUA_GLOBALSINDEX);
+  force_global(lua);
 }
 
 // These return the error reply, which belongs to Lua, or null.
@@ -144,6 +145,7 @@ void Interpreter::open(const Tariff& tariff) {
     seal_table(lua_, false);
     name_redis_api(lua_);
     seal_table(lua_, true);
+    if (current_meter().tariff().read_only_globals) protect_globals(lua_);
     lua_settop(lua_, 0);
     lua_pushcfunction(lua_, locate_error);
     prepare_image(lua_, heap_);

@@ -14,6 +14,7 @@ static_assert(std::string_view(LUA_RELEASE) == "Lua 5.1.5");
 // Bits of `marked`.
 inline constexpr uint8_t kWhites = 3;
 inline constexpr uint8_t kBlack = 4;
+inline constexpr uint8_t kReadOnlyMark = 128;  // ours; the collector preserves it
 // The type of a key whose value is nil, and whose object may have been collected.
 inline constexpr int kDeadKey = 11;
 

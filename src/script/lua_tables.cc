@@ -12,6 +12,7 @@
 
 #include "script/lua_layout.h"
 #include "script/meter.h"
+#include "script/read_only.h"
 
 namespace kvorum::script::layout {
 namespace {
@@ -220,6 +221,7 @@ void rehash(Meter& meter, Thread* thread, Table& table, const Value& new_key) {
 }
 
 Value* slot_to_write(Meter& meter, Thread* thread, Table& table, const Value& key) {
+  require_writable(thread, table);
   Value* slot = find_slot(meter, table, key);
   if (slot != nullptr && !is_nil(*slot)) return slot;
   if (meter.empty_prefix.table == &table) meter.empty_prefix = {};

@@ -106,13 +106,19 @@ void script_exists(Keyspace& keys, Args args, ReplyWriter& reply) {
   }
 }
 
+void script_show(Keyspace& keys, Args args, ReplyWriter& reply) {
+  std::optional<std::string_view> source;
+  if (args[2].size() == Digest::kDigits) source = Catalog(keys).script(lower_case(args[2]));
+  source ? reply.bulk(*source) : reply.error("NOSCRIPT No matching script.");
+}
+
 void script_flush(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!is_flush_call(args)) return reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   Catalog(keys).flush_scripts();
   reply.ok();
 }
 
-void script_help(Keyspace&, Args, ReplyWriter& reply) {
+void script_help(Keyspace& keys, Args, ReplyWriter& reply) {
   static constexpr std::string_view kLines[] = {
       "SCRIPT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
       "LOAD <script>",
@@ -126,8 +132,12 @@ void script_help(Keyspace&, Args, ReplyWriter& reply) {
       "KILL",
       "    Never necessary: a script is stopped after scripts.max_steps.",
       "HELP",
-      "    Print this help."};
-  reply.simple_lines(kLines);
+      "    Print this help.",
+      "SHOW <sha1>",
+      "    Return the source of a stored script."};
+  // A script can store this reply, so it depends on the level.
+  const size_t newer_lines = keys.feature_level() < kRedis8 ? 2 : 0;
+  reply.simple_lines(std::span<const std::string_view>(kLines, std::size(kLines) - newer_lines));
 }
 
 using command::kFlagLoading;
@@ -138,6 +148,14 @@ using command::Write;
 
 constexpr std::string_view kEvalSyntax = "script numkeys [key [key ...]] [arg [arg ...]]";
 constexpr std::string_view kEvalShaSyntax = "sha1 numkeys [key [key ...]] [arg [arg ...]]";
+
+constexpr command::CommandSpec script_show_row() {
+  command::CommandSpec row =
+      scripting_row("script|show", 3, kFlagNoScript | kFlagStale, "8.0.0",
+                    "Gives the source of a stored script", "sha1", Read{script_show});
+  row.level = kRedis8;
+  return row;
+}
 
 constexpr command::CommandSpec kScriptCommandRows[] = {
     calling_row("eval", "2.6.0", "Runs a Lua script", kEvalSyntax, Write{eval<false>}),
@@ -155,6 +173,7 @@ constexpr command::CommandSpec kScriptCommandRows[] = {
                   Write{script_load<false>, handled_by_compiling}),
     scripting_row("script|exists", -3, kFlagNoScript, "2.6.0", "Tells which scripts are stored",
                   "sha1 [sha1 ...]", Read{script_exists}),
+    script_show_row(),
     scripting_row("script|flush", -2, kFlagNoScript | command::kFlagFreesSpace, "2.6.0",
                   "Removes all stored scripts", "[ASYNC | SYNC]", Write{script_flush}),
     scripting_row("script|kill", 2, kFlagNoScript, "2.6.0",

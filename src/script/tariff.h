@@ -20,6 +20,7 @@ struct Tariff {
   uint64_t compile_steps_max = 0;  // a program that was stored must compile whenever it is needed
   uint64_t heap_bytes_max = 0;     // with free blocks
   uint64_t used_bytes_max = 0;     // whatever scripts.max_memory_bytes says
+  bool read_only_globals = false;
 
   // What the meter allows under scripts.max_steps. A thorough tariff counts more of the same work,
   // so low limits are doubled, and still allow the scripts for which they were chosen. Beyond
@@ -50,7 +51,14 @@ inline constexpr Tariff kAnySizeTariff{
     .heap_bytes_max = uint64_t{4095} << 20,
     .used_bytes_max = uint64_t{3} << 30};
 
+inline constexpr Tariff kRedis8Tariff = [] {
+  Tariff tariff = kAnySizeTariff;
+  tariff.read_only_globals = true;
+  return tariff;
+}();
+
 inline const Tariff& tariff_at(uint32_t feature_level) {
+  if (feature_level >= kRedis8) return kRedis8Tariff;
   return feature_level < kAnySize ? kFirstTariff : kAnySizeTariff;
 }
 

@@ -44,6 +44,7 @@ NEEDS = {
     "function|delete": [("FUNCTION", "LOAD", "REPLACE", LIBRARY)],
     "function|restore": [("FUNCTION", "DUMP")],
     "restore": [("DUMP", "counter")],
+    "script|show": [("SCRIPT", "LOAD", SCRIPT)],
 }
 MANY_KEYS = [word for number in range(1100) for word in (f"many:{number}", number)]
 BAD_LOG_LINE = re.compile("Sanitizer|runtime error:|data differ")

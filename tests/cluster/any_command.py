@@ -54,6 +54,7 @@ TEMPLATES = {
     "raft|remove": ["1"],
     "raft|transfer": [""],
     "replconf": ["rdb-only 1"],
+    "script|show": [hashlib.sha1(SCRIPT.encode()).hexdigest()],
     "select": ["{db}"],
     "shutdown": ["ABORT"],
     "wait": ["{count} 5"],

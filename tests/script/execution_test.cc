@@ -72,6 +72,7 @@ TEST_F(ScriptTest, WhatAScriptRemovesIsReturnedOrStays) {
 }
 
 TEST_F(ScriptTest, NothingSurvivesACall) {
+  store_.set_feature_level(kRedis8 - 1);  // where globals can be changed
   const std::string vandal =
       "local n = rawget(_G, 'n') or #('x'):rep(2) rawset(_G, 'n', n + 1) "
       "getmetatable('').__index = nil return n";
@@ -82,6 +83,13 @@ TEST_F(ScriptTest, NothingSurvivesACall) {
     EXPECT_EQ(eval(vandal), "2");
     EXPECT_EQ(run("FCALL f 0"), "1");
   }
+}
+
+TEST_F(ScriptTest, ShowsTheSourceOfAStoredScript) {
+  const std::string show = "SCRIPT SHOW E0E1F9FABFC9D4800C877A703B823AC0578FF8DB";
+  EXPECT_EQ(run(show), "(error) NOSCRIPT No matching script.");
+  run.run({"SCRIPT", "LOAD", "return 1"});
+  EXPECT_EQ(run(show), "\"return 1\"");
 }
 
 TEST_F(ScriptTest, ResultsDependNeitherOnTheThreadNorOnWhatRanBefore) {
@@ -97,12 +105,15 @@ TEST_F(ScriptTest, TheHeapAndTheStepsAreThoseOfEarlierVersions) {
   const std::string work =
       "redis.call('set', 'k', cjson.encode({2 ^ 0.5, ('ab'):rep(900):gsub('a', "
       "'%0%0')})) return cmsgpack.pack(redis.call('get', 'k'):upper())";
-  // Twice, because a thread may see both levels in any order.
+  // Twice, because a thread may see the levels in any order.
   for (int round = 0; round < 2; ++round) {
     store_.set_feature_level(kAnySize - 1);
     EXPECT_EQ(eval(kShowsTheHeap), "\"1760eab3ca8b7a62028160fac046817140ac2d58\"");
     EXPECT_EQ(steps_of(work), 15480U);
     store_.set_feature_level(kAnySize);
+    EXPECT_EQ(eval(kShowsTheHeap), "\"27166a41bbe92ec434a7740f18379c68540df531\"");
+    EXPECT_EQ(steps_of(work), 9299U);
+    store_.set_feature_level(kRedis8);
     EXPECT_EQ(eval(kShowsTheHeap), "\"27166a41bbe92ec434a7740f18379c68540df531\"");
     EXPECT_EQ(steps_of(work), 9299U);
   }

@@ -18,7 +18,7 @@ local used = false
 local function work(keys, args)
   if used or rawget(_G, 'left') then return 'a variable has survived' end
   used = true
-  rawset(_G, 'left', true)
+  pcall(rawset, _G, 'left', true)
   local call, tables = redis.call, {}
   call('HINCRBY', keys[1], args[1], 1)
   call('INCR', 'scripts:total')
