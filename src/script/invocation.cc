@@ -1,6 +1,7 @@
 #include "script/invocation.h"
 
 #include <algorithm>
+#include <set>
 #include <variant>
 
 #include "base/feature_level.h"
@@ -32,10 +33,11 @@ constexpr size_t kLogLineBytesMax = 1024;
 
 class CommandHost final : public Host {
  public:
-  CommandHost(Keyspace& keys, const Tariff& tariff, bool read_only)
+  CommandHost(Keyspace& keys, const Tariff& tariff, Args declared_keys, bool read_only)
       : keys_(keys),
         tariff_(tariff),
         trace_(keys.script().trace),
+        declared_keys_(declared_keys),
         read_only_(read_only),
         weight_before_(keys.weight()) {
     uint64_t seed = keys.next_random() + keys.now();
@@ -214,7 +216,13 @@ class CommandHost final : public Host {
       }
     }
     calls.push_back({&spec, failed, keys_.database(), keys_.changes(), {}});
-    if (trace_->with_arguments) calls.back().args.assign(args.begin(), args.end());
+    if (!trace_->with_arguments) return;
+    calls.back().args.assign(args.begin(), args.end());
+    if (declared_keys_.empty() || !has_flag(spec, command::kFlagReadOnly)) return;
+    std::set<std::string_view> others(declared_keys_.begin(), declared_keys_.end());
+    for (const std::string_view key : command::keys_of(spec, args)) others.erase(key);
+    calls.back().declared_keys = std::vector<std::string>(others.begin(), others.end());
+    declared_keys_ = {};
   }
 
   bool must_stop(const ReplyWriter& reply) {
@@ -237,6 +245,7 @@ class CommandHost final : public Host {
   Keyspace& keys_;
   const Tariff& tariff_;
   ScriptTrace* const trace_;
+  Args declared_keys_;  // until the trace has them
   const bool read_only_;
   const uint64_t weight_before_;
   uint64_t published_bytes_ = 0;  // messages stay in memory until the commit
@@ -346,7 +355,7 @@ void invoke(Keyspace& keys, const Interpreter::Call& call, bool read_only, Reply
   if (read_only && call.function.flags && !no_writes) {
     return reply.error("ERR Can not execute a script with write flag using *_ro command.");
   }
-  CommandHost host(keys, *call.program.tariff, read_only || no_writes);
+  CommandHost host(keys, *call.program.tariff, call.keys, read_only || no_writes);
   (keys.in_write() ? invoke_as_write : invoke_as_read)(keys, call, host, reply);
 }
 

@@ -24,6 +24,8 @@ struct ScriptTrace {
     uint64_t changes = 0;           // of the revision, up to and including this call
     std::vector<std::string> args;  // qualified; only `with_arguments`
     uint64_t times = 1;             // without arguments, it may stand for later calls too
+    // Only `with_arguments`, for a script's first read: the other keys that the script declares.
+    std::vector<std::string> declared_keys = {};
   };
   struct LogLine {
     enum class Level : uint8_t { kDebug, kVerbose, kNotice, kWarning };

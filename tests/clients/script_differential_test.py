@@ -152,6 +152,10 @@ def tracking(client, tracker, _chance):
         tracker.call(name, f"redis.call('get', KEYS[1]) {ending}", 1, "a")
         client.call("EVAL", "redis.call('incr', 'a')", 0)
         yield (name, ending), heard_by(tracker)
+    for body in ("return 1", "redis.call('incr', KEYS[1])", "redis.call('get', KEYS[1])"):
+        tracker.call("EVAL", body, 2, "a", "declared")
+        client.call("INCR", "declared")
+        yield body, heard_by(tracker)
 
 
 def run_observed_scripts(client):

@@ -79,8 +79,13 @@ void ClientTracking::stop(Session& session) {
 
 void ClientTracking::note_read(Session& session, const command::CommandSpec& spec,
                                command::Args args, EventId seen) {
-  // What counts for a script is what it reads, not which keys it declares.
+  // A script's keys come with its trace.
   if ((spec.flags & command::kFlagReadOnly) == 0 || runs_script(spec)) return;
+  note_keys(session, command::keys_of(spec, args), seen);
+}
+
+void ClientTracking::note_keys(Session& session, const std::vector<std::string_view>& keys,
+                               EventId seen) {
   const TrackingState& state = *session.tracking;
   const TrackingOptions& options = state.options;
   if ((options.opt_in && !state.caching) || (options.opt_out && state.caching)) return;
@@ -88,7 +93,7 @@ void ClientTracking::note_read(Session& session, const command::CommandSpec& spe
   // reply. So they also cover this read.
   const bool waits = state.changed > state.answered;
   if (options.broadcast && (seen >= passed_ || waits)) return;
-  for (std::string_view key : command::keys_of(spec, args)) {
+  for (std::string_view key : keys) {
     const News news = news_of(session, key, seen);
     if (news == News::kUntold) tell(session, array_of_key(key));
     if (news == News::kNone && !options.broadcast) table_.remember(session, key, seen);

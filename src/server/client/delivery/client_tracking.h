@@ -48,6 +48,8 @@ class ClientTracking {
   // changes up to `seen`.
   void note_read(Session& session, const command::CommandSpec& spec, command::Args args,
                  EventId seen);
+  // The same for keys that count as read.
+  void note_keys(Session& session, const std::vector<std::string_view>& keys, EventId seen);
   // The reply to a write, or to a whole transaction, is in the output.
   void note_answered(Session& session, WriteReference write);
   void note_transaction_answered(Session& session, WriteReference write);

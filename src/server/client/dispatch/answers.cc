@@ -98,7 +98,10 @@ void Answers::account_scripts(Session& session, const command::ScriptTrace& trac
       loop_.monitors().show(call.database, "lua", *call.spec, args);
     }
     if (session.tracking != nullptr) {
-      loop_.tracking().note_read(session, *call.spec, args, seen_after(reached, call.changes));
+      const EventId seen = seen_after(reached, call.changes);
+      loop_.tracking().note_read(session, *call.spec, args, seen);
+      loop_.tracking().note_keys(session, {call.declared_keys.begin(), call.declared_keys.end()},
+                                 seen);
     }
   }
 }
