@@ -26,7 +26,7 @@ std::string flags(const Session& session, bool asks) {
   if (session.monitor) letters.push_back('O');
   if (session.subscribed()) letters.push_back('P');
   if (session.transaction.open) letters.push_back('x');
-  if (session.deferred && !asks) letters.push_back('b');
+  if ((session.deferred || session.paused) && !asks) letters.push_back('b');
   if (session.tracking != nullptr) {
     letters.push_back('t');
     if (session.tracking->redirect_broken) letters.push_back('R');
