@@ -6,7 +6,7 @@
 #include <limits>
 
 #include "command/handled_value.h"
-#include "command/types/stream_common.h"
+#include "command/streams/stream_common.h"
 #include "state/database.h"
 
 namespace kvorum::command {

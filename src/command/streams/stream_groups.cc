@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "command/types/stream_common.h"
+#include "command/streams/stream_common.h"
 
 namespace kvorum::command {
 

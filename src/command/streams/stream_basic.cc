@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "command/types/stream_common.h"
+#include "command/streams/stream_common.h"
 
 namespace kvorum::command {
 

@@ -1,4 +1,4 @@
-#include "command/types/stream_common.h"
+#include "command/streams/stream_common.h"
 
 #include <fmt/format.h>
 
