@@ -216,6 +216,7 @@ def streams(n: int) -> DataSet:
     entry, start, end = "1-<r+1>", f"1-<r%{n - 9}+1>", f"1-<r%{n - 9}+10>"
     before_start = f"1-<r%{n - 9}>"
     add, oldest = f"XADD x 1-* field {VALUE}", "1-<i+1>"
+    read_one = "XREADGROUP GROUP g worker COUNT 1 STREAMS x > => *1"
     # The oldest entry must exist, even if other connections' additions are still under way.
     serial = n < 5000
 
@@ -240,8 +241,13 @@ def streams(n: int) -> DataSet:
         Cell("XGROUP CREATE x g:<c> $; XGROUP SETID x g:<c> 0; XGROUP DESTROY x g:<c> => :1"),
         Cell("XGROUP CREATECONSUMER x g c:<c> => :1; XGROUP DELCONSUMER x g c:<c> => :0"),
         Cell(f"XSETID x 1-{n}"),
+        # It gives the group a time index, which later cells should not pay for.
+        Cell(f"XNACK x g FAIL IDS 1 {entry} => :1", spoils=True),
         consume(""),
         consume("BLOCK 1000"),
+        Cell(f"{add}; {read_one}; XACKDEL x g ACKED IDS 1 {oldest} => *1", serial=serial),
+        Cell(f"{add}; XDELEX x DELREF IDS 1 {oldest} => *1", serial=serial),
+        Cell("XCFGSET x IDMP-MAXSIZE 100"),
         Cell(f"{add}; XTRIM x MAXLEN {n}"),
         Cell(f"XADD x MAXLEN ~ {n} * field {VALUE}", "MAXLEN ~", slack=200),
     ]

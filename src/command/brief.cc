@@ -21,11 +21,23 @@ bool is_one_of(const CommandSpec& spec, std::span<const std::string_view> names)
   return std::ranges::find(names, spec.name) != names.end();
 }
 
-// With `~`, XADD removes a limited number of entries, unless LIMIT says otherwise.
+// With `~`, XADD removes a limited number of entries, unless LIMIT says otherwise. With DELREF and
+// ACKED, the work depends on the groups.
 bool may_trim_much(Args args) {
-  const size_t at = is_word(args[2], "nomkstream") ? 3 : 2;
-  if (!is_word(args[at], "maxlen") && !is_word(args[at], "minid")) return false;
-  return at + 3 >= args.size() || args[at + 1] != "~" || is_word(args[at + 3], "limit");
+  for (size_t at = 2; at + 1 < args.size(); ++at) {
+    const std::string_view word = args[at];
+    if (is_word(word, "maxlen") || is_word(word, "minid")) {
+      if (args[at + 1] != "~") return true;
+      at += 2;
+    } else if (is_word(word, "idmp")) {
+      at += 2;
+    } else if (is_word(word, "idmpauto")) {
+      ++at;
+    } else if (!is_word(word, "nomkstream") && !is_word(word, "keepref")) {
+      return is_word(word, "limit") || is_word(word, "delref") || is_word(word, "acked");
+    }
+  }
+  return true;
 }
 
 // Such as a pop with a count, or GETDEL.

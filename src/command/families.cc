@@ -28,7 +28,9 @@ void add_families(CommandTable& table) {
   table.add(set_algebra_commands());
   table.add(set_basic_commands());
   table.add(stream_basic_commands());
+  table.add(stream_disposal_commands());
   table.add(stream_groups_commands());
+  table.add(stream_idempotence_commands());
   table.add(stream_info_commands());
   table.add(stream_pending_commands());
   table.add(stream_read_commands());

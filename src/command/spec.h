@@ -72,6 +72,9 @@ struct Blocking {
   bool timeout_in_ms = false;  // and an integer that was checked before
   // It fails if a key does not exist, so it is tried even then.
   bool needs_keys = false;
+  // The argument that makes it wait for something without an event, such as the passing of time.
+  // Unless it is empty, `serves` depends on it and is called periodically.
+  std::string_view (*polls_for)(Args args) = nullptr;
 };
 
 // Runs on every node when its log entry is applied. Time and ids come from `keys`, never from the

@@ -67,6 +67,7 @@ kvorum_process_test(clients.current_commands SCRIPT current_commands_test.py LAB
   IN_CI_WITH address)
 kvorum_process_test(clients.server_commands SCRIPT server_commands_test.py LABELS clients
   IN_CI_WITH address thread)
+kvorum_process_test(clients.stream_claims SCRIPT stream_claims_test.py LABELS clients)
 kvorum_process_test(clients.tls SCRIPT tls_test.py ARGUMENTS Connections Options LABELS clients
   IN_CI_WITH address thread)
 kvorum_process_test(clients.users SCRIPT users_test.py LABELS clients IN_CI_WITH address thread)

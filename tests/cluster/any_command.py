@@ -134,7 +134,7 @@ class Commands:
         if name == "key" or kind == "key":
             watch = command in ("xread", "xrange", "xlen") and self.chance.random() < 0.2
             return "__watch__:*" if watch else self.key(group)
-        if name in ("numkeys", "numfields"):
+        if name in ("numkeys", "numfields", "numids"):
             return width
         if name in ("$", "*", "=", "~"):
             return name

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/feature_level.h"
 #include "state/collection/packed.h"
 #include "state/collection/stream.h"
 #include "state/collection/stream_group.h"
@@ -51,12 +52,20 @@ rdb::Pending dumped_pending(StreamId id, const PendingEntry& entry) {
   return {dumped_id(id), static_cast<int64_t>(entry.delivered), entry.deliveries};
 }
 
+// Redis 7 needs a consumer for each pending entry. So released entries are written as delivered at
+// time 0 to the consumer with the empty name. If there is none, one is added that was never seen.
+bool needs_added_holder(StreamGroup& group) {
+  return group.released() > 0 && !group.find_consumer("");
+}
+
 rdb::Group dumped_group(std::string_view name, StreamGroup& group, DumpAllowance& allowance) {
   rdb::Group dumped;
   dumped.name = name;
   dumped.last_delivered = dumped_id(group.last());
   dumped.entries_read = dumped_entries_read(group);
   std::map<uint32_t, size_t> places;
+  places[kNoConsumer] = 0;  // the empty name comes first
+  if (needs_added_holder(group)) dumped.consumers.emplace_back().active_ms = -1;
   group.for_each_consumer([&](uint32_t number, const StreamConsumer& consumer) {
     if (!allowance.take(consumer.name.size())) return;
     places[number] = dumped.consumers.size();
@@ -68,11 +77,25 @@ rdb::Group dumped_group(std::string_view name, StreamGroup& group, DumpAllowance
   });
   group.for_each_pending({}, [&](StreamId id, const PendingEntry& entry) {
     const auto place = places.find(entry.consumer);
-    if (place == places.end() || !allowance.take(kPendingBytes)) return false;
+    if (place == places.end() || dumped.consumers.empty()) return false;
+    if (!allowance.take(kPendingBytes)) return false;
     dumped.consumers[place->second].pending.push_back(dumped_pending(id, entry));
     return true;
   });
   return dumped;
+}
+
+void export_consumer(StreamGroup& group, uint32_t number, const StreamConsumer& consumer,
+                     rdb::FileWriter& file) {
+  const uint64_t released = consumer.name.empty() ? group.released() : 0;
+  rdb::ValueWriter& value = file.value();
+  value.consumer(consumer.name, static_cast<int64_t>(consumer.seen));
+  value.count(consumer.pending + released);
+  const auto visit = [&](StreamId id, const PendingEntry& entry) {
+    if (entry.consumer == number || entry.released()) value.pending_id(dumped_id(id));
+    return file.spill();
+  };
+  released > 0 ? group.for_each_pending({}, visit) : group.for_each_pending_of(number, {}, visit);
 }
 
 void export_group(std::string_view name, StreamGroup& group, rdb::FileWriter& file) {
@@ -83,32 +106,42 @@ void export_group(std::string_view name, StreamGroup& group, rdb::FileWriter& fi
     value.pending(dumped_pending(id, entry));
     return file.spill();
   });
-  value.count(group.consumers());
+  const bool adds_holder = needs_added_holder(group);
+  value.count(group.consumers() + (adds_holder ? 1 : 0));
+  if (adds_holder) export_consumer(group, kNoConsumer, {}, file);
   group.for_each_consumer([&](uint32_t number, const StreamConsumer& consumer) {
-    if (!file.spill()) return;
-    value.consumer(consumer.name, static_cast<int64_t>(consumer.seen));
-    value.count(consumer.pending);
-    group.for_each_pending_of(number, {}, [&](StreamId id, const PendingEntry&) {
-      value.pending_id(dumped_id(id));
-      return file.spill();
-    });
+    if (file.spill()) export_consumer(group, number, consumer, file);
   });
 }
 
-void put_group(StreamWriter& stream, const rdb::Group& group) {
+void put_consumer(StreamGroup& group, const rdb::Consumer& consumer, uint32_t level) {
+  const auto is_released = [&](const rdb::Pending& entry) {
+    return level >= kRedis8 && consumer.name.empty() && entry.delivered_ms == 0;
+  };
+  const bool was_added = consumer.seen_ms == 0 && !consumer.pending.empty() &&
+                         std::ranges::all_of(consumer.pending, is_released);
+  uint32_t number = kNoConsumer;
+  if (!was_added) {
+    number = group.add_consumer(consumer.name, stored_time(consumer.seen_ms));
+    group.edit_consumer(number).active = stored_time(consumer.active_ms);
+  }
+  for (const rdb::Pending& entry : consumer.pending) {
+    if (is_released(entry)) {
+      group.release(stored_id(entry.id), entry.deliveries);
+    } else {
+      group.put_pending(stored_id(entry.id),
+                        {number, stored_time(entry.delivered_ms), entry.deliveries});
+    }
+  }
+}
+
+void put_group(StreamWriter& stream, const rdb::Group& group, uint32_t level) {
   StreamGroup stored = StreamGroup::create(stream, group.name);
   std::optional<int64_t> read;
   if (group.entries_read)
     read = static_cast<int64_t>(std::min(*group.entries_read, kStreamCountMax));
   stored.set_progress(stored_id(group.last_delivered), read);
-  for (const rdb::Consumer& consumer : group.consumers) {
-    const uint32_t number = stored.add_consumer(consumer.name, stored_time(consumer.seen_ms));
-    stored.edit_consumer(number).active = stored_time(consumer.active_ms);
-    for (const rdb::Pending& entry : consumer.pending) {
-      stored.put_pending(stored_id(entry.id),
-                         {number, stored_time(entry.delivered_ms), entry.deliveries});
-    }
-  }
+  for (const rdb::Consumer& consumer : group.consumers) put_consumer(stored, consumer, level);
   stored.save();
 }
 
@@ -161,7 +194,7 @@ std::string new_stream(Keyspace& keys, const rdb::Stream& stream) {
   }
   writer.put_ids(stored_id(stream.last_id), std::min(stream.entries_added, kStreamCountMax),
                  stored_id(stream.max_deleted_id));
-  for (const rdb::Group& group : stream.groups) put_group(writer, group);
+  for (const rdb::Group& group : stream.groups) put_group(writer, group, keys.feature_level());
   return writer.stored();
 }
 

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "command/streams/stream_common.h"
+#include "command/streams/stream_idempotence.h"
 
 namespace kvorum::command {
 
@@ -20,16 +21,14 @@ struct XAddOptions {
   bool trims = false;
   bool has_limit = false;
   bool may_create = true;
+  ReferencePolicy policy = ReferencePolicy::kKeep;
+  bool has_policy = false;
+  std::optional<Idempotence> idempotence;
   // None of these: the id follows from the time.
   std::optional<StreamId> id;
   std::optional<uint64_t> ms;  // of an id whose second part follows from the last one
   size_t fields_at = 0;
 };
-
-bool refuse(std::string_view error, ReplyWriter& reply) {
-  reply.error(error);
-  return false;
-}
 
 std::optional<uint64_t> parse_count(std::string_view text, std::string_view negative,
                                     ReplyWriter& reply) {
@@ -43,8 +42,8 @@ std::optional<uint64_t> parse_count(std::string_view text, std::string_view nega
 // Parses `[~ | =] threshold` from `i` on, and moves `i` to the threshold.
 bool parse_threshold(Args args, size_t& i, XAddOptions& options, ReplyWriter& reply) {
   if (options.trims) {
-    return refuse("ERR syntax error, MAXLEN and MINID options at the same time are not compatible",
-                  reply);
+    return fail_parsing(
+        "ERR syntax error, MAXLEN and MINID options at the same time are not compatible", reply);
   }
   options.trims = true;
   const bool by_length = is_word(args[i - 1], "maxlen");
@@ -61,28 +60,31 @@ bool parse_threshold(Args args, size_t& i, XAddOptions& options, ReplyWriter& re
 
 bool parse_new_id(std::string_view text, XAddOptions& options, ReplyWriter& reply) {
   options.ms = parse_partial_stream_id(text);
-  if (options.ms) return true;
-  options.id = parse_id(text, reply);
-  return options.id.has_value();
+  if (!options.ms) options.id = parse_id(text, reply);
+  if (!options.ms && !options.id) return false;
+  if (!options.idempotence) return true;
+  return fail_parsing("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs",
+                      reply);
 }
 
 bool finish_trim(XAddOptions& options, bool adds, ReplyWriter& reply) {
   if (options.trim.removed_max != 0 && !options.trims) {
-    return refuse("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy",
-                  reply);
+    return fail_parsing(
+        "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy", reply);
   }
   if (!adds && !options.trims) {
-    return refuse("ERR syntax error, XTRIM must be called with a trimming strategy", reply);
+    return fail_parsing("ERR syntax error, XTRIM must be called with a trimming strategy", reply);
   }
   if (options.has_limit && !options.trim.approximate) {
-    return refuse("ERR syntax error, LIMIT cannot be used without the special ~ option", reply);
+    return fail_parsing("ERR syntax error, LIMIT cannot be used without the special ~ option",
+                        reply);
   }
   if (options.trim.approximate && !options.has_limit) options.trim.removed_max = kTrimmedByDefault;
   return true;
 }
 
-// The options of XADD and XTRIM. nullopt: an error reply was written.
-std::optional<XAddOptions> parse_options(Args args, bool adds, ReplyWriter& reply) {
+// The options of XADD and XTRIM at a feature level. nullopt: an error reply was written.
+std::optional<XAddOptions> parse_options(Args args, bool adds, uint32_t level, ReplyWriter& reply) {
   XAddOptions options;
   size_t i = 2;
   for (; i < args.size(); ++i) {
@@ -97,6 +99,11 @@ std::optional<XAddOptions> parse_options(Args args, bool adds, ReplyWriter& repl
       options.has_limit = true;
     } else if (adds && is_word(args[i], "nomkstream")) {
       options.may_create = false;
+    } else if (level >= kRedis8 && !options.has_policy && parse_reference_policy(args[i])) {
+      options.policy = *parse_reference_policy(args[i]);
+      options.has_policy = true;
+    } else if (level >= kRedis8 && adds && is_idempotence_option(args.subspan(i))) {
+      if (!parse_idempotence(args, i, options.idempotence, reply)) return std::nullopt;
     } else if (adds) {
       if (!parse_new_id(args[i], options, reply)) return std::nullopt;
       break;
@@ -110,8 +117,8 @@ std::optional<XAddOptions> parse_options(Args args, bool adds, ReplyWriter& repl
   return options;
 }
 
-std::optional<XAddOptions> parse_xadd(Args args, ReplyWriter& reply) {
-  std::optional<XAddOptions> options = parse_options(args, true, reply);
+std::optional<XAddOptions> parse_xadd(Args args, uint32_t level, ReplyWriter& reply) {
+  std::optional<XAddOptions> options = parse_options(args, true, level, reply);
   if (!options) return std::nullopt;
   if (args.size() < options->fields_at + 2 || (args.size() - options->fields_at) % 2 != 0) {
     write_wrong_arity("xadd", reply);
@@ -125,7 +132,7 @@ std::optional<XAddOptions> parse_xadd(Args args, ReplyWriter& reply) {
 }
 
 bool check_xadd(Args args, ReplyWriter& reply) {
-  return parse_xadd(args, reply).has_value();
+  return parse_xadd(args, kFeatureLevelMax, reply).has_value();
 }
 
 // The id of the next entry. It may not be greater than the last one if the client chose it.
@@ -139,12 +146,19 @@ StreamId new_id(const XAddOptions& options, StreamId last, UnixMillis now) {
 }
 
 void xadd(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<XAddOptions> options = parse_xadd(args, reply);
+  const std::optional<XAddOptions> options = parse_xadd(args, keys.feature_level(), reply);
   if (!options) return;
   const std::optional<Record> record = keys.open_stored(args[1]);
   if (!check_type(record, ValueType::kStream, reply)) return;
   if (!record && !options->may_create) return reply.null();
   StreamEdit stream(keys, args[1], record);
+  const Args fields = args.subspan(options->fields_at);
+  ProducedMessage produced;
+  if (options->idempotence) {
+    produced = produced_message(*options->idempotence, fields);
+    const std::optional<StreamId> earlier = StreamProducers(keys, stream).repeat(produced);
+    if (earlier) return reply.bulk(earlier->to_string());
+  }
   const StreamId last = stream.head().last;
   if (last == kStreamIdMax) {
     return reply.error(
@@ -155,24 +169,26 @@ void xadd(Keyspace& keys, Args args, ReplyWriter& reply) {
     return reply.error(
         "ERR The ID specified in XADD is equal or smaller than the target stream top item");
   }
-  stream.add(id, args.subspan(options->fields_at));
-  if (options->trims) stream.trim(options->trim);
+  stream.add(id, fields);
+  if (options->idempotence) StreamProducers(keys, stream).remember(produced, id);
+  if (options->trims) trim_stream(stream, options->trim, options->policy);
   stream.finish();
   reply.bulk(id.to_string());
 }
 
 bool check_xtrim(Args args, ReplyWriter& reply) {
-  return parse_options(args, false, reply).has_value();
+  return parse_options(args, false, kFeatureLevelMax, reply).has_value();
 }
 
 void xtrim(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<XAddOptions> options = parse_options(args, false, reply);
+  const std::optional<XAddOptions> options =
+      parse_options(args, false, keys.feature_level(), reply);
   if (!options) return;
   const std::optional<Record> record = keys.open_stored(args[1]);
   if (!check_type(record, ValueType::kStream, reply)) return;
   if (!record) return reply.integer(0);
   StreamEdit stream(keys, args[1], record);
-  reply.integer(static_cast<int64_t>(stream.trim(options->trim)));
+  reply.integer(static_cast<int64_t>(trim_stream(stream, options->trim, options->policy)));
   stream.finish();
 }
 
@@ -316,7 +332,8 @@ constexpr CommandSpec kStreamBasicRows[] = {
      .since = "5.0.0",
      .complexity = "O(1), and O(N) where N is the number of entries that it trims",
      .summary = "Adds an entry to a stream, which is created if necessary",
-     .syntax = "key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> "
+     .syntax = "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO pid | IDMP <pid iid>] "
+               "[<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> "
                "field value [field value ...]",
      .tips = "nondeterministic_output",
      .handler = Write{xadd},
@@ -377,7 +394,7 @@ constexpr CommandSpec kStreamBasicRows[] = {
      .since = "5.0.0",
      .complexity = "O(N) where N is the number of entries removed",
      .summary = "Removes the oldest entries of a stream",
-     .syntax = "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]",
+     .syntax = "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
      .tips = "nondeterministic_output",
      .handler = Write{xtrim},
      .check = check_xtrim,

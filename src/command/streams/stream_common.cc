@@ -48,6 +48,16 @@ uint32_t open_consumer(Keyspace& keys, StreamEdit& stream, StreamGroup& group,
   return group.add_consumer(name, keys.now());
 }
 
+uint64_t one_more_delivery(const Keyspace& keys, uint64_t deliveries) {
+  const bool stops = deliveries == kDeliveriesMax && keys.feature_level() >= kRedis8;
+  return stops ? deliveries : deliveries + 1;
+}
+
+void write_no_key_or_group(std::string_view key, std::string_view group, ReplyWriter& reply) {
+  reply.error(fmt::format("NOGROUP No such key '{}' or consumer group '{}'",
+                          printed_name(shown_key(key)), printed_name(group)));
+}
+
 void write_no_group(std::string_view group, std::string_view key, ReplyWriter& reply) {
   reply.error(fmt::format("NOGROUP No such consumer group '{}' for key name '{}'",
                           printed_name(group), printed_name(shown_key(key))));
@@ -68,13 +78,20 @@ void GrowingArray::finish_map() {
   write_elements();
 }
 
-void write_entry(StreamId id, std::string_view fields, ReplyWriter& reply) {
+void write_entry(StreamId id, std::string_view fields, ReplyWriter& reply, size_t more) {
   ByteReader row(fields);
   const uint64_t words = row.varint();
-  reply.array(2);
+  reply.array(2 + more);
   reply.bulk(id.to_string());
   reply.array(words);
   for (PackedReader reader(row.rest()); !reader.done();) reply.bulk(reader.next());
+}
+
+std::optional<ReferencePolicy> parse_reference_policy(std::string_view word) {
+  if (is_word(word, "keepref")) return ReferencePolicy::kKeep;
+  if (is_word(word, "delref")) return ReferencePolicy::kDelete;
+  if (is_word(word, "acked")) return ReferencePolicy::kRespect;
+  return std::nullopt;
 }
 
 std::optional<StreamId> parse_id(std::string_view text, ReplyWriter& reply) {

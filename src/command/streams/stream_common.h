@@ -1,6 +1,7 @@
 // What the files of stream commands share.
 #pragma once
 
+#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,6 +10,7 @@
 #include "command/families.h"
 #include "state/collection/stream.h"
 #include "state/collection/stream_group.h"
+#include "state/collection/stream_references.h"
 
 namespace kvorum::command {
 
@@ -19,11 +21,22 @@ std::optional<Stream> find_stream(Keyspace& keys, std::string_view key, ReplyWri
 uint32_t open_consumer(Keyspace& keys, StreamEdit& stream, StreamGroup& group,
                        std::string_view name);
 
+inline constexpr uint64_t kDeliveriesMax = std::numeric_limits<int64_t>::max();
+// Since kRedis8, the count stops at kDeliveriesMax.
+uint64_t one_more_delivery(const Keyspace& keys, uint64_t deliveries);
+
+// For parsers: writes the error and returns false.
+inline bool fail_parsing(std::string_view error, ReplyWriter& reply) {
+  reply.error(error);
+  return false;
+}
+
 // A name in an error message. As in Redis, it ends at the first zero byte.
 inline std::string_view printed_name(std::string_view name) {
   return name.substr(0, name.find('\0'));
 }
 void write_no_group(std::string_view group, std::string_view key, ReplyWriter& reply);
+void write_no_key_or_group(std::string_view key, std::string_view group, ReplyWriter& reply);
 
 // An array whose length is not known before its end.
 class GrowingArray {
@@ -50,7 +63,10 @@ class GrowingArray {
   uint64_t count_ = 0;
 };
 
-void write_entry(StreamId id, std::string_view fields, ReplyWriter& reply);
+// The caller adds `more` elements after the id and the fields.
+void write_entry(StreamId id, std::string_view fields, ReplyWriter& reply, size_t more = 0);
+
+std::optional<ReferencePolicy> parse_reference_policy(std::string_view word);
 
 // These write an error if they return nullopt.
 std::optional<StreamId> parse_id(std::string_view text, ReplyWriter& reply);

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "command/streams/stream_common.h"
+#include "state/collection/stream_producers.h"
 
 namespace kvorum::command {
 
@@ -82,13 +83,15 @@ int64_t active_time(const StreamConsumer& consumer) {
 
 void write_full_group(const FullInfo& info, const Stream::Head& stream, std::string_view name,
                       StreamGroup& group, ReplyWriter& reply) {
-  reply.map(7);
+  const uint64_t released = group.released();
+  reply.map(released > 0 ? 8 : 7);
   reply.bulk("name");
   reply.bulk(name);
   write_fact("last-delivered-id", group.last(), reply);
   write_fact("entries-read", group.read(), reply);
   write_fact("lag", group.lag(stream), reply);
   write_fact("pel-count", group.pending(), reply);
+  if (released > 0) write_fact("nacked-count", released, reply);
   reply.bulk("pending");
   write_pending_of_group(info, group, reply);
   reply.bulk("consumers");
@@ -168,6 +171,19 @@ std::optional<Stream> stream_to_describe(Keyspace& keys, Args args, ReplyWriter&
   return std::optional<Stream>(std::in_place, keys, record->value);
 }
 
+constexpr size_t kProducerFacts = 6;
+
+void write_producer_facts(StreamProducers producers, ReplyWriter& reply) {
+  const std::optional<StreamProducers::Counts> counts = producers.counts();
+  if (!counts) return reply.leave_out();
+  write_fact("idmp-duration", producers.limits().seconds, reply);
+  write_fact("idmp-maxsize", producers.limits().messages_max, reply);
+  write_fact("pids-tracked", counts->producers, reply);
+  write_fact("iids-tracked", counts->messages, reply);
+  write_fact("iids-added", counts->added, reply);
+  write_fact("iids-duplicates", counts->duplicates, reply);
+}
+
 void xinfo_stream(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Stream> stream = stream_to_describe(keys, args, reply);
   if (!stream) return;
@@ -177,7 +193,10 @@ void xinfo_stream(Keyspace& keys, Args args, ReplyWriter& reply) {
   constexpr uint64_t kEntriesPerNode = 100;
   const Stream::Head& head = stream->head();
   const uint64_t tree_keys = (head.length + kEntriesPerNode - 1) / kEntriesPerNode;
-  reply.map(options->full ? 9 : 10);
+  // Clients written for Redis 7 may refuse fields that they do not know.
+  const bool has_producers =
+      keys.feature_level() >= kRedis8 && StreamProducers(keys, *stream).used();
+  reply.map((options->full ? 9U : 10U) + (has_producers ? kProducerFacts : 0));
   write_fact("length", head.length, reply);
   write_fact("radix-tree-keys", tree_keys, reply);
   write_fact("radix-tree-nodes", tree_keys + 1, reply);
@@ -185,6 +204,7 @@ void xinfo_stream(Keyspace& keys, Args args, ReplyWriter& reply) {
   write_fact("max-deleted-entry-id", head.max_deleted, reply);
   write_fact("entries-added", head.added, reply);
   write_fact("recorded-first-entry-id", head.first, reply);
+  if (has_producers) write_producer_facts(StreamProducers(keys, *stream), reply);
   if (options->full) return write_full_lists({keys, options->most}, *stream, reply);
   write_fact("groups", head.groups, reply);
   write_edges(*stream, reply);

@@ -17,13 +17,9 @@ namespace {
 
 constexpr uint64_t kStepsPerPending = 100;
 
-void write_no_key_or_group(std::string_view key, std::string_view group, ReplyWriter& reply) {
-  reply.error(fmt::format("NOGROUP No such key '{}' or consumer group '{}'",
-                          printed_name(shown_key(key)), printed_name(group)));
-}
-
+// A released entry is idle enough for any claim.
 uint64_t idle_time(UnixMillis now, const PendingEntry& entry) {
-  return now - std::min(now, entry.delivered);
+  return entry.released() ? std::numeric_limits<uint64_t>::max() : entry.idle_ms(now);
 }
 
 struct PendingQuery {
@@ -111,7 +107,7 @@ void write_pending_entries(Keyspace& keys, StreamGroup& group, const PendingQuer
     element.array(4);
     element.bulk(id.to_string());
     element.bulk(group.consumer(entry.consumer).name);
-    element.integer(static_cast<int64_t>(idle));
+    element.integer(entry.released() ? -1 : static_cast<int64_t>(idle));
     element.integer(static_cast<int64_t>(entry.deliveries));
     return true;
   };
@@ -246,7 +242,8 @@ void claim_each(Keyspace& keys, StreamEdit& stream, StreamGroup& group, Claim& c
     const std::optional<PendingEntry> pending = group.find_pending(id);
     if (!pending && !options.force) continue;
     if (pending && idle_time(keys.now(), *pending) < options.idle_min) continue;
-    const uint64_t deliveries = (pending ? pending->deliveries : 1) + (options.only_ids ? 0 : 1);
+    uint64_t deliveries = pending ? pending->deliveries : 1;
+    if (!options.only_ids) deliveries = one_more_delivery(keys, deliveries);
     claim.take(id, options.delivered, options.deliveries.value_or(deliveries), options.only_ids,
                reply);
   }
@@ -336,8 +333,9 @@ void xautoclaim(Keyspace& keys, Args args, ReplyWriter& reply) {
       group->erase_pending(id);
       removed.add().bulk(id.to_string());
     } else if (idle_time(keys.now(), pending) >= options->idle_min) {
-      claim.take(id, keys.now(), pending.deliveries + (options->only_ids ? 0 : 1),
-                 options->only_ids, claimed);
+      const uint64_t deliveries =
+          options->only_ids ? pending.deliveries : one_more_delivery(keys, pending.deliveries);
+      claim.take(id, keys.now(), deliveries, options->only_ids, claimed);
     }
     return true;
   });
@@ -348,15 +346,6 @@ void xautoclaim(Keyspace& keys, Args args, ReplyWriter& reply) {
   removed.finish();
 }
 
-uint64_t claimed_bytes(Stream& stream, StreamId id) {
-  uint64_t bytes = 0;
-  stream.for_each(id, id, [&bytes](StreamId, std::string_view fields) {
-    bytes = fields.size();
-    return false;
-  });
-  return bytes;
-}
-
 uint64_t returned_by_xclaim(Keyspace& keys, Args args) {
   std::string unused;
   ReplyWriter reply(unused, resp::Protocol::kResp2);
@@ -365,7 +354,7 @@ uint64_t returned_by_xclaim(Keyspace& keys, Args args) {
   if (!options || options->only_ids || !record) return 0;
   Stream stream(keys, record->value);
   uint64_t bytes = 0;
-  for (const StreamId id : options->ids) bytes += claimed_bytes(stream, id);
+  for (const StreamId id : options->ids) bytes += stream.bytes_of(id);
   return bytes;
 }
 
@@ -382,7 +371,7 @@ uint64_t returned_by_xautoclaim(Keyspace& keys, Args args) {
   uint64_t bytes = 0;
   uint64_t looks = 0;
   group->for_each_pending(options->from, [&](StreamId id, const PendingEntry& pending) {
-    if (idle_time(keys.now(), pending) >= options->idle_min) bytes += claimed_bytes(stream, id);
+    if (idle_time(keys.now(), pending) >= options->idle_min) bytes += stream.bytes_of(id);
     return ++looks < std::min(options->most, kEarlySizeLimits.delivered_max);
   });
   if (looks < kEarlySizeLimits.delivered_max) return bytes;

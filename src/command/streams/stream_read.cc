@@ -7,6 +7,7 @@
 
 #include "command/handled_value.h"
 #include "command/streams/stream_common.h"
+#include "command/streams/stream_read_request.h"
 #include "state/database.h"
 
 namespace kvorum::command {
@@ -14,18 +15,6 @@ namespace kvorum::command {
 using storage::Record;
 
 namespace {
-
-struct StreamReadRequest {
-  uint64_t most = std::numeric_limits<uint64_t>::max();  // entries of each stream
-  std::optional<uint64_t> block_ms;                      // 0: indefinitely
-  std::string_view block;                                // the same as text
-  Args keys;
-  Args ids;
-  // For XREADGROUP.
-  std::optional<std::string_view> group;
-  std::string_view consumer;
-  bool acknowledged = false;  // at once: the entries do not become pending
-};
 
 constexpr uint64_t kStepsPerReadEntry = 100;
 
@@ -47,99 +36,21 @@ struct DeliveryBudget {
 // Redis also takes this id for `>`.
 constexpr StreamId kUndelivered = kStreamIdMax;
 
-bool parse_block(std::string_view text, StreamReadRequest& request, ReplyWriter& reply) {
-  const std::optional<int64_t> timeout = parse_integer(text);
-  if (!timeout) {
-    reply.error("ERR timeout is not an integer or out of range");
-  } else if (*timeout < 0) {
-    reply.error("ERR timeout is negative");
-  } else {
-    request.block_ms = static_cast<uint64_t>(*timeout);
-    request.block = text;
-    return true;
-  }
-  return false;
-}
-
-bool parse_most(std::string_view text, StreamReadRequest& request, ReplyWriter& reply) {
-  const std::optional<int64_t> count = parse_integer(text, reply);
-  if (!count) return false;
-  request.most = *count > 0 ? static_cast<uint64_t>(*count) : std::numeric_limits<uint64_t>::max();
-  return true;
-}
-
-bool parse_streams(Args streams, bool by_group, StreamReadRequest& request, ReplyWriter& reply) {
-  if (streams.size() % 2 != 0) {
-    reply.error(
-        fmt::format("ERR Unbalanced '{}' list of streams: for each stream key an ID or "
-                    "'{}' must be specified.",
-                    by_group ? "xreadgroup" : "xread", by_group ? '>' : '$'));
-    return false;
-  }
-  request.keys = streams.first(streams.size() / 2);
-  request.ids = streams.subspan(streams.size() / 2);
-  return true;
-}
-
-bool refuse_option(std::string_view option, ReplyWriter& reply) {
-  reply.error(fmt::format(
-      "ERR The {} option is only supported by XREADGROUP. You called XREAD instead.", option));
-  return false;
-}
-
-// Parses the option at `i`, and moves `i` to its last argument.
-bool parse_read_option(Args args, size_t& i, bool by_group, StreamReadRequest& request,
-                       ReplyWriter& reply) {
-  const size_t more = args.size() - i - 1;
-  if (more > 0 && is_word(args[i], "block")) return parse_block(args[++i], request, reply);
-  if (more > 0 && is_word(args[i], "count")) return parse_most(args[++i], request, reply);
-  if (more > 1 && is_word(args[i], "group")) {
-    if (!by_group) return refuse_option("GROUP", reply);
-    request.group = args[i + 1];
-    request.consumer = args[i + 2];
-    i += 2;
-    return true;
-  }
-  if (is_word(args[i], "noack")) {
-    if (!by_group) return refuse_option("NOACK", reply);
-    request.acknowledged = true;
-    return true;
-  }
-  reply.error(errors::kSyntax);
-  return false;
-}
-
-// nullopt: an error reply was written.
-std::optional<StreamReadRequest> parse_stream_read(Args args, bool by_group, ReplyWriter& reply) {
-  StreamReadRequest request;
-  for (size_t i = 1; i < args.size() && request.keys.empty(); ++i) {
-    if (i + 1 < args.size() && is_word(args[i], "streams")) {
-      if (!parse_streams(args.subspan(i + 1), by_group, request, reply)) return std::nullopt;
-    } else if (!parse_read_option(args, i, by_group, request, reply)) {
-      return std::nullopt;
-    }
-  }
-  if (request.keys.empty()) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
-  if (by_group && !request.group) {
-    reply.error("ERR Missing GROUP option for XREADGROUP");
-    return std::nullopt;
-  }
-  return request;
-}
-
 // The ids after which an XREAD reads its streams. nullopt: an error reply was written.
 std::optional<std::vector<StreamId>> parse_stream_positions(Keyspace& keys,
                                                             const StreamReadRequest& request,
                                                             ReplyWriter& reply) {
   std::vector<StreamId> positions;
   for (size_t i = 0; i < request.keys.size(); ++i) {
-    const std::optional<Stream> stream = find_stream(keys, request.keys[i], reply);
+    std::optional<Stream> stream = find_stream(keys, request.keys[i], reply);
     if (!stream) return std::nullopt;
     if (request.ids[i] == "$") {
       positions.push_back(stream->head().last);
+      continue;
+    }
+    if (request.ids[i] == "+" && keys.feature_level() >= kRedis8) {
+      const StreamId top = stream->length() > 0 ? stream->top() : StreamId{};
+      positions.push_back(top.previous().value_or(top));
       continue;
     }
     if (request.ids[i] == ">") {
@@ -207,7 +118,7 @@ bool check_xread(Args args, ReplyWriter& reply) {
 }
 
 void xread(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<StreamReadRequest> request = parse_stream_read(args, false, reply);
+  const auto request = parse_stream_read(args, false, reply, keys.feature_level());
   if (!request) return;
   const auto positions = parse_stream_positions(keys, *request, reply);
   if (positions) write_streams_after(keys, *request, *positions, reply);
@@ -220,7 +131,7 @@ std::optional<uint64_t> block_ms(Args args) {
   return request ? request->block_ms : std::nullopt;
 }
 
-// The arguments, with an id in the place of each `$`.
+// The arguments, with an id in the place of each `$` and `+`.
 std::vector<std::string> with_positions(Keyspace& keys, Args args) {
   std::vector<std::string> words(args.begin(), args.end());
   std::string unused;
@@ -265,8 +176,8 @@ class GroupRead {
     consumer_ = open_consumer(keys_, stream_, *group, request_.consumer);
     if (after != kUndelivered) {
       write_history(*group, after, streams.add(key_));
-    } else if (stream_.length() > 0 && stream_.top() > group->last()) {
-      deliver(*group, streams.add(key_));
+    } else {
+      deliver(*group, streams);
     }
     group->save();
     stream_.finish();
@@ -287,7 +198,7 @@ class GroupRead {
         return false;
       });
       if (exists) {
-        ++pending.deliveries;
+        pending.deliveries = one_more_delivery(keys_, pending.deliveries);
         pending.delivered = keys_.now();
         group.put_pending(id, pending);
       } else {
@@ -302,12 +213,42 @@ class GroupRead {
     entries.finish();
   }
 
-  void deliver(StreamGroup& group, ReplyWriter& reply) {
-    GrowingArray entries(reply);
+  void deliver(StreamGroup& group, StreamsReply& streams) {
+    std::vector<StreamId> idle;
+    if (request_.claim_ms) {
+      idle = group.find_idle(stream_, keys_.now(), *request_.claim_ms, request_.most);
+    }
+    const bool has_new = stream_.length() > 0 && stream_.top() > group.last();
+    if (idle.empty() && !has_new) return;
+    GrowingArray entries(streams.add(key_));
+    for (const StreamId id : idle) claim(group, id, entries);
+    if (has_new && !is_full(entries.count())) deliver_new(group, entries);
+    entries.finish();
+  }
+
+  void write_delivery(StreamId id, std::string_view fields, const PendingEntry& before,
+                      ReplyWriter& reply) {
+    budget_.take(fields.size());
+    if (!request_.claim_ms) return write_entry(id, fields, reply);
+    write_entry(id, fields, reply, 2);
+    reply.integer(static_cast<int64_t>(before.idle_ms(keys_.now())));
+    reply.integer(static_cast<int64_t>(before.deliveries));
+  }
+
+  void claim(StreamGroup& group, StreamId id, GrowingArray& entries) {
+    const PendingEntry before = group.find_pending(id).value_or(PendingEntry{});
+    stream_.for_each(id, id, [&](StreamId, std::string_view fields) {
+      write_delivery(id, fields, before, entries.add());
+      return false;
+    });
+    group.put_pending(id, {consumer_, keys_.now(), one_more_delivery(keys_, before.deliveries)});
+    group.edit_consumer(consumer_).active = keys_.now();
+  }
+
+  void deliver_new(StreamGroup& group, GrowingArray& entries) {
     const StreamId first = *group.last().next();
     stream_.for_each(first, kStreamIdMax, [&](StreamId id, std::string_view fields) {
-      budget_.take(fields.size());
-      write_entry(id, fields, entries.add());
+      write_delivery(id, fields, {.delivered = keys_.now()}, entries.add());
       group.pass(stream_.head(), id);
       if (!request_.acknowledged) {
         group.put_pending(id, {consumer_, keys_.now(), 1});
@@ -315,7 +256,6 @@ class GroupRead {
       }
       return !is_full(entries.count());
     });
-    entries.finish();
   }
 
   Keyspace& keys_;
@@ -343,16 +283,18 @@ std::optional<StreamId> group_position(Keyspace& keys, const StreamReadRequest& 
     return std::nullopt;
   }
   if (request.ids[i] == ">") return kUndelivered;
-  if (request.ids[i] != "$") return parse_id(request.ids[i], reply);
-  reply.error(
-      "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of "
-      "this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID "
-      "would just return an empty result set.");
+  const bool is_last = request.ids[i] == "+" && keys.feature_level() >= kRedis8;
+  if (request.ids[i] != "$" && !is_last) return parse_id(request.ids[i], reply);
+  reply.error(fmt::format(
+      "ERR The {0} ID is meaningless in the context of XREADGROUP: you want to read the history of "
+      "this consumer by specifying a proper ID, or use the > ID to get new messages. The {0} ID "
+      "would just return an empty result set.",
+      request.ids[i]));
   return std::nullopt;
 }
 
 void xreadgroup(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
+  const auto request = parse_stream_read(args, true, reply, keys.feature_level());
   if (!request) return;
   std::vector<StreamId> positions;
   for (size_t i = 0; i < request->keys.size(); ++i) {
@@ -368,6 +310,21 @@ void xreadgroup(Keyspace& keys, Args args, ReplyWriter& reply) {
   streams.finish();
 }
 
+// Many entries are judged by the first ones.
+uint64_t returned_by_claim_option(UnixMillis now, const StreamReadRequest& request, Stream& stream,
+                                  StreamGroup& group) {
+  DeliveryBudget budget(kEarlySizeLimits);
+  uint64_t entries = 0;
+  uint64_t bytes = 0;
+  group.for_each_maybe_idle(now, *request.claim_ms, [&](StreamId id) {
+    const uint64_t entry_bytes = stream.bytes_of(id);
+    budget.take(entry_bytes);
+    bytes += entry_bytes;
+    return ++entries < request.most && !budget.spent();
+  });
+  return budget.spent() ? bytes / entries * std::min(request.most, group.pending()) : bytes;
+}
+
 // For a consumer's history, it assumes that all entries after the id are pending. Many entries are
 // judged by the first ones.
 uint64_t returned_by_group_read(Keyspace& keys, Args args) {
@@ -381,8 +338,9 @@ uint64_t returned_by_group_read(Keyspace& keys, Args args) {
     const std::optional<Record> record = peek_value(keys, request->keys[i], ValueType::kStream);
     if (!record) continue;
     Stream stream(keys, record->value);
-    const std::optional<StreamGroup> group = StreamGroup::find(stream, *request->group);
+    std::optional<StreamGroup> group = StreamGroup::find(stream, *request->group);
     if (!group) continue;
+    if (request->claim_ms) bytes += returned_by_claim_option(keys.now(), *request, stream, *group);
     const auto first = parse_stream_id(request->ids[i]).value_or(group->last()).next();
     if (!first) continue;
     uint64_t entries = 0;
@@ -422,9 +380,23 @@ uint64_t group_reads_served(Keyspace& keys, Args args, std::string_view key) {
   const std::optional<Record> record = keys.find_stored(key, Keyspace::Miss::kQuiet);
   if (!request || !record || record->header.type != ValueType::kStream) return kAll;
   Stream stream(keys, record->value);
-  const std::optional<StreamGroup> group = StreamGroup::find(stream, *request->group);
+  std::optional<StreamGroup> group = StreamGroup::find(stream, *request->group);
   if (!group) return kAll;
-  return stream.length() > 0 && stream.top() > group->last() ? 1 : 0;
+  bool found = stream.length() > 0 && stream.top() > group->last();
+  if (!found && request->claim_ms) {
+    group->for_each_maybe_idle(keys.now(), *request->claim_ms, [&found](StreamId) {
+      found = true;
+      return false;
+    });
+  }
+  return found ? 1 : 0;
+}
+
+std::string_view claim_of_read(Args args) {
+  std::string unused;
+  ReplyWriter reply(unused, resp::Protocol::kResp2);
+  const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
+  return request ? request->claim : std::string_view();
 }
 
 std::string_view group_of_read(Args args) {
@@ -453,7 +425,8 @@ constexpr Blocking kXReadGroupBlocks{.timeout = group_read_timeout,
                                      .with_key = group_read_of,
                                      .waits = group_read_waits,
                                      .timeout_in_ms = true,
-                                     .needs_keys = true};
+                                     .needs_keys = true,
+                                     .polls_for = claim_of_read};
 
 constexpr CommandSpec kStreamReadRows[] = {
     {.name = "xread",
@@ -479,8 +452,8 @@ constexpr CommandSpec kStreamReadRows[] = {
      .since = "5.0.0",
      .complexity = "O(N) where N is the number of entries returned",
      .summary = "Gives a consumer the next entries of streams for its group, or its pending ones",
-     .syntax = "GROUP <group consumer> [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS "
-               "<key [key ...] id [id ...]>",
+     .syntax = "GROUP <group consumer> [COUNT count] [BLOCK milliseconds] "
+               "[CLAIM min-idle-time:integer] [NOACK] STREAMS <key [key ...] id [id ...]>",
      .handler =
          Write{
              .run = xreadgroup, .blocking = &kXReadGroupBlocks, .returns = returned_by_group_read},

@@ -86,6 +86,15 @@ bool Stream::contains(StreamId id) {
   return head_.length > 0 && id >= head_.first && body_->find(kEntries, entry_row(id));
 }
 
+uint64_t Stream::bytes_of(StreamId id) {
+  uint64_t bytes = 0;
+  for_each(id, id, [&bytes](StreamId, std::string_view fields) {
+    bytes = fields.size();
+    return false;
+  });
+  return bytes;
+}
+
 uint64_t Stream::count_between(StreamId from, StreamId end) {
   if (head_.length == 0) return 0;
   return body_->count(kEntries, entry_row(std::max(from, head_.first)), entry_row(end));
@@ -158,6 +167,7 @@ std::string StreamWriter::stored() const {
 StreamEdit::StreamEdit(Keyspace& keys, std::string_view key,
                        const std::optional<storage::Record>& record)
     : StreamWriter(keys, record ? record->value : std::string_view()),
+      key_(key),
       edit_(keys, key, storage::ValueType::kStream,
             record ? Keyspace::Old(record->header) : std::nullopt) {}
 
@@ -207,6 +217,30 @@ uint64_t StreamEdit::trim(const StreamTrim& rule) {
   remove_before(cut);
   edit_.tell(events::kXTrim, cut.first.to_string());
   return cut.entries;
+}
+
+uint64_t StreamEdit::trim_if(const StreamTrim& rule, StreamId last,
+                             const FunctionRef<bool(StreamId)>& may_remove) {
+  uint64_t most = head_.length - std::min(head_.length, rule.length_max.value_or(0));
+  if (rule.removed_max != 0) most = std::min(most, rule.removed_max);
+  if (most == 0 || (rule.id_min && *rule.id_min <= head_.first)) return 0;
+  if (rule.id_min) last = std::min(last, *rule.id_min->previous());
+  uint64_t oldest = 0;
+  for_each({}, last,
+           [&](StreamId id, std::string_view) { return may_remove(id) && ++oldest < most; });
+  uint64_t removed = trim({.length_max = head_.length - oldest, .id_min = {}});
+  if (removed == most) return removed;
+  // The first entry stays. Watchers need an event for each gap after it, while Redis' keyspace
+  // notifications only report the trim.
+  for_each({}, last, [&](StreamId id, std::string_view) {
+    if (id == head_.first || !may_remove(id)) return true;
+    if (removed == 0) edit_.tell(events::kXTrim, head_.first.to_string());
+    body_->erase(kEntries, entry_row(id));
+    --head_.length;
+    keys_.tell(events::repeated(events::kXDel), key_, id.to_string());
+    return ++removed < most;
+  });
+  return removed;
 }
 
 // Counts the entries that remain, in case they are fewer than those to remove. nullopt: they are

@@ -20,6 +20,7 @@ namespace kvorum::command {
 //   id   = ms:varint seq:varint
 //   body = 'e' era:u32be id -> words:varint (field value)*   packed strings
 //        | groups, see stream_group.h
+//        | producers, see stream_producers.h
 //
 // Rows before `first` and of earlier eras do not exist for readers. They are about to be removed.
 // An era ends when the ids begin again from a lower one (XSETID), or all entries are removed.
@@ -43,6 +44,8 @@ class Stream {
   // The id of the newest entry. There must be one.
   StreamId top();
   bool contains(StreamId id);
+  // The size of an entry's fields; 0 if it does not exist.
+  uint64_t bytes_of(StreamId id);
   // The number of entries from one id to another, which is not included.
   uint64_t count_between(StreamId from, StreamId end);
 
@@ -102,6 +105,10 @@ class StreamEdit : public StreamWriter {
   bool remove(StreamId id);
   // Returns how many entries it removed. See SizeLimits::trimmed_entries_max.
   uint64_t trim(const StreamTrim& rule);
+  // The same, but skips the entries after `last` and those that `may_remove` refuses. As in Redis,
+  // it is never approximate.
+  uint64_t trim_if(const StreamTrim& rule, StreamId last,
+                   const FunctionRef<bool(StreamId)>& may_remove);
   // `last` must not be lower than an entry.
   void set_ids(StreamId last, std::optional<uint64_t> added, std::optional<StreamId> max_deleted);
   void tell(const EventKind& event) { edit_.tell(event, std::nullopt); }
@@ -118,6 +125,7 @@ class StreamEdit : public StreamWriter {
   void remove_before(const Cut& cut);
   void remove_all();
 
+  const std::string_view key_;
   CollectionEdit edit_;
 };
 

@@ -15,6 +15,7 @@ constexpr char kNames = 'c';
 constexpr char kConsumers = 'n';
 constexpr char kPending = 'p';
 constexpr char kPendingOf = 'q';
+constexpr char kPendingByTime = 't';
 
 NumberBytes group_prefix(uint32_t number) {
   return NumberBytes::u32_be(number);
@@ -26,6 +27,7 @@ PendingEntry read_pending(std::string_view row) {
   entry.consumer = reader.u32_be();
   entry.delivered = reader.varint();
   entry.deliveries = reader.varint();
+  if (!reader.done()) entry.rank = reader.varint();
   CHECK(reader.done(), "a pending entry that cannot be read");
   return entry;
 }
@@ -94,6 +96,7 @@ void StreamGroup::read_state(std::string_view state) {
   pending_ = reader.varint();
   consumers_ = reader.varint();
   consumers_made_ = static_cast<uint32_t>(reader.varint());
+  if (!reader.done()) next_rank_ = reader.varint();
   CHECK(reader.done(), "a group that cannot be read");
 }
 
@@ -107,6 +110,7 @@ void StreamGroup::save() {
   writer.varint(pending_);
   writer.varint(consumers_);
   writer.varint(consumers_made_);
+  if (has_time_index()) writer.varint(next_rank_);
   body_.put(kGroups, name_, state);
   for (auto& [number, cached] : cache_) {
     if (!std::exchange(cached.changed, false)) continue;
@@ -197,6 +201,7 @@ void StreamGroup::remove_consumer(uint32_t number) {
   const Joined prefix = consumer_row(kPendingOf, number);
   body_.for_each(kGroupRows, prefix, [&](std::string_view key, std::string_view) {
     if (!key.starts_with(prefix)) return false;
+    if (has_time_index()) return erase_pending(stream_id_in(key.substr(prefix.view().size())));
     const Joined pending_row = row(kPending, key.substr(prefix.view().size()));
     body_.erase(kGroupRows, key);
     body_.erase(kGroupRows, pending_row);
@@ -240,6 +245,11 @@ void StreamGroup::put_pending(StreamId id, const PendingEntry& entry) {
   writer.u32_be(entry.consumer);
   writer.varint(entry.delivered);
   writer.varint(entry.deliveries);
+  if (has_time_index()) {
+    if (old) erase_time_row(id, *old);
+    body_.put(kGroupRows, time_row(id, {.delivered = entry.delivered, .rank = next_rank_}), {});
+    writer.varint(next_rank_++);
+  }
   body_.put(kGroupRows, row(kPending, row_of(id)), value);
 }
 
@@ -248,6 +258,7 @@ bool StreamGroup::erase_pending(StreamId id) {
   if (!entry) return false;
   body_.erase(kGroupRows, row(kPending, row_of(id)));
   body_.erase(kGroupRows, pending_row_of(entry->consumer, id));
+  if (has_time_index()) erase_time_row(id, *entry);
   --edit_consumer(entry->consumer).pending;
   --pending_;
   return true;
@@ -280,6 +291,59 @@ StreamId StreamGroup::last_pending() {
     return false;
   });
   return last;
+}
+
+Joined StreamGroup::time_row(StreamId id, const PendingEntry& entry) const {
+  return Joined(row(kPendingByTime), NumberBytes::u64_be(entry.delivered),
+                NumberBytes::u64_be(entry.rank), row_of(id));
+}
+
+void StreamGroup::erase_time_row(StreamId id, const PendingEntry& entry) {
+  const Joined key = time_row(id, entry);
+  if (body_.find(kGroupRows, key)) body_.erase(kGroupRows, key);
+}
+
+void StreamGroup::need_time_index() {
+  if (has_time_index()) return;
+  next_rank_ = 1;
+  for_each_pending({}, [this](StreamId id, const PendingEntry& entry) {
+    body_.put(kGroupRows, time_row(id, entry), {});
+    return true;
+  });
+}
+
+void StreamGroup::release(StreamId id, uint64_t deliveries) {
+  need_time_index();
+  put_pending(id, {.consumer = kNoConsumer, .deliveries = deliveries});
+}
+
+std::vector<StreamId> StreamGroup::find_idle(Stream& stream, UnixMillis now, uint64_t idle_ms,
+                                             uint64_t most) {
+  need_time_index();
+  std::vector<StreamId> ids;
+  for_each_maybe_idle(now, idle_ms, [&](StreamId id) {
+    if (stream.contains(id)) {
+      ids.push_back(id);
+    } else if (const std::optional<PendingEntry> entry = find_pending(id)) {
+      erase_time_row(id, *entry);  // otherwise every later search would pass it again
+    }
+    return ids.size() < most;
+  });
+  return ids;
+}
+
+void StreamGroup::for_each_maybe_idle(UnixMillis now, uint64_t idle_ms,
+                                      const FunctionRef<bool(StreamId)>& visit) {
+  if (!has_time_index()) {
+    return for_each_pending({}, [&](StreamId id, const PendingEntry&) { return visit(id); });
+  }
+  const Joined prefix = row(kPendingByTime);
+  body_.for_each(kGroupRows, prefix, [&](std::string_view key, std::string_view) {
+    if (!key.starts_with(prefix)) return false;
+    const PendingEntry entry{.delivered = get_u64_be(key.data() + prefix.view().size())};
+    return entry.idle_ms(now) >= idle_ms &&
+           visit(stream_id_in(key.substr(key.size() - kStreamIdBytes)));
+  });
 }
 
 }  // namespace kvorum::command

@@ -4,10 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/function_ref.h"
@@ -15,10 +17,17 @@
 
 namespace kvorum::command {
 
+// Holds the pending entries that were released (XNACK). It has no name and is not listed.
+inline constexpr uint32_t kNoConsumer = std::numeric_limits<uint32_t>::max();
+
 struct PendingEntry {
   uint32_t consumer = 0;
   UnixMillis delivered = 0;
   uint64_t deliveries = 0;
+  uint64_t rank = 0;  // orders the deliveries of one millisecond; set by the group
+
+  bool released() const { return consumer == kNoConsumer; }
+  uint64_t idle_ms(UnixMillis now) const { return now > delivered ? now - delivered : 0; }
 };
 
 struct StreamConsumer {
@@ -33,12 +42,16 @@ std::optional<int64_t> entries_up_to(const Stream::Head& stream, StreamId id);
 
 //   body   = 'g' group -> number:varint last:id read:varint pending:varint
 //                         consumers:varint consumers-made:varint   read: 0 if unknown, else 1 more
+//                         [next-rank:varint]                       if it has a time index
 //          | 'r' number:u32be row                                  number: of the group
 //   row    = 'c' name -> consumer:u32be
 //          | 'n' consumer:u32be -> seen:varint active:varint pending:varint name   active 0: never
-//          | 'p' id -> consumer:u32be delivered:varint deliveries:varint
-//          | 'q' consumer:u32be id -> nothing                      the pending entries of a
-//          consumer
+//          | 'p' id -> consumer:u32be delivered:varint deliveries:varint [rank:varint]
+//          | 'q' consumer:u32be id -> nothing                      a consumer's pending entries
+//          | 't' delivered:u64be rank:u64be id -> nothing          the time index
+//
+// A group gets its time index when it first releases entries or looks for idle ones, so other
+// groups do not pay for it. The index may lack entries that are no longer in the stream.
 class StreamGroup {
  public:
   // The stream must exist as long as its group.
@@ -85,6 +98,16 @@ class StreamGroup {
   // The last one. There must be one.
   StreamId last_pending();
 
+  // Makes the entry pending for no consumer, and idle since time 0.
+  void release(StreamId id, uint64_t deliveries);
+  uint64_t released() { return has_time_index() ? consumer(kNoConsumer).pending : 0; }
+  // For writes: pending entries that are in the stream and have been idle for so long, the longest
+  // first. `most` must be positive.
+  std::vector<StreamId> find_idle(Stream& stream, UnixMillis now, uint64_t idle_ms, uint64_t most);
+  // For reads: the entries that find_idle() would consider, until `visit` returns false.
+  void for_each_maybe_idle(UnixMillis now, uint64_t idle_ms,
+                           const FunctionRef<bool(StreamId)>& visit);
+
   // Call this after changes.
   void save();
 
@@ -100,6 +123,10 @@ class StreamGroup {
   Joined consumer_row(char part, uint32_t consumer) const;
   Joined pending_row_of(uint32_t consumer, StreamId id) const;
   Cached& cached(uint32_t number);
+  bool has_time_index() const { return next_rank_ != 0; }
+  void need_time_index();
+  Joined time_row(StreamId id, const PendingEntry& entry) const;
+  void erase_time_row(StreamId id, const PendingEntry& entry);
 
   Body& body_;
   std::string name_;
@@ -109,6 +136,7 @@ class StreamGroup {
   uint64_t pending_ = 0;
   uint64_t consumers_ = 0;
   uint32_t consumers_made_ = 0;
+  uint64_t next_rank_ = 0;
   std::map<uint32_t, Cached> cache_;
 };
 

@@ -61,6 +61,8 @@ bool comparable(const Words& args) {
   if (is_command(args, {"XREAD", "XREADGROUP"})) {
     const auto streams = std::ranges::find(args, "STREAMS");
     if ((args.end() - streams) % 2 == 0) return false;
+    // The id + is newer than Redis 7.0.
+    if (std::find(streams, args.end(), "+") != args.end()) return false;
   }
   // Redis allocates memory for all that it may find.
   if (is_command(args, {"XAUTOCLAIM"}) && std::ranges::count(args, "9223372036854775") > 0) {

@@ -20,6 +20,8 @@ namespace {
 using command::Args;
 using command::Keyspace;
 
+constexpr std::chrono::milliseconds kBlockedPollPeriod{20};
+
 std::vector<std::string_view> views_of(const std::vector<std::string>& words) {
   return {words.begin(), words.end()};
 }
@@ -36,6 +38,7 @@ std::optional<std::chrono::milliseconds> parse_timeout_of(const command::Blockin
 std::string queue_of(const command::CommandSpec& spec, Args args) {
   const command::Blocking& blocking = *std::get<command::Write>(spec.handler).blocking;
   std::string name(spec.group);
+  if (blocking.polls_for != nullptr) name.append(blocking.polls_for(args));
   if (blocking.served_as != nullptr) name.append(" ").append(blocking.served_as(args));
   return name;
 }
@@ -107,6 +110,10 @@ void BlockedWrites::start(ClientContext& client, const command::CommandSpec& spe
     waiter.deadline = loop_.now() + std::min(*timeout, kTimeoutMax);
     deadlines_.emplace(*waiter.deadline, number);
     set_timer();
+  }
+  if (blocking.polls_for != nullptr && !blocking.polls_for(args).empty()) {
+    if (polling_.empty()) poll_timer_.every(kBlockedPollPeriod);
+    polling_.insert(number);
   }
   // First, so that whatever is not in the view yet comes as a change.
   wait_for_keys(number, waiter, args);
@@ -335,6 +342,7 @@ void BlockedWrites::remove(Waiters::iterator waiter) {
   }
   if (waiter->second.deadline) deadlines_.erase({*waiter->second.deadline, number});
   if (!waiter->second.gone) by_session_.erase(waiter->second.session.session_id);
+  if (polling_.erase(number) > 0 && polling_.empty()) poll_timer_.cancel();
   waiters_.erase(waiter);
 }
 
@@ -347,6 +355,10 @@ void BlockedWrites::time_passed() {
     if (!found->second.gone) unblock(found->second.session.session_id, Unblock::kTimeout);
   }
   set_timer();
+}
+
+void BlockedWrites::poll() {
+  for (const uint64_t number : polling_) touch_keys(waiters_.at(number));
 }
 
 void BlockedWrites::set_timer() {

@@ -47,7 +47,8 @@ class BlockedWrites {
         writes_(writes),
         subscribers_(subscribers),
         chains_(loop),
-        timer_(loop.events, [this] { time_passed(); }) {}
+        timer_(loop.events, [this] { time_passed(); }),
+        poll_timer_(loop.events, [this] { poll(); }) {}
 
   // Replies to the client's command once there is something for it, or null after its timeout.
   // There must be room for `handled_bytes` (WriteBatcher).
@@ -127,6 +128,7 @@ class BlockedWrites {
   void remove(Waiters::iterator waiter);
   void time_passed();
   void set_timer();
+  void poll();
 
   LoopContext& loop_;
   LocalReader& reader_;
@@ -141,6 +143,8 @@ class BlockedWrites {
   std::vector<std::string> crowded_;  // there was no room for more tries
   std::set<std::pair<Monotonic, uint64_t>> deadlines_;
   net::Timer timer_;
+  std::set<uint64_t> polling_;  // waiters; see Blocking::polls_for
+  net::Timer poll_timer_;
   bool stopped_ = false;
 };
 
