@@ -46,6 +46,7 @@ PriceList special_prices() {
        "georadiusbymember", "georadiusbymember_ro", "hscan", "sscan", "zscan", "dump"});
   add({.row_bytes = 32, .packed_bytes = 32}, {"linsert", "lpos", "lrem"});
   add({.spent_share = 1}, {"bitcount", "bitpos", "digest", "lcs"});
+  add({.spent_share = 1}, {"publish", "pubsub|channels", "pubsub|shardchannels", "pubsub|numpat"});
   add({.handled_bytes = 8}, {"bitop"});
   add({.argument = 150, .handled_bytes = 8}, {"incrbyfloat", "hincrbyfloat"});
   add({.argument = 100, .handled_bytes = 8}, {"increx"});

@@ -31,7 +31,8 @@ namespace {
 constexpr size_t kReporterBytes = 20;
 constexpr size_t kPatternStartBytesMax = 64;
 constexpr size_t kPlainLabelBytes = 128;
-constexpr uint64_t kStepsPerTopic = 50;
+constexpr uint64_t kStepsPerTopic = 20;
+constexpr uint64_t kStepsPerGlobByte = 4;
 
 using PatternsByStart = std::array<uint64_t, kPatternStartBytesMax + 1>;
 
@@ -97,6 +98,20 @@ void for_each_topic(Keyspace& keys, std::string_view prefix,
   keys.view().for_each_element(prefix, [&](std::string_view row, std::string_view stored) {
     return row.starts_with(prefix) && visit(TopicCounts(stored));
   });
+}
+
+// Preparing a glob takes long, so the end of the pattern is compared first. Spends steps.
+bool pattern_takes(Keyspace& keys, std::string_view pattern, std::string_view channel) {
+  constexpr size_t kEndBytesMax = 16;
+  constexpr size_t kSearchedBytesPerStep = 128;
+  if (!keys.spend(kStepsPerTopic + pattern.size() / kSearchedBytesPerStep)) return false;
+  if (pattern.find('[') == std::string_view::npos) {
+    std::string_view end = pattern.substr(pattern.size() - std::min(pattern.size(), kEndBytesMax));
+    end.remove_prefix(end.find_last_of("*?\\") + 1);  // nothing if there is none
+    if (!channel.ends_with(end)) return false;
+  }
+  return keys.spend(kStepsPerTopic + kStepsPerGlobByte * pattern.size() + channel.size()) &&
+         glob_match(pattern, channel);
 }
 
 PatternsByStart patterns_by_start(Keyspace& keys) {
@@ -228,10 +243,8 @@ uint64_t count_receivers(Keyspace& keys, std::string_view channel, bool shard,
     if (patterns.at(length) == 0) continue;
     ++keys.script().reads.lookups;
     const auto add_if_matching = [&](const TopicCounts& counts) {
-      if (!keys.spend(kStepsPerTopic + counts.name().size() + channel.size() / 4)) return false;
-      const uint64_t subscribers = counts.sum(counted);
-      if (subscribers > 0 && glob_match(counts.name(), channel)) all += subscribers;
-      return true;
+      if (pattern_takes(keys, counts.name(), channel)) all += counts.sum(counted);
+      return !keys.out_of_steps();
     };
     for_each_topic(keys, rows_of_patterns(channel.substr(0, length)), add_if_matching);
   }
@@ -241,7 +254,7 @@ uint64_t count_receivers(Keyspace& keys, std::string_view channel, bool shard,
 std::vector<std::string> subscribed_names(Keyspace& keys, TopicKind kind,
                                           std::string_view pattern) {
   std::vector<std::string> names;
-  if (!keys.spend(pattern.size())) return names;
+  if (!keys.spend(kStepsPerGlobByte * pattern.size())) return names;
   const Glob glob(pattern);
   for_each_topic(keys, count_table_row('T', topic_of(kind, {})), [&](const TopicCounts& counts) {
     if (!keys.spend(kStepsPerTopic + counts.name().size())) return false;
