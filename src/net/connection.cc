@@ -224,7 +224,7 @@ void Connection::want_drained() {
 }
 
 void Connection::release_output() {
-  output_held_ = false;
+  hold_bytes_max_ = 0;
   flush();
 }
 
@@ -256,7 +256,8 @@ bool Connection::flush_borrowed() {
 }
 
 Connection::Sent Connection::send_output() {
-  if (output_held_) return Sent::kLater;
+  if (output_.size() < hold_bytes_max_) return Sent::kLater;
+  hold_bytes_max_ = 0;
   if (local_peer_) return pass_output();
   while (output_bytes() > 0) {
     if (socket_.handshaking() && socket_.unsent_bytes() == 0) return Sent::kLater;

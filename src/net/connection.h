@@ -75,8 +75,8 @@ class Connection {
   size_t output_bytes() const { return output_.size() + socket_.unsent_bytes(); }
   // Requests one on_drained call once output_bytes() is zero, soon if it already is.
   void want_drained();
-  // Nothing is sent until release_output(), which sends immediately.
-  void hold_output() { output_held_ = true; }
+  // Nothing is sent until release_output(), which sends immediately, or until `bytes_max` wait.
+  void hold_output(size_t bytes_max) { hold_bytes_max_ = bytes_max; }
   void release_output();
 
   // Input. Bytes received and not consumed yet.
@@ -165,7 +165,8 @@ class Connection {
   std::string peer_;
   std::unique_ptr<const Endpoints> relayed_;
   size_t wanted_ = 0;
-  size_t held_ = 0;  // as last reported to the set
+  size_t hold_bytes_max_ = 0;  // 0: the output is not held
+  size_t held_ = 0;            // as last reported to the set
   Monotonic created_at_;
   Monotonic active_at_;
   // Index of this connection in the set.
@@ -177,7 +178,6 @@ class Connection {
   bool input_ended_ = false;
   // The kernel's buffer is full; write_event_ is armed.
   bool write_blocked_ = false;
-  bool output_held_ = false;
   bool close_when_flushed_ = false;
   bool closed_ = false;
   // on_closed has been called.

@@ -71,6 +71,28 @@ class ThreeNodes(unittest.TestCase):
         self.assertEqual(subscriber.read()[2], b"alone")
         wait_for_count(self.second.start(), 1)
 
+    def test_a_busy_subscriber_is_not_closed_while_its_confirmation_waits(self):
+        self.leader.call("CONFIG", "SET", "client-output-buffer-limit", "pubsub 2mb 0 0")
+        subscriber = self.connect(self.leader, "SUBSCRIBE", "news")
+        publisher = self.connect(self.leader)
+        self.first.pause()
+        subscriber.send("SUBSCRIBE", "more")
+        # The socket's buffers take what exceeds the limit.
+        for _ in range(21):
+            self.assertEqual(publisher.call("PUBLISH", "news", "x" * 100_000), 1)
+        kinds = sorted(subscriber.read()[0] for _ in range(22))
+        self.assertEqual(kinds, [b"message"] * 21 + [b"subscribe"])
+
+    def test_a_silent_node_replaces_its_configured_notifications(self):
+        self.first.extra += ["--watch.notify-keyspace-events", "Ex"]
+        self.first.restart().call("DBSIZE", timeout=WAIT_SECONDS)
+        self.first.call("BLPOP", "nothing", 0.5)  # its regular work has run since it caught up
+        self.first.pause()
+        self.leader.call("PUBSUB", "NUMPAT", timeout=WAIT_SECONDS)
+        self.leader.call("CONFIG", "SET", NOTIFY, "Eg", timeout=WAIT_SECONDS)
+        self.first.resume()
+        harness.wait_until(lambda: b"gE" in self.first.call("CONFIG", "GET", NOTIFY), "it holds")
+
     def test_many_subscriptions_in_a_pipeline(self):
         many = harness.sized(20_000, 80_000)
         subscriber = self.connect(self.first)
@@ -126,6 +148,15 @@ class OneNode(unittest.TestCase):
                 self.assertEqual(client.call("CONFIG", "GET", NOTIFY)[1], b"gE")
             with node.restart().client() as client:
                 self.assertEqual(client.call("CONFIG", "GET", NOTIFY)[1], b"gxE")
+
+    def test_a_script_pays_for_the_patterns_that_it_compares(self):
+        with harness.running("kvorum", "--scripts.max-steps", "1000000") as node:
+            with node.client() as subscriber, node.client() as client:
+                subscriber.call("PSUBSCRIBE", "*" + "x" * 100_000)
+                script = "for i = 1, 10 do redis.call('publish', 'news', i) end return 1"
+                self.assertEqual(client.call("EVAL", script, 0), 1)
+                subscriber.call("PSUBSCRIBE", "*" + "x" * 100_000 + "*")
+                self.assertRaisesRegex(harness.ReplyError, "steps", client.call, "EVAL", script, 0)
 
     def test_clients_cannot_send_the_commands_of_the_log(self):
         with harness.running("kvorum") as node, node.client() as client:

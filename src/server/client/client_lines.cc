@@ -106,8 +106,10 @@ bool ClientFilter::matches(const Session& session, Monotonic now) const {
          (!age_s_min || seconds(now - session.connected_at) >= *age_s_min);
 }
 
-bool ClientFilter::names_one() const {
-  return id || (address && !is_unix_socket(*address));
+bool ClientFilter::names_one(bool members_share_host) const {
+  if (id) return true;
+  if (!address || is_unix_socket(*address)) return false;
+  return members_share_host || !(address->starts_with("127.") || address->starts_with("[::1]"));
 }
 
 //   filter = id:varint type+1:u8 age:varint (set:u8 text:bytes){3}        a number of 0 is not set

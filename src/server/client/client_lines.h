@@ -41,7 +41,7 @@ struct ClientFilter {
 
   bool matches(const Session& session, Monotonic now) const;
   // Whether at most one connection in the cluster can match.
-  bool names_one() const;
+  bool names_one(bool members_share_host) const;
 
   // For other members.
   std::string encode() const;

@@ -144,7 +144,6 @@ bool Users::are_protected(const Session& session) const {
   return accounts_.size() > 1 || !find(acl::kDefaultUser)->is_open();
 }
 
-// Whether this node has caught up with a leader since it was started.
 bool Users::knows_the_cluster() const {
   const replica::NodeState& state = loop_.node().state;
   return !state.loading.active() &&

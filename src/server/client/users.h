@@ -28,6 +28,8 @@ class Users {
   void refresh();
   // Call this regularly.
   void look_after();
+  // Whether this node has caught up with a leader since it was started.
+  bool knows_the_cluster() const;
 
   using Accounts = std::map<std::string, std::shared_ptr<const Account>, std::less<>>;
   const Accounts& all() const { return accounts_; }
@@ -60,7 +62,6 @@ class Users {
   std::shared_ptr<const Account> make_account(std::string_view stored) const;
   void update_sessions();
   bool may_keep_listening(const Session& session, const Account& before) const;
-  bool knows_the_cluster() const;
   void send_initial();
 
   ClientLoop& loop_;

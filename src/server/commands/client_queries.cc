@@ -17,6 +17,7 @@
 #include "server/client/loop_group.h"
 #include "server/client/text.h"
 #include "server/commands/client_commands.h"
+#include "server/topology/topology.h"
 
 namespace kvorum::server {
 
@@ -84,6 +85,12 @@ void reply_lines(ClientContext& client, ClientFilter filter,
     loop.node().loops.gather<Lines>(loop, look, finish);
   };
   survey_others(client, question, look_here);
+}
+
+bool share_one_host(const Topology& topology) {
+  return std::ranges::all_of(topology.members, [&](const Topology::Member& member) {
+    return member.client.host == topology.members.front().client.host;
+  });
 }
 
 struct KillOptions {
@@ -183,7 +190,8 @@ void client_kill(ClientContext& client, Args args) {
     });
   };
   // Operators drain a node with the other filters, so those stay on it.
-  const bool looks_further = options.filter.names_one() && may_reach_other_nodes(client.session());
+  const bool looks_further = options.filter.names_one(share_one_host(*client.node().topology())) &&
+                             may_reach_other_nodes(client.session());
   auto finish = [&loop = client.loop(), answer, kills_itself, looks_further,
                  filter = options.filter](std::vector<int64_t> counts) {
     int64_t killed = std::accumulate(counts.begin(), counts.end(), int64_t{kills_itself ? 1 : 0});

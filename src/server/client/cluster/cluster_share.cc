@@ -67,7 +67,9 @@ void ClusterShare::finish_turn() {
 }
 
 void ClusterShare::look_after() {
+  const bool caught_up = loop_.users().knows_the_cluster();
   refresh();
+  if (caught_up) options_.caught_up();
   receivers_.clear();  // links come and go
   surveys_.look_after();
   applied_waits_.look();

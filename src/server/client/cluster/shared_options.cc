@@ -79,6 +79,7 @@ command::StoredOption SharedOptions::read(storage::View& view) {
 void SharedOptions::follow(command::StoredOption stored) {
   if (stored.changes == stored_.changes) return;
   stored_ = std::move(stored);
+  if (caught_up_) configured_ = NotifyFlags();
   apply();
   update_loops([] {});
 }

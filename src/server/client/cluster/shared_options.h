@@ -25,6 +25,8 @@ class SharedOptions {
   static command::StoredOption read(storage::View& view);
   // Call this with what the replicated state has now.
   void follow(command::StoredOption stored);
+  // follow() has seen whatever was stored before this node started.
+  void caught_up() { caught_up_ = true; }
   // A CONFIG SET was applied just now. Calls `done` once all loops listen accordingly.
   void adopt(std::function<void()> done);
 
@@ -37,6 +39,7 @@ class SharedOptions {
   // What the node was started with. It applies besides a value that was stored before that.
   NotifyFlags configured_;
   command::StoredOption stored_;
+  bool caught_up_ = false;
 };
 
 }  // namespace kvorum::server

@@ -27,6 +27,13 @@ std::string topic_of(const Subscription& subscription) {
   return command::topic_of(kind, subscription.name);
 }
 
+// Messages wait behind a confirmation. Confirming early is better than closing the connection.
+size_t held_bytes_max(const OutputBufferLimit& limit) {
+  constexpr uint64_t kHeldBytesMax = 8 << 20;
+  return limit.hard_bytes == 0 ? kHeldBytesMax
+                               : std::min<uint64_t>(kHeldBytesMax, limit.hard_bytes / 4);
+}
+
 }  // namespace
 
 SubscriberReports::SubscriberReports(LoopContext& loop, OwnWrites& writes, Surveys& surveys)
@@ -35,7 +42,8 @@ SubscriberReports::SubscriberReports(LoopContext& loop, OwnWrites& writes, Surve
       surveys_(surveys),
       self_{loop.node.identity.node, loop.node.identity.run, loop.number} {}
 
-void SubscriberReports::count(const Subscription& subscription, bool added) {
+void SubscriberReports::count(const Subscription& subscription, bool added,
+                              const OutputBufferLimit& limit) {
   if (subscription.name.size() > kReportedNameBytesMax) return;
   std::string topic = topic_of(subscription);
   if (added) {
@@ -52,7 +60,7 @@ void SubscriberReports::count(const Subscription& subscription, bool added) {
   Session& session = *subscription.session;
   if (session.awaited_report != Session::Report::kNone || !can_write() || overdue()) return;
   session.awaited_report = Session::Report::kNext;
-  session.connection->hold_output();
+  session.connection->hold_output(held_bytes_max(limit));
   waiting_.push_back(session.reference());
 }
 

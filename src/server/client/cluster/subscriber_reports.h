@@ -21,8 +21,8 @@ class SubscriberReports {
  public:
   SubscriberReports(LoopContext& loop, OwnWrites& writes, Surveys& surveys);
 
-  // Not for watches, which get no messages.
-  void count(const Subscription& subscription, bool added);
+  // Not for watches, which get no messages. `limit` is that of the session's output.
+  void count(const Subscription& subscription, bool added, const OutputBufferLimit& limit);
   // Call this at the end of every turn, with the reporters in the replicated state.
   void finish_turn(const std::vector<command::Reporter>& reporters);
 

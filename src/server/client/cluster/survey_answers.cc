@@ -92,8 +92,8 @@ constexpr LoopQuestion kLoopQuestions[] = {
 void answer_when_applied(ClientLoop& loop, const SurveyWords& question, SurveyDone done) {
   const uint64_t index = parse_number<uint64_t>(question.back()).value_or(0);
   const bool of_option = question[0] == survey::kOptionSet;
-  loop.cluster().applied_waits().wait(index, [&loop, of_option, done = std::move(done)] {
-    if (!of_option) return done({});
+  loop.cluster().applied_waits().wait(index, [&loop, index, of_option, done = std::move(done)] {
+    if (!of_option || loop.node().state.applied_index.load() < index) return done({});
     loop.cluster().options().adopt([done] { done({}); });
   });
 }

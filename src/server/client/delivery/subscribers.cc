@@ -26,7 +26,7 @@ void Subscribers::subscribe(Subscription& subscription) {
     feed_.watch(subscription);
   } else {
     pubsub().subscribe(subscription);
-    reports_.count(subscription, true);
+    reports_.count(subscription, true, output_.of(session));
   }
   update_listening();
   // The feed may still have to pass older changes.
@@ -44,7 +44,7 @@ void Subscribers::unsubscribe(Subscription& subscription) {
     feed_.unwatch(subscription);
   } else {
     pubsub().unsubscribe(subscription);
-    reports_.count(subscription, false);
+    reports_.count(subscription, false, output_.of(session));
   }
   update_listening();
 }

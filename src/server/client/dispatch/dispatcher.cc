@@ -217,9 +217,10 @@ bool Dispatcher::needs_read_point(const Session& session, const Call& call) cons
 bool Dispatcher::needs_current_users(const Session& session, const Call& call) const {
   if (session.input.command_end <= session.read_point.granted_to) return false;
   if (!logs_in(call)) {
-    const bool changes = call.spec == exec_ || is_write(*call.spec) || call.spec->level >= kUsers;
-    return session.provisional && (changes || sets_shared_option(*call.spec, call.args)) &&
-           !queues(session, call);
+    if (!session.provisional || queues(session, call)) return false;
+    return call.spec == exec_ || is_write(*call.spec) || call.spec->level >= kUsers ||
+           (node_.state.feature_level.load() >= kOneServer &&
+            sets_shared_option(*call.spec, call.args));
   }
   const size_t name_at = call.spec == auth_ ? 1 : 3;
   const bool can_ask = node_.state.leader_id.load() != 0 && !node_.state.loading.active() &&
