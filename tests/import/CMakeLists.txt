@@ -6,6 +6,7 @@ kvorum_process_test(import.redis SCRIPT redis_test.py SECONDS 18 LABELS import
 kvorum_process_test(import.etcd SCRIPT etcd_test.py ARGUMENTS Basics LABELS import
   IN_CI_WITH address)
 if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(import.redis8 SCRIPT redis8_test.py LABELS import release)
   kvorum_process_test(import.etcd_live SCRIPT etcd_test.py ARGUMENTS Live SECONDS 28 LOAD 2
     LABELS import long)
   kvorum_process_test(import.redis_faults SCRIPT redis_faults_test.py SECONDS 9 LOAD 3
