@@ -73,15 +73,17 @@ class ThreeNodes(unittest.TestCase):
 
     def test_a_busy_subscriber_is_not_closed_while_its_confirmation_waits(self):
         self.leader.call("CONFIG", "SET", "client-output-buffer-limit", "pubsub 2mb 0 0")
-        subscriber = self.connect(self.leader, "SUBSCRIBE", "news")
+        subscriber = self.connect(self.leader, "HELLO", 3)
+        subscriber.send("SUBSCRIBE", "news")
+        subscriber.message()
         publisher = self.connect(self.leader)
         self.first.pause()
-        subscriber.send("SUBSCRIBE", "more")
+        subscriber.pipeline([("MULTI",), ("SUBSCRIBE", "more")])
+        subscriber.send("EXEC")
         # The socket's buffers take what exceeds the limit.
         for _ in range(21):
             self.assertEqual(publisher.call("PUBLISH", "news", "x" * 100_000), 1)
-        kinds = sorted(subscriber.read()[0] for _ in range(22))
-        self.assertEqual(kinds, [b"message"] * 21 + [b"subscribe"])
+        self.assertEqual([subscriber.read()[0] for _ in range(22)].count(b"message"), 21)
 
     def test_a_silent_node_replaces_its_configured_notifications(self):
         self.first.extra += ["--watch.notify-keyspace-events", "Ex"]
@@ -92,6 +94,15 @@ class ThreeNodes(unittest.TestCase):
         self.leader.call("CONFIG", "SET", NOTIFY, "Eg", timeout=WAIT_SECONDS)
         self.first.resume()
         harness.wait_until(lambda: b"gE" in self.first.call("CONFIG", "GET", NOTIFY), "it holds")
+
+    def test_a_subscriber_gets_the_messages_for_which_it_was_counted(self):
+        publisher, subscriber = self.connect(self.first), self.connect(self.second)
+        for _ in range(100):
+            self.assertEqual(publisher.call("PUBLISH", "news", "early"), 0)
+            subscriber.call("SUBSCRIBE", "news")
+            self.assertEqual(publisher.call("PUBLISH", "news", "counted"), 1)
+            self.assertEqual(subscriber.call("UNSUBSCRIBE"), [b"message", b"news", b"counted"])
+            self.assertEqual(subscriber.read()[0], b"unsubscribe")
 
     def test_many_subscriptions_in_a_pipeline(self):
         many = harness.sized(20_000, 80_000)

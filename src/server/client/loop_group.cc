@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/logger.h"
+#include "server/client/cluster/surveys.h"
 
 namespace kvorum::server {
 
@@ -102,6 +103,7 @@ void LoopGroup::events_skipped() {
 
 void LoopGroup::published(std::string channel, std::string message, bool shard) {
   post_all([channel = std::move(channel), message = std::move(message), shard](ClientLoop& loop) {
+    if (channel == kFlushedChannel) return note_flushed(loop, message);
     loop.subscribers().publish(channel, message, shard);
   });
 }

@@ -182,7 +182,8 @@ struct Session {
   // until the pause ends, as in Redis.
   bool owes_reply() const {
     return writes_in_flight > 0 || deferred || read_point.request != 0 ||
-           awaited_report != Report::kNone || (waits && !(paused && input_ended));
+           awaited_report != Report::kNone || awaits_messages ||
+           (waits && !(paused && input_ended));
   }
   // What it waited for has happened: its input is processed again.
   void resume(Monotonic now);
@@ -224,6 +225,9 @@ struct Session {
   // report is in flight, its commands wait too.
   enum class Report : uint8_t { kNone, kNext, kInFlight };
   Report awaited_report = Report::kNone;
+  // What other nodes had published when the input arrived up to here has been delivered.
+  uint64_t messages_arrived_to = 0;
+  bool awaits_messages = false;
   Watcher watcher;
   RdbRequest rdb;
   std::unique_ptr<TrackingState> tracking;  // null while CLIENT TRACKING is off

@@ -24,6 +24,8 @@ inline constexpr const char* kClientsById = "ids";          // id* -> (id line)*
 inline constexpr const char* kKill = "kill";                // filter -> id*
 inline constexpr const char* kUnblock = "unblock";          // id error -> id?
 inline constexpr const char* kRun = "run";                  // -> NodeIdentity::run
+// -> nothing, behind all messages that the member has published (see kFlushedChannel)
+inline constexpr const char* kFlush = "flush";
 // index -> nothing, once that entry has taken effect. kOptionSet says that it was a CONFIG SET.
 inline constexpr const char* kApplied = "applied";
 inline constexpr const char* kOptionSet = "option";

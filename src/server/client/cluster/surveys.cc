@@ -44,6 +44,11 @@ bool is_survey_note(const peer::Request& request) {
 
 void pass_survey_note(NodeServices& node, bool serves_clients, raft::NodeId from,
                       std::vector<std::string> note) {
+  if (note[0] == kSurveyNote && note[3] == pack_words({survey::kFlush})) {
+    const SurveyWords words{std::to_string(node.identity.node.value()), note[1], note[2]};
+    return node.peers.send(from,
+                           peer::PublishedMessage{std::string(kFlushedChannel), pack_words(words)});
+  }
   if (note[0] == kSurveyNote) {
     auto answer = [&node, from, asker = note[1], number = note[2]](const SurveyWords& words) {
       node.peers.send(
@@ -60,6 +65,13 @@ void pass_survey_note(NodeServices& node, bool serves_clients, raft::NodeId from
   node.loops.loop(*asker).post_task([from, number, packed = std::move(note[3])](ClientLoop& loop) {
     loop.cluster().surveys().answered(from, *number, unpack_words(packed));
   });
+}
+
+void note_flushed(ClientLoop& loop, std::string_view text) {
+  const SurveyWords words = unpack_words(text);
+  if (words.size() != 3 || words[1] != std::to_string(loop.number())) return;
+  loop.cluster().surveys().answered(raft::NodeId(parse_number<uint64_t>(words[0]).value_or(0)),
+                                    parse_number<uint64_t>(words[2]).value_or(0), {});
 }
 
 void survey_others(ClientContext& client, const SurveyWords& question, SurveyDone done) {

@@ -12,6 +12,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/clock.h"
@@ -28,6 +29,11 @@ bool is_survey_note(const peer::Request& request);
 // Any thread. A node that serves no clients yet gives an empty answer.
 void pass_survey_note(NodeServices& node, bool serves_clients, raft::NodeId from,
                       std::vector<std::string> note);
+
+// The answer to survey::kFlush must not overtake published messages, so it is one. No client can
+// publish on this channel. Its text is `words`: member, loop and number.
+inline constexpr std::string_view kFlushedChannel = "__watch__:flushed";
+void note_flushed(ClientLoop& loop, std::string_view text);
 
 // For a command of this client. Other members are only asked if it was checked against the
 // cluster's users.

@@ -8,6 +8,7 @@
 #include "base/logger.h"
 #include "replica/members/feature_levels.h"
 #include "server/client/client_loop.h"
+#include "server/client/cluster/earlier_messages.h"
 #include "server/client/cluster/shared_options.h"
 #include "server/client/disk_admission.h"
 #include "server/client/text.h"
@@ -282,6 +283,7 @@ Verdict Dispatcher::run_local(Session& session, const Call& call) {
              !may_read(session, node_.state, node_.clock)) {
     return holds_.until_read_point(session, call);
   }
+  if (waits_for_earlier_messages(loop_, session, *call.spec, call.args)) return Verdict::kWait;
   if (call.spec == exec_ && !transactions_.has_room(session)) {
     loop_.waits().wait_for_writes(session);
     return Verdict::kWait;

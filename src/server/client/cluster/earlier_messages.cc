@@ -1,0 +1,46 @@
+#include "server/client/cluster/earlier_messages.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/client/client_loop.h"
+#include "server/client/cluster/cluster_share.h"
+#include "server/watch/watch_channel.h"
+
+namespace kvorum::server {
+
+namespace {
+
+// Without names, the command ends the subscriptions that the session has.
+bool concerns_only_watches(const Session& session, command::Args names) {
+  if (!names.empty()) return std::ranges::all_of(names, is_watch_channel);
+  const auto is_watch = [](const auto& named) { return named.second.watch; };
+  return session.shard_channels.empty() && std::ranges::all_of(session.channels, is_watch) &&
+         std::ranges::all_of(session.patterns, is_watch);
+}
+
+}  // namespace
+
+bool waits_for_earlier_messages(ClientLoop& loop, Session& session,
+                                const command::CommandSpec& spec, command::Args args) {
+  const bool changes_subscriptions =
+      has_flag(spec, command::kFlagPubSub) && has_flag(spec, command::kFlagWhileSubscribed);
+  if (!changes_subscriptions || session.input.command_end <= session.messages_arrived_to ||
+      !loop.node().state.has_peers.load() || !session.port->serves_data() ||
+      concerns_only_watches(session, args.subspan(1))) {
+    return false;
+  }
+  if (std::exchange(session.awaits_messages, true)) return true;
+  const auto arrived = [&loop, reference = session.reference(),
+                        received = session.input.received](const SurveyWords&) {
+    Session* waiting = loop.sessions().find(reference);
+    if (waiting == nullptr) return;
+    waiting->awaits_messages = false;
+    waiting->messages_arrived_to = received;
+    waiting->resume(loop.now());
+  };
+  loop.cluster().surveys().ask_others({survey::kFlush}, arrived);
+  return session.awaits_messages;
+}
+
+}  // namespace kvorum::server
