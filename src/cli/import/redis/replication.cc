@@ -28,20 +28,23 @@ constexpr size_t kReplyLineBytesMax = 1024;
 constexpr std::string_view kIgnoredCommands[] = {"PING",    "REPLCONF", "MULTI",  "EXEC",
                                                  "PUBLISH", "SPUBLISH", "PFCOUNT"};
 
-// Redis sends IDMP with the id that it has chosen, which XADD refuses. It sends no duplicates.
-void drop_idempotence(Request& xadd) {
-  for (auto at = xadd.begin() + 2; xadd.end() - at > 3; ++at) {
-    const auto is = [&at](const char* option) { return strcasecmp(at->c_str(), option) == 0; };
+// Redis sends IDMP with the id that it has chosen, which XADD refuses. False: it has chosen none,
+// because the message was a duplicate.
+bool drop_idempotence(Request& xadd) {
+  auto at = xadd.begin() + 2;
+  const auto is = [&at](const char* option) { return strcasecmp(at->c_str(), option) == 0; };
+  while (xadd.end() - at > 3) {
     if (is("IDMP") || is("IDMPAUTO")) {
-      xadd.erase(at, at + (is("IDMP") ? 3 : 2));
-      return;
-    }
-    if (is("MAXLEN") || is("MINID") || is("LIMIT")) {
-      at += at[1] == "=" || at[1] == "~" ? 2 : 1;
-    } else if (!is("NOMKSTREAM") && !is("KEEPREF") && !is("DELREF") && !is("ACKED")) {
-      return;  // the id
+      at = xadd.erase(at, at + (is("IDMP") ? 3 : 2));
+    } else if (is("MAXLEN") || is("MINID") || is("LIMIT")) {
+      at += at[1] == "=" || at[1] == "~" ? 3 : 2;
+    } else if (is("NOMKSTREAM") || is("KEEPREF") || is("DELREF") || is("ACKED")) {
+      ++at;
+    } else {
+      break;
     }
   }
+  return *at != "*";
 }
 
 }  // namespace
@@ -244,7 +247,7 @@ Status Replication::apply_commands(resp::ReplyParser& parser, uint64_t received)
 Status Replication::apply(Request command) {
   if (command.empty()) return fail("the replication stream contains an empty command");
   postpone_deadlines(command, position_);
-  if (command[0] == "XADD" && command.size() > 2) drop_idempotence(command);
+  if (command[0] == "XADD" && command.size() > 2 && !drop_idempotence(command)) return ok();
   if (command[0] == "SELECT") {
     if (!parse_number(command.back(), position_.db))
       return fail("the source sent an invalid SELECT");
