@@ -97,7 +97,7 @@ TEST(Introspection, ListFilters) {
   EXPECT_EQ(call(command_list, {"COMMAND", "LIST", "FILTERBY", "FOO", "x"}),
             "(error) ERR syntax error");
   EXPECT_EQ(call(command_list, {"COMMAND", "LIST", "x"}), "(error) ERR syntax error");
-  EXPECT_EQ(words(call(command_list, {"COMMAND", "LIST"})).size(), test_table().rows().size() + 32);
+  EXPECT_EQ(words(call(command_list, {"COMMAND", "LIST"})).size(), test_table().rows().size() + 33);
 }
 
 TEST(Introspection, GetKeysNamesTheKeysOfACall) {
