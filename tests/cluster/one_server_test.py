@@ -104,6 +104,15 @@ class ThreeNodes(unittest.TestCase):
             self.assertEqual(subscriber.call("UNSUBSCRIBE"), [b"message", b"news", b"counted"])
             self.assertEqual(subscriber.read()[0], b"unsubscribe")
 
+    def test_short_and_long_messages_keep_their_order(self):
+        subscriber = self.connect(self.second, "SUBSCRIBE", "news")
+        subscriber.call("SSUBSCRIBE", "news")
+        texts = [b"%d" % n * (40_000 if n % 500 == 0 else n % 100) for n in range(2000)]
+        sent = list(zip([b"", b"s"] * len(texts), texts))
+        self.connect(self.first).pipeline([(s + b"publish", "news", text) for s, text in sent])
+        for s, text in sent:
+            self.assertEqual(subscriber.read(), [s + b"message", b"news", text])
+
     def test_many_subscriptions_in_a_pipeline(self):
         many = harness.sized(20_000, 80_000)
         subscriber = self.connect(self.first)

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/logger.h"
+#include "server/client/cluster/message_bundles.h"
 #include "server/client/cluster/surveys.h"
 
 namespace kvorum::server {
@@ -103,6 +104,7 @@ void LoopGroup::events_skipped() {
 
 void LoopGroup::published(std::string channel, std::string message, bool shard) {
   post_all([channel = std::move(channel), message = std::move(message), shard](ClientLoop& loop) {
+    if (channel == kBundleChannel) return deliver_bundle(loop.subscribers(), message);
     if (channel == kFlushedChannel) return note_flushed(loop, message);
     loop.subscribers().publish(channel, message, shard);
   });

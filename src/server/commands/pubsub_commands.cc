@@ -14,7 +14,6 @@
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
-#include "server/peer_services.h"
 #include "server/watch/watch_channel.h"
 #include "state/database.h"
 
@@ -196,8 +195,7 @@ void publish(ClientContext& client, Args args) {
   if (client.node().state.has_peers.load(std::memory_order_relaxed)) {
     // First, so that whoever is counted had subscribed before the message arrives.
     elsewhere = client.loop().cluster().receivers_elsewhere(args[1], kShard);
-    client.node().peers.broadcast(
-        peer::PublishedMessage{std::string(args[1]), std::string(args[2]), kShard});
+    client.loop().cluster().bundles().add(args[1], args[2], kShard);
   }
   LoopGroup& loops = client.node().loops;
   if (loops.size() == 1) {

@@ -16,7 +16,8 @@ ClusterShare::ClusterShare(ClientLoop& loop, LoopContext& context)
       applied_waits_(context),
       options_(loop),
       reports_(context, writes_, surveys_),
-      dead_reporters_(context, writes_, surveys_) {}
+      dead_reporters_(context, writes_, surveys_),
+      bundles_(context) {}
 
 void ClusterShare::refresh() {
   const uint64_t version = loop_.node().state.shared_version.load();
@@ -62,6 +63,7 @@ uint64_t ClusterShare::receivers_elsewhere(std::string_view channel, bool shard)
 }
 
 void ClusterShare::finish_turn() {
+  bundles_.send();
   refresh();
   reports_.finish_turn(reporters_);
 }
