@@ -63,8 +63,8 @@ class CommandLog(NodeCase):
             self.call("CONFIG", "SET", f"commandlog-{threshold}", 0, f"commandlog-{length}", 2)
             for _ in range(3):
                 self.call("PING")
-            self.call("CONFIG", "SET", f"commandlog-{threshold}", -1)
             self.assertEqual([words for _, words in self.entries(log)], [[b"PING"]] * 2)
+            self.call("CONFIG", "SET", f"commandlog-{threshold}", -1)
             self.call("COMMANDLOG", "RESET", log)
             self.assertEqual(self.call("COMMANDLOG", "LEN", log), 0)
         self.refused("type should be", "COMMANDLOG", "LEN", "other")
