@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <string>
 #include <string_view>
 
 #include "base/bytes.h"
@@ -37,6 +38,12 @@ inline constexpr size_t kShortBytesMax = 32;
     out[size / 2] = in[size / 2];
   }
   return out + size;
+}
+
+// For a string that mostly keeps its size. `text` must not be a part of it.
+inline void assign_bytes(std::string& out, std::string_view text) {
+  if (out.size() != text.size()) out.resize(text.size());
+  copy_bytes(text, out.data());
 }
 
 // The first eight bytes as a big-endian number, filled up with zeros.

@@ -62,6 +62,7 @@ class WtStore final : public Store {
         engine_(std::move(connection)),
         set_(working_set_options(), state),
         written_(state) {
+    fit_cache(folder_bytes(folder_));
     thread_.start("write-back", [this] { return maintain(); });
   }
   ~WtStore() override;
@@ -94,6 +95,7 @@ class WtStore final : public Store {
   AppliedState write_back_now();
   Result<AppliedState> checkpoint_now();
   Status checkpoint_engine();
+  void fit_cache(uint64_t file_bytes);
   Status may_replace(const std::string& folder);
   void exchange(const std::string& folder, const AppliedState& expected);
 
@@ -186,8 +188,15 @@ Status WtStore::checkpoint_engine() {
   }
   wt_check(code, "take a checkpoint");
   redo_.note_checkpoint(written_);
-  engine_.connection().resize_cache(engine_bytes_for(options_, room_.note_checkpoint(removed)));
+  fit_cache(room_.note_checkpoint(removed));
   return ok();
+}
+
+void WtStore::fit_cache(uint64_t file_bytes) {
+  constexpr uint64_t kOutgrownFactor = 8;  // files have about twice their content
+  const uint64_t cache_bytes = engine_bytes_for(options_, file_bytes);
+  engine_.connection().resize_cache(cache_bytes);
+  engine_.outgrows_cache().store(file_bytes > kOutgrownFactor * cache_bytes);
 }
 
 // In slices, because no write-back can run during one.
@@ -253,6 +262,7 @@ Result<AppliedState> WtStore::replace(const std::string& folder) {
     engine_.open();
   });
   written_ = *state;
+  fit_cache(folder_bytes(folder_));
   redo_.note_checkpoint(written_);
   if (Status removed = remove_swapped(folder_); !removed && options_.log) {
     options_.log(StoreSeverity::kWarning, removed.error().message);

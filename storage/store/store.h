@@ -51,6 +51,12 @@ struct Record {
   std::string_view value;
 };
 
+// See View::element().
+struct ElementRow {
+  std::string_view key;
+  std::string_view value;
+};
+
 // The newest executed batch of a node, so that no batch is executed twice.
 struct Proposer {
   raft::NodeId node;
@@ -214,6 +220,11 @@ class Transaction : public View {
   virtual void erase_all() = 0;
 
   virtual void put_element(std::string_view key, std::string_view value) = 0;
+  // The same for rows with ascending keys, which must not point into rows. This is much faster for
+  // neighbours that are new.
+  virtual void put_elements(std::span<const ElementRow> ascending) {
+    for (const ElementRow& row : ascending) put_element(row.key, row.value);
+  }
   // The row should exist, which the tests' store checks. A missing one is ignored.
   virtual void erase_element(std::string_view key) = 0;
   // The rows from `first` to `last`, which must not point into rows. For more than a few rows, this

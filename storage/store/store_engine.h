@@ -30,6 +30,8 @@ class StoreEngine {
 
   // About how much the rows that were removed so far took in the engine's pages. May wrap.
   std::atomic<uint64_t>& removed_bytes() { return removed_bytes_; }
+  // Whether the cache holds only a small share of the tables.
+  std::atomic<bool>& outgrows_cache() { return outgrows_cache_; }
 
   // Waits while the engine is being replaced. Another thread may call leave().
   void enter() {
@@ -76,6 +78,7 @@ class StoreEngine {
   std::unique_ptr<WtConnection> connection_;
   uint64_t generation_ = 1;
   std::atomic<uint64_t> removed_bytes_{0};
+  std::atomic<bool> outgrows_cache_{false};
   std::atomic<uint32_t> gate_{0};  // number of threads inside, and kShut
   std::atomic<uint32_t> users_{0};
 };

@@ -1,4 +1,6 @@
+#include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <string>
 
 #include "storage/store/record_compression.h"
@@ -8,6 +10,24 @@
 
 namespace kvorum::storage {
 namespace {
+
+// Tells whether the keys that are looked up in a table come in order, so that the next one is
+// probably on the same page.
+class LookupOrder {
+ public:
+  bool continues_with(std::string_view key) {
+    constexpr int kRunMin = 4;
+    const int order = key.compare(last_);
+    last_ = key;
+    if (order > 0) run_ = std::clamp(run_ + 1, 1, kRunMin);
+    if (order < 0) run_ = std::clamp(run_ - 1, -kRunMin, -1);
+    return order == 0 || std::abs(run_) == kRunMin;
+  }
+
+ private:
+  std::string last_;
+  int run_ = 0;  // negative: descending
+};
 
 class WtReader final : public BackingReader {
  public:
@@ -38,8 +58,10 @@ class WtReader final : public BackingReader {
     WtSession session;
     WtSpareCursors spare;
     std::array<WT_CURSOR*, kTableCount> finders{};
+    std::array<WT_CURSOR*, kTableCount> evicting_finders{};
   };
 
+  WT_CURSOR* finder_for(Table table, std::string_view key);
   bool exists(Table table) { return table != Table::kElements || handles_->session.has_elements(); }
   // False if `code` is a result. Otherwise the engine ran short of cache and gave up the view. Then
   // this takes a new one, in which all cursors have lost their place.
@@ -55,6 +77,7 @@ class WtReader final : public BackingReader {
   StoreEngine& engine_;
   EngineHandles<Handles> handles_;
   uint64_t renewals_ = 0;
+  std::array<LookupOrder, kTableCount> orders_;
   std::string escaped_;
   std::string expanded_;  // of the key that was found last
 };
@@ -132,10 +155,22 @@ class WtCursor final : public BackingCursor {
   uint64_t renewals_ = 0;  // the reader's, when this cursor moved
 };
 
+// The engine's search for pages to evict takes as long as reading them. So a page that is unlikely
+// to be used again while it is cached is evicted by the cursor that has read it.
+WT_CURSOR* WtReader::finder_for(Table table, std::string_view key) {
+  const auto number = static_cast<size_t>(table);
+  const bool evicts = engine_.outgrows_cache().load(std::memory_order_relaxed) &&
+                      !orders_[number].continues_with(key);
+  WT_CURSOR*& cursor = (evicts ? handles_->evicting_finders : handles_->finders)[number];
+  if (cursor == nullptr) {
+    cursor = handles_->session.open_cursor(uri_of(table), evicts ? "read_once=true" : nullptr);
+  }
+  return cursor;
+}
+
 std::optional<std::string_view> WtReader::find(Table table, std::string_view key) {
   if (!exists(table) || (key.empty() && table != Table::kKeys)) return std::nullopt;
-  WT_CURSOR*& cursor = handles_->finders[static_cast<size_t>(table)];
-  if (cursor == nullptr) cursor = handles_->session.open_cursor(uri_of(table));
+  WT_CURSOR* const cursor = finder_for(table, key);
   const std::string_view stored = table == Table::kKeys ? escape_key(key, escaped_) : key;
   int code = 0;
   do {

@@ -1,5 +1,6 @@
 #include "storage/working_set/draft.h"
 
+#include <algorithm>
 #include <cstring>
 #include <string>
 #include <utility>
@@ -159,6 +160,35 @@ void Draft::put(Table table, std::string_view key, std::string_view front, std::
   count(*row, true);
   if (old != nullptr && old->changed_since(frozen_)) count(*old, false);
   entry.row != nullptr ? tree.replace(row, false) : tree.insert(row, false);
+}
+
+void Draft::put_ascending(Table table, std::span<const ElementRow> ascending) {
+  while (!ascending.empty()) ascending = ascending.subspan(put_run(table, ascending));
+}
+
+size_t Draft::put_run(Table table, std::span<const ElementRow> ascending) {
+  // A run computes the heads of its whole leaf again.
+  constexpr size_t kRunRowsMin = 4;
+  Tree& tree = rows(table);
+  const TreeEntry entry = tree.locate(ascending.front().key);
+  auto run =
+      ascending.first(entry.row == nullptr ? std::min<size_t>(tree.room(), ascending.size()) : 0);
+  if (const Row* const end = run.empty() ? nullptr : tree.gap_end()) {
+    const auto after = std::ranges::lower_bound(run, end->key(), {}, &ElementRow::key);
+    run = {run.begin(), after};
+  }
+  if (run.size() < kRunRowsMin) {
+    put(table, ascending.front().key, {}, ascending.front().value, false);
+    return 1;
+  }
+  const int flags = Piece::kChange | (entry.known ? Piece::kFresh | Piece::kNew : 0);
+  std::array<const Row*, TreeNode::kEntriesMax> made{};
+  for (size_t i = 0; i < run.size(); ++i) {
+    made[i] = tree.new_row(static_cast<uint8_t>(flags), run[i].key, {}, run[i].value);
+    count(*made[i], true);
+  }
+  tree.insert_run(std::span(made).first(run.size()));
+  return run.size();
 }
 
 bool Draft::erase(Table table, std::string_view key) {

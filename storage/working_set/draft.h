@@ -7,11 +7,13 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "storage/store/store.h"
 #include "storage/working_set/backing.h"
 #include "storage/working_set/change_set.h"
 #include "storage/working_set/row_change.h"
@@ -41,6 +43,8 @@ class Draft {
   // The value is `front` followed by `back`. `is_new`: the table has no row with this key.
   void put(Table table, std::string_view key, std::string_view front, std::string_view back,
            bool is_new);
+  // The same for rows with ascending keys. Those that fall into one gap are added together.
+  void put_ascending(Table table, std::span<const ElementRow> ascending);
   // False if the row is known not to exist.
   bool erase(Table table, std::string_view key);
   // Erases the rows from `first` to `last`. Neither may point into a row.
@@ -102,6 +106,8 @@ class Draft {
   };
 
   TableDraft& of(Table table) { return tables_[static_cast<size_t>(table)]; }
+  // Puts the first row, and perhaps some that follow. Returns how many.
+  size_t put_run(Table table, std::span<const ElementRow> ascending);
   void load_key(Table table, std::string_view key);
   void load_row(Table table, std::string_view key);
   // Makes the gaps from `bound` on known, for a few rows.

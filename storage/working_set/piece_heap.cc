@@ -1,7 +1,6 @@
 #include "storage/working_set/piece_heap.h"
 
 #include <algorithm>
-#include <bit>
 #include <cstring>
 #include <new>
 
@@ -21,26 +20,11 @@ constexpr uint32_t kSparesMax = 1024;  // of each size
 // Below this, large pages for lasting pieces would be mostly empty.
 constexpr uint64_t kApartFromBytes = 8 << 20;
 
-// Allocators round up to one of four sizes for each power of two.
-inline size_t allocated_bytes(size_t bytes) {
-  const size_t unit = size_t{1} << (std::bit_width((bytes - 1) | 64) - 3);
-  return (bytes + unit - 1) & ~(unit - 1);
-}
-
-size_t size_of_piece(const Piece& piece) {
-  return piece.is(Piece::kNode) ? static_cast<const TreeNode&>(piece).bytes()
-                                : static_cast<const Row&>(piece).bytes();
-}
-
 size_t bytes_in_memory(const Piece& piece) {
   return piece.is(Piece::kSpilled) ? 0 : PieceHeap::bytes_of(piece);
 }
 
 }  // namespace
-
-size_t PieceHeap::bytes_of(const Piece& piece) {
-  return allocated_bytes(size_of_piece(piece));
-}
 
 PieceHeap::Memory PieceHeap::allocate(size_t bytes, uint8_t flags, bool may_spill) {
   if (bytes_ > spill_beyond_ && may_spill) [[unlikely]] {

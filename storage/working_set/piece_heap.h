@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -83,9 +84,18 @@ class PieceHeap {
   uint64_t bytes() const { return bytes_; }
   uint64_t live_bytes() const { return bytes_ - garbage_bytes_ - retired_bytes_; }
 
-  static size_t bytes_of(const Piece& piece);
+  static size_t bytes_of(const Piece& piece) {
+    return allocated_bytes(piece.is(Piece::kNode) ? static_cast<const TreeNode&>(piece).bytes()
+                                                  : static_cast<const Row&>(piece).bytes());
+  }
 
  private:
+  // Allocators round up to one of four sizes for each power of two.
+  static size_t allocated_bytes(size_t bytes) {
+    const size_t unit = size_t{1} << (std::bit_width((bytes - 1) | 64) - 3);
+    return (bytes + unit - 1) & ~(unit - 1);
+  }
+
   static constexpr uint64_t kNever = std::numeric_limits<uint64_t>::max();
 
   struct Memory {

@@ -103,6 +103,18 @@ void Tree::insert(const Row* row, bool marker) {
   exact_ = true;
 }
 
+const Row* Tree::gap_end() const {
+  const TreeNode& leaf = *at_.leaf();
+  return at_.index() < leaf.count ? leaf.rows[at_.index()] : at_.upper_separator();
+}
+
+void Tree::insert_run(std::span<const Row* const> run) {
+  own_path()->insert_run(at_.index(), run);
+  root_.rows += run.size();
+  at_.path_[0].index += static_cast<unsigned>(run.size()) - 1;
+  exact_ = true;
+}
+
 // Keys that arrive in order leave full leaves behind them, also in the middle of the tree.
 void Tree::split_leaf(const Row* row, bool marker) {
   TreeNode& left = *at_.leaf();
@@ -190,8 +202,8 @@ void Tree::remove_range(std::string_view first, std::string_view last,
         --root_.rows;
       }
       heap_.retire(leaf.rows[i]);
-      leaf.remove(i);
     }
+    leaf.remove_run(begin, end);
     rebalance();
   }
   located_ = false;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -42,6 +43,12 @@ class Tree {
 
   // For a located key without an entry.
   void insert(const Row* row, bool marker);
+  // For the same: how many rows its leaf has room for, and the key that they must be before. Null:
+  // there is none.
+  unsigned room() const { return TreeNode::kEntriesMax - at_.leaf()->count; }
+  const Row* gap_end() const;
+  // Inserts ascending rows within these two limits, the first of which has the located key.
+  void insert_run(std::span<const Row* const> run);
   // These are for a located entry, whose row they retire.
   void replace(const Row* row, bool marker);
   // The gap that it leaves is known if both around it were.

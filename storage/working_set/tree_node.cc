@@ -15,8 +15,26 @@ uint32_t with_bit_doubled(uint32_t bits, unsigned index) {
   return (bits & bits_between(0, index + 1)) | bits >> index << (index + 1);
 }
 
+uint32_t with_bits_inserted(uint32_t bits, unsigned index, unsigned count, bool set) {
+  return (bits & bits_between(0, index)) | (set ? bits_between(index, index + count) : 0) |
+         bits >> index << (index + count);
+}
+
+uint32_t without_bits(uint32_t bits, unsigned begin, unsigned end) {
+  return (bits & bits_between(0, begin)) | bits >> end << begin;
+}
+
 uint32_t without_bit(uint32_t bits, unsigned index) {
-  return (bits & bits_between(0, index)) | bits >> (index + 1) << index;
+  return without_bits(bits, index, index + 1);
+}
+
+// Like Probe::head(), without preparing the rest of the key.
+uint64_t head_of(std::string_view key, size_t offset) {
+  constexpr size_t kWord = sizeof(uint64_t);
+  if (offset >= key.size()) return 0;
+  const size_t bytes = key.size() - offset;
+  if (bytes >= kWord || key.size() < kWord) return leading_word(key.substr(offset));
+  return get_u64_be(key.data() + key.size() - kWord) << 8 * (kWord - bytes);
 }
 
 // Of two beginnings of keys, as Probe has them.
@@ -70,7 +88,7 @@ void TreeNode::refit() {
   prefix_bytes = static_cast<uint8_t>(bytes);
   for (size_t i = 0; i < kPrefixWords; ++i) prefix[i] = first.word(i);
   if (bytes < 8 * kPrefixWords) prefix[bytes / 8] &= ~(~uint64_t{0} >> (8 * (bytes % 8)));
-  for (unsigned i = 0; i < count; ++i) heads[i] = Probe(rows[i]->key()).head(bytes);
+  for (unsigned i = 0; i < count; ++i) heads[i] = head_of(rows[i]->key(), bytes);
 }
 
 // A search that finds its key in a leaf reads that row anyway, so there the heads only have to
@@ -114,6 +132,18 @@ void TreeNode::insert(unsigned index, const Row* row, bool marker) {
   if (tied || !is_leaf()) refit_if_blunt();
 }
 
+void TreeNode::insert_run(unsigned index, std::span<const Row* const> run) {
+  const auto added = static_cast<unsigned>(run.size());
+  std::copy_backward(rows.begin() + index, rows.begin() + count, rows.begin() + count + added);
+  std::ranges::copy(run, rows.begin() + index);
+  count = static_cast<uint8_t>(count + added);
+  last_inserted = static_cast<uint8_t>(index + added);
+  known = with_bits_inserted(known, index, added, is_known(index));
+  markers = with_bits_inserted(markers, index, added, false);
+  recent = with_bits_inserted(recent, index, added, true);
+  refit();
+}
+
 void TreeNode::insert_child(unsigned index, const Row* separator, TreeNode* right) {
   auto& children = children_of(*this);
   std::copy_backward(children.begin() + index + 1, children.begin() + count + 1,
@@ -134,6 +164,18 @@ void TreeNode::remove(unsigned index) {
   known = without_bit(known, is_known(index) ? index : index + 1);
   markers = without_bit(markers, index);
   recent = without_bit(recent, index);
+}
+
+void TreeNode::remove_run(unsigned begin, unsigned end) {
+  std::copy(rows.begin() + end, rows.begin() + count, rows.begin() + begin);
+  const auto unused = std::copy(heads.begin() + end, heads.begin() + count, heads.begin() + begin);
+  std::fill(unused, heads.begin() + count, kNoHead);
+  count = static_cast<uint8_t>(count - (end - begin));
+  const uint32_t joined = bits_between(begin, end + 1);
+  const bool joined_known = (known & joined) == joined;
+  known = without_bits(known, begin, end) & ~(joined_known ? 0U : 1U << begin);
+  markers = without_bits(markers, begin, end);
+  recent = without_bits(recent, begin, end);
 }
 
 void TreeNode::divide(unsigned cut, TreeNode& right) {

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "base/bytes.h"
@@ -76,10 +77,14 @@ struct TreeNode : Piece {
   void clear(unsigned node_level);
   // In a leaf, both parts of the divided gap are as known as it was.
   void insert(unsigned index, const Row* row, bool marker);
+  // The same for ascending rows that all belong into this gap of a leaf, which has room for them.
+  void insert_run(unsigned index, std::span<const Row* const> run);
   // Of an inner node: `right` follows the separator.
   void insert_child(unsigned index, const Row* separator, TreeNode* right);
   // In a leaf, the joined gap is known if both were. An inner node loses the child after the entry.
   void remove(unsigned index);
+  // The same for the entries of a leaf from `begin` up to `end`.
+  void remove_run(unsigned begin, unsigned end);
   // Moves the entries from `cut` on to `right`, which is empty. In an inner node, the entry at
   // `cut` goes to neither.
   void divide(unsigned cut, TreeNode& right);

@@ -109,6 +109,11 @@ void WorkingTransaction::put_element(std::string_view key, std::string_view valu
   draft_.settle();
 }
 
+void WorkingTransaction::put_elements(std::span<const ElementRow> ascending) {
+  draft_.put_ascending(Table::kElements, ascending);
+  draft_.settle();
+}
+
 void WorkingTransaction::erase_element(std::string_view key) {
   draft_.erase(Table::kElements, key);
   draft_.settle();

@@ -32,6 +32,7 @@ class WorkingTransaction final : public Writer, public TableView<Transaction, Wo
   bool erase(std::string_view key) override;
   void erase_all() override;
   void put_element(std::string_view key, std::string_view value) override;
+  void put_elements(std::span<const ElementRow> ascending) override;
   void erase_element(std::string_view key) override;
   void erase_elements(std::string_view first, std::string_view last) override;
   void set_applied(raft::EntryId applied, UnixMillis stamp, uint64_t revision) override;

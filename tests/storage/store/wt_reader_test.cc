@@ -114,5 +114,18 @@ TEST_F(RenewedView, LetsAWalkContinueAfterALookupWithinIt) {
   }
 }
 
+TEST_F(RenewedView, FindsRowsInAnyOrderWhileItEvictsTheirPages) {
+  engine_->outgrows_cache().store(true);
+  for (const size_t step : {7U, 1U, 9U, 3U}) {
+    for (size_t i = 0; i < 20; ++i) {
+      const std::string& key = all_[i * step % all_.size()];
+      if (i % 3 == 0) calls_left = 0;
+      EXPECT_EQ(reader_->find(Table::kElements, key), "v" + key);
+      EXPECT_EQ(reader_->find(Table::kElements, key + "0"), std::nullopt);
+    }
+  }
+  EXPECT_TRUE(reader_->renewed());
+}
+
 }  // namespace
 }  // namespace kvorum::storage

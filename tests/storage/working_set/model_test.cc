@@ -54,10 +54,25 @@ class WorkingSetModel : public WorkingSetTest, public testing::WithParamInterfac
     rows.erase(rows.lower_bound(first), rows.upper_bound(last));
   }
 
+  // Neighbours, and rows among others that exist.
+  void put_together(Transaction& transaction, ModelRows& rows, size_t first) {
+    ModelRows added;
+    const size_t step = 1 + below(12);
+    for (size_t i = below(100); i-- > 0;) {
+      const std::string key = key_number(first + step * i);
+      rows[key] = added[key] = fmt::format("{}", random_() >> below(64));
+    }
+    std::vector<ElementRow> ascending;
+    for (const auto& [key, value] : added) ascending.push_back({key, value});
+    transaction.put_elements(ascending);
+  }
+
   void change_elements(Transaction& transaction, ModelRows& rows) {
     const size_t first = below(range_);
     const size_t run = below(8) == 0 ? below(200) : 1;
-    if (below(5) < 3) {
+    if (below(8) == 0) {
+      put_together(transaction, rows, first);
+    } else if (below(5) < 3) {
       for (size_t i = 0; i < run; ++i) {
         const std::string key = key_number(first + 4 * i);
         rows[key] = fmt::format("{}", random_() >> below(64));
