@@ -56,12 +56,8 @@ class ByteWriter {
   void u32_be(uint32_t value) { fixed(value, put_u32_be); }
   void u64_be(uint64_t value) { fixed(value, put_u64_be); }
 
-  void varint(uint64_t value) {
-    while (value >= 0x80) {
-      u8(static_cast<uint8_t>(value | 0x80));
-      value >>= 7;
-    }
-    u8(static_cast<uint8_t>(value));
+  [[gnu::always_inline]] void varint(uint64_t value) {
+    value < 0x80 ? u8(static_cast<uint8_t>(value)) : long_varint(value);
   }
   void raw(std::string_view bytes) { out_.append(bytes); }
   // varint length, then the bytes.
@@ -71,6 +67,10 @@ class ByteWriter {
   }
 
  private:
+  [[gnu::noinline]] void long_varint(uint64_t value) {
+    for (; value >= 0x80; value >>= 7) u8(static_cast<uint8_t>(value | 0x80));
+    u8(static_cast<uint8_t>(value));
+  }
   template <class T>
   void fixed(T value, void (*put)(char*, T)) {
     char buffer[sizeof(T)];

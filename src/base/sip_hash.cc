@@ -50,8 +50,12 @@ uint64_t sip_hash(const SipKey& key, std::string_view text) {
   const uint64_t size = text.size();
   for (; text.size() >= 8; text.remove_prefix(8)) hash.add(get_u64_le(text.data()));
   uint64_t last = size << 56;
-  for (size_t i = 0; i < text.size(); ++i) {
-    last |= uint64_t{static_cast<uint8_t>(text[i])} << (8 * i);
+  if (size >= 8 && !text.empty()) {
+    last |= get_u64_le(text.data() + text.size() - 8) >> (64 - 8 * text.size());
+  } else {
+    for (size_t i = 0; i < text.size(); ++i) {
+      last |= uint64_t{static_cast<uint8_t>(text[i])} << (8 * i);
+    }
   }
   hash.add(last);
   return hash.end();

@@ -83,14 +83,15 @@ class DryTransaction final : public storage::Transaction {
 
 }  // namespace
 
-bool changes_nothing(const CommandSpec& spec, Args args, storage::View& view,
+bool changes_nothing(const CommandSpec& spec, Args args, const DataView& view,
                      const DryRunContext& context, resp::ReplyWriter& reply) {
-  DryTransaction transaction(view);
+  DryTransaction transaction(view.rows());
   HistoryRecorder unrecorded;
-  Keyspace keys(transaction, context.now, 0, context.value_bytes_max, nullptr, unrecorded);
+  Keyspace keys(transaction, context.now, 0, context.value_bytes_max, nullptr, unrecorded,
+                &view.databases());
   keys.set_work_limits(context.work_limits);
   keys.select(split_key(args[0]).database);
-  keys.begin(view.applied_state().revision + 1, false);
+  keys.begin(transaction.applied_state().revision + 1, false);
   keys.begin_write();
   std::get<Write>(spec.handler).run(keys, args, reply);
   return !keys.changed() && !transaction.failed() && !reply.incomplete();

@@ -4,8 +4,8 @@
 
 #include "command/spec.h"
 #include "resp/reply_writer.h"
+#include "state/databases.h"
 #include "state/work_limits.h"
-#include "storage/store/store.h"
 
 namespace kvorum::command {
 
@@ -18,7 +18,7 @@ struct DryRunContext {
 
 // Only for a write that takes little time, and runs no script. False: it would change something,
 // and `reply` must be discarded.
-[[nodiscard]] bool changes_nothing(const CommandSpec& spec, Args args, storage::View& view,
+[[nodiscard]] bool changes_nothing(const CommandSpec& spec, Args args, const DataView& view,
                                    const DryRunContext& context, resp::ReplyWriter& reply);
 
 }  // namespace kvorum::command

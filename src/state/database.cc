@@ -9,14 +9,13 @@ constexpr size_t kNumberBytes = 4;
 
 }  // namespace
 
+Joined joined_qualified(uint32_t database, std::string_view key) {
+  if (database == 0 && !is_qualified(key)) return Joined(key);
+  return Joined(kDatabaseMarker, NumberBytes::u32_be(database), key);
+}
+
 std::string qualify(uint32_t database, std::string_view key) {
-  if (database == 0 && !is_qualified(key)) return std::string(key);
-  std::string qualified(kDatabaseMarker);
-  qualified.reserve(kDatabaseMarker.size() + kNumberBytes + key.size());
-  ByteWriter writer(qualified);
-  writer.u32_be(database);
-  writer.raw(key);
-  return qualified;
+  return std::string(joined_qualified(database, key));
 }
 
 QualifiedKey split_key(std::string_view qualified) {

@@ -12,6 +12,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/joined.h"
+
 namespace kvorum::command {
 
 // The numbers of databases are below this.
@@ -23,6 +25,8 @@ inline bool is_qualified(std::string_view key) {
   return key.starts_with(kDatabaseMarker);
 }
 std::string qualify(uint32_t database, std::string_view key);
+// The same for one call.
+Joined joined_qualified(uint32_t database, std::string_view key);
 // Whether qualify() can return this. Versions without databases stored any key as it was.
 bool is_well_formed(std::string_view qualified);
 

@@ -31,10 +31,10 @@ KeyStore::KeyStore(const DataView& view)
 KeyStore::KeyStore(storage::View& view)
     : view_(view), transaction_(nullptr), own_(Databases::read(view)), databases_(&*own_) {}
 
-KeyStore::KeyStore(storage::Transaction& transaction)
+KeyStore::KeyStore(storage::Transaction& transaction, const Databases* databases)
     : view_(transaction),
       transaction_(&transaction),
-      own_(Databases::read(transaction)),
+      own_(databases != nullptr ? *databases : Databases::read(transaction)),
       databases_(&*own_) {}
 
 std::string_view KeyStore::stored_name(std::string_view key) {
@@ -103,6 +103,11 @@ void KeyStore::erase_all() {
 void KeyStore::put_element(std::string_view row, std::string_view value) {
   needed_level_ = kDataTypes;
   transaction_->put_element(row, value);
+}
+
+void KeyStore::put_elements(std::span<const storage::ElementRow> ascending) {
+  if (!ascending.empty()) needed_level_ = kDataTypes;
+  transaction_->put_elements(ascending);
 }
 
 Databases::Counts KeyStore::counts(uint32_t database) const {

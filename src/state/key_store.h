@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -18,7 +19,8 @@ class KeyStore {
  public:
   explicit KeyStore(const DataView& view);
   explicit KeyStore(storage::View& view);
-  explicit KeyStore(storage::Transaction& transaction);
+  // `databases`, if given, are those of the transaction, and spare reading them.
+  explicit KeyStore(storage::Transaction& transaction, const Databases* databases = nullptr);
 
   // A string with chunks (string_value.h) looks like any other here.
   std::optional<storage::Record> get(std::string_view key) {
@@ -51,6 +53,7 @@ class KeyStore {
   void erase(std::string_view key);
   void erase_all();
   void put_element(std::string_view row, std::string_view value);
+  void put_elements(std::span<const storage::ElementRow> ascending);
   // The feature level that the changes so far need. If the cluster has not reached it, they must
   // not be committed.
   uint32_t needed_level() const { return needed_level_; }

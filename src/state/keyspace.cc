@@ -56,10 +56,11 @@ Keyspace::Keyspace(const DataView& view, UnixMillis now, uint64_t random, EventB
 }
 
 Keyspace::Keyspace(storage::Transaction& transaction, UnixMillis now, uint64_t random,
-                   uint64_t value_bytes_max, EventBatch* events, HistoryRecorder& history)
+                   uint64_t value_bytes_max, EventBatch* events, HistoryRecorder& history,
+                   const Databases* databases)
     : view_(transaction),
       transaction_(&transaction),
-      keys_(transaction),
+      keys_(transaction, databases),
       now_(now),
       random_(random),
       value_bytes_max_(value_bytes_max),
@@ -192,6 +193,12 @@ void Keyspace::put_element(std::string_view row, std::string_view value) {
   weigh(row.size() + value.size());
 }
 
+void Keyspace::put_elements(std::span<const storage::ElementRow> ascending) {
+  CHECK(transaction_ != nullptr);
+  keys_.put_elements(ascending);
+  for (const storage::ElementRow& row : ascending) weigh(row.key.size() + row.value.size());
+}
+
 void Keyspace::erase_element(std::string_view row) {
   CHECK(transaction_ != nullptr);
   transaction_->erase_element(row);
@@ -286,7 +293,7 @@ bool Keyspace::tell_cleared(uint32_t database) {
   change_many(keys, [this, database] {
     keys_.for_each(database, {}, [&](std::string_view key, const Record& record) {
       keep_for_history(record);
-      emit(next_id(), events::kFlushed, qualify(database, key));
+      emit(next_id(), events::kFlushed, joined_qualified(database, key));
       return wants_events();
     });
   });
@@ -299,8 +306,8 @@ void Keyspace::swap(uint32_t first, uint32_t second) {
     for (const uint32_t source : {first, second}) {
       keys_.for_each(source, {}, [&](std::string_view key, const Record& record) {
         keep_for_history(record);
-        emit(next_id(), events::kSwapDb, qualify(first, key));
-        emit(next_id(), events::kSwapDb, qualify(second, key));
+        emit(next_id(), events::kSwapDb, joined_qualified(first, key));
+        emit(next_id(), events::kSwapDb, joined_qualified(second, key));
         return wants_events();
       });
     }

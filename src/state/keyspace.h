@@ -36,9 +36,10 @@ class Keyspace {
   Keyspace(storage::View& view, UnixMillis now, uint64_t random);
   // For the applier. `now` is the entry's stamp, and `value_bytes_max` the limit that the entry
   // contains. `events` may be null. `history` gets the same changes while it is recording. Call
-  // begin() before the first change.
+  // begin() before the first change. See KeyStore about `databases`.
   Keyspace(storage::Transaction& transaction, UnixMillis now, uint64_t random,
-           uint64_t value_bytes_max, EventBatch* events, HistoryRecorder& history);
+           uint64_t value_bytes_max, EventBatch* events, HistoryRecorder& history,
+           const Databases* databases = nullptr);
   Keyspace(const Keyspace&) = delete;
   Keyspace& operator=(const Keyspace&) = delete;
 
@@ -151,6 +152,8 @@ class Keyspace {
   // Element rows; see collection/body.h. Each body has an id that is never used again.
   EventId new_body() { return {revision_, bodies_++}; }
   void put_element(std::string_view row, std::string_view value);
+  // See storage::Transaction.
+  void put_elements(std::span<const storage::ElementRow> ascending);
   void erase_element(std::string_view row);
   // See storage::Transaction. It weighs as much as erasing `rows` whose keys have `bytes` together.
   void erase_elements(std::string_view first, std::string_view last, uint64_t rows, uint64_t bytes);

@@ -37,7 +37,7 @@ void patch_chunks(Keyspace& keys, const StringHead& head, StringPatch patch, std
   while (!patch.bytes.empty()) {
     const uint64_t within = patch.offset & (head.chunk_bytes() - 1);
     const std::string_view part = patch.bytes.substr(0, head.chunk_bytes() - within);
-    const std::string row = head.row(patch.offset);
+    const Joined row = head.row(patch.offset);
     chunk.assign(keys.view().element(row).value_or(""));
     if (chunk.size() < within + part.size()) chunk.resize(within + part.size());
     if (changes != nullptr) {

@@ -62,10 +62,9 @@ std::string StringHead::prefix() const {
   return key;
 }
 
-std::string StringHead::row(uint64_t offset) const {
-  std::string key = prefix();
-  ByteWriter(key).u32_be(static_cast<uint32_t>(offset >> chunk_bits));
-  return key;
+Joined StringHead::row(uint64_t offset) const {
+  return Joined(body_id_bytes(body),
+                NumberBytes::u32_be(static_cast<uint32_t>(offset >> chunk_bits)));
 }
 
 bool is_all_zeros(std::string_view chunk) {

@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "base/event_id.h"
+#include "base/joined.h"
 #include "storage/store/store.h"
 
 namespace kvorum::command {
@@ -47,7 +48,7 @@ struct StringHead {
   // What the keys of all chunks begin with.
   std::string prefix() const;
   // The key of the chunk that holds this byte.
-  std::string row(uint64_t offset) const;
+  Joined row(uint64_t offset) const;
 };
 
 // Bytes that replace those at an offset.

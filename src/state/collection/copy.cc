@@ -2,10 +2,10 @@
 
 #include <iterator>
 
-#include "base/joined.h"
+#include "base/short_bytes.h"
 #include "state/collection/bulk_change.h"
 #include "state/collection/due_work.h"
-#include "state/collection/packed.h"
+#include "state/collection/row_batch.h"
 #include "state/collection/stored.h"
 
 namespace kvorum::command {
@@ -45,25 +45,16 @@ std::optional<std::string> copy_collection(Keyspace& keys, std::string_view stor
   append_body_id(from, large->body);
   if (!may_copy(keys, from, reply)) return std::nullopt;
   large->body = keys.new_body();
-  std::string to;
-  append_body_id(to, large->body);
-  // In portions, because the walk has to find its place again after each change.
-  constexpr size_t kPortionBytes = 16 << 10;
-  std::string portion;
-  const auto put_portion = [&] {
-    for (PackedReader reader(portion); !reader.done();) {
-      const Joined row(to, reader.next());
-      keys.put_element(row, reader.next());
-    }
-    portion.clear();
-  };
+  Body copy(keys, large->body);
+  RowBatch rows(RowBatch::Action::kPut);
+  std::string value_copy;
   for_each_row(keys, from, [&](std::string_view row, std::string_view value) {
-    append_packed(portion, row.substr(from.size()));
-    append_packed(portion, value);
-    if (portion.size() >= kPortionBytes) put_portion();
+    row.remove_prefix(from.size());
+    assign_bytes(value_copy, value);
+    rows.add(copy, copy.row_key(row.front(), row.substr(1)), value_copy);
     return true;
   });
-  put_portion();
+  rows.flush(copy);
   return write_large(*large);
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/short_bytes.h"
 #include "state/collection/hash.h"
 #include "state/collection/stored.h"
 
@@ -69,7 +70,7 @@ uint64_t remove_rows(Keyspace& keys, const Piece& piece, std::string_view start,
       next = row;
       return false;
     }
-    last = row;
+    assign_bytes(last, row);
     ++rows;
     bytes += row.size();
     return true;

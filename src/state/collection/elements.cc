@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -23,13 +24,12 @@ constexpr uint64_t kRandomSteps = 16;
 // From about how many random places a sample is taken, at most.
 constexpr uint64_t kPlacesDrawnMax = 1024;
 
-Joined row_at(uint64_t place, std::string_view member = {}) {
-  const NumberBytes bytes = NumberBytes::u64_be(place);
-  return Joined(std::string_view(bytes).substr(sizeof(place) - kPlaceBytes), member);
+Joined row_at(uint64_t place) {
+  return Joined(NumberBytes::u48_be(place));
 }
 
-Joined row_of(std::string_view member) {
-  return row_at(place_of_member(member), member);
+Joined row_of(const Body& body, const PlacedMember& member) {
+  return body.row_key(kMembers, NumberBytes::u48_be(member.place()), member.name);
 }
 
 uint64_t place_in(std::string_view row) {
@@ -52,8 +52,8 @@ UnixMillis due_of(std::string_view stored) {
 Elements::Elements(Keyspace& keys, std::string_view stored, Order order)
     : keys_(keys),
       order_(order),
-      added_(kMembers, RowBatch::Action::kPut),
-      erased_(kMembers, RowBatch::Action::kErase) {
+      added_(RowBatch::Action::kPut),
+      erased_(RowBatch::Action::kErase) {
   if (stored.empty()) return;
   const auto large = read_large(stored);
   ByteReader reader(large ? large->rest : stored.substr(1));
@@ -123,13 +123,13 @@ void Elements::expect(std::span<const std::string_view> members, size_t step) {
   ExpectedRows rows;
   for (size_t i = 0; i < std::min(members.size(), step * storage::View::kExpectedMax); i += step) {
     // The place decides where a row is.
-    rows.add(body_->row_key(kMembers, row_at(place_of_member(members[i]))));
+    rows.add(body_->row_key(kMembers, NumberBytes::u48_be(place_of_member(members[i]))));
   }
   rows.fetch(keys_);
 }
 
 std::optional<std::string_view> Elements::find_placed(const PlacedMember& member) {
-  if (body_) return body_->find(kMembers, row_at(member.place(), member.name));
+  if (body_) return body_->find_row(row_of(*body_, member));
   const std::optional<Place> place = place_of(member.name);
   return place ? std::optional(place->value) : std::nullopt;
 }
@@ -155,22 +155,52 @@ bool Elements::put_small(std::string_view member, std::string_view value) {
   }
   count_ += place ? 0 : 1;
   content_ = owned_;
-  if (count_ > kSmallElementsMax || (owned_.size() > kSmallBytesMax && !ignores_size_)) grow();
+  grow_if_full();
   return !place;
 }
 
+// Appends the element whatever the order is, because the collection may soon be large.
+void Elements::add_small(std::string_view member, std::string_view value) {
+  own();
+  append_packed(owned_, member);
+  append_packed(owned_, value);
+  content_ = owned_;
+  ++count_;
+  unsorted_ = order_ == Order::kByValue;
+  grow_if_full();
+}
+
+void Elements::sort_small() {
+  std::vector<std::pair<std::string_view, std::string_view>> by_value;
+  by_value.reserve(count_);
+  for (PackedReader reader(content_); !reader.done();) {
+    const std::string_view member = reader.next();
+    by_value.emplace_back(reader.next(), member);
+  }
+  if (std::ranges::is_sorted(by_value)) return;
+  std::ranges::sort(by_value);
+  std::string sorted;
+  sorted.reserve(content_.size());
+  for (const auto& [value, member] : by_value) {
+    append_packed(sorted, member);
+    append_packed(sorted, value);
+  }
+  owned_ = std::move(sorted);
+  content_ = owned_;
+}
+
 bool Elements::put_large(std::string_view member, std::string_view value) {
-  const Joined row = row_of(member);
-  const std::optional<std::string_view> old = body_->find(kMembers, row);
+  const Joined row = row_of(*body_, {member});
+  const std::optional<std::string_view> old = body_->find_row(row);
   const bool present = old.has_value();
-  if (!present || *old != value) body_->put(kMembers, row, value);
+  if (!present || *old != value) keys_.put_element(row, value);
   count_ += present ? 0 : 1;
   return !present;
 }
 
 void Elements::put_found(std::string_view member, std::string_view value, bool is_new) {
   if (body_) {
-    body_->put(kMembers, row_of(member), value);
+    keys_.put_element(row_of(*body_, {member}), value);
     count_ += is_new ? 1 : 0;
   } else {
     put_small(member, value);
@@ -179,7 +209,7 @@ void Elements::put_found(std::string_view member, std::string_view value, bool i
 
 void Elements::erase_found(std::string_view member) {
   if (body_) {
-    body_->erase(kMembers, row_of(member));
+    keys_.erase_element(row_of(*body_, {member}));
     --count_;
   } else {
     erase(member);
@@ -187,18 +217,19 @@ void Elements::erase_found(std::string_view member) {
 }
 
 void Elements::add_placed_later(const PlacedMember& member, std::string_view value) {
-  if (!body_) return put_found(member.name, value, true);
-  added_.add(*body_, row_at(member.place(), member.name), value);
+  if (!body_) return add_small(member.name, value);
+  added_.add(*body_, row_of(*body_, member), value);
   ++count_;
 }
 
 void Elements::erase_later(std::string_view member) {
   if (!body_) return erase_found(member);
-  erased_.add(*body_, row_of(member));
+  erased_.add(*body_, row_of(*body_, {member}));
   --count_;
 }
 
 void Elements::flush() {
+  if (std::exchange(unsorted_, false) && !body_) sort_small();
   if (!body_) return;
   added_.flush(*body_);
   erased_.flush(*body_);
@@ -210,7 +241,7 @@ void Elements::erase_if(const FunctionRef<bool(std::string_view, std::string_vie
   uint64_t erased = 0;
   body_->for_each(kMembers, {}, [&](std::string_view row, std::string_view value) {
     if (!selects(row.substr(kPlaceBytes), value)) return true;
-    erased_.add(*body_, Joined(row));
+    erased_.add(*body_, body_->row_key(kMembers, row));
     if (++erased % kPortionRows == 0) erased_.flush(*body_);
     return true;
   });
@@ -218,22 +249,24 @@ void Elements::erase_if(const FunctionRef<bool(std::string_view, std::string_vie
   count_ -= erased;
 }
 
-void Elements::grow() {
+void Elements::grow_if_full() {
+  if (count_ <= kSmallElementsMax && (owned_.size() <= kSmallBytesMax || ignores_size_)) return;
   body_.emplace(keys_, keys_.new_body());
   PackedReader reader(content_);
   while (!reader.done()) {
-    const Joined row = row_of(reader.next());
-    body_->put(kMembers, row, reader.next());
+    const Joined row = row_of(*body_, {reader.next()});
+    added_.add(*body_, row, reader.next());
   }
+  added_.flush(*body_);
   content_ = {};
   owned_ = {};
 }
 
 bool Elements::erase(std::string_view member) {
   if (body_) {
-    const Joined row = row_of(member);
-    if (!body_->find(kMembers, row)) return false;
-    body_->erase(kMembers, row);
+    const Joined row = row_of(*body_, {member});
+    if (!body_->find_row(row)) return false;
+    keys_.erase_element(row);
   } else {
     own();
     const std::optional<Place> place = place_of(member);

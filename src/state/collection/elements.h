@@ -117,7 +117,9 @@ class Elements {
   size_t sorted_place(std::string_view member, std::string_view value) const;
   bool put_small(std::string_view member, std::string_view value);
   bool put_large(std::string_view member, std::string_view value);
-  void grow();
+  void add_small(std::string_view member, std::string_view value);
+  void sort_small();
+  void grow_if_full();
   void for_each_from_random(const Visit& visit);
   void draw(uint64_t count, const Visit& visit);
   void select(uint64_t count, const Visit& visit);
@@ -131,6 +133,7 @@ class Elements {
   UnixMillis due_ = 0;
   bool is_owned_ = false;
   bool ignores_size_ = false;
+  bool unsorted_ = false;  // until flush()
   RowBatch added_;
   RowBatch erased_;
 };

@@ -19,13 +19,12 @@ uint64_t order_of(double score) {
 
 }  // namespace
 
+NumberBytes score_bytes(double score) {
+  return NumberBytes::u64_be(order_of(score));
+}
+
 std::string sort_key(double score, std::string_view member) {
-  std::string key;
-  key.reserve(kScoreBytes + member.size());
-  ByteWriter writer(key);
-  writer.u64_be(order_of(score));
-  writer.raw(member);
-  return key;
+  return std::string(Joined(score_bytes(score), member));
 }
 
 double score_of(std::string_view sort_key) {

@@ -10,12 +10,16 @@
 #include <string>
 #include <string_view>
 
+#include "base/joined.h"
+
 namespace kvorum::command {
 
 inline constexpr size_t kScoreBytes = 8;
 
 std::string sort_key(double score, std::string_view member = {});
 // The score at the beginning of a sort key.
+// The same for no member.
+NumberBytes score_bytes(double score);
 double score_of(std::string_view sort_key);
 
 // Where the elements with higher scores begin.

@@ -66,7 +66,7 @@ void SortedSet::expect_changes(std::span<const std::string_view> members,
     ExpectedRows rows;
     for (size_t i = 0; i < members.size(); ++i) {
       const std::optional<double> score = old ? find(members[i]) : scores[i];
-      if (score) rows.add(body.row_key(kOrder, Joined(sort_key(*score), members[i])));
+      if (score) rows.add(body.row_key(kOrder, score_bytes(*score), members[i]));
     }
     rows.fetch(elements_.keys());
   }
@@ -201,7 +201,7 @@ void SortedSet::finish_filling() {
 
 void SortedSet::put(std::string_view member, double score, std::optional<double> old) {
   const bool was_large = is_large();
-  elements_.put_found(member, sort_key(score), !old);
+  elements_.put_found(member, score_bytes(score), !old);
   if (was_large) {
     if (old) index(sort_key(*old, member), false);
     index(sort_key(score, member), true);
@@ -269,9 +269,9 @@ void SortedSet::update_ranks() {
 // The set has just become large.
 void SortedSet::index_all() {
   Body& body = elements_.body();
-  RowBatch order(kOrder, RowBatch::Action::kPut);
+  RowBatch order(RowBatch::Action::kPut);
   elements_.for_each([&](std::string_view member, std::string_view value) {
-    order.add(body, Joined(value, member));
+    order.add(body, body.row_key(kOrder, value, member));
     return true;
   });
   order.flush(body);
@@ -331,7 +331,7 @@ uint64_t SortedSetEdit::remove(SortedRange range, const EventKind& event, BulkCh
     bool allowed = true;
     for_each(range, [&](std::string_view member, double score) {
       allowed = change.count(member);
-      portion.add(Joined(sort_key(score), member));
+      portion.add(Joined(score_bytes(score), member));
       return allowed && portion.count() < portion_max;
     });
     if (!allowed) return 0;
@@ -364,7 +364,7 @@ void SortedSetEdit::remove_large_share(SortedRange range, const EventKind& event
     PackedStrings portion;
     size_t last_at = 0;
     for_each(range, [&](std::string_view member, double score) {
-      last_at = portion.add(Joined(sort_key(score), member));
+      last_at = portion.add(Joined(score_bytes(score), member));
       return portion.count() < portion_max;
     });
     if (portion.count() == 0) break;

@@ -78,7 +78,9 @@ class SortedSet {
   void sample(uint64_t count, const Visit& visit);
 
   // Fills an empty set with different elements. Call finish_filling() after the last one.
-  void fill(std::string_view member, double score) { elements_.add_later(member, sort_key(score)); }
+  void fill(std::string_view member, double score) {
+    elements_.add_later(member, score_bytes(score));
+  }
   void finish_filling();
 
  protected:

@@ -6,9 +6,7 @@
 namespace kvorum::command {
 
 void append_body_id(std::string& out, EventId body) {
-  ByteWriter writer(out);
-  writer.varint(body.revision);
-  writer.varint(body.change);
+  out.append(body_id_bytes(body));
 }
 
 std::optional<LargeCollection> read_large(std::string_view stored) {

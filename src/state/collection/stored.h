@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "base/event_id.h"
+#include "base/joined.h"
 
 namespace kvorum::command {
 
@@ -35,6 +36,9 @@ std::optional<LargeCollection> read_large(std::string_view stored);
 std::string write_large(const LargeCollection& collection, size_t more_bytes = 0);
 
 // No body id is the beginning of another one, and none begins with a zero byte.
+inline NumberBytes body_id_bytes(EventId body) {
+  return NumberBytes::varints(body.revision, body.change);
+}
 void append_body_id(std::string& out, EventId body);
 
 // Element rows that belong to no key begin with this: scripts and users. No varint is so long.

@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "state/collection/due_work.h"
+#include "state/collection/row_batch.h"
 
 namespace kvorum::command {
 namespace {
@@ -306,10 +307,12 @@ void StreamGroup::erase_time_row(StreamId id, const PendingEntry& entry) {
 void StreamGroup::need_time_index() {
   if (has_time_index()) return;
   next_rank_ = 1;
-  for_each_pending({}, [this](StreamId id, const PendingEntry& entry) {
-    body_.put(kGroupRows, time_row(id, entry), {});
+  RowBatch rows(RowBatch::Action::kPut);
+  for_each_pending({}, [&](StreamId id, const PendingEntry& entry) {
+    rows.add(body_, body_.row_key(kGroupRows, time_row(id, entry)));
     return true;
   });
+  rows.flush(body_);
 }
 
 void StreamGroup::release(StreamId id, uint64_t deliveries) {

@@ -48,9 +48,12 @@ bool DryRuns::attempt(Session& session, const Call& call) {
   std::string& out = answers_.output(session);
   const size_t reply_at = out.size();
   resp::ReplyWriter reply(out, session.protocol, reply_at + kDryRunReplyBytesMax);
-  const bool unchanged =
-      command::changes_nothing(*call.spec, call.args, reader_.view(), limits, reply);
-  if (!unchanged || !reader_.reader().consistent()) {
+  bool unchanged = false;
+  const bool whole = reader_.look([&](const command::DataView& view) {
+    out.resize(reply_at);
+    unchanged = command::changes_nothing(*call.spec, call.args, view, limits, reply);
+  });
+  if (!unchanged || !whole) {
     out.resize(reply_at);
     skips_left_ = skips_;
     skips_ = std::min(2 * skips_ + 1, kDryRunSkipsMax);
