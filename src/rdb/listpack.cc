@@ -24,10 +24,9 @@ enum ElementKind : uint8_t {
 // Big-endian groups of 7 bits. All but the first have the highest bit set, so that the size can be
 // read backwards. Redis writes one more byte than necessary for the last size of each length.
 void append_size(size_t size, std::string& out) {
-  int groups = 1;
-  if (size > 127) {
-    for (groups = 2; groups < 5 && size >= (size_t{1} << (7 * groups)) - 1;) ++groups;
-  }
+  if (size <= 127) return out.push_back(static_cast<char>(size));
+  int groups = 2;
+  while (groups < 5 && size >= (size_t{1} << (7 * groups)) - 1) ++groups;
   for (int group = groups - 1; group >= 0; --group) {
     const size_t mark = group == groups - 1 ? 0 : 0x80;
     out.push_back(static_cast<char>((size >> (7 * group) & 0x7f) | mark));
@@ -102,6 +101,8 @@ std::vector<std::string> read_listpack(Reader& reader) {
 
 void ListpackWriter::add(std::string_view element) {
   if (const std::optional<int64_t> number = canonical_number(element)) return add(*number);
+  constexpr size_t kUsualBytes = 1000;
+  if (entries_.empty()) entries_.reserve(kUsualBytes);
   const size_t begin = entries_.size();
   ByteWriter writer(entries_);
   const size_t size = element.size();
@@ -146,6 +147,8 @@ void ListpackWriter::add(int64_t number) {
 
 void ListpackWriter::finish(std::string& out) {
   const size_t bytes = entries_.size() + kListpackFrameBytes;
+  constexpr size_t kLengthAndFooterBytes = 24;
+  out.reserve(out.size() + bytes + kLengthAndFooterBytes);
   write_length(bytes, out);
   ByteWriter writer(out);
   writer.u32_le(static_cast<uint32_t>(bytes));

@@ -189,6 +189,17 @@ TEST(Trigonometry, GivesTheNearestNumbers) {
   EXPECT_EQ(sine(0x1.74cec133f861ep+1), 0x1.d0f8305529cdfp-3);
 }
 
+TEST(Trigonometry, GivesTheSameResultsInPairs) {
+  std::mt19937_64 random(1);
+  std::uniform_real_distribution<double> angles(-10, 10);
+  for (int i = 0; i < 10'000; ++i) {
+    const double a = angles(random);
+    const double b = std::ldexp(angles(random), -(i % 60));
+    ASSERT_EQ(sines(a, b), std::pair(sine(a), sine(b)));
+    ASSERT_EQ(cosines(b, a), std::pair(cosine(b), cosine(a)));
+  }
+}
+
 TEST(Trigonometry, AgreesWithTheLibrary) {
   std::mt19937_64 random(1);
   std::uniform_real_distribution<double> angles(-10, 10);

@@ -36,6 +36,16 @@ TEST(Rdb, ComputesTheChecksumOfRedis) {
   EXPECT_EQ(rdb::crc64(""), 0);
 }
 
+TEST(Rdb, ComputesTheSameChecksumAtOnceAndByteByByte) {
+  std::string bytes;
+  uint64_t crc = 7;
+  for (unsigned i = 0; i < 300; ++i) {
+    bytes.push_back(static_cast<char>(i * i * 31 + i));
+    crc = rdb::crc64(bytes.substr(i), crc);
+    ASSERT_EQ(rdb::crc64(bytes, 7), crc) << bytes.size();
+  }
+}
+
 TEST(Rdb, RefusesDamagedPayloadsAndNewerVersions) {
   const std::string payload = rdb::encode("value");
   EXPECT_TRUE(rdb::is_intact(payload));

@@ -97,10 +97,11 @@ std::string geohash_text(const GeoPosition& position) {
 double distance_between(const GeoPosition& a, const GeoPosition& b) {
   const double latitude_a = a.latitude * kRadiansPerDegree;
   const double latitude_b = b.latitude * kRadiansPerDegree;
-  const double v = sine((b.longitude * kRadiansPerDegree - a.longitude * kRadiansPerDegree) / 2);
+  const auto [v, u] = sines((b.longitude * kRadiansPerDegree - a.longitude * kRadiansPerDegree) / 2,
+                            (latitude_b - latitude_a) / 2);
   if (v == 0) return kEarthRadius * std::fabs(latitude_b - latitude_a);
-  const double u = sine((latitude_b - latitude_a) / 2);
-  const double square = u * u + cosine(latitude_a) * cosine(latitude_b) * v * v;
+  const auto [cosine_a, cosine_b] = cosines(latitude_a, latitude_b);
+  const double square = u * u + cosine_a * cosine_b * v * v;
   return 2 * kEarthRadius * arcsine(std::sqrt(square));
 }
 

@@ -16,6 +16,12 @@ namespace kvorum::command {
 
 namespace {
 
+// The allowance may end the walk long before the last of so many elements.
+size_t elements_to_reserve(uint64_t count) {
+  constexpr uint64_t kReservedMax = 1 << 16;
+  return std::min(count, kReservedMax);
+}
+
 std::optional<rdb::Value> load_string(Keyspace&, std::string_view stored,
                                       DumpAllowance& allowance) {
   return allowance.take(stored.size()) ? rdb::String(stored) : rdb::String();
@@ -46,7 +52,9 @@ std::string store_list(Keyspace& keys, rdb::Value value) {
 std::optional<rdb::Value> load_set(Keyspace& keys, std::string_view stored,
                                    DumpAllowance& allowance) {
   rdb::Set dumped;
-  Elements(keys, stored).for_each([&](std::string_view member, std::string_view) {
+  Elements set(keys, stored);
+  dumped.members.reserve(elements_to_reserve(set.count()));
+  set.for_each([&](std::string_view member, std::string_view) {
     if (!allowance.take(member.size())) return false;
     dumped.members.emplace_back(member);
     return true;
@@ -64,7 +72,9 @@ std::string store_set(Keyspace& keys, rdb::Value value) {
 std::optional<rdb::Value> load_hash(Keyspace& keys, std::string_view stored,
                                     DumpAllowance& allowance) {
   rdb::Hash dumped;
-  Hash(keys, stored).for_each([&](std::string_view name, const HashField& field) {
+  Hash hash(keys, stored);
+  dumped.fields.reserve(elements_to_reserve(hash.count()));
+  hash.for_each([&](std::string_view name, const HashField& field) {
     if (!allowance.take(name.size() + field.value.size())) return false;
     dumped.fields.push_back({std::string(name), std::string(field.value), field.deadline});
     return true;
@@ -80,7 +90,9 @@ std::string store_hash(Keyspace& keys, rdb::Value value) {
 std::optional<rdb::Value> load_sorted_set(Keyspace& keys, std::string_view stored,
                                           DumpAllowance& allowance) {
   rdb::SortedSet dumped;
-  SortedSet(keys, stored).for_each({}, [&](std::string_view member, double score) {
+  SortedSet set(keys, stored);
+  dumped.members.reserve(elements_to_reserve(set.count()));
+  set.for_each({}, [&](std::string_view member, double score) {
     if (!allowance.take(member.size() + sizeof(score))) return false;
     dumped.members.push_back({score, std::string(member)});
     return true;

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <string>
 
@@ -272,13 +273,17 @@ void combine_strings(std::string& result, const StringValue& source, BitOperatio
 void combine_unique_bits(std::string& once, std::string& seen, const StringValue& source) {
   if (once.size() < source.size()) once.resize(source.size());
   seen.resize(once.size());
-  std::string unseen;
+  // So short that all passes over it stay in the processor's first cache.
+  std::array<char, 4096> unseen;
   source.for_each_piece(0, source.size(), [&](uint64_t offset, std::string_view piece) {
-    unseen = piece;
-    combine_piece(unseen.data(), {&seen[offset], piece.size()}, BitOperation::kDiff);
-    combine_piece(&once[offset], piece, BitOperation::kDiff);
-    combine_piece(&once[offset], unseen, BitOperation::kOr);
-    combine_piece(&seen[offset], piece, BitOperation::kOr);
+    for (size_t at = 0; at < piece.size(); at += unseen.size()) {
+      const std::string_view part = piece.substr(at, unseen.size());
+      part.copy(unseen.data(), part.size());
+      combine_piece(unseen.data(), {&seen[offset + at], part.size()}, BitOperation::kDiff);
+      combine_piece(&once[offset + at], part, BitOperation::kDiff);
+      combine_piece(&once[offset + at], {unseen.data(), part.size()}, BitOperation::kOr);
+      combine_piece(&seen[offset + at], part, BitOperation::kOr);
+    }
     return true;
   });
 }
@@ -288,6 +293,7 @@ std::optional<std::string> combine_values(Keyspace& keys, Args names, BitOperati
                                           ReplyWriter& reply) {
   std::string result;
   std::string united;  // the union of all sources for ONE, otherwise of those after the first
+  if (operation == BitOperation::kOne && names.size() <= 2) operation = BitOperation::kXor;
   ReadAllowance allowance(keys);
   for (size_t i = 0; i < names.size(); ++i) {
     const std::optional<StringValue> value = find_string(keys, names[i], reply);

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <string>
 
@@ -77,7 +78,18 @@ HyperLogLog::Raised add_elements(HyperLogLog& log, Args elements) {
   return any;
 }
 
+bool raises_register(const StringValue& dense, const RankedElement& element) {
+  std::array<char, 2> bytes{};
+  std::optional<size_t> first;
+  return element.rank > raise_register(element, [&](size_t byte) -> char& {
+           if (!first) dense.read(first.emplace(byte), bytes);
+           return bytes.at(byte - *first);
+         });
+}
+
 void add_in_place(Keyspace& keys, Args args, const StringValue& old, ReplyWriter& reply) {
+  // In a HyperLogLog that has counted many, most elements change nothing.
+  if (args.size() == 3 && !raises_register(old, rank_element(args[2]))) return reply.integer(0);
   StringDraft draft(old);
   RankCounts counts = noted_counts(old.note());
   for (std::string_view text : args.subspan(2)) {

@@ -171,7 +171,9 @@ int64_t estimate_count(const RankCounts& with_rank) {
   constexpr size_t kHashRankMax = 51;
   const auto count = static_cast<double>(kRegisters);
   double sum = count * tau((count - with_rank[kHashRankMax]) / count);
-  for (size_t rank = kHashRankMax - 1; rank > 0; --rank) sum = (sum + with_rank[rank]) / 2;
+  size_t rank = kHashRankMax - 1;
+  while (sum == 0 && rank > 0 && with_rank[rank] == 0) --rank;  // these would leave it at 0
+  for (; rank > 0; --rank) sum = (sum + with_rank[rank]) / 2;
   sum += count * sigma(with_rank[0] / count);
   constexpr double kAlpha = 0.5 / std::numbers::ln2;
   return std::llround(kAlpha * count * count / sum);

@@ -20,8 +20,8 @@ struct ScoreLimit {
 // As in Redis, this accepts whatever strtod does, even an empty text.
 std::optional<ScoreLimit> parse_score_limit(std::string_view text) {
   const bool exclusive = text.starts_with('(');
-  if (const std::optional<int64_t> whole = parse_integer(text.substr(exclusive ? 1 : 0))) {
-    return ScoreLimit{static_cast<double>(*whole), exclusive};
+  if (const std::optional<double> usual = parse_double(text.substr(exclusive ? 1 : 0))) {
+    return ScoreLimit{*usual, exclusive};
   }
   const std::string number(text.substr(exclusive ? 1 : 0));
   char* end = nullptr;
