@@ -208,6 +208,24 @@ TEST_P(BlockedPops, OnlyWaitForTheSourceOfAMove) {
   EXPECT_EQ(client_.text("LRANGE", "target", "0", "-1"), "[\"first\", \"second\", \"third\"]");
 }
 
+TEST_P(BlockedPops, ShareAnElementThatIsMovedWithinItsList) {
+  TestClient first(harness_);
+  TestClient second(harness_);
+  TestClient taker(harness_);
+  first.send("BLMOVE", "ring", "ring", "LEFT", "RIGHT", "0");
+  ASSERT_TRUE(blocked(1));
+  second.send("BRPOPLPUSH", "ring", "ring", "0");
+  ASSERT_TRUE(blocked(2));
+  client_.run("RPUSH", "ring", "e");
+  EXPECT_EQ(first.receive_text(), "\"e\"");
+  EXPECT_EQ(second.receive_text(), "\"e\"");
+  EXPECT_EQ(taker.text("BLPOP", "ring", "0"), "[\"ring\", \"e\"]");
+  first.send("BLMOVE", "ring", "ring", "LEFT", "RIGHT", "0");
+  ASSERT_TRUE(blocked(1));
+  client_.run("RPUSH", "ring", "f");
+  EXPECT_EQ(first.receive_text(), "\"f\"");
+}
+
 TEST_P(BlockedPops, EndWithTheirTimeoutOrWhenTheyAreUnblocked) {
   EXPECT_EQ(client_.text("BLPOP", "l", "0.0001"), "(nil array)");
   EXPECT_EQ(client_.text("BLMOVE", "l", "m", "LEFT", "LEFT", "0.01"), "(nil array)");

@@ -216,7 +216,7 @@ void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
     chains_.move_tried();
   }
   if (!waiter.tried_key.empty()) {
-    --keys_.at(waiter.tried_key).queues.at(waiter.queue).in_flight;
+    if (takes_away(waiter)) --keys_.at(waiter.tried_key).queues.at(waiter.queue).in_flight;
     waiter.tried_key.clear();
   }
   // There may be more for others, or something has arrived since.
@@ -274,8 +274,10 @@ void BlockedWrites::serve(const std::string& key, Queue& queue) {
     Waiter& waiter = waiters_.at(*number);
     if (waiter.in_flight) continue;
     if (!try_key(key, *number, waiter)) return crowded_.push_back(key);
-    --available;
-    ++queue.in_flight;
+    if (takes_away(waiter)) {
+      --available;
+      ++queue.in_flight;
+    }
   }
 }
 

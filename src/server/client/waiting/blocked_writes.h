@@ -101,7 +101,7 @@ class BlockedWrites {
   // Those who wait for the same, such as elements of the list, or entries for one consumer group.
   struct Queue {
     std::set<uint64_t> waiters;
-    uint64_t in_flight = 0;  // tries for this key alone
+    uint64_t in_flight = 0;  // tries for this key alone that take something away
   };
   struct AwaitedKey {
     std::map<std::string, Queue> queues;
@@ -113,6 +113,10 @@ class BlockedWrites {
   }
   // The first two arguments of a move are its source and its destination.
   bool is_move(const Waiter& waiter) const { return blocking(waiter).only_first_key; }
+  // A move within one list leaves the element for the next in line.
+  bool takes_away(const Waiter& waiter) const {
+    return !is_move(waiter) || waiter.args[1] != waiter.args[2];
+  }
   void wait_for_keys(uint64_t number, Waiter& waiter, command::Args args);
   bool is_first(uint64_t number, const Waiter& waiter) const;
   bool may_find_something(const Session& session, const Waiter& waiter, bool first);
