@@ -7,6 +7,7 @@
 
 #include <new>
 #include <optional>
+#include <string>
 
 #include "base/lasting_memory.h"
 #include "base/machine_memory.h"
@@ -53,4 +54,22 @@ void* kvorum::allocate_lasting(size_t bytes) {
   thread_local const int flags = flags_for_lasting();
   void* const memory = mallocx(bytes, flags);
   return memory != nullptr ? memory : ::operator new(bytes);
+}
+
+// Blocks from 8 MiB on have an arena of their own, which is made with the first of them. It gives
+// them back at once, so the kernel would have to clear new pages for each long reply.
+void kvorum::let_huge_blocks_last() {
+  constexpr size_t kHugeBytes = 8 << 20;
+  void* block = mallocx(kHugeBytes, 0);
+  if (block == nullptr) return;
+  unsigned arena = 0;
+  size_t arena_bytes = sizeof(arena);
+  ssize_t decay_ms = 0;
+  size_t decay_bytes = sizeof(decay_ms);
+  const bool found = mallctl("arenas.lookup", &arena, &arena_bytes, &block, sizeof(block)) == 0 &&
+                     mallctl("opt.dirty_decay_ms", &decay_ms, &decay_bytes, nullptr, 0) == 0;
+  dallocx(block, 0);
+  if (!found) return;
+  const std::string control = "arena." + std::to_string(arena) + ".dirty_decay_ms";
+  mallctl(control.c_str(), nullptr, nullptr, &decay_ms, sizeof(decay_ms));
 }

@@ -8,4 +8,6 @@ namespace kvorum {
   return ::operator new(bytes);
 }
 
+[[gnu::weak]] void let_huge_blocks_last() {}
+
 }  // namespace kvorum

@@ -1,12 +1,16 @@
-// Memory for small things of which there are millions, and which stay for long. The server keeps
-// it apart from the rest (allocator.cc); elsewhere it is that of operator new.
+// What the allocator is told about the lifetime of memory. Only the server's makes use of that
+// (allocator.cc).
 #pragma once
 
 #include <cstddef>
 
 namespace kvorum {
 
-// Free it with operator delete.
+// For small things of which there are millions, and which stay for long. Free it with operator
+// delete.
 void* allocate_lasting(size_t bytes);
+
+// From now on, huge blocks that are freed stay for a second like others, and may be used again.
+void let_huge_blocks_last();
 
 }  // namespace kvorum

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/compartment.h"
 #include "base/damage.h"
+#include "base/lasting_memory.h"
 #include "base/logger.h"
 #include "config/log_memory.h"
 #include "frontend/sentinel/sentinel_port.h"
@@ -37,6 +38,8 @@ constexpr std::chrono::milliseconds kDiskPeriod{500};
 constexpr std::chrono::milliseconds kLookPeriod{500};
 // The maximum size of the file that reserves disk space. This space is part of
 // storage.min_free_bytes, and is freed when the disk is full.
+// In less memory, huge buffers that were just freed could take a large share.
+constexpr uint64_t kRoomyCacheBytes = uint64_t{4} << 30;
 constexpr uint64_t kReserveBytesMax = 64 << 20;
 // How often a starting node checks whether it can serve clients.
 constexpr std::chrono::milliseconds kReadyPeriod{1};
@@ -54,6 +57,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   fit_clients(config);
   // From now on this is the size that the engine really has, because other limits depend on it.
   config.storage.cache_bytes = cache_bytes_of(config);
+  if (config.storage.cache_bytes >= kRoomyCacheBytes) let_huge_blocks_last();
   // This takes a while, once per process. Meanwhile folders and sockets can be opened.
   std::jthread warm_up(&storage::Store::warm_up);
   DataFolder::ClusterToJoin join;
