@@ -38,9 +38,9 @@ constexpr std::chrono::milliseconds kDiskPeriod{500};
 constexpr std::chrono::milliseconds kLookPeriod{500};
 // The maximum size of the file that reserves disk space. This space is part of
 // storage.min_free_bytes, and is freed when the disk is full.
+constexpr uint64_t kReserveBytesMax = 64 << 20;
 // In less memory, huge buffers that were just freed could take a large share.
 constexpr uint64_t kRoomyCacheBytes = uint64_t{4} << 30;
-constexpr uint64_t kReserveBytesMax = 64 << 20;
 // How often a starting node checks whether it can serve clients.
 constexpr std::chrono::milliseconds kReadyPeriod{1};
 // After this time, clients of a starting node get an error instead of waiting.

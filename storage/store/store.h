@@ -220,8 +220,8 @@ class Transaction : public View {
   virtual void erase_all() = 0;
 
   virtual void put_element(std::string_view key, std::string_view value) = 0;
-  // The same for rows with ascending keys, which must not point into rows. This is much faster for
-  // neighbours that are new.
+  // The same for rows with strictly ascending keys, which must not point into rows. This is much
+  // faster for neighbours that are new.
   virtual void put_elements(std::span<const ElementRow> ascending) {
     for (const ElementRow& row : ascending) put_element(row.key, row.value);
   }

@@ -184,6 +184,7 @@ size_t Draft::put_run(Table table, std::span<const ElementRow> ascending) {
   const int flags = Piece::kChange | (entry.known ? Piece::kFresh | Piece::kNew : 0);
   std::array<const Row*, TreeNode::kEntriesMax> made{};
   for (size_t i = 0; i < run.size(); ++i) {
+    CHECK(i == 0 || run[i - 1].key < run[i].key);
     made[i] = tree.new_row(static_cast<uint8_t>(flags), run[i].key, {}, run[i].value);
     count(*made[i], true);
   }

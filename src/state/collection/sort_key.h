@@ -17,9 +17,9 @@ namespace kvorum::command {
 inline constexpr size_t kScoreBytes = 8;
 
 std::string sort_key(double score, std::string_view member = {});
-// The score at the beginning of a sort key.
 // The same for no member.
 NumberBytes score_bytes(double score);
+// The score at the beginning of a sort key.
 double score_of(std::string_view sort_key);
 
 // Where the elements with higher scores begin.

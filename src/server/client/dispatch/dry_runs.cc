@@ -47,10 +47,10 @@ bool DryRuns::attempt(Session& session, const Call& call) {
                                       own.work()};
   std::string& out = answers_.output(session);
   const size_t reply_at = out.size();
-  resp::ReplyWriter reply(out, session.protocol, reply_at + kDryRunReplyBytesMax);
   bool unchanged = false;
   const bool whole = reader_.look([&](const command::DataView& view) {
     out.resize(reply_at);
+    resp::ReplyWriter reply(out, session.protocol, reply_at + kDryRunReplyBytesMax);
     unchanged = command::changes_nothing(*call.spec, call.args, view, limits, reply);
   });
   if (!unchanged || !whole) {
