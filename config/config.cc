@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/file_text.h"
 #include "base/machine_memory.h"
 #include "config/text.h"
 
@@ -45,6 +46,16 @@ uint64_t pending_bytes_max_of(const Config& config) {
   if (config.server.max_pending_bytes != 0) return config.server.max_pending_bytes;
   const uint64_t usual = config.storage.cache_bytes == 0 ? kPendingBytesMin : kCacheBytesMin;
   return std::max(cache_bytes_of(config) / 4, std::min(usual, machine_bytes() / 4));
+}
+
+uint64_t dns_bytes_of(const Config& config) {
+  if (config.dns.cache_bytes != 0) return config.dns.cache_bytes;
+  return std::max(cache_bytes_of(config) / 2, kCacheBytesMin);
+}
+
+const std::string& verbatim_secret(const Config& config, const std::string& secret) {
+  const auto found = std::ranges::find(config.verbatim_secrets, secret, meant_secret);
+  return found == config.verbatim_secrets.end() ? secret : *found;
 }
 
 const char* to_string(LogLevel level) {

@@ -110,7 +110,8 @@ struct Config {
     std::vector<std::string> secondaries;
     std::string user = "default";
     std::string password;
-    uint64_t cache_bytes = 256 << 20;
+    std::string tsig_key;
+    uint64_t cache_bytes = 0;  // 0: see dns_bytes_of()
   } dns;
 
   struct Services {
@@ -219,6 +220,9 @@ struct Config {
     bool max_memory_bytes = false;
   } given;
 
+  // Not an option: secrets from files and the environment with what an editor has added to them.
+  std::vector<std::string> verbatim_secrets;
+
   // Not options: libkvorum sets these for a node inside another program.
   struct Embedded {
     uint32_t readers = 0;  // how many of the program's threads can read at once
@@ -237,6 +241,12 @@ uint64_t store_bytes_of(const Config& config);
 // server.max_pending_bytes; by default a quarter of the budget, and at least 1280 MiB (256 MiB if
 // the budget is set) or a quarter of the machine's memory.
 uint64_t pending_bytes_max_of(const Config& config);
+// dns.cache_bytes; by default half of the budget, and at least 256 MiB.
+uint64_t dns_bytes_of(const Config& config);
+
+// The value of a secret option as its file has it. Older versions, and so their peers and clients,
+// use these bytes.
+const std::string& verbatim_secret(const Config& config, const std::string& secret);
 
 // The name in log.level: "info".
 const char* to_string(LogLevel level);

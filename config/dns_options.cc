@@ -32,10 +32,14 @@ void add_dns(Rows& rows) {
   add("dns.user", text(FIELD(dns.user)), "User as whom the DNS port reads its keys.");
   add("dns.password", secret(FIELD(dns.password)),
       "Password of dns.user. If empty, the default user logs in with server.requirepass.");
-  add("dns.cache_bytes", bytes(FIELD(dns.cache_bytes), 1024, kTiB),
-      "Memory for DNS records. If they need more, the node answers SERVFAIL.");
+  add("dns.tsig_key", secret(FIELD(dns.tsig_key)),
+      "Key that signs transfers and NOTIFY, as [algorithm:]name:secret with the secret in base64. "
+      "With it, unsigned transfers are refused.");
+  add("dns.cache_bytes", bytes(FIELD(dns.cache_bytes), 0, kTiB),
+      "Maximum memory for DNS records. Beyond it, the largest services are left out. 0 means half "
+      "of storage.cache_bytes, but at least 256 MiB.");
   add("services.prefix", text(FIELD(services.prefix)),
-      "Prefix of the keys that hold instances of services.");
+      "Prefix of the keys that hold instances of services. It also counts with a leading slash.");
 }
 
 }  // namespace kvorum::config

@@ -33,6 +33,7 @@ std::vector<std::string> normalise(int argc, const char* const* argv) {
     const size_t equals = argument.find('=');
     std::string name = argument.substr(0, equals);
     std::replace(name.begin(), name.end(), '_', '-');
+    name = fmt::format("--{}", usual_spelling(std::string_view(name).substr(2)));
     is_value =
         equals == std::string::npos && std::ranges::find(kSwitches, name) == std::end(kSwitches);
     arguments.push_back(std::move(name));
@@ -206,9 +207,10 @@ Startup start_up(int argc, const char* const* argv, std::string_view version,
   if (errors.empty()) append(errors, validate(startup.config));
   if (!errors.empty()) return stop(kConfigError, "", errors);
   if (flags.print()) return stop(0, yaml_document(startup.config), warnings);
-  if (flags.check()) return stop(0, "ok\n", warnings);
   startup.errors = as_lines(warnings);
-  startup.run = true;
+  startup.check = flags.check();
+  startup.run = !startup.check;
+  if (startup.check) startup.output = "ok\n";
   return startup;
 }
 

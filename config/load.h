@@ -33,7 +33,8 @@ tl::expected<FileConfig, Errors> load_file(const std::string& path);
 
 // What main() must do next.
 struct Startup {
-  bool run = false;  // start a node with `config`; otherwise exit with `exit_code`
+  bool run = false;    // start a node with `config`; otherwise exit with `exit_code`
+  bool check = false;  // `output` only holds if a node could start with `config`
   int exit_code = 0;
   std::string output;  // for standard output
   std::string errors;  // for standard error

@@ -220,8 +220,11 @@ void add_reads(Rows& rows) {
   rows.push_back({"reads.default_consistency", "reads.default_consistency", "", kAtRunTime,
                   choice(FIELD(reads.default_consistency),
                          {{"lease", static_cast<int64_t>(Consistency::kLease)},
+                          {"leaseread", static_cast<int64_t>(Consistency::kLease)},
                           {"linearizable", static_cast<int64_t>(Consistency::kLinearizable)},
-                          {"eventual", static_cast<int64_t>(Consistency::kEventual)}}),
+                          {"linearizableread", static_cast<int64_t>(Consistency::kLinearizable)},
+                          {"eventual", static_cast<int64_t>(Consistency::kEventual)},
+                          {"eventualconsistency", static_cast<int64_t>(Consistency::kEventual)}}),
                   "Consistency of new connections until they change it with CLIENT CONSISTENCY."});
 }
 
@@ -433,7 +436,14 @@ std::span<const Option> options() {
   return kRows;
 }
 
+std::string_view usual_spelling(std::string_view path) {
+  constexpr std::string_view kAround = "raft.";
+  const bool nested = path == "raft.watch" || path.starts_with("raft.watch.");
+  return path.substr(nested ? kAround.size() : 0);
+}
+
 const Option* find_path(std::string_view path) {
+  path = usual_spelling(path);
   for (const Option& option : options()) {
     if (option.in_file() && option.path == path) return &option;
   }
@@ -445,7 +455,7 @@ const Option* find_config_name(std::string_view name) {
   for (const Option& option : options()) {
     if (option.config_name == wanted) return &option;
   }
-  return nullptr;
+  return usual_spelling(wanted) != wanted ? find_path(wanted) : nullptr;
 }
 
 namespace {

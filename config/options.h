@@ -39,6 +39,9 @@ struct Option {
 // In the order of the file.
 std::span<const Option> options();
 
+// The section `watch` may also be written as `raft.watch`. The result is a part of `path`.
+std::string_view usual_spelling(std::string_view path);
+
 // Finds an option by its path, or by its CONFIG name in any case; nullptr if there is none.
 const Option* find_path(std::string_view path);
 const Option* find_config_name(std::string_view name);

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <string_view>
 
+#include "base/file_text.h"
 #include "config/options.h"
 #include "config/read_file.h"
 
@@ -37,7 +38,11 @@ void read_secret(const Option& option, Config& config, std::vector<std::string>&
     const Result<std::string> content = read_file(file);
     if (!content)
       return errors.push_back(fmt::format("{}: {}", file_variable, content.error().message));
-    secret = content->substr(0, content->find('\n'));
+    if (is_utf16(*content)) {
+      return errors.push_back(
+          fmt::format("{}: {} is UTF-16; save it as UTF-8", file_variable, file));
+    }
+    secret = line_with_secret(*content);
     if (secret.empty()) errors.push_back(fmt::format("{}: {} is empty", file_variable, file));
   }
   if (text == nullptr && file == nullptr) return;
@@ -48,12 +53,12 @@ void read_secret(const Option& option, Config& config, std::vector<std::string>&
   } else if (file == nullptr && secret.empty()) {
     warnings.push_back(fmt::format("{} is empty, so it sets no {}", variable, option.path));
   }
-  // Running clusters may rely on these bytes, so they stay.
-  if (secret.ends_with('\r') || secret.starts_with("\xef\xbb\xbf")) {
-    warnings.push_back(fmt::format(
-        "{} has a carriage return or a byte order mark, which becomes part of {}: remove it unless "
-        "that is intended",
-        file != nullptr ? file : variable, option.path));
+  // Spaces in a variable were put there on purpose.
+  const bool edited =
+      file != nullptr || secret.ends_with('\r') || secret.starts_with(kByteOrderMark);
+  if (edited && meant_secret(secret) != secret) {
+    config.verbatim_secrets.push_back(secret);
+    secret = meant_secret(config.verbatim_secrets.back());
   }
   if (MaybeError wrong = option.value.parse(config, secret)) {
     errors.push_back(fmt::format("{} must be {}", variable, wrong->expected));

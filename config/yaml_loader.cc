@@ -8,8 +8,10 @@
 #include <set>
 #include <sstream>
 
+#include "base/file_text.h"
 #include "config/load.h"
 #include "config/read_file.h"
+#include "config/redis_conf.h"
 #include "config/text.h"
 #include "config/yaml_secret.h"
 
@@ -146,13 +148,14 @@ class Walk {
         error(entry.first, "the name of an option must be one word, but is {}", shown(entry.first));
         continue;
       }
-      const std::string name = joined(path, entry.first.Scalar());
-      if (!seen.insert(name).second) {
+      const std::string written = joined(path, entry.first.Scalar());
+      const std::string name(usual_spelling(written));
+      if (!seen.insert(written).second || is_set_in_other_spelling(name, written)) {
         error(entry.first, "'{}' is set twice", name);
       } else if (const Option* option = find_path(name)) {
         value(*option, entry.first, entry.second);
       } else if (is_section(name)) {
-        section(entry.second, name);
+        section(entry.second, written);
       } else if (entry.second.IsNull() && sets_secret(line_up_to_end_of(entry.first))) {
         error(entry.first, "a secret seems to be split at a comma or a colon; {}", kHowToQuote);
       } else {
@@ -166,6 +169,10 @@ class Walk {
   void error(const YAML::Node& where, fmt::format_string<Args...> sentence, Args&&... args) {
     errors_.push_back(fmt::format("{}:{}: {}", file_name_, where.Mark().line + 1,
                                   fmt::format(sentence, std::forward<Args>(args)...)));
+  }
+
+  bool is_set_in_other_spelling(const std::string& name, const std::string& written) {
+    return !is_section(name) && spellings_.emplace(name, written).first->second != written;
   }
 
   std::string_view line_up_to_end_of(const YAML::Node& key) const {
@@ -269,7 +276,22 @@ class Walk {
   FileConfig& result_;
   Errors& errors_;
   std::map<const Option*, std::string> secrets_;
+  std::map<std::string, std::string> spellings_;
 };
+
+// The parser's messages about such lines do not mention the tab.
+Errors tabs_in(std::string_view text, std::string_view file_name) {
+  Errors errors;
+  for (int number = 1; !text.empty(); ++number) {
+    const std::string_view line = take_line(text);
+    const size_t content = line.find_first_not_of(kBlanks);
+    if (content == std::string_view::npos || line[content] == '#') continue;
+    if (line.find('\t') > content) continue;
+    errors.push_back(fmt::format("{}:{}: this line is indented with a tab; YAML needs spaces",
+                                 file_name, number));
+  }
+  return errors;
+}
 
 }  // namespace
 
@@ -298,8 +320,13 @@ tl::expected<FileConfig, Errors> load_yaml(std::string_view text, std::string_vi
   } catch (const std::exception& exception) {
     errors.push_back(fmt::format("{}: {}", file_name, exception.what()));
   }
-  if (!errors.empty()) return tl::make_unexpected(std::move(errors));
-  return result;
+  if (errors.empty()) return result;
+  if (auto explained = explain_redis_conf(counted, file_name)) {
+    errors = {std::move(*explained)};
+  } else if (Errors tabs = tabs_in(counted, file_name); !tabs.empty()) {
+    errors = std::move(tabs);
+  }
+  return tl::make_unexpected(std::move(errors));
 }
 
 tl::expected<FileConfig, Errors> load_file(const std::string& path) {

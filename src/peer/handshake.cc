@@ -7,6 +7,7 @@
 #include <sstream>
 #include <utility>
 
+#include "base/file_text.h"
 #include "base/parse_number.h"
 #include "peer/codec.h"
 
@@ -56,6 +57,18 @@ std::optional<Refusal> judge_access(const Access& access, bool same_machine) {
         "trusted");
   }
   return std::nullopt;
+}
+
+// A dialler uses the bytes of its file, which an editor may have added to.
+std::vector<std::string> spellings_of(const std::string& secret) {
+  std::vector<std::string> spellings{secret};
+  if (secret.empty()) return spellings;
+  for (const std::string_view front : {std::string_view(), kByteOrderMark}) {
+    for (const std::string_view back : {"", "\r", " ", " \r"}) {
+      spellings.push_back(fmt::format("{}{}{}", front, meant_secret(secret), back));
+    }
+  }
+  return spellings;
 }
 
 Refusal wrong_secret() {
@@ -313,7 +326,10 @@ HandshakeStep AcceptorHandshake::greeted(const Frame& frame, const AcceptorConte
     return welcome_or(judge_node(greeting_, context.identity));
   }
   const std::string nonce = random_nonce();
-  proof_.emplace(access.secret, said(greeting_, nonce));
+  for (const std::string& secret : spellings_of(access.secret)) {
+    candidates_.emplace_back(secret, said(greeting_, nonce));
+  }
+  proof_.emplace(candidates_.front());
   return status_line(fmt::format("{} {}", kChallenge, nonce));
 }
 
@@ -321,7 +337,10 @@ HandshakeStep AcceptorHandshake::proven(const Frame& frame, const AcceptorContex
   if (frame.kind != Frame::Kind::kWords || frame.words.size() != 2 || frame.words[0] != kProof) {
     return Refusal{"ERR", "a proof of the peer secret is expected: prove <proof>"};
   }
-  if (!proof_->holds(frame.words[1], about_dialler())) return wrong_secret();
+  const auto used = std::ranges::find_if(
+      candidates_, [&](const Proof& each) { return each.holds(frame.words[1], about_dialler()); });
+  if (used == candidates_.end()) return wrong_secret();
+  proof_.emplace(*used);
   knows_secret_ = true;
   return welcome_or(judge_node(greeting_, context.identity));
 }

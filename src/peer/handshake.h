@@ -109,7 +109,8 @@ class AcceptorHandshake {
   HandshakeStep proven(const Frame& frame, const AcceptorContext& context);
 
   Greeting greeting_;
-  std::optional<Proof> proof_;  // set when the acceptor's nonce is sent
+  std::optional<Proof> proof_;     // set when the acceptor's nonce is sent
+  std::vector<Proof> candidates_;  // one for each spelling of the secret
   bool knows_secret_ = false;
 };
 

@@ -32,7 +32,8 @@ class PeerServices {
 
 // Who may connect to the peer port.
 inline peer::Access access_of(const Config& config) {
-  return {config.raft.secret, config.server.protected_mode, !config.server.requirepass.empty()};
+  return {verbatim_secret(config, config.raft.secret), config.server.protected_mode,
+          !config.server.requirepass.empty()};
 }
 
 }  // namespace kvorum::server

@@ -58,8 +58,9 @@ Status make_folder(const std::string& folder) {
   std::error_code error;
   const fs::path path = without_trailing_slash(folder);
   if (path.has_parent_path()) fs::create_directories(path.parent_path(), error);
-  if (!error && ::mkdir(path.c_str(), 0700) != 0 && !fs::is_directory(path, error) && !error) {
-    error = std::make_error_code(std::errc::not_a_directory);
+  if (!error && ::mkdir(path.c_str(), 0700) != 0) {
+    const int cause = errno == EEXIST ? ENOTDIR : errno;
+    if (!fs::is_directory(path, error)) error = {cause, std::generic_category()};
   }
   if (error) return fail("could not make the folder {}: {}", folder, error.message());
   return ok();

@@ -116,5 +116,5 @@ groups:
         expr: kvorum_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.file }} on {{ $labels.instance }} has less than 14 days left"
+          summary: "The certificate for {{ $labels.use }} on {{ $labels.instance }} has less than 14 days left"
           description: Renew the certificate. The node needs no restart; see docs/operations/tls.md.

@@ -7,6 +7,8 @@
 #include <set>
 
 #include "base/bytes.h"
+#include "base/file_text.h"
+#include "command/acl/foreign_rules.h"
 #include "command/introspection/key_specs.h"
 
 namespace kvorum::command::acl {
@@ -31,7 +33,7 @@ Status check_passwords(Args rules, const CommandTable& known) {
     if (!rules[i].starts_with('>')) continue;
     const bool split = i + 1 < rules.size() && !rules[i + 1].starts_with('(') &&
                        !rules[i + 1].starts_with('<') && !rules[i + 1].starts_with('+') &&
-                       !changed_by({.name = "any"}, {std::string(rules[i + 1])}, &known);
+                       !user_of_file("any", {std::string(rules[i + 1])}, known);
     if (rules[i].size() > 1 && !split) continue;
     return fail(
         "ERR a password is empty, or the word after it is no rule. Write a password with spaces as "
@@ -41,10 +43,11 @@ Status check_passwords(Args rules, const CommandTable& known) {
 }
 
 Result<User> parse_user_line(Args words, const CommandTable& known) {
-  if (words.size() < 2 || words[0] != "user") return fail("ERR a line begins with: user <name>");
+  if (words.size() < 2 || lower_case(words[0]) != "user")
+    return fail("ERR a line begins with: user <name>");
   if (Status s = check_passwords(words.subspan(2), known); !s) return tl::unexpected(s.error());
   return join_selectors(words.subspan(2)).and_then([&](const Rules& rules) {
-    return changed_by({.name = std::string(words[1])}, rules, &known);
+    return user_of_file(words[1], rules, known);
   });
 }
 
@@ -147,8 +150,7 @@ std::string line_of(const User& user) {
 }
 
 Result<std::vector<User>> parse_users(std::string_view lines, const CommandTable& known) {
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-  if (lines.starts_with(kByteOrderMark)) lines.remove_prefix(kByteOrderMark.size());
+  lines = without_byte_order_mark(lines);
   std::vector<User> users;
   std::set<std::string, std::less<>> names;
   for (size_t number = 1; !lines.empty(); ++number) {

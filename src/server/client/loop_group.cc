@@ -56,10 +56,11 @@ void LoopGroup::accept(net::Socket socket, const PortPolicy& port) {
   loop_of(id).post(ClientLoop::Accepted{std::move(socket), id, nullptr, &port});
 }
 
-void LoopGroup::accept_relayed(net::Fd socket, const net::Endpoints& client) {
+void LoopGroup::accept_relayed(net::Fd socket, const net::Endpoints& client,
+                               const PortPolicy& port) {
   uint64_t id = next_session_id();
   loop_of(id).post(ClientLoop::Accepted{net::Socket(std::move(socket), nullptr), id,
-                                        std::make_unique<const net::Endpoints>(client)});
+                                        std::make_unique<const net::Endpoints>(client), &port});
 }
 
 // The mailbox needs no limit, because every task belongs to a client that waits for a reply.

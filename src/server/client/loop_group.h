@@ -41,8 +41,8 @@ class LoopGroup final : public replica::ClientGateway {
   // Passes a new connection to the next loop. Any thread. Connections are numbered (CLIENT ID) in
   // the order of these calls.
   void accept(net::Socket socket, const PortPolicy& port);
-  // The same for a socket that carries the commands of an HTTP client.
-  void accept_relayed(net::Fd socket, const net::Endpoints& client);
+  // The same for a socket that carries the commands of an HTTP client, or of the DNS port.
+  void accept_relayed(net::Fd socket, const net::Endpoints& client, const PortPolicy& port);
 
   // The number of connections that were accepted and are not closed. The code that accepts a
   // connection increments it.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/feature_level.h"
+#include "base/file_text.h"
 #include "command/acl/permissions.h"
 #include "config/read_file.h"
 #include "server/client/client_lines.h"
@@ -19,12 +20,19 @@ namespace acl = command::acl;
 
 namespace {
 
+void add_configured_password(acl::User& user, const Config& config, const std::string& password) {
+  if (password.empty()) return;
+  user.any_password = false;
+  user.password_hashes.push_back(acl::hash_password(password));
+  const std::string& verbatim = verbatim_secret(config, password);
+  if (verbatim != password) user.password_hashes.push_back(acl::hash_password(verbatim));
+}
+
 // For PortPolicy::Login::kPassword. It may see no key.
-std::shared_ptr<const Account> make_port_account(std::string_view password) {
+std::shared_ptr<const Account> make_port_account(const Config& config, std::string_view password) {
   auto account = std::make_shared<Account>();
   account->user = acl::open_user();
-  account->user.any_password = password.empty();
-  if (!password.empty()) account->user.password_hashes.push_back(acl::hash_password(password));
+  add_configured_password(account->user, config, std::string(password));
   return account;
 }
 
@@ -40,6 +48,7 @@ Result<acl::StoredUsers> read_users_file(const std::string& path,
     return fail("{} has more than {} bytes: add users with ACL SETUSER", path,
                 config::kFileBytesMax);
   }
+  if (is_utf16(*text)) return fail("{} is UTF-16; save it as UTF-8", path);
   const Result<std::vector<acl::User>> users = acl::parse_users(*text, table);
   if (!users) return fail("{}:{}", path, users.error().message);
   for (const acl::User& user : *users) stored[user.name] = acl::encode(user);
@@ -82,10 +91,7 @@ std::shared_ptr<const Account> Users::make_account(std::string_view stored) cons
     account->permissions =
         acl::encode({.name = user.name, .enabled = true, .selectors = user.selectors});
   }
-  if (user.name == acl::kDefaultUser && !requirepass_.empty()) {
-    user.any_password = false;
-    user.password_hashes.push_back(acl::hash_password(requirepass_));
-  }
+  if (user.name == acl::kDefaultUser) add_configured_password(user, loop_.config(), requirepass_);
   return account;
 }
 
@@ -158,7 +164,7 @@ void Users::admit(Session& session) {
   }
   if (uses_port_password(session)) {
     std::shared_ptr<const Account>& account = port_accounts_[session.port];
-    if (account == nullptr) account = make_port_account(session.port->password);
+    if (account == nullptr) account = make_port_account(loop_.config(), session.port->password);
     session.account = account;
     session.authenticated = false;
     return;

@@ -139,9 +139,12 @@ std::string consistency_text(const Session& session) {
 }
 
 std::optional<Consistency> consistency_of(std::string_view word) {
-  if (same_word(word, "linearizable")) return Consistency::kLinearizable;
-  if (same_word(word, "lease")) return Consistency::kLease;
-  if (same_word(word, "eventual")) return Consistency::kEventual;
+  const auto is = [word](std::string_view name, std::string_view long_name) {
+    return same_word(word, name) || same_word(word, long_name);
+  };
+  if (is("linearizable", "linearizableread")) return Consistency::kLinearizable;
+  if (is("lease", "leaseread")) return Consistency::kLease;
+  if (is("eventual", "eventualconsistency")) return Consistency::kEventual;
   return std::nullopt;
 }
 

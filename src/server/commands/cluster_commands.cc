@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "base/key_slot.h"
 #include "command/acl/permissions.h"
 #include "command/parse.h"
 #include "server/client/client_loop.h"
 #include "server/commands/command_rows.h"
-#include "server/topology/key_slot.h"
 #include "server/topology/topology.h"
 #include "state/keyspace.h"
 

@@ -5,10 +5,10 @@
 #include <cstdint>
 #include <string_view>
 
-namespace kvorum::server {
+namespace kvorum {
 
 inline constexpr int64_t kSlots = 16384;
 
 int64_t key_slot(std::string_view key);
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -1,8 +1,8 @@
-#include "server/topology/key_slot.h"
+#include "base/key_slot.h"
 
 #include <array>
 
-namespace kvorum::server {
+namespace kvorum {
 
 namespace {
 
@@ -35,4 +35,4 @@ int64_t key_slot(std::string_view key) {
   return crc % kSlots;
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum
