@@ -55,6 +55,8 @@ constexpr Subcommand kSubcommands[] = {
      "Print the changes of keys, render a file, or run a program", cli::run_watch},
     {Group::kClient, "log", " <key>", "List the versions of a key", cli::run_log},
     {Group::kClient, "rollback", " <key> <id>", "Restore a version of a key", cli::run_rollback},
+    {Group::kClient, "check-dns", "", "List the keys that DNS skips, with the reasons",
+     maintenance::run_check_dns},
     {Group::kClient, "import", " <source>", import::kSummary, import::run_import},
 };
 

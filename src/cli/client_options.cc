@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "base/file_text.h"
 #include "config/read_file.h"
 
 namespace kvorum::cli {
@@ -25,12 +26,17 @@ Result<std::string> read_password(const std::string& file) {
     const char* password = std::getenv("KVORUM_PASSWORD");
     return password == nullptr ? "" : password;
   }
-  const auto content = config::read_file(file);
-  if (!content) return fail("--password-file: {}", content.error().message);
-  return content->substr(0, content->find('\n'));
+  return read_password_file("--password-file", file);
 }
 
 }  // namespace
+
+Result<std::string> read_password_file(std::string_view flag, const std::string& file) {
+  const auto content = config::read_file(file);
+  if (!content) return fail("{}: {}", flag, content.error().message);
+  if (is_utf16(*content)) return fail("{}: {} is UTF-16; save it as UTF-8", flag, file);
+  return std::string(line_with_secret(*content));
+}
 
 void ClientOptions::add_to(Flags& flags) {
   flags.add("--nodes", &nodes, "Client addresses of the nodes, separated by commas");
@@ -53,11 +59,14 @@ Result<client::Remote> ClientOptions::make_client() const {
   auto context = client::load_tls(tls);
   if (!context) return tl::unexpected(context.error());
   std::vector<Request> greeting;
-  if (!user.empty() || !password->empty()) {
-    greeting.push_back({"AUTH", user.empty() ? "default" : user, *password});
-  }
+  const std::string name = user.empty() ? "default" : user;
+  const std::string meant(meant_secret(*password));
+  if (!user.empty() || !meant.empty()) greeting.push_back({"AUTH", name, meant});
   if (db != 0) greeting.push_back({"SELECT", std::to_string(db)});
-  return client::Remote(std::move(*addresses), std::move(*context), std::move(greeting), timeout);
+  client::Remote remote(std::move(*addresses), std::move(*context), std::move(greeting), timeout);
+  // The password may have been set from the same bytes.
+  if (meant != *password) remote.set_other_login({"AUTH", name, *password});
+  return remote;
 }
 
 }  // namespace kvorum::cli

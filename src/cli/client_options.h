@@ -11,6 +11,9 @@ namespace kvorum::cli {
 
 using client::Request;
 
+// The line with the password, verbatim: see meant_secret().
+Result<std::string> read_password_file(std::string_view flag, const std::string& file);
+
 struct ClientOptions {
   // Adds --nodes, --user, --password-file, --db, --timeout and the TLS flags.
   void add_to(Flags& flags);

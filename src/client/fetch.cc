@@ -12,6 +12,12 @@ Request fetch_all(const std::string& pattern, std::optional<size_t> count,
   return request;
 }
 
+Request limited(Request fetch_all, size_t page_bytes_max, size_t value_bytes_max) {
+  fetch_all.insert(fetch_all.end(), {"MAXBYTES", std::to_string(page_bytes_max), "MAXVALUE",
+                                     std::to_string(value_bytes_max)});
+  return fetch_all;
+}
+
 // reply = [id, [entry...]];  entry = [key, type, id, ttl, value];  field = [name, value, ttl]
 Result<Page> Page::parse(const resp::Value& reply) {
   const auto malformed = [] { return fail("the node sent a malformed list of keys"); };

@@ -21,6 +21,12 @@ inline Request fetch(const std::string& key) {
 Request fetch_all(const std::string& pattern, std::optional<size_t> count = std::nullopt,
                   const std::optional<std::string>& after_key = std::nullopt);
 
+// A page of this size is within the limits of all clients here.
+inline constexpr size_t kPageBytesMax = (8 << 20) - (128 << 10);
+// Adds limits to a FETCHALL. Values that exceed one come as null, and only an empty page is the
+// last.
+Request limited(Request fetch_all, size_t page_bytes_max, size_t value_bytes_max);
+
 struct Entry {
   const std::string& key;
   const std::string& type;  // as TYPE names it

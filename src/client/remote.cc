@@ -37,8 +37,12 @@ Expected<void> Remote::connect_to_current(Deadline deadline) {
     return abandon_node(opened.error().message, Written::kNothing,
                         invalid ? ErrorKind::kRejected : ErrorKind::kNodeFailed);
   }
-  for (const Request& request : greeting_) {
-    const auto reply = exchange(request, deadline);
+  for (Request& request : greeting_) {
+    auto reply = exchange(request, deadline);
+    if (!reply && reply.error().kind == ErrorKind::kWrongPassword && !other_login_.empty()) {
+      reply = exchange(other_login_, deadline);
+      if (reply) request.swap(other_login_);
+    }
     if (reply) continue;
     if (!reply.error().is_reply()) return tl::unexpected(reply.error());
     return abandon_node(reply.error().message, Written::kNothing, ErrorKind::kRejected);
@@ -88,9 +92,12 @@ Expected<resp::Value> Remote::exchange(const Request& request, Deadline deadline
 }
 
 Expected<void> Remote::send(const Request& request, Deadline deadline) {
+  return send_encoded(resp::encode_request(request), deadline);
+}
+
+Expected<void> Remote::send_encoded(std::string_view requests, Deadline deadline) {
   if (!transport_) return not_connected();
-  const Status written =
-      transport_->write(resp::encode_request(request), std::min(deadline, now() + timeout_));
+  const Status written = transport_->write(requests, std::min(deadline, now() + timeout_));
   if (!written) return abandon_node(written.error().message);
   return {};
 }

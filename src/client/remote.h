@@ -26,6 +26,9 @@ class Remote {
         greeting_(std::move(greeting)),
         timeout_(timeout) {}
 
+  // If the first request of the greeting is refused for its password, this one is tried.
+  void set_other_login(Request login) { other_login_ = std::move(login); }
+
   // Does nothing if connected. Otherwise tries each node at most once.
   Expected<void> connect(Deadline deadline = kNever);
   void disconnect();
@@ -36,8 +39,9 @@ class Remote {
   // Repeats call() after kNodeFailed until the deadline. Only for requests that may run twice.
   Expected<resp::Value> call_with_retries(const Request& request, Deadline deadline);
 
-  // For subscriptions and pipelines. These two never connect, and an error reply is a value.
+  // For subscriptions and pipelines. These three never connect, and an error reply is a value.
   Expected<void> send(const Request& request, Deadline deadline = kNever);
+  Expected<void> send_encoded(std::string_view requests, Deadline deadline = kNever);
   // Returns nothing, and stays connected, if no complete reply arrives before the deadline.
   Expected<std::optional<resp::Value>> receive(Deadline deadline);
   // -1 if not connected. Replies may be buffered: call receive(now()) until it returns nothing
@@ -54,6 +58,7 @@ class Remote {
   std::vector<net::Address> nodes_;
   TlsClientContext tls_;
   std::vector<Request> greeting_;
+  Request other_login_;
   Millis timeout_;
   size_t current_ = 0;
   std::unique_ptr<Transport> transport_;

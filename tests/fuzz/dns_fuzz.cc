@@ -26,7 +26,8 @@ std::string_view take_until(std::string_view& text, char separator) {
 }
 
 Change change_of(const std::string& key, std::string_view message) {
-  return change_of_event(client::Event::parse(std::string(client::kChangeChannel) + key, message));
+  return client::change_of_event(
+      client::Event::parse(std::string(client::kChangeChannel) + key, message));
 }
 
 void check_reply(std::string_view query, std::string_view reply) {

@@ -53,7 +53,6 @@ void check_text(const std::string& input) {
   const Json text = Json::parse(json_text(input));
   CHECK(is_utf8(input) ? text == input : text.at("base64") == encode_base64(input));
   CHECK(parse_basic("Basic " + encode_base64("u:" + input)).value().password == input);
-  if (is_host_and_port(input)) CHECK(is_utf8(input) && input.find('/') == std::string::npos);
 }
 
 void check_tags(const std::string& input) {

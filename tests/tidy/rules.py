@@ -50,8 +50,12 @@ MODULES = {
     "src/cli/import": [
         *CLIENT,
         *["config/read_file.h", "src/rdb", "src/state", "src/command", "src/cli"],
+        "src/frontend/dns/zone_file.h",
     ],
-    "src/cli/maintenance": [*SERVER, "src/client", "src/server", "src/node", "src/cli"],
+    "src/cli/maintenance": [
+        *[*SERVER, "src/client", "src/server", "src/node", "src/cli"],
+        "src/frontend/dns/audit.h",
+    ],
     "src/cli": [*CLIENT, "config/read_file.h"],
     "src/allocator.cc": ["src/base"],
     "src/main.cc": ["config", "src/cli"],

@@ -15,6 +15,7 @@
 #include "node/process_signals.h"
 #include "node/recovery/force_new_cluster.h"
 #include "node/recovery/restore.h"
+#include "node/start_check.h"
 #include "server/commands/command_rows.h"
 
 namespace kvorum::maintenance {
@@ -77,6 +78,13 @@ void log_warnings() {
   (void)set_up_logger(options);
 }
 
+bool could_start(const Config& config) {
+  log_warnings();
+  const std::vector<std::string> errors = server::check_start(config);
+  for (const std::string& error : errors) fmt::print(stderr, "kvorum: {}\n", error);
+  return errors.empty();
+}
+
 int restore(NodeCall call) {
   log_warnings();
   return end_with(
@@ -137,8 +145,9 @@ int carry_out(const NodeCommand& command, NodeCommandLine line) {
   if (command.takes_yes) call.yes = std::erase_if(arguments, is_yes) > 0;
   call.startup = config::start_up(static_cast<int>(arguments.size()), arguments.data(),
                                   KVORUM_VERSION, line.more_help);
-  fmt::print("{}", call.startup.output);
   fmt::print(stderr, "{}", call.startup.errors);
+  if (call.startup.check && !could_start(call.startup.config)) return 1;
+  fmt::print("{}", call.startup.output);
   if (!call.startup.run) return call.startup.exit_code;
   if (call.operands.size() != command.operand_count) {
     return refuse_command_line(fmt::format("expected: kvorum {} [<flags>]", line.synopsis));

@@ -1,4 +1,4 @@
-// The subcommands of the kvorum binary that look after a node's files. Main thread only.
+// The subcommands of the kvorum binary that look after a node's files and keys. Main thread only.
 #pragma once
 
 #include "cli/subcommands.h"
@@ -7,5 +7,6 @@ namespace kvorum::maintenance {
 
 int run_check(const cli::Arguments& arguments);
 int run_backup(const cli::Arguments& arguments);
+int run_check_dns(const cli::Arguments& arguments);
 
 }  // namespace kvorum::maintenance

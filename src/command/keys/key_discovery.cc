@@ -10,40 +10,55 @@
 #include "command/strings/string_access.h"
 #include "state/collection/hash.h"
 #include "state/database.h"
+#include "state/string_value.h"
 
 namespace kvorum::command {
 namespace {
 
+constexpr uint64_t kNoFetchLimit = std::numeric_limits<uint64_t>::max();
+
+struct FetchPage {
+  std::optional<std::string_view> after;
+  uint64_t count = kNoFetchLimit;
+  uint64_t bytes_max = kNoFetchLimit;
+  uint64_t value_bytes_max = kNoFetchLimit;
+};
+
 // Collects the entries of a reply, whose number is only known at the end.
 class FetchedKeys {
  public:
-  FetchedKeys(Keyspace& keys, ReplyWriter& reply)
+  FetchedKeys(Keyspace& keys, ReplyWriter& reply, const FetchPage& page = {})
       : keys_(keys),
         reply_(reply),
+        page_(page),
         entries_(
             bytes_, reply.protocol(),
             reply.buffer_bytes_max() - std::min(reply.buffer_bytes_max(), reply.buffer().size())) {}
 
-  uint64_t count() const { return count_; }
-
-  // False: it is too much.
+  // False: the page is full, or it is too much. `record` may be as stored.
   bool add(std::string_view key, const storage::Record& record) {
-    ++count_;
+    const size_t start = bytes_.size();
+    const storage::KeyHeader header = record.header;
+    const bool chunked = header.type == storage::kChunkedString;
     entries_.array(5);
     entries_.bulk(key);
-    entries_.bulk(type_name(record.header.type));
-    entries_.bulk(record.header.modified.to_string());
-    write_time_left(record.header.deadline);
-    if (record.header.type == ValueType::kString) {
-      entries_.bulk(record.value);
-    } else if (record.header.type == ValueType::kHash) {
-      write_fields(Hash(keys_, record.value));
-    } else if (record.header.type == ValueType::kSet) {
-      write_members(Elements(keys_, record.value));
-    } else {
+    entries_.bulk(type_name(chunked ? ValueType::kString : header.type));
+    entries_.bulk(header.modified.to_string());
+    write_time_left(header.deadline);
+    values_ += 6;
+    const size_t value_at = bytes_.size();
+    write_value(record);
+    if (entries_.incomplete()) return false;
+    const bool fits = !is_full();
+    if (!fits && count_ > 0) {
+      bytes_.resize(start);
+      return false;
+    }
+    if (!fits) {
+      bytes_.resize(value_at);
       entries_.null();
     }
-    return !entries_.incomplete();
+    return ++count_ < page_.count && fits;
   }
 
   void finish() {
@@ -55,6 +70,25 @@ class FetchedKeys {
   }
 
  private:
+  // A short value takes a client more memory than its bytes.
+  bool is_full() const {
+    constexpr uint64_t kValueBytesMin = 32;
+    return std::max<uint64_t>(bytes_.size(), values_ * kValueBytesMin) > page_.bytes_max;
+  }
+
+  void write_value(const storage::Record& record) {
+    const ValueType type = record.header.type;
+    if (type == ValueType::kHash) return write_fields(Hash(keys_, record.value));
+    if (type == ValueType::kSet) return write_members(Elements(keys_, record.value));
+    if (type != ValueType::kString && type != storage::kChunkedString) return entries_.null();
+    if (StringValue(keys_.view(), record).size() > page_.value_bytes_max) return entries_.null();
+    entries_.bulk(keys_.keys().whole(record).value);
+  }
+
+  void write_element(std::string_view text) {
+    text.size() > page_.value_bytes_max ? entries_.null() : entries_.bulk(text);
+  }
+
   void write_time_left(UnixMillis deadline) {
     entries_.integer(deadline == 0 ? -1 : static_cast<int64_t>(deadline - keys_.now()));
   }
@@ -65,9 +99,10 @@ class FetchedKeys {
     hash.for_each([this](std::string_view name, const HashField& field) {
       entries_.array(3);
       entries_.bulk(name);
-      entries_.bulk(field.value);
+      write_element(field.value);
       write_time_left(field.deadline);
-      return !entries_.incomplete();
+      values_ += 4;
+      return !entries_.incomplete() && !is_full();
     });
   }
 
@@ -75,16 +110,19 @@ class FetchedKeys {
     if (!spend_elements(keys_, set.count(), entries_)) return;
     entries_.array(set.count());
     set.for_each([this](std::string_view member, std::string_view) {
-      entries_.bulk(member);
-      return !entries_.incomplete();
+      write_element(member);
+      ++values_;
+      return !entries_.incomplete() && !is_full();
     });
   }
 
   Keyspace& keys_;
   ReplyWriter& reply_;
+  const FetchPage page_;
   std::string bytes_;
   ReplyWriter entries_;
   uint64_t count_ = 0;
+  uint64_t values_ = 0;
 };
 
 void fetch(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -96,12 +134,8 @@ void fetch(Keyspace& keys, Args args, ReplyWriter& reply) {
   fetched.finish();
 }
 
-struct FetchPage {
-  std::optional<std::string_view> after;
-  uint64_t count = std::numeric_limits<uint64_t>::max();
-};
-
-std::optional<FetchPage> parse_fetch_page(Args options) {
+// Logged scripts get the result of versions that had no limits on sizes.
+std::optional<FetchPage> parse_fetch_page(Args options, bool logged) {
   FetchPage page;
   for (; options.size() >= 2; options = options.subspan(2)) {
     const int64_t number = parse_integer(options[1]).value_or(0);
@@ -109,6 +143,10 @@ std::optional<FetchPage> parse_fetch_page(Args options) {
       page.after = options[1];
     } else if (is_word(options[0], "count") && number > 0) {
       page.count = static_cast<uint64_t>(number);
+    } else if (is_word(options[0], "maxbytes") && number > 0 && !logged) {
+      page.bytes_max = static_cast<uint64_t>(number);
+    } else if (is_word(options[0], "maxvalue") && number > 0 && !logged) {
+      page.value_bytes_max = static_cast<uint64_t>(number);
     } else {
       break;
     }
@@ -133,20 +171,20 @@ void walk_prefix(Keyspace& keys, std::string_view prefix, std::string_view start
 
 void fetchall(Keyspace& keys, Args args, ReplyWriter& reply) {
   constexpr uint64_t kStepsEach = 150;
-  const std::optional<FetchPage> page = parse_fetch_page(args.subspan(2));
+  const std::optional<FetchPage> page =
+      parse_fetch_page(args.subspan(2), keys.script().messages != nullptr);
   if (!page) return reply.error(errors::kSyntax);
   const acl::User* user = keys.script().user;
   const CommandSpec& row = key_discovery_commands().front();
   const acl::Patterns readable =
       user != nullptr ? acl::keys_readable_with(*user, row) : acl::Patterns{true, {}};
   const Glob glob(args[1]);
-  FetchedKeys fetched(keys, reply);
+  FetchedKeys fetched(keys, reply, *page);
   const auto visit = [&](std::string_view key, const storage::Record& record) {
     if (!keys.spend(kStepsEach + key.size() * (1 + readable.some.size()))) return false;
     const bool wanted = (!page->after || key > *page->after) && !keys.due(record.header) &&
                         glob.matches(key) && readable.allow(key, acl::kMayRead);
-    return !wanted ||
-           (fetched.add(key, keys.keys().whole(record)) && fetched.count() < page->count);
+    return !wanted || fetched.add(key, record);
   };
   walk_prefix(keys, literal_prefix(args[1]).text, page->after.value_or(""), visit);
   fetched.finish();
@@ -178,7 +216,7 @@ constexpr CommandSpec kKeyDiscoveryRows[] = {
      .since = "7.2.0",
      .complexity = "O(N) where N is the number of keys with the pattern's prefix",
      .summary = "Gives the keys that match a pattern, with their values and ids",
-     .syntax = "pattern [AFTER name] [COUNT count]",
+     .syntax = "pattern [AFTER name] [COUNT count] [MAXBYTES bytes] [MAXVALUE bytes]",
      .handler = Read{fetchall},
      .level = kScripts},
     {.name = "fetch",

@@ -1,8 +1,8 @@
 pkg_check_modules(LIBKNOT REQUIRED IMPORTED_TARGET libknot>=3.2 libzscanner)
 
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
 kvorum_module(kvorum_dns
-  SOURCES catalog.cc change.cc feed.cc guard.cc lookup.cc message.cc name_tree.cc notifier.cc
-    records.cc responder.cc serial_steps.cc service.cc settings.cc tcp_clients.cc transfer.cc
+  SOURCES ${sources}
   DEPENDS kvorum_base kvorum_config kvorum_resp kvorum_net kvorum_client
 )
 target_link_libraries(kvorum_dns PRIVATE PkgConfig::LIBKNOT)

@@ -16,7 +16,8 @@ class Backend {
   virtual ~Backend() = default;
   // Serves `socket` as a RESP client, or closes it.
   virtual void accept(net::Fd socket) = 0;
-  virtual std::string password() const = 0;
+  // `verbatim`: with what an editor has added in its file.
+  virtual std::string password(bool verbatim) const = 0;
   // Whether the node has heard from a leader recently enough to answer.
   virtual bool fresh(Monotonic now) const = 0;
   // What this cluster adds to a revision to get a serial. Known once the node serves reads.

@@ -1,5 +1,7 @@
 #include "frontend/dns/catalog.h"
 
+#include <algorithm>
+
 namespace kvorum::dns {
 
 namespace {
@@ -19,16 +21,65 @@ void reset_deadline(Lifetime& lifetime, Monotonic deadline) {
 
 }  // namespace
 
-bool Catalog::apply(const Change& change) {
+std::string Catalog::apply(const Change& change) {
+  using enum Change::Kind;
   tree_.set_revision(change.revision);
-  if (change.kind == Change::Kind::kSet) return set(change.item, change.value);
-  if (change.kind == Change::Kind::kRemove) remove(change.item);
-  if (change.kind == Change::Kind::kExpire) set_deadline(change.item, change.deadline);
-  if (change.kind == Change::Kind::kPersist) set_deadline(change.item, Lifetime::kForever);
-  return true;
+  if (!groups_left_out_.empty() && groups_left_out_.contains(parser_.group_of(change.item.first))) {
+    const bool replaces_all =
+        change.kind == kSet && !change.item.second && groups_left_out_.contains(change.item.first);
+    may_fit_again_ |= change.revision != 0 && (change.kind == kRemove || replaces_all);
+    return {};
+  }
+  if (change.kind == kSet) return set(change);
+  if (change.kind == kRemove) remove(change.item);
+  if (change.kind == kExpire) set_deadline(change.item, change.deadline);
+  if (change.kind == kPersist) set_deadline(change.item, Lifetime::kForever);
+  std::string problem = parser_.parse(change).problem;
+  if (change.withheld && !problem.empty()) leave_out(parser_.group_of(change.item.first));
+  return problem;
 }
 
-bool Catalog::set(const Item& item, const std::string& value) {
+std::optional<std::string> Catalog::leave_out_largest() {
+  // This also limits how often all keys are visited.
+  constexpr size_t kShareMin = 16;
+  std::map<std::string_view, size_t> weights;
+  for (const auto& [name, key] : keys_) {
+    size_t& weight = weights[parser_.group_of(name)];
+    for (const auto& [field, source] : key.sources) weight += source.weight;
+  }
+  const auto largest =
+      std::ranges::max_element(weights, {}, [](const auto& row) { return row.second; });
+  if (largest == weights.end() || largest->second < settings_.options.cache_bytes / kShareMin) {
+    return std::nullopt;
+  }
+  std::string group(largest->first);
+  leave_out(group);
+  return group;
+}
+
+void Catalog::leave_out(std::string_view group) {
+  groups_left_out_.emplace(group);
+  const std::optional<Settings::Place> place = settings_.place_of(group);
+  for (std::string& name : parser_.names_of(group)) {
+    names_left_out_[std::move(name)] |= place->is_service;
+  }
+  for (auto at = keys_.lower_bound(group); at != keys_.end() && at->first.starts_with(group);) {
+    const std::string key = (at++)->first;
+    if (parser_.group_of(key) == group) remove({key, std::nullopt});
+  }
+}
+
+bool Catalog::is_left_out(std::string_view name) const {
+  for (bool below = false; !names_left_out_.empty() && !name.empty(); below = true) {
+    const auto found = names_left_out_.find(name);
+    if (found != names_left_out_.end() && (!below || found->second)) return true;
+    name = parent_of(name);
+  }
+  return false;
+}
+
+std::string Catalog::set(const Change& change) {
+  const Item& item = change.item;
   auto& [name, key] = *keys_.try_emplace(item.first).first;
   key.lifetime.key = name;
   // A string may overwrite a collection.
@@ -45,10 +96,13 @@ bool Catalog::set(const Item& item, const std::string& value) {
   // The event does not say whether the write kept the deadline.
   Lifetime& lifetime = item.second ? source.own : key.lifetime;
   if (lifetime.expires) reset_deadline(lifetime, {});
-  if (!added && source.value == value) return true;
+  if (!added && !source.value.empty() && source.value == change.value) return {};
   if (!added) retract(source);
-  source.value = value;
-  return publish(source);
+  ParsedRecords parsed = parser_.parse(change);
+  std::string value = parsed.records.empty() ? std::string() : change.value;
+  source.value.swap(value);
+  publish(source, parsed.records);
+  return std::move(parsed.problem);
 }
 
 void Catalog::remove(const Item& item) {
@@ -72,7 +126,9 @@ void Catalog::set_deadline(const Item& item, Monotonic deadline) {
   const auto sources = settings_.secondaries.empty() ? std::vector<Source*>() : sources_of(item);
   for (const Source* source : sources) retract(*source);
   lifetime->expires = expires;
-  for (const Source* source : sources) publish(*source);
+  for (Source* source : sources) {
+    publish(*source, parser_.parse(source->own.key, *source->own.field, source->value).records);
+  }
 }
 
 Lifetime* Catalog::lifetime_of(const Item& item) {
@@ -92,18 +148,19 @@ std::vector<Source*> Catalog::sources_of(const Item& item) {
   return sources;
 }
 
-bool Catalog::publish(const Source& source) {
-  bytes_ += bytes_of(source);
-  const auto parsed = parse_records(settings_, source.own.key, *source.own.field, source.value);
-  for (const Record& record : parsed.records) {
-    if (!overflows()) tree_.add(record, source);
+void Catalog::publish(Source& source, const std::vector<Record>& records) {
+  constexpr size_t kRecordWeight = 240;
+  source.weight = bytes_of(source);
+  bytes_ += source.weight;
+  for (const Record& record : records) {
+    tree_.add(record, source);
+    source.weight += kRecordWeight + record.data.size();
   }
-  return !parsed.malformed;
 }
 
 void Catalog::retract(const Source& source) {
   bytes_ -= bytes_of(source);
-  const auto parsed = parse_records(settings_, source.own.key, *source.own.field, source.value);
+  const auto parsed = parser_.parse(source.own.key, *source.own.field, source.value);
   for (const Record& record : parsed.records) tree_.remove(record, source);
 }
 
@@ -120,7 +177,7 @@ void Catalog::checked(const Item& item, int64_t ttl_ms, Monotonic asked) {
   if (lifetime->missing && !was_missing) return;
   lifetime->checked_at = asked;
   if (lifetime->missing) return;
-  lifetime->deadline = ttl_ms == -1 ? Lifetime::kForever : deadline_after(asked, ttl_ms);
+  lifetime->deadline = ttl_ms == -1 ? Lifetime::kForever : client::deadline_after(asked, ttl_ms);
 }
 
 }  // namespace kvorum::dns

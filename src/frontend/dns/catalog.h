@@ -1,6 +1,6 @@
 // Catalog: a copy of the keys under both prefixes, and the tree of their records. Only changes add
 // and remove records. Checks of deadlines merely hide them, because a renewal may still be on its
-// way to this node.
+// way to this node. When memory runs out, the largest group (records.h) is left out.
 #pragma once
 
 #include <map>
@@ -8,20 +8,30 @@
 #include <string>
 #include <utility>
 
-#include "frontend/dns/change.h"
+#include "client/change.h"
 #include "frontend/dns/name_tree.h"
 
 namespace kvorum::dns {
 
+using client::Change;
+using client::Item;
+
 class Catalog {
  public:
-  explicit Catalog(const Settings& settings) : settings_(settings), tree_(settings) {}
+  explicit Catalog(const Settings& settings)
+      : settings_(settings), parser_(settings), tree_(settings) {}
 
-  // Returns false if the value is malformed.
-  bool apply(const Change& change);
+  // Returns why something in the value is skipped, or nothing.
+  std::string apply(const Change& change);
   bool has(const std::string& key) const { return keys_.contains(key); }
   NameTree& tree() { return tree_; }
   bool overflows() const { return bytes_ + tree_.bytes() > settings_.options.cache_bytes; }
+  // Returns the name of the group. Nothing if none has a large share of the memory.
+  std::optional<std::string> leave_out_largest();
+  // Whether the records of this name are missing for that reason.
+  bool is_left_out(std::string_view name) const;
+  // Whether such a group has changed so that it may fit now.
+  bool may_fit_again() const { return may_fit_again_; }
 
   void request_check(const Lifetime& lifetime);
   std::set<Item> take_checks() { return std::exchange(checks_, {}); }
@@ -34,19 +44,24 @@ class Catalog {
     std::map<std::string, Source> sources;  // a string has one, with an empty name
   };
 
-  bool set(const Item& item, const std::string& value);
+  std::string set(const Change& change);
+  void leave_out(std::string_view group);
   void remove(const Item& item);
   void set_deadline(const Item& item, Monotonic deadline);
   Lifetime* lifetime_of(const Item& item);
   std::vector<Source*> sources_of(const Item& item);
-  bool publish(const Source& source);
+  void publish(Source& source, const std::vector<Record>& records);
   void retract(const Source& source);
 
   const Settings& settings_;
-  std::map<std::string, Key> keys_;
+  RecordParser parser_;
+  std::map<std::string, Key, std::less<>> keys_;
   NameTree tree_;
   std::set<Item> checks_;
   size_t bytes_ = 0;
+  std::set<std::string, std::less<>> groups_left_out_;
+  std::map<std::string, bool, std::less<>> names_left_out_;  // true: also those below it
+  bool may_fit_again_ = false;
 };
 
 }  // namespace kvorum::dns

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/instance.h"
 #include "resp/quoting.h"
 
 namespace kvorum::dns {
@@ -15,6 +16,8 @@ constexpr std::chrono::seconds kSilenceMax{30};
 constexpr size_t kWarningsPerProbeMax = 20;
 constexpr size_t kLoggedBytesMax = 300;
 constexpr size_t kKeysPerPage = 1000;
+// As in events.
+constexpr size_t kRecordValueBytesMax = 8 << 20;
 
 // The reply of PTTL, or of HPTTL for one field. A field is also missing if its key changed type.
 int64_t ttl_in(const resp::Value& reply) {
@@ -54,28 +57,37 @@ void Feed::call(const client::Request& request) {
 void Feed::connect() {
   timer_.every(kProbePeriod);
   const std::string& records = settings_.options.record_prefix;
-  attempt_ = Attempt{client::Follower(
-      {client::prefix_pattern(records), client::prefix_pattern(settings_.service_prefix)})};
-  catalog_.emplace(settings_);
-  const client::Request hello{"HELLO",   "3",  "AUTH", settings_.options.user, backend_.password(),
-                              "SETNAME", "dns"};
+  attempt_ = Attempt{client::Follower(settings_.patterns()), clock_.monotonic()};
+  catalog_ = std::make_shared<Catalog>(settings_);
+  const client::Request hello{
+      "HELLO",   "3",  "AUTH", settings_.options.user, backend_.password(verbatim_password_),
+      "SETNAME", "dns"};
   link_.call({&hello, 1}, [this](const resp::Value& reply) {
-    if (reply.is_error()) abandon(client::classify(reply.text));
+    if (!reply.is_error()) return;
+    const client::Error error = client::classify(reply.text);
+    if (error.kind == client::ErrorKind::kWrongPassword) verbatim_password_ = !verbatim_password_;
+    abandon(error);
   });
   if (!link_.is_open()) return;
   // A node that is behind would omit keys whose renewals it lacks, and no event would add them.
   call({"CLIENT", "CONSISTENCY", "LEASE"});
-  call({"FETCH", records, settings_.service_prefix});
+  call({"FETCH", records, settings_.service_prefixes.front()});
   link_.subscribe(attempt_->follower.subscription(),
                   [this](const resp::Value& message) { on_message(message); });
   load();
+  start_checks();
 }
 
 // A watch goes quiet when its user loses access to the keys, but a read fails.
 void Feed::probe() {
+  // Loading takes a small share of the time, however often a group that does not fit changes.
+  constexpr int kPausesPerLoad = 20;
   warnings_ = 0;
-  if (!link_.awaits_reply()) {
-    call({"FETCH", settings_.options.record_prefix, settings_.service_prefix});
+  if (loaded_ && catalog_->may_fit_again() &&
+      loop_.now() > attempt_->begun + kPausesPerLoad * load_time_) {
+    reload();
+  } else if (!link_.awaits_reply()) {
+    call({"FETCH", settings_.options.record_prefix, settings_.service_prefixes.front()});
   } else if (loop_.now() - link_.active_at() > kSilenceMax) {
     abandon("the node does not reply");
   }
@@ -87,16 +99,29 @@ void Feed::on_link_lost(const client::Error& error) {
 
 void Feed::abandon(const client::Error& why) {
   if (why.message != last_failure_ && why.kind != client::ErrorKind::kLoading) {
-    backend_.warn(
-        fmt::format("DNS answers SERVFAIL until it can load its records: {}", why.message));
+    const bool denied = why.lacks_access() || why.kind == client::ErrorKind::kWrongPassword;
+    const std::string until =
+        denied ? fmt::format("dns.user '{}' may read the keys {}* and {}*", settings_.options.user,
+                             settings_.options.record_prefix, settings_.service_prefixes.front())
+               : "it can load its records";
+    backend_.warn(fmt::format("DNS answers SERVFAIL until {}: {}", until, why.message));
   }
   last_failure_ = why.message;
   disconnect();
 }
 
+void Feed::reload() {
+  const Monotonic patience = std::chrono::milliseconds(settings_.options.max_stale_ms);
+  const Monotonic until =
+      loaded_ ? loop_.now() + std::max(patience, 3 * load_time_) : served_until_;
+  disconnect();
+  served_until_ = until;
+}
+
 // The caller may still be using the catalog, so the timer discards it.
 void Feed::disconnect() {
   loaded_ = false;
+  served_until_ = {};
   link_.close();
   timer_.once({});
 }
@@ -108,6 +133,7 @@ void Feed::discard() {
   timer_.once(retry_delay_);
   attempt_.reset();
   catalog_.reset();
+  if (catalog() == nullptr) served_.reset();
   on_checked_();
 }
 
@@ -116,9 +142,14 @@ void Feed::on_message(const resp::Value& message) {
   if (!step) return abandon(step.error());
   if (!step->event) return;
   const client::Event& event = *step->event;
-  if (event.kind == client::Event::Kind::kLost) return abandon("events were lost");
+  if (event.kind == client::Event::Kind::kLost) return reload();
   if (event.kind == client::Event::Kind::kSync) return commit();
-  Change change = change_of_event(event);
+  Change change = client::change_of_event(event);
+  const std::optional<Settings::Place> place = settings_.place_of(event.key);
+  if (place && place->is_service && change.value.size() > client::kInstanceBytesMax) {
+    std::string().swap(change.value);
+    change.withheld = change.kind == Change::Kind::kSet;
+  }
   attempt_->revision = change.revision;
   const std::string& key = change.item.first;
   if (change.kind == Change::Kind::kReplace ||
@@ -136,6 +167,13 @@ void Feed::on_message(const resp::Value& message) {
   enqueue(std::move(change));
 }
 
+// A collection takes several times as much memory in the catalog as in a page.
+client::Request Feed::limited(client::Request fetch_all, bool of_services) const {
+  const size_t page_bytes = std::max(2 * kRecordValueBytesMax, settings_.options.cache_bytes / 8);
+  return client::limited(std::move(fetch_all), page_bytes,
+                         of_services ? client::kInstanceBytesMax : kRecordValueBytesMax);
+}
+
 void Feed::load() {
   const auto take = [this, asked = clock_.monotonic()](const resp::Value& reply) {
     const Result<client::Page> page = attempt_->follower.take_page(reply);
@@ -144,17 +182,23 @@ void Feed::load() {
       for (const Change& change : changes_of_entry(entry, 0, asked)) apply(change);
     }
     if (!attempt_->follower.has_all_pages()) return load();
+    load_time_ = clock_.monotonic() - attempt_->begun;
     catalog_->tree().set_serial_offset(backend_.serial_offset());
-    catalog_->tree().start_journal(revision_of(page->id));
+    catalog_->tree().start_journal(client::revision_of(page->id));
     call({"CLIENT", "CONSISTENCY", "EVENTUAL"});
     commit();
   };
-  call(attempt_->follower.page_request(kKeysPerPage), take);
+  client::Request request = attempt_->follower.page_request(kKeysPerPage);
+  const bool of_services = request[1] != client::prefix_pattern(settings_.options.record_prefix);
+  call(limited(std::move(request), of_services), take);
 }
 
 void Feed::fetch(const std::string& key) {
   ++attempt_->fetches;
-  call(client::fetch(key), [this, key, asked = clock_.monotonic()](const resp::Value& reply) {
+  const std::optional<Settings::Place> place = settings_.place_of(key);
+  const client::Request request =
+      limited(client::fetch_all(client::literal_pattern(key), 1), place && place->is_service);
+  call(request, [this, key, asked = clock_.monotonic()](const resp::Value& reply) {
     const Result<client::Page> page = client::Page::parse(reply);
     if (!page) return abandon(client::Error{page.error()});
     // A missing key is removed by its own event, together with the rest of that transaction.
@@ -172,9 +216,7 @@ void Feed::enqueue(Change change) {
   const auto& [key, field] = change.item;
   attempt_->pending_bytes +=
       sizeof change + key.size() + (field ? field->size() : 0) + change.value.size();
-  if (attempt_->pending_bytes > settings_.options.cache_bytes) {
-    return abandon("too much changed at once; increase dns.cache_bytes");
-  }
+  if (attempt_->pending_bytes > settings_.options.cache_bytes) return reload();
   attempt_->pending.push_back(std::move(change));
 }
 
@@ -185,28 +227,41 @@ void Feed::commit() {
   for (const Change& change : std::exchange(attempt_->pending, {})) apply(change);
   if (!link_.is_open()) return;
   loaded_ = true;
+  if (served_ != catalog_) {
+    served_ = catalog_;
+    on_checked_();
+  }
   retry_delay_ = {};
   last_failure_.clear();
 }
 
 void Feed::apply(const Change& change) {
   if (!link_.is_open()) return;
-  if (!catalog_->apply(change) && ++warnings_ <= kWarningsPerProbeMax) {
-    std::string message = "DNS skips a malformed record or instance in the key ";
-    resp::append_quoted(message, change.item.first.substr(0, kLoggedBytesMax));
-    backend_.warn(message);
+  const std::string problem = catalog_->apply(change);
+  if (!problem.empty() && ++warnings_ <= kWarningsPerProbeMax) {
+    warn_about(change.item.first, problem + " ('kvorum check-dns' lists all such keys)");
   }
-  if (catalog_->overflows()) abandon("they need more memory; increase dns.cache_bytes");
+  while (catalog_->overflows()) {
+    const std::optional<std::string> group = catalog_->leave_out_largest();
+    if (!group) return abandon("they need more memory; increase dns.cache_bytes");
+    warn_about(*group, "needs too much memory, and gets SERVFAIL; increase dns.cache_bytes");
+  }
+}
+
+void Feed::warn_about(const std::string& key, std::string_view problem) {
+  std::string message = "DNS skips ";
+  resp::append_quoted(message, key.substr(0, kLoggedBytesMax));
+  backend_.warn(fmt::format("{}, which {}", message, problem));
 }
 
 void Feed::start_checks() {
-  if (!loaded_ || attempt_->checks > 0) return;
-  for (const Item& item : catalog_->take_checks()) {
+  if (catalog() == nullptr || !link_.is_open() || attempt_->checks > 0) return;
+  for (const Item& item : served_->take_checks()) {
     ++attempt_->checks;
     std::vector<std::string> command{"PTTL", item.first};
     if (item.second) command = {"HPTTL", item.first, "FIELDS", "1", *item.second};
     call(command, [this, item, asked = clock_.monotonic()](const resp::Value& reply) {
-      catalog_->checked(item, ttl_in(reply), asked);
+      served_->checked(item, ttl_in(reply), asked);
       if (--attempt_->checks == 0) on_checked_();
     });
   }

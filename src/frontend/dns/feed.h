@@ -1,8 +1,10 @@
 // Feed: keeps a Catalog current as a RESP client of its own node. It subscribes, loads the keys,
 // and then applies events at each `sync`. After any error it discards the catalog and starts over.
+// If it has only fallen behind, the old catalog is served for a while, until the new one is loaded.
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,7 +23,7 @@ class Feed final : private client::LocalLink::Owner {
        std::function<void()> on_checked);
 
   // Null unless it is complete.
-  Catalog* catalog() { return loaded_ ? &*catalog_ : nullptr; }
+  Catalog* catalog() { return loaded_ || loop_.now() < served_until_ ? served_.get() : nullptr; }
   // Sends the checks that answers have requested, unless a round is still running.
   void start_checks();
 
@@ -32,6 +34,7 @@ class Feed final : private client::LocalLink::Owner {
   void probe();
   void abandon(const client::Error& why);
   void abandon(const char* why) { abandon(client::Error{{why}}); }
+  void reload();
   void disconnect();
   void discard();
   // Does nothing after a failure. `on_reply` gets no error but that of a wrong type.
@@ -39,11 +42,13 @@ class Feed final : private client::LocalLink::Owner {
   void call(const client::Request& request, OnReply on_reply);
   void call(const client::Request& request);
   void on_message(const resp::Value& message);
+  client::Request limited(client::Request fetch_all, bool of_services) const;
   void load();
   void fetch(const std::string& key);
   void enqueue(Change change);
   void commit();
   void apply(const Change& change);
+  void warn_about(const std::string& key, std::string_view problem);
 
   net::EventLoop& loop_;
   const Settings& settings_;
@@ -59,6 +64,7 @@ class Feed final : private client::LocalLink::Owner {
   // What belongs to one connection.
   struct Attempt {
     client::Follower follower;
+    Monotonic begun{0};
     std::vector<Change> pending{};
     size_t pending_bytes = 0;
     uint64_t revision = 0;  // of the last event
@@ -66,8 +72,12 @@ class Feed final : private client::LocalLink::Owner {
     size_t checks = 0;
   };
   std::optional<Attempt> attempt_;
-  std::optional<Catalog> catalog_;
+  std::shared_ptr<Catalog> catalog_;
+  std::shared_ptr<Catalog> served_;  // the same once it is loaded
+  Monotonic served_until_{0};        // otherwise
+  Monotonic load_time_{0};
   bool loaded_ = false;
+  bool verbatim_password_ = false;
 };
 
 }  // namespace kvorum::dns

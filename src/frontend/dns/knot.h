@@ -8,7 +8,9 @@
 extern "C" {
 #include <libknot/cookies.h>
 #include <libknot/packet/pkt.h>
+#include <libknot/rrset-dump.h>
 #include <libknot/rrtype/soa.h>
+#include <libknot/tsig-op.h>
 #include <libzscanner/scanner.h>
 }
 

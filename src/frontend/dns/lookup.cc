@@ -27,13 +27,15 @@ Lookup::Outcome Lookup::answer(Catalog& catalog, const Query& query, Monotonic a
   arrived_ = arrived;
   now_ = now;
   uncertain_ = false;
+  refers_ = false;
   answered_ = nullptr;
   targets_.clear();
   aliases_.clear();
   const uint16_t code = follow(query.name(), query.type());
   const bool truncated = message_.full();
   add_addresses();
-  return {code, truncated, uncertain_};
+  // RFC 9471 3.1: a referral needs all its glue.
+  return {code, truncated || (refers_ && message_.full()), uncertain_};
 }
 
 void Lookup::rotate() {
@@ -55,6 +57,7 @@ Lookup::Place Lookup::locate(std::string_view name) const {
 
 uint16_t Lookup::follow(std::string_view name, uint16_t type) {
   while (aliases_.size() < kAliasesMax && std::ranges::count(aliases_, name) == 0) {
+    if (catalog_->is_left_out(name)) return KNOT_RCODE_SERVFAIL;
     const auto [node, apex, delegation] = locate(name);
     if (apex == nullptr && (node == nullptr || node->sets.empty())) {
       return aliases_.empty() ? KNOT_RCODE_REFUSED : KNOT_RCODE_NOERROR;
@@ -62,7 +65,7 @@ uint16_t Lookup::follow(std::string_view name, uint16_t type) {
     // RFC 4035 3.1.4.1: the parent answers for DS.
     if (delegation != nullptr && (type != KNOT_RRTYPE_DS || delegation->name != name)) {
       message_.begin_authority();
-      add_set(delegation->name, *delegation, KNOT_RRTYPE_NS);
+      refers_ = add_set(delegation->name, *delegation, KNOT_RRTYPE_NS);
       break;
     }
     message_.set_authoritative();
@@ -70,7 +73,7 @@ uint16_t Lookup::follow(std::string_view name, uint16_t type) {
       add_negative(apex->name, *apex);
       return KNOT_RCODE_NXDOMAIN;
     }
-    if (node == apex || !add_set(name, *node, KNOT_RRTYPE_CNAME)) {
+    if (!add_alias(name, *node)) {
       if (add_answer(name, *node, type)) break;
       apex != nullptr ? add_negative(apex->name, *apex) : add_negative(name, *node);
       break;
@@ -81,15 +84,23 @@ uint16_t Lookup::follow(std::string_view name, uint16_t type) {
   return KNOT_RCODE_NOERROR;
 }
 
+bool Lookup::add_alias(std::string_view name, const NameNode& node) {
+  const uint16_t type = node.alias_type();
+  if (type == kHostAlias) answered_ = node.find(type);
+  return type != 0 && add_set(name, node, type);
+}
+
 bool Lookup::add_answer(std::string_view name, const NameNode& node, uint16_t type) {
   if (type == KNOT_RRTYPE_ANY) {  // RFC 8482 4.1
     type = node.sets.empty() ? uint16_t{KNOT_RRTYPE_SOA} : node.sets.begin()->first;
   }
   const uint32_t ttl = settings_.options.ttl_s;
-  answered_ = node.find(type);
+  if (type == kHostAlias) return false;
+  const RecordSet* const set = node.find(type);
+  if (answered_ == nullptr) answered_ = set;
   if (type == KNOT_RRTYPE_SOA && node.is_apex()) {
     const NameTree& tree = catalog_->tree();
-    const auto left = answered_ != nullptr ? ttl_of(answered_->members.begin()->second) : ttl;
+    const auto left = set != nullptr ? ttl_of(set->members.begin()->second) : ttl;
     message_.add(name, type, left.value_or(0), tree.soa(node, tree.serial()));
     return true;
   }
@@ -103,6 +114,7 @@ bool Lookup::add_answer(std::string_view name, const NameNode& node, uint16_t ty
 bool Lookup::add_set(std::string_view owner, const NameNode& node, uint16_t type) {
   const RecordSet* set = node.find(type);
   if (set == nullptr) return false;
+  if (type == kHostAlias) type = KNOT_RRTYPE_CNAME;
   live_.clear();
   uint32_t ttl = settings_.options.ttl_s;
   size_t bytes = 0;

@@ -34,6 +34,7 @@ class Lookup {
 
   Place locate(std::string_view name) const;
   uint16_t follow(std::string_view name, uint16_t type);
+  bool add_alias(std::string_view name, const NameNode& node);
   bool add_answer(std::string_view name, const NameNode& node, uint16_t type);
   bool add_set(std::string_view owner, const NameNode& node, uint16_t type);
   void add_negative(std::string_view zone, const NameNode& apex);
@@ -48,6 +49,7 @@ class Lookup {
   Monotonic arrived_{0};
   Monotonic now_{0};
   bool uncertain_ = false;
+  bool refers_ = false;  // the answer is a referral
   const RecordSet* answered_ = nullptr;
   std::vector<std::string_view> live_;  // the data of the last set
   std::vector<std::string_view> targets_;

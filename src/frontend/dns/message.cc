@@ -39,7 +39,7 @@ bool Query::parse(std::string_view bytes) {
   knot_pkt_clear(packet_.get());
   packet_->qname_size = 0;
   packet_->size = bytes.copy(reinterpret_cast<char*>(packet_->wire), kMessageBytesMax);
-  return knot_pkt_parse(packet_.get(), KNOT_PF_KEEPWIRE) == KNOT_EOK && packet_->qname_size > 0;
+  return knot_pkt_parse(packet_.get(), KNOT_PF_NULL) == KNOT_EOK && packet_->qname_size > 0;
 }
 
 std::string_view Query::name() const {

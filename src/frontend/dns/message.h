@@ -23,7 +23,8 @@ class Query {
  public:
   Query();
 
-  // `bytes` must contain at least a header. Returns false if the rest is malformed.
+  // `bytes` must contain at least a header. Returns false if the rest is malformed. A signature
+  // is taken off the packet's bytes.
   bool parse(std::string_view bytes);
   const knot_pkt* packet() const { return packet_.get(); }
   std::string_view name() const;

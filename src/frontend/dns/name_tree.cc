@@ -20,15 +20,17 @@ size_t bytes_of(const JournalEntry& entry) {
 // Whether a change of this type can also hide, reveal or move other records.
 bool affects_others(const NameNode& node, uint16_t type) {
   if (type == KNOT_RRTYPE_SOA || type == KNOT_RRTYPE_NS) return true;
+  if (node.sets.contains(kHostAlias)) return true;
   const RecordSet* alias = node.find(KNOT_RRTYPE_CNAME);
   return alias != nullptr && (node.is_apex() || node.sets.size() > 1 || alias->members.size() > 1);
 }
 
-// Whether a record's TTL at the secondaries depends on having `source` besides the `others`.
-bool decides_ttl(const Settings& settings, const Source& source,
-                 const std::set<const Source*>& others) {
-  return !settings.secondaries.empty() && !source.expires() && !others.empty() &&
-         std::ranges::all_of(others, &Source::expires);
+// The zone above `apex` has its NS records, and the addresses that they point to.
+bool concerns_parent(const NameNode& apex, const NameNode& node, uint16_t type) {
+  if (type == KNOT_RRTYPE_SOA || type == KNOT_RRTYPE_NS) return &node == &apex;
+  const RecordSet* servers = apex.find(KNOT_RRTYPE_NS);
+  return (type == KNOT_RRTYPE_A || type == KNOT_RRTYPE_AAAA) && servers != nullptr &&
+         servers->members.contains(std::string(node.name));
 }
 
 }  // namespace
@@ -40,6 +42,12 @@ const RecordSet* NameNode::find(uint16_t type) const {
 
 bool NameNode::is_apex() const {
   return configured || sets.contains(KNOT_RRTYPE_SOA);
+}
+
+uint16_t NameNode::alias_type() const {
+  if (sets.empty() || is_apex()) return 0;
+  if (sets.contains(KNOT_RRTYPE_CNAME)) return KNOT_RRTYPE_CNAME;
+  return sets.begin()->first == kHostAlias ? kHostAlias : 0;
 }
 
 const NameNode* NameNode::apex() const {
@@ -89,12 +97,21 @@ void NameTree::add(const Record& record, const Source& source) {
   RecordSet& set = node.sets[record.type];
   const auto [member, added] = set.members.try_emplace(record.data);
   if (set.members.size() == 1) set.first = member;
-  if (decides_ttl(settings_, source, member->second)) {
-    note_change(node, {revision_, record, false, true});
-    note_change(node, {revision_, record, true, false});
-  }
+  const bool expired_before = set.expiring > 0;
+  set.expiring -= all_expire(member->second) ? 1U : 0U;
   if (member->second.insert(&source).second) bytes_ += kRecordOverheadBytes + record.data.size();
-  if (added) note_change(node, {revision_, record, true, source.expires()});
+  set.expiring += all_expire(member->second) ? 1U : 0U;
+  const bool expires = set.expiring > 0;
+  if (expires != expired_before && (!added || set.members.size() > 1)) {
+    note_change(node, record.type, std::nullopt);
+  } else if (added) {
+    note_change(node, record.type, JournalEntry{revision_, record, true, expires});
+  }
+}
+
+bool NameTree::all_expire(const std::set<const Source*>& sources) const {
+  return !settings_.secondaries.empty() && !sources.empty() &&
+         std::ranges::all_of(sources, &Source::expires);
 }
 
 // The record is already gone if its source lists it twice.
@@ -104,29 +121,40 @@ void NameTree::remove(const Record& record, const Source& source) {
   NameNode& node = found->second;
   RecordSet& set = node.sets[record.type];
   const auto member = set.members.find(record.data);
-  if (member == set.members.end() || member->second.erase(&source) == 0) return;
+  if (member == set.members.end() || !member->second.contains(&source)) return;
+  const bool expired_before = set.expiring > 0;
+  set.expiring -= all_expire(member->second) ? 1U : 0U;
+  member->second.erase(&source);
+  set.expiring += all_expire(member->second) ? 1U : 0U;
   bytes_ -= kRecordOverheadBytes + record.data.size();
-  if (decides_ttl(settings_, source, member->second)) {
-    note_change(node, {revision_, record, false, false});
-    note_change(node, {revision_, record, true, true});
+  const bool gone = member->second.empty();
+  if ((set.expiring > 0) != expired_before && (!gone || set.members.size() > 1)) {
+    note_change(node, record.type, std::nullopt);
+  } else if (gone) {
+    note_change(node, record.type, JournalEntry{revision_, record, false, expired_before});
   }
-  if (!member->second.empty()) return;
-  note_change(node, {revision_, record, false, source.expires()});
+  if (!gone) return;
   if (set.first == member) set.first = set.after(member);
   set.members.erase(member);
   if (set.members.empty()) node.sets.erase(record.type);
   prune(&node);
 }
 
-void NameTree::note_change(const NameNode& node, JournalEntry entry) {
+void NameTree::note_change(const NameNode& node, uint16_t type, std::optional<JournalEntry> entry) {
   changed_ = std::max(changed_, revision_);
-  const NameNode* apex = node.apex();
-  if (apex == nullptr || settings_.secondaries.empty()) return;
+  const NameNode* apex = settings_.secondaries.empty() ? nullptr : node.apex();
+  if (apex == nullptr) return;
   changed_zones_.emplace(apex->name);
-  if (revision_ <= journal_floor_ || affects_others(node, entry.record.type))
+  const NameNode* above = apex->parent != nullptr ? apex->parent->apex() : nullptr;
+  if (above != nullptr && concerns_parent(*apex, node, type)) {
+    changed_zones_.emplace(above->name);
+    entry.reset();
+  }
+  if (!entry || revision_ <= journal_floor_ || affects_others(node, type)) {
     return start_journal(changed_);
-  journal_bytes_ += bytes_of(entry);
-  journal_.push_back(std::move(entry));
+  }
+  journal_bytes_ += bytes_of(*entry);
+  journal_.push_back(std::move(*entry));
   while (journal_bytes_ > kJournalBytesMax) {
     journal_floor_ = journal_.front().revision;
     journal_bytes_ -= bytes_of(journal_.front());

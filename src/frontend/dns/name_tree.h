@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -21,6 +22,8 @@ struct RecordSet {
 
   Members members;                        // never empty
   mutable Members::const_iterator first;  // of the next answer
+  // Members whose sources all expire. Only counted if there are secondaries.
+  size_t expiring = 0;
 
   Members::const_iterator after(Members::const_iterator member) const {
     return ++member == members.end() ? members.begin() : member;
@@ -30,6 +33,8 @@ struct RecordSet {
 struct NameNode {
   const RecordSet* find(uint16_t type) const;
   bool is_apex() const;
+  // The type that is served as its CNAME, or 0.
+  uint16_t alias_type() const;
   // Null outside the zones.
   const NameNode* apex() const;
 
@@ -49,7 +54,7 @@ struct JournalEntry {
   uint64_t revision = 0;
   Record record;
   bool added = false;
-  bool expires = false;
+  bool expires = false;  // a record of its set does, so all have the TTL 0 (RFC 2181 5.2)
 };
 
 class NameTree {
@@ -94,7 +99,9 @@ class NameTree {
  private:
   NameNode& create(std::string_view name);
   void prune(NameNode* node);
-  void note_change(const NameNode& node, JournalEntry entry);
+  // Without an entry, the change is more than the journal can tell.
+  void note_change(const NameNode& node, uint16_t type, std::optional<JournalEntry> entry);
+  bool all_expire(const std::set<const Source*>& sources) const;
 
   const Settings& settings_;
   Nodes nodes_;

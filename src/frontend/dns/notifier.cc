@@ -28,7 +28,10 @@ void Notifier::send_due(NameTree& tree, Monotonic now, const Send& send) {
     const auto step = steps_.step_for(zone, settings_.secondaries[secondary]);
     message_.begin_notify(zone, notice.id);
     message_.add(zone, KNOT_RRTYPE_SOA, 0, tree.soa(*apex, step.value_or(tree.serial())));
-    send(settings_.secondaries[secondary], message_.finish(KNOT_RCODE_NOERROR));
+    std::string bytes(message_.finish(KNOT_RCODE_NOERROR));
+    notice.signer = Signer(settings_.key.get());
+    notice.signer.sign_request(bytes);
+    send(settings_.secondaries[secondary], bytes);
   }
   std::erase_if(notices_,
                 [](const auto& row) { return row.second.attempts == kNotifyAttemptsMax; });
@@ -41,7 +44,8 @@ void Notifier::receive(const net::SocketAddress& peer, std::string_view bytes, M
     return steps_.receive(peer, reply_, now);
   for (size_t i = 0; i < settings_.secondaries.size(); ++i) {
     const auto notice = notices_.find({std::string(reply_.name()), i});
-    if (notice != notices_.end() && notice->second.id == knot_wire_get_id(octets_of(bytes))) {
+    if (notice != notices_.end() && notice->second.id == knot_wire_get_id(octets_of(bytes)) &&
+        notice->second.signer.accepts_reply(reply_)) {
       notices_.erase(notice);
     }
   }

@@ -9,6 +9,7 @@
 #include "frontend/dns/message.h"
 #include "frontend/dns/name_tree.h"
 #include "frontend/dns/serial_steps.h"
+#include "frontend/dns/tsig.h"
 
 namespace kvorum::dns {
 
@@ -25,6 +26,7 @@ class Notifier {
     uint16_t id = 0;
     unsigned attempts = 0;
     Monotonic due{0};
+    Signer signer{nullptr};
   };
 
   const Settings& settings_;

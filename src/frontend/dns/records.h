@@ -8,27 +8,52 @@
 #include <string_view>
 #include <vector>
 
+#include "client/change.h"
 #include "frontend/dns/settings.h"
+#include "frontend/dns/zone_scanner.h"
 
 namespace kvorum::dns {
 
-struct Record {
-  std::string owner;
-  uint16_t type = 0;
-  std::string data;
-};
+// The type of an instance's host name. It is served as a CNAME while its name has no other records.
+inline constexpr uint16_t kHostAlias = UINT16_MAX;
 
 struct ParsedRecords {
   std::vector<Record> records;
-  bool malformed = false;  // something was skipped
+  std::string problem{};  // why something was skipped; continues a sentence about the key
 };
 
-// `field` is the field of a hash or the member of a set, and empty for a string.
-ParsedRecords parse_records(const Settings& settings, std::string_view key, std::string_view field,
-                            std::string_view value);
+// One thread.
+class RecordParser {
+ public:
+  explicit RecordParser(const Settings& settings) : settings_(settings) {}
+
+  // `field` is the field of a hash or the member of a set, and empty for a string.
+  ParsedRecords parse(std::string_view key, std::string_view field, std::string_view value);
+  // The same for a change that sets a value, or tells of one that is not available.
+  ParsedRecords parse(const client::Change& change);
+
+  // A group is the keys of one service under one prefix, or one key with records. Its name is a
+  // part of `key`.
+  std::string_view group_of(std::string_view key) const;
+  // The names that the records of a group are at, or for a service also below.
+  std::vector<std::string> names_of(std::string_view group) const;
+
+ private:
+  ParsedRecords parse_lines(std::string_view path, std::string_view value);
+  Result<std::string> parse_entry(std::string_view type_name, uint16_t type,
+                                  const std::string& entry);
+
+  const Settings& settings_;
+  ZoneScanner scanner_;
+};
+
+// As in a key, in capitals. Empty if records of this type are not served.
+std::string_view name_of_type(uint16_t type);
 
 // Empty if `text` is not a valid name.
 std::string wire_name(std::string_view text);
+// With the last dot.
+std::string name_text(std::string_view name);
 std::string wire_u16(uint16_t number);
 std::string wire_u32(uint32_t number);
 
@@ -36,6 +61,7 @@ std::string wire_u32(uint32_t number);
 inline std::string_view parent_of(std::string_view name) {
   return name.substr(size_t{1} + static_cast<uint8_t>(name.front()));
 }
+bool is_at_or_below(std::string_view name, std::string_view ancestor);
 
 // The host that an SRV, MX or NS record points to. Empty for other types.
 std::string_view target_of(uint16_t type, std::string_view data);

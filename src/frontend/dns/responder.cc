@@ -1,5 +1,7 @@
 #include "frontend/dns/responder.h"
 
+#include <algorithm>
+
 #include "frontend/dns/knot.h"
 #include "frontend/dns/transfer.h"
 
@@ -16,7 +18,6 @@ uint16_t objection_to(const knot_pkt_t* query) {
   if (query->opt_rr != nullptr && knot_edns_get_version(query->opt_rr) != 0)
     return KNOT_RCODE_BADVERS;
   if (knot_wire_get_opcode(query->wire) != KNOT_OPCODE_QUERY) return KNOT_RCODE_NOTIMPL;
-  if (knot_pkt_has_tsig(query)) return KNOT_RCODE_NOTAUTH;
   return knot_pkt_qclass(query) == KNOT_CLASS_IN ? KNOT_RCODE_NOERROR : KNOT_RCODE_REFUSED;
 }
 
@@ -35,10 +36,16 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
   const Verdict verdict = exempt ? Verdict::kAnswer : guard_.admit(request.peer, now);
   if (verdict == Verdict::kDrop) return true;
 
+  const uint16_t signature_error = signer_.check_request(query_, parsed);
   begin(request);
   uint16_t code = KNOT_RCODE_NOERROR;
   if (!parsed || cookie == Cookie::kMalformed) {
-    code = KNOT_RCODE_FORMERR;
+    // RFC 8906 3.1.4: the format of an unknown opcode is unknown too.
+    const bool is_query = knot_wire_get_opcode(octets_of(request.bytes)) == KNOT_OPCODE_QUERY;
+    code = is_query ? KNOT_RCODE_FORMERR : KNOT_RCODE_NOTIMPL;
+  } else if (signature_error != 0) {
+    note_refusal(request, signature_error);
+    code = KNOT_RCODE_NOTAUTH;
   } else if (const uint16_t objection = objection_to(query_.packet())) {
     code = objection;
   } else if (verdict == Verdict::kChallenge && cookie == Cookie::kUnverified) {
@@ -65,14 +72,33 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
   return true;
 }
 
+void Responder::note_refusal(const Request& request, uint16_t signature_error) {
+  if (!settings_.is_secondary(request.peer)) return;
+  std::string_view why = "it did not sign its request with dns.tsig_key";
+  if (signature_error == KNOT_RCODE_BADKEY)
+    why = "its key's name or algorithm is not dns.tsig_key's";
+  if (signature_error == KNOT_RCODE_BADSIG) why = "its key's secret is not that of dns.tsig_key";
+  if (signature_error == KNOT_RCODE_BADTIME) why = "its clock differs by over 5 minutes";
+  const std::string peer = request.peer.text();
+  refusal_ = fmt::format("DNS refused the secondary {}: {}", peer.substr(0, peer.rfind(':')), why);
+}
+
 void Responder::begin(const Request& request) {
+  // Enough for the longest question and a cookie, whatever the length of the key's name.
+  constexpr size_t kReplyBytesMin = 340;
   const size_t udp_bytes = edns_ ? query_.udp_bytes_max() : size_t{KNOT_WIRE_MIN_PKTSIZE};
-  message_.begin_reply(query_, request.tcp ? kMessageBytesMax : udp_bytes,
+  const size_t bytes = (request.tcp ? kMessageBytesMax : udp_bytes) - signer_.reply_bytes();
+  message_.begin_reply(query_, std::max(bytes, kReplyBytesMin),
                        edns_ ? std::optional<std::string_view>(options_) : std::nullopt);
 }
 
 void Responder::finish(const Request& request, uint16_t code, std::string& out) {
-  const std::string_view bytes = message_.finish(code);
+  std::string_view bytes = message_.finish(code);
+  if (signer_.has_signed_request()) {
+    signed_ = bytes;
+    signer_.sign_reply(signed_);
+    bytes = signed_;
+  }
   if (request.tcp) out += wire_u16(static_cast<uint16_t>(bytes.size()));
   out += bytes;
 }
@@ -84,6 +110,10 @@ std::optional<uint32_t> Responder::step_for(const Request& request) const {
 uint16_t Responder::transfer(const Request& request, const NameTree& tree, std::string& out) {
   if (!settings_.is_secondary(request.peer)) return KNOT_RCODE_REFUSED;
   if (!request.tcp && query_.type() == KNOT_RRTYPE_AXFR) return KNOT_RCODE_REFUSED;
+  if (settings_.key && !signer_.has_valid_request() && query_.type() != KNOT_RRTYPE_SOA) {
+    note_refusal(request, 0);
+    return KNOT_RCODE_REFUSED;
+  }
   const NameNode* apex = tree.find(query_.name());
   if (apex == nullptr || !apex->is_apex()) return KNOT_RCODE_NOTAUTH;
   const auto emit = [&](std::string_view owner, uint16_t type, bool expires,

@@ -3,10 +3,12 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "frontend/dns/guard.h"
 #include "frontend/dns/lookup.h"
 #include "frontend/dns/serial_steps.h"
+#include "frontend/dns/tsig.h"
 
 namespace kvorum::dns {
 
@@ -24,13 +26,17 @@ class Responder {
       : settings_(settings),
         steps_(steps),
         guard_(settings.options.rate_limit),
-        lookup_(settings, message_) {}
+        lookup_(settings, message_),
+        signer_(settings.key.get()) {}
 
   // Appends the reply, if any, to `out`; for TCP, each message follows its length. Returns false to
   // defer the request until the catalog's checks are done. Without a catalog, queries get SERVFAIL.
   bool respond(const Request& request, Catalog* catalog, Monotonic now, std::string& out);
+  // Why a secondary was last refused for its signature, if one was since the last call.
+  std::string take_refusal() { return std::exchange(refusal_, {}); }
 
  private:
+  void note_refusal(const Request& request, uint16_t signature_error);
   void begin(const Request& request);
   void finish(const Request& request, uint16_t code, std::string& out);
   std::optional<uint32_t> step_for(const Request& request) const;
@@ -42,6 +48,9 @@ class Responder {
   Query query_;
   Message message_;
   Lookup lookup_;
+  Signer signer_;
+  std::string refusal_;
+  std::string signed_;
   bool edns_ = false;
   std::string options_;
 };

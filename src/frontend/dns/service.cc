@@ -9,6 +9,7 @@ namespace kvorum::dns {
 namespace {
 
 constexpr std::chrono::milliseconds kTickPeriod{200};
+constexpr std::chrono::seconds kRefusalWarningPeriod{10};
 constexpr size_t kDeferredMax = 4096;
 
 }  // namespace
@@ -99,6 +100,11 @@ void Service::retry_deferred() {
 
 void Service::tick() {
   tcp_.close_idle();
+  if (const std::string refusal = responder_.take_refusal();
+      !refusal.empty() && loop_.now() >= next_refusal_warning_) {
+    backend_.warn(refusal);
+    next_refusal_warning_ = loop_.now() + kRefusalWarningPeriod;
+  }
   Catalog* catalog = usable_catalog(loop_.now());
   if (catalog == nullptr) return;
   const auto send = [this](const net::SocketAddress& peer, std::string_view bytes) {

@@ -59,6 +59,7 @@ class Service {
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   std::vector<Deferred> deferred_;
   std::string reply_;
+  Monotonic next_refusal_warning_{0};
   std::thread thread_;
 };
 

@@ -4,8 +4,11 @@
 
 #include <algorithm>
 
+#include "client/event.h"
+#include "client/instance.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/records.h"
+#include "frontend/dns/tsig.h"
 
 namespace kvorum::dns {
 
@@ -21,7 +24,8 @@ constexpr uint32_t kExpireSeconds = 86'400;
 Result<Settings> Settings::from(const Config& config) {
   Settings settings;
   settings.options = config.dns;
-  settings.service_prefix = config.services.prefix;
+  settings.options.cache_bytes = dns_bytes_of(config);
+  settings.service_prefixes = client::registry_prefixes(config.services.prefix);
   settings.domain = wire_name(config.dns.domain);
   if (settings.domain.empty()) return fail("dns.domain must be a domain name");
   settings.nameserver = wire_name(config.dns.nameserver);
@@ -44,7 +48,30 @@ Result<Settings> Settings::from(const Config& config) {
       return fail("dns.secondaries: write '{}' as ip or ip:port", text);
     settings.secondaries.push_back(resolved->front());
   }
-  return settings;
+  if (config.dns.tsig_key.empty()) return settings;
+  return TsigKey::parse(config.dns.tsig_key).map([&](std::shared_ptr<const TsigKey> parsed) {
+    settings.key = std::move(parsed);
+    return settings;
+  });
+}
+
+std::optional<Settings::Place> Settings::place_of(std::string_view name) const {
+  std::optional<Place> place;
+  const auto consider = [&](const std::string& prefix, bool is_service) {
+    if (!name.starts_with(prefix)) return;
+    const std::string_view path = name.substr(prefix.size());
+    if (!place || path.size() < place->path.size()) place = Place{is_service, path};
+  };
+  for (const std::string& prefix : service_prefixes) consider(prefix, true);
+  consider(options.record_prefix, false);
+  return place;
+}
+
+std::vector<std::string> Settings::patterns() const {
+  std::vector<std::string> all;
+  for (const std::string& prefix : service_prefixes) all.push_back(client::prefix_pattern(prefix));
+  all.push_back(client::prefix_pattern(options.record_prefix));
+  return all;
 }
 
 bool Settings::is_secondary(const net::SocketAddress& peer) const {

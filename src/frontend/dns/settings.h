@@ -1,6 +1,8 @@
 // Settings: the options of the DNS port, checked and converted to wire format.
 #pragma once
 
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,17 +12,29 @@
 
 namespace kvorum::dns {
 
+class TsigKey;
+
 struct Settings {
+  struct Place {
+    bool is_service = false;
+    std::string_view path;  // the key without its prefix
+  };
+
   static Result<Settings> from(const Config& config);
   bool is_secondary(const net::SocketAddress& peer) const;
+  // The longest prefix decides. Nothing if the key has none.
+  std::optional<Place> place_of(std::string_view key) const;
+  // Of all keys that DNS serves. Those with records come last.
+  std::vector<std::string> patterns() const;
 
   Config::Dns options;
-  std::string service_prefix;
+  std::vector<std::string> service_prefixes;  // the configured one first
   std::string domain;
   std::string nameserver;
   std::string default_soa;
   std::vector<std::string> zones;  // including the domain
   std::vector<net::SocketAddress> secondaries;
+  std::shared_ptr<const TsigKey> key;  // may be null
 };
 
 // The 4 or 16 bytes of the IP address.

@@ -23,7 +23,8 @@ struct Lifetime {
 struct Source {
   bool expires() const { return own.expires || of_key->expires; }
 
-  std::string value;
+  std::string value;  // empty if it has no records
+  size_t weight = 0;  // about the memory that it takes with its records
   Lifetime own;
   const Lifetime* of_key = nullptr;
 };

@@ -1,6 +1,5 @@
 #include "frontend/dns/transfer.h"
 
-#include <algorithm>
 #include <tuple>
 
 #include "frontend/dns/knot.h"
@@ -9,14 +8,34 @@ namespace kvorum::dns {
 
 namespace {
 
+void emit_set(const NameNode& node, uint16_t type, const EmitRecord& emit) {
+  const RecordSet* set = node.find(type);
+  if (set == nullptr) return;
+  for (const auto& [data, sources] : set->members) emit(node.name, type, set->expiring > 0, data);
+}
+
 void emit_node(const NameNode& node, const EmitRecord& emit) {
-  const bool is_alias = !node.is_apex() && node.sets.contains(KNOT_RRTYPE_CNAME);
+  if (const uint16_t alias = node.alias_type()) {
+    const RecordSet& set = *node.find(alias);
+    return emit(node.name, KNOT_RRTYPE_CNAME, set.expiring > 0, set.members.begin()->first);
+  }
   for (const auto& [type, set] : node.sets) {
-    if (type == KNOT_RRTYPE_SOA || is_alias != (type == KNOT_RRTYPE_CNAME)) continue;
-    for (const auto& [data, sources] : set.members) {
-      emit(node.name, type, std::ranges::all_of(sources, &Source::expires), data);
-      if (is_alias) break;
-    }
+    if (type == KNOT_RRTYPE_SOA || type == KNOT_RRTYPE_CNAME || type == kHostAlias) continue;
+    emit_set(node, type, emit);
+  }
+}
+
+// RFC 5936 3.2: a zone has the NS records of the zones below it, and their glue.
+void emit_delegation(const Settings& settings, const NameTree& tree, const NameNode& child,
+                     const EmitRecord& emit) {
+  const RecordSet* servers = child.find(KNOT_RRTYPE_NS);
+  if (servers == nullptr) return emit(child.name, KNOT_RRTYPE_NS, false, settings.nameserver);
+  emit_set(child, KNOT_RRTYPE_NS, emit);
+  for (const auto& [name, sources] : servers->members) {
+    const NameNode* server = tree.find(name);
+    if (server == nullptr || server->apex() != &child) continue;
+    emit_set(*server, KNOT_RRTYPE_A, emit);
+    emit_set(*server, KNOT_RRTYPE_AAAA, emit);
   }
 }
 
@@ -59,7 +78,11 @@ void transfer_zone(const Settings& settings, const NameTree& tree, const NameNod
     if (!apex.sets.contains(KNOT_RRTYPE_NS))
       emit(apex.name, KNOT_RRTYPE_NS, false, settings.nameserver);
     for (const auto& [name, node] : tree.nodes()) {
-      if (node.apex() == &apex) emit_node(node, emit);
+      if (node.apex() == &apex) {
+        emit_node(node, emit);
+      } else if (node.is_apex() && node.parent != nullptr && node.parent->apex() == &apex) {
+        emit_delegation(settings, tree, node, emit);
+      }
     }
   }
   emit(apex.name, KNOT_RRTYPE_SOA, false, soa);

@@ -11,7 +11,7 @@ add_custom_command(OUTPUT ${embedded}
 set_source_files_properties(${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 kvorum_module(kvorum_http
-  SOURCES api.cc client.cc conditions.cc cross_site.cc json.cc key_route.cc listings.cc
+  SOURCES api.cc client.cc conditions.cc cross_site.cc discovery.cc json.cc key_route.cc listings.cc
     metrics_text.cc node_calls.cc request_text.cc routes.cc service.cc
     watch_routes.cc ${embedded}
   DEPENDS kvorum_base kvorum_resp kvorum_net kvorum_client

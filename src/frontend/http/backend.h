@@ -2,9 +2,11 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "client/audit.h"
 #include "net/address.h"
 #include "net/fd.h"
 
@@ -25,6 +27,8 @@ class Backend {
   virtual ~Backend() = default;
   virtual Health health() const = 0;
   virtual std::string services_prefix() const = 0;
+  // For the keys that DNS skips.
+  virtual Result<std::shared_ptr<client::Audit>> audit_dns() const = 0;
   // Calls `done` soon, on the HTTP thread, with the metrics in Prometheus' text format.
   virtual void scrape(Scraped done) = 0;
   // Whether the command may change data.

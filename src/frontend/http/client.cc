@@ -11,6 +11,7 @@ namespace kvorum::http {
 namespace {
 
 constexpr const char* kEventStream = "text/event-stream";
+constexpr const char* kChallenge = R"(Basic realm="kvorum", charset="UTF-8")";
 constexpr const char* kContentPolicy =
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
     "img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -61,6 +62,8 @@ const Route* Client::choose_route(const net::HttpRequest& request) {
   writes_ = request.method == "PUT" || request.method == "DELETE";
   accepts_events_ = request.path.starts_with("/watch/") &&
                     request.header("accept").find(kEventStream) != std::string_view::npos;
+  // The dashboard has its own form, and a browser would add its prompt.
+  challenges_ = !request.path.starts_with("/api/");
   const Route* route = find_route(request.path);
   if (route == nullptr) {
     refuse(404, "ERR no such route");
@@ -144,6 +147,7 @@ void Client::refuse(int status, std::string_view message) {
     stream(fmt::format(": {}\n\n", json_error(message)));
   }
   if (std::exchange(streaming_, false)) return connection_.end_stream();
+  if (status == 401 && challenges_) add_header("WWW-Authenticate", kChallenge);
   if (!writes_) return reply(status, "application/json", json_error(message));
   reply(status, "application/json",
         fmt::format(R"({{"error":{},"maybe_written":{}}})", json_string(message),

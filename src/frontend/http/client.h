@@ -70,6 +70,7 @@ class Client final : public net::HttpHandler,
   std::function<void()> on_timeout_;
   size_t collected_bytes_ = 0;
   bool accepts_events_ = false;
+  bool challenges_ = true;
   bool writes_ = false;
   bool streaming_ = false;
 };

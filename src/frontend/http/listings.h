@@ -1,4 +1,4 @@
-// /kv and /sd/prometheus: the keys under a prefix as JSON. docs/guides/http.md has the formats.
+// /kv: the keys under a prefix as JSON. docs/guides/http.md has the formats.
 #pragma once
 
 #include "frontend/http/client.h"
@@ -6,6 +6,5 @@
 namespace kvorum::http {
 
 void serve_key_list(Client& client, const net::HttpRequest& request);
-void serve_prometheus_targets(Client& client, const net::HttpRequest& request);
 
 }  // namespace kvorum::http

@@ -8,8 +8,6 @@
 #include <charconv>
 #include <cstdint>
 
-#include "net/address.h"
-
 namespace kvorum::http {
 
 namespace {
@@ -104,12 +102,6 @@ std::optional<std::string> path_argument(std::string_view path) {
   const size_t slash = path.find('/', 1);
   if (slash == std::string_view::npos || slash + 1 == path.size()) return std::nullopt;
   return decode_escapes(path.substr(slash + 1), '+');
-}
-
-bool is_host_and_port(std::string_view text) {
-  const Result<net::Address> address = net::parse_address(text);
-  return address && address->port != 0 &&
-         std::ranges::all_of(address->host, [](char c) { return is_alphanumeric_or(c, "-._:"); });
 }
 
 // RFC 3629 excludes overlong forms and surrogates.

@@ -3,6 +3,7 @@
 #include "frontend/http/api.h"
 #include "frontend/http/assets.h"
 #include "frontend/http/client.h"
+#include "frontend/http/discovery.h"
 #include "frontend/http/key_route.h"
 #include "frontend/http/listings.h"
 #include "frontend/http/watch_routes.h"
@@ -52,6 +53,7 @@ constexpr Route kRoutes[] = {
     {"/kv/*", "GET, HEAD, PUT, DELETE", Access::kLogin, serve_key},
     {"/watch/*", "GET", Access::kLogin, serve_watch},
     {"/sd/prometheus", "GET, HEAD", Access::kLogin, serve_prometheus_targets},
+    {"/sd/skipped", "GET, HEAD", Access::kLogin, serve_skipped_keys},
 };
 
 }  // namespace

@@ -70,6 +70,34 @@ bool is_unused(const std::string& path) {
   return true;
 }
 
+// A new node would start empty there, which looks as if the data were lost.
+Status check_not_of_redis(const std::string& path) {
+  std::error_code error;
+  if (std::filesystem::exists(path + "/identity", error)) return ok();
+  for (std::filesystem::directory_iterator at(path, error), end; !error && at != end;
+       at.increment(error)) {
+    const std::filesystem::path name = at->path().filename();
+    if (name.extension() != ".rdb" && name.extension() != ".aof" && name != "appendonlydir")
+      continue;
+    return fail(
+        "{0} has the data of Redis ({1}). Start kvorum with another --data-dir, and then run: "
+        "kvorum import {0}",
+        path, name.string());
+  }
+  return ok();
+}
+
+Status check_not_a_backup(const std::string& path) {
+  std::error_code error;
+  if (std::filesystem::exists(path + "/manifest", error)) {
+    return fail(
+        "{0} is a backup, not a data folder: 'kvorum restore {0} --data-dir <new folder>' "
+        "makes one from it",
+        path);
+  }
+  return ok();
+}
+
 // Only the owner may access what is in the folder.
 void make_private(const std::string& path) {
   struct stat info {};
@@ -140,7 +168,16 @@ Result<DataFolder> DataFolder::lock(const std::string& path) {
   return DataFolder(path, std::move(*lock));
 }
 
+Status DataFolder::check(const std::string& path) {
+  std::error_code error;
+  if (std::filesystem::exists(path + "/identity", error)) {
+    return inspect(path).map([](const DataFolder&) {});
+  }
+  return check_not_of_redis(path).and_then([&] { return check_not_a_backup(path); });
+}
+
 Result<DataFolder> DataFolder::open(const std::string& path, const ClusterToJoin& join) {
+  if (Status ours = check_not_of_redis(path); !ours) return tl::unexpected(ours.error());
   Result<DataFolder> folder = lock(path);
   if (!folder) return folder;
   Result<std::optional<std::string>> identity = read_if_there(path + "/identity");
@@ -292,12 +329,7 @@ Status DataFolder::note_time_lag(uint64_t ms) const {
 }
 
 Status DataFolder::make_identity(const ClusterToJoin& join) {
-  if (std::filesystem::exists(path_ + "/manifest")) {
-    return fail(
-        "{0} is a backup, not a data folder: 'kvorum restore {0} --data-dir <new folder>' "
-        "makes one from it",
-        path_);
-  }
+  if (Status unused = check_not_a_backup(path_); !unused) return unused;
   for (const std::string& part : {wal_path(), store_path()}) {
     if (std::filesystem::exists(part)) {
       return fail(

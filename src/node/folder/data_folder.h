@@ -44,6 +44,8 @@ class DataFolder {
   static Result<DataFolder> make(const std::string& path);
   // For tools: reads and verifies the small files. Takes no lock and changes nothing.
   static Result<DataFolder> inspect(const std::string& path);
+  // Whether open() would accept what is in the folder. It may be missing, or in use.
+  static Status check(const std::string& path);
 
   DataFolder(DataFolder&&) = default;
   DataFolder& operator=(DataFolder&&) = default;

@@ -51,12 +51,15 @@ void DnsPort::accept(net::Fd socket) {
   // The client loops do not run while the data are being replaced.
   if (node_.state.rebuild_from.load() != 0) return;
   node_.loops.clients().fetch_add(1);
-  node_.loops.accept_relayed(std::move(socket), {"dns:0", "dns:0", true});
+  // It loads its pages while it is subscribed, and limits their size itself.
+  static constexpr PortPolicy kDnsFeed{.output_limit = OutputBufferLimit{}};
+  node_.loops.accept_relayed(std::move(socket), {"dns:0", "dns:0", true}, kDnsFeed);
 }
 
-std::string DnsPort::password() const {
-  if (!options_.password.empty() || options_.user != "default") return options_.password;
-  return node_.settings.snapshot()->server.requirepass;
+std::string DnsPort::password(bool verbatim) const {
+  const std::shared_ptr<const Config> config = node_.settings.snapshot();
+  if (options_.password.empty() && options_.user == "default") return config->server.requirepass;
+  return verbatim ? verbatim_secret(*config, options_.password) : options_.password;
 }
 
 bool DnsPort::fresh(Monotonic now) const {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/logger.h"
+#include "frontend/dns/audit.h"
 #include "node/ports/admission.h"
 #include "replica/raft_stage.h"
 #include "server/client/dispatch/dispatcher.h"
@@ -44,11 +45,16 @@ HttpPort::HttpPort(NodeServices& node, const Certificates& certificates,
       memory_(node, "HTTP", service_.loop(), service_.connections()),
       scrape_timer_(service_.loop(), [this] { finish_scrapes(); }) {}
 
-Status HttpPort::listen() {
-  const Config::Http& options = config_->http;
+Status HttpPort::check(const Config::Http& options) {
   if (!options.tls && options.auth_clients != ClientCertificates::kOff) {
     return fail("http.auth_clients has no effect without TLS: set http.tls");
   }
+  return ok();
+}
+
+Status HttpPort::listen() {
+  const Config::Http& options = config_->http;
+  if (Status valid = check(options); !valid) return valid;
   bool listens = false;
   for (const std::string& host : options.bind) {
     const bool optional = host.starts_with('-');
@@ -122,6 +128,10 @@ void HttpPort::finish_scrapes() {
   for (const Scraped& done : std::exchange(scrapes_, {})) done(text);
 }
 
+Result<std::shared_ptr<client::Audit>> HttpPort::audit_dns() const {
+  return dns::make_audit(*config_);
+}
+
 bool HttpPort::may_write(const std::vector<std::string>& words) const {
   const command::CommandSpec* spec = row_of(node_, words);
   return spec != nullptr && is_write(*spec);
@@ -141,7 +151,7 @@ void HttpPort::accept(net::Fd socket, const net::Endpoints& client) {
     return turn_away(std::move(socket));
   }
   loops.clients().fetch_add(1);
-  loops.accept_relayed(std::move(socket), client);
+  loops.accept_relayed(std::move(socket), client, kDataPort);
 }
 
 }  // namespace kvorum::server

@@ -18,6 +18,7 @@ class HttpPort final : private http::Backend {
   HttpPort(NodeServices& node, const Certificates& certificates, const std::atomic<bool>& serving);
   ~HttpPort() override { stop(); }
 
+  static Status check(const Config::Http& options);
   Status listen();
   void start() { service_.start(); }
   void stop() { service_.stop(); }
@@ -32,6 +33,7 @@ class HttpPort final : private http::Backend {
 
   http::Health health() const override;
   std::string services_prefix() const override { return config_->services.prefix; }
+  Result<std::shared_ptr<client::Audit>> audit_dns() const override;
   void scrape(Scraped done) override;
   bool may_write(const std::vector<std::string>& words) const override;
   bool needs_connection(const std::vector<std::string>& words) const override;

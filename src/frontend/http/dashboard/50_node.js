@@ -1,6 +1,7 @@
-// The panels that show INFO and SLOWLOG of the node that serves the page.
+// The panels that show INFO, SLOWLOG and the DNS check of the node that serves the page.
 
 const SLOW_COMMANDS_MAX = 20;
+const CHECK_TIMEOUT_MS = 120000;
 
 const LOAD_PLOTS = [
   {title: 'Commands / s', counter: 'total_commands_processed'},
@@ -73,4 +74,22 @@ function startSlowCommands() {
     ]);
     panel.show(table(['Time', 'Took', 'Command', 'Client'], rows, 'No slow commands.'));
   });
+}
+
+function startSkippedKeys() {
+  const panel = new Panel('#skipped');
+  const shown = (text) => code(text.base64 === undefined ? toBytes(text) : atob(text.base64));
+  $('#skipped button').onclick = async () => {
+    panel.note('Checking…');
+    try {
+      const response = await request('sd/skipped', {signal: AbortSignal.timeout(CHECK_TIMEOUT_MS)});
+      const {skipped, more} = await response.json().catch(noAnswer);
+      const rows = skipped.map(({key, field, reason}) =>
+        [shown(key), field === null ? '' : shown(field), reason]);
+      panel.show(table(['Key', 'Field', 'Reason'], rows, 'DNS skips no key.'));
+      panel.note(more ? `These are the first ${rows.length}.` : '');
+    } catch (error) {
+      panel.fail(error);
+    }
+  };
 }

@@ -5,5 +5,6 @@ startInfo();
 startCluster();
 startLatencies();
 startSlowCommands();
+startSkippedKeys();
 startChanges();
 startKeys();

@@ -1,4 +1,4 @@
-// Change: one step that updates the copy of the keys, decoded from a watch event or a FETCH entry.
+// Change: one step that updates a copy of keys, decoded from a watch event or a FETCH entry.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 #include "client/event.h"
 #include "client/fetch.h"
 
-namespace kvorum::dns {
+namespace kvorum::client {
 
 // A key, or one of its fields or members.
 using Item = std::pair<std::string, std::optional<std::string>>;
@@ -23,21 +23,23 @@ struct Change {
     kExpire,
     kPersist,
     kReplace,  // the event lacks the new content
-    kOther,    // an event of another data type, or of a later version
+    kOther,    // of another data type, or an event of a later version
   };
 
   Kind kind = Kind::kOther;
   uint64_t revision = 0;
   Item item;
   std::string value{};
-  Monotonic deadline{0};  // for kExpire; zero if it is unknown
+  Monotonic deadline{0};   // for kExpire; zero if it is unknown
+  bool is_member = false;  // the item is a member of a set, not a field
+  // The value was too large to be sent. With kReplace, that is a whole collection.
+  bool withheld = false;
 };
 
-Change change_of_event(const client::Event& event);
+Change change_of_event(const Event& event);
 // The changes that create a key from its entry, which was requested at `asked`.
-std::vector<Change> changes_of_entry(const client::Entry& entry, uint64_t revision,
-                                     Monotonic asked);
+std::vector<Change> changes_of_entry(const Entry& entry, uint64_t revision, Monotonic asked);
 Monotonic deadline_after(Monotonic asked, int64_t ttl_ms);
 uint64_t revision_of(std::string_view event_id);
 
-}  // namespace kvorum::dns
+}  // namespace kvorum::client

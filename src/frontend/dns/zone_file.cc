@@ -1,0 +1,113 @@
+#include "frontend/dns/zone_file.h"
+
+#include <strings.h>
+
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "base/file_text.h"
+#include "frontend/dns/knot.h"
+#include "frontend/dns/records.h"
+
+namespace kvorum::dns {
+
+namespace {
+
+// Stands in for an unknown origin, so that its use shows in the result.
+constexpr std::string_view kUnknownLabel = "no-origin-is-known";
+
+bool is_directive(std::string_view entry, std::string_view name) {
+  return entry.size() > name.size() && strncasecmp(entry.data(), name.data(), name.size()) == 0;
+}
+
+Result<std::string> data_text(Record& record) {
+  const auto size = static_cast<uint16_t>(record.data.size());
+  std::vector<uint16_t> storage(knot_rdata_size(size) / sizeof(uint16_t) + 1);
+  auto* data = reinterpret_cast<knot_rdata_t*>(storage.data());
+  knot_rdata_init(data, size, octets_of(record.data));
+  knot_rrset_t set;
+  knot_rrset_init(&set, reinterpret_cast<uint8_t*>(record.owner.data()), record.type, KNOT_CLASS_IN,
+                  0);
+  set.rrs = {1, static_cast<uint32_t>(knot_rdata_size(size)), data};
+  const knot_dump_style_t style{};
+  std::string text(size_t{5} * size + 256, '\0');
+  const int written = knot_rrset_txt_dump_data(&set, 0, text.data(), text.size(), &style);
+  if (written <= 0) return fail("the record's data are invalid");
+  text.resize(static_cast<size_t>(written));
+  return text;
+}
+
+}  // namespace
+
+bool ZoneFile::is_recognised(std::string_view start) {
+  // The first entry may be the damaged one.
+  constexpr int kEntriesMax = 8;
+  start = without_byte_order_mark(start);
+  ZoneScanner scanner("example.");
+  for (int entries = 0; entries < kEntriesMax && !start.empty();) {
+    EntryLines entry;
+    while (!entry.add(take_line(start)) && !start.empty()) continue;
+    if (without_blanks(entry.text()).empty()) continue;
+    ++entries;
+    if (is_directive(entry.text(), "$ORIGIN") || is_directive(entry.text(), "$TTL")) return true;
+    if (const auto record = scanner.parse(entry.text()); record && *record) return true;
+  }
+  return false;
+}
+
+ZoneFile::ZoneFile(const std::string& origin)
+    : scanner_(std::make_unique<ZoneScanner>(origin.empty() ? std::string(kUnknownLabel) : origin)),
+      has_origin_(!origin.empty()) {}
+
+Result<std::optional<ZoneRecord>> ZoneFile::add(std::string_view line) {
+  if (++line_ == 1) line = without_byte_order_mark(line);
+  if (!entry_.is_open()) entry_line_ = line_;
+  if (entry_.text().size() + line.size() > kEntryBytesMax) {
+    return fail("{}: the entry is longer than {} bytes; is a parenthesis not closed?", entry_line_,
+                kEntryBytesMax);
+  }
+  if (!entry_.add(line)) return std::nullopt;
+  auto record = parse(std::exchange(entry_, {}).text());
+  if (!record) return fail("{}: {}", entry_line_, record.error().message);
+  return record;
+}
+
+Status ZoneFile::end() const {
+  if (entry_.is_open()) return fail("{}: a parenthesis is not closed", entry_line_);
+  return ok();
+}
+
+Result<std::optional<ZoneRecord>> ZoneFile::parse(const std::string& entry) {
+  if (without_blanks(entry).empty()) return std::nullopt;
+  if (is_directive(entry, "$INCLUDE") || is_directive(entry, "$GENERATE")) {
+    return fail("$INCLUDE and $GENERATE are not followed; expand them with named-compilezone");
+  }
+  has_origin_ |= is_directive(entry, "$ORIGIN");
+  auto parsed = scanner_->parse(entry);
+  if (!parsed) return tl::unexpected(parsed.error());
+  if (!*parsed) return std::nullopt;
+  Record& record = **parsed;
+  knot_dname_to_lower(reinterpret_cast<uint8_t*>(record.owner.data()));
+  const auto lacks_origin = [](const std::string& name) {
+    return name.find(kUnknownLabel) != std::string::npos;
+  };
+  std::string name = name_text(record.owner);
+  if (!has_origin_ && record.type == KNOT_RRTYPE_SOA && !lacks_origin(name)) {
+    scanner_ = std::make_unique<ZoneScanner>(name);
+    has_origin_ = true;
+    return parse(entry);
+  }
+  if (lacks_origin(name) || lacks_origin(record.data)) {
+    return fail("the file does not say which zone its relative names belong to; add --origin");
+  }
+  if (name.size() > 1) name.pop_back();
+  std::array<char, 32> type{};
+  knot_rrtype_to_string(record.type, type.data(), type.size());
+  if (name_of_type(record.type).empty()) return ZoneRecord{std::move(name), type.data(), {}};
+  return data_text(record).map([&](std::string value) {
+    return std::optional(ZoneRecord{std::move(name), type.data(), std::move(value)});
+  });
+}
+
+}  // namespace kvorum::dns

@@ -1,0 +1,44 @@
+// ZoneFile: turns a zone file, line by line, into the keys and values that serve its records
+// (docs/guides/dns.md#records). Memory use is that of one entry. One thread.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "frontend/dns/zone_scanner.h"
+
+namespace kvorum::dns {
+
+struct ZoneRecord {
+  std::string name;  // without the last dot
+  std::string type;
+  std::string value;  // empty if kvorum does not serve this type
+};
+
+class ZoneFile {
+ public:
+  static constexpr size_t kEntryBytesMax = 256 << 10;
+
+  // Whether a file that begins with these bytes is meant to be a zone file.
+  static bool is_recognised(std::string_view start);
+
+  // Without `origin`, relative names need $ORIGIN, or a first SOA record with a whole name.
+  explicit ZoneFile(const std::string& origin);
+
+  // `line` has no line feed. An error begins with the number of a line, and is final.
+  Result<std::optional<ZoneRecord>> add(std::string_view line);
+  Status end() const;
+
+ private:
+  Result<std::optional<ZoneRecord>> parse(const std::string& entry);
+
+  std::unique_ptr<ZoneScanner> scanner_;
+  EntryLines entry_;
+  uint64_t line_ = 0;
+  uint64_t entry_line_ = 0;
+  bool has_origin_;
+};
+
+}  // namespace kvorum::dns

@@ -1,0 +1,62 @@
+#include "frontend/dns/zone_scanner.h"
+
+#include <utility>
+
+#include "base/file_text.h"
+#include "frontend/dns/knot.h"
+
+namespace kvorum::dns {
+
+bool EntryLines::add(std::string_view line, std::string_view at) {
+  const auto ends_word = [line](size_t i) {
+    return i >= line.size() || std::string_view(" \t();").find(line[i]) != std::string_view::npos;
+  };
+  line = without_trailing_blanks(line);
+  bool quoted = false;
+  for (size_t i = 0; i < line.size() && (quoted || line[i] != ';'); ++i) {
+    const char c = line[i];
+    const bool is_at = !quoted && c == '@' && (i == 0 || ends_word(i - 1)) && ends_word(i + 1);
+    has_at_ |= is_at;
+    text_ += is_at && !at.empty() ? at : line.substr(i, c == '\\' ? 2 : 1);
+    if (c == '\\') ++i;
+    if (c == '"') quoted = !quoted;
+    if (!quoted && c == '(') ++depth_;
+    if (!quoted && c == ')' && depth_ > 0) --depth_;
+  }
+  text_ += '\n';
+  return !is_open();
+}
+
+ZoneScanner::ZoneScanner(std::string origin) : origin_(std::move(origin)) {}
+
+ZoneScanner::~ZoneScanner() {
+  close();
+}
+
+void ZoneScanner::close() {
+  if (scanner_) zs_deinit(scanner_.get());
+  scanner_.reset();
+}
+
+Result<std::optional<Record>> ZoneScanner::parse(const std::string& entry) {
+  if (!scanner_) {
+    scanner_ = std::make_unique_for_overwrite<zs_scanner>();
+    if (zs_init(scanner_.get(), origin_.c_str(), KNOT_CLASS_IN, 0) != 0) {
+      close();
+      return fail("the origin is not a domain name");
+    }
+  }
+  zs_scanner& scanner = *scanner_;
+  const bool read = zs_set_input_string(&scanner, entry.data(), entry.size()) == 0 &&
+                    zs_parse_record(&scanner) == 0;
+  if (read && scanner.state == ZS_STATE_EOF) return std::nullopt;
+  if (read && scanner.state == ZS_STATE_DATA) {
+    return Record{std::string(view_of(scanner.r_owner, scanner.r_owner_length)), scanner.r_type,
+                  std::string(view_of(scanner.r_data, scanner.r_data_length))};
+  }
+  const std::string why = zs_strerror(scanner.error.code);
+  close();
+  return fail("{}", why);
+}
+
+}  // namespace kvorum::dns

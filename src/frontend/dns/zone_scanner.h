@@ -1,0 +1,57 @@
+// ZoneScanner: parses the notation of zone files (RFC 1035 5.1) with libknot, entry by entry. It
+// keeps the origin and the last owner between entries. One thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+struct zs_scanner;
+
+namespace kvorum::dns {
+
+struct Record {
+  std::string owner;
+  uint16_t type = 0;
+  std::string data;
+};
+
+// Finds the end of an entry, which parentheses continue over several lines.
+class EntryLines {
+ public:
+  // Appends a line without its line end. An `@` that stands alone becomes `at`, unless that is
+  // empty. Returns whether the entry is complete.
+  bool add(std::string_view line, std::string_view at = {});
+  bool is_open() const { return depth_ > 0; }
+  bool has_at() const { return has_at_; }
+  // Without its comments.
+  const std::string& text() const { return text_; }
+
+ private:
+  std::string text_;
+  size_t depth_ = 0;
+  bool has_at_ = false;
+};
+
+class ZoneScanner {
+ public:
+  explicit ZoneScanner(std::string origin = ".");
+  ~ZoneScanner();
+  ZoneScanner(const ZoneScanner&) = delete;
+  ZoneScanner& operator=(const ZoneScanner&) = delete;
+
+  // Nothing for a directive or an empty entry. After an error, the first origin applies again.
+  Result<std::optional<Record>> parse(const std::string& entry);
+
+ private:
+  void close();
+
+  const std::string origin_;
+  std::unique_ptr<zs_scanner> scanner_;  // made when it is needed
+};
+
+}  // namespace kvorum::dns
