@@ -1,10 +1,12 @@
 #include "rdb/file_reader.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/parse_number.h"
 #include "rdb/codec.h"
 #include "rdb/crc64.h"
+#include "rdb/packed_numbers.h"
 #include "rdb/types.h"
 
 namespace kvorum::rdb {
@@ -23,6 +25,9 @@ constexpr ValueLayout kValueLayouts[] = {
     {Type::kSet, "", "s"},
     {Type::kHash, "", "ss"},
     {Type::kSortedSet, "", "s8"},
+    {Type::kSortedSetText, "", "st"},
+    {Type::kHashZipmap, "s", ""},
+    {Type::kListZiplist, "s", ""},
     {Type::kSetIntset, "s", ""},
     {Type::kSortedSetZiplist, "s", ""},
     {Type::kHashZiplist, "s", ""},
@@ -38,16 +43,33 @@ constexpr ValueLayout kValueLayouts[] = {
 }  // namespace
 
 Result<FileItem> FileReader::next() {
-  if (!started_) {
-    const std::string_view magic = take(9);
-    valkey_ = magic.starts_with(kValkeyFileMagic);
-    if (!magic.starts_with(kFileMagic) && !valkey_) reject("unknown format");
-    started_ = true;
-  }
+  if (!std::exchange(started_, true)) read_header();
   FileItem item;
   for (bool complete = false; !complete && !error_;) complete = read_record(item);
   if (error_) return tl::unexpected(*error_);
   return item;
+}
+
+std::string FileReader::payload_of(std::string body) const {
+  const uint16_t newest = valkey_ ? kValkeyVersion : kRedis8Version;
+  write_signed(std::min(version_, newest), sizeof version_, body);
+  write_checksum(crc64(body), body);
+  return body;
+}
+
+void FileReader::read_header() {
+  const std::string_view magic = take(9);
+  valkey_ = magic.starts_with(kValkeyFileMagic);
+  if (!magic.starts_with(kFileMagic) && !valkey_) return reject("unknown format");
+  const size_t digits_at = (valkey_ ? kValkeyFileMagic : kFileMagic).size();
+  version_ = parse_number<uint16_t>(magic.substr(digits_at)).value_or(0);
+  if (version_ == 0) reject("unknown format");
+}
+
+void FileReader::read_end() {
+  constexpr uint16_t kFirstVersionWithChecksum = 5;
+  if (version_ < kFirstVersionWithChecksum) return;
+  if (const uint64_t checksum = u64_le(); checksum != 0) checksum_ = checksum;
 }
 
 bool FileReader::read_record(FileItem& item) {
@@ -75,11 +97,22 @@ bool FileReader::read_record(FileItem& item) {
     case kDeadlineMillis:
       item.deadline = u64_le();
       return false;
+    case kDeadlineSeconds:
+      item.deadline = uint64_t{ByteReader(take(sizeof(uint32_t))).u32_le()} * 1000;
+      return false;
+    case kSlotSizes:
+      skip("lll");
+      return false;
+    case kValkeySlotImport:
+      if (!valkey_) reject("it has data that modules keep with keys, which kvorum cannot read");
+      skip("s");
+      skip_counted("ll");
+      return false;
     case kSelectDatabase:
       db_ = length();
       return false;
     case kEndOfFile:
-      take(kChecksumBytes);  // too late to check it: the caller has used the keys
+      read_end();
       item.db = stream_db_;
       return true;
     default:
@@ -99,7 +132,9 @@ void FileReader::read_key(uint64_t type, FileItem& item) {
   item.db = db_;
   item.name = string();
   taken_.assign(1, static_cast<char>(type));
-  if (!skip_value(type)) {
+  if (static_cast<Type>(type) == Type::kArray && !valkey_) {
+    reject(fmt::format("the key {} is an array, a type that kvorum lacks", item.name));
+  } else if (!skip_value(type)) {
     reject(fmt::format("the key {} has the unknown encoding {}", item.name, type));
   }
   item.body.swap(taken_);
@@ -161,11 +196,13 @@ void FileReader::skip_module_fields() {
   }
 }
 
-// In a layout, `s` is a string, `l` a length, and a digit that many bytes.
+// In a layout, `s` is a string, `l` a length, `t` a score as text, and a digit that many bytes.
 void FileReader::skip(std::string_view layout) {
   for (const char part : layout) {
     if (part == 's') {
       skip_string();
+    } else if (part == 't') {
+      skip_score_text();
     } else if (part == 'l') {
       length();
     } else {
@@ -189,6 +226,11 @@ void FileReader::skip_string() {
   } else {
     take(length_after(first));
   }
+}
+
+// The three highest lengths stand for NaN and the infinities.
+void FileReader::skip_score_text() {
+  if (const uint8_t size = u8(); size < 253) take(size);
 }
 
 std::string FileReader::string() {

@@ -33,6 +33,11 @@ class FileReader {
   // True if next() has failed because of the file's contents, rather than with an error of `read`.
   // The message may then contain any bytes.
   bool malformed() const { return malformed_; }
+  // The checksum at the end of the file, once that is reached. It covers all bytes before it.
+  // Nothing if the file was written without one.
+  std::optional<uint64_t> checksum() const { return checksum_; }
+  // Turns the body of a key into a payload for RESTORE.
+  std::string payload_of(std::string body) const;
 
  private:
   // After a failure, these return zero or an empty string.
@@ -43,12 +48,15 @@ class FileReader {
   uint64_t length_after(uint8_t first);
   std::string string();
   void skip_string();
+  void skip_score_text();
   void skip(std::string_view layout);
   void skip_counted(std::string_view layout);
   void skip_stream(uint64_t type);
   void skip_producers();
   void skip_module_fields();
   bool skip_value(uint64_t type);
+  void read_header();
+  void read_end();
   void read_auxiliary();
   void read_key(uint64_t type, FileItem& item);
   // True if the item is complete.
@@ -61,6 +69,8 @@ class FileReader {
   bool malformed_ = false;
   bool started_ = false;
   bool valkey_ = false;
+  uint16_t version_ = 0;
+  std::optional<uint64_t> checksum_;
   uint64_t db_ = 0;
   uint64_t stream_db_ = 0;
 };

@@ -45,6 +45,8 @@ enum class Dialect : uint8_t { kRedis, kValkey };
 
 // What else a record of a file can begin with.
 enum Opcode : uint8_t {
+  kValkeySlotImport = 243,
+  kSlotSizes = 244,
   kFunctionLibrary = 245,
   kModuleAuxiliary = 247,
   kIdleTime = 248,
@@ -52,6 +54,7 @@ enum Opcode : uint8_t {
   kAuxiliary = 250,
   kTableSizes = 251,
   kDeadlineMillis = 252,
+  kDeadlineSeconds = 253,
   kSelectDatabase = 254,
   kEndOfFile = 255,
 };

@@ -5,9 +5,10 @@
 #include <charconv>
 #include <cstdlib>
 
+#include "base/file_text.h"
 #include "cli/import/etcd/source.h"
+#include "cli/import/file/source.h"
 #include "cli/import/redis/source.h"
-#include "config/read_file.h"
 
 namespace kvorum::import {
 namespace {
@@ -16,6 +17,7 @@ struct ImportOptions {
   cli::ClientOptions target;
   SourceOptions source;
   RedisOptions redis;
+  FileOptions file;
   std::string password_file;
   bool replace = false;
   bool repair = false;
@@ -25,16 +27,19 @@ struct ImportOptions {
 void add_import_flags(cli::Flags& flags, ImportOptions& options) {
   SourceOptions& source = options.source;
   flags.require("source", &source.location,
-                "redis[s]://[user:password@]host:port, etcd[s]://host:port, or an etcd snapshot");
+                "redis[s]://[user:password@]host:port, etcd[s]://host:port, or a file: RDB, AOF, "
+                "Consul's export, a zone, an etcd snapshot");
   flags.add("--once", &source.once, "Finish when caught up, instead of at SIGINT or SIGTERM");
   flags.add("--replace", &options.replace, "Delete the data that the target already has");
+  flags.add("--merge", &options.file.merge, "File: keep the target's keys that the file lacks");
+  flags.add("--origin", &options.file.origin, "Zone file: its zone, if the file does not name it");
   flags.add("--no-verify", &options.no_verify, "Do not compare both sides at the end");
   flags.add("--patience", &source.timeout, "How long either side may be unavailable");
   flags.add("--scan", &options.redis.scan, "Redis: copy with SCAN and DUMP instead of PSYNC");
   flags.add("--repair", &options.repair, "Redis: overwrite or delete the keys that differ");
   flags.add("--source-lost", &options.redis.source_lost,
             "Redis: finish an interrupted import without its source");
-  flags.add("--spool-dir", &options.redis.spool_dir, "Redis: folder for data not yet applied");
+  flags.add("--spool-dir", &options.redis.spool_dir, "Folder for data not yet applied");
   flags.add("--source-user", &source.user, "User to log in as at the source");
   flags.add("--source-password-file", &options.password_file,
             "File with the source's password; or set KVORUM_SOURCE_PASSWORD");
@@ -61,9 +66,9 @@ std::string percent_decoded(std::string_view text) {
 Status read_credentials(const std::string& password_file, SourceOptions& source) {
   if (const char* password = std::getenv("KVORUM_SOURCE_PASSWORD")) source.password = password;
   if (!password_file.empty()) {
-    const auto content = config::read_file(password_file);
-    if (!content) return fail("--source-password-file: {}", content.error().message);
-    source.password = content->substr(0, content->find('\n'));
+    const auto line = cli::read_password_file("--source-password-file", password_file);
+    if (!line) return tl::unexpected(line.error());
+    source.password = meant_secret(*line);
   }
   const size_t scheme_end = source.location.find("://");
   const size_t at = source.location.rfind('@', source.location.find("?prefix="));
@@ -82,8 +87,16 @@ Status read_credentials(const std::string& password_file, SourceOptions& source)
   return ok();
 }
 
+bool is_url(std::string_view location) {
+  return location.substr(0, location.find("?prefix=")).find("://") != std::string_view::npos;
+}
+
 Status check_combination(const ImportOptions& options) {
   const RedisOptions& redis = options.redis;
+  if (is_url(options.source.location) && (options.file.merge || !options.file.origin.empty())) {
+    return fail("--merge and --origin need a file");
+  }
+  if (options.file.merge && options.replace) return fail("choose either --merge or --replace");
   if (!is_redis_url(options.source.location)) {
     if (!redis.scan && !redis.source_lost) return ok();
     return fail("--scan, --repair and --source-lost need a Redis URL");
@@ -107,14 +120,15 @@ Status check_no_redis_import(Target& target) {
 Status import_into(Target& target, const ImportOptions& options, Report& report) {
   const std::string& location = options.source.location;
   const auto opened = is_redis_url(location) ? open_redis_source(options.source, options.redis)
-                                             : open_etcd_source(options.source);
+                      : is_url(location)     ? open_etcd_source(options.source)
+                                             : open_file_source(options.source, options.file);
   if (!opened) return tl::unexpected(opened.error());
   Source& source = **opened;
   if (!source.fills_all_databases()) {
     if (Status checked = check_no_redis_import(target); !checked) return checked;
   }
   ExistingData existing = options.replace ? ExistingData::kDelete : ExistingData::kRefuse;
-  if (options.repair) existing = ExistingData::kKeep;
+  if (options.repair || options.file.merge) existing = ExistingData::kKeep;
   if (Status claimed = target.claim(location, source.fills_all_databases(), existing); !claimed) {
     return claimed;
   }
@@ -140,6 +154,7 @@ int run_import(const cli::Arguments& arguments) {
   if (const auto status = flags.parse(arguments)) return *status;
   if (options.repair) options.redis.scan = options.source.once = true;
   if (options.redis.source_lost) options.no_verify = true;
+  options.file.spool_dir = options.redis.spool_dir;
   auto client = read_credentials(options.password_file, options.source)
                     .and_then([&] { return check_combination(options); })
                     .and_then([&] { return options.target.make_client(); });

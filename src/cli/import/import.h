@@ -8,6 +8,6 @@ namespace kvorum::import {
 int run_import(const cli::Arguments& arguments);
 
 inline constexpr std::string_view kSummary =
-    "Copy the data of Redis or etcd, and follow their changes";
+    "Copy a file, or the data of Redis or etcd while following their changes";
 
 }  // namespace kvorum::import

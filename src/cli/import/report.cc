@@ -16,6 +16,10 @@ void Report::differs(std::string_view name, std::string_view how) {
 }
 
 std::string Report::summary() const {
+  if (copied_ > 0 || replayed_ > 0) {
+    const std::string commands = replayed_ > 0 ? fmt::format(" and {} commands", replayed_) : "";
+    return fmt::format("{} entries{} sent, {} not copied", copied_, commands, not_copied_);
+  }
   return fmt::format("{} keys compared, {} differences, {} not copied", compared_, differences_,
                      not_copied_);
 }

@@ -15,6 +15,9 @@ class Report {
   void differs(std::string_view name, std::string_view how);
   // Counts keys that were compared, whether they are equal or not.
   void add_compared(uint64_t keys) { compared_ += keys; }
+  // A file is not compared. These count its keys or records, and its commands.
+  void add_copied(uint64_t entries) { copied_ += entries; }
+  void add_replayed(uint64_t commands) { replayed_ += commands; }
 
   uint64_t compared() const { return compared_; }
   bool clean() const { return not_copied_ == 0 && differences_ == 0; }
@@ -22,6 +25,8 @@ class Report {
 
  private:
   uint64_t compared_ = 0;
+  uint64_t copied_ = 0;
+  uint64_t replayed_ = 0;
   uint64_t not_copied_ = 0;
   uint64_t differences_ = 0;
 };

@@ -7,6 +7,7 @@
 
 #include "base/parse_number.h"
 #include "cli/subcommands.h"
+#include "resp/request_writer.h"
 
 namespace kvorum::import {
 namespace {
@@ -20,6 +21,12 @@ bool ends_import(const resp::Value& reply) {
   if (!reply.is_error()) return false;
   const client::ErrorKind kind = client::classify(reply.text).kind;
   return kind == client::ErrorKind::kOutOfSpace || kind == client::ErrorKind::kDenied;
+}
+
+std::string encoded(const Requests& requests) {
+  std::string bytes;
+  for (const Request& request : requests) resp::append_request(bytes, request);
+  return bytes;
 }
 
 Status expect_no_error(const Replies& replies) {
@@ -101,7 +108,9 @@ Status Target::try_claim(ExistingData existing) {
   const Result<bool> empty = is_empty();
   if (!empty) return tl::unexpected(empty.error());
   if (!*empty && existing == ExistingData::kRefuse) {
-    return fail("the target is not empty; add --replace to delete its data first");
+    return fail(
+        "the target is not empty; add --replace to delete its data first, or --merge to add a file "
+        "to them");
   }
   return commit_without_errors({}, next_state(position_));
 }
@@ -169,8 +178,9 @@ Result<std::vector<Refusal>> Target::write(const Requests& requests, const std::
 Result<std::optional<std::vector<Refusal>>> Target::try_write(const Requests& requests,
                                                               const std::string& position) {
   std::vector<Refusal> refusals;
-  Requests accepted = requests;
+  Requests accepted;  // only after a refusal
   const auto refuse = [&](size_t index, const std::string& error) {
+    if (refusals.empty()) accepted = requests;
     refusals.push_back({index, error});
     accepted[index] = {"PING"};  // keeps the indexes of the others
   };
@@ -181,7 +191,8 @@ Result<std::optional<std::vector<Refusal>>> Target::try_write(const Requests& re
     }
   }
   while (true) {
-    const auto replies = commit(accepted, next_state(position));
+    const Requests& sent = refusals.empty() ? requests : accepted;
+    const auto replies = commit(sent, next_state(position));
     if (!replies) return tl::unexpected(replies.error());
     reply_lost_ = replies->empty();
     if (reply_lost_) break;
@@ -190,7 +201,7 @@ Result<std::optional<std::vector<Refusal>>> Target::try_write(const Requests& re
     const size_t refused_before = refusals.size();
     for (size_t i = 0; i < std::min(requests.size(), results.size()); ++i) {
       if (!results[i].is_error()) continue;
-      if (aborted && (accepted[i][0] == "PING" || accepted[i][0] == "SELECT")) return std::nullopt;
+      if (aborted && (sent[i][0] == "PING" || sent[i][0] == "SELECT")) return std::nullopt;
       refuse(i, results[i].text);
     }
     if (!aborted) break;
@@ -215,11 +226,11 @@ Result<Target::State> Target::begin() {
 
 Result<Replies> Target::commit(const Requests& requests, const State& next) {
   // The state key is absent while the requests run, so SWAPDB cannot move it.
-  Requests transaction{{"DEL", std::string(kStateKey)}};
-  transaction.insert(transaction.end(), requests.begin(), requests.end());
-  transaction.push_back({"SELECT", std::to_string(db_)});
-  if (!next.empty()) transaction.push_back({"SET", std::string(kStateKey), next});
-  transaction.push_back({"EXEC"});
+  Requests end{{"SELECT", std::to_string(db_)}};
+  if (!next.empty()) end.push_back({"SET", std::string(kStateKey), next});
+  end.push_back({"EXEC"});
+  const std::string transaction =
+      resp::encode_request({"DEL", std::string(kStateKey)}) + encoded(requests) + encoded(end);
 
   const cli::Deadline deadline = cli::now() + patience_;
   for (bool sent = false;; sent = true) {
@@ -232,7 +243,7 @@ Result<Replies> Target::commit(const Requests& requests, const State& next) {
       state_ = next;
       return Replies();
     }
-    auto replies = exchange(transaction);
+    auto replies = exchange(transaction, 1 + requests.size() + end.size());
     if (!replies) {
       const Status paused = pause_after(replies.error(), deadline);
       if (!paused) return tl::unexpected(paused.error());
@@ -257,7 +268,8 @@ Result<Replies> Target::read(const Requests& requests) {
   pipeline.insert(pipeline.end(), requests.begin(), requests.end());
   const cli::Deadline deadline = cli::now() + patience_;
   while (true) {
-    auto replies = client_.connect().and_then([&] { return exchange(pipeline); });
+    auto replies =
+        client_.connect().and_then([&] { return exchange(encoded(pipeline), pipeline.size()); });
     const Status usable = replies ? expect_no_error({replies->begin(), replies->begin() + prefix})
                                   : pause_after(replies.error(), deadline);
     if (!usable) return tl::unexpected(usable.error());
@@ -286,12 +298,14 @@ Status Target::scan(uint64_t db, const VisitKeys& visit) {
 }
 
 // Never connects, because a new connection would not be inside the transaction.
-client::Expected<Replies> Target::exchange(const Requests& requests) {
-  for (const Request& request : requests) {
-    if (const auto sent = client_.send(request); !sent) return tl::unexpected(sent.error());
+client::Expected<Replies> Target::exchange(std::string_view requests, size_t count) {
+  // Each part has the time limit of one request.
+  for (size_t at = 0; at < requests.size(); at += kBatchBytesMax / 4) {
+    const auto sent = client_.send_encoded(requests.substr(at, kBatchBytesMax / 4));
+    if (!sent) return tl::unexpected(sent.error());
   }
   Replies replies;
-  while (replies.size() < requests.size()) {
+  while (replies.size() < count) {
     auto reply = client_.receive(cli::now() + kTargetReplyTimeout);
     if (!reply) return tl::unexpected(reply.error());
     if (!*reply) {

@@ -85,7 +85,7 @@ class Target {
   Result<bool> is_empty();
   Requests clearing_requests() const;
   State next_state(const std::string& position);
-  client::Expected<Replies> exchange(const Requests& requests);
+  client::Expected<Replies> exchange(std::string_view requests, size_t count);
   Status pause_after(const client::Error& error, cli::Deadline deadline) const;
   // Opens a transaction that depends on the state key, and returns the key's value.
   Result<State> begin();

@@ -1,7 +1,6 @@
-//   location := (("etcd://" | "etcds://") address {"," address} | file) ["?prefix=" bytes]
+//   location := ("etcd://" | "etcds://") address {"," address} ["?prefix=" bytes]
 #include "cli/import/etcd/source.h"
 
-#include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 
@@ -39,10 +38,10 @@ class SnapshotSource final : public Source {
   Snapshot snapshot_;
 };
 
-Result<std::unique_ptr<Source>> open_snapshot(const std::string& path, const std::string& prefix) {
-  const net::Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+Result<std::unique_ptr<Source>> open_snapshot(const net::Fd& fd, const std::string& path,
+                                              const std::string& prefix) {
   struct stat file {};
-  if (!fd.valid() || ::fstat(fd.get(), &file) != 0) {
+  if (::fstat(fd.get(), &file) != 0) {
     return fail("cannot open {}: {}", path, net::errno_text(errno));
   }
   const auto invalid = [&](std::string_view why) {
@@ -97,8 +96,12 @@ Result<std::unique_ptr<Source>> open_etcd_source(const SourceOptions& options) {
   std::string_view rest = options.location;
   const std::string place = etcd::take_before(rest, "?prefix=");
   const std::string prefix(rest);
-  if (place.find("://") == std::string::npos) return etcd::open_snapshot(place, prefix);
   return etcd::open_cluster(place, prefix, options);
+}
+
+Result<std::unique_ptr<Source>> open_etcd_snapshot(const net::Fd& file, const std::string& name,
+                                                   const std::string& prefix) {
+  return etcd::open_snapshot(file, name, prefix);
 }
 
 }  // namespace kvorum::import

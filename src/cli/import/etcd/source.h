@@ -7,8 +7,10 @@
 
 namespace kvorum::import {
 
-// Receives every location that is not a Redis URL. Fails if the source cannot be read, so that a
-// mistake is noticed before the target is changed.
+// Receives every URL that is not Redis'. Both fail if the source cannot be read, so that a mistake
+// is noticed before the target is changed.
 Result<std::unique_ptr<Source>> open_etcd_source(const SourceOptions& options);
+Result<std::unique_ptr<Source>> open_etcd_snapshot(const net::Fd& file, const std::string& name,
+                                                   const std::string& prefix);
 
 }  // namespace kvorum::import

@@ -4,12 +4,11 @@
 // Redis sends line feeds while it prepares either line.
 #include "cli/import/redis/replication.h"
 
-#include <strings.h>
-
 #include <algorithm>
 #include <sstream>
 
 #include "base/parse_number.h"
+#include "cli/import/redis/commands.h"
 #include "cli/import/redis/deadlines.h"
 #include "cli/import/redis/pieces.h"
 #include "cli/printing.h"
@@ -24,28 +23,6 @@ namespace {
 
 constexpr cli::Millis kFollowInterval{200};
 constexpr size_t kReplyLineBytesMax = 1024;
-// These change no data. The writer forms its own transactions.
-constexpr std::string_view kIgnoredCommands[] = {"PING",    "REPLCONF", "MULTI",  "EXEC",
-                                                 "PUBLISH", "SPUBLISH", "PFCOUNT"};
-
-// Redis sends IDMP with the id that it has chosen, which XADD refuses. False: it has chosen none,
-// because the message was a duplicate.
-bool drop_idempotence(Request& xadd) {
-  auto at = xadd.begin() + 2;
-  const auto is = [&at](const char* option) { return strcasecmp(at->c_str(), option) == 0; };
-  while (xadd.end() - at > 3) {
-    if (is("IDMP") || is("IDMPAUTO")) {
-      at = xadd.erase(at, at + (is("IDMP") ? 3 : 2));
-    } else if (is("MAXLEN") || is("MINID") || is("LIMIT")) {
-      at += at[1] == "=" || at[1] == "~" ? 3 : 2;
-    } else if (is("NOMKSTREAM") || is("KEEPREF") || is("DELREF") || is("ACKED")) {
-      ++at;
-    } else {
-      break;
-    }
-  }
-  return *at != "*";
-}
 
 }  // namespace
 
@@ -246,16 +223,9 @@ Status Replication::apply_commands(resp::ReplyParser& parser, uint64_t received)
 
 Status Replication::apply(Request command) {
   if (command.empty()) return fail("the replication stream contains an empty command");
-  postpone_deadlines(command, position_);
-  if (command[0] == "XADD" && command.size() > 2 && !drop_idempotence(command)) return ok();
-  if (command[0] == "SELECT") {
-    if (!parse_number(command.back(), position_.db))
-      return fail("the source sent an invalid SELECT");
-  } else if (std::ranges::count(kIgnoredCommands, command[0]) == 0) {
-    ++changes_;
-    context_.writer.add(position_.db, std::move(command));
-  }
-  return context_.writer.status();
+  return apply_command(std::move(command), context_.writer).map([this](bool changes) {
+    changes_ += changes ? 1 : 0;
+  });
 }
 
 }  // namespace kvorum::import::redis

@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "base/parse_number.h"
+#include "cli/import/redis/shards.h"
 #include "cli/subcommands.h"
 #include "resp/request_writer.h"
 
@@ -52,6 +53,12 @@ bool is_busy(const resp::Value& reply) {
 }  // namespace
 
 Status Server::open(const SourceOptions& options) {
+  if (Status opened = open_node(options); !opened || !in_cluster_) return opened;
+  auto shards = std::make_shared<Shards>();
+  return shards->open(*this, address_.host, options).map([&] { shards_ = std::move(shards); });
+}
+
+Status Server::open_node(const SourceOptions& options) {
   options_ = options;
   options_.tls.enabled = options.location.starts_with("rediss:");
   const auto address = address_in(options.location);
@@ -74,9 +81,7 @@ Status Server::open(const SourceOptions& options) {
   if (info_number(*text, "sentinel_masters")) {
     return fail("{} is a Sentinel; use the address of its master", options.location);
   }
-  if (info_number(*text, "cluster_enabled") == 1U) {
-    return fail("{} belongs to a Redis Cluster, which cannot be imported", options.location);
-  }
+  in_cluster_ = info_number(*text, "cluster_enabled") == 1U;
   old_ = info_number(*text, "redis_version") < 7U;
   return ok();
 }
@@ -119,6 +124,7 @@ Result<Replies> Server::exchange(client::Transport& transport, const Requests& r
 }
 
 Result<Replies> Server::read(const Requests& requests) {
+  if (shards_) return shards_->read(requests);
   const cli::Deadline deadline = cli::now() + options_.timeout;
   while (true) {
     const bool check_process = !transport_ && !pinned_run_id_.empty();
@@ -145,6 +151,7 @@ Result<Replies> Server::read(const Requests& requests) {
 }
 
 Result<std::string> Server::pin_process() {
+  if (shards_) return shards_->pin_process();
   const auto text = info("server");
   if (!text) return tl::unexpected(text.error());
   pinned_run_id_ = run_id_in(*text);
@@ -152,6 +159,7 @@ Result<std::string> Server::pin_process() {
 }
 
 Status Server::scan(uint64_t db, const Target::VisitKeys& visit) {
+  if (shards_) return shards_->scan(db, visit);
   std::string cursor = "0";
   do {
     const auto replies = read({{"SELECT", std::to_string(db)}, {"SCAN", cursor, "COUNT", "200"}});
@@ -175,6 +183,7 @@ Result<std::string> Server::info(const std::string& section) {
 }
 
 Result<std::set<uint64_t>> Server::used_databases() {
+  if (shards_) return shards_->used_databases();
   const auto text = info("keyspace");
   if (!text) return tl::unexpected(text.error());
   std::set<uint64_t> databases;

@@ -1,6 +1,7 @@
 // Server: the Redis server that is imported, as a normal client sees it. Main thread only.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <set>
 
@@ -12,10 +13,16 @@ inline constexpr std::string_view kSourceRestarted =
     "the source has restarted; add --replace to copy it again, "
     "or --source-lost to keep what kvorum has";
 
+class Shards;
+
 class Server {
  public:
-  // Connects once, and checks that the server can be imported.
+  // Connects once, and checks that the server can be imported. A member of a Redis Cluster stands
+  // for the whole cluster, which has no replication stream.
   Status open(const SourceOptions& options);
+  // The same for this one node.
+  Status open_node(const SourceOptions& options);
+  bool is_cluster() const { return shards_ != nullptr; }
 
   // An additional connection that has logged in.
   Result<client::Transport> connect() const;
@@ -41,6 +48,8 @@ class Server {
   std::optional<client::Transport> transport_;
   std::string pinned_run_id_;  // empty: any process may answer
   bool old_ = false;
+  bool in_cluster_ = false;
+  std::shared_ptr<Shards> shards_;
 };
 
 }  // namespace kvorum::import::redis

@@ -17,7 +17,7 @@ class RedisSource final : public Source {
 
   Status open() {
     if (redis_options_.source_lost) return ok();
-    return server_.open(options_);
+    return server_.open(options_).map([this] { redis_options_.scan |= server_.is_cluster(); });
   }
 
   bool fills_all_databases() const override { return true; }

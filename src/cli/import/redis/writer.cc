@@ -64,7 +64,7 @@ Status Writer::write(std::span<const Change> changes) {
   after.needs_repair = true;
   auto refusals = target_.try_write(requests, after.text());
   if (!refusals) return tl::unexpected(refusals.error());
-  if (target_.reply_lost()) position_.needs_repair = true;
+  if (target_.reply_lost()) position_.needs_repair = has_lost_replies_ = true;
   if (!*refusals && changes.size() > 1) {
     const size_t half = changes.size() / 2;
     return write(changes.first(half)).and_then([&] { return write(changes.subspan(half)); });

@@ -22,6 +22,8 @@ class Writer {
   // Writes the rest, and the current position.
   Status flush();
   const Status& status() const { return status_; }
+  // Whether a refusal may have gone unnoticed.
+  bool has_lost_replies() const { return has_lost_replies_; }
   // Fails if the target has no such database.
   Status check_database(uint64_t db);
 
@@ -44,6 +46,7 @@ class Writer {
   std::vector<Change> changes_;
   size_t bytes_ = 0;
   Status status_;
+  bool has_lost_replies_ = false;
   Report* report_ = nullptr;
   std::string last_refused_;
 };

@@ -1,0 +1,129 @@
+//   export = "[" { "{" "key": string, "flags": number, "value": base64 or null "}" } "]"
+#include <openssl/evp.h>
+#include <strings.h>
+
+#include <istream>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "cli/import/file/formats.h"
+#include "cli/printing.h"
+
+namespace kvorum::import {
+
+namespace {
+
+// Consul allows 512 KiB by default.
+constexpr uint64_t kConsulEntryBytesMax = 64 << 20;
+
+std::optional<std::string> decode_base64(const std::string& text) {
+  const size_t padding = text.size() - (text.find_last_not_of('=') + 1);
+  if (text.size() % 4 != 0 || padding > 2 ||
+      text.find_first_of("= \t\r\n") < text.size() - padding) {
+    return std::nullopt;
+  }
+  std::string bytes(text.size() / 4 * 3, '\0');
+  const int size =
+      EVP_DecodeBlock(reinterpret_cast<uint8_t*>(bytes.data()),
+                      reinterpret_cast<const uint8_t*>(text.data()), static_cast<int>(text.size()));
+  if (size < 0 || static_cast<size_t>(size) != bytes.size()) return std::nullopt;
+  bytes.resize(bytes.size() - padding);
+  return bytes;
+}
+
+// Feeds the parser, and takes its events. Both end at the first failure.
+class ConsulExport final : public std::streambuf, public nlohmann::json::json_sax_t {
+ public:
+  ConsulExport(Input& input, const std::function<Status(ConsulKey)>& visit)
+      : input_(input), visit_(visit) {}
+
+  const Status& status() const { return status_; }
+
+  bool null() override { return expect(depth_ >= 2); }
+  bool boolean(bool) override { return other_value(); }
+  bool number_integer(number_integer_t) override { return other_value(); }
+  bool number_float(number_float_t, const string_t&) override { return other_value(); }
+  bool binary(binary_t&) override { return other_value(); }
+  bool number_unsigned(number_unsigned_t number) override {
+    entry_.has_flags |= is_in("flags") && number != 0;
+    return other_value();
+  }
+  bool string(string_t& text) override {
+    if (is_in("key")) entry_.key = text;
+    if (is_in("value")) encoded_ = text;
+    return expect(depth_ >= 2);
+  }
+  bool key(string_t& text) override {
+    if (depth_ == 2) member_ = text;
+    return true;
+  }
+  bool start_array(size_t) override { return (depth_ == 0 || other_value()) && descend(); }
+  bool start_object(size_t) override { return (depth_ == 1 || other_value()) && descend(); }
+  bool end_array() override { return --depth_ >= 0; }
+  bool end_object() override { return --depth_ > 1 || end_entry(); }
+  bool parse_error(size_t position, const std::string&, const nlohmann::json::exception&) override {
+    return stop(fail("is damaged: its JSON is invalid or incomplete at byte {}", position));
+  }
+
+ private:
+  int_type underflow() override {
+    const Result<std::string_view> bytes = input_.read(kRecognisedBytes);
+    if (!bytes) stop(fail("cannot be read: {}", bytes.error().message));
+    if (input_.offset() - entry_at_ > kConsulEntryBytesMax) {
+      stop(fail("has an entry of more than {} bytes", kConsulEntryBytesMax));
+    }
+    if (!status_ || bytes->empty()) return traits_type::eof();
+    char* const begin = const_cast<char*>(bytes->data());
+    setg(begin, begin, begin + bytes->size());
+    return traits_type::to_int_type(*begin);
+  }
+
+  bool is_in(const char* name) const {
+    return depth_ == 2 && strcasecmp(member_.c_str(), name) == 0;
+  }
+  bool other_value() { return expect(depth_ >= 2 && !is_in("key") && !is_in("value")); }
+  bool descend() { return expect(++depth_ < 64); }
+
+  bool expect(bool valid) {
+    return valid || stop(fail("is JSON, but its entry {} is not as `consul kv export` prints it",
+                              entries_ + 1));
+  }
+
+  bool stop(Status why) {
+    if (status_) status_ = std::move(why);
+    return status_.has_value();
+  }
+
+  bool end_entry() {
+    if (!expect(!entry_.key.empty())) return false;
+    std::optional<std::string> value = decode_base64(std::exchange(encoded_, {}));
+    if (!value) {
+      return stop(fail("is damaged: the value of {} is not in base64", cli::printable(entry_.key)));
+    }
+    entry_.value = std::move(*value);
+    entry_at_ = input_.offset();
+    ++entries_;
+    return stop(visit_(std::exchange(entry_, {})));
+  }
+
+  Input& input_;
+  const std::function<Status(ConsulKey)>& visit_;
+  Status status_;
+  int depth_ = 0;
+  std::string member_;
+  ConsulKey entry_;
+  std::string encoded_;
+  uint64_t entry_at_ = 0;
+  uint64_t entries_ = 0;
+};
+
+}  // namespace
+
+Status read_consul_export(Input& input, const std::function<Status(ConsulKey)>& visit) {
+  ConsulExport reader(input, visit);
+  std::istream stream(&reader);
+  nlohmann::json::sax_parse(stream, static_cast<nlohmann::json::json_sax_t*>(&reader));
+  return reader.status();
+}
+
+}  // namespace kvorum::import

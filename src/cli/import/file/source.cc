@@ -1,0 +1,211 @@
+#include "cli/import/file/source.h"
+
+#include <strings.h>
+
+#include <algorithm>
+#include <map>
+#include <unordered_set>
+#include <utility>
+
+#include "base/parse_number.h"
+#include "cli/import/etcd/source.h"
+#include "cli/import/file/files.h"
+#include "cli/import/file/loader.h"
+#include "cli/printing.h"
+#include "cli/subcommands.h"
+#include "frontend/dns/zone_file.h"
+#include "rdb/codec.h"
+
+namespace kvorum::import {
+
+namespace {
+
+class FileSource final : public Source {
+ public:
+  FileSource(Files files, FileOptions options, std::string prefix)
+      : files_(std::move(files)), options_(std::move(options)), prefix_(std::move(prefix)) {}
+
+  Status check() {
+    Progress progress;
+    Status status = read_all(progress);
+    // Without a checksum, only the values themselves can show damage.
+    decodes_ = !has_checksums_;
+    if (status && decodes_) status = read_all(progress);
+    if (status && has_commands_ && options_.merge) {
+      return fail("the commands of an append-only file need an empty target; omit --merge");
+    }
+    return status;
+  }
+
+  bool fills_all_databases() const override { return files_.format == Format::kRedis; }
+
+  Status transfer(Target& target, Progress& progress, Report& report) override {
+    if (fills_all_databases() && target.db() != 0) {
+      return fail("all databases of Redis are copied; omit --db");
+    }
+    db_ = target.db();
+    Loader loader(target, report, has_commands_);
+    Status status = loader.writer().check_database(last_db_);
+    if (status && files_.format == Format::kZone) status = read_record_prefix(target);
+    if (status) status = loader.begin();
+    loader_ = &loader;
+    if (status) status = read_all(progress);
+    loader_ = nullptr;
+    if (status) status = loader.finish(progress);
+    if (!status) return status;
+    for (const auto& [type, count] : records_left_out_) {
+      report.not_copied(fmt::format("{} records of the type {}", count, type), "kvorum lacks it");
+    }
+    if (flagged_ > 0) cli::report(fmt::format("the flags of {} keys are not kept", flagged_));
+    if (files_.format == Format::kZone) cli::report("all records get the TTL of dns.ttl");
+    return ok();
+  }
+
+  // The file has been checked, and the target has confirmed each write.
+  Status verify(Target&, Progress&, Report&) override { return ok(); }
+
+ private:
+  Status read_record_prefix(Target& target) {
+    return target.read({{"CONFIG", "GET", "dns.record_prefix"}})
+        .map([this](const Replies& replies) {
+          const Replies& pair = replies.front().elements;
+          prefix_ = pair.size() == 2 ? pair[1].text : "dns.";
+        });
+  }
+
+  Status read_all(Progress& progress) {
+    progress_ = &progress;
+    entries_ = 0;
+    for (const OpenFile& part : files_.parts) {
+      Result<Input> input = Input::open(part.reopened_path());
+      if (!input) return tl::unexpected(input.error());
+      const Status status = files_.format == Format::kRedis    ? read_redis(*input)
+                            : files_.format == Format::kConsul ? read_consul(*input)
+                                                               : read_zone(*input);
+      if (!stopped_) return stopped_;
+      if (status) continue;
+      return fail("{}{}{}{}", part.name, files_.format == Format::kZone ? ":" : " ",
+                  status.error().message, loader_ == nullptr ? "; nothing was changed" : "");
+    }
+    return ok();
+  }
+
+  // Keeps the failures that are not the file's.
+  Status count_entry() {
+    constexpr uint64_t kEntriesPerLook = 4096;
+    if (loader_ != nullptr && !loader_->writer().status()) stopped_ = loader_->writer().status();
+    if (entries_++ % kEntriesPerLook != 0) return stopped_;
+    progress_->show(loader_ == nullptr ? "checking" : "copying",
+                    fmt::format("{} entries", entries_ - 1));
+    if (progress_->stop_requested()) stopped_ = fail("interrupted");
+    return stopped_;
+  }
+
+  Status read_redis(Input& input) {
+    if (loader_ != nullptr) loader_->writer().position().db = 0;
+    const auto item = [this](rdb::FileItem& each, const rdb::FileReader& reader) {
+      last_db_ = std::max(last_db_, each.db);
+      if (loader_ != nullptr) loader_->add_item(each, reader);
+      const bool is_damaged = loader_ == nullptr && decodes_ &&
+                              each.kind == rdb::FileItem::Kind::kKey &&
+                              !rdb::unsupported_type(each.body) && !rdb::decode_body(each.body);
+      if (is_damaged) return Status(fail("is damaged at the key {}", cli::printable(each.name)));
+      return count_entry();
+    };
+    const auto command = [this](Request each) -> Status {
+      has_commands_ = true;
+      if (strcasecmp(each.front().c_str(), "SELECT") == 0) {
+        const std::optional<uint64_t> db = parse_number<uint64_t>(each.back());
+        if (!db) return fail("is damaged: SELECT has no number");
+        last_db_ = std::max(last_db_, *db);
+      }
+      if (loader_ != nullptr) stopped_ = loader_->add_command(std::move(each));
+      return count_entry();
+    };
+    return read_redis_file(input, {item, command}).map([this](bool checked) {
+      has_checksums_ &= checked;
+    });
+  }
+
+  Status read_consul(Input& input) {
+    return read_consul_export(input, [this](ConsulKey entry) {
+      if (loader_ != nullptr && entry.key.starts_with(prefix_)) {
+        flagged_ += entry.has_flags ? 1 : 0;
+        loader_->add_string(db_, std::move(entry.key), std::move(entry.value));
+      }
+      return count_entry();
+    });
+  }
+
+  Status read_zone(Input& input) {
+    dns::ZoneFile zone(options_.origin);
+    while (true) {
+      const auto line = input.line(dns::ZoneFile::kEntryBytesMax);
+      if (!line) return fail(" {}", line.error().message);
+      if (!*line) return zone.end();
+      const auto record = zone.add(**line);
+      if (!record) return tl::unexpected(record.error());
+      if (!*record) continue;
+      if (loader_ != nullptr) add_record(**record);
+      if (Status counted = count_entry(); !counted) return counted;
+    }
+  }
+
+  // The records of a name and type may be anywhere in the file, so they form a set.
+  void add_record(const dns::ZoneRecord& record) {
+    if (record.value.empty()) {
+      ++records_left_out_[record.type];
+      return;
+    }
+    const std::string key = fmt::format("{}{}/{}", prefix_, record.name, record.type);
+    if (options_.merge && replaced_.insert(key).second) loader_->writer().add(db_, {"DEL", key});
+    loader_->add_member(db_, key, record.value);
+  }
+
+  const Files files_;
+  const FileOptions options_;
+  std::string prefix_;  // of the keys to copy from Consul, or of those for records
+
+  // What the check has found.
+  bool has_checksums_ = true;
+  bool decodes_ = false;
+  bool has_commands_ = false;
+  uint64_t last_db_ = 0;
+
+  Loader* loader_ = nullptr;  // null during the check
+  Progress* progress_ = nullptr;
+  Status stopped_;
+  uint64_t db_ = 0;
+  uint64_t entries_ = 0;
+  uint64_t flagged_ = 0;
+  std::map<std::string, uint64_t> records_left_out_;
+  std::unordered_set<std::string> replaced_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Source>> open_file_source(const SourceOptions& options,
+                                                 const FileOptions& file_options) {
+  constexpr std::string_view kPrefixFollows = "?prefix=";
+  const std::string path = options.location.substr(0, options.location.find(kPrefixFollows));
+  const std::string prefix = options.location.substr(
+      std::min(options.location.size(), path.size() + kPrefixFollows.size()));
+  Result<Files> files = Files::open(path, file_options.spool_dir);
+  if (!files) return tl::unexpected(files.error());
+  const Format format = files->format;
+  if (!file_options.origin.empty() && format != Format::kZone) {
+    return fail("--origin is for a zone file, and {} is none", path);
+  }
+  if (!prefix.empty() && format != Format::kEtcd && format != Format::kConsul) {
+    return fail("?prefix= is only for etcd and Consul");
+  }
+  if (format == Format::kEtcd) {
+    if (file_options.merge) return fail("an etcd snapshot needs an empty database; omit --merge");
+    return open_etcd_snapshot(files->parts.front().fd, path, prefix);
+  }
+  auto source = std::make_unique<FileSource>(std::move(*files), file_options, prefix);
+  if (const Status checked = source->check(); !checked) return tl::unexpected(checked.error());
+  return std::unique_ptr<Source>(std::move(source));
+}
+
+}  // namespace kvorum::import
