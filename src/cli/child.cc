@@ -118,6 +118,7 @@ Result<std::unique_ptr<Child>> Child::start(const std::vector<std::string>& comm
 
   std::unique_ptr<Child> child(new Child);
   child->pid_ = pid;
+  child->leaves_group_ = options.leaves_group;
   child->exited_ = net::Fd(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
   if (!child->exited_.valid()) return process_failure();
   if (const Status guarded = child->start_guard(options.kill_at); !guarded) {
@@ -130,6 +131,20 @@ Result<std::unique_ptr<Child>> Child::start(const std::vector<std::string>& comm
     return fail("cannot run {}: {}", command[0], net::errno_text(error));
   }
   return child;
+}
+
+Status Child::check_size(const std::vector<std::string>& command, const Environment& environment) {
+  // Linux allows a quarter of the stack up to 6 MiB, including the paths of the program.
+  constexpr size_t kSystemBytesMax = 6 << 20;
+  constexpr size_t kPathBytes = 8192;
+  const size_t bytes_max =
+      std::min(static_cast<size_t>(::sysconf(_SC_ARG_MAX)), kSystemBytesMax) - kPathBytes;
+  size_t bytes = 0;
+  for (const auto& words : {command, merged_environment(environment)}) {
+    for (const std::string& word : words) bytes += word.size() + 1 + sizeof(char*);
+  }
+  if (bytes <= bytes_max) return ok();
+  return fail("the variables take {} bytes, and the system allows {}", bytes, bytes_max);
 }
 
 Status Child::start_guard(Deadline deadline) {
@@ -151,6 +166,10 @@ Child::~Child() {
 // The child is reaped last. Until then its id cannot be reused, so no signal can hit a stranger.
 void Child::kill_and_reap() {
   kill_with_group(pid_);
+  reap();
+}
+
+void Child::reap() {
   if (guard_ > 0) {
     ::kill(guard_, SIGKILL);
     ::waitpid(guard_, nullptr, 0);
@@ -161,7 +180,7 @@ void Child::kill_and_reap() {
 }
 
 std::optional<int> Child::wait(Deadline deadline) {
-  if (!status_ && wait_readable({fd()}, deadline)) kill_and_reap();
+  if (!status_ && wait_readable({fd()}, deadline)) leaves_group_ ? reap() : kill_and_reap();
   return status_;
 }
 
@@ -182,10 +201,21 @@ int Child::stop(Millis grace) {
   return *status_;
 }
 
-Result<int> run_shell(const std::string& line, Millis timeout, const Environment& environment) {
-  const auto child = Child::start({"/bin/sh", "-c", line}, {.environment = environment});
+Result<int> run_shell(const std::string& line, Millis timeout, const ChildOptions& options) {
+  // Container platforms wait 10 seconds before they kill.
+  constexpr Millis kPatienceWhenStopping{5000};
+  const auto child = Child::start({"/bin/sh", "-c", line}, options);
   if (!child) return tl::unexpected(child.error());
-  if (const auto status = (*child)->wait(now() + timeout)) return *status;
+  sigset_t stops;
+  sigemptyset(&stops);
+  for (const int number : {SIGTERM, SIGINT, SIGQUIT}) sigaddset(&stops, number);
+  const net::Fd stopping(::signalfd(-1, &stops, SFD_CLOEXEC));
+  const Deadline deadline = now() + timeout;
+  wait_readable({(*child)->fd(), stopping.get()}, deadline);
+  if (const auto status = (*child)->wait(std::min(deadline, now() + kPatienceWhenStopping))) {
+    return *status;
+  }
+  if (now() < deadline) return fail("'{}' was interrupted", line);
   return fail("'{}' did not finish within {} ms", line, timeout.count());
 }
 

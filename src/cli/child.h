@@ -25,6 +25,8 @@ struct ChildOptions {
   // The group is killed at this time, even if this process is stopped.
   Deadline kill_at = kNever;
   bool quiet = false;  // standard input and output are /dev/null; standard error is kept
+  // What the child has started in the background goes on after the child has exited by itself.
+  bool leaves_group = false;
 };
 
 class Child {
@@ -32,6 +34,8 @@ class Child {
   // Searches PATH. Fails if the program cannot be executed.
   static Result<std::unique_ptr<Child>> start(const std::vector<std::string>& command,
                                               const ChildOptions& options = {});
+  // Fails if the system would not start a program with so much text.
+  static Status check_size(const std::vector<std::string>& command, const Environment& environment);
   ~Child();
   Child(const Child&) = delete;
   Child& operator=(const Child&) = delete;
@@ -52,17 +56,20 @@ class Child {
   Child() = default;
   Status start_guard(Deadline deadline);
   void kill_and_reap();
+  void reap();
 
   pid_t pid_ = 0;  // also the id of the group
   pid_t guard_ = 0;
+  bool leaves_group_ = false;
   net::Fd exited_;
   net::Fd timer_;     // the guard kills the group when this expires
   net::Fd lifeline_;  // or when this is closed
   std::optional<int> status_;
 };
 
-// Runs `sh -c line` and returns its exit status. Fails, after killing it, if it takes too long.
-Result<int> run_shell(const std::string& line, Millis timeout, const Environment& environment = {});
+// Runs `sh -c line` and returns its exit status. Fails, after killing it, if it takes too long, or
+// does not end soon after this process is asked to stop. That signal stays pending.
+Result<int> run_shell(const std::string& line, Millis timeout, const ChildOptions& options);
 
 // Blocks SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2 and SIGWINCH for the rest of the
 // process's life, and delivers them through a descriptor. Create it before any thread.

@@ -1,6 +1,8 @@
 // The command line of `kvorum register`.
 
+#include "cli/init.h"
 #include "cli/register/registrar.h"
+#include "cli/register/registration.h"
 #include "cli/subcommands.h"
 
 namespace kvorum::cli {
@@ -8,8 +10,10 @@ namespace kvorum::cli {
 namespace {
 
 void add_register_flags(Flags& flags, RegisterOptions& options) {
-  flags.add("name", &options.name, "<service>/<instance>; optional with --lock");
-  flags.add("value", &options.value, "Usually the instance's <address>:<port>");
+  flags.add("name", &options.name, "<service>[/<instance>]; optional with --lock");
+  flags.add("value", &options.value, "The instance's <host>:<port>, URL, or JSON with both");
+  flags.add("--verbatim", &options.verbatim,
+            "Take any name and value, even if DNS would skip them");
   flags.add("--prefix", &options.prefix, "Put in front of the name to form the key");
   flags.add("--ttl", &options.ttl, "How long the registration and the lock last without a renewal");
   flags.add("--check", &options.check.line,
@@ -23,6 +27,21 @@ void add_register_flags(Flags& flags, RegisterOptions& options) {
   options.client.add_to(flags);
 }
 
+// Under another prefix, only the user knows what reads the keys.
+Status choose_key(RegisterOptions& options) {
+  if (options.name.empty()) return ok();
+  options.key = options.prefix + options.name;
+  const bool is_registry = options.prefix == "services/" || options.prefix == "/services/";
+  if (!options.verbatim) {
+    Result<std::string> key = registration_key(options.prefix, options.name, options.value);
+    if (!key && is_registry) return tl::unexpected(key.error());
+    if (!key) report("DNS would skip this: " + key.error().message);
+    if (is_registry) options.key = std::move(*key);
+  }
+  if (options.lock == options.key) return fail("the lock and the registration need different keys");
+  return ok();
+}
+
 Status check_register_options(const RegisterOptions& options) {
   const bool named = !options.name.empty();
   if (named == options.value.empty() || (!named && options.lock.empty())) {
@@ -30,9 +49,6 @@ Status check_register_options(const RegisterOptions& options) {
   }
   if (!named && !options.check.line.empty()) {
     return fail("--check controls a registration; give a name and a value");
-  }
-  if (named && options.lock == options.prefix + options.name) {
-    return fail("the lock and the registration need different keys");
   }
   if (options.ttl < std::chrono::seconds(1)) return fail("--ttl must be at least 1s");
   if (options.check.interval == Millis(0) || options.check.timeout == Millis(0)) {
@@ -48,9 +64,10 @@ int run_register(const Arguments& arguments) {
   Flags flags("register", "Keeps a service registered while it is running and healthy.");
   add_register_flags(flags, options);
   if (const auto status = flags.parse(arguments)) return *status;
-  if (const Status valid = check_register_options(options); !valid) {
-    return flags.refuse(valid.error().message);
-  }
+  const Status valid =
+      check_register_options(options).and_then([&] { return choose_key(options); });
+  if (!valid) return flags.refuse(valid.error().message);
+  fork_off_init();
   Registrar registrar(std::move(options));
   if (const Status ready = registrar.prepare(); !ready) return flags.refuse(ready.error().message);
   return registrar.run();

@@ -41,7 +41,7 @@ Status Registrar::prepare() {
     if (Status opened = open_claim(lock_, options_.lock, lock_token_, true); !opened) return opened;
   }
   if (options_.name.empty()) return ok();
-  return open_claim(registration_, options_.prefix + options_.name, options_.value, false);
+  return open_claim(registration_, options_.key, options_.value, false);
 }
 
 Status Registrar::open_claim(std::optional<Claim>& claim, std::string key, std::string value,

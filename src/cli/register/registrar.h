@@ -18,7 +18,9 @@ struct RegisterOptions {
   ClientOptions client;
   std::string prefix = "services/";
   std::string name;  // empty: no registration
+  std::string key;   // follows from these two
   std::string value;
+  bool verbatim = false;
   std::string lock;  // empty: no lock
   std::vector<std::string> command;
   HealthCheckOptions check;

@@ -1,6 +1,7 @@
 #include "cli/watch/checked_file.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
@@ -10,8 +11,10 @@
 #include <utility>
 
 #include "base/replace_file.h"
+#include "base/sip_hash.h"
 #include "cli/child.h"
 #include "cli/subcommands.h"
+#include "cli/watch/output_file.h"
 #include "net/fd.h"
 
 namespace kvorum::cli {
@@ -48,9 +51,23 @@ CheckedFile::CheckedFile(CheckedFileOptions options) : options_(std::move(option
   if (error) path = options_.path;
   options_.path = path.string();
   journal_ = path.replace_filename("." + path.filename().string() + ".kvorum").string();
+  if (is_replaceable(journal_) || !std::filesystem::exists(options_.path, error)) return;
+  // A container's file system may be read-only, except for a few mounts.
+  const std::string name = fmt::format(".kvorum-{}-{:x}", ::geteuid(), sip_hash({}, options_.path));
+  for (const char* folder : {"/var/tmp/", "/tmp/", "/dev/shm/"}) {
+    if (!is_replaceable(folder + name)) continue;
+    journal_ = folder + name;
+    shares_folder_ = true;
+    return;
+  }
 }
 
 Status CheckedFile::recover() {
+  struct stat file {};
+  if (shares_folder_) {
+    if (::lstat(journal_.c_str(), &file) != 0) return ok();
+    if (file.st_uid != ::geteuid()) return fail("{} belongs to another user: remove it", journal_);
+  }
   const auto journal = read_if_present(journal_);
   if (!journal) return tl::unexpected(journal.error());
   if (!*journal) return ok();
@@ -69,7 +86,7 @@ Status CheckedFile::update(const std::string& text) {
     if (Status status = replace(*old_text, text); !status) return status;
   }
   if (!exec_due_) return ok();
-  if (Status status = run(options_.exec); !status) return status;
+  if (Status status = run(options_.exec, true); !status) return status;
   exec_due_ = false;
   return remove_if_present(journal_);
 }
@@ -78,8 +95,8 @@ Status CheckedFile::replace(const std::optional<std::string>& old_text, const st
   const std::string undo =
       old_text ? std::string(kJournalRestore) + *old_text : std::string(kJournalRemove);
   if (Status status = replace_file(journal_, undo); !status) return status;
-  if (Status status = replace_file(options_.path, text); !status) return status;
-  if (const Status checked = run(options_.check); !checked) {
+  if (Status status = write_output_file(options_.path, text); !status) return status;
+  if (const Status checked = run(options_.check, false); !checked) {
     rejected_ = text;
     if (Status status = put_back(old_text); !status) return status;
     report(fmt::format("{}, so {} stays as it was", checked.error().message, options_.path));
@@ -93,14 +110,16 @@ Status CheckedFile::replace(const std::optional<std::string>& old_text, const st
 
 Status CheckedFile::put_back(const std::optional<std::string>& old_text) {
   Status status =
-      old_text ? replace_file(options_.path, *old_text) : remove_if_present(options_.path);
+      old_text ? write_output_file(options_.path, *old_text) : remove_if_present(options_.path);
   if (!status) return status;
   return exec_due_ ? replace_file(journal_, kJournalExec) : remove_if_present(journal_);
 }
 
-Status CheckedFile::run(const std::string& line) const {
+Status CheckedFile::run(const std::string& line, bool may_start_programs) const {
   if (line.empty()) return ok();
-  const Result<int> status = run_shell(line, options_.timeout, {{"KVORUM_FILE", options_.path}});
+  const Result<int> status = run_shell(
+      line, options_.timeout,
+      {.environment = {{"KVORUM_FILE", options_.path}}, .leaves_group = may_start_programs});
   if (!status) return tl::unexpected(status.error());
   if (*status != 0) return fail("`{}` failed with status {}", line, *status);
   return ok();

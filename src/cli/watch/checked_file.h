@@ -1,6 +1,6 @@
 // CheckedFile: replaces a file, checks it at its real path, and tells its reader. Main thread only.
 // Invariant: whenever the file is unchecked, or the reader has not been told, a durable journal
-// beside it (.<name>.kvorum) says what to do after a crash.
+// says what to do after a crash. It is beside it (.<name>.kvorum), or else in a temporary folder.
 //
 //   journal = "restore\n" <the last good content> | "remove\n" | "exec\n"
 #pragma once
@@ -35,10 +35,11 @@ class CheckedFile {
  private:
   Status replace(const std::optional<std::string>& old_text, const std::string& text);
   Status put_back(const std::optional<std::string>& old_text);
-  Status run(const std::string& line) const;
+  Status run(const std::string& line, bool may_start_programs) const;
 
   CheckedFileOptions options_;
   std::string journal_;
+  bool shares_folder_ = false;  // the journal is where others can write
   bool exec_due_ = false;
   std::optional<std::string> rejected_;  // the text of the last update, if its check failed
 };

@@ -1,5 +1,8 @@
 #include "cli/watch/feed.h"
 
+#include <algorithm>
+
+#include "cli/printing.h"
 #include "cli/subcommands.h"
 
 namespace kvorum::cli {
@@ -21,6 +24,32 @@ Result<KeyValues> Feed::read(const Request& fetch) {
   const Result<resp::Value> reply = call(fetch);
   if (!reply) return tl::unexpected(reply.error());
   return follower_.take_all(*reply).map(KeyValues::of);
+}
+
+Status Feed::check_readable(const std::vector<std::string>& keys) {
+  constexpr size_t kKeysPerRequest = 1000;
+  const auto is_denied = [](const client::Error& error) {
+    return error.kind == client::ErrorKind::kDenied && error.message.ends_with(" key");
+  };
+  for (size_t at = 0, count = kKeysPerRequest; at < keys.size();) {
+    Request request{"FETCH"};
+    for (size_t i = at; i < std::min(at + count, keys.size()); ++i) request.push_back(keys[i]);
+    const auto reply = client_.call(request);
+    if (reply) {
+      at += count;
+    } else if (!is_denied(reply.error())) {
+      // A user without FETCH cannot tell.
+      if (reply.error().kind == client::ErrorKind::kDenied) break;
+      return failed(reply.error());
+    } else if (count > 1) {
+      count = 1;
+    } else {
+      refused_ = true;
+      return fail("the user may not read '{}', so the last values stay in use",
+                  printable(keys[at]));
+    }
+  }
+  return ok();
 }
 
 Status Feed::subscribe() {

@@ -1,15 +1,18 @@
-// KeyValues: some keys and their values as of one change, so never halfway through a transaction.
+// KeyValues: a copy of some keys and their values, which events keep current.
 #pragma once
 
 #include <map>
 #include <set>
 #include <string>
 
+#include "client/event.h"
 #include "client/fetch.h"
 
 namespace kvorum::cli {
 
 struct KeyValue {
+  bool is_readable() const { return type == "string" || type == "hash" || type == "set"; }
+
   std::string type;                           // as TYPE names it
   std::string text;                           // of a string
   std::map<std::string, std::string> fields;  // of a hash
@@ -17,9 +20,13 @@ struct KeyValue {
 };
 
 struct KeyValues {
-  static KeyValues of(const client::Page& page);
+  enum class Effect : uint8_t { kNone, kChanged, kUnknown };
 
-  std::string id;
+  static KeyValues of(const client::Page& page);
+  // After kUnknown, the keys must be read again.
+  Effect apply(const client::Event& event);
+
+  std::string id;  // of the page
   std::map<std::string, KeyValue> keys;
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cli/child.h"
+#include "cli/init.h"
 #include "cli/subcommands.h"
 #include "cli/watch/watcher.h"
 
@@ -29,6 +30,8 @@ void add_watch_flags(Flags& flags, WatchOptions& options) {
   flags.add("--env", &options.env, "Run the program after -- with the values in its environment");
   flags.add("--env-prefix", &options.env_prefix, "Prefix for the names of these variables");
   flags.add("--grace", &options.grace, "Time for the program to exit before it is killed");
+  flags.add("--wait-min", &options.wait_min, "Render or restart once nothing has changed so long");
+  flags.add("--wait-max", &options.wait_max, "Do so at the latest this long after a change");
   flags.add_command(&options.command);
 }
 
@@ -69,6 +72,7 @@ Result<std::unique_ptr<Watcher>> make_watcher(const WatchOptions& options,
 
 Status advance_watch(Feed& feed, Watcher& watcher) {
   if (!feed.subscribed()) return watcher.begin(feed).and_then([&] { return feed.subscribe(); });
+  if (watcher.wants_to_read()) return feed.unsubscribe();
   const Result<std::optional<client::Event>> event = feed.next();
   if (!event) return tl::unexpected(event.error());
   return *event ? watcher.take(feed, **event) : ok();
@@ -103,6 +107,8 @@ int run_watch(const Arguments& arguments) {
   if (const Status valid = validate_watch(options); !valid) {
     return flags.refuse(valid.error().message);
   }
+  options.wait_max = std::max(options.wait_min, options.wait_max);
+  fork_off_init();
   Result<client::Remote> client = client_options.make_client();
   if (!client) return flags.refuse(client.error().message);
   const Result<std::string> position = first_position(options);

@@ -3,9 +3,10 @@
 #include <utility>
 
 #include "base/event_id.h"
-#include "base/replace_file.h"
+#include "base/file_text.h"
 #include "cli/printing.h"
 #include "cli/watch/key_values.h"
+#include "cli/watch/output_file.h"
 #include "cli/watch/watcher.h"
 #include "resp/quoting.h"
 
@@ -52,7 +53,7 @@ class ChangePrinter final : public Watcher {
 
   Status remember(const std::string& id) {
     if (std::exchange(last_, id) == id || options_.state_file.empty()) return ok();
-    return replace_file(options_.state_file, id + "\n");
+    return write_output_file(options_.state_file, id + "\n");
   }
 
   const WatchOptions& options_;
@@ -173,7 +174,8 @@ Result<std::string> first_position(const WatchOptions& options) {
     const auto state = read_if_present(options.state_file);
     if (!state) return tl::unexpected(state.error());
     const std::string text = state->value_or("");
-    if (!text.empty()) last = text.substr(0, text.find('\n'));
+    std::string_view lines = without_blanks(without_byte_order_mark(text));
+    if (!lines.empty()) last = without_blanks(take_line(lines));
   }
   if (last != "now" && !EventId::parse(last)) {
     return fail("'{}' is not an id such as 42-0: check --after and --state", printable(last));

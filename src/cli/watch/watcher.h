@@ -24,6 +24,8 @@ struct WatchOptions {
   bool env = false;
   std::string env_prefix;
   Millis grace{10000};
+  Millis wait_min{100};
+  Millis wait_max{2000};
   std::vector<std::string> command;
 };
 
@@ -33,9 +35,11 @@ class Watcher {
 
   // Called before each subscription, to read the keys. This and take() fail only if the feed does.
   virtual Status begin(Feed&) { return ok(); }
-  // By default, any change ends the subscription, so that begin() reads the keys again. Changes
-  // that arrive meanwhile cost only one more read.
+  // By default, a change of a value ends the subscription, so that begin() reads the keys again.
+  // Changes that arrive meanwhile cost only one more read.
   virtual Status take(Feed& feed, const client::Event& event);
+  // True ends the subscription too.
+  virtual bool wants_to_read() const { return false; }
   // By default, ends the watch if the signal asks for it.
   virtual void take_signal(int number);
 

@@ -1,0 +1,222 @@
+// The modes of `kvorum watch` that keep a copy of the keys, and hand it to a file or a program.
+
+#include <algorithm>
+#include <csignal>
+#include <utility>
+
+#include "base/file_text.h"
+#include "base/glob.h"
+#include "cli/child.h"
+#include "cli/subcommands.h"
+#include "cli/watch/environment.h"
+#include "cli/watch/template.h"
+#include "cli/watch/watcher.h"
+
+namespace kvorum::cli {
+
+namespace {
+
+// Delivers the copy between transactions, once the changes have paused or have gone on for too
+// long.
+class Consumer : public Watcher {
+ public:
+  explicit Consumer(const WatchOptions& options) : options_(options) {}
+
+  Status begin(Feed& feed) final {
+    whole_ = wants_to_read_ = false;
+    Result<KeyValues> values = feed.read(client::fetch_all(options_.pattern));
+    if (!values) return tl::unexpected(values.error());
+    // FETCHALL leaves out what the user may not read, as if it did not exist.
+    std::vector<std::string> missing = has_read_ ? std::vector<std::string>() : expected(*values);
+    for (const auto& [key, value] : values_.keys) {
+      if (!values->keys.contains(key)) missing.push_back(key);
+    }
+    if (Status allowed = feed.check_readable(missing); !allowed) return allowed;
+    values_ = std::move(*values);
+    has_read_ = whole_ = true;
+    outdated_ = false;
+    deliver_now();
+    return ok();
+  }
+
+  Status take(Feed& feed, const client::Event& event) final {
+    if (!feed.subscribed() || event.kind == client::Event::Kind::kLost) {
+      return Watcher::take(feed, event);
+    }
+    whole_ = event.kind == client::Event::Kind::kSync;
+    const KeyValues::Effect effect = whole_ ? KeyValues::Effect::kNone : values_.apply(event);
+    if (effect == KeyValues::Effect::kNone) return ok();
+    outdated_ |= effect == KeyValues::Effect::kUnknown;
+    latest_ = std::min(latest_, now() + options_.wait_max);
+    deliver_at_ = std::min(latest_, now() + options_.wait_min);
+    return ok();
+  }
+
+  bool wants_to_read() const final { return wants_to_read_; }
+
+  void maintain() override {
+    if (now() < Consumer::due()) return;
+    if (!outdated_) return deliver_now();
+    wants_to_read_ = true;
+    deliver_at_ = latest_ = kNever;
+  }
+  Deadline due() const override { return whole_ ? deliver_at_ : kNever; }
+
+ protected:
+  virtual void deliver(const KeyValues& values) = 0;
+  // Names that are missing from the first copy, and that the user must be allowed to read.
+  virtual std::vector<std::string> expected(const KeyValues& values) const = 0;
+
+  const WatchOptions& options() const { return options_; }
+  void report_once(const std::string& message) {
+    if (std::exchange(reported_, message) != message && !message.empty()) report(message);
+  }
+
+ private:
+  void deliver_now() {
+    deliver_at_ = latest_ = kNever;
+    deliver(values_);
+  }
+
+  const WatchOptions& options_;
+  KeyValues values_;
+  bool has_read_ = false;
+  bool whole_ = false;     // the copy is not in the middle of a transaction
+  bool outdated_ = false;  // an event did not tell the new value
+  bool wants_to_read_ = false;
+  Deadline deliver_at_ = kNever;
+  Deadline latest_ = kNever;
+  std::string reported_;
+};
+
+class FileWatcher final : public Consumer {
+ public:
+  FileWatcher(const WatchOptions& options, Template parsed, CheckedFile file)
+      : Consumer(options), template_(std::move(parsed)), file_(std::move(file)) {}
+
+  void maintain() override {
+    Consumer::maintain();
+    if (now() >= retry_at_) update();
+  }
+  Deadline due() const override { return std::min(Consumer::due(), retry_at_); }
+
+ private:
+  static constexpr Millis kPauseMin{500};
+  static constexpr Millis kPauseMax{30000};
+
+  void deliver(const KeyValues& values) override {
+    Result<std::string> text = template_.render(values);
+    if (!text) {
+      return report_once(
+          fmt::format("{}, so {} stays as it was", text.error().message, options().file.path));
+    }
+    report_once("");
+    text_ = std::move(*text);
+    pause_ = kPauseMin;
+    update();
+  }
+
+  std::vector<std::string> expected(const KeyValues& values) const override {
+    std::vector<std::string> names;
+    for (const std::string& key : template_.keys()) {
+      if (!values.keys.contains(key)) names.push_back(key);
+    }
+    const std::string fixed = literal_prefix(options().pattern).text;
+    for (const std::string& prefix : template_.prefixes()) {
+      const auto first = values.keys.lower_bound(prefix);
+      if (first != values.keys.end() && first->first.starts_with(prefix)) continue;
+      names.push_back(std::max(prefix, fixed));
+    }
+    return names;
+  }
+
+  void update() {
+    retry_at_ = kNever;
+    const Status status = file_.update(text_);
+    if (status) return;
+    report(fmt::format("{}; trying again in {} ms", status.error().message, pause_.count()));
+    retry_at_ = now() + pause_;
+    pause_ = std::min(pause_ * 2, kPauseMax);
+  }
+
+  const Template template_;
+  CheckedFile file_;
+  std::string text_;
+  Millis pause_ = kPauseMin;
+  Deadline retry_at_ = kNever;
+};
+
+class ProgramWatcher final : public Consumer {
+ public:
+  using Consumer::Consumer;
+
+  void take_signal(int number) override {
+    if (!child_) return Watcher::take_signal(number);
+    child_->signal(number);
+    if (asks_to_stop(number)) finish(child_->wait(now() + options().grace).value_or(128 + SIGKILL));
+  }
+
+  void maintain() override {
+    const std::optional<int> status = child_ ? child_->wait(now()) : std::nullopt;
+    status ? finish(*status) : Consumer::maintain();
+  }
+  int fd() const override { return child_ ? child_->fd() : -1; }
+
+ private:
+  void deliver(const KeyValues& values) override {
+    Variables variables = variables_of(values, options().pattern, options().env_prefix);
+    Status usable = Child::check_size(options().command, variables.usable);
+    std::string omissions;
+    for (const auto& [name, why] : variables.left_out) {
+      if (environment_.contains(name)) usable = fail("the variable {} {}", name, why);
+      omissions += fmt::format("{}{} is left out: it {}", omissions.empty() ? "" : "; ", name, why);
+    }
+    if (!usable && !child_) return give_up(usable.error());
+    if (!usable) {
+      return report_once(fmt::format("{}, so {} keeps running with the values that it has",
+                                     usable.error().message, options().command[0]));
+    }
+    report_once(omissions);
+    if (!child_ || variables.usable != environment_) restart(std::move(variables.usable));
+  }
+
+  std::vector<std::string> expected(const KeyValues& values) const override {
+    if (!values.keys.empty()) return {};
+    return {literal_prefix(options().pattern).text};
+  }
+
+  void restart(Environment environment) {
+    if (child_) {
+      report(fmt::format("the values have changed: restarting {}", options().command[0]));
+      child_->stop(options().grace);
+      child_.reset();
+    }
+    environment_ = std::move(environment);
+    auto child = Child::start(options().command, {.environment = environment_});
+    if (!child) return give_up(child.error());
+    child_ = std::move(*child);
+  }
+
+  Environment environment_;
+  std::unique_ptr<Child> child_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Watcher>> make_file_watcher(const WatchOptions& options) {
+  CheckedFile file(options.file);
+  if (const Status status = file.recover(); !status) return tl::unexpected(status.error());
+  const auto source = read_if_present(options.template_file);
+  if (!source) return tl::unexpected(source.error());
+  if (!*source) return fail("the template {} does not exist", options.template_file);
+  if (is_utf16(**source)) return fail("{} is UTF-16; save it as UTF-8", options.template_file);
+  Result<Template> parsed = Template::parse(without_byte_order_mark(**source), options.pattern);
+  if (!parsed) return fail("{}:{}", options.template_file, parsed.error().message);
+  return std::make_unique<FileWatcher>(options, std::move(*parsed), std::move(file));
+}
+
+std::unique_ptr<Watcher> make_program_watcher(const WatchOptions& options) {
+  return std::make_unique<ProgramWatcher>(options);
+}
+
+}  // namespace kvorum::cli

@@ -1,0 +1,216 @@
+#include "cli/watch/template.h"
+
+#include <algorithm>
+#include <kainjow/mustache.hpp>
+#include <map>
+#include <vector>
+
+#include "base/glob.h"
+#include "base/parse_number.h"
+#include "cli/printing.h"
+
+namespace kvorum::cli {
+
+namespace {
+
+constexpr size_t kTemplateBytesMax = 4 << 20;
+constexpr size_t kSectionsMax = 256;
+
+using TagKind = kainjow::mustache::tag_type;
+using TemplatePart = kainjow::mustache::component<std::string>;
+using TagData = kainjow::mustache::data;
+
+TagData tag_data(const KeyValue& value) {
+  if (value.type == "string") return value.text;
+  TagData list(TagData::type::list);
+  for (const auto& [field, text] : value.fields) {
+    TagData item("field", TagData(field));
+    item.set("value", text);
+    list.push_back(item);
+  }
+  for (const std::string& member : value.members) list.push_back(TagData("value", TagData(member)));
+  return list;
+}
+
+// Resolves the names in tags. The library's own context would split keys at their dots.
+class KeyContext final : public kainjow::mustache::basic_context<std::string> {
+ public:
+  explicit KeyContext(const KeyValues& values) : keys_(values.keys) {}
+
+  void push(const TagData* data) override { sections_.insert(sections_.begin(), data); }
+  void pop() override { sections_.erase(sections_.begin()); }
+  const TagData* get_partial(const std::string&) const override { return nullptr; }
+
+  const TagData* get(const std::string& name) const override {
+    for (const TagData* section : sections_) {
+      if (name == ".") return section->is_object() ? section->get("value") : section;
+      if (const TagData* data = section->get(name)) return data;
+    }
+    if (!resolved_.contains(name)) resolved_.emplace(name, resolve(name));
+    return &resolved_.at(name);
+  }
+
+ private:
+  TagData resolve(const std::string& name) const {
+    if (name.ends_with('*')) return keys_under(name.substr(0, name.size() - 1));
+    if (const auto key = keys_.find(name); key != keys_.end()) return tag_data(key->second);
+    const size_t bracket = name.rfind('[');
+    if (bracket == std::string::npos || !name.ends_with(']')) return false;
+    const auto hash = keys_.find(name.substr(0, bracket));
+    if (hash == keys_.end()) return false;
+    const auto& fields = hash->second.fields;
+    const auto field = fields.find(name.substr(bracket + 1, name.size() - bracket - 2));
+    return field == fields.end() ? TagData(false) : TagData(field->second);
+  }
+
+  TagData keys_under(const std::string& prefix) const {
+    TagData list(TagData::type::list);
+    for (auto key = keys_.lower_bound(prefix); key != keys_.end(); ++key) {
+      if (!key->first.starts_with(prefix)) break;
+      TagData item("key", TagData(key->first));
+      item.set("name", key->first.substr(prefix.size()));
+      item.set("value", tag_data(key->second));
+      list.push_back(item);
+    }
+    return list;
+  }
+
+  const std::map<std::string, KeyValue>& keys_;
+  std::vector<const TagData*> sections_;             // the innermost first
+  mutable std::map<std::string, TagData> resolved_;  // owns what get() has returned
+};
+
+// Whether a tag is an action of Go's templates, which confd and consul-template use.
+bool is_go_action(std::string_view tag) {
+  constexpr std::string_view kWords[] = {"end",  "else", "range", "with",    "if",  "key",
+                                         "getv", "gets", "getvs", "service", "env", "tree"};
+  const std::string_view first = tag.substr(0, tag.find(' '));
+  const bool has_operands = first.size() < tag.size();
+  return tag == "end" || tag == "else" || (has_operands && std::ranges::count(kWords, first) > 0) ||
+         (has_operands && (first == "-" || tag.find_first_of("\"`|$") != std::string_view::npos)) ||
+         (tag.size() > 1 && tag[0] == '.' && tag[1] >= 'A' && tag[1] <= 'Z');
+}
+
+size_t line_at(std::string_view source, size_t position) {
+  return 1 + static_cast<size_t>(std::ranges::count(source.substr(0, position), '\n'));
+}
+
+// The library's messages end with " at <position>".
+Error syntax_error(std::string_view source, const std::string& message) {
+  const size_t at = message.rfind(" at ");
+  const size_t position = parse_number<size_t>(message.substr(at + 4)).value_or(0);
+  const bool may_be_key = message.starts_with("Unopened");
+  return {fmt::format("{}: the template is invalid: {}{}", line_at(source, position),
+                      printable(message.substr(0, at)),
+                      may_be_key ? "; write a key that begins with a slash as {{&/conf/a}}" : "")};
+}
+
+}  // namespace
+
+// Checks the tags of a template, and notes the keys that they name.
+class TagCheck {
+ public:
+  TagCheck(Template& result, const std::string& pattern)
+      : result_(result), pattern_(pattern), glob_(pattern), fixed_(literal_prefix(pattern)) {}
+
+  // What the loops around a tag provide.
+  struct Scope {
+    bool keys = false;
+    bool elements = false;
+  };
+
+  Status check_children(const TemplatePart& parent, Scope scope) {
+    for (const TemplatePart& part : parent.children) {
+      const auto& tag = part.tag;
+      if (part.is_text() || tag.type == TagKind::comment || tag.type == TagKind::set_delimiter) {
+        continue;
+      }
+      if (const Status valid = check_tag(tag.name, tag.type, scope); !valid) {
+        return fail("{}: the tag '{}' {}", line_at(result_.source_, part.position),
+                    printable(tag.name), valid.error().message);
+      }
+      Scope inner = scope;
+      if (tag.type == TagKind::section_begin) {
+        (tag.name.ends_with('*') ? inner.keys : inner.elements) = true;
+      }
+      if (Status valid = check_children(part, inner); !valid) return valid;
+    }
+    return ok();
+  }
+
+ private:
+  Status check_tag(const std::string& name, TagKind kind, Scope scope) {
+    const bool shows_text = kind == TagKind::variable || kind == TagKind::unescaped_variable;
+    if (kind == TagKind::partial) return fail("includes a file, which is not supported");
+    if (is_go_action(name)) {
+      return fail("is for confd or consul-template; this is Mustache, where a key is {}",
+                  "{{conf/timeout}} and a loop is {{#conf/up/*}}{{value}}{{/conf/up/*}}");
+    }
+    if ((name == "value" || name == ".") && (scope.keys || scope.elements)) return ok();
+    if ((name == "key" || name == "name") && scope.keys) return ok();
+    if (name == "field" && scope.elements) return ok();
+    if (name.ends_with('*')) return check_loop(name.substr(0, name.size() - 1), shows_text);
+    const size_t bracket = name.ends_with(']') ? name.rfind('[') : std::string::npos;
+    const std::string hash = name.substr(0, bracket);
+    const std::string& key = glob_.matches(hash) ? hash : name;
+    if (name.empty() || !glob_.matches(key)) return outside_pattern();
+    result_.keys_.insert(key);
+    if (shows_text && key == name) result_.text_keys_.insert(key);
+    return ok();
+  }
+
+  Status check_loop(const std::string& prefix, bool shows_text) {
+    if (shows_text) return fail("names many keys, so it needs a section: begin it with #");
+    const bool extends = !fixed_.is_literal() && prefix.starts_with(fixed_.text);
+    if (!extends && !fixed_.text.starts_with(prefix)) return outside_pattern();
+    result_.prefixes_.insert(prefix);
+    return ok();
+  }
+
+  Status outside_pattern() const {
+    return fail("can never have a value, because the watch reads only '{}'", printable(pattern_));
+  }
+
+  Template& result_;
+  const std::string& pattern_;
+  const Glob glob_;
+  const LiteralPrefix fixed_;
+};
+
+Result<Template> Template::parse(std::string_view source, const std::string& pattern) {
+  if (source.size() > kTemplateBytesMax) {
+    return fail("1: the template is larger than {} bytes", kTemplateBytesMax);
+  }
+  // The library recurses into sections, so their depth must be limited before it sees them.
+  size_t depth = 0;
+  for (size_t at = 0; (at = source.find_first_of("#^/", at + 1)) != std::string_view::npos;) {
+    if (source[at - 1] != '{') continue;
+    depth = source[at] == '/' ? depth - std::min<size_t>(depth, 1) : depth + 1;
+    if (depth > kSectionsMax) return fail("{}: too many open sections", line_at(source, at));
+  }
+  Template result;
+  result.source_ = source;
+  TemplatePart root;
+  std::string error;
+  kainjow::mustache::context<std::string> names;
+  kainjow::mustache::context_internal<std::string> context(names);
+  // The library reads past a delimiter at the very end.
+  const kainjow::mustache::parser<std::string> parser(result.source_ + "\n", context, root, error);
+  if (!error.empty()) return tl::unexpected(syntax_error(source, error));
+  return TagCheck(result, pattern).check_children(root, {}).map([&] { return std::move(result); });
+}
+
+Result<std::string> Template::render(const KeyValues& values) const {
+  for (const std::string& key : keys_) {
+    const auto found = values.keys.find(key);
+    if (found == values.keys.end() || found->second.type == "string") continue;
+    if (found->second.is_readable() && !text_keys_.contains(key)) continue;
+    return fail("{} is a {}, which its tag cannot show", printable(key), found->second.type);
+  }
+  kainjow::mustache::mustache parsed(source_);
+  parsed.set_custom_escape([](const std::string& text) { return text; });
+  KeyContext context(values);
+  return parsed.render(context);
+}
+
+}  // namespace kvorum::cli

@@ -1,0 +1,35 @@
+// Template: a Mustache template whose tags name keys (docs/guides/configuration-centre.md). No I/O.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "cli/watch/key_values.h"
+
+namespace kvorum::cli {
+
+class Template {
+ public:
+  // Refuses tags that can never have a value among the keys that match `pattern`. An error begins
+  // with the number of a line.
+  static Result<Template> parse(std::string_view source, const std::string& pattern);
+
+  // Fails if a tag names a key of a type that it cannot show.
+  Result<std::string> render(const KeyValues& values) const;
+
+  // The keys that tags name, and the prefixes of their loops.
+  const std::set<std::string>& keys() const { return keys_; }
+  const std::set<std::string>& prefixes() const { return prefixes_; }
+
+ private:
+  friend class TagCheck;
+
+  std::string source_;
+  std::set<std::string> keys_;
+  std::set<std::string> text_keys_;  // those that are shown as a whole
+  std::set<std::string> prefixes_;
+};
+
+}  // namespace kvorum::cli
