@@ -243,11 +243,16 @@ dns:
   # Password of dns.user. If empty, the default user logs in with server.requirepass.
   #password: ""
 
-  # Memory for DNS records. If they need more, the node answers SERVFAIL.
-  #cache_bytes: 256MiB
+  # Key that signs transfers and NOTIFY, as [algorithm:]name:secret with the secret in base64. With
+  # it, unsigned transfers are refused.
+  #tsig_key: ""
+
+  # Maximum memory for DNS records. Beyond it, the largest services are left out. 0 means half of
+  # storage.cache_bytes, but at least 256 MiB.
+  #cache_bytes: 0
 
 services:
-  # Prefix of the keys that hold instances of services.
+  # Prefix of the keys that hold instances of services. It also counts with a leading slash.
   #prefix: "services/"
 
 node:

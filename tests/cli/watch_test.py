@@ -4,6 +4,7 @@
 
 import datetime
 import json
+import random
 import signal
 import sys
 import time
@@ -31,7 +32,7 @@ class Files(WatchCase):
             "{{#conf/d*}}{{#value}}{{name}}{{value}};{{/value}}{{/conf/d*}}": "bh;b5;",
             "{{conf/db[port]}}{{conf/db[none]}}": "5",
             "{{#conf/z}}{{value}}{{/conf/z}}": "mn",
-            "{{other}}{{^conf/none}}default{{/conf/none}}": "default",
+            "{{conf/none}}{{^conf/none}}default{{/conf/none}}": "default",
         }
         self.render("\n".join(lines))
         self.assertEqual(self.wait_for("conf", "\n").split("\n"), list(lines.values()))
@@ -105,6 +106,80 @@ class Files(WatchCase):
         self.render("{{#conf/tags}}{{.}};{{/conf/tags}}")
         self.wait_for("conf", "a;b;")
 
+    def test_tags_that_can_never_have_a_value_are_refused_with_their_line(self):
+        (self.folder / "conf").write_text("good")
+        for tag, message in {
+            '{{ key "conf/a" }}': "consul-template",
+            '{{range gets "/conf/*"}}': "confd",
+            "{{.Value}}": "confd",
+            "{{#conf/none}}{{other/a}}{{/conf/none}}": "reads only 'conf/*'",
+            "{{#other/*}}{{/other/*}}": "reads only",
+            "{{name}}": "reads only",
+            "{{> file}}": "includes a file",
+            "{{/conf/a}}": "{{&/conf/a}}",
+        }.items():
+            (self.folder / "t").write_text("text\r\n" + tag)
+            errors = self.kvorum("watch", "conf/*", "--template", "t", "--to", "conf", status=2)
+            self.assertIn("t:2: ", errors)
+            self.assertIn(message, errors)
+        self.assertEqual(self.read("conf"), "good")
+
+    def test_a_lost_permission_or_another_type_keeps_the_file(self):
+        self.call("MSET", "conf/a", "1", "conf/up/x", "2")
+        self.call("ACL", "SETUSER", "web", "reset", "on", "nopass", "~conf/*", "+@all")
+        self.render("\ufeff{{conf/a}} {{#conf/up/*}}{{value}}{{/conf/up/*}}", "--user", "web")
+        self.assertEqual(self.wait_for("conf", "2"), "1 2")
+        self.call("ACL", "SETUSER", "web", "resetkeys", "~conf/a")
+        self.wait_for("err", "may not read 'conf/up/x'")
+        self.call("EVAL", "redis.call('DEL', KEYS[1]) redis.call('SADD', KEYS[1], 1)", 1, "conf/a")
+        self.call("ACL", "SETUSER", "web", "~conf/*")
+        self.wait_for("err", "conf/a is a set")
+        self.assertEqual(self.read("conf"), "1 2")
+        self.call("DEL", "conf/a")
+        self.call("SET", "conf/up/x", "3")
+        self.assertEqual(self.wait_for("conf", "3"), " 3")
+
+    def test_the_copy_follows_random_changes_without_reading_again(self):
+        chance = random.Random(1)
+        names = ["a", "b c", '"', "\\", ""]
+        self.call("SET", "conf/n", 0)
+        self.call("CONFIG", "RESETSTAT")
+        template = "{{#conf/h}}{{field}}={{value}};{{/conf/h}}|{{#conf/s}}{{.}};{{/conf/s}}|"
+        self.render(template + "{{conf/n}}.", "--wait-min", "0s")
+        self.wait_for("conf", "|0.")
+        for number in range(1, 21):
+            for _ in range(10):
+                name = chance.choice(names)
+                commands = [("HSET", "conf/h", name, chance.choice(names)), ("HDEL", "conf/h", name)]
+                commands += [("SADD", "conf/s", name), ("SREM", "conf/s", name)]
+                commands += [("HEXPIRE", "conf/h", 999, "FIELDS", 1, name), ("RPUSH", "conf/l", 1)]
+                self.call(*chance.choice(commands))
+            self.call("INCR", "conf/n")
+            flat = [word.decode() for word in self.call("HGETALL", "conf/h")]
+            fields = "".join(f"{a}={b};" for a, b in sorted(zip(flat[::2], flat[1::2])))
+            members = "".join(f"{a.decode()};" for a in sorted(self.call("SMEMBERS", "conf/s")))
+            self.assertEqual(self.wait_for("conf", f"|{number}."), f"{fields}|{members}|{number}.")
+        self.assertIn(b"cmdstat_fetchall:calls=1,", self.call("INFO", "commandstats"))
+        self.call("HSET", "new", "x", "y")
+        self.call("RENAME", "new", "conf/h")
+        self.wait_for("conf", "x=y;|")
+
+    def test_a_burst_is_loaded_at_the_latest_after_the_longest_wait(self):
+        self.call("SET", "conf/a", 0)
+        self.render("{{conf/a}};", *RECORD, "--wait-min", "1s", "--wait-max", "2s")
+        self.wait_for("loaded", "0;")
+        while self.read("loaded") == "0;":
+            self.call("INCR", "conf/a")
+            time.sleep(0.005)
+        self.assertNotIn(";1;2;", self.wait_for("loaded", f"{self.call('INCR', 'conf/a')};"))
+
+    def test_what_exec_starts_in_the_background_goes_on(self):
+        self.render("text", "--exec", "(until test -e go; do sleep 0.01; done; echo yes >on) &")
+        self.wait_for("conf", "text")
+        harness.wait_until(lambda: not self.read(".conf.kvorum"), "--exec has ended")
+        (self.folder / "go").touch()
+        self.wait_for("on", "yes")
+
     def test_mistakes_are_refused_at_the_start(self):
         (self.folder / "t").write_text("{{#open}}")
         for arguments, message in {
@@ -144,6 +219,20 @@ class Programs(WatchCase):
         self.call("SET", "conf/big", "from-a-key" * 14_000)
         lines = self.kvorum("watch", "conf/*", "--env", "--", "env").splitlines()
         self.assertEqual([line for line in lines if "from-a-key" in line], ["PLAIN=from-a-key"])
+
+    def test_a_program_keeps_running_while_its_new_values_cannot_be_used(self):
+        self.call("SET", "conf/a", "1")
+        script = "trap exit TERM; echo $A; while :; do sleep 0.05; done"
+        self.watch("conf/*", "--env", "--", "sh", "-c", script)
+        self.wait_for("out", "1")
+        keys = [f"conf/v{i}" for i in range(70)]
+        self.call("MSET", *(word for key in keys for word in (key, "x" * 100_000)))
+        self.wait_for("err", "the system allows")
+        self.call("SET", "conf/a", "\0")
+        self.call("DEL", *keys)
+        self.wait_for("err", "A contains a null byte")
+        self.call("SET", "conf/a", "2")
+        self.assertEqual(self.wait_for("out", "2"), "1\n2\n")
 
     def test_a_program_that_ignores_sigterm_is_killed(self):
         self.call("SET", "conf/a", "value")

@@ -179,6 +179,7 @@ class Services(OneNode):
         self.expect(f"web.{DOMAIN}", "A", [ONE, TWO])
         self.expect(f"web.{DOMAIN}", "AAAA", ["2001:db8::1"])
         self.expect(f"c.web.{DOMAIN}", "A", [TWO])
+        self.expect(f"d.web.{DOMAIN}", "A", ["host.example.org."])
         reply = self.resolver.ask(f"_web._tcp.{DOMAIN}", "SRV")
         targets = [f"80 a.web.{DOMAIN}.", f"81 b.web.{DOMAIN}.", "82 host.example.org."]
         self.assertEqual(texts(reply.answer), [f"1 1 {target}" for target in targets])
@@ -438,9 +439,10 @@ class Limits(OneNode):
         self.assertEqual(texts(other.answer), [ONE])
 
     def test_too_many_records_fail_until_they_are_removed(self):
-        self.client.call("SADD", "[z]*big.test/TXT", *(f"{i:020000}" for i in range(80)))
+        keys = [f"[z]*{i}.test/TXT" for i in range(80)]
+        self.client.call("MSET", *itertools.chain(*((key, "x" * 20_000) for key in keys)))
         self.resolver.wait(DOMAIN, "A", "SERVFAIL")
-        self.write("DEL", "[z]*big.test/TXT")
+        self.write("DEL", *keys)
 
 
 class Access(unittest.TestCase):
@@ -451,6 +453,7 @@ class Access(unittest.TestCase):
             with server.restart().client() as client:
                 client.call("SET", "services/web/a", ONE)
                 resolver.wait("web.internal", "A", "SERVFAIL")
+                wait(lambda: "until dns.user 'dns' may read" in server.log(), "a warning")
                 rules = "on >secret %R~dns.* %R~services/* &* +client +fetch +fetchall +psubscribe"
                 client.call("ACL", "SETUSER", "dns", *rules.split())
                 resolver.wait("web.internal", "A", [ONE])

@@ -134,6 +134,22 @@ def check_new_member(checks, server, primary, peer_port):
         checks.equal("members agree", *(r.serial("example.com") for r in (resolver, primary)))
 
 
+def follow_with_signatures(secondary):
+    secret = "YSBzZWNyZXQgb2YgdGhpcnR5LXR3byBieXRlcy4uLi4="
+    flags = ["--dns.secondaries", f"{HOST}:{secondary.port}"]
+    flags += ["--dns.tsig-key", f"hmac-sha512:transfer:{secret}"]
+    with lookups.serving(*flags) as (server, client, primary):
+        client.pipeline([("SET", f"services/web/{i}", "10.0.0.1:80") for i in range(2000)])
+        primary.wait(f"1999.web.{DOMAIN}", "A", ["10.0.0.1"])
+        zone = ZONE.format(name=DOMAIN, host=HOST, port=primary.port).replace("NOKEY", "transfer")
+        key = f'key:\n  name: transfer\n  algorithm: hmac-sha512\n  secret: "{secret}"\n'
+        command = lookups.nsd_command(server.folder, secondary.port, key + zone)
+        with lookups.program(server.folder / "nsd.log", *command):
+            secondary.wait(f"1999.web.{DOMAIN}", "A", ["10.0.0.1"])
+            client.call("SET", "services/web/0", "10.0.0.2:80")
+            secondary.wait(f"0.web.{DOMAIN}", "A", ["10.0.0.2"])
+
+
 def main():
     harness.require_program(lookups.NSD)
     checks, secondary = harness.Checks(), lookups.Resolver(lookups.free_port())
@@ -156,6 +172,7 @@ def main():
             follow_recoveries(checks, server, primary, secondary)
         lead_back(server, primary, secondary)
         check_new_member(checks, server, primary, peer_port)
+    follow_with_signatures(secondary)
     return checks.finish()
 
 

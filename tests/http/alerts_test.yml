@@ -152,9 +152,16 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'kvorum_certificate_expiry_timestamp_seconds', values: 1212000x30 1212000x30}
+      - {series: 'kvorum_certificate_expiry_timestamp_seconds{use="peers", instance="a"}', values: 1212000x30 1212000x30}
     alert_rule_test:
       - {alertname: KvorumCertificateExpires, eval_time: 30m, exp_alerts: []}
+      - alertname: KvorumCertificateExpires
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {use: peers, instance: a, severity: warning}
+            exp_annotations:
+              summary: The certificate for peers on a has less than 14 days left
+              description: Renew the certificate. The node needs no restart; see docs/operations/tls.md.
     promql_expr_test:
       - expr: count(ALERTS{alertname="KvorumCertificateExpires", alertstate="firing"})
         eval_time: 60m

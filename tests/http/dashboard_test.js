@@ -69,6 +69,10 @@ async function showsMembersAndPlots() {
   await redis.pipeline().config('SET', 'slowlog-log-slower-than', 0).echo(MARKUP)
       .config('SET', 'slowlog-log-slower-than', 1000000).exec();
   await see('#slow', MARKUP);
+  await redis.set(`services/web/${MARKUP}`, 'up');
+  await press('#skipped', 'Check');
+  await see('#skipped tr:has-text("is a single word")', MARKUP);
+  await redis.del(`services/web/${MARKUP}`);
 }
 
 async function browsesEveryType() {

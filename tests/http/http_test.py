@@ -177,6 +177,8 @@ class Routes(WithNode):
             reply = self.web.post(headers=headers)
             self.assertEqual((reply.status, reply.headers["WWW-Authenticate"]), (401, None))
         self.assertEqual(self.web.ask("/api/events").status, 401)
+        for path in ("/kv/a", "/kv", "/watch/a", "/sd/prometheus"):
+            self.assertIn("Basic realm", self.web.ask(path).headers["WWW-Authenticate"])
         self.assertEqual(self.web.ask("/metrics").status, 200)
 
     def test_other_sites_are_refused(self):

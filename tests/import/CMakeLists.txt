@@ -5,7 +5,9 @@ kvorum_process_test(import.redis SCRIPT redis_test.py SECONDS 18 LABELS import
   IN_CI_WITH address thread)
 kvorum_process_test(import.etcd SCRIPT etcd_test.py ARGUMENTS Basics LABELS import
   IN_CI_WITH address)
+kvorum_process_test(import.files SCRIPT files_test.py SECONDS 8 LABELS import IN_CI_WITH address)
 if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(import.redis_cluster SCRIPT redis_cluster_test.py SECONDS 8 LABELS import)
   kvorum_process_test(import.redis8 SCRIPT redis8_test.py LABELS import release)
   kvorum_process_test(import.etcd_live SCRIPT etcd_test.py ARGUMENTS Live SECONDS 28 LOAD 2
     LABELS import long)

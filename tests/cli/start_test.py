@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+"""The files that a start reads, as editors and other servers save them, and --check-config."""
+
+import hashlib
+import os
+import subprocess
+import sys
+import unittest
+from unittest import mock
+
+from watch_case import WAIT_SECONDS, WatchCase, harness
+
+sys.path.insert(0, str(harness.ROOT / "tests/cluster"))
+from nodes import Cluster  # noqa: E402
+
+FORMS = ["{}\r\n", "\ufeff{}\n", "\n\n{}  \r\n\r\n"]
+HASH = hashlib.sha256(b"pw").hexdigest()
+USERS = f"""user default on nopass sanitize-payload ~* &* alldbs +@all
+USER six on #{HASH} ~* &* +@all -@dangerous +host: +post -stralgo -pfdebug -memory|malloc-stats
+user eight on #{HASH} ~* resetchannels -@all +@read +@json +ft.search -hotkeys|get -arget
+user nine on #{HASH} resetchannels alldbs -@all (~* resetchannels alldbs -@all +get -clusterscan)
+"""
+
+
+class Start(WatchCase):
+    def save(self, name, text):
+        (self.folder / name).write_bytes(text.encode())
+        return str(self.folder / name)
+
+    def node(self, *flags):
+        command = [harness.binary(), "--port", str(harness.free_port()), *map(str, flags)]
+        return subprocess.run(
+            command, cwd=self.folder, capture_output=True, text=True, timeout=WAIT_SECONDS
+        )
+
+    def test_a_password_is_what_was_meant_and_what_older_clients_send(self):
+        for form in FORMS:
+            file = self.save("password", form.format("Secret"))
+            with (
+                mock.patch.dict(os.environ, KVORUM_SERVER_REQUIREPASS_FILE=file),
+                harness.running("kvorum") as server,
+                server.client() as client,
+            ):
+                verbatim = next(line for line in form.format("Secret").split("\n") if line)
+                replies = client.pipeline([("AUTH", each) for each in ("Secret", verbatim, "secret")])
+                self.assertEqual([reply == "OK" for reply in replies], [True, True, False])
+                self.nodes = [server]
+                self.kvorum("register", "--password-file", file, "--lock", "l", "--", "true")
+
+    def test_a_client_also_tries_the_bytes_of_its_file(self):
+        self.call("ACL", "SETUSER", "old", "on", ">pw\r", "~*", "+@all")
+        file = self.save("password", "pw\r\n")
+        self.kvorum("register", "--user", "old", "--password-file", file, "--lock", "l", "--", "true")
+
+    def test_members_whose_secret_was_saved_differently_form_a_cluster(self):
+        with Cluster(0, proxied=False) as cluster:
+            for number, text in enumerate(["s\r\n", "s\n", "\ufeffs\r\n"]):
+                file = self.save(f"secret{number}", text)
+                with mock.patch.dict(os.environ, KVORUM_RAFT_SECRET_FILE=file):
+                    cluster.join()
+            cluster.wait_voters(3, WAIT_SECONDS)
+
+    def test_users_files_of_other_servers_load(self):
+        text = "\ufeff" + USERS.replace("\n", " \r\n\r\n")
+        with harness.running("kvorum", "--acl.file", self.save("users", text)) as server:
+            for name in ("six", "eight", "nine"):
+                with server.client() as client:
+                    replies = client.pipeline([("AUTH", name, "pw"), ("GET", "a"), ("FLUSHALL",)])
+                self.assertEqual([str(reply)[:6] for reply in replies], ["OK", "None", "NOPERM"])
+
+    def test_the_check_refuses_what_the_start_refuses(self):
+        (self.folder / "redis/appendonlydir").mkdir(parents=True)
+        self.save("file", "")
+        port = harness.free_port()
+        for flags, message in {
+            "--acl.file " + self.save("a", "user a +@all -flushal"): "flushal",
+            "--acl.file " + self.save("b", "user a db=0 +@all"): "all databases",
+            f"--dns.port {port} --dns.secondaries 127.0.0.0/24": "dns.secondaries",
+            f"--dns.port {port} --dns.tsig-key name": "dns.tsig_key",
+            f"--http.port {port} --http.auth-clients yes": "http.auth_clients",
+            f"--http.port {port} --dns.port {port}": str(port),
+            f"--tls-port {port} --tls.cert-file x --tls.key-file x --tls.auth-clients no": "x",
+            "--bind 192.0.2.1": "192.0.2.1",
+            "--data-dir file": "file",
+            "--data-dir redis": "kvorum import redis",
+            "--pid-file missing/pid": "missing",
+            "--config " + self.save("redis.conf", "port 7000\n"): "server.port: 7000",
+        }.items():
+            for more in ([], ["--check-config"]):
+                done = self.node("--storage.cache-bytes", "64MiB", *flags.split(), *more)
+                self.assertEqual((done.returncode, done.stdout), (1, ""), (flags, more))
+                self.assertIn(message, done.stderr)
+        self.assertEqual(os.listdir(self.folder / "redis"), ["appendonlydir"])
+
+    def test_the_check_passes_beside_the_running_node(self):
+        flags = ["--port", self.server.port, "--data-dir", self.server.folder / "data"]
+        self.assertEqual(self.node(*flags, "--check-config").stdout, "ok\n")
+
+    def test_consistency_and_watch_options_have_their_other_names(self):
+        for name in ("LinearizableRead", "LeaseRead", "EventualConsistency"):
+            self.call("CLIENT", "CONSISTENCY", name)
+            self.assertTrue(name.upper().encode().startswith(self.call("CLIENT", "CONSISTENCY")))
+        self.call("CONFIG", "SET", "raft.watch.progress_interval_ms", 4321)
+        self.assertEqual(self.call("CONFIG", "GET", "watch.progress_interval_ms")[1], b"4321")
+        printed = self.node("--raft.watch.event_queue_size", 7, "--print-config").stdout
+        self.assertIn("  event_queue_size: 7\n", printed)
+
+    def test_a_backup_folder_that_cannot_be_made_is_not_called_missing(self):
+        with harness.running("kvorum", "--node.backup-dir", "/sys/kvorum-backups") as server:
+            with server.client() as client, self.assertRaises(harness.ReplyError) as refusal:
+                client.call("RAFT", "BACKUP", "a")
+        self.assertRegex(str(refusal.exception), "not permitted|Permission denied|Read-only")
+
+
+if __name__ == "__main__":
+    unittest.main()

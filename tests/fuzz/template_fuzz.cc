@@ -1,0 +1,17 @@
+// Reads any bytes as a template. One that is accepted names only keys of its pattern, and renders.
+#include <cstdint>
+#include <string_view>
+
+#include "base/check.h"
+#include "cli/watch/template.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  namespace cli = kvorum::cli;
+  const auto parsed = cli::Template::parse({reinterpret_cast<const char*>(data), size}, "conf/*");
+  if (!parsed) return 0;
+  for (const std::string& key : parsed->keys()) CHECK(key.starts_with("conf/"));
+  cli::KeyValues values;
+  values.keys["conf/a"] = {"string", "text", {}, {}};
+  CHECK(parsed->render(values).has_value());
+  return 0;
+}
