@@ -116,7 +116,7 @@ class Files(WatchCase):
         )
         module = b"\x07\x01j\x81" + bytes.fromhex("45e25238df912c03") + b"\x00"
         errors = self.load(b"REDIS0009" + module + b"\xff" + bytes(8), "--merge", status=1)
-        self.assertIn("j: kvorum lacks its type, ReJSON-RL", errors)
+        self.assertIn("j (database 0): kvorum lacks its type, ReJSON-RL", errors)
         self.assertEqual(self.call("DBSIZE"), 4)
         self.expect_no_change(b"REDIS0014\x1c\x01a\x00", "a is an array")
         self.expect_no_change(b"REDIS0009\x0a\x01l\x01x\xff" + bytes(8), "damaged at the key l")
