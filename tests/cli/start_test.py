@@ -42,7 +42,8 @@ class Start(WatchCase):
                 server.client() as client,
             ):
                 verbatim = next(line for line in form.format("Secret").split("\n") if line)
-                replies = client.pipeline([("AUTH", each) for each in ("Secret", verbatim, "secret")])
+                passwords = ("Secret", verbatim, "secret")
+                replies = client.pipeline([("AUTH", each) for each in passwords])
                 self.assertEqual([reply == "OK" for reply in replies], [True, True, False])
                 self.nodes = [server]
                 self.kvorum("register", "--password-file", file, "--lock", "l", "--", "true")
@@ -50,7 +51,8 @@ class Start(WatchCase):
     def test_a_client_also_tries_the_bytes_of_its_file(self):
         self.call("ACL", "SETUSER", "old", "on", ">pw\r", "~*", "+@all")
         file = self.save("password", "pw\r\n")
-        self.kvorum("register", "--user", "old", "--password-file", file, "--lock", "l", "--", "true")
+        login = ["--user", "old", "--password-file", file]
+        self.kvorum("register", *login, "--lock", "l", "--", "true")
 
     def test_members_whose_secret_was_saved_differently_form_a_cluster(self):
         with Cluster(0, proxied=False) as cluster:

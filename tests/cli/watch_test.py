@@ -150,8 +150,9 @@ class Files(WatchCase):
         for number in range(1, 21):
             for _ in range(10):
                 name = chance.choice(names)
-                commands = [("HSET", "conf/h", name, chance.choice(names)), ("HDEL", "conf/h", name)]
-                commands += [("SADD", "conf/s", name), ("SREM", "conf/s", name)]
+                commands = [("HSET", "conf/h", name, chance.choice(names))]
+                commands += [("HDEL", "conf/h", name), ("SADD", "conf/s", name)]
+                commands += [("SREM", "conf/s", name)]
                 commands += [("HEXPIRE", "conf/h", 999, "FIELDS", 1, name), ("RPUSH", "conf/l", 1)]
                 self.call(*chance.choice(commands))
             self.call("INCR", "conf/n")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What people register and paste, through DNS, HTTP and `kvorum check-dns`; and signed transfers."""
+"""What people register and paste, in DNS, HTTP and `kvorum check-dns`; and signed transfers."""
 
 import base64
 import json

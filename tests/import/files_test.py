@@ -74,7 +74,8 @@ class Files(WatchCase):
         library = "#!lua name=l\nredis.register_function('f', function() return 1 end)"
         with source("--appendonly", "yes", "--appendfsync", "no") as redis:
             data = redis.folder / "data"
-            run(redis, ["FUNCTION", "LOAD", library], *random_commands(chance, 1500), "BGREWRITEAOF")
+            run(redis, ["FUNCTION", "LOAD", library], *random_commands(chance, 1500))
+            run(redis, "BGREWRITEAOF")
             harness.wait_until(lambda: [*data.glob("*/*.2.base.rdb")], "the rewrite", pause=0.01)
             harness.wait_until(lambda: not [*data.glob("*/*.1.*")], "its end", pause=0.01)
             run(redis, "SET brief 1 PX 500", "PERSIST brief", *random_commands(chance, 500), "SAVE")
