@@ -171,10 +171,10 @@ bool is_plain_name(std::string_view text) {
 }
 
 std::string label_for(std::string_view text) {
-  constexpr size_t kKeptBytesMax = 40;
+  constexpr size_t kResemblingBytesMax = 40;
   std::string label;
   for (const char c : ascii_lower(text)) {
-    if (label.size() == kKeptBytesMax) break;
+    if (label.size() == kResemblingBytesMax) break;
     if (is_letter_or_digit(c)) {
       label += c;
     } else if (!label.empty() && label.back() != '-') {

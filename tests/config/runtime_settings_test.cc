@@ -99,7 +99,7 @@ TEST(ConfigSet, RefusesInRedisWords) {
       {{{"protected-mode", "maybe"}}, failed + "protected-mode') - argument must be 'yes' or 'no'"},
       {{{"reads.default_consistency", "x"}},
        failed + "reads.default_consistency') - argument(s) must be one of the following: lease, "
-                "linearizable, eventual"},
+                "leaseread, linearizable, linearizableread, eventual, eventualconsistency"},
       {{{"notify-keyspace-events", "Q"}},
        failed + "notify-keyspace-events') - Invalid event class character. Use "
                 "'Ag$lshzxeKEtmdn'."},

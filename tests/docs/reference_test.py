@@ -18,6 +18,7 @@ DOCS = ROOT / "docs"
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
 SUBCOMMANDS = ("register", "watch", "log", "rollback", "import", "backup", "check")
 OTHER_PROGRAMS = {
+    "redis-check-aof": "--fix",
     "cmake": "--build --install --preset --target",
     "curl": "--data-binary",
     "docker": "--volumes",

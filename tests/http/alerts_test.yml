@@ -154,7 +154,6 @@ tests:
     input_series:
       - {series: 'kvorum_certificate_expiry_timestamp_seconds{use="peers", instance="a"}', values: 1212000x30 1212000x30}
     alert_rule_test:
-      - {alertname: KvorumCertificateExpires, eval_time: 30m, exp_alerts: []}
       - alertname: KvorumCertificateExpires
         eval_time: 60m
         exp_alerts:
@@ -164,5 +163,5 @@ tests:
               description: Renew the certificate. The node needs no restart; see docs/operations/tls.md.
     promql_expr_test:
       - expr: count(ALERTS{alertname="KvorumCertificateExpires", alertstate="firing"})
-        eval_time: 60m
-        exp_samples: [{labels: "{}", value: 1}]
+        eval_time: 30m
+        exp_samples: []

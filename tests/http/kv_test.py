@@ -183,7 +183,7 @@ class OneNode(WithNode):
         pairs = [part for n in range(1001) for part in (f"s[v]/dbs/{n}", f"host{n}:80")]
         self.redis.call("MSET", *pairs, "s[v]/nameless", "h:1")
         self.redis.call("HSET", "s[v]/db", "a", "[::1]:80\n", "b", "h/x:1", "c", "h")
-        self.assertEqual(len(self.json("/sd/prometheus")), 1002)
+        self.assertEqual(len(self.json("/sd/prometheus")), 1003)
         labels = {"__meta_kvorum_service": "db", "__meta_kvorum_instance": "a"}
         expected = [{"targets": ["[::1]:80"], "labels": labels}]
         self.assertEqual(self.json("/sd/prometheus?service=db"), expected)

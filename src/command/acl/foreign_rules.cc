@@ -39,7 +39,7 @@ Result<Rules> without_foreign(const Rules& rules, bool strict) {
     }
     if (rule.starts_with('(')) {
       const auto words = split_words(std::string_view(rule).substr(1, rule.size() - 2));
-      const Result<Rules> inner = without_foreign({words.begin(), words.end()}, strict);
+      Result<Rules> inner = without_foreign({words.begin(), words.end()}, strict);
       if (!inner) return inner;
       kept.push_back(fmt::format("({})", fmt::join(*inner, " ")));
     } else if (word != "alldbs" && !(strict && names_foreign_command(word))) {

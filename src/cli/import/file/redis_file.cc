@@ -110,7 +110,7 @@ Result<bool> read_redis_file(Input& input, const RedisVisitor& visit) {
   if (!start) return fail("cannot be read: {}", start.error().message);
   const bool has_items =
       start->starts_with(rdb::kFileMagic) || start->starts_with(rdb::kValkeyFileMagic);
-  const Result<bool> checked = has_items ? read_items(input, visit) : true;
+  Result<bool> checked = has_items ? read_items(input, visit) : true;
   if (!checked) return checked;
   return read_commands(input, visit).map([&] { return *checked; });
 }

@@ -106,7 +106,7 @@ Result<Replies> Shards::read(const Requests& requests) {
 Result<std::string> Shards::pin_process() {
   std::string all;
   for (Server& master : masters_) {
-    const Result<std::string> id = master.pin_process();
+    Result<std::string> id = master.pin_process();
     if (!id) return id;
     all += *id;
   }
