@@ -66,7 +66,7 @@ class Translation {
 
   std::string text(std::string_view file_name) const {
     std::string text = fmt::format(
-        "{} is a redis.conf, but --config takes YAML. These are the equivalent options:\n{}",
+        "{}: this is a redis.conf, but --config takes YAML. The equivalent options are:\n{}",
         file_name, options_text());
     if (!lacking_.empty()) {
       text += fmt::format("These, or their values, have no equivalent: {}\n",

@@ -26,7 +26,7 @@ TEST(RedisConf, IsTranslatedHoweverItWasSaved) {
         end);
     EXPECT_THAT(
         only_error_of(text),
-        AllOf(HasSubstr("f is a redis.conf"), HasSubstr("server.port: 7000"),
+        AllOf(HasSubstr("f: this is a redis.conf"), HasSubstr("server.port: 7000"),
               HasSubstr(R"(server.bind: ["10.0.0.1", "-::1"])"), HasSubstr("server.requirepass"),
               Not(HasSubstr("hidden")), HasSubstr("no equivalent: maxmemory, save"),
               HasSubstr(R"(kvorum import "/var/lib/redis/appendonlydir")")));

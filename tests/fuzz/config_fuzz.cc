@@ -39,8 +39,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
 
   // Secrets are not printed.
   Config shown = loaded->config;
-  shown.server.requirepass.clear();
-  shown.raft.secret.clear();
+  for (const Option& option : options()) {
+    if (option.value.is_secret) (void)option.value.parse(shown, "");
+  }
   auto printed = load_yaml(kvorum::config::yaml_document(shown), "printed.yaml");
   CHECK(printed.has_value(), "{}", printed.error().front());
   check_same(shown, printed->config);
