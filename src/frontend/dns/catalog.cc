@@ -80,7 +80,7 @@ bool Catalog::is_left_out(std::string_view name) const {
 
 std::string Catalog::set(const Change& change) {
   const Item& item = change.item;
-  auto& [name, key] = *keys_.try_emplace(item.first).first;
+  auto& [name, key] = *keys_.try_emplace(keys_.end(), item.first);  // a load ascends
   key.lifetime.key = name;
   // A string may overwrite a collection.
   while (!item.second && !key.sources.empty() && !key.sources.rbegin()->first.empty()) {

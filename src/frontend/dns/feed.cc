@@ -178,10 +178,12 @@ void Feed::load() {
   const auto take = [this, asked = clock_.monotonic()](const resp::Value& reply) {
     const Result<client::Page> page = attempt_->follower.take_page(reply);
     if (!page) return abandon(client::Error{page.error()});
+    const bool is_last = attempt_->follower.has_all_pages();
+    if (!is_last) load();  // the node reads it meanwhile
     for (const client::Entry& entry : page->entries) {
       for (const Change& change : changes_of_entry(entry, 0, asked)) apply(change);
     }
-    if (!attempt_->follower.has_all_pages()) return load();
+    if (!is_last) return;
     load_time_ = clock_.monotonic() - attempt_->begun;
     catalog_->tree().set_serial_offset(backend_.serial_offset());
     catalog_->tree().start_journal(client::revision_of(page->id));

@@ -12,18 +12,20 @@ bool EntryLines::add(std::string_view line, std::string_view at) {
     return i >= line.size() || std::string_view(" \t();").find(line[i]) != std::string_view::npos;
   };
   line = without_trailing_blanks(line);
-  bool quoted = false;
-  for (size_t i = 0; i < line.size() && (quoted || line[i] != ';'); ++i) {
+  for (size_t i = 0; i < line.size() && (quoted_ || line[i] != ';'); ++i) {
     const char c = line[i];
-    const bool is_at = !quoted && c == '@' && (i == 0 || ends_word(i - 1)) && ends_word(i + 1);
+    if (!quoted_ && (c == '(' || (c == ')' && is_open()))) {
+      c == '(' ? ++depth_ : --depth_;
+      text_ += ' ';
+      continue;
+    }
+    const bool is_at = !quoted_ && c == '@' && (i == 0 || ends_word(i - 1)) && ends_word(i + 1);
     has_at_ |= is_at;
     text_ += is_at && !at.empty() ? at : line.substr(i, c == '\\' ? 2 : 1);
     if (c == '\\') ++i;
-    if (c == '"') quoted = !quoted;
-    if (!quoted && c == '(') ++depth_;
-    if (!quoted && c == ')' && depth_ > 0) --depth_;
+    if (c == '"') quoted_ = !quoted_;
   }
-  text_ += '\n';
+  text_ += is_open() && !quoted_ ? ' ' : '\n';
   return !is_open();
 }
 
@@ -49,8 +51,8 @@ Result<std::optional<Record>> ZoneScanner::parse(const std::string& entry) {
   zs_scanner& scanner = *scanner_;
   const bool read = zs_set_input_string(&scanner, entry.data(), entry.size()) == 0 &&
                     zs_parse_record(&scanner) == 0;
-  if (read && scanner.state == ZS_STATE_EOF) return std::nullopt;
-  if (read && scanner.state == ZS_STATE_DATA) {
+  if (read && scanner.state == ZS_STATE_EOF && !scanner.multiline) return std::nullopt;
+  if (read && scanner.state == ZS_STATE_DATA && !scanner.multiline) {
     return Record{std::string(view_of(scanner.r_owner, scanner.r_owner_length)), scanner.r_type,
                   std::string(view_of(scanner.r_data, scanner.r_data_length))};
   }

@@ -28,12 +28,14 @@ class EntryLines {
   bool add(std::string_view line, std::string_view at = {});
   bool is_open() const { return depth_ > 0; }
   bool has_at() const { return has_at_; }
-  // Without its comments.
+  // On one line, without comments and parentheses. So the scanner keeps nothing of an entry that
+  // has more words than its record.
   const std::string& text() const { return text_; }
 
  private:
   std::string text_;
   size_t depth_ = 0;
+  bool quoted_ = false;
   bool has_at_ = false;
 };
 
