@@ -1,4 +1,4 @@
-// Target: the kvorum cluster that an import writes to. Main thread only.
+// Target: the kvorum cluster that an import writes to. One thread at a time.
 // Each write is a transaction that also replaces the state key, which holds the position in the
 // source, and that commits only if the state key is unchanged. So a write takes effect exactly once
 // across fail-overs and restarts, and an importer stops as soon as another one takes over.

@@ -37,6 +37,7 @@ Loader::Loader(Target& target, Report& report, bool has_commands)
 Status Loader::begin() {
   const Result<redis::Position> earlier = redis::Position::parse(target_.position());
   if (!earlier) return tl::unexpected(earlier.error());
+  writer_.write_behind();
   if (earlier->replication_id == kFileOfCommands) return target_.clear();
   return target_.clear_if_replacing();
 }

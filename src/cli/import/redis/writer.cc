@@ -28,19 +28,37 @@ void Writer::add(uint64_t db, Request request, size_t extra_bytes) {
   if (!status_) return;
   bytes_ += request_bytes(request) + extra_bytes;
   changes_.push_back({db, std::move(request), position_});
-  if (changes_.size() >= kBatchRequestsMax || bytes_ >= kBatchBytesMax) write_collected();
+  if (bytes_ >= kBatchBytesMax || (!writes_behind_ && changes_.size() >= kBatchRequestsMax)) {
+    write_collected();
+  }
 }
 
 void Writer::write_collected() {
+  await_outcome();
   if (status_ && !changes_.empty()) {
     changes_.back().after = position_;
-    status_ = write(changes_);
+    outcome_ = std::async(writes_behind_ ? std::launch::async : std::launch::deferred,
+                          [&target = target_, changes = std::move(changes_)] {
+                            Outcome outcome;
+                            outcome.status = write(target, changes, outcome);
+                            return outcome;
+                          });
   }
+  if (!writes_behind_) await_outcome();
   changes_.clear();
   bytes_ = 0;
 }
 
+void Writer::await_outcome() {
+  if (!outcome_.valid()) return;
+  const Outcome outcome = outcome_.get();
+  if (status_) status_ = outcome.status;
+  if (outcome.reply_lost) position_.needs_repair = has_lost_replies_ = true;
+  for (const auto& [name, reason] : outcome.refusals) refuse(name, reason);
+}
+
 Status Writer::flush() {
+  writes_behind_ = false;
   write_collected();
   if (status_ && target_.position() != position_.text()) {
     const auto written = target_.write({}, position_.text());
@@ -49,10 +67,10 @@ Status Writer::flush() {
   return status_;
 }
 
-Status Writer::write(std::span<const Change> changes) {
+Status Writer::write(Target& target, std::span<const Change> changes, Outcome& outcome) {
   Requests requests;
   std::vector<const Change*> origins;
-  uint64_t db = target_.db();
+  uint64_t db = target.db();
   for (const Change& change : changes) {
     if (change.db != db) requests.push_back({"SELECT", std::to_string(change.db)});
     db = change.db;
@@ -62,18 +80,20 @@ Status Writer::write(std::span<const Change> changes) {
   Position after = changes.back().after;
   // We may die before we see a refusal. If there is none, flush() withdraws the request for repair.
   after.needs_repair = true;
-  auto refusals = target_.try_write(requests, after.text());
+  auto refusals = target.try_write(requests, after.text());
   if (!refusals) return tl::unexpected(refusals.error());
-  if (target_.reply_lost()) position_.needs_repair = has_lost_replies_ = true;
+  outcome.reply_lost |= target.reply_lost();
   if (!*refusals && changes.size() > 1) {
     const size_t half = changes.size() / 2;
-    return write(changes.first(half)).and_then([&] { return write(changes.subspan(half)); });
+    return write(target, changes.first(half), outcome).and_then([&] {
+      return write(target, changes.subspan(half), outcome);
+    });
   }
   if (!*refusals) refusals->emplace(1, Refusal{0, "too much for one transaction"});
   for (const Refusal& refusal : **refusals) {
     const Change& change = *origins[refusal.index];
-    refuse(key_label(change.db, subject_of(change.request)),
-           change.request[0] + ": " + refusal.error);
+    outcome.refusals.emplace_back(key_label(change.db, subject_of(change.request)),
+                                  change.request[0] + ": " + refusal.error);
   }
   return ok();
 }

@@ -3,6 +3,7 @@
 // The first failure is kept, and everything after it is ignored.
 #pragma once
 
+#include <future>
 #include <span>
 
 #include "cli/import/redis/position.h"
@@ -19,6 +20,9 @@ class Writer {
   Position& position() { return position_; }
   // Writes when enough has been collected. `extra_bytes` accounts for compressed values.
   void add(uint64_t db, Request request, size_t extra_bytes = 0);
+  // Until flush(), add() does not wait for its transaction, but only for the one before. Meanwhile
+  // nobody else may use the target.
+  void write_behind() { writes_behind_ = true; }
   // Writes the rest, and the current position.
   Status flush();
   const Status& status() const { return status_; }
@@ -38,8 +42,14 @@ class Writer {
     Request request;
     Position after;
   };
+  struct Outcome {
+    Status status;
+    bool reply_lost = false;
+    std::vector<std::pair<std::string, std::string>> refusals;  // name and reason
+  };
   void write_collected();
-  Status write(std::span<const Change> changes);
+  static Status write(Target& target, std::span<const Change> changes, Outcome& outcome);
+  void await_outcome();
 
   Target& target_;
   Position position_;
@@ -49,6 +59,8 @@ class Writer {
   bool has_lost_replies_ = false;
   Report* report_ = nullptr;
   std::string last_refused_;
+  bool writes_behind_ = false;
+  std::future<Outcome> outcome_;
 };
 
 }  // namespace kvorum::import::redis
