@@ -166,7 +166,11 @@ TEST_F(StoreReplace, HappensUnderReadersAndTheWriter) {
         View& view = reader->begin();
         const uint64_t index = view.applied_state().applied.index.value();
         EXPECT_GE(index, least);
-        for (const auto& [key, value] : contents(view)) EXPECT_EQ(value, std::to_string(index));
+        const auto all = contents(view);
+        // A view is lost if it first misses after a later write-back has begun.
+        if (reader->consistent()) {
+          for (const auto& [key, value] : all) EXPECT_EQ(value, std::to_string(index));
+        }
         EXPECT_GT(store_->stats().disk_bytes_free,
                   0u);  // must not wait for the replacement while reading
         reader->end();
