@@ -53,9 +53,12 @@ uint64_t dns_bytes_of(const Config& config) {
   return std::max(cache_bytes_of(config) / 2, kCacheBytesMin);
 }
 
-const std::string& verbatim_secret(const Config& config, const std::string& secret) {
-  const auto found = std::ranges::find(config.verbatim_secrets, secret, meant_secret);
-  return found == config.verbatim_secrets.end() ? secret : *found;
+std::string verbatim_secret(const Config& config, const std::string& path,
+                            const std::string& secret) {
+  const auto found = config.verbatim_secrets.find(path);
+  const bool applies =
+      found != config.verbatim_secrets.end() && meant_secret(found->second) == secret;
+  return applies ? found->second : secret;
 }
 
 const char* to_string(LogLevel level) {

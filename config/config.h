@@ -221,7 +221,7 @@ struct Config {
   } given;
 
   // Not an option: secrets from files and the environment with what an editor has added to them.
-  std::vector<std::string> verbatim_secrets;
+  std::map<std::string, std::string> verbatim_secrets;  // by the path of the option
 
   // Not options: libkvorum sets these for a node inside another program.
   struct Embedded {
@@ -246,7 +246,8 @@ uint64_t dns_bytes_of(const Config& config);
 
 // The value of a secret option as its file has it. Older versions, and so their peers and clients,
 // use these bytes.
-const std::string& verbatim_secret(const Config& config, const std::string& secret);
+std::string verbatim_secret(const Config& config, const std::string& path,
+                            const std::string& secret);
 
 // The name in log.level: "info".
 const char* to_string(LogLevel level);

@@ -57,8 +57,7 @@ void read_secret(const Option& option, Config& config, std::vector<std::string>&
   const bool edited =
       file != nullptr || secret.ends_with('\r') || secret.starts_with(kByteOrderMark);
   if (edited && meant_secret(secret) != secret) {
-    config.verbatim_secrets.push_back(secret);
-    secret = meant_secret(config.verbatim_secrets.back());
+    secret = meant_secret(config.verbatim_secrets[option.path] = secret);
   }
   if (MaybeError wrong = option.value.parse(config, secret)) {
     errors.push_back(fmt::format("{} must be {}", variable, wrong->expected));

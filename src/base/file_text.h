@@ -27,6 +27,12 @@ inline std::string_view without_blanks(std::string_view text) {
   return without_trailing_blanks(text);
 }
 
+// As the classic Mac OS did.
+inline bool ends_lines_with_cr(std::string_view text) {
+  text = without_blanks(text);
+  return text.find('\r') != std::string_view::npos && text.find('\n') == std::string_view::npos;
+}
+
 // Removes the first line from `text`, and returns it without its line feed.
 inline std::string_view take_line(std::string_view& text) {
   const std::string_view line = text.substr(0, text.find('\n'));

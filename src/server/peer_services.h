@@ -32,7 +32,7 @@ class PeerServices {
 
 // Who may connect to the peer port.
 inline peer::Access access_of(const Config& config) {
-  return {verbatim_secret(config, config.raft.secret), config.server.protected_mode,
+  return {verbatim_secret(config, "raft.secret", config.raft.secret), config.server.protected_mode,
           !config.server.requirepass.empty()};
 }
 

@@ -124,6 +124,24 @@ class Files(WatchCase):
             self.assertIn(message, errors)
         self.assertEqual(self.read("conf"), "good")
 
+    def test_tags_that_were_meant_differently_keep_the_file_or_get_a_warning(self):
+        self.call("SET", "conf/b/a", "1")
+        (self.folder / "conf").write_text("good")
+        for template, message in {
+            "{{#conf/b/}}{{value}}{{/conf/b/}}": "ends with *",
+            "{{#conf/*/a}}{{value}}{{/conf/*/a}}": "only works at the end",
+            "{{conf/b/a|upper}}": "no filters",
+            "{{conf/b/a[x]}}": "has no fields",
+            "{{#conf/b}}{{value}}{{/conf/b}}": "{{#conf/b/*}}",
+        }.items():
+            self.assertEqual(self.read("conf"), "good")
+            watch = self.render(template)
+            self.wait_for("err", message)
+            self.stop(watch)
+        (self.folder / "t").write_text("\r\n")
+        errors = self.kvorum("watch", "conf/*", "--template", "t", "--to", "conf", status=2)
+        self.assertIn("is empty", errors)
+
     def test_a_lost_permission_or_another_type_keeps_the_file(self):
         self.call("MSET", "conf/a", "1", "conf/up/x", "2")
         self.call("ACL", "SETUSER", "web", "reset", "on", "nopass", "~conf/*", "+@all")
@@ -138,6 +156,19 @@ class Files(WatchCase):
         self.call("DEL", "conf/a")
         self.call("SET", "conf/up/x", "3")
         self.assertEqual(self.wait_for("conf", "3"), " 3")
+
+    def test_keys_that_the_user_may_read_later_appear(self):
+        self.call("MSET", "conf/x", "1", "conf/y", "2")
+        self.call("ACL", "SETUSER", "web", "reset", "on", "nopass", "~conf/x", "+@all")
+        self.render("{{#conf/*}}{{value}}{{/conf/*}};", "--user", "web")
+        self.wait_for("conf", "1;")
+        with self.server.client() as other:
+            other.call("AUTH", "web", "any")
+            other.call("FETCHALL", "conf/*")
+            self.call("ACL", "SETUSER", "web", "~conf/*")
+            self.wait_for("conf", "12;")
+            with self.assertRaisesRegex(harness.ReplyError, "TRYAGAIN"):
+                other.call("PSUBSCRIBE", "__watch__:conf/*")
 
     def test_the_copy_follows_random_changes_without_reading_again(self):
         chance = random.Random(1)

@@ -1,4 +1,5 @@
-// Reads any bytes as a template. One that is accepted names only keys of its pattern, and renders.
+// Reads any bytes as a template. One that is accepted names only keys of its pattern. It renders,
+// or names the key that prevents it.
 #include <cstdint>
 #include <string_view>
 
@@ -12,6 +13,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (const std::string& key : parsed->keys()) CHECK(key.starts_with("conf/"));
   cli::KeyValues values;
   values.keys["conf/a"] = {"string", "text", {}, {}};
-  CHECK(parsed->render(values).has_value());
+  const auto text = parsed->render(values);
+  CHECK(text || text.error().message.find("conf/") != std::string::npos);
+  (void)parsed->doubt(values);
   return 0;
 }

@@ -23,7 +23,7 @@ class Consumer : public Watcher {
   explicit Consumer(const WatchOptions& options) : options_(options) {}
 
   Status begin(Feed& feed) final {
-    whole_ = wants_to_read_ = false;
+    whole_ = wants_to_read_ = unconfirmed_ = false;
     Result<KeyValues> values = feed.read(client::fetch_all(options_.pattern));
     if (!values) return tl::unexpected(values.error());
     // FETCHALL leaves out what the user may not read, as if it did not exist.
@@ -33,13 +33,13 @@ class Consumer : public Watcher {
     }
     if (Status allowed = feed.check_readable(missing); !allowed) return allowed;
     values_ = std::move(*values);
-    has_read_ = whole_ = true;
+    has_read_ = unconfirmed_ = true;
     outdated_ = false;
-    deliver_now();
     return ok();
   }
 
   Status take(Feed& feed, const client::Event& event) final {
+    if (std::exchange(unconfirmed_, false)) deliver_now();
     if (!feed.subscribed() || event.kind == client::Event::Kind::kLost) {
       return Watcher::take(feed, event);
     }
@@ -83,6 +83,8 @@ class Consumer : public Watcher {
   bool has_read_ = false;
   bool whole_ = false;     // the copy is not in the middle of a transaction
   bool outdated_ = false;  // an event did not tell the new value
+  // Until the node accepts the watch, the permissions may have changed since the copy was read.
+  bool unconfirmed_ = false;
   bool wants_to_read_ = false;
   Deadline deliver_at_ = kNever;
   Deadline latest_ = kNever;
@@ -110,7 +112,7 @@ class FileWatcher final : public Consumer {
       return report_once(
           fmt::format("{}, so {} stays as it was", text.error().message, options().file.path));
     }
-    report_once("");
+    report_once(template_.doubt(values));
     text_ = std::move(*text);
     pause_ = kPauseMin;
     update();

@@ -5,6 +5,7 @@
 #include <map>
 #include <vector>
 
+#include "base/file_text.h"
 #include "base/glob.h"
 #include "base/parse_number.h"
 #include "cli/printing.h"
@@ -91,6 +92,15 @@ bool is_go_action(std::string_view tag) {
          (tag.size() > 1 && tag[0] == '.' && tag[1] >= 'A' && tag[1] <= 'Z');
 }
 
+// For a key that does not exist: what its name was probably meant to be. Empty if it looks
+// ordinary.
+std::string_view mistake_in(std::string_view name) {
+  if (name.ends_with('/')) return "a loop over keys ends with *";
+  if (name.find('*') != std::string_view::npos) return "* only works at the end";
+  if (name.find('|') != std::string_view::npos) return "Mustache has no filters";
+  return {};
+}
+
 size_t line_at(std::string_view source, size_t position) {
   return 1 + static_cast<size_t>(std::ranges::count(source.substr(0, position), '\n'));
 }
@@ -156,6 +166,7 @@ class TagCheck {
     if (name.empty() || !glob_.matches(key)) return outside_pattern();
     result_.keys_.insert(key);
     if (shows_text && key == name) result_.text_keys_.insert(key);
+    if (key != name) result_.hash_keys_.emplace(key, name);
     return ok();
   }
 
@@ -181,6 +192,7 @@ Result<Template> Template::parse(std::string_view source, const std::string& pat
   if (source.size() > kTemplateBytesMax) {
     return fail("1: the template is larger than {} bytes", kTemplateBytesMax);
   }
+  if (without_blanks(source).empty()) return fail("1: the template is empty");
   // The library recurses into sections, so their depth must be limited before it sees them.
   size_t depth = 0;
   for (size_t at = 0; (at = source.find_first_of("#^/", at + 1)) != std::string_view::npos;) {
@@ -203,14 +215,34 @@ Result<Template> Template::parse(std::string_view source, const std::string& pat
 Result<std::string> Template::render(const KeyValues& values) const {
   for (const std::string& key : keys_) {
     const auto found = values.keys.find(key);
+    if (found == values.keys.end() && !mistake_in(key).empty()) {
+      return fail("there is no key {}, and {}", printable(key), mistake_in(key));
+    }
     if (found == values.keys.end() || found->second.type == "string") continue;
     if (found->second.is_readable() && !text_keys_.contains(key)) continue;
     return fail("{} is a {}, which its tag cannot show", printable(key), found->second.type);
+  }
+  for (const auto& [key, tag] : hash_keys_) {
+    const auto found = values.keys.find(key);
+    if (found == values.keys.end() || found->second.type == "hash") continue;
+    if (values.keys.contains(tag)) continue;
+    return fail("{} is a {}, which has no fields", printable(key), found->second.type);
   }
   kainjow::mustache::mustache parsed(source_);
   parsed.set_custom_escape([](const std::string& text) { return text; });
   KeyContext context(values);
   return parsed.render(context);
+}
+
+std::string Template::doubt(const KeyValues& values) const {
+  for (const std::string& key : keys_) {
+    if (values.keys.contains(key) || text_keys_.contains(key)) continue;
+    const auto below = values.keys.lower_bound(key + '/');
+    if (below == values.keys.end() || !below->first.starts_with(key + '/')) continue;
+    return fmt::format("there is no key {0}; a loop over the keys below it is {{{{#{0}/*}}}}",
+                       printable(key));
+  }
+  return {};
 }
 
 }  // namespace kvorum::cli

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/result.h"
 #include "cli/watch/key_values.h"
@@ -16,8 +17,11 @@ class Template {
   // with the number of a line.
   static Result<Template> parse(std::string_view source, const std::string& pattern);
 
-  // Fails if a tag names a key of a type that it cannot show.
+  // Fails if a tag names a key of a type that it cannot show, or a missing key whose name looks
+  // like a pattern or a filter.
   Result<std::string> render(const KeyValues& values) const;
+  // A warning about a section that is empty, but may have been meant as a loop; or nothing.
+  std::string doubt(const KeyValues& values) const;
 
   // The keys that tags name, and the prefixes of their loops.
   const std::set<std::string>& keys() const { return keys_; }
@@ -28,7 +32,8 @@ class Template {
 
   std::string source_;
   std::set<std::string> keys_;
-  std::set<std::string> text_keys_;  // those that are shown as a whole
+  std::set<std::string> text_keys_;                          // those that are shown as a whole
+  std::set<std::pair<std::string, std::string>> hash_keys_;  // with the tags that name a field
   std::set<std::string> prefixes_;
 };
 

@@ -59,7 +59,8 @@ void DnsPort::accept(net::Fd socket) {
 std::string DnsPort::password(bool verbatim) const {
   const std::shared_ptr<const Config> config = node_.settings.snapshot();
   if (options_.password.empty() && options_.user == "default") return config->server.requirepass;
-  return verbatim ? verbatim_secret(*config, options_.password) : options_.password;
+  if (!verbatim) return options_.password;
+  return verbatim_secret(*config, "dns.password", options_.password);
 }
 
 bool DnsPort::fresh(Monotonic now) const {

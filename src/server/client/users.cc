@@ -20,19 +20,24 @@ namespace acl = command::acl;
 
 namespace {
 
-void add_configured_password(acl::User& user, const Config& config, const std::string& password) {
+void add_configured_password(acl::User& user, const Config& config, const std::string& option,
+                             const std::string& password) {
   if (password.empty()) return;
   user.any_password = false;
   user.password_hashes.push_back(acl::hash_password(password));
-  const std::string& verbatim = verbatim_secret(config, password);
+  const std::string verbatim = verbatim_secret(config, option, password);
   if (verbatim != password) user.password_hashes.push_back(acl::hash_password(verbatim));
+}
+
+bool is_watching(const Session& session) {
+  return std::ranges::any_of(session.patterns, [](const auto& each) { return each.second.watch; });
 }
 
 // For PortPolicy::Login::kPassword. It may see no key.
 std::shared_ptr<const Account> make_port_account(const Config& config, std::string_view password) {
   auto account = std::make_shared<Account>();
   account->user = acl::open_user();
-  add_configured_password(account->user, config, std::string(password));
+  add_configured_password(account->user, config, "sentinel.password", std::string(password));
   return account;
 }
 
@@ -50,6 +55,9 @@ Result<acl::StoredUsers> read_users_file(const std::string& path,
   }
   if (is_utf16(*text)) return fail("{} is UTF-16; save it as UTF-8", path);
   const Result<std::vector<acl::User>> users = acl::parse_users(*text, table);
+  if (!users && ends_lines_with_cr(*text)) {
+    return fail("{} ends its lines with CR; save it with LF or CRLF", path);
+  }
   if (!users) return fail("{}:{}", path, users.error().message);
   for (const acl::User& user : *users) stored[user.name] = acl::encode(user);
   return stored;
@@ -91,7 +99,9 @@ std::shared_ptr<const Account> Users::make_account(std::string_view stored) cons
     account->permissions =
         acl::encode({.name = user.name, .enabled = true, .selectors = user.selectors});
   }
-  if (user.name == acl::kDefaultUser) add_configured_password(user, loop_.config(), requirepass_);
+  if (user.name == acl::kDefaultUser) {
+    add_configured_password(user, loop_.config(), "server.requirepass", requirepass_);
+  }
   return account;
 }
 
@@ -108,10 +118,15 @@ void Users::update_sessions() {
     if (first && now != nullptr)
       lost->second = !acl::covers(now->user, before->user, loop_.node().table);
     const bool intruded = session.provisional && must_authenticate(session);
-    if (!lost->second && !intruded) return;
+    const bool outdated = session.listing != Session::Listing::kNone &&
+                          !(acl::covers(session.account->readable, before->readable) &&
+                            acl::covers(before->readable, session.account->readable));
+    if (outdated) session.listing = Session::Listing::kOutdated;
+    const bool continues_copy = outdated && is_watching(session);
+    if (!lost->second && !intruded && !continues_copy) return;
     session.transaction.broken |= session.transaction.open;
     loop_.unblock(session.id, Unblock::kError);
-    if (now != nullptr && may_keep_listening(session, *before)) return;
+    if (now != nullptr && !continues_copy && may_keep_listening(session, *before)) return;
     // It may be waiting for the reply to this very change.
     session.closing = true;
     if (!session.deferred) session.close_now();
@@ -129,9 +144,7 @@ bool Users::may_keep_listening(const Session& session, const Account& before) co
     return std::ranges::all_of(subscriptions,
                                [&](const auto& each) { return allowed(command, each.first); });
   };
-  const bool keeps_copies =
-      session.tracking != nullptr ||
-      std::ranges::any_of(session.patterns, [](const auto& each) { return each.second.watch; });
+  const bool keeps_copies = session.tracking != nullptr || is_watching(session);
   return !(sees_less && keeps_copies) && (!session.monitor || allowed("monitor", {})) &&
          all_allowed("subscribe", session.channels) &&
          all_allowed("psubscribe", session.patterns) &&

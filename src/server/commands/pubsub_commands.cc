@@ -95,6 +95,11 @@ bool fill_watch(ClientContext& client, Subscription& subscription) {
     client.reply().error("ERR watches are switched off here (watch.enabled)");
     return false;
   }
+  if (client.session().listing == Session::Listing::kOutdated) {
+    client.session().listing = Session::Listing::kNone;
+    client.reply().error("TRYAGAIN the user's permissions have changed; repeat FETCHALL");
+    return false;
+  }
   const storage::HistoryState& history = client.loop().reader().view().applied_state().history;
   if (channel->after && *channel->after < history.floor) {
     client.reply().error(fmt::format("COMPACTED oldest id is {}", history.floor));

@@ -124,6 +124,10 @@ struct Session {
   uint32_t database = 0;
 
   std::shared_ptr<const Account> account;  // before AUTH, that of the default user
+  // FETCHALL leaves out what the user may not read. So a copy that a watch continues is outdated
+  // once the user may read more or less.
+  enum class Listing : uint8_t { kNone, kCurrent, kOutdated };
+  Listing listing = Listing::kNone;
   bool authenticated = false;
   bool let_in = false;  // it sent commands while no password was required
   // It connected while this node did not know yet whether the cluster requires a password.

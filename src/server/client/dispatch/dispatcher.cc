@@ -305,6 +305,7 @@ void Dispatcher::after_command(Session& session, const Call& call) {
   ++stats_.commands;
   ++session.commands;
   session.last_command = call.spec->name;
+  if (call.spec->name == "fetchall") session.listing = Session::Listing::kCurrent;
   answers_.measure_request(session, call);
   scripts_.after_command(session);
   // While an EXEC or a long read is running, its reply is still to come.
