@@ -55,6 +55,8 @@ class Translation {
       has_log_ = to_lower(value) == "yes";
     } else if (name == "appenddirname") {
       log_folder_ = value;
+    } else if (name == "user") {
+      has_users_ = true;
     } else if (name == "cluster-enabled" && to_lower(value) == "yes") {
       config_.server.mode = ServerMode::kCluster;
     } else if (option != nullptr && option->value.is_secret) {
@@ -69,9 +71,10 @@ class Translation {
         "{}: this is a redis.conf, but --config takes YAML. The equivalent options are:\n{}",
         file_name, options_text());
     if (!lacking_.empty()) {
-      text += fmt::format("These, or their values, have no equivalent: {}\n",
+      text += fmt::format("These, or some of their values, have no equivalent: {}\n",
                           fmt::join(lacking_, ", "));
     }
+    if (has_users_) text += "Put the lines that begin with `user` into the file acl.file.\n";
     const std::filesystem::path data = folder_ / (has_log_ ? log_folder_ : dump_);
     return text + fmt::format("To copy the data, start kvorum and run: kvorum import {}",
                               quote(data.string()));
@@ -99,6 +102,7 @@ class Translation {
   std::string dump_ = "dump.rdb";
   std::string log_folder_ = "appendonlydir";
   bool has_log_ = false;
+  bool has_users_ = false;
 };
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <cstdlib>
 
 #include "base/file_text.h"
+#include "cli/subcommands.h"
 #include "config/read_file.h"
 
 namespace kvorum::cli {
@@ -35,6 +36,7 @@ Result<std::string> read_password_file(std::string_view flag, const std::string&
   const auto content = config::read_file(file);
   if (!content) return fail("{}: {}", flag, content.error().message);
   if (is_utf16(*content)) return fail("{}: {} is UTF-16; save it as UTF-8", flag, file);
+  if (without_blanks(*content).empty()) report(fmt::format("{}: {} is empty", flag, file));
   return std::string(line_with_secret(*content));
 }
 

@@ -5,7 +5,6 @@
 
 #include <cerrno>
 #include <filesystem>
-#include <map>
 
 #include "frontend/dns/settings.h"
 #include "net/address.h"
@@ -78,12 +77,29 @@ Status check_ports_differ(const Config& config) {
                         {"raft.peer_port", config.raft.peer_port, config.server.bind},
                         {"http.port", config.http.port, config.http.bind},
                         {"dns.port", config.dns.port, config.dns.bind}};
-  std::map<std::pair<std::string, uint16_t>, std::string_view> owners;
+  struct Listener {
+    std::string_view option;
+    int family;
+    std::string address;  // with the port
+    uint16_t number;
+    bool on_all() const { return address.starts_with("0.0.0.0:") || address.starts_with("[::]:"); }
+  };
+  std::vector<Listener> listeners;
   for (const auto& [option, number, hosts] : ports) {
     for (const std::string& host : hosts) {
       if (number == 0 || host.starts_with('-')) continue;
-      const std::string_view owner = owners.emplace(std::pair(host, number), option).first->second;
-      if (owner != option) return fail("{} and {} are both {}", owner, option, number);
+      const auto resolved = net::resolve({host, number, {}}, false);
+      if (!resolved || resolved->empty()) continue;
+      listeners.push_back({option, resolved->front().family(), resolved->front().text(), number});
+    }
+  }
+  for (const Listener& one : listeners) {
+    for (const Listener& other : listeners) {
+      if (one.option == other.option || one.number != other.number) continue;
+      if (one.family != other.family) continue;
+      if (one.address == other.address || one.on_all() || other.on_all()) {
+        return fail("{} and {} are both {}", one.option, other.option, one.number);
+      }
     }
   }
   return ok();

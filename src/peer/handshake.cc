@@ -64,8 +64,9 @@ std::vector<std::string> spellings_of(const std::string& secret) {
   std::vector<std::string> spellings{secret};
   if (secret.empty()) return spellings;
   for (const std::string_view front : {std::string_view(), kByteOrderMark}) {
-    for (const std::string_view back : {"", "\r", " ", " \r"}) {
-      spellings.push_back(fmt::format("{}{}{}", front, meant_secret(secret), back));
+    for (const std::string_view blanks : {"", " ", "  ", "   ", "    ", "\t", " \t", "\t "}) {
+      spellings.push_back(fmt::format("{}{}{}", front, meant_secret(secret), blanks));
+      spellings.push_back(spellings.back() + '\r');
     }
   }
   return spellings;

@@ -56,7 +56,7 @@ class Start(WatchCase):
 
     def test_members_whose_secret_was_saved_differently_form_a_cluster(self):
         with Cluster(0, proxied=False) as cluster:
-            for number, text in enumerate(["s\r\n", "s\n", "\ufeffs\r\n"]):
+            for number, text in enumerate(["s  \r\n", "s\n", "\ufeffs\t\n"]):
                 file = self.save(f"secret{number}", text)
                 with mock.patch.dict(os.environ, KVORUM_RAFT_SECRET_FILE=file):
                     cluster.join()
@@ -81,6 +81,7 @@ class Start(WatchCase):
             f"--dns.port {port} --dns.tsig-key name": "dns.tsig_key",
             f"--http.port {port} --http.auth-clients yes": "http.auth_clients",
             f"--http.port {port} --dns.port {port}": str(port),
+            f"--http.port {port} --http.bind localhost --dns.port {port}": str(port),
             f"--tls-port {port} --tls.cert-file x --tls.key-file x --tls.auth-clients no": "x",
             "--bind 192.0.2.1": "192.0.2.1",
             "--data-dir file": "file",

@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/check.h"
@@ -74,17 +75,17 @@ bool is_unused(const std::string& path) {
 Status check_not_of_redis(const std::string& path) {
   std::error_code error;
   if (std::filesystem::exists(path + "/identity", error)) return ok();
+  std::set<std::string> imports;
   for (std::filesystem::directory_iterator at(path, error), end; !error && at != end;
        at.increment(error)) {
     const std::filesystem::path name = at->path().filename();
-    if (name.extension() != ".rdb" && name.extension() != ".aof" && name != "appendonlydir")
-      continue;
-    return fail(
-        "{0} has the data of Redis ({1}). Start kvorum with another --data-dir, and then run: "
-        "kvorum import {0}",
-        path, name.string());
+    if (name.extension() == ".rdb" || name.extension() == ".aof" || name == "appendonlydir") {
+      imports.insert("kvorum import " + at->path().string());
+    }
   }
-  return ok();
+  if (imports.empty()) return ok();
+  return fail("{} has the data of Redis. Start kvorum with another --data-dir, and then run: {}",
+              path, fmt::join(imports, ", or else: "));
 }
 
 Status check_not_a_backup(const std::string& path) {
