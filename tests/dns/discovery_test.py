@@ -87,9 +87,11 @@ class Spellings(WithHttp):
         self.write("MSET", "services/web/a", "up", "dns.a.test/MX", "10 @", "dns.a.test", ONE)
         self.write("HSET", "services/db", "good", f"{ONE}:1", "bad", "10.0.0.256:1")
         self.write("RPUSH", "services/queue", ONE)
+        self.write("MSET", "dns.b.test/A", ONE, "dns.b.test/CNAME", "c.test", "dns.c.test/A", ONE)
         reasons = {
             "dns.a.test": "type such as /A",
             "dns.a.test/MX": "line 1: @ needs its zone",
+            "dns.b.test/CNAME": "beside other records",
             "services/db[bad]": "invalid IP address",
             "services/queue": "not a string",
             "services/web/a": "single word",
@@ -116,6 +118,17 @@ class Spellings(WithHttp):
             command = [harness.binary(), "register", *nodes, *arguments, *show]
             output = subprocess.check_output(command, text=True, timeout=WAIT_SECONDS)
             self.assertEqual(output.split(), [key])
+
+
+class OtherPrefix(WithHttp):
+    flags = [*OneNode.flags, "--services.prefix", "svc/"]
+
+    def test_register_names_the_prefix_of_the_node(self):
+        command = [harness.binary(), "register", "--nodes", f"{HOST}:{self.server.port}"]
+        with subprocess.Popen([*command, "web/a", ONE], stderr=subprocess.PIPE, text=True) as run:
+            lines = [run.stderr.readline() for _ in range(2)]
+            run.terminate()
+        self.assertIn("add --prefix svc/", lines[1])
 
 
 class BadService(WithHttp):

@@ -4,10 +4,13 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 #include "base/check.h"
 #include "base/event_id.h"
+#include "cli/printing.h"
 #include "cli/subcommands.h"
+#include "client/instance.h"
 
 namespace kvorum::cli {
 
@@ -110,9 +113,21 @@ Result<Deadline> Claim::keep_registered() {
     if (!set) return tl::unexpected(set.error());
     last_report_.clear();
   }
-  ever_held_ = true;
   report_once("registered");
+  if (!std::exchange(ever_held_, true) && terms_.is_for_dns) check_prefix();
   return sent + terms_.ttl / kRenewalsPerTtl;
+}
+
+// A user without CONFIG cannot tell.
+void Claim::check_prefix() {
+  const auto reply =
+      client_.call({"CONFIG", "GET", "services.prefix"}, now() + terms_.ttl / kRenewalsPerTtl);
+  if (!reply || reply->elements.size() != 2) return;
+  const std::string& prefix = reply->elements[1].text;
+  const auto begins_key = [this](const std::string& each) { return terms_.key.starts_with(each); };
+  if (std::ranges::any_of(client::registry_prefixes(prefix), begins_key)) return;
+  report(fmt::format("{}: DNS and Prometheus will not find it; add --prefix {}", terms_.key,
+                     printable(prefix)));
 }
 
 // A SET whose reply was lost or UNCERTAIN may have taken the lock at an unknown time. So the reply

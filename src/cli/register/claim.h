@@ -32,6 +32,7 @@ struct ClaimTerms {
   Millis ttl;
   Millis removal_timeout;
   bool is_lock;  // a lock waits for another owner; a registration replaces it
+  bool is_for_dns = false;
 };
 
 class Claim {
@@ -62,6 +63,7 @@ class Claim {
   Result<Deadline> extend_lock();
   Result<Deadline> remove(Deadline deadline);
 
+  void check_prefix();
   // False if the key does not have our value.
   Result<bool> renew();
   // Error replies are failures.

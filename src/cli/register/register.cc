@@ -37,6 +37,7 @@ Status choose_key(RegisterOptions& options) {
     if (!key && is_registry) return tl::unexpected(key.error());
     if (!key) report("DNS would skip this: " + key.error().message);
     if (is_registry) options.key = std::move(*key);
+    options.is_for_dns = is_registry;
   }
   if (options.lock == options.key) return fail("the lock and the registration need different keys");
   return ok();

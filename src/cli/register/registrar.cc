@@ -51,8 +51,9 @@ Status Registrar::open_claim(std::optional<Claim>& claim, std::string key, std::
   impatient.timeout = std::min(impatient.timeout, options_.ttl / 6);
   auto client = impatient.make_client();
   if (!client) return tl::unexpected(client.error());
-  ClaimTerms terms{std::move(key), std::move(value), options_.ttl, removal_timeout(options_),
-                   is_lock};
+  ClaimTerms terms{std::move(key), std::move(value),
+                   options_.ttl,   removal_timeout(options_),
+                   is_lock,        !is_lock && options_.is_for_dns};
   claim.emplace(std::move(*client), std::move(terms), news_);
   return ok();
 }

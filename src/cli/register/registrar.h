@@ -21,7 +21,8 @@ struct RegisterOptions {
   std::string key;   // follows from these two
   std::string value;
   bool verbatim = false;
-  std::string lock;  // empty: no lock
+  bool is_for_dns = false;  // derived, like the key
+  std::string lock;         // empty: no lock
   std::vector<std::string> command;
   HealthCheckOptions check;
   Millis ttl{10'000};

@@ -1,5 +1,8 @@
 #include "frontend/dns/audit.h"
 
+#include <utility>
+
+#include "frontend/dns/knot.h"
 #include "frontend/dns/records.h"
 
 namespace kvorum::dns {
@@ -9,8 +12,25 @@ namespace {
 struct AuditJudge {
   explicit AuditJudge(Settings checked) : settings(std::move(checked)) {}
 
+  std::string problem_of(const client::Change& change) {
+    // DNS reads larger collections than a page of an audit holds.
+    if (change.withheld && change.kind == client::Change::Kind::kReplace) return {};
+    ParsedRecords parsed = parser.parse(change);
+    if (!parsed.problem.empty() || parsed.records.empty()) return std::move(parsed.problem);
+    if (settings.place_of(change.item.first)->is_service) return {};
+    // The keys of a name follow each other.
+    const Record& record = parsed.records.front();
+    if (std::exchange(owner, record.owner) != record.owner) has_alias = has_other = false;
+    (record.type == KNOT_RRTYPE_CNAME ? has_alias : has_other) = true;
+    if (!has_alias || !has_other) return {};
+    return "puts a CNAME beside other records of its name, so that one of them is hidden";
+  }
+
   const Settings settings;
   RecordParser parser{settings};
+  std::string owner;
+  bool has_alias = false;
+  bool has_other = false;
 };
 
 }  // namespace
@@ -20,11 +40,8 @@ Result<std::shared_ptr<client::Audit>> make_audit(const Config& config) {
   if (!settings) return tl::unexpected(settings.error());
   const auto judge = std::make_shared<AuditJudge>(std::move(*settings));
   return std::make_shared<client::Audit>(
-      judge->settings.patterns(), [judge](const client::Change& change) -> std::string {
-        // DNS reads larger collections than a page of an audit holds.
-        if (change.withheld && change.kind == client::Change::Kind::kReplace) return {};
-        return judge->parser.parse(change).problem;
-      });
+      judge->settings.patterns(),
+      [judge](const client::Change& change) { return judge->problem_of(change); });
 }
 
 }  // namespace kvorum::dns

@@ -168,7 +168,7 @@ Result<std::string> RecordParser::parse_entry(std::string_view type_name, uint16
   if (without_blanks(entry).empty()) return std::string();
   if (entry.size() > kEntryBytesMax) return fail("it is longer than {} bytes", kEntryBytesMax);
   // The generic notation of RFC 3597 would let arbitrary bytes pass as names.
-  if (entry.find("\\#") != std::string::npos) return fail("the notation \\# is not supported");
+  if (without_blanks(entry).starts_with("\\#")) return fail("the notation \\# is not supported");
   auto record = scanner_.parse(fmt::format(". {} {}", type_name, entry));
   if (!record) return tl::unexpected(record.error());
   if (!*record || (*record)->type != type) return fail("it is incomplete");
