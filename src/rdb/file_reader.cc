@@ -132,9 +132,7 @@ void FileReader::read_key(uint64_t type, FileItem& item) {
   item.db = db_;
   item.name = string();
   taken_.assign(1, static_cast<char>(type));
-  if (static_cast<Type>(type) == Type::kArray && !valkey_) {
-    reject(fmt::format("the key {} is an array, a type that kvorum lacks", item.name));
-  } else if (!skip_value(type)) {
+  if (!skip_value(type)) {
     reject(fmt::format("the key {} has the unknown encoding {}", item.name, type));
   }
   item.body.swap(taken_);
@@ -153,6 +151,8 @@ bool FileReader::skip_value(uint64_t type) {
     skip_producers();
   } else if (known == Type::kValkeyExpiringHash && valkey_) {
     skip_counted("ss8");
+  } else if (known == Type::kArray && !valkey_) {
+    skip_array();
   } else if (known == Type::kModule) {
     skip("l");
     skip_module_fields();
@@ -185,6 +185,19 @@ void FileReader::skip_producers() {
     skip_counted("sll");
   }
   skip("ll");
+}
+
+// An element is its index, a tag from 0 to 3 (string, integer, double, short string) and its value.
+void FileReader::skip_array() {
+  constexpr std::string_view kLayoutByTag = "s88s";
+  uint64_t count = length();
+  if (length() != 0) skip("l");  // where ARINSERT continues
+  for (; count > 0 && !error_; --count) {
+    skip("l");
+    const uint64_t tag = length();
+    if (tag >= kLayoutByTag.size()) return reject("invalid element of an array");
+    skip(kLayoutByTag.substr(tag, 1));
+  }
 }
 
 // Each field starts with a tag from 1 to 5: signed, unsigned, float, double, string. 0 ends them.

@@ -53,6 +53,7 @@ class FileReader {
   void skip_counted(std::string_view layout);
   void skip_stream(uint64_t type);
   void skip_producers();
+  void skip_array();
   void skip_module_fields();
   bool skip_value(uint64_t type);
   void read_header();

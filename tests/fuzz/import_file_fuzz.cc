@@ -15,11 +15,19 @@ namespace {
 using Found = std::vector<std::string>;
 
 bool read_zone_into(Input& input, Found& found) {
-  dns::ZoneFile zone("");
+  const auto note = [&found](std::string text) -> Status {
+    found.push_back(std::move(text));
+    return found.size() < 1000 ? ok() : fail("enough");
+  };
+  const auto record = [&](const dns::ZoneRecord& each) {
+    return note(each.name + each.type + each.value);
+  };
+  const auto include = [&](const std::string& path, const std::string& origin) {
+    return note(path + origin);
+  };
+  dns::ZoneFile zone("", {record, include});
   for (auto line = input.line(4096); line && *line; line = input.line(4096)) {
-    const auto record = zone.add(**line);
-    if (!record) return false;
-    if (*record) found.push_back((*record)->name + (*record)->type + (*record)->value);
+    if (!zone.add(**line)) return false;
   }
   return zone.end().has_value();
 }

@@ -7,6 +7,7 @@ import json
 import random
 import shutil
 import struct
+import subprocess
 import sys
 import time
 import unittest
@@ -103,6 +104,18 @@ class Files(WatchCase):
         self.expect_no_change(log + harness.encode("multi"), "transaction has no end")
         self.call("FUNCTION", "FLUSH")
 
+    def test_an_interrupted_file_of_commands_deletes_nothing_unasked(self):
+        commands = b"".join(harness.encode("INCR", "n") for _ in range(300_000))
+        (self.folder / "file").write_bytes(commands)
+        with subprocess.Popen(self.command("import", "file"), cwd=self.folder) as importer:
+            harness.wait_until(lambda: self.call("GET", "n"), "the first commands", 60)
+            importer.kill()
+        self.call("SET", "kept", 1)
+        self.assertIn("with --replace", self.load(commands, status=1))
+        self.assertEqual(self.call("GET", "kept"), b"1")
+        self.load(commands, "--replace")
+        self.assertEqual(self.call("MGET", "n", "kept"), [b"300000", None])
+
     def test_the_encodings_of_old_versions_are_read_and_missing_types_are_named(self):
         zipmap = b"\x01\x01f\x01\x00v\xff"
         ziplist = struct.pack("<IIH", 14, 10, 1) + b"\x00\x01e\xff"
@@ -119,7 +132,10 @@ class Files(WatchCase):
         errors = self.load(b"REDIS0009" + module + b"\xff" + bytes(8), "--merge", status=1)
         self.assertIn("j (database 0): kvorum lacks its type, ReJSON-RL", errors)
         self.assertEqual(self.call("DBSIZE"), 4)
-        self.expect_no_change(b"REDIS0014\x1c\x01a\x00", "a is an array")
+        array = b"\x1c\x01a\x02\x01\x07" + b"\x00\x03\x01x" + b"\x07\x01" + bytes(8)
+        file = b"REDIS0014" + array + b"\x00\x05after\x01v\xff" + bytes(8)
+        self.assertIn("kvorum lacks its type, array", self.load(file, "--merge", status=1))
+        self.assertEqual(self.call("GET", "after"), b"v")
         self.expect_no_change(b"REDIS0009\x0a\x01l\x01x\xff" + bytes(8), "damaged at the key l")
 
     def test_an_export_of_consul_is_imported(self):
@@ -136,6 +152,9 @@ class Files(WatchCase):
         self.expect_no_change(text[:-9].encode(), "JSON is invalid")
         self.expect_no_change(b'[{"key":"a","value":"plain text"}]', "not in base64")
         self.expect_no_change(b"[1]", "entry 1")
+        self.expect_no_change(b"[]", "has no key")
+        self.load(text.encode(), "--merge")
+        self.assertIn("with /app", self.kvorum("import", "file?prefix=/app", "--replace", status=1))
         self.expect_no_change(text.encode("utf-16"), "UTF-16")
         self.expect_no_change(b"a,b\n1,2\n", "none of these")
 
@@ -160,12 +179,40 @@ class Files(WatchCase):
                 answer = resolver.ask("r.example.com", "TXT", tcp=True).answer
                 self.assertEqual({each[0].strings[0] for each in answer}, set(texts))
 
+    def test_a_zone_file_includes_files_and_generates_records(self):
+        (self.folder / "zones").mkdir()
+        (self.folder / "zones/hosts").write_text("\ufeffh A 192.0.2.1\r\n$ORIGIN elsewhere.\r\n")
+        (self.folder / "zones/main").write_text(
+            '$ORIGIN example.com.\n$INCLUDE hosts\n$include "hosts" lab.example.com. ; a comment\n'
+            "$GENERATE 1-3/2 pc-${9,3,x} 60 IN A 10.0.0.$\n"
+            '$generate 26-26 ${0,5,n} MX "$ mail$"\n'
+        )
+        self.kvorum("import", "zones/main")
+        records = {key.decode(): self.call("SMEMBERS", key) for key in self.call("KEYS", "*")}
+        wanted = {
+            "dns.h.example.com/A": [b"192.0.2.1"],
+            "dns.h.lab.example.com/A": [b"192.0.2.1"],
+            "dns.pc-00a.example.com/A": [b"10.0.0.1"],
+            "dns.pc-00c.example.com/A": [b"10.0.0.3"],
+            "dns.a.1.0.example.com/MX": [b"26 mail26.example.com."],
+        }
+        self.assertEqual(records, wanted)
+
     def test_a_zone_file_that_is_unclear_changes_nothing(self):
         relative = b"www 60 A 192.0.2.1\nwww HINFO a b\n"
         self.expect_no_change(relative, "add --origin")
         self.expect_no_change(ZONE.encode() + b"bad A 192.0.2\n", "file:12: ")
-        self.expect_no_change(ZONE.encode() + b"$INCLUDE other\n", "named-compilezone")
+        self.expect_no_change(ZONE.encode() + b"$INCLUDE other\n", "file:12: cannot open other")
+        self.expect_no_change(ZONE.encode() + b"$INCLUDE file\n", "includes itself")
+        self.expect_no_change(ZONE.encode() + b"$GENERATE 9-1 $ A 10.0.0.$\n", "needs a range")
+        self.expect_no_change(ZONE.encode() + b"$GENERATE 1-256 $ A 10.0.0.$\n", "file:12: ")
         self.expect_no_change(ZONE.encode() + b"a TXT ( b\n", "not closed")
+        self.expect_no_change(ZONE.replace("\n", "\r").encode(), "with CR")
+        self.expect_no_change(ZONE.encode(), "is not --origin", "--origin", "example.net")
+        self.expect_no_change(ZONE.encode(), "omit --db", "--db", "2")
+        for origin in [], ["--origin", "example.net"]:
+            self.load(b"example.net 60 IN SOA ns.example.net. a 1 2 3 4 5", "--replace", *origin)
+            self.assertEqual(self.call("KEYS", "*"), [b"dns.example.net/SOA"])
         errors = self.load(relative, "--merge", "--origin", "example.org", status=1)
         self.assertIn("1 records of the type HINFO", errors)
         self.assertEqual(self.call("SMEMBERS", "dns.www.example.org/A"), [b"192.0.2.1"])

@@ -69,6 +69,7 @@ Status read_credentials(const std::string& password_file, SourceOptions& source)
     const auto line = cli::read_password_file("--source-password-file", password_file);
     if (!line) return tl::unexpected(line.error());
     source.password = meant_secret(*line);
+    if (source.password != *line) source.verbatim_password = *line;
   }
   const size_t scheme_end = source.location.find("://");
   const size_t at = source.location.rfind('@', source.location.find("?prefix="));
@@ -138,7 +139,9 @@ Status import_into(Target& target, const ImportOptions& options, Report& report)
   if (status) status = source.finish(target, progress, report);
   if (status) return target.release();
   // An import that has written nothing must not claim data that clients write later.
-  if (!target.position().empty() || !target.release()) {
+  if (!source.is_resumable(target)) {
+    cli::report("the import is unfinished; with --replace, it empties the target and starts again");
+  } else if (!target.position().empty() || !target.release()) {
     cli::report(fmt::format("the import is unfinished; the same command{} resumes it",
                             options.replace ? " without --replace" : ""));
   }

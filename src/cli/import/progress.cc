@@ -50,7 +50,7 @@ bool Progress::stop_requested() {
   const timespec no_wait{};
   if (!stop_requested_ && sigtimedwait(&signals, nullptr, &no_wait) > 0) {
     stop_requested_ = true;
-    cli::report("finishing the import; a second signal interrupts it");
+    if (finishes_) cli::report("finishing the import; a second signal interrupts it");
     pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
   }
   return stop_requested_;

@@ -23,11 +23,14 @@ class Progress {
 
   // Does not wait. Sources ask several times a second.
   bool stop_requested();
+  // The source does not finish its work after a signal.
+  void stop_unfinished() { finishes_ = false; }
 
  private:
   std::string phase_;
   cli::Deadline next_line_{};
   bool stop_requested_ = false;
+  bool finishes_ = true;
 };
 
 }  // namespace kvorum::import

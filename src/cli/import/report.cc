@@ -16,7 +16,10 @@ void Report::differs(std::string_view name, std::string_view how) {
 }
 
 std::string Report::summary() const {
-  if (copied_ > 0 || replayed_ > 0) {
+  if (copied_ == 0 && replayed_ > 0) {
+    return fmt::format("{} commands sent, {} not copied", replayed_, not_copied_);
+  }
+  if (copied_ > 0) {
     const std::string commands = replayed_ > 0 ? fmt::format(" and {} commands", replayed_) : "";
     return fmt::format("{} entries{} sent, {} not copied", copied_, commands, not_copied_);
   }

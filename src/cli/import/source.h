@@ -17,6 +17,7 @@ struct SourceOptions {
   std::string location;  // a URL without user and password, or a file
   std::string user;
   std::string password;
+  std::string verbatim_password;  // the line of its file, if that has more; tried second
   client::TlsFiles tls;
   cli::Millis timeout{60000};  // how long the source may be silent, or unreachable
   bool once = false;           // stop when caught up, without waiting for a signal
@@ -28,6 +29,9 @@ class Source {
 
   // True if the source fills all databases and the functions, false if only the one given by --db.
   virtual bool fills_all_databases() const = 0;
+
+  // False if an interrupted import has to start again with an empty target.
+  virtual bool is_resumable(const Target&) const { return true; }
 
   // Copies the data, or resumes at target.position() if that is not empty, and follows changes.
   // Once progress.stop_requested() or `once` is true, it applies what the source has at that moment

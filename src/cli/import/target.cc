@@ -102,8 +102,10 @@ Status Target::try_claim(ExistingData existing) {
   }
   position_.clear();
   if (!state_.empty()) {
-    return fail("an import of {} is unfinished; resume it, or discard it with --replace",
-                source_in(state_));
+    const bool is_file = source_in(state_).find("://") == std::string::npos;
+    return fail("an import of {} is unfinished; resume it, {}or delete all data with --replace",
+                source_in(state_),
+                is_file ? fmt::format("keep the data as they are with DEL {}, ", kStateKey) : "");
   }
   const Result<bool> empty = is_empty();
   if (!empty) return tl::unexpected(empty.error());

@@ -9,6 +9,7 @@
 #include "base/file_text.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/records.h"
+#include "frontend/dns/zone_generator.h"
 
 namespace kvorum::dns {
 
@@ -16,6 +17,10 @@ namespace {
 
 // Stands in for an unknown origin, so that its use shows in the result.
 constexpr std::string_view kUnknownLabel = "no-origin-is-known";
+
+bool lacks_origin(const std::string& name) {
+  return name.find(kUnknownLabel) != std::string::npos;
+}
 
 bool is_directive(std::string_view entry, std::string_view name) {
   return entry.size() > name.size() && strncasecmp(entry.data(), name.data(), name.size()) == 0;
@@ -50,27 +55,29 @@ bool ZoneFile::is_recognised(std::string_view start) {
     while (!entry.add(take_line(start)) && !start.empty()) continue;
     if (without_blanks(entry.text()).empty()) continue;
     ++entries;
-    if (is_directive(entry.text(), "$ORIGIN") || is_directive(entry.text(), "$TTL")) return true;
+    for (const std::string_view name : {"$ORIGIN", "$TTL", "$INCLUDE", "$GENERATE"}) {
+      if (is_directive(entry.text(), name)) return true;
+    }
     if (const auto record = scanner.parse(entry.text()); record && *record) return true;
   }
   return false;
 }
 
-ZoneFile::ZoneFile(const std::string& origin)
-    : scanner_(std::make_unique<ZoneScanner>(origin.empty() ? std::string(kUnknownLabel) : origin)),
+ZoneFile::ZoneFile(const std::string& origin, Visitor visit)
+    : visit_(std::move(visit)),
+      scanner_(std::make_unique<ZoneScanner>(origin.empty() ? std::string(kUnknownLabel) : origin)),
       has_origin_(!origin.empty()) {}
 
-Result<std::optional<ZoneRecord>> ZoneFile::add(std::string_view line) {
+Status ZoneFile::add(std::string_view line) {
   if (++line_ == 1) line = without_byte_order_mark(line);
   if (!entry_.is_open()) entry_line_ = line_;
   if (entry_.text().size() + line.size() > kEntryBytesMax) {
     return fail("{}: the entry is longer than {} bytes; is a parenthesis not closed?", entry_line_,
                 kEntryBytesMax);
   }
-  if (!entry_.add(line)) return std::nullopt;
-  auto record = parse(std::exchange(entry_, {}).text());
-  if (!record) return fail("{}: {}", entry_line_, record.error().message);
-  return record;
+  if (!entry_.add(line)) return ok();
+  const Status taken = take(std::exchange(entry_, {}).text());
+  return taken ? ok() : fail("{}: {}", entry_line_, taken.error().message);
 }
 
 Status ZoneFile::end() const {
@@ -78,21 +85,36 @@ Status ZoneFile::end() const {
   return ok();
 }
 
-Result<std::optional<ZoneRecord>> ZoneFile::parse(const std::string& entry) {
-  if (without_blanks(entry).empty()) return std::nullopt;
-  if (is_directive(entry, "$INCLUDE") || is_directive(entry, "$GENERATE")) {
-    return fail("$INCLUDE and $GENERATE are not followed; expand them with named-compilezone");
+Status ZoneFile::take(const std::string& entry) {
+  constexpr std::string_view kGenerate = "$GENERATE";
+  if (without_blanks(entry).empty()) return ok();
+  if (is_directive(entry, kGenerate)) {
+    return generate_entries(std::string_view(entry).substr(kGenerate.size()),
+                            [this](const std::string& each) { return parse(each); });
+  }
+  if (is_directive(entry, "$INCLUDE")) {
+    return scanner_->parse_include(entry).and_then([this](const ZoneScanner::Include& file) {
+      return visit_.include(file.path, lacks_origin(file.origin) ? "" : file.origin);
+    });
   }
   has_origin_ |= is_directive(entry, "$ORIGIN");
+  return parse(entry);
+}
+
+Status ZoneFile::parse(const std::string& entry) {
   auto parsed = scanner_->parse(entry);
   if (!parsed) return tl::unexpected(parsed.error());
-  if (!*parsed) return std::nullopt;
+  if (!*parsed) return ok();
   Record& record = **parsed;
   knot_dname_to_lower(reinterpret_cast<uint8_t*>(record.owner.data()));
-  const auto lacks_origin = [](const std::string& name) {
-    return name.find(kUnknownLabel) != std::string::npos;
-  };
   std::string name = name_text(record.owner);
+  // Some providers export the zone's name without its last dot in the SOA record.
+  const std::string typed = entry.substr(0, entry.find_first_of(" \t"));
+  if (record.type == KNOT_RRTYPE_SOA && typed.find('.') != std::string::npos &&
+      !typed.ends_with('.') && !lacks_origin(typed) &&
+      (lacks_origin(name) || record.owner == wire_name(typed + '.' + typed))) {
+    return parse(typed + '.' + entry.substr(typed.size()));
+  }
   if (!has_origin_ && record.type == KNOT_RRTYPE_SOA && !lacks_origin(name)) {
     scanner_ = std::make_unique<ZoneScanner>(name);
     has_origin_ = true;
@@ -104,9 +126,9 @@ Result<std::optional<ZoneRecord>> ZoneFile::parse(const std::string& entry) {
   if (name.size() > 1) name.pop_back();
   std::array<char, 32> type{};
   knot_rrtype_to_string(record.type, type.data(), type.size());
-  if (name_of_type(record.type).empty()) return ZoneRecord{std::move(name), type.data(), {}};
-  return data_text(record).map([&](std::string value) {
-    return std::optional(ZoneRecord{std::move(name), type.data(), std::move(value)});
+  if (name_of_type(record.type).empty()) return visit_.record({std::move(name), type.data(), {}});
+  return data_text(record).and_then([&](std::string value) {
+    return visit_.record({std::move(name), type.data(), std::move(value)});
   });
 }
 

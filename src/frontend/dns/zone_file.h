@@ -2,8 +2,8 @@
 // (docs/guides/dns.md#records). Memory use is that of one entry. One thread.
 #pragma once
 
+#include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,16 +24,24 @@ class ZoneFile {
   // Whether a file that begins with these bytes is meant to be a zone file.
   static bool is_recognised(std::string_view start);
 
+  struct Visitor {
+    std::function<Status(const ZoneRecord& record)> record;
+    // For $INCLUDE: reads that file with a ZoneFile of its own.
+    std::function<Status(const std::string& path, const std::string& origin)> include;
+  };
+
   // Without `origin`, relative names need $ORIGIN, or a first SOA record with a whole name.
-  explicit ZoneFile(const std::string& origin);
+  ZoneFile(const std::string& origin, Visitor visit);
 
   // `line` has no line feed. An error begins with the number of a line, and is final.
-  Result<std::optional<ZoneRecord>> add(std::string_view line);
+  Status add(std::string_view line);
   Status end() const;
 
  private:
-  Result<std::optional<ZoneRecord>> parse(const std::string& entry);
+  Status take(const std::string& entry);
+  Status parse(const std::string& entry);
 
+  Visitor visit_;
   std::unique_ptr<ZoneScanner> scanner_;
   EntryLines entry_;
   uint64_t line_ = 0;

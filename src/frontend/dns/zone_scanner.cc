@@ -40,7 +40,7 @@ void ZoneScanner::close() {
   scanner_.reset();
 }
 
-Result<std::optional<Record>> ZoneScanner::parse(const std::string& entry) {
+Result<int> ZoneScanner::scan(const std::string& entry) {
   if (!scanner_) {
     scanner_ = std::make_unique_for_overwrite<zs_scanner>();
     if (zs_init(scanner_.get(), origin_.c_str(), KNOT_CLASS_IN, 0) != 0) {
@@ -51,14 +51,29 @@ Result<std::optional<Record>> ZoneScanner::parse(const std::string& entry) {
   zs_scanner& scanner = *scanner_;
   const bool read = zs_set_input_string(&scanner, entry.data(), entry.size()) == 0 &&
                     zs_parse_record(&scanner) == 0;
-  if (read && scanner.state == ZS_STATE_EOF && !scanner.multiline) return std::nullopt;
-  if (read && scanner.state == ZS_STATE_DATA && !scanner.multiline) {
-    return Record{std::string(view_of(scanner.r_owner, scanner.r_owner_length)), scanner.r_type,
-                  std::string(view_of(scanner.r_data, scanner.r_data_length))};
-  }
+  if (read && scanner.state != ZS_STATE_ERROR && !scanner.multiline) return scanner.state;
   const std::string why = zs_strerror(scanner.error.code);
   close();
   return fail("{}", why);
+}
+
+Result<std::optional<Record>> ZoneScanner::parse(const std::string& entry) {
+  const Result<int> state = scan(entry);
+  if (!state) return tl::unexpected(state.error());
+  if (*state != ZS_STATE_DATA) return std::nullopt;
+  const zs_scanner& scanner = *scanner_;
+  return Record{std::string(view_of(scanner.r_owner, scanner.r_owner_length)), scanner.r_type,
+                std::string(view_of(scanner.r_data, scanner.r_data_length))};
+}
+
+Result<ZoneScanner::Include> ZoneScanner::parse_include(const std::string& entry) {
+  const Result<int> state = scan(entry);
+  if (!state) return tl::unexpected(state.error());
+  if (*state != ZS_STATE_INCLUDE) return fail("$INCLUDE needs the name of a file");
+  // The scanner puts its own folder before a relative path, and the origin into its buffer.
+  std::string_view path = scanner_->include_filename;
+  if (path.starts_with("./")) path.remove_prefix(2);
+  return Include{std::string(path), reinterpret_cast<const char*>(scanner_->buffer)};
 }
 
 }  // namespace kvorum::dns

@@ -49,7 +49,15 @@ class ZoneScanner {
   // Nothing for a directive or an empty entry. After an error, the first origin applies again.
   Result<std::optional<Record>> parse(const std::string& entry);
 
+  struct Include {
+    std::string path;
+    std::string origin;  // of that file
+  };
+  Result<Include> parse_include(const std::string& entry);
+
  private:
+  // The state of the scanner after the entry.
+  Result<int> scan(const std::string& entry);
   void close();
 
   const std::string origin_;

@@ -61,8 +61,14 @@ Status Client::connect(cli::Deadline deadline) {
   channel_ = std::make_unique<Channel>();
   Status connected = channel_->connect(members_[current_], tls_, deadline);
   if (!connected || options_.user.empty()) return connected;
-  const std::string credentials = encode_message({{1, options_.user}, {2, options_.password}});
-  const auto responses = exchange("Auth/Authenticate", {credentials}, deadline);
+  const auto log_in = [&](const std::string& password) {
+    return exchange("Auth/Authenticate", {encode_message({{1, options_.user}, {2, password}})},
+                    deadline);
+  };
+  auto responses = log_in(options_.password);
+  if (!responses && !options_.verbatim_password.empty()) {
+    responses = log_in(options_.verbatim_password);
+  }
   if (!responses) return tl::unexpected(responses.error());
   const auto response = Message::parse(responses->front());
   if (!response) return tl::unexpected(response.error());

@@ -122,6 +122,17 @@ std::string OpenFile::reopened_path() const {
   return fmt::format("/proc/self/fd/{}", fd.get());
 }
 
+Result<std::string> Files::open_included(const std::string& path, const std::string& spool_dir) {
+  if (!included.contains(path)) {
+    const std::string beside = (fs::path(parts.front().name).parent_path() / path).string();
+    const bool is_here = ::access(beside.c_str(), F_OK) != 0 && ::access(path.c_str(), F_OK) == 0;
+    Result<OpenFile> file = open_rereadable(is_here ? path : beside, spool_dir);
+    if (!file) return tl::unexpected(file.error());
+    included.emplace(path, std::move(*file));
+  }
+  return included.at(path).reopened_path();
+}
+
 Result<Files> Files::open(const std::string& path, const std::string& spool_dir) {
   std::error_code error;
   if (fs::is_directory(path, error)) {

@@ -2,6 +2,7 @@
 // read several times, also if the path is a pipe. Main thread only.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -22,9 +23,13 @@ struct Files {
   // `path` may be the folder of Redis. A pipe, and a gzipped etcd snapshot, are copied to a file
   // without a name in `spool_dir`.
   static Result<Files> open(const std::string& path, const std::string& spool_dir);
+  // For a zone's $INCLUDE: looks beside the first part, then in the current folder. Returns the
+  // path to read it from.
+  Result<std::string> open_included(const std::string& path, const std::string& spool_dir);
 
   Format format;  // never kManifest
   std::vector<OpenFile> parts;
+  std::map<std::string, OpenFile> included = {};
 };
 
 }  // namespace kvorum::import

@@ -34,11 +34,14 @@ Loader::Loader(Target& target, Report& report, bool has_commands)
   writer_.make_refusals_final(report);
 }
 
+bool Loader::has_run_commands(const Target& target) {
+  const Result<redis::Position> earlier = redis::Position::parse(target.position());
+  return earlier && earlier->replication_id == kFileOfCommands;
+}
+
 Status Loader::begin() {
-  const Result<redis::Position> earlier = redis::Position::parse(target_.position());
-  if (!earlier) return tl::unexpected(earlier.error());
+  if (has_run_commands(target_)) return fail("the commands of a file must not run twice");
   writer_.write_behind();
-  if (earlier->replication_id == kFileOfCommands) return target_.clear();
   return target_.clear_if_replacing();
 }
 

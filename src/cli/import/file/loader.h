@@ -13,9 +13,9 @@ class Loader {
   // With `has_commands`, deadlines are postponed until finish(), because a command may extend one.
   Loader(Target& target, Report& report, bool has_commands);
 
-  // After an interruption, the file is copied again. Commands must not run twice, so for them this
-  // empties the target.
+  // After an interruption, the file is copied again. That is refused if commands have run.
   Status begin();
+  static bool has_run_commands(const Target& target);
   redis::Writer& writer() { return writer_; }
   void add_string(uint64_t db, std::string key, std::string value);
   void add_member(uint64_t db, const std::string& key, const std::string& member);

@@ -52,6 +52,7 @@ Result<Format> recognise(std::string_view start) {
   for (const auto& [magic, name] : kArchiveMagics) {
     if (start.starts_with(magic)) return fail("is packed with {}; unpack it first", name);
   }
+  if (ends_lines_with_cr(start)) return fail("ends its lines with CR; save it with LF or CRLF");
   if (dns::ZoneFile::is_recognised(start)) return Format::kZone;
   return fail(
       "is none of these: an RDB or append-only file of Redis, the output of `consul kv export`, a "

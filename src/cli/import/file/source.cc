@@ -13,6 +13,7 @@
 #include "cli/import/file/loader.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
+#include "frontend/dns/records.h"
 #include "frontend/dns/zone_file.h"
 #include "rdb/codec.h"
 
@@ -27,6 +28,7 @@ class FileSource final : public Source {
 
   Status check() {
     Progress progress;
+    progress.stop_unfinished();
     Status status = read_all(progress);
     // Without a checksum, only the values themselves can show damage.
     decodes_ = !has_checksums_;
@@ -39,10 +41,18 @@ class FileSource final : public Source {
 
   bool fills_all_databases() const override { return files_.format == Format::kRedis; }
 
+  bool is_resumable(const Target& target) const override {
+    return !Loader::has_run_commands(target);
+  }
+
   Status transfer(Target& target, Progress& progress, Report& report) override {
     if (fills_all_databases() && target.db() != 0) {
       return fail("all databases of Redis are copied; omit --db");
     }
+    if (files_.format == Format::kZone && target.db() != 0) {
+      return fail("DNS serves only database 0; omit --db");
+    }
+    progress.stop_unfinished();
     db_ = target.db();
     Loader loader(target, report, has_commands_);
     Status status = loader.writer().check_database(last_db_);
@@ -79,9 +89,10 @@ class FileSource final : public Source {
     for (const OpenFile& part : files_.parts) {
       Result<Input> input = Input::open(part.reopened_path());
       if (!input) return tl::unexpected(input.error());
-      const Status status = files_.format == Format::kRedis    ? read_redis(*input)
-                            : files_.format == Format::kConsul ? read_consul(*input)
-                                                               : read_zone(*input);
+      const Status status = files_.format == Format::kRedis ? read_redis(*input)
+                            : files_.format == Format::kConsul
+                                ? read_consul(*input)
+                                : read_zone(*input, options_.origin, 0);
       if (!stopped_) return stopped_;
       if (status) continue;
       return fail("{}{}{}{}", part.name, files_.format == Format::kZone ? ":" : " ",
@@ -128,27 +139,50 @@ class FileSource final : public Source {
   }
 
   Status read_consul(Input& input) {
-    return read_consul_export(input, [this](ConsulKey entry) {
+    bool any = false;
+    Status status = read_consul_export(input, [&](ConsulKey entry) {
+      any |= entry.key.starts_with(prefix_);
       if (loader_ != nullptr && entry.key.starts_with(prefix_)) {
         flagged_ += entry.has_flags ? 1 : 0;
         loader_->add_string(db_, std::move(entry.key), std::move(entry.value));
       }
       return count_entry();
     });
+    if (!status || any) return status;
+    return fail("has no key{}",
+                prefix_.empty() ? "" : " that begins with " + cli::printable(prefix_));
   }
 
-  Status read_zone(Input& input) {
-    dns::ZoneFile zone(options_.origin);
+  Status read_zone(Input& input, const std::string& origin, int depth) {
+    const auto record = [this](const dns::ZoneRecord& each) -> Status {
+      if (each.type == "SOA" && !options_.origin.empty() &&
+          dns::wire_name(each.name) != dns::wire_name(options_.origin)) {
+        return fail("the SOA record is at {}, which is not --origin", cli::printable(each.name));
+      }
+      if (loader_ != nullptr) add_record(each);
+      return count_entry();
+    };
+    const auto include = [this, depth](const std::string& path, const std::string& its_origin) {
+      return read_included(path, its_origin, depth + 1);
+    };
+    dns::ZoneFile zone(origin, {record, include});
     while (true) {
       const auto line = input.line(dns::ZoneFile::kEntryBytesMax);
       if (!line) return fail(" {}", line.error().message);
       if (!*line) return zone.end();
-      const auto record = zone.add(**line);
-      if (!record) return tl::unexpected(record.error());
-      if (!*record) continue;
-      if (loader_ != nullptr) add_record(**record);
-      if (Status counted = count_entry(); !counted) return counted;
+      if (Status added = zone.add(**line); !added) return added;
     }
+  }
+
+  Status read_included(const std::string& path, const std::string& origin, int depth) {
+    constexpr int kDepthMax = 16;
+    if (depth > kDepthMax)
+      return fail("{} includes itself, or lies too deep", cli::printable(path));
+    const Result<std::string> opened = files_.open_included(path, options_.spool_dir);
+    Result<Input> input = opened.and_then(Input::open);
+    if (!input) return fail("{}", cli::printable(input.error().message));
+    const Status read = read_zone(*input, origin, depth);
+    return read ? ok() : fail("{}:{}", cli::printable(path), read.error().message);
   }
 
   // The records of a name and type may be anywhere in the file, so they form a set.
@@ -162,7 +196,7 @@ class FileSource final : public Source {
     loader_->add_member(db_, key, record.value);
   }
 
-  const Files files_;
+  Files files_;
   const FileOptions options_;
   std::string prefix_;  // of the keys to copy from Consul, or of those for records
 
@@ -187,9 +221,10 @@ class FileSource final : public Source {
 Result<std::unique_ptr<Source>> open_file_source(const SourceOptions& options,
                                                  const FileOptions& file_options) {
   constexpr std::string_view kPrefixFollows = "?prefix=";
-  const std::string path = options.location.substr(0, options.location.find(kPrefixFollows));
+  const std::string typed = options.location.substr(0, options.location.find(kPrefixFollows));
+  const std::string path = typed == "-" ? "/dev/stdin" : typed;
   const std::string prefix = options.location.substr(
-      std::min(options.location.size(), path.size() + kPrefixFollows.size()));
+      std::min(options.location.size(), typed.size() + kPrefixFollows.size()));
   Result<Files> files = Files::open(path, file_options.spool_dir);
   if (!files) return tl::unexpected(files.error());
   const Format format = files->format;

@@ -93,7 +93,11 @@ Result<client::Transport> Server::connect() const {
   if (options_.user.empty() && options_.password.empty()) return transport;
   Request login{"AUTH", options_.password};
   if (!options_.user.empty()) login.insert(login.begin() + 1, options_.user);
-  const auto replies = exchange(transport, {login});
+  auto replies = exchange(transport, {login});
+  if (replies && replies->front().is_error() && !options_.verbatim_password.empty()) {
+    login.back() = options_.verbatim_password;
+    replies = exchange(transport, {login});
+  }
   if (!replies) return tl::unexpected(replies.error());
   if (replies->front().is_error()) return fail("{}", replies->front().text);
   return transport;
