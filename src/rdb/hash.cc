@@ -27,6 +27,7 @@ constexpr uint64_t kDeadlineMax = (uint64_t{1} << 46) - 1;
 Hash hash_of(std::vector<std::string>&& elements, size_t width, Reader& reader) {
   Hash hash;
   reader.expect(elements.size() % width == 0);
+  hash.fields.reserve(elements.size() / width);
   for (size_t i = 0; i + width <= elements.size() && reader.claim(2 * kElementBytes); i += width) {
     Field field{std::move(elements[i]), std::move(elements[i + 1])};
     if (width == 3) reader.expect(parse_number(elements[i + 2], field.deadline));
@@ -92,6 +93,7 @@ Hash read_any_hash(Type type, Reader& reader) {
 Hash read_hash(Type type, Reader& reader) {
   Hash hash = read_any_hash(type, reader);
   std::vector<std::string_view> names;
+  names.reserve(hash.fields.size());
   for (const Field& field : hash.fields) {
     reader.expect(field.deadline <= kDeadlineMax);
     names.emplace_back(field.name);

@@ -1,5 +1,6 @@
 #include "rdb/listpack.h"
 
+#include <algorithm>
 #include <charconv>
 #include <limits>
 #include <optional>
@@ -86,6 +87,7 @@ std::vector<std::string> read_listpack(Reader& reader) {
   const bool right_size = in.u32_le() == listpack.size();
   const auto count = static_cast<uint16_t>(read_signed(in, 2));
   std::vector<std::string> elements;
+  elements.reserve(std::min<size_t>(count, listpack.size() / 2));
   while (reader.ok() && in.ok() && in.rest().size() > 1) {
     const size_t before = in.rest().size();
     elements.push_back(read_element(in));

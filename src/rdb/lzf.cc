@@ -1,5 +1,7 @@
 #include "rdb/lzf.h"
 
+#include <algorithm>
+
 #include "base/bytes.h"
 
 namespace kvorum::rdb {
@@ -30,8 +32,12 @@ std::optional<std::string> lzf_decompress(std::string_view compressed, size_t by
     size += 2;
     const size_t distance = (static_cast<size_t>(control & 0x1f) << 8 | reader.u8()) + 1;
     if (distance > out.size() || size > bytes - out.size()) return std::nullopt;
-    // The copy may overlap what it appends.
-    for (size_t from = out.size() - distance; size > 0; --size) out.push_back(out[from++]);
+    // The copy may overlap what it appends. Each step then doubles what can be copied at once.
+    for (const size_t from = out.size() - distance; size > 0;) {
+      const size_t step = std::min(size, out.size() - from);
+      out.append(out, from, step);
+      size -= step;
+    }
   }
   if (!reader.ok() || out.size() != bytes) return std::nullopt;
   return out;

@@ -231,8 +231,9 @@ Result<Replies> Target::commit(const Requests& requests, const State& next) {
   Requests end{{"SELECT", std::to_string(db_)}};
   if (!next.empty()) end.push_back({"SET", std::string(kStateKey), next});
   end.push_back({"EXEC"});
-  const std::string transaction =
-      resp::encode_request({"DEL", std::string(kStateKey)}) + encoded(requests) + encoded(end);
+  std::string transaction = resp::encode_request({"DEL", std::string(kStateKey)});
+  for (const Request& request : requests) resp::append_request(transaction, request);
+  transaction += encoded(end);
 
   const cli::Deadline deadline = cli::now() + patience_;
   for (bool sent = false;; sent = true) {
@@ -307,6 +308,7 @@ client::Expected<Replies> Target::exchange(std::string_view requests, size_t cou
     if (!sent) return tl::unexpected(sent.error());
   }
   Replies replies;
+  replies.reserve(count);
   while (replies.size() < count) {
     auto reply = client_.receive(cli::now() + kTargetReplyTimeout);
     if (!reply) return tl::unexpected(reply.error());

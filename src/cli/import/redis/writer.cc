@@ -38,7 +38,7 @@ void Writer::write_collected() {
   if (status_ && !changes_.empty()) {
     changes_.back().after = position_;
     outcome_ = std::async(writes_behind_ ? std::launch::async : std::launch::deferred,
-                          [&target = target_, changes = std::move(changes_)] {
+                          [&target = target_, changes = std::move(changes_)]() mutable {
                             Outcome outcome;
                             outcome.status = write(target, changes, outcome);
                             return outcome;
@@ -67,20 +67,22 @@ Status Writer::flush() {
   return status_;
 }
 
-Status Writer::write(Target& target, std::span<const Change> changes, Outcome& outcome) {
+Status Writer::write(Target& target, std::span<Change> changes, Outcome& outcome) {
   Requests requests;
-  std::vector<const Change*> origins;
+  std::vector<Change*> origins;
   uint64_t db = target.db();
-  for (const Change& change : changes) {
+  for (Change& change : changes) {
     if (change.db != db) requests.push_back({"SELECT", std::to_string(change.db)});
     db = change.db;
-    requests.push_back(change.request);
+    requests.push_back(std::move(change.request));  // lent until the transaction has ended
     origins.resize(requests.size(), &change);
   }
   Position after = changes.back().after;
   // We may die before we see a refusal. If there is none, flush() withdraws the request for repair.
   after.needs_repair = true;
   auto refusals = target.try_write(requests, after.text());
+  // A SELECT comes before the request of its change, so that is assigned last.
+  for (size_t i = 0; i < requests.size(); ++i) origins[i]->request = std::move(requests[i]);
   if (!refusals) return tl::unexpected(refusals.error());
   outcome.reply_lost |= target.reply_lost();
   if (!*refusals && changes.size() > 1) {

@@ -48,7 +48,7 @@ class Writer {
     std::vector<std::pair<std::string, std::string>> refusals;  // name and reason
   };
   void write_collected();
-  static Status write(Target& target, std::span<const Change> changes, Outcome& outcome);
+  static Status write(Target& target, std::span<Change> changes, Outcome& outcome);
   void await_outcome();
 
   Target& target_;
