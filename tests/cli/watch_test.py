@@ -169,6 +169,10 @@ class Files(WatchCase):
             self.wait_for("conf", "12;")
             with self.assertRaisesRegex(harness.ReplyError, "TRYAGAIN"):
                 other.call("PSUBSCRIBE", "__watch__:conf/*")
+            other.call("FETCHALL", "conf/*")
+            self.call("ACL", "SETUSER", "web", "~more/*")
+            other.call("RESET")
+            self.assertEqual(other.call("PSUBSCRIBE", "__watch__:conf/*")[0], b"psubscribe")
 
     def test_the_copy_follows_random_changes_without_reading_again(self):
         chance = random.Random(1)

@@ -331,6 +331,7 @@ void ClientLoop::reset(Session& session) {
   session.protocol = resp::Protocol::kResp2;
   session.database = 0;
   users_.admit(session);
+  session.listing = Session::Listing::kNone;
   session.name.clear();
   session.choose_consistency(config().reads.default_consistency, std::nullopt);
   session.reply_mode = ReplyMode::kOn;

@@ -305,7 +305,9 @@ void Dispatcher::after_command(Session& session, const Call& call) {
   ++stats_.commands;
   ++session.commands;
   session.last_command = call.spec->name;
-  if (call.spec->name == "fetchall") session.listing = Session::Listing::kCurrent;
+  if (call.spec->name == "fetchall" && session.listing == Session::Listing::kNone) {
+    session.listing = Session::Listing::kCurrent;
+  }
   answers_.measure_request(session, call);
   scripts_.after_command(session);
   // While an EXEC or a long read is running, its reply is still to come.
