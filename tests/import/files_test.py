@@ -111,10 +111,21 @@ class Files(WatchCase):
             harness.wait_until(lambda: self.call("GET", "n"), "the first commands", 60)
             importer.kill()
         self.call("SET", "kept", 1)
+        (self.folder / "other").write_text('[{"key": "a", "value": null}]')
+        self.assertNotIn("DEL", self.kvorum("import", "other", status=1))
         self.assertIn("with --replace", self.load(commands, status=1))
         self.assertEqual(self.call("GET", "kept"), b"1")
         self.load(commands, "--replace")
         self.assertEqual(self.call("MGET", "n", "kept"), [b"300000", None])
+
+    def test_an_interrupted_file_of_keys_can_be_given_up(self):
+        keys = b"".join(b"\x00\x06%06d\x01v" % number for number in range(500_000))
+        (self.folder / "file").write_bytes(b"REDIS0004" + keys + b"\xff")
+        with subprocess.Popen(self.command("import", "file"), cwd=self.folder) as importer:
+            harness.wait_until(lambda: self.call("GET", "000000"), "the first keys", 60)
+            importer.kill()
+        (self.folder / "other").write_text('[{"key": "a", "value": null}]')
+        self.assertIn("DEL __kvorum_import__", self.kvorum("import", "other", status=1))
 
     def test_the_encodings_of_old_versions_are_read_and_missing_types_are_named(self):
         zipmap = b"\x01\x01f\x01\x00v\xff"
@@ -184,7 +195,7 @@ class Files(WatchCase):
         (self.folder / "zones/hosts").write_text("\ufeffh A 192.0.2.1\r\n$ORIGIN elsewhere.\r\n")
         (self.folder / "zones/main").write_text(
             '$ORIGIN example.com.\n$INCLUDE hosts\n$include "hosts" lab.example.com. ; a comment\n'
-            "$GENERATE 1-3/2 pc-${9,3,x} 60 IN A 10.0.0.$\n"
+            "q A 192.0.2.2\n$GENERATE 1-3/2 pc-${9,3,x} 60 IN A 10.0.0.$\n  TXT t\n"
             '$generate 26-26 ${0,5,n} MX "$ mail$"\n'
         )
         self.kvorum("import", "zones/main")
@@ -192,6 +203,8 @@ class Files(WatchCase):
         wanted = {
             "dns.h.example.com/A": [b"192.0.2.1"],
             "dns.h.lab.example.com/A": [b"192.0.2.1"],
+            "dns.q.example.com/A": [b"192.0.2.2"],
+            "dns.q.example.com/TXT": [b'"t"'],
             "dns.pc-00a.example.com/A": [b"10.0.0.1"],
             "dns.pc-00c.example.com/A": [b"10.0.0.3"],
             "dns.a.1.0.example.com/MX": [b"26 mail26.example.com."],
@@ -210,6 +223,8 @@ class Files(WatchCase):
         self.expect_no_change(ZONE.replace("\n", "\r").encode(), "with CR")
         self.expect_no_change(ZONE.encode(), "is not --origin", "--origin", "example.net")
         self.expect_no_change(ZONE.encode(), "omit --db", "--db", "2")
+        undotted = b"e.com SOA ns h 1 2 3 4 5\nwww.e.com A 192.0.2.1\n"
+        self.expect_no_change(undotted, "file:2: a whole name lacks its last dot")
         for origin in [], ["--origin", "example.net"]:
             self.load(b"example.net 60 IN SOA ns.example.net. a 1 2 3 4 5", "--replace", *origin)
             self.assertEqual(self.call("KEYS", "*"), [b"dns.example.net/SOA"])

@@ -7,6 +7,7 @@
 
 #include "base/file_text.h"
 #include "cli/import/etcd/source.h"
+#include "cli/import/file/loader.h"
 #include "cli/import/file/source.h"
 #include "cli/import/redis/source.h"
 
@@ -131,7 +132,8 @@ Status import_into(Target& target, const ImportOptions& options, Report& report)
   ExistingData existing = options.replace ? ExistingData::kDelete : ExistingData::kRefuse;
   if (options.repair || options.file.merge) existing = ExistingData::kKeep;
   if (Status claimed = target.claim(location, source.fills_all_databases(), existing); !claimed) {
-    return claimed;
+    if (!Loader::has_only_copied_keys(target.other_position())) return claimed;
+    return fail("{}. DEL {} gives it up and keeps the data", claimed.error().message, kStateKey);
   }
   Progress progress;
   Status status = source.transfer(target, progress, report);

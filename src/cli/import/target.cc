@@ -102,10 +102,10 @@ Status Target::try_claim(ExistingData existing) {
   }
   position_.clear();
   if (!state_.empty()) {
-    const bool is_file = source_in(state_).find("://") == std::string::npos;
-    return fail("an import of {} is unfinished; resume it, {}or delete all data with --replace",
-                source_in(state_),
-                is_file ? fmt::format("keep the data as they are with DEL {}, ", kStateKey) : "");
+    other_position_ = rest.substr(rest.find('\n') + 1);
+    return fail(
+        "an import of {} is unfinished; repeat its command, or delete all data with --replace",
+        source_in(state_));
   }
   const Result<bool> empty = is_empty();
   if (!empty) return tl::unexpected(empty.error());

@@ -46,6 +46,8 @@ class Target {
   // Takes over an unfinished import of `source`, or starts a new one. With kDelete, nothing
   // changes before clear_if_replacing().
   Status claim(const std::string& source, bool all_databases, ExistingData existing);
+  // If claim() has failed because another import is unfinished: the position of that one.
+  const std::string& other_position() const { return other_position_; }
   // A source calls this once it has proved usable, before it reads or writes keys of the target.
   // Only the first call has an effect.
   Status clear_if_replacing();
@@ -106,6 +108,7 @@ class Target {
   uint64_t sequence_ = 0;
   std::string source_;
   std::string position_;
+  std::string other_position_;
   State state_;
 };
 

@@ -89,8 +89,12 @@ Status ZoneFile::take(const std::string& entry) {
   constexpr std::string_view kGenerate = "$GENERATE";
   if (without_blanks(entry).empty()) return ok();
   if (is_directive(entry, kGenerate)) {
-    return generate_entries(std::string_view(entry).substr(kGenerate.size()),
-                            [this](const std::string& each) { return parse(each); });
+    // The last owner stays what it was.
+    auto outer = std::exchange(scanner_, std::make_unique<ZoneScanner>(scanner_->origin()));
+    Status generated = generate_entries(std::string_view(entry).substr(kGenerate.size()),
+                                        [this](const std::string& each) { return parse(each); });
+    scanner_ = std::move(outer);
+    return generated;
   }
   if (is_directive(entry, "$INCLUDE")) {
     return scanner_->parse_include(entry).and_then([this](const ZoneScanner::Include& file) {
@@ -113,6 +117,7 @@ Status ZoneFile::parse(const std::string& entry) {
   if (record.type == KNOT_RRTYPE_SOA && typed.find('.') != std::string::npos &&
       !typed.ends_with('.') && !lacks_origin(typed) &&
       (lacks_origin(name) || record.owner == wire_name(typed + '.' + typed))) {
+    doubled_zone_ = wire_name(typed + '.' + typed);
     return parse(typed + '.' + entry.substr(typed.size()));
   }
   if (!has_origin_ && record.type == KNOT_RRTYPE_SOA && !lacks_origin(name)) {
@@ -122,6 +127,10 @@ Status ZoneFile::parse(const std::string& entry) {
   }
   if (lacks_origin(name) || lacks_origin(record.data)) {
     return fail("the file does not say which zone its relative names belong to; add --origin");
+  }
+  if (!doubled_zone_.empty() &&
+      (record.owner + record.data).find(doubled_zone_) != std::string::npos) {
+    return fail("a whole name lacks its last dot, so the zone would be appended to it");
   }
   if (name.size() > 1) name.pop_back();
   std::array<char, 32> type{};

@@ -47,6 +47,7 @@ class ZoneFile {
   uint64_t line_ = 0;
   uint64_t entry_line_ = 0;
   bool has_origin_;
+  std::string doubled_zone_;  // the zone's name twice, if its SOA record lacks the last dot
 };
 
 }  // namespace kvorum::dns

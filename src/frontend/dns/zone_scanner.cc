@@ -4,6 +4,7 @@
 
 #include "base/file_text.h"
 #include "frontend/dns/knot.h"
+#include "frontend/dns/records.h"
 
 namespace kvorum::dns {
 
@@ -38,6 +39,11 @@ ZoneScanner::~ZoneScanner() {
 void ZoneScanner::close() {
   if (scanner_) zs_deinit(scanner_.get());
   scanner_.reset();
+}
+
+std::string ZoneScanner::origin() const {
+  if (!scanner_) return origin_;
+  return name_text(view_of(scanner_->zone_origin, scanner_->zone_origin_length));
 }
 
 Result<int> ZoneScanner::scan(const std::string& entry) {

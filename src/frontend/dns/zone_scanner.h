@@ -54,6 +54,8 @@ class ZoneScanner {
     std::string origin;  // of that file
   };
   Result<Include> parse_include(const std::string& entry);
+  // For the next entry.
+  std::string origin() const;
 
  private:
   // The state of the scanner after the entry.

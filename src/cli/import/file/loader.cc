@@ -22,6 +22,11 @@ constexpr size_t kSharedStringBytesMax = 1024;
 constexpr size_t kStringsBytesMax = 128 << 10;
 constexpr size_t kRestoredBytesMax = 64 << 10;
 
+bool is_position_in(std::string_view kind, const std::string& text) {
+  const Result<redis::Position> position = redis::Position::parse(text);
+  return position && position->replication_id == kind;
+}
+
 }  // namespace
 
 Loader::Loader(Target& target, Report& report, bool has_commands)
@@ -35,8 +40,11 @@ Loader::Loader(Target& target, Report& report, bool has_commands)
 }
 
 bool Loader::has_run_commands(const Target& target) {
-  const Result<redis::Position> earlier = redis::Position::parse(target.position());
-  return earlier && earlier->replication_id == kFileOfCommands;
+  return is_position_in(kFileOfCommands, target.position());
+}
+
+bool Loader::has_only_copied_keys(const std::string& position) {
+  return is_position_in(kFileOfKeys, position);
 }
 
 Status Loader::begin() {

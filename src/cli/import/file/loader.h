@@ -16,6 +16,8 @@ class Loader {
   // After an interruption, the file is copied again. That is refused if commands have run.
   Status begin();
   static bool has_run_commands(const Target& target);
+  // Such an import has postponed no deadlines, so it may be left unfinished.
+  static bool has_only_copied_keys(const std::string& position);
   redis::Writer& writer() { return writer_; }
   void add_string(uint64_t db, std::string key, std::string value);
   void add_member(uint64_t db, const std::string& key, const std::string& member);
