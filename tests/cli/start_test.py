@@ -54,6 +54,14 @@ class Start(WatchCase):
         login = ["--user", "old", "--password-file", file]
         self.kvorum("register", *login, "--lock", "l", "--", "true")
 
+    def test_an_importer_also_tries_the_bytes_of_its_file(self):
+        with harness.running("redis") as redis, redis.client() as client:
+            client.call("SET", "k", "v")
+            client.call("ACL", "SETUSER", "old", "on", ">pw ", "~*", "+@all")
+            login = ["--source-user", "old", "--source-password-file", self.save("pw", "pw \n")]
+            self.kvorum("import", f"redis://127.0.0.1:{redis.port}", "--scan", "--once", *login)
+        self.assertEqual(self.call("GET", "k"), b"v")
+
     def test_members_whose_secret_was_saved_differently_form_a_cluster(self):
         with Cluster(0, proxied=False) as cluster:
             for number, text in enumerate(["s  \r\n", "s\n", "\ufeffs\t\n"]):
