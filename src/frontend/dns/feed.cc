@@ -80,11 +80,14 @@ void Feed::connect() {
 
 // A watch goes quiet when its user loses access to the keys, but a read fails.
 void Feed::probe() {
-  // Loading takes a small share of the time, however often a group that does not fit changes.
-  constexpr int kPausesPerLoad = 20;
+  // Loading takes a small share of the time, however often a group that does not fit changes. A
+  // single repair does not wait for that.
+  constexpr int kPausesPerLoadMax = 20;
   warnings_ = 0;
-  if (loaded_ && catalog_->may_fit_again() &&
-      loop_.now() > attempt_->begun + kPausesPerLoad * load_time_) {
+  const Monotonic since_load = loop_.now() - attempt_->begun;
+  if (loaded_ && catalog_->may_fit_again() && since_load > pauses_per_load_ * load_time_) {
+    const bool was_quiet = since_load > 2 * kPausesPerLoadMax * load_time_ + 2 * kProbePeriod;
+    pauses_per_load_ = was_quiet ? 1 : std::min(2 * pauses_per_load_, kPausesPerLoadMax);
     reload();
   } else if (!link_.awaits_reply()) {
     call({"FETCH", settings_.options.record_prefix, settings_.service_prefixes.front()});

@@ -76,6 +76,7 @@ class Feed final : private client::LocalLink::Owner {
   std::shared_ptr<Catalog> served_;  // the same once it is loaded
   Monotonic served_until_{0};        // otherwise
   Monotonic load_time_{0};
+  int pauses_per_load_ = 1;
   bool loaded_ = false;
   bool verbatim_password_ = false;
 };
