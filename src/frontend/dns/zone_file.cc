@@ -45,6 +45,10 @@ Result<std::string> data_text(Record& record) {
 
 }  // namespace
 
+bool ZoneRecord::has_name(std::string_view other) const {
+  return wire_name(name) == wire_name(other);
+}
+
 bool ZoneFile::is_recognised(std::string_view start) {
   // The first entry may be the damaged one.
   constexpr int kEntriesMax = 8;

@@ -12,6 +12,9 @@
 namespace kvorum::dns {
 
 struct ZoneRecord {
+  // In any letter case, with or without the last dot.
+  bool has_name(std::string_view other) const;
+
   std::string name;  // without the last dot
   std::string type;
   std::string value;  // empty if kvorum does not serve this type

@@ -13,7 +13,6 @@
 #include "cli/import/file/loader.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
-#include "frontend/dns/records.h"
 #include "frontend/dns/zone_file.h"
 #include "rdb/codec.h"
 
@@ -155,8 +154,7 @@ class FileSource final : public Source {
 
   Status read_zone(Input& input, const std::string& origin, int depth) {
     const auto record = [this](const dns::ZoneRecord& each) -> Status {
-      if (each.type == "SOA" && !options_.origin.empty() &&
-          dns::wire_name(each.name) != dns::wire_name(options_.origin)) {
+      if (each.type == "SOA" && !options_.origin.empty() && !each.has_name(options_.origin)) {
         return fail("the SOA record is at {}, which is not --origin", cli::printable(each.name));
       }
       if (loader_ != nullptr) add_record(each);
