@@ -16,6 +16,7 @@ namespace kvorum {
 //   6  corrected results of writes; each has a constant below
 //   7  writes of any size; long strings are stored in chunks
 //   8  commands of Redis 8 and Valkey 9; subscriptions and options that all members share
+//   9  read replicas and sites; ranges of keys
 inline constexpr uint32_t kReadsCarryTime = 3;
 inline constexpr uint32_t kDataTypes = 4;
 inline constexpr uint32_t kWorkLimits = 5;
@@ -27,8 +28,10 @@ inline constexpr uint32_t kShortCursors = 6;  // SCAN's cursors are exact in a d
 inline constexpr uint32_t kAnySize = 7;
 inline constexpr uint32_t kRedis8 = 8;
 inline constexpr uint32_t kOneServer = 8;
+inline constexpr uint32_t kSites = 9;
+inline constexpr uint32_t kKeyRanges = 9;
 
 // The highest level that this version supports.
-inline constexpr uint32_t kFeatureLevelMax = 8;
+inline constexpr uint32_t kFeatureLevelMax = 9;
 
 }  // namespace kvorum
