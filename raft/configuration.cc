@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/feature_level.h"
 
 namespace kvorum::raft {
 namespace {
@@ -60,6 +61,11 @@ bool is_member(const Configuration& configuration, NodeId id) {
   return is_voter(configuration, id) || contains(configuration.learners, id);
 }
 
+bool is_replica(const Configuration& configuration, NodeId id) {
+  const Member* member = find_member(configuration.members, id);
+  return member != nullptr && member->replica && !is_voter(configuration, id);
+}
+
 bool is_joint(const Configuration& configuration) {
   return !configuration.outgoing.empty();
 }
@@ -108,6 +114,12 @@ Status check_configuration(const Configuration& configuration) {
     const NodeId id = members[i].id;
     if (i > 0 && members[i - 1].id == id) return fail("node {} has two addresses", id);
     if (!is_member(configuration, id)) return fail("node {} is neither voter nor learner", id);
+    if (members[i].replica && contains(configuration.voters, id)) {
+      return fail("node {} can't be both voter and replica", id);
+    }
+    if ((members[i].replica || !members[i].site.empty()) && configuration.level < kSites) {
+      return fail("replicas and sites need feature level {}", kSites);
+    }
   }
   return ok();
 }

@@ -16,6 +16,7 @@ const Member* find_member(const std::vector<Member>& members, NodeId id);
 // In the incoming or the outgoing half.
 bool is_voter(const Configuration& configuration, NodeId id);
 bool is_member(const Configuration& configuration, NodeId id);
+bool is_replica(const Configuration& configuration, NodeId id);
 bool is_joint(const Configuration& configuration);
 // True if `id` forms a quorum alone.
 bool is_sole_voter(const Configuration& configuration, NodeId id);

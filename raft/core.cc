@@ -85,7 +85,12 @@ void Core::Impl::tick() {
 }
 
 void Core::Impl::tick_follower() {
-  if (!promotable()) return;
+  if (!promotable()) {
+    // A replica may be cut off for long. Its clients should learn that there is no leader.
+    const bool silence = leader_ != kNoNode && now_ - timer_tick_ >= timeout_ticks_;
+    if (silence && is_replica(configuration(), options_.id)) become_follower(term_, kNoNode);
+    return;
+  }
   if (role_ == Role::kCandidate && !campaign_announced_) return;  // waits for its disk
   // No other node can have been elected, so there is no need to wait for a timeout.
   if (role_ == Role::kFollower && leader_ == kNoNode &&
@@ -107,6 +112,7 @@ void Core::Impl::tick_leader() {
   check_quorum();
   if (role_ != Role::kLeader) return;
   step_aside_if_disk_stalls();
+  look_at_peers();
   if (lead_.transfer_target != kNoNode &&
       now_ - lead_.transfer_tick >= options_.election_timeout_ticks) {
     end_transfer();
@@ -283,6 +289,7 @@ CoreStatus Core::Impl::status() const {
       .applied = log_.applied(),
       .persisted = log_.persisted(),
       .last = log_.last(),
+      .last_stamp = log_.last_stamp(),
       .first = log_.first_index(),
       .checkpoint = checkpoint_,
       .leader_ready = leader_ready(),
@@ -302,6 +309,9 @@ CoreStatus Core::Impl::status() const {
         .learner = !is_voter(configuration(), peer.id),
         .snapshot_pending = peer.state == ReplicationState::kSnapshot,
         .ticks_since_contact = static_cast<uint32_t>(now_ - peer.contact_tick),
+        .answers_in_time =
+            peer.acked_tick && now_ - *peer.acked_tick < options_.election_timeout_ticks,
+        .lacks_since = lacks_since(peer),
     });
   }
   return status;

@@ -37,9 +37,13 @@ struct CoreOptions {
   // A leader hands over leadership if its disk has not finished a write for this long and a
   // majority has stored that write without it. 0 disables this.
   uint32_t disk_stall_ticks = 0;
+  // A log that ends before this index is from an earlier cluster, so its node runs for no election.
+  Index cluster_begins_at = {};
   size_t append_bytes_max = 1 << 20;    // entries in one AppendRequest
   size_t inflight_appends_max = 64;     // unacknowledged AppendRequests to a peer
   size_t inflight_bytes_max = 8 << 20;  // and their bytes
+  // With this many unacknowledged, a peer gets new entries only once in each tick.
+  size_t eager_appends_max = 24;
   // Maximum for proposals not yet committed and applied here; more are refused. A proposal
   // counts as half of this at most, so that a long one need not wait until nothing else is pending.
   size_t uncommitted_bytes_max = 64 << 20;
@@ -103,6 +107,11 @@ struct PeerStatus {
   bool learner = false;
   bool snapshot_pending = false;
   uint32_t ticks_since_contact = 0;
+  // It has answered a round that began within the last election timeout, as a voter must.
+  bool answers_in_time = false;
+  // The stamp of the first entry that it lacks, or a later one if that is unknown. 0: it lacks
+  // none.
+  UnixMillis lacks_since = 0;
 };
 
 struct CoreStatus {
@@ -113,6 +122,7 @@ struct CoreStatus {
   Index applied;
   Index persisted;
   EntryId last;
+  UnixMillis last_stamp = 0;
   Index first;  // first index still in memory
   Index checkpoint;
   // Leader only: an entry of its own term is committed, so its commit index is up to date.

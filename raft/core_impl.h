@@ -151,6 +151,9 @@ class Core::Impl {
   void feed_all();
   void feed(Progress& peer);
   Index send_entries(Progress& peer);
+  bool is_paced(const Progress& peer) const;
+  UnixMillis lacks_since(const Progress& peer) const;
+  void look_at_peers();
   Index needed_from() const;
   std::optional<Index> awaited_from() const;
   void on_append_reply(NodeId from, const AppendReply& reply);

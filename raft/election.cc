@@ -22,7 +22,8 @@ void Core::Impl::reset_election_timer() {
 // then. A node whose disk stalls does not run, because its vote for itself would not become
 // durable.
 bool Core::Impl::promotable() const {
-  return configurations_.has_voter(options_.id) && !restoring_ && !disk_stalls();
+  return configurations_.has_voter(options_.id) && !restoring_ && !disk_stalls() &&
+         log_.last_index() >= options_.cluster_begins_at;
 }
 
 // True while a leader may rely on this node for its lease. This depends only on time: learning of a

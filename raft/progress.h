@@ -23,6 +23,7 @@ class Inflight {
   void acknowledge(Index match);
   void clear();
   bool empty() const { return sent_.empty(); }
+  size_t appends() const { return sent_.size(); }
 
  private:
   struct Sent {
@@ -45,6 +46,9 @@ struct Progress {
   bool probe_sent = false;  // probing: waiting for an answer or the next heartbeat
   Index probed;             // probing: the last entry sent with the probe; 0 if none
   Inflight inflight;
+  uint64_t fed_tick = 0;        // when it was last sent all entries
+  bool waits_for_tick = false;  // the window is nearly used up, and an append was held back
+  UnixMillis lacks_since = 0;   // see PeerStatus; kept for when the entry has left the memory
   uint64_t acked_round = 0;
   std::optional<uint64_t> acked_tick;  // when acked_round was sent
   uint64_t leased_until_tick = 0;      // it votes for no other node before this tick

@@ -69,10 +69,12 @@ void Core::Impl::start_round() {
   for (Progress& peer : lead_.peers) send_heartbeat(peer);
 }
 
-// Only asks whether the peers still follow this leader: every log agrees on index 0.
+// Only asks whether the voters still follow this leader: every log agrees on index 0.
 void Core::Impl::call_roll() {
   count_round();
-  for (const Progress& peer : lead_.peers) ask(peer.id, EntryId{});
+  for (const Progress& peer : lead_.peers) {
+    if (is_voter(configuration(), peer.id)) ask(peer.id, EntryId{});
+  }
 }
 
 void Core::Impl::ask(NodeId peer, EntryId previous) {
@@ -100,7 +102,7 @@ void Core::Impl::send_heartbeat(Progress& peer) {
 }
 
 bool Core::Impl::recently_active(const Progress& peer) const {
-  return peer.acked_tick && now_ - peer.contact_tick < options_.election_timeout_ticks;
+  return peer.acked_round > 0 && now_ - peer.contact_tick < options_.election_timeout_ticks;
 }
 
 bool Core::Impl::recently_active(NodeId member) const {
@@ -132,10 +134,33 @@ void Core::Impl::feed(Progress& peer) {
   }
   while (peer.next <= log_.last_index() &&
          !peer.inflight.full(options_.inflight_appends_max, options_.inflight_bytes_max)) {
+    if (is_paced(peer)) break;
     peer.next = send_entries(peer).next();
+    if (peer.next > log_.last_index()) peer.fed_tick = now_;
   }
   if (peer.next > log_.last_index()) peer.needed_from = Index{};
-  if (peer.commit_sent < log_.committed()) send_heartbeat(peer);
+  peer.waits_for_tick = is_paced(peer);
+  if (peer.commit_sent < log_.committed() && !peer.waits_for_tick) send_heartbeat(peer);
+}
+
+// Small appends would use up the window to a distant peer in a fraction of a round trip, and later
+// entries would have to wait for the rest of it.
+bool Core::Impl::is_paced(const Progress& peer) const {
+  return peer.inflight.appends() >= options_.eager_appends_max && peer.fed_tick == now_;
+}
+
+UnixMillis Core::Impl::lacks_since(const Progress& peer) const {
+  if (peer.match >= log_.last_index()) return 0;
+  if (peer.match >= log_.base().index) return log_.at(peer.match.next())->stamp;
+  return peer.lacks_since != 0 ? peer.lacks_since : log_.stamp_before(log_.first_index());
+}
+
+// At every tick.
+void Core::Impl::look_at_peers() {
+  for (Progress& peer : lead_.peers) {
+    peer.lacks_since = lacks_since(peer);
+    lead_.peers_stale |= std::exchange(peer.waits_for_tick, false);
+  }
 }
 
 // The first index needed by a peer that catches up after a snapshot; past the end if there is none.

@@ -9,15 +9,17 @@
 namespace kvorum::raft {
 namespace {
 
-// configuration = version [level] voters outgoing learners members [removed]
-// version       = u8: 1 has no `removed`; 2 has it; 3 adds a level. Later versions also
-//                 start with a level
+// configuration = version [level] voters outgoing learners members [removed] [places]
+// version       = u8: 1 has no `removed`; 2 has it; 3 adds a level; 4 adds places, and is only
+//                 written if a member has one. Later versions also start with a level
 // level         = varint, above 0. Level 0 is written as version 2, which older members can read
 // voters, outgoing, learners, removed = varint count, then count times: u64_le id
 // members       = varint count, then count times: u64_le id, string peer, string client
+// places        = for each member: string site, u8 replica
 constexpr uint8_t kVersionWithoutRemoved = 1;
 constexpr uint8_t kVersionWithoutLevel = 2;
 constexpr uint8_t kVersionWithLevel = 3;
+constexpr uint8_t kVersionWithPlaces = 4;
 constexpr uint8_t kVersionsMax = 32;  // every later version is below
 constexpr size_t kIdBytes = 8;
 constexpr size_t kMemberBytesMin = 10;
@@ -56,12 +58,33 @@ bool read_members(ByteReader& in, std::vector<Member>& members) {
   return in.ok();
 }
 
+bool has_place(const Member& member) {
+  return member.replica || !member.site.empty();
+}
+
+bool read_places(ByteReader& in, std::vector<Member>& members) {
+  for (Member& member : members) {
+    member.site = in.string();
+    const uint8_t replica = in.u8();
+    if (replica > 1) return false;
+    member.replica = replica == 1;
+  }
+  return in.ok() && std::ranges::any_of(members, has_place);
+}
+
+uint8_t version_for(const Configuration& configuration) {
+  if (configuration.level == 0) return kVersionWithoutLevel;
+  const bool places = std::ranges::any_of(configuration.members, has_place);
+  return places ? kVersionWithPlaces : kVersionWithLevel;
+}
+
 }  // namespace
 
 std::string encode(const Configuration& configuration) {
   std::string bytes;
   ByteWriter out(bytes);
-  out.u8(configuration.level == 0 ? kVersionWithoutLevel : kVersionWithLevel);
+  const uint8_t version = version_for(configuration);
+  out.u8(version);
   if (configuration.level != 0) out.varint(configuration.level);
   write_ids(out, configuration.voters);
   write_ids(out, configuration.outgoing);
@@ -73,15 +96,20 @@ std::string encode(const Configuration& configuration) {
     out.string(member.client_address);
   }
   write_ids(out, configuration.removed);
+  if (version != kVersionWithPlaces) return bytes;
+  for (const Member& member : configuration.members) {
+    out.string(member.site);
+    out.u8(member.replica ? 1 : 0);
+  }
   return bytes;
 }
 
 bool decode(std::string_view bytes, Configuration& configuration) {
   ByteReader in(bytes);
   const uint8_t version = in.u8();
-  if (version < kVersionWithoutRemoved || version > kVersionWithLevel) return false;
+  if (version < kVersionWithoutRemoved || version > kVersionWithPlaces) return false;
   Configuration read;
-  if (version == kVersionWithLevel) {
+  if (version >= kVersionWithLevel) {
     const uint64_t level = in.varint();
     if (!in.ok() || level == 0 || level > std::numeric_limits<uint32_t>::max()) return false;
     read.level = static_cast<uint32_t>(level);
@@ -91,6 +119,7 @@ bool decode(std::string_view bytes, Configuration& configuration) {
     return false;
   }
   if (version != kVersionWithoutRemoved && !read_ids(in, read.removed)) return false;
+  if (version == kVersionWithPlaces && !read_places(in, read.members)) return false;
   if (!in.done()) return false;
   configuration = std::move(read);
   return true;

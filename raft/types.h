@@ -57,6 +57,8 @@ struct Member {
   NodeId id;
   std::string peer_address;    // host:port for other members; empty on a node with no peer port
   std::string client_address;  // host:port announced to clients; may be empty
+  std::string site = {};       // where it runs; may be empty
+  bool replica = false;        // a learner that stays one until an operator decides otherwise
   auto operator<=>(const Member&) const = default;
 };
 
