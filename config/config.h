@@ -121,6 +121,7 @@ struct Config {
   struct Node {
     std::string data_dir = "data";
     std::string backup_dir;  // empty: see backup_folder_of()
+    std::string site;
     RdbFormat rdb_format = RdbFormat::kRedis;
   } node;
 
@@ -137,6 +138,7 @@ struct Config {
     std::string advertise;         // host[:port] that other members use; empty: see options.cc
     std::string advertise_client;  // the same for clients
     std::string join;              // a member's peer address; empty: form a cluster
+    bool replica = false;
     std::string secret;
     uint64_t snapshot_bytes_per_second = 64 << 20;  // 0: no limit
     bool hold_feature_level = false;

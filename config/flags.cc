@@ -18,8 +18,8 @@ constexpr std::string_view kSwitches[] = {"--check-config", "--print-config", "-
                                           "--help"};
 
 // Turns `--server.io_threads=2` into `--server.io-threads` and `2`, so that both spellings of a
-// name work and an empty value after `=` is kept. The result is in reverse order, as CLI11 expects
-// it.
+// name work and an empty value after `=` is kept. `--replica` needs no value. The result is in
+// reverse order, as CLI11 expects it.
 std::vector<std::string> normalise(int argc, const char* const* argv) {
   std::vector<std::string> arguments;
   bool is_value = false;
@@ -36,7 +36,14 @@ std::vector<std::string> normalise(int argc, const char* const* argv) {
     name = fmt::format("--{}", usual_spelling(std::string_view(name).substr(2)));
     is_value =
         equals == std::string::npos && std::ranges::find(kSwitches, name) == std::end(kSwitches);
+    const bool alone =
+        is_value && (i + 1 == argc || std::string_view(argv[i + 1]).starts_with("--"));
+    const bool means_yes = alone && name == "--replica";
     arguments.push_back(std::move(name));
+    if (means_yes) {
+      arguments.emplace_back("yes");
+      is_value = false;
+    }
     if (equals != std::string::npos) arguments.push_back(argument.substr(equals + 1));
   }
   std::reverse(arguments.begin(), arguments.end());

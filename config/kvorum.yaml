@@ -263,6 +263,10 @@ node:
   # with -backups appended.
   #backup_dir: ""
 
+  # Name of the data centre or zone in which this node runs. RAFT MOVE and a takeover choose the
+  # voters by it.
+  #site: ""
+
   # Which server can load an exported RDB file if hash fields expire: redis or valkey.
   # CONFIG SET node.rdb_format
   #rdb_format: redis
@@ -294,6 +298,10 @@ raft:
   # node with an empty data folder joins their cluster, or founds one if all of them are empty.
   # Without a list it founds a cluster at once.
   #join: ""
+
+  # Whether a node with an empty data folder joins as a read replica, which gets no vote. Later the
+  # cluster decides: see RAFT PROMOTE, DEMOTE and MOVE.
+  #replica: false
 
   # host:port at which other members reach this node. Empty means the peer port at the first address
   # of server.bind. If that means every address, it is the entry of raft.join that is on this

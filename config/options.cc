@@ -137,6 +137,9 @@ void add_consensus(Rows& rows) {
   rows.push_back({"node.backup_dir", "node.backup_dir", "", kAtStart, text(FIELD(node.backup_dir)),
                   "Folder that RAFT BACKUP writes to, outside node.data_dir. Empty means the name "
                   "of node.data_dir with -backups appended."});
+  rows.push_back({"node.site", "node.site", "site", kAtStart, name(FIELD(node.site)),
+                  "Name of the data centre or zone in which this node runs. RAFT MOVE and a "
+                  "takeover choose the voters by it."});
   rows.push_back(
       {"node.rdb_format", "node.rdb_format", "", kAtRunTime,
        choice(FIELD(node.rdb_format), {{"redis", static_cast<int64_t>(RdbFormat::kRedis)},
@@ -169,6 +172,9 @@ void add_consensus(Rows& rows) {
                   "Peer addresses (host:port) of the members, this node included, so all can have "
                   "the same list. A node with an empty data folder joins their cluster, or founds "
                   "one if all of them are empty. Without a list it founds a cluster at once."});
+  rows.push_back({"raft.replica", "raft.replica", "replica", kAtStart, yes_no(FIELD(raft.replica)),
+                  "Whether a node with an empty data folder joins as a read replica, which gets no "
+                  "vote. Later the cluster decides: see RAFT PROMOTE, DEMOTE and MOVE."});
   rows.push_back(
       {"raft.advertise", "raft.advertise", "", kAtStart, text(FIELD(raft.advertise)),
        "host:port at which other members reach this node. Empty means the peer port at the first "

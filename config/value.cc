@@ -6,6 +6,7 @@
 #include <charconv>
 #include <limits>
 
+#include "base/plain_name.h"
 #include "config/text.h"
 
 namespace kvorum::config {
@@ -246,6 +247,16 @@ Value path(TextField field) {
   value.parse = [inner = value.parse](Config& config, std::string_view text) -> MaybeError {
     if (text.empty()) return ValueError{"a path", "argument must be a path"};
     return inner(config, text);
+  };
+  return value;
+}
+
+Value name(TextField field) {
+  Value value = text(field);
+  value.type = "NAME";
+  value.parse = [inner = value.parse](Config& config, std::string_view text) -> MaybeError {
+    if (is_plain_name(text)) return inner(config, text);
+    return ValueError{std::string(kPlainNameIs), fmt::format("argument must be {}", kPlainNameIs)};
   };
   return value;
 }

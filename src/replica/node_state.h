@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <limits>
+#include <optional>
 
 #include "base/clock.h"
 #include "base/duration_histogram.h"
@@ -64,6 +65,12 @@ struct NodeState {
   std::atomic<uint64_t> replicas_of_acknowledged{0};
   // At this moment (monotonic), this node had everything that its leader had committed.
   std::atomic<int64_t> up_to_date_ns{0};
+  // How long ago that was; nothing if it never was.
+  std::optional<Monotonic> staleness(Monotonic now) const {
+    const Monotonic then(up_to_date_ns.load());
+    if (then.count() == 0) return std::nullopt;
+    return now > then ? now - then : Monotonic(0);
+  }
   // At this moment, only its work on a large entry kept this node from being up to date
   // (LargeWork).
   std::atomic<int64_t> occupied_ns{0};

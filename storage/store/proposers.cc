@@ -1,5 +1,7 @@
 #include <algorithm>
+#include <utility>
 
+#include "base/feature_level.h"
 #include "storage/store/store.h"
 
 namespace kvorum::storage {
@@ -17,7 +19,14 @@ void AppliedState::set_proposer(const Proposer& proposer) {
   }
   proposers.insert(place, proposer);
   if (proposers.size() > kProposersMax) {
-    proposers.erase(std::ranges::min_element(proposers, {}, &Proposer::index));
+    // A member that was forgotten could not write until it restarts.
+    const auto rank = [this](const Proposer& each) {
+      const bool member =
+          configuration->level >= kSites &&
+          std::ranges::count(configuration->members, each.node, &raft::Member::id) > 0;
+      return std::pair(member, each.index);
+    };
+    proposers.erase(std::ranges::min_element(proposers, {}, rank));
   }
 }
 

@@ -65,7 +65,8 @@ struct Proposer {
   raft::Index index;      // of the entry with that batch
   bool operator==(const Proposer&) const = default;
 };
-// If more nodes than this have proposed, the one that proposed longest ago is forgotten.
+// If more nodes than this have proposed, the one that proposed longest ago is forgotten. From
+// feature level 9, former members go first.
 inline constexpr size_t kProposersMax = 64;
 // `proposers` must be sorted by node. Returns null if `node` is not among them.
 const Proposer* find_proposer(std::span<const Proposer> proposers, raft::NodeId node);

@@ -25,7 +25,12 @@ AdminWords words_of(std::string_view verb, const raft::Member& member) {
 
 AdminWords words_of(const AddMember& request) {
   AdminWords words = words_of("add", request.member);
-  if (request.supported_level) words.push_back(std::to_string(*request.supported_level));
+  if (!request.supported_level) return words;
+  words.push_back(std::to_string(*request.supported_level));
+  if (request.member.replica || !request.member.site.empty()) {
+    words.push_back(request.member.site);
+    words.emplace_back(request.member.replica ? "replica" : "learner");
+  }
   return words;
 }
 AdminWords words_of(const MoveMember& request) {
@@ -33,6 +38,15 @@ AdminWords words_of(const MoveMember& request) {
 }
 AdminWords words_of(const PromoteMember& request) {
   return words_of("promote", request.node);
+}
+AdminWords words_of(const DemoteMember& request) {
+  return words_of("demote", request.node);
+}
+AdminWords words_of(const NameSite& request) {
+  return {"site", fmt::format("{}", request.node), request.site};
+}
+AdminWords words_of(const MoveVoters& request) {
+  return {"move-voters", request.site};
 }
 AdminWords words_of(const RemoveMember& request) {
   return words_of("remove", request.node);
@@ -75,12 +89,19 @@ AdminRequest decode_admin_request(const AdminWords& words) {
   if (size == 2 && verb == "promote") return PromoteMember{parse_id(words[1])};
   if (size == 2 && verb == "remove") return RemoveMember{parse_id(words[1])};
   if (size == 2 && verb == "transfer") return TransferLeadership{parse_id(words[1])};
-  if (size != 4 && size != 5) return UnknownRequest{};
+  if (size == 2 && verb == "demote") return DemoteMember{parse_id(words[1])};
+  if (size == 2 && verb == "move-voters") return MoveVoters{words[1]};
+  if (size == 3 && verb == "site") return NameSite{parse_id(words[1]), words[2]};
+  if (size != 4 && size != 5 && size != 7) return UnknownRequest{};
   raft::Member member{parse_id(words[1]), words[2], words[3]};
   if (size == 4 && verb == "move") return MoveMember{std::move(member)};
   if (verb != "add") return UnknownRequest{};
   AddMember request{std::move(member), std::nullopt};
-  if (size == 5) request.supported_level = parse_number<uint32_t>(words[4]).value_or(0);
+  if (size >= 5) request.supported_level = parse_number<uint32_t>(words[4]).value_or(0);
+  if (size == 7) {
+    request.member.site = words[5];
+    request.member.replica = words[6] == "replica";
+  }
   return request;
 }
 

@@ -13,7 +13,7 @@
 
 namespace kvorum::replica {
 
-// Adds a learner, or changes a member's addresses.
+// Adds a learner, or changes a member's addresses. Only a new member gets its site and kind here.
 struct AddMember {
   raft::Member member;
   std::optional<uint32_t> supported_level;  // its feature level; absent in versions without levels
@@ -24,6 +24,18 @@ struct MoveMember {
 };
 struct PromoteMember {
   raft::NodeId node;
+};
+// Makes a member a replica.
+struct DemoteMember {
+  raft::NodeId node;
+};
+struct NameSite {
+  raft::NodeId node;
+  std::string site;
+};
+// Gives all votes to members at this site.
+struct MoveVoters {
+  std::string site;
 };
 struct RemoveMember {
   raft::NodeId node;
@@ -39,16 +51,18 @@ struct DescribeMembers {};
 struct UnknownRequest {};
 
 using AdminRequest =
-    std::variant<AddMember, MoveMember, PromoteMember, RemoveMember, TransferLeadership,
-                 CompareStates, DescribeMembers, UnknownRequest>;
+    std::variant<AddMember, MoveMember, PromoteMember, DemoteMember, NameSite, MoveVoters,
+                 RemoveMember, TransferLeadership, CompareStates, DescribeMembers, UnknownRequest>;
 
 // Addresses appear in lists that are separated by blanks and line ends, so they can't contain any.
 bool is_address(std::string_view text);
 
-//   words = "add" <id> <peer address> <client address> [<supported level>]
+//   words = "add" <id> <peer address> <client address> [<supported level> [<site> <kind>]]
 //         | "move" <id> <peer address> <client address>
 //         | "promote" <id> | "remove" <id> | "transfer" <id, or 0>
+//         | "demote" <id> | "site" <id> <site> | "move-voters" <site>
 //         | "check" | "members"
+//   kind  = "replica" | "learner"
 using AdminWords = std::vector<std::string>;
 AdminWords encode(const AdminRequest& request);
 AdminRequest decode_admin_request(const AdminWords& words);

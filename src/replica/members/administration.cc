@@ -1,8 +1,6 @@
 #include "replica/members/administration.h"
 
 #include <algorithm>
-#include <array>
-#include <span>
 #include <string_view>
 #include <utility>
 
@@ -22,15 +20,9 @@ constexpr uint64_t kAskEveryTicks = 100;
 // Limit for changes in progress. Members send theirs to the leader, and a faulty member must not
 // fill its memory.
 constexpr size_t kChangesMax = 1000;
-// How long a change of voters waits for a majority of the new voters to answer.
-constexpr uint64_t kRollCallTicks = 300;
 
 uint64_t parse(std::string_view text) {
   return parse_number<uint64_t>(text).value_or(0);
-}
-
-std::string unknown_member(raft::NodeId id) {
-  return fmt::format("ERR node {} is not a member: see RAFT MEMBERS", id);
 }
 
 }  // namespace
@@ -121,7 +113,7 @@ void Administration::committed(raft::EntryId id) {
       continue;
     }
     const bool mine = *change->proposed == id;
-    if (mine && change->joint) {
+    if (mine && (change->joint || std::holds_alternative<MoveVoters>(change->request))) {
       change->proposed.reset();
       change->leaving_joint = true;
       continue;
@@ -190,9 +182,11 @@ std::optional<Administration::End> Administration::go_on(Change& change, UnixMil
   // This includes a change that this node proposed before it lost leadership, for example because
   // it removed itself. What is committed at that log index decides.
   if (change.proposed) return std::nullopt;
-  // Whoever leads completes the change.
+  // Whoever leads completes the change. A move ends when the leader has moved too.
   if (change.leaving_joint) {
     if (raft::is_joint(core_.status().committed_configuration)) return std::nullopt;
+    const bool moves = std::holds_alternative<MoveVoters>(change.request);
+    if (moves && !raft::contains(core_.configuration().voters, core_.leader())) return std::nullopt;
     return End{true, "OK"};
   }
   if (!leads) change.roll_call_tick.reset();
@@ -215,175 +209,6 @@ std::optional<Administration::End> Administration::go_on(Change& change, UnixMil
   change.asked_whom = leader;
   ask_(leader, {change.asked, encode(change.request)});
   return std::nullopt;
-}
-
-void Administration::propose(Change& change, raft::Configuration target, UnixMillis now) {
-  Result<raft::EntryId> proposed = core_.propose_configuration(std::move(target), now);
-  if (proposed) {
-    change.proposed = *proposed;
-    change.joint = raft::is_joint(core_.configuration());
-  } else {
-    change.why_not_yet = proposed.error().message;
-  }
-}
-
-// A configuration takes effect before it is committed, so one without a live majority could not
-// even be undone. Only answers since the request count: a voter may have died a moment ago.
-std::optional<Administration::End> Administration::propose_voters(Change& change,
-                                                                  raft::Configuration target,
-                                                                  UnixMillis now) {
-  if (!change.roll_call_tick) change.roll_call_tick = tick_;
-  const uint64_t waited = tick_ - *change.roll_call_tick;
-  const std::vector<raft::NodeId> missing = missing_for_majority(core_.status(), target, waited);
-  if (missing.empty()) {
-    propose(change, std::move(target), now);
-    return std::nullopt;
-  }
-  std::vector<std::string> names;
-  for (const raft::NodeId id : missing) {
-    names.push_back(
-        fmt::format("node {} at {}", id, raft::find_member(target.members, id)->peer_address));
-  }
-  change.why_not_yet = fmt::format(
-      "this change would leave no live majority of voters, because there is no answer from {}: "
-      "start or remove that first",
-      fmt::join(names, " and "));
-  if (waited < kRollCallTicks) return std::nullopt;
-  return End{false, "ERR " + change.why_not_yet};
-}
-
-std::optional<Administration::End> Administration::start(Change& change, const AddMember& request,
-                                                         UnixMillis now) {
-  const raft::Member& wanted = request.member;
-  if (wanted.id == raft::kNoNode) return End{false, "ERR a node's id is a positive number"};
-  if (!is_address(wanted.peer_address) || !is_address(wanted.client_address)) {
-    return End{false, "ERR an address of a node is host:port"};
-  }
-  raft::Configuration target = core_.configuration();
-  // A removal that is not committed may still be undone.
-  const bool settled = core_.configuration_index() <= core_.commit_index();
-  if (settled && raft::contains(target.removed, wanted.id)) {
-    return End{false, removed_before(wanted.id)};
-  }
-  const raft::Member* member = raft::find_member(target.members, wanted.id);
-  if (member != nullptr && *member == wanted) return End{true, "OK"};
-  const bool moves = member != nullptr && member->peer_address != wanted.peer_address;
-  for (raft::Member& other : target.members) {
-    if (other.id == wanted.id || other.peer_address.empty()) continue;
-    if (other.peer_address != wanted.peer_address) continue;
-    // Members have swapped addresses, and the other one has yet to announce its own. Only a
-    // successor shares an address (see after_succession).
-    if (moves) other.peer_address.clear();
-    if (member != nullptr) continue;
-    if (other.id != core_.leader() && !core_.recently_active(other.id)) continue;
-    return End{false,
-               fmt::format("ERR node {} has the peer address {} already, and it answers: give "
-                           "this one another, or remove that member first",
-                           other.id, other.peer_address)};
-  }
-  if (member == nullptr) {
-    const uint32_t supported = request.supported_level.value_or(0);
-    if (std::string why = too_old_to_join(wanted.id, supported, target.level); !why.empty()) {
-      return End{false, std::move(why)};
-    }
-    // The founder's first configuration, with its feature level, is not in the log. So a new member
-    // must begin with a snapshot, which it gets once the first entry has been applied and dropped.
-    if (target.members.size() == 1 && core_.first_index() <= raft::Index(1)) {
-      change.why_not_yet = "the leader has just started";
-      return std::nullopt;
-    }
-    target.learners.push_back(wanted.id);
-  }
-  std::erase_if(target.members, [&](const raft::Member& each) { return each.id == wanted.id; });
-  target.members.push_back(wanted);
-  std::ranges::sort(target.members, {}, &raft::Member::id);
-  propose(change, std::move(target), now);
-  return std::nullopt;
-}
-
-std::optional<Administration::End> Administration::start(Change& change, const MoveMember& request,
-                                                         UnixMillis now) {
-  if (raft::find_member(core_.configuration().members, request.member.id) == nullptr) {
-    return End{false, unknown_member(request.member.id)};
-  }
-  return start(change, AddMember{request.member, std::nullopt}, now);
-}
-
-std::optional<Administration::End> Administration::start(Change& change,
-                                                         const PromoteMember& request,
-                                                         UnixMillis now) {
-  const raft::NodeId id = request.node;
-  const raft::Configuration& current = core_.configuration();
-  if (raft::contains(current.voters, id)) return End{true, "OK"};
-  if (!raft::contains(current.learners, id)) return End{false, unknown_member(id)};
-  change.why_not_yet = not_ready(core_.status(), id);
-  if (!change.why_not_yet.empty()) return std::nullopt;
-  return propose_voters(change, promoted(current, std::array{id}), now);
-}
-
-std::optional<Administration::End> Administration::start(Change& change,
-                                                         const RemoveMember& request,
-                                                         UnixMillis now) {
-  const raft::NodeId id = request.node;
-  raft::Configuration target = core_.configuration();
-  if (raft::find_member(target.members, id) == nullptr) {
-    if (!raft::contains(target.removed, id)) return End{false, unknown_member(id)};
-    // The request was repeated because its answer was lost: a leader that removes itself may end
-    // before it has answered.
-    if (core_.configuration_index() > core_.commit_index()) return std::nullopt;
-    return End{true, "OK"};
-  }
-  const bool voter = raft::contains(target.voters, id);
-  target = without(std::move(target), id);
-  // If the removal leaves an even number of voters, a learner that is ready takes the removed
-  // voter's place in the same step.
-  if (voter && target.voters.size() % 2 == 0 && promotes_learners_) {
-    std::vector<raft::NodeId> ready = ready_learners(core_.status());
-    std::erase(ready, id);
-    if (!ready.empty()) target = promoted(std::move(target), std::span(ready).first(1));
-  }
-  if (target.voters.empty()) {
-    if (target.learners.empty()) {
-      return End{false,
-                 fmt::format("ERR node {} is the only voter: the cluster would be gone", id)};
-    }
-    if (!promotes_learners_) {
-      return End{false, fmt::format("ERR node {} is the only voter: make a learner one first, with "
-                                    "RAFT PROMOTE",
-                                    id)};
-    }
-    change.why_not_yet = fmt::format("node {} is the only voter, and {}", id,
-                                     not_ready(core_.status(), target.learners.front()));
-    return std::nullopt;
-  }
-  return propose_voters(change, std::move(target), now);
-}
-
-std::optional<Administration::End> Administration::start(Change& change,
-                                                         const TransferLeadership& request,
-                                                         UnixMillis) {
-  if (request.to == core_.status().id) return End{true, fmt::format("{}", request.to)};
-  if (Status begun = core_.transfer_leadership(request.to); !begun) {
-    return End{false, "ERR " + begun.error().message};
-  }
-  change.transferring = true;
-  return std::nullopt;
-}
-
-std::optional<Administration::End> Administration::start(Change& change, const CompareStates&,
-                                                         UnixMillis) {
-  change.check = check_.request();
-  return std::nullopt;
-}
-
-std::optional<Administration::End> Administration::start(Change&, const DescribeMembers&,
-                                                         UnixMillis) {
-  return End{true, report_on_members(core_.status(), levels_, check_, promotes_learners_, disks_)};
-}
-
-std::optional<Administration::End> Administration::start(Change&, const UnknownRequest&,
-                                                         UnixMillis) {
-  return End{false, "ERR unknown request; is it from a newer version?"};
 }
 
 // Does what nobody has to ask for: replaces members by their successors, makes learners voters,

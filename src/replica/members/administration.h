@@ -1,6 +1,7 @@
-// Administration: changes of the cluster that somebody waits for: adding, promoting, removing and
-// moving members, and transferring leadership. A node that is not the leader asks the leader. Owned
-// and called by the raft stage; uses the core that it is given.
+// Administration: changes of the cluster that somebody waits for: adding, promoting, demoting,
+// removing and moving members, and transferring leadership. A node that is not the leader asks the
+// leader. Owned and called by the raft stage; uses the core that it is given. administration.cc
+// sees a request through, and member_changes.cc decides what the leader does for it.
 #pragma once
 
 #include <cstdint>
@@ -94,6 +95,9 @@ class Administration {
   std::optional<End> start(Change& change, const AddMember& request, UnixMillis now);
   std::optional<End> start(Change& change, const MoveMember& request, UnixMillis now);
   std::optional<End> start(Change& change, const PromoteMember& request, UnixMillis now);
+  std::optional<End> start(Change& change, const DemoteMember& request, UnixMillis now);
+  std::optional<End> start(Change& change, const NameSite& request, UnixMillis now);
+  std::optional<End> start(Change& change, const MoveVoters& request, UnixMillis now);
   std::optional<End> start(Change& change, const RemoveMember& request, UnixMillis now);
   std::optional<End> start(Change& change, const TransferLeadership& request, UnixMillis now);
   std::optional<End> start(Change& change, const CompareStates& request, UnixMillis now);
@@ -101,6 +105,12 @@ class Administration {
   std::optional<End> start(Change& change, const UnknownRequest& request, UnixMillis now);
   void propose(Change& change, raft::Configuration target, UnixMillis now);
   std::optional<End> propose_voters(Change& change, raft::Configuration target, UnixMillis now);
+  // `target` lacks the vote of `id`, if that has one.
+  std::optional<End> propose_without_vote(Change& change, raft::NodeId id,
+                                          raft::Configuration target, UnixMillis now);
+  std::string why_not_added(const AddMember& request) const;
+  // The end of a request for what is in the newest configuration already.
+  std::optional<End> once_settled() const;
   End timed_out(const Change& change) const;
   void look_after_members(uint64_t tick, UnixMillis now);
 

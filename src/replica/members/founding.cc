@@ -34,6 +34,9 @@ Founding::Verdict Founding::end_round(std::span<const Answer> answers) {
 Founding::Verdict Founding::among_empty_nodes(std::span<const Answer> answers) {
   own_.circle.insert(own_.token);
   for (const Answer& answer : answers) own_.circle.insert(std::get<Empty>(answer.says).token);
+  if ((own_.token & kReplicaBit) != 0) {
+    return Wait{"this node is a replica, so a node without raft.replica has to found the cluster"};
+  }
   for (const Answer& answer : answers) {
     const auto& other = std::get<Empty>(answer.says);
     if (other.token == own_.token) continue;

@@ -43,7 +43,10 @@ class Founding {
   struct Found {};
   using Verdict = std::variant<Wait, Found, InCluster>;
 
-  explicit Founding(uint64_t token) : own_{token, {}} {}
+  // A replica never founds a cluster. Its token is above those of other nodes, so none waits for
+  // it.
+  explicit Founding(uint64_t random, bool replica = false)
+      : own_{replica ? random | kReplicaBit : random & ~kReplicaBit, {}} {}
 
   // What this node answers until its next round has ended.
   const Empty& own() const { return own_; }
@@ -51,6 +54,8 @@ class Founding {
   Verdict end_round(std::span<const Answer> answers);
 
  private:
+  static constexpr uint64_t kReplicaBit = uint64_t{1} << 63;
+
   Verdict among_empty_nodes(std::span<const Answer> answers);
 
   Empty own_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 #include "base/parse_number.h"
 #include "raft/configuration.h"
@@ -15,13 +16,16 @@ namespace {
 // A learner that lacks at most this many entries is ready: it receives the rest while it is
 // promoted.
 constexpr uint64_t kReadyLagMax = 1000;
+// So is one that lacks only such recent ones. On the way to another site there are always many.
+constexpr uint64_t kReadyLagMsMax = 500;
 
 // A member that has only moved gets this much time to turn up before its successor replaces it.
 constexpr uint32_t kSilentTicksUntilReplaced = 100;
 
 constexpr std::array kFacts{
     "match_index",    "lag",         "last_contact_ticks", "supports_level",
-    "equal_at_index", "why_learner", "disk_used_bytes",    "disk_free_bytes"};
+    "equal_at_index", "why_learner", "disk_used_bytes",    "disk_free_bytes",
+    "lag_ms"};
 
 const raft::PeerStatus* find_progress(const raft::CoreStatus& leader, raft::NodeId id) {
   auto progress = std::ranges::find(leader.progress, id, &raft::PeerStatus::id);
@@ -50,6 +54,7 @@ std::string why_learner(const raft::CoreStatus& leader, raft::NodeId id, bool pr
   const raft::Configuration& configuration = leader.configuration;
   if (!raft::contains(configuration.learners, id)) return {};
   if (std::string why = not_ready(leader, id); !why.empty()) return why;
+  if (raft::is_replica(configuration, id)) return "it is a read replica";
   if (!promotes_learners) {
     return fmt::format(
         "clients need a password and raft.secret is empty, so an operator decides: RAFT PROMOTE {}",
@@ -92,8 +97,14 @@ std::string not_ready(const raft::CoreStatus& leader, raft::NodeId learner) {
     return fmt::format("node {} does not answer", learner);
   }
   const uint64_t lag = leader.last.index.value() - progress->match.value();
-  if (progress->snapshot_pending || lag > kReadyLagMax) {
+  const bool follows = progress->match != raft::Index() && progress->match.next() >= leader.first &&
+                       lag_ms(*progress, leader.last_stamp) <= kReadyLagMsMax;
+  if (progress->snapshot_pending || (lag > kReadyLagMax && !follows)) {
     return fmt::format("node {} is {} entries behind", learner, lag);
+  }
+  if (!progress->answers_in_time) {
+    return fmt::format("node {} answers too late for a voter: see raft.election_timeout_ms",
+                       learner);
   }
   return {};
 }
@@ -101,7 +112,8 @@ std::string not_ready(const raft::CoreStatus& leader, raft::NodeId learner) {
 std::vector<raft::NodeId> ready_learners(const raft::CoreStatus& leader) {
   std::vector<raft::NodeId> ready = leader.configuration.learners;
   std::erase_if(ready, [&](raft::NodeId id) {
-    return !not_ready(leader, id).empty() || !at_address_of(leader.configuration, id).empty();
+    return raft::is_replica(leader.configuration, id) || !not_ready(leader, id).empty() ||
+           !at_address_of(leader.configuration, id).empty();
   });
   return ready;
 }
@@ -118,8 +130,51 @@ raft::Configuration promoted(raft::Configuration configuration,
   for (raft::NodeId learner : learners) {
     std::erase(configuration.learners, learner);
     configuration.voters.push_back(learner);
+    std::ranges::find(configuration.members, learner, &raft::Member::id)->replica = false;
   }
   return configuration;
+}
+
+raft::Configuration demoted(raft::Configuration configuration, raft::NodeId member) {
+  if (std::erase(configuration.voters, member) != 0) configuration.learners.push_back(member);
+  std::ranges::find(configuration.members, member, &raft::Member::id)->replica = true;
+  return raft::normalised(std::move(configuration));
+}
+
+size_t voters_at_site(size_t members, size_t voters) {
+  const size_t count = std::min(members, std::max<size_t>(voters, 3));
+  return count > 2 && count % 2 == 0 ? count - 1 : count;
+}
+
+Result<raft::Configuration> with_voters_at(const raft::CoreStatus& leader, std::string_view site) {
+  raft::Configuration target = leader.configuration;
+  size_t voters = 0;
+  std::set<std::string_view> machines;  // a successor shares one with its predecessor
+  std::vector<raft::NodeId> ready;
+  std::vector<std::string> reasons;
+  for (const raft::Member& member : leader.configuration.members) {
+    if (member.site != site) {
+      target = demoted(std::move(target), member.id);
+      continue;
+    }
+    machines.insert(member.peer_address);
+    if (raft::contains(target.voters, member.id)) {
+      ++voters;
+    } else if (std::string why = not_ready(leader, member.id); !why.empty()) {
+      reasons.push_back(std::move(why));
+    } else if (!at_address_of(leader.configuration, member.id).empty()) {
+      reasons.push_back(fmt::format("node {} has yet to replace its predecessor", member.id));
+    } else {
+      ready.push_back(member.id);
+    }
+  }
+  const size_t wanted = voters_at_site(machines.size(), leader.configuration.voters.size());
+  const size_t missing = wanted - std::min(wanted, voters);
+  if (ready.size() < missing) {
+    return fail("the site needs {} voters, but {}. Wait, or remove members that are gone", wanted,
+                fmt::join(reasons, ", and "));
+  }
+  return raft::normalised(promoted(std::move(target), std::span(ready).first(missing)));
 }
 
 raft::Configuration without(raft::Configuration configuration, raft::NodeId member) {
@@ -140,8 +195,9 @@ std::optional<raft::Configuration> after_succession(const raft::CoreStatus& lead
     }
     raft::Configuration target = current;
     for (const raft::NodeId predecessor : predecessors) target = without(target, predecessor);
-    if (target.voters == current.voters) return target;
-    return promoted(std::move(target), std::array{learner});
+    if (target.voters != current.voters) return promoted(std::move(target), std::array{learner});
+    const auto was_replica = [&](raft::NodeId id) { return raft::is_replica(current, id); };
+    return std::ranges::any_of(predecessors, was_replica) ? demoted(target, learner) : target;
   }
   return std::nullopt;
 }
@@ -163,6 +219,15 @@ const std::vector<raft::NodeId>& committed_voters(const raft::CoreStatus& status
   return raft::is_joint(committed) ? committed.outgoing : committed.voters;
 }
 
+std::string_view kind_of(const raft::CoreStatus& status, const raft::Member& member) {
+  if (raft::contains(committed_voters(status), member.id)) return "voter";
+  return member.replica ? "replica" : "learner";
+}
+
+uint64_t lag_ms(const raft::PeerStatus& progress, UnixMillis now) {
+  return progress.lacks_since == 0 ? 0 : now - std::min(now, progress.lacks_since);
+}
+
 std::vector<raft::Member> members_to_show(const raft::CoreStatus& status) {
   std::vector<raft::Member> members = status.configuration.members;
   for (const raft::Member& member : status.committed_configuration.members) {
@@ -174,7 +239,7 @@ std::vector<raft::Member> members_to_show(const raft::CoreStatus& status) {
 
 std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevels& levels,
                               const StateCheck& check, bool promotes_learners,
-                              const MemberDisks& disks) {
+                              const MemberDisks& disks, UnixMillis now) {
   std::string report;
   for (const raft::Member& member : leader.configuration.members) {
     const raft::PeerStatus* progress = find_progress(leader, member.id);
@@ -190,7 +255,8 @@ std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevel
         fmt::format("{}", check.equal_at(member.id)),
         why_learner(leader, member.id, promotes_learners),
         disk == disks.end() ? "unknown" : std::to_string(disk->second.used_bytes),
-        disk == disks.end() ? "unknown" : std::to_string(disk->second.free_bytes)};
+        disk == disks.end() ? "unknown" : std::to_string(disk->second.free_bytes),
+        std::to_string(progress != nullptr ? lag_ms(*progress, now) : 0)};
     report += fmt::format("{}", member.id);
     for (size_t i = 0; i < kFacts.size(); ++i)
       report += fmt::format("\t{}\t{}", kFacts[i], values[i]);

@@ -52,6 +52,22 @@ Judgement judge(const StateHashes& hashes, size_t members) {
   return judgement;
 }
 
+// Replicas may have copied a wrong state, so the others must have a majority for the same hash.
+Judgement judge(const StateHashes& hashes, const raft::Configuration& configuration) {
+  const auto is_replica = [&](raft::NodeId id) { return raft::is_replica(configuration, id); };
+  StateHashes of_others = hashes;
+  const size_t replicas =
+      std::erase_if(of_others, [&](const auto& each) { return is_replica(each.first); });
+  const auto others = static_cast<size_t>(
+      std::ranges::count(configuration.members, false,
+                         [&](const raft::Member& member) { return is_replica(member.id); }));
+  Judgement judgement = judge(hashes, others + replicas);
+  std::erase_if(of_others,
+                [&](const auto& each) { return raft::contains(judgement.wrong, each.first); });
+  if (of_others.size() * 2 <= others) judgement.wrong.clear();
+  return judgement;
+}
+
 uint64_t StateCheck::request() {
   if (!pass_ || !pass_->asked_for) begin(true);
   return pass_->number;
@@ -116,14 +132,17 @@ void StateCheck::propose(uint64_t tick, UnixMillis now) {
   if (entry) pass_->slice = Slice{.entry = *entry, .deadline_tick = tick + kAnswerTicks};
 }
 
-// The active members that have not answered yet.
+// The active members that have not answered yet. A replica that has missed a slice is left out.
 std::vector<raft::NodeId> StateCheck::awaited() const {
   const raft::CoreStatus status = core_.status();
   const StateHashes& hashes = pass_->slice->hashes;
   std::vector<raft::NodeId> awaited;
   if (!pass_->slice->next) awaited.push_back(status.id);
   for (const raft::PeerStatus& member : status.progress) {
-    if (member.recently_active && !member.snapshot_pending && !hashes.contains(member.id)) {
+    const bool left_out = raft::is_replica(status.configuration, member.id) && pass_->members &&
+                          !raft::contains(*pass_->members, member.id);
+    if (!left_out && member.recently_active && !member.snapshot_pending &&
+        !hashes.contains(member.id)) {
       awaited.push_back(member.id);
     }
   }
@@ -133,8 +152,10 @@ std::vector<raft::NodeId> StateCheck::awaited() const {
 void StateCheck::look(uint64_t tick) {
   // This node proposed the check as the leader of an earlier term, so it may never be committed.
   if (pass_->slice->entry.term != core_.term()) return interrupt();
-  const std::vector<raft::NodeId> silent = awaited();
+  std::vector<raft::NodeId> silent = awaited();
   if (!silent.empty() && tick < pass_->slice->deadline_tick) return;
+  std::erase_if(silent,
+                [this](raft::NodeId id) { return raft::is_replica(core_.configuration(), id); });
   const Slice slice = *std::exchange(pass_->slice, std::nullopt);
   if (silent.empty()) return conclude(slice);
   if (++pass_->silences < kSilencesMax) return;  // The slice is compared again.
@@ -145,7 +166,7 @@ void StateCheck::look(uint64_t tick) {
 }
 
 void StateCheck::conclude(const Slice& slice) {
-  const Judgement judgement = judge(slice.hashes, core_.configuration().members.size());
+  const Judgement judgement = judge(slice.hashes, core_.configuration());
   if (judgement.equal) return go_on(slice);
   if (pass_->suspects != judgement.wrong) {
     pass_->suspects = judgement.wrong;

@@ -25,6 +25,8 @@ struct Judgement {
   std::vector<raft::NodeId> wrong = {};
 };
 Judgement judge(const StateHashes& hashes, size_t members);
+// The same, but replicas only count if they have answered, and never outvote the other members.
+Judgement judge(const StateHashes& hashes, const raft::Configuration& configuration);
 
 class StateCheck {
  public:
