@@ -57,6 +57,8 @@ constexpr Subcommand kSubcommands[] = {
     {Group::kClient, "rollback", " <key> <id>", "Restore a version of a key", cli::run_rollback},
     {Group::kClient, "check-dns", "", "List the keys that DNS skips, with the reasons",
      maintenance::run_check_dns},
+    {Group::kClient, "takeover", "", "Promote the standby site after the voters were lost",
+     maintenance::run_takeover},
     {Group::kClient, "import", " <source>", import::kSummary, import::run_import},
 };
 

@@ -17,13 +17,13 @@
 #include "node/folder/recovered_log.h"
 #include "node/folder/stored_state.h"
 #include "node/peers/own_address.h"
-#include "node/ports/admission.h"
 #include "node/ports/descriptor_limits.h"
 #include "node/ports/dns_port.h"
 #include "node/ports/http_port.h"
 #include "node/process.h"
 #include "node/process_signals.h"
 #include "node/raft_settings.h"
+#include "node/recovery/force_new_cluster.h"
 #include "raft/configuration.h"
 #include "server/client/cluster/surveys.h"
 #include "server/commands/command_rows.h"
@@ -60,8 +60,10 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (config.storage.cache_bytes >= kRoomyCacheBytes) let_huge_blocks_last();
   // This takes a while, once per process. Meanwhile folders and sockets can be opened.
   std::jthread warm_up(&storage::Store::warm_up);
+  if (Status s = finish_takeover(config); !s) return tl::unexpected(s.error());
   DataFolder::ClusterToJoin join;
-  if (!config.raft.join.empty()) join = [&] { return find_cluster(config, go_on); };
+  if (!config.raft.join.empty() || config.raft.replica)
+    join = [&] { return find_cluster(config, go_on); };
   Result<DataFolder> folder = DataFolder::open(config.node.data_dir, join);
   if (!folder) return tl::unexpected(folder.error());
   std::unique_ptr<Node> node(new Node(config, config_file, std::move(*folder)));
@@ -105,6 +107,10 @@ Node::Node(Config config, std::string config_file, DataFolder folder)
       folder_(std::move(folder)) {
   if (!config_.embedded) net::ignore_sigpipe();
   identity_ = {folder_.node(), folder_.cluster(), random_hex(40), clock_.wall_ms(), random_u64()};
+  if (const std::optional<Lineage>& lineage = folder_.lineage()) {
+    identity_.takeover_last_id = lineage->last_id.to_string();
+    identity_.takeover_last_time = lineage->last_time;
+  }
   add_all_rows(table_);
   table_.add(cluster_commands(config_.server.mode));
   history_table_.add(history_commands());
@@ -112,69 +118,6 @@ Node::Node(Config config, std::string config_file, DataFolder folder)
 }
 
 Node::~Node() = default;
-
-uint16_t Node::port() const {
-  for (const auto& listener : listeners_) {
-    if (listener->port() != 0) return listener->port();
-  }
-  return 0;
-}
-
-Status Node::open_listeners() {
-  net::ListenOptions options;
-  options.backlog = static_cast<int>(config_.server.tcp_backlog);
-  options.unix_mode = static_cast<mode_t>(config_.server.unix_socket_perm);
-  auto open = [&](const net::Address& address) -> Status {
-    const bool sentinel = !address.is_unix() && address.port == config_.sentinel.port;
-    const bool tls =
-        sentinel ? config_.sentinel.tls : !address.is_unix() && address.port == config_.tls.port;
-    const PortPolicy* port = sentinel ? &sentinel_->policy() : &kDataPort;
-    auto listener = net::Listener::open(
-        control_, address,
-        [this, tls, port](net::Fd socket) { accept(std::move(socket), tls, *port); },
-        [](const std::string& error) { log_warning("accept: {}", error); }, options);
-    if (!listener) return tl::unexpected(listener.error());
-    listeners_.push_back(std::move(*listener));
-    return ok();
-  };
-  for (const uint16_t port : {config_.server.port, config_.tls.port, config_.sentinel.port}) {
-    if (port == 0) continue;
-    for (std::string host : config_.server.bind) {
-      bool optional = host.starts_with('-');
-      if (optional) host.erase(0, 1);
-      net::Address address;
-      address.host = host;
-      address.port = port;
-      Status opened = open(address);
-      if (opened) continue;
-      if (!optional) return opened;
-      log_info("not listening on {}: {}", host, opened.error().message);
-    }
-  }
-  if (!config_.server.unix_socket.empty()) {
-    net::Address address;
-    address.path = config_.server.unix_socket;
-    if (Status opened = open(address); !opened) return opened;
-  }
-  if (listeners_.empty() && (!config_.embedded || config_.server.port != 0)) {
-    return fail(
-        "there is nothing to listen on: set server.port and server.bind, or "
-        "server.unix_socket");
-  }
-  return ok();
-}
-
-Status Node::open_dns() {
-  if (config_.dns.port == 0) return ok();
-  dns_ = std::make_unique<DnsPort>(*services_);
-  return dns_->listen();
-}
-
-Status Node::open_http() {
-  if (config_.http.port == 0) return ok();
-  http_ = std::make_unique<HttpPort>(*services_, certificates_, ready_);
-  return http_->listen();
-}
 
 Status Node::open_storage() {
   disk_.begin();
@@ -257,6 +200,12 @@ Status Node::open_peers() {
         begin_again(Again::kDiverged);
       },
       [this] { begin_again(Again::kRebuilt); });
+  peers_->on_takeover([this](std::optional<Invitation> invitation) {
+    if (in_takeover_.exchange(true)) return;
+    invitation_ = std::move(invitation);
+    Again no = Again::kNo;
+    again_.compare_exchange_strong(no, Again::kTakeover);
+  });
   return ok();
 }
 
@@ -285,9 +234,11 @@ Status Node::first_configuration(const storage::WalRecovery& recovery) {
 void Node::make_stages(raft::Recovered recovered, replica::Incarnation incarnation) {
   const raft::NodeId self = folder_.node();
   const raft::HardState hard_state = recovered.hard_state;
-  raft_ = std::make_unique<replica::RaftStage>(
-      raft::Core(core_options(config_, self), std::move(recovered)), incarnation,
-      stage_options(config_), clock_, state_, loops_, *peers_, raft_waker_);
+  raft::CoreOptions options = core_options(config_, self);
+  options.cluster_begins_at = folder_.lineage().value_or(Lineage{}).begins_at;
+  raft_ = std::make_unique<replica::RaftStage>(raft::Core(options, std::move(recovered)),
+                                               incarnation, stage_options(config_), clock_, state_,
+                                               loops_, *peers_, raft_waker_);
   raft_waker_.attach(*raft_);
   log_writer_ = std::make_unique<replica::LogWriter>(std::move(wal_), hard_state, disk_, clock_,
                                                      state_, loops_, write_host_);
@@ -414,8 +365,13 @@ void Node::begin_again(Again why) {
 }
 
 // Stores the reason on disk, for the next start.
-void Node::note_divergence() {
-  if (!begins_again()) return;
+void Node::note_restart() {
+  if (invitation_) {
+    log_warning("following the takeover by cluster {}", invitation_->cluster);
+    const Status noted = folder_.follow_takeover(invitation_->cluster, invitation_->lineage);
+    if (!noted) die(noted.error().message);
+  }
+  if (!begins_again() || again_.load() == Again::kTakeover) return;
   const bool diverged = again_.load() == Again::kDiverged;
   if (diverged) log_error("this node's data differ from the majority's: {}", divergence_);
   if (!diverged) log_info("this node's data were replaced by the majority's");
@@ -426,12 +382,14 @@ void Node::note_divergence() {
 
 void Node::hand_over() {
   const int64_t until = handing_over_until_ns_.load();
-  if (until == 0) return;
+  const bool takeover = again_.load() == Again::kTakeover;
+  if (until == 0 && !takeover) return;
   if (state_.leader.load() && clock_.monotonic().count() < until) return;
   listeners_.clear();
-  if (!loops_started_ || loops_.wind_down(clock_.monotonic(), *settings_.snapshot())) {
-    control_.stop();
-  }
+  // In a takeover no write can succeed, so only replies that are on their way are waited for.
+  const std::chrono::milliseconds patience(
+      takeover ? 0 : settings_.snapshot()->server.request_timeout_ms);
+  if (!loops_started_ || loops_.wind_down(clock_.monotonic(), patience)) control_.stop();
 }
 
 void Node::tick() {
@@ -504,19 +462,6 @@ void Node::open_to_clients() {
   }
 }
 
-void Node::accept(net::Fd fd, bool tls, const PortPolicy& port) {
-  if (loops_.clients().load() >= settings_.snapshot()->server.max_clients) {
-    loops_.turned_away().fetch_add(1);
-    // A handshake would be too much work for a client that is not served.
-    if (!tls) turn_away(std::move(fd));
-    return;
-  }
-  net::Socket socket(std::move(fd), tls ? certificates_.for_clients().get() : nullptr);
-  loops_.clients().fetch_add(1);
-  if (loops_started_) return loops_.accept(std::move(socket), port);
-  early_sockets_.emplace_back(std::move(socket), &port);
-}
-
 void Node::look_after_disk() {
   const std::shared_ptr<const Config> config = settings_.snapshot();
   Config::Storage options = config->storage;
@@ -561,7 +506,7 @@ void Node::shut_down() {
     });
   }
   snapshotter_thread_.stop();
-  note_divergence();
+  note_restart();
   end_old_promises();
   log_info("stopped");
 }

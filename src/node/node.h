@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -59,7 +60,7 @@ class Node {
   // disk.
   Status run(bool handle_signals);
   // After run(): the node must be started again, with current_config(), in a new Node. Its data
-  // differ from the other members', or were replaced by theirs.
+  // differ from the other members', or were replaced by theirs, or it is in a takeover.
   bool begins_again() const { return again_.load() != Again::kNo; }
   // After run(): this node is no longer a member, and would end again on its data folder.
   bool was_removed() const { return removed_.load(); }
@@ -75,7 +76,7 @@ class Node {
   void on_tick(std::function<void()> observer) { on_tick_ = std::move(observer); }
 
  private:
-  enum class Again : uint8_t { kNo, kDiverged, kRebuilt };
+  enum class Again : uint8_t { kNo, kDiverged, kRebuilt, kTakeover };
 
   Node(Config config, std::string config_file, DataFolder folder);
 
@@ -102,7 +103,7 @@ class Node {
   void hand_over();
   void end_for_good(const std::string& message);
   void begin_again(Again why);
-  void note_divergence();
+  void note_restart();
   void shut_down();
 
   const Config config_;  // as it was at the start
@@ -165,8 +166,10 @@ class Node {
   std::atomic<int64_t> handing_over_until_ns_{0};
   std::atomic<bool> removed_{false};
   std::atomic<Again> again_{Again::kNo};
-  std::string divergence_;    // written before again_
-  uint64_t promised_ms_ = 0;  // by earlier runs, see DataFolder::promised_ms()
+  std::string divergence_;  // written before again_
+  std::atomic<bool> in_takeover_{false};
+  std::optional<Invitation> invitation_;  // the same
+  uint64_t promised_ms_ = 0;              // by earlier runs, see DataFolder::promised_ms()
   const Monotonic opened_ = clock_.monotonic();
 };
 

@@ -22,8 +22,9 @@ class SnapshotSender::Impl final : public Stage {
   ~Impl() override { stop(); }
 
   void send(raft::NodeId to, std::string address, std::unique_ptr<storage::BackupSource> files,
-            raft::SnapshotMeta meta, Done done) {
-    mailbox_.post({to, std::move(address), std::move(files), std::move(meta), std::move(done)});
+            raft::SnapshotMeta meta, Done done, MayGoOn may_go_on) {
+    mailbox_.post({to, std::move(address), std::move(files), std::move(meta), std::move(done),
+                   std::move(may_go_on)});
     // The thread may have stopped before it saw this order.
     if (wait_.cancelled()) fail_all();
   }
@@ -52,6 +53,7 @@ class SnapshotSender::Impl final : public Stage {
     std::unique_ptr<storage::BackupSource> files;
     raft::SnapshotMeta meta;
     Done done;
+    MayGoOn may_go_on;
   };
 
   void carry_out(Order& order) {
@@ -60,7 +62,7 @@ class SnapshotSender::Impl final : public Stage {
       Identity identity = identity_;
       identity.access = *access_.load();
       sent = SnapshotTransfer(wait_, identity, options_, order.to, std::move(order.address),
-                              *order.files, std::move(order.meta))
+                              *order.files, std::move(order.meta), order.may_go_on)
                  .run();
     }
     order.files.reset();
@@ -90,8 +92,9 @@ SnapshotSender::~SnapshotSender() = default;
 
 void SnapshotSender::send(raft::NodeId to, std::string address,
                           std::unique_ptr<storage::BackupSource> files, raft::SnapshotMeta meta,
-                          Done done) {
-  impl_->send(to, std::move(address), std::move(files), std::move(meta), std::move(done));
+                          Done done, MayGoOn may_go_on) {
+  impl_->send(to, std::move(address), std::move(files), std::move(meta), std::move(done),
+              std::move(may_go_on));
 }
 
 void SnapshotSender::set_access(Access access) {

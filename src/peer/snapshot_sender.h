@@ -36,6 +36,8 @@ class SnapshotSender {
   // Called with the result: installed, or why not. Runs on the sender's thread, or during and after
   // stop() on the thread that calls send() or stop().
   using Done = std::function<void(Status)>;
+  // Asked often on the sender's thread. If it fails, so does the transfer.
+  using MayGoOn = std::function<Status()>;
 
   explicit SnapshotSender(Identity identity, SnapshotSenderOptions options = {});
   ~SnapshotSender();
@@ -45,7 +47,7 @@ class SnapshotSender {
   // Any thread. `done` is called exactly once, after `files` have been closed. It must not destroy
   // or stop the sender.
   void send(raft::NodeId to, std::string address, std::unique_ptr<storage::BackupSource> files,
-            raft::SnapshotMeta meta, Done done);
+            raft::SnapshotMeta meta, Done done, MayGoOn may_go_on = ok);
   // Any thread. Replaces Identity::access for the next snapshots.
   void set_access(Access access);
   // Stops promptly. Current and waiting transfers fail. Safe to call twice, and concurrently with

@@ -16,6 +16,7 @@ namespace kvorum::peer {
 namespace {
 
 constexpr std::chrono::milliseconds kGreetingTimeout{5000};
+constexpr std::chrono::milliseconds kTurnMax{200};
 // A slow transfer uses smaller chunks, about ten per second, so that it is never silent for long.
 constexpr size_t kChunkBytesMin = 4096;
 constexpr uint64_t kChunksPerSecond = 10;
@@ -43,10 +44,12 @@ Monotonic time_for(size_t bytes, uint64_t bytes_per_second) {
 SnapshotTransfer::SnapshotTransfer(CancellableWait& wait, const Identity& identity,
                                    const SnapshotSenderOptions& options, raft::NodeId to,
                                    std::string address, storage::BackupSource& source,
-                                   raft::SnapshotMeta meta)
+                                   raft::SnapshotMeta meta,
+                                   const SnapshotSender::MayGoOn& may_go_on)
     : wait_(wait),
       identity_(identity),
       options_(options),
+      may_go_on_(may_go_on),
       to_(to),
       address_(std::move(address)),
       source_(source),
@@ -219,6 +222,8 @@ SnapshotTransfer::Outcome<void> SnapshotTransfer::take_acknowledgements() {
 
 SnapshotTransfer::Outcome<void> SnapshotTransfer::turn(Monotonic until) {
   if (Status sent = socket_->send(); !sent) return tl::unexpected(ended(sent.error()));
+  if (Status may = may_go_on_(); !may) return tl::unexpected(Broken{may.error().message, true});
+  until = std::min(until, wait_.now() + kTurnMax);
   const short ready = wait_.poll(socket_->fd(), socket_->events(), until);
   if (wait_.cancelled()) return tl::unexpected(Broken{"this node is stopping", true});
   if ((ready & ~POLLOUT) != 0) {

@@ -22,7 +22,8 @@ class SnapshotTransfer {
   // All references must outlive this object.
   SnapshotTransfer(CancellableWait& wait, const Identity& identity,
                    const SnapshotSenderOptions& options, raft::NodeId to, std::string address,
-                   storage::BackupSource& source, raft::SnapshotMeta meta);
+                   storage::BackupSource& source, raft::SnapshotMeta meta,
+                   const SnapshotSender::MayGoOn& may_go_on);
 
   Status run();
 
@@ -63,6 +64,7 @@ class SnapshotTransfer {
   CancellableWait& wait_;
   const Identity& identity_;
   const SnapshotSenderOptions& options_;
+  const SnapshotSender::MayGoOn& may_go_on_;
   const raft::NodeId to_;
   const std::string address_;
   storage::BackupSource& source_;

@@ -2,7 +2,10 @@
 // Any thread may call it.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "config/config.h"
@@ -13,6 +16,16 @@
 
 namespace kvorum::server {
 
+// The names and values of the reply to RAFT TAKEOVER.
+using TakeoverReport = std::vector<std::pair<std::string, std::string>>;
+using TakeoverDone = std::function<void(Result<TakeoverReport>)>;
+
+enum class Audience : uint8_t {
+  kAll,
+  // Without replicas, which may be slow or far away. A replica includes those at its own site.
+  kNear,
+};
+
 class PeerServices {
  public:
   virtual ~PeerServices() = default;
@@ -20,7 +33,7 @@ class PeerServices {
   // Whether the link from this node to a member is up.
   virtual bool reaches(raft::NodeId member) const = 0;
   // The other members to which it is.
-  virtual std::vector<raft::NodeId> reached_members() const = 0;
+  virtual std::vector<raft::NodeId> reached_members(Audience audience) const = 0;
   // Whether clients without a password may not do everything.
   virtual void set_users_required(bool required) = 0;
   virtual void send(raft::NodeId to, peer::Message message) = 0;
@@ -28,6 +41,8 @@ class PeerServices {
   virtual void broadcast(peer::Message message) = 0;
   // RAFT ADD: asks the node at this peer address for its identity, then has it added as a learner.
   virtual void post_add(std::string address, replica::AdminDone done) = 0;
+  // RAFT TAKEOVER. Without `confirmed`, it only reports what would happen.
+  virtual void post_takeover(bool confirmed, TakeoverDone done) = 0;
 };
 
 // Who may connect to the peer port.

@@ -34,6 +34,10 @@ void MetricsText::sample(std::string_view labels, uint64_t value) {
   line("", labels, std::to_string(value));
 }
 
+void MetricsText::seconds(std::string_view labels, std::chrono::nanoseconds value) {
+  line("", labels, fmt::format("{:.3f}", std::chrono::duration<double>(value).count()));
+}
+
 void MetricsText::durations(std::string_view labels, std::span<const uint64_t> buckets,
                             uint64_t sum_ns) {
   const std::string_view comma = labels.empty() ? "" : ",";

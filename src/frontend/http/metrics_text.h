@@ -1,6 +1,7 @@
 // MetricsText: writes Prometheus' text format. Every name gets the prefix kvorum_.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -20,6 +21,7 @@ class MetricsText {
   // Starts a metric. The following calls add its samples.
   void begin(std::string_view name, std::string_view type, std::string_view help);
   void sample(std::string_view labels, uint64_t value);
+  void seconds(std::string_view labels, std::chrono::nanoseconds value);
   // The buckets are those of DurationHistogram. Further ones are added to its last.
   void durations(std::string_view labels, std::span<const uint64_t> buckets, uint64_t sum_ns);
 

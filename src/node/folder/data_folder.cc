@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <optional>
 #include <set>
+#include <sstream>
 #include <utility>
 
 #include "base/check.h"
@@ -262,6 +263,9 @@ Status DataFolder::read_identity(const std::string& text) {
   cluster_ = values["cluster"];
   joined_ = values["began"] == "joined";
   former_cluster_ = values["former"];
+  std::istringstream earlier(values["earlier"]);
+  for (std::string cluster; earlier >> cluster;) earlier_clusters_.push_back(cluster);
+  lineage_ = Lineage::parse(values["lineage"]);
   return ok();
 }
 
@@ -353,17 +357,45 @@ Status DataFolder::write_identity(std::string_view format) const {
   std::string text = fmt::format("format {}\ncluster {}\nnode {}\nbegan {}\n", format, cluster_,
                                  node_, joined_ ? "joined" : "formed");
   if (!former_cluster_.empty()) text += fmt::format("former {}\n", former_cluster_);
+  if (!earlier_clusters_.empty())
+    text += fmt::format("earlier {}\n", fmt::join(earlier_clusters_, " "));
+  if (lineage_) text += fmt::format("lineage {}\n", lineage_->text());
   return replace_file(path_ + "/identity", with_checksum(std::move(text)));
+}
+
+void DataFolder::leave_for(std::string cluster) {
+  constexpr size_t kEarlierClustersMax = 8;
+  if (!former_cluster_.empty()) earlier_clusters_.push_back(former_cluster_);
+  if (earlier_clusters_.size() > kEarlierClustersMax)
+    earlier_clusters_.erase(earlier_clusters_.begin());
+  former_cluster_ = std::exchange(cluster_, std::move(cluster));
+  lineage_.reset();
 }
 
 Status DataFolder::begin_new_cluster() {
   // If an earlier attempt was interrupted, the new cluster already has its id.
   if (!unfinished_) {
-    former_cluster_ = std::exchange(cluster_, random_hex(kClusterDigits));
+    leave_for(random_hex(kClusterDigits));
     joined_ = false;
     unfinished_ = true;
   }
+  if (Status written = write_identity(kUnfinishedFormat); !written) return written;
+  std::error_code error;
+  std::filesystem::remove(stopped_path(), error);
+  if (error) return fail("can't remove {}: {}", stopped_path(), error.message());
+  return ok();
+}
+
+Status DataFolder::note_lineage(const Lineage& lineage) {
+  if (lineage_) return ok();
+  lineage_ = lineage;
   return write_identity(kUnfinishedFormat);
+}
+
+Status DataFolder::follow_takeover(std::string cluster, const Lineage& lineage) {
+  leave_for(std::move(cluster));
+  lineage_ = lineage;
+  return save_identity();
 }
 
 }  // namespace kvorum::server

@@ -6,22 +6,26 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "net/fd.h"
+#include "node/folder/lineage.h"
 #include "raft/types.h"
 #include "replica/members/known_incarnations.h"
 
 namespace kvorum::server {
 
 //   <data>/LOCK       held with flock while a node runs; contains the process id
-//   <data>/identity   checked lines (base/checked_lines.h): format, cluster, node, began, former.
-//                     Written last: without it the folder is incomplete, and no node starts on it
+//   <data>/identity   checked lines (base/checked_lines.h): format, cluster, node, began, former,
+//                     earlier, lineage. Written last: without it the folder is incomplete, and no
+//                     node starts on it
+//   <data>/takeover   checked lines, only while this node takes over: recovery/takeover_plan.h
 //   <data>/run        checked lines: the number of the node's incarnation
 //   <data>/session    the same number in the format of older versions, to make a downgrade possible
 //   <data>/diverged   text, only while the state must be replaced: how it differs from the others'
-//   <data>/stopped    text, only if the node founded a second cluster by mistake: why it must not
-//                     run
+//   <data>/stopped    text, only if the node founded a second cluster by mistake, or its cluster
+//                     was given up: why it must not run
 //   <data>/promise    checked lines: for how long a run may have promised to defend a leader
 //   <data>/lag        checked lines, if any: by how much the cluster time was behind the clock
 //   <data>/wal/       the write-ahead log
@@ -54,6 +58,11 @@ class DataFolder {
   // Gives the node a new cluster and keeps the old one as the former cluster. Until
   // save_identity(), no node starts on the folder, so its content can be changed.
   Status begin_new_cluster();
+  // Between these two, for a takeover. Does nothing if an earlier attempt got this far.
+  Status note_lineage(const Lineage& lineage);
+  // The node goes on in the cluster that has taken over from its own. Its state stays as it is.
+  Status follow_takeover(std::string cluster, const Lineage& lineage);
+  bool unfinished() const { return unfinished_; }
   Status save_identity() const { return write_identity(kFormat); }
 
   const std::string& path() const { return path_; }
@@ -63,6 +72,10 @@ class DataFolder {
   const std::string& cluster() const { return cluster_; }
   // The cluster that this node left to form its own; empty if there is none.
   const std::string& former_cluster() const { return former_cluster_; }
+  // The last few clusters before that.
+  const std::vector<std::string>& earlier_clusters() const { return earlier_clusters_; }
+  // Only if the cluster was made by a takeover.
+  const std::optional<Lineage>& lineage() const { return lineage_; }
   // Begins a new incarnation and stores its number durably. The number is above `least` and above
   // all earlier numbers of this folder. A copy of the folder gets a different one.
   Result<replica::Incarnation> begin_incarnation(uint64_t least);
@@ -96,6 +109,7 @@ class DataFolder {
   DataFolder(std::string path, net::Fd lock) : path_(std::move(path)), lock_(std::move(lock)) {}
 
   static Result<DataFolder> lock(const std::string& path);
+  void leave_for(std::string cluster);
   Status read_identity(const std::string& text);
   Status write_identity(std::string_view format) const;
   Result<uint64_t> last_incarnation() const;
@@ -106,6 +120,8 @@ class DataFolder {
   raft::NodeId node_;
   std::string cluster_;
   std::string former_cluster_;
+  std::vector<std::string> earlier_clusters_;
+  std::optional<Lineage> lineage_;
   bool unfinished_ = false;
   bool is_new_ = false;
   bool joined_ = false;

@@ -17,7 +17,12 @@ Status form_cluster(storage::Store& store, const raft::Member& self, bool hold_l
   raft::Configuration configuration;
   configuration.voters = {self.id};
   configuration.members = {self};
-  if (!hold_level) configuration.level = kFeatureLevelMax;
+  configuration.members[0].replica = false;
+  if (hold_level) {
+    configuration.members[0].site.clear();
+  } else {
+    configuration.level = kFeatureLevelMax;
+  }
   std::unique_ptr<storage::Writer> writer = store.new_writer();
   storage::Transaction& transaction = writer->begin();
   transaction.set_configuration(configuration);

@@ -106,7 +106,7 @@ class FirstStart {
   const std::vector<std::string> listed_ = listed_addresses(config_);
   const std::string list_text_ = fmt::format("{}", fmt::join(listed_, ", "));
   const Asker asker_;
-  Founding founding_{random_u64() | 1};
+  Founding founding_{random_u64() | 1, config_.raft.replica};
   EmptyPort port_{founding_.own()};
   std::unique_ptr<peer::Network> network_;
   std::string own_address_;
@@ -200,6 +200,9 @@ Result<std::optional<std::string>> FirstStart::run(const GoOnWaiting& go_on) {
 Result<std::optional<std::string>> find_cluster(const Config& config, const GoOnWaiting& go_on) {
   if (access_of(config).closed()) {
     return fail("can't join the cluster at {}: {}. {}", config.raft.join, kWhyClosed, kHowToOpen);
+  }
+  if (config.raft.join.empty()) {
+    return fail("a replica can't found a cluster: list the members in raft.join");
   }
   for (const std::string& listed : listed_addresses(config)) {
     const Result<net::Address> address = net::parse_address(listed);

@@ -60,6 +60,11 @@ void Joiner::add(Add& request) {
                            request.address, context_.self.peer_address));
   }
   replica::AddMember change{{other.node, request.address, other.client_address}, std::nullopt};
+  const Answered<std::string> kind = context_.asker.ask(request.address, {"kind"});
+  if (!kind && kind.error().kind != QuestionError::Kind::kUnknownQuestion) {
+    return request.done(false, "ERR " + kind.error().message);
+  }
+  change.member.replica = kind == "replica";
   if (context_.state.feature_level.load() > 0) {
     change.supported_level = context_.asker.ask_levels(request.address).supported;
   }
@@ -75,9 +80,16 @@ void Joiner::look() {
         fmt::format("node {} runs at {} already, and this data folder is a copy of its own",
                     member->id, member->peer_address));
   }
-  const bool moved = *member != context_.self && !context_.self.peer_address.empty();
+  const raft::Member& self = context_.self;
+  const bool moved = !self.peer_address.empty() && (member->peer_address != self.peer_address ||
+                                                    member->client_address != self.client_address);
   search(false);
-  if (moved && !stopping_.load() && !own_address_is_taken()) announce_addresses();
+  if (stopping_.load()) return;
+  if (moved) {
+    if (!own_address_is_taken()) announce_addresses();
+  } else if (member->site != self.site && context_.state.feature_level.load() >= kSites) {
+    announce(replica::NameSite{self.id, self.site}, fmt::format("the site '{}'", self.site));
+  }
 }
 
 // With `joins`, the nodes that it meets are asked to add this one.
@@ -118,8 +130,16 @@ void Joiner::other_cluster_at(const std::string& address, const std::string& clu
 bool Joiner::ask_to_be_added(const std::string& address) {
   using Kind = QuestionError::Kind;
   replica::AddMember request{context_.self, std::nullopt};
+  const uint32_t level = context_.asker.ask_levels(address).cluster;
+  if (level < kSites && request.member.replica) {
+    trouble_at(address, fmt::format("a replica needs feature level {}, and that node is at {}: "
+                                    "upgrade all members",
+                                    kSites, level));
+    return false;
+  }
+  if (level < kSites) request.member.site.clear();
   // Members that do not know levels would mistake a request with a level for another one.
-  if (context_.asker.ask_levels(address).cluster > 0) request.supported_level = kFeatureLevelMax;
+  if (level > 0) request.supported_level = kFeatureLevelMax;
   Answered<std::string> added = context_.asker.ask(address, encode(request));
   // The node that was asked is joining too, and does not know the cluster's level yet.
   if (!added && !request.supported_level && added.error().kind == Kind::kLevelNeeded) {
@@ -174,15 +194,18 @@ bool Joiner::own_address_is_taken() {
   return true;
 }
 
+void Joiner::announce(replica::AdminRequest request, const std::string& place) {
+  if (change_under_way_.exchange(true)) return;
+  log_info("telling the cluster that this node is at {}", place);
+  auto done = [this](bool ok, const std::string& text) {
+    if (!ok) log_warning("changing this node's address: {}", text);
+    change_under_way_.store(false);
+  };
+  context_.raft.post(replica::RaftStage::Change{std::move(request), done});
+}
+
 void Joiner::announce_addresses() {
-  if (!change_under_way_.exchange(true)) {
-    log_info("telling the cluster that this node is at {}", context_.self.peer_address);
-    auto done = [this](bool ok, const std::string& text) {
-      if (!ok) log_warning("changing this node's address: {}", text);
-      change_under_way_.store(false);
-    };
-    context_.raft.post(replica::RaftStage::Change{replica::MoveMember{context_.self}, done});
-  }
+  announce(replica::MoveMember{context_.self}, context_.self.peer_address);
   if (context_.state.leader_id.load() != 0) return;
   // A leader of an older version does not search, so it still dials the old address. Any member
   // forwards the request.

@@ -1,6 +1,6 @@
 // Joiner: the work on membership that has to wait for other nodes, on the thread "joiner". It
 // searches for members that are missing, makes this node join, tells the cluster when this node's
-// addresses have changed, and carries out RAFT ADD.
+// addresses or site have changed, and carries out RAFT ADD.
 #pragma once
 
 #include <atomic>
@@ -68,6 +68,7 @@ class Joiner final : private Stage {
   void trouble_at(const std::string& address, const std::string& why);
   bool runs_elsewhere(const raft::Member& self) const;
   bool own_address_is_taken();
+  void announce(replica::AdminRequest request, const std::string& place);
   void announce_addresses();
   void leave(std::string why);
 

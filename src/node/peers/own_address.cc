@@ -119,6 +119,8 @@ std::vector<std::string> listed_addresses(const Config& config) {
 raft::Member advertised_member(const Config& config, raft::NodeId id, uint16_t peer_port) {
   raft::Member member;
   member.id = id;
+  member.site = config.node.site;
+  member.replica = config.raft.replica;
   const std::string host = own_host(config, peer_port);
   if (peer_port != 0) {
     member.peer_address =

@@ -52,9 +52,12 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
                                            const Certificates& certificates,
                                            std::function<void(std::string)> end) {
   std::unique_ptr<Peers> peers(new Peers(config, folder, state, certificates, std::move(end)));
-  const peer::Identity identity{folder.node(), folder.cluster(), access_of(config),
+  const peer::Identity identity{folder.node(),
+                                folder.cluster(),
+                                access_of(config),
                                 folder.former_cluster(),
-                                [&certificates] { return certificates.for_peers(); }};
+                                [&certificates] { return certificates.for_peers(); },
+                                folder.earlier_clusters()};
   const auto oldest_version = [raw = peers.get()] { return raw->asker_.oldest_version(); };
   peer::NetworkOptions options;
   options.oldest_version = oldest_version;
@@ -99,6 +102,15 @@ void Peers::attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter) 
                       .raft = raft,
                       .members = [this] { return members(); },
                       .leave = [this](const std::string& why) { leave(why); }});
+  takeover_ = std::make_unique<Takeover>(
+      Takeover::Context{.folder = folder_,
+                        .site = self_.site,
+                        .asker = asker_,
+                        .addresses = *addresses_,
+                        .state = state_,
+                        .raft = raft,
+                        .hears_leader = [this] { return hears_from_leader(state_); },
+                        .restart = [this] { on_takeover_(std::nullopt); }});
 }
 
 void Peers::start() {
@@ -108,6 +120,7 @@ void Peers::start() {
   large_messages_->start();
   network_->start();
   joiner_->start();
+  takeover_->start();
   post_look();
 }
 
@@ -117,6 +130,7 @@ void Peers::stop() {
   if (receiver_) receiver_->stop();
   if (sender_) sender_->stop();
   if (joiner_) joiner_->stop();
+  if (takeover_) takeover_->stop();
 }
 
 void Peers::send(raft::NodeId to, peer::Message message) {
@@ -128,11 +142,15 @@ bool Peers::reaches(raft::NodeId member) const {
       [member](const replica::AddressBook& book) { return book.is_linked(member); });
 }
 
-std::vector<raft::NodeId> Peers::reached_members() const {
+std::vector<raft::NodeId> Peers::reached_members(Audience audience) const {
   const std::shared_ptr<const Members> all = members();
+  const raft::Member* self = raft::find_member(*all, self_.id);
   std::vector<raft::NodeId> reached;
   for (const raft::Member& member : *all) {
-    if (member.id != self_.id && reaches(member.id)) reached.push_back(member.id);
+    const bool near =
+        !member.replica || (self != nullptr && self->replica && self->site == member.site);
+    if (member.id == self_.id || (audience == Audience::kNear && !near)) continue;
+    if (reaches(member.id)) reached.push_back(member.id);
   }
   return reached;
 }
@@ -178,24 +196,26 @@ void Peers::send_snapshot(const raft::Member& member, raft::Index at_least) {
   const Members links = addresses_->links();
   const raft::Member* link = raft::find_member(links, member.id);
   const raft::Member peer = link != nullptr ? *link : member;
-  // Only one snapshot is sent at a time. A member that has to wait asks again.
-  if (sending_.exchange(true))
-    return raft_->post(replica::RaftStage::SnapshotSent{peer.id, {}, false});
+  auto may_go_on = snapshot_turns_.begin(member.replica);
+  if (!may_go_on) return raft_->post(replica::RaftStage::SnapshotSent{peer.id, {}, false});
   log_info("node {} at {} needs a snapshot", peer.id, peer.peer_address);
-  snapshotter_->post_stream(at_least, [this, peer](Result<replica::SnapshotSource> source) {
+  snapshotter_->post_stream(at_least, [this, peer, may_go_on = std::move(*may_go_on)](
+                                          Result<replica::SnapshotSource> source) {
     if (!source) {
       log_warning("no snapshot for node {}: {}", peer.id, source.error().message);
-      sending_.store(false);
+      snapshot_turns_.end();
       return raft_->post(replica::RaftStage::SnapshotSent{peer.id, {}, false});
     }
     const raft::EntryId last = source->meta.last;
-    sender_->send(peer.id, peer.peer_address, std::move(source->files), std::move(source->meta),
-                  [this, id = peer.id, last](Status sent) {
-                    if (sent) log_info("node {} has the snapshot at index {}", id, last.index);
-                    if (!sent) log_warning("snapshot for node {}: {}", id, sent.error().message);
-                    sending_.store(false);
-                    raft_->post(replica::RaftStage::SnapshotSent{id, last, sent.has_value()});
-                  });
+    sender_->send(
+        peer.id, peer.peer_address, std::move(source->files), std::move(source->meta),
+        [this, id = peer.id, last](Status sent) {
+          if (sent) log_info("node {} has the snapshot at index {}", id, last.index);
+          if (!sent) log_warning("snapshot for node {}: {}", id, sent.error().message);
+          snapshot_turns_.end();
+          raft_->post(replica::RaftStage::SnapshotSent{id, last, sent.has_value()});
+        },
+        may_go_on);
   });
 }
 
@@ -211,6 +231,25 @@ Status Peers::install(replica::Snapshot snapshot) {
 void Peers::leave(const std::string& why) {
   end(fmt::format("{}: stopping. No node can use its data folder {} any more", why,
                   folder_.path()));
+}
+
+void Peers::peer_refused_us(raft::NodeId, std::string why) {
+  if (std::optional<Invitation> invitation = Invitation::parse(why))
+    return on_takeover_(std::move(invitation));
+  // Otherwise this node would serve again if it were restarted out of the new cluster's reach.
+  if (why.find(peer::kGivenUp) != std::string::npos && !ended_.load()) {
+    if (Status noted = folder_.note_stopped(why); !noted) log_error("{}", noted.error().message);
+  }
+  leave(why);
+}
+
+// Until its first snapshot, a node that follows a takeover has the members of the former cluster.
+std::optional<std::string> Peers::farewell_to(raft::NodeId from, const std::string& usual) {
+  const std::optional<Lineage>& lineage = folder_.lineage();
+  if (!lineage) return usual;
+  if (state_.commit_index.load() < lineage->begins_at.value()) return std::nullopt;
+  if (raft::find_member(*members(), from) == nullptr) return usual;
+  return Invitation{folder_.cluster(), *lineage}.text();
 }
 
 void Peers::end(std::string message) {
@@ -273,6 +312,7 @@ void Peers::outsider_request(std::vector<std::string> words,
   if (is("identify", 1)) return answer(true, identification());
   if (is("members", 1)) return answer(true, links_text(addresses_->links()));
   if (is("instance", 1)) return answer(true, instance_);
+  if (is("kind", 1)) return answer(true, self_.replica ? "replica" : "learner");
   if (is("level", 1)) {
     return answer(true, fmt::format("{} {}", state_.feature_level.load(), kFeatureLevelMax));
   }
@@ -283,10 +323,11 @@ void Peers::outsider_request(std::vector<std::string> words,
     }
     return answer(true, identification() + "\n" + links_text(addresses_->links()));
   }
-  if (is("add", 4) || is("add", 5)) {
-    if (bypasses_users()) {
+  if (is("add", 4) || is("add", 5) || is("add", 7) || Takeover::is_question(words)) {
+    if (bypasses_users() && words[0] != "standing") {
       return answer(false, "ERR this cluster has users: set raft.secret or tls.peers on all nodes");
     }
+    if (words[0] != "add") return takeover_->post_question(std::move(words), std::move(answer));
     return raft_->post(
         replica::RaftStage::Change{replica::decode_admin_request(words), std::move(answer)});
   }

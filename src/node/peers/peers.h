@@ -6,6 +6,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,8 @@
 #include "node/peers/joiner.h"
 #include "node/peers/large_messages.h"
 #include "node/peers/second_cluster.h"
+#include "node/peers/snapshot_turns.h"
+#include "node/recovery/takeover.h"
 #include "peer/network.h"
 #include "peer/snapshot_receiver.h"
 #include "peer/snapshot_sender.h"
@@ -51,6 +54,11 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
     on_diverged_ = std::move(diverged);
     on_rebuilt_ = std::move(rebuilt);
   }
+  // `restart` is called on any thread if this node takes over, or, with an invitation, follows one
+  // that has. Call this before attach().
+  void on_takeover(std::function<void(std::optional<Invitation>)> restart) {
+    on_takeover_ = std::move(restart);
+  }
   // Sets who gets the notes of server::Surveys, on the network's thread. Call this before start().
   using SurveyNote = std::function<void(raft::NodeId from, std::vector<std::string> note)>;
   void on_survey_note(SurveyNote heard) { on_survey_note_ = std::move(heard); }
@@ -61,11 +69,14 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   void post_look() { joiner_->post_look(); }
 
   bool reaches(raft::NodeId member) const override;
-  std::vector<raft::NodeId> reached_members() const override;
+  std::vector<raft::NodeId> reached_members(Audience audience) const override;
   void set_users_required(bool required) override;
   void broadcast(peer::Message message) override { network_->post_send_all(std::move(message)); }
   void post_add(std::string address, replica::AdminDone done) override {
     joiner_->post_add(std::move(address), std::move(done));
+  }
+  void post_takeover(bool confirmed, TakeoverDone done) override {
+    takeover_->post_command(confirmed, std::move(done));
   }
 
   void send(raft::NodeId to, peer::Message message) override;
@@ -86,12 +97,13 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   void peer_sends_much() override { raft_->post(replica::RaftStage::Receiving{}); }
   void peer_linked(raft::NodeId peer) override;
   void peer_unlinked(raft::NodeId peer) override;
-  void peer_refused_us(raft::NodeId, std::string why) override { leave(why); }
+  void peer_refused_us(raft::NodeId, std::string why) override;
   void dialled_by_other_cluster(const peer::Greeting& greeting) override;
   void snapshot_stream(raft::NodeId from, net::Socket socket, std::string already_read) override;
   void outsider_request(std::vector<std::string> words,
                         std::function<void(bool ok, std::string text)> answer) override;
   std::string refusal_of(raft::NodeId from) override;
+  std::optional<std::string> farewell_to(raft::NodeId from, const std::string& usual) override;
   void peer_note(peer::NoteSeverity severity, std::string text) override;
 
   // Runs on the receiver's thread, and blocks until the snapshot is installed.
@@ -114,6 +126,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   const std::function<void(std::string)> on_end_;
   std::function<void(std::string)> on_diverged_;
   std::function<void()> on_rebuilt_;
+  std::function<void(std::optional<Invitation>)> on_takeover_;
   SurveyNote on_survey_note_;
   raft::Member self_;
   Asker asker_;
@@ -124,12 +137,14 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   std::unique_ptr<peer::SnapshotSender> sender_;
   std::unique_ptr<peer::SnapshotReceiver> receiver_;
   std::unique_ptr<Joiner> joiner_;
+  std::unique_ptr<Takeover> takeover_;
   std::unique_ptr<LargeMessages> large_messages_;
   replica::RaftStage* raft_ = nullptr;
   replica::Snapshotter* snapshotter_ = nullptr;
   std::atomic<bool> users_required_{false};
   std::atomic<bool> ended_{false};
-  std::atomic<bool> sending_{false};
+  const SystemClock clock_{};
+  SnapshotTurns snapshot_turns_{clock_, state_};
 };
 
 }  // namespace kvorum::server

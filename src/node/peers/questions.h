@@ -24,9 +24,11 @@ namespace kvorum::server {
 //   "level"                    the cluster's feature level, and the highest that the node supports
 //   "identify"                 cluster id, node id, client address
 //   "instance"                 node id, and a random word for this process
+//   "kind"                     "replica" or "learner": how the node wants to join
 //   "members"                  a line for each of the node's links: node id, peer address
 //   "meet" cluster id address  a line as for "identify", then "members"; tells who is asking
 //   "add" ...                  replica/members/admin_request.h
+//   "standing", "promise" ..., "take-over" ...      recovery/takeover.h
 //
 // Versions that do not know a question answer with an error that begins like this one.
 inline constexpr std::string_view kUnknownQuestion = "ERR unknown question";

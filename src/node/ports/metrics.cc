@@ -5,6 +5,7 @@
 
 #include "frontend/http/metrics_text.h"
 #include "raft/configuration.h"
+#include "replica/members/membership.h"
 
 namespace kvorum::server {
 
@@ -28,6 +29,7 @@ void process_metrics(http::MetricsText& out, const NodeIdentity& identity,
 
 std::string_view role_label(bool leads, const raft::CoreStatus& status) {
   if (leads) return "leader";
+  if (raft::is_replica(status.configuration, status.id)) return "replica";
   if (raft::contains(status.configuration.learners, status.id)) return "learner";
   const bool campaigns =
       status.role == raft::Role::kCandidate || status.role == raft::Role::kPreCandidate;
@@ -45,18 +47,39 @@ void raft_metrics(http::MetricsText& out, const replica::NodeState& state,
   out.gauge("raft_applied_index", state.applied_index, "The last entry that was executed.");
   out.gauge("raft_checkpoint_index", state.checkpoint_index, "The last entry in the checkpoint.");
   out.begin("raft_role", "gauge", "1 for the role of this node.");
-  for (std::string_view role : {"leader", "follower", "candidate", "learner"}) {
+  for (std::string_view role : {"leader", "follower", "candidate", "learner", "replica"}) {
     out.sample(http::label("role", role), role == role_label(leads, status));
   }
   out.begin("raft_members", "gauge", "Members of the cluster.");
   out.sample(http::label("kind", "voter"), status.configuration.voters.size());
-  out.sample(http::label("kind", "learner"), status.configuration.learners.size());
+  const auto replicas = static_cast<size_t>(
+      std::ranges::count(status.configuration.members, true, &raft::Member::replica));
+  out.sample(http::label("kind", "learner"), status.configuration.learners.size() - replicas);
+  out.sample(http::label("kind", "replica"), replicas);
   if (!leads) return;
   out.begin("raft_member_lag_entries", "gauge", "Entries of the leader that a member lacks.");
   for (const raft::PeerStatus& member : status.progress) {
     if (member.id == status.id) continue;
     out.sample(http::label("member", std::to_string(member.id.value())),
                status.last.index.value() - member.match.value());
+  }
+}
+
+void lag_metrics(http::MetricsText& out, const NodeServices& node, const raft::CoreStatus& status) {
+  const Monotonic now = node.clock.monotonic();
+  if (const std::optional<Monotonic> staleness = node.state.staleness(now)) {
+    out.begin("raft_staleness_seconds", "gauge", "Time since this node was last up to date.");
+    out.seconds({}, *staleness);
+  }
+  if (status.progress.empty()) return;
+  out.begin("raft_member_lag_seconds", "gauge", "Age of the oldest entry that a member lacks.");
+  for (const raft::PeerStatus& progress : status.progress) {
+    const raft::Member& member = *raft::find_member(status.configuration.members, progress.id);
+    const std::chrono::milliseconds lag(replica::lag_ms(progress, node.state.cluster_time.at(now)));
+    out.seconds(fmt::format("{},{},{}", http::label("member", std::to_string(member.id.value())),
+                            http::label("kind", replica::kind_of(status, member)),
+                            http::label("site", member.site)),
+                lag);
   }
 }
 
@@ -139,6 +162,7 @@ std::string metrics_text(const NodeServices& node, const Config& config,
   http::MetricsText out;
   process_metrics(out, node.identity, samples);
   raft_metrics(out, node.state, samples.raft);
+  lag_metrics(out, node, samples.raft);
   storage_metrics(out, node.state, config, samples);
   client_metrics(out, config, samples.loops);
   error_metrics(out, samples.loops);

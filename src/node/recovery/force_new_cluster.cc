@@ -2,21 +2,31 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <iterator>
 #include <memory>
 #include <utility>
 
+#include "base/logger.h"
+#include "config/read_file.h"
 #include "node/folder/data_folder.h"
 #include "node/folder/stored_state.h"
+#include "node/recovery/takeover_plan.h"
 #include "peer/network.h"
 #include "raft/configuration.h"
 #include "replica/entry_execution.h"
+#include "server/commands/command_rows.h"
+#include "storage/store/store_folder.h"
 
 namespace kvorum::server {
 
 namespace {
 
 constexpr std::chrono::milliseconds kSilenceTimeout{1000};
+// Whatever the other members have received, their logs end before the new cluster's begins. So they
+// follow its leader, and replace their state with a snapshot.
+constexpr uint64_t kTermsSkipped = uint64_t{1} << 20;
+constexpr uint64_t kIndexesSkipped = uint64_t{1} << 40;
 
 // The end of the log.
 struct LogEnd {
@@ -36,27 +46,6 @@ LogEnd end_of(const storage::AppliedState& applied, const storage::WalRecovery& 
     if (raft::decode(entry->data, configuration)) end.configuration = std::move(configuration);
   }
   return end;
-}
-
-// All other members of `before` are recorded as removed, so that no late request adds one again.
-raft::Configuration alone(const raft::Configuration& before, raft::NodeId self) {
-  raft::Configuration configuration;
-  configuration.voters = {self};
-  configuration.removed = before.removed;
-  configuration.level = before.level;
-  for (const raft::Member& member : before.members) {
-    if (member.id == self) {
-      configuration.members = {member};
-    } else if (!raft::contains(configuration.removed, member.id)) {
-      configuration.removed.push_back(member.id);
-    }
-  }
-  if (configuration.members.empty()) configuration.members = {{self, "", ""}};
-  if (configuration.removed.size() > raft::kRemovedRemembered) {
-    configuration.removed.erase(configuration.removed.begin(),
-                                configuration.removed.end() - raft::kRemovedRemembered);
-  }
-  return configuration;
 }
 
 // A member that still runs would continue the old cluster, or could do so together with this one.
@@ -86,14 +75,15 @@ SurvivorReport report_on(const DataFolder& folder, const StoredState& stored, co
 }
 
 // The first entry of the new cluster. No log has it, so the state is never that of an empty log.
-raft::EntryPtr founding_entry(const DataFolder& folder, const StoredState& stored,
-                              const LogEnd& end) {
+raft::EntryPtr founding_entry(const StoredState& stored, const LogEnd& end,
+                              const TakeoverPlan& plan) {
   const raft::Term term = std::max(stored.recovery.hard_state.term, end.last.term).next();
   auto entry = std::make_shared<raft::Entry>();
   entry->id = {term, end.last.index.next()};
+  if (plan.kept.size() > 1) entry->id = {term + kTermsSkipped, end.last.index + kIndexesSkipped};
   entry->kind = raft::EntryKind::kConfiguration;
   entry->stamp = end.stamp;
-  entry->data = raft::encode(alone(end.configuration, folder.node()));
+  entry->data = raft::encode(after_takeover(end.configuration, plan));
   return entry;
 }
 
@@ -101,9 +91,9 @@ raft::EntryPtr founding_entry(const DataFolder& folder, const StoredState& store
 // may have uncommitted entries, so the folder leaves its cluster first.
 Result<storage::AppliedState> leave_with_log(DataFolder& folder, StoredState stored,
                                              const LogEnd& end, const command::CommandTable& table,
-                                             RevisionsUsed used) {
+                                             const TakeoverPlan& plan, RevisionsUsed used) {
   std::vector<raft::EntryPtr>& entries = stored.recovery.entries;
-  entries.push_back(founding_entry(folder, stored, end));
+  entries.push_back(founding_entry(stored, end, plan));
   storage::AppliedState expected = stored.store->applied_state();
   expected.stamp = end.stamp;
   Status ready = replica::check_executable(table, entries);
@@ -140,7 +130,48 @@ Result<Survivor> open_survivor(const Config& config) {
   return Survivor{std::move(*folder), std::move(*stored), std::move(end), std::move(report)};
 }
 
+Status take_over(DataFolder& folder, const Config& config, const TakeoverPlan& plan) {
+  Result<StoredState> stored = open_stored_state(folder, config);
+  if (!stored) return tl::unexpected(stored.error());
+  const LogEnd end = end_of(stored->store->applied_state(), stored->recovery);
+  command::CommandTable table;
+  add_all_rows(table);
+  const auto state = leave_with_log(folder, std::move(*stored), end, table, plan, std::nullopt);
+  if (!state) return tl::unexpected(state.error());
+  const EventId last_id = std::max(state->history.last, EventId{state->revision, 0});
+  if (Status s = folder.note_lineage({state->applied.index, last_id, end.stamp}); !s) return s;
+  const auto begun = begin_cluster(folder, config, *state, *state->configuration, std::nullopt);
+  if (!begun) return tl::unexpected(begun.error());
+  log_warning(
+      "this node has taken over from cluster {}, with everything up to event {} at Unix time {} "
+      "ms. "
+      "Later writes are lost",
+      plan.cluster, folder.lineage()->last_id, folder.lineage()->last_time);
+  return ok();
+}
+
 }  // namespace
+
+Status finish_takeover(const Config& config) {
+  const std::string path = takeover_path(config.node.data_dir);
+  std::error_code error;
+  if (!std::filesystem::exists(path, error)) return ok();
+  Result<DataFolder> folder = DataFolder::open_existing(config.node.data_dir);
+  if (!folder) return tl::unexpected(folder.error());
+  const Result<std::string> text = config::read_file(path);
+  if (!text) return tl::unexpected(text.error());
+  const std::optional<TakeoverPlan> plan = TakeoverPlan::parse(*text);
+  if (!plan) return fail("{} is damaged: remove it, and use 'kvorum force-new-cluster'", path);
+  // Otherwise only this file was left to remove.
+  if (folder->unfinished() || folder->cluster() == plan->cluster) {
+    const Status taken = take_over(*folder, config, *plan);
+    if (!taken && folder->unfinished()) return fail("taking over: {}", taken.error().message);
+    if (!taken) log_error("the takeover has changed nothing: {}", taken.error().message);
+  }
+  std::filesystem::remove(path, error);
+  if (error) return fail("can't remove {}: {}", path, error.message());
+  return storage::sync_path(folder->path());
+}
 
 std::string SurvivorReport::text() const {
   std::string text = fmt::format(
@@ -171,8 +202,9 @@ Result<std::string> force_new_cluster(const Config& config, const command::Comma
   Result<Survivor> survivor = open_survivor(config);
   if (!survivor) return tl::unexpected(survivor.error());
   DataFolder& folder = survivor->folder;
+  const TakeoverPlan alone{folder.cluster(), folder.node(), "", {folder.node()}};
   const auto state =
-      leave_with_log(folder, std::move(survivor->stored), survivor->end, table, used);
+      leave_with_log(folder, std::move(survivor->stored), survivor->end, table, alone, used);
   if (!state) return tl::unexpected(state.error());
   Result<std::string> history = begin_cluster(folder, config, *state, *state->configuration, used);
   if (!history) return history;

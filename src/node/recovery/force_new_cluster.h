@@ -1,5 +1,5 @@
-// kvorum force-new-cluster: one surviving member continues alone after a majority was lost
-// permanently.
+// A surviving member begins a new cluster after a majority was lost permanently: alone, by
+// `kvorum force-new-cluster`, or with others, at the end of a takeover.
 #pragma once
 
 #include <string>
@@ -31,5 +31,13 @@ Result<SurvivorReport> examine_survivor(const Config& config);
 // operator.
 Result<std::string> force_new_cluster(const Config& config, const command::CommandTable& table,
                                       RevisionsUsed used);
+
+// The file with the TakeoverPlan.
+inline std::string takeover_path(const std::string& data_folder) {
+  return data_folder + "/takeover";
+}
+// Call this before a node opens its folder. If that has a plan, it is carried out, from wherever an
+// earlier attempt was interrupted.
+Status finish_takeover(const Config& config);
 
 }  // namespace kvorum::server

@@ -25,10 +25,9 @@ void LoopGroup::start() {
   for (auto& loop : loops_) loop->start();
 }
 
-bool LoopGroup::wind_down(Monotonic now, const Config& config) {
+bool LoopGroup::wind_down(Monotonic now, std::chrono::milliseconds timeout) {
   if (!wind_down_until_) {
     // By then every write has a reply, if only an error.
-    const std::chrono::milliseconds timeout(config.server.request_timeout_ms);
     wind_down_until_ = now + std::min(timeout, kWindDownMax) + kWindDownSending;
     post_all([](ClientLoop& loop) { loop.wind_down().begin(); });
   }

@@ -25,7 +25,7 @@ class LoopGroup final : public replica::ClientGateway {
   void start();
   // A planned stop: call this regularly, on one thread, until it returns true, and then stop().
   // True once the commands that had begun are answered (WindDown), or that has taken too long.
-  bool wind_down(Monotonic now, const Config& config);
+  bool wind_down(Monotonic now, std::chrono::milliseconds timeout);
   void stop();
 
   size_t size() const { return loops_.size(); }

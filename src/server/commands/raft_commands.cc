@@ -1,10 +1,11 @@
-// RAFT STATUS, MEMBERS, ADD, REMOVE, PROMOTE, TRANSFER, SNAPSHOT, BACKUP: shows and administers the
-// cluster.
+// The subcommands of RAFT: they show and administer the cluster.
 
 #include <algorithm>
 #include <optional>
 #include <string>
 
+#include "base/feature_level.h"
+#include "command/parse.h"
 #include "net/connection.h"
 #include "raft/configuration.h"
 #include "replica/backup.h"
@@ -54,6 +55,8 @@ void write_map(resp::ReplyWriter& reply, const std::vector<Pair>& pairs) {
 std::vector<Pair> describe(const raft::CoreStatus& status, NodeServices& node) {
   const replica::NodeState& state = node.state;
   int64_t lease_ms = (state.lease_until_ns.load() - node.clock.monotonic().count()) / 1'000'000;
+  const raft::Member* self = raft::find_member(status.configuration.members, status.id);
+  const std::optional<Monotonic> staleness = state.staleness(node.clock.monotonic());
   return {
       {"node", fmt::format("{}", status.id)},
       {"cluster", node.identity.cluster},
@@ -71,6 +74,12 @@ std::vector<Pair> describe(const raft::CoreStatus& status, NodeServices& node) {
       {"wal_segments", std::to_string(state.wal_segments.load())},
       {"snapshot_index", std::to_string(state.checkpoint_index.load())},
       {"snapshot_bytes", std::to_string(node.store.stats().file_bytes)},
+      {"kind", std::string(self != nullptr ? replica::kind_of(status, *self) : "learner")},
+      {"site", self != nullptr ? self->site : ""},
+      {"staleness_ms",
+       staleness ? std::to_string(*staleness / std::chrono::milliseconds(1)) : "unknown"},
+      {"takeover_last_id", node.identity.takeover_last_id},
+      {"takeover_last_time_ms", std::to_string(node.identity.takeover_last_time)},
   };
 }
 
@@ -88,17 +97,17 @@ void write_members(resp::ReplyWriter& reply, const raft::CoreStatus& status,
   const std::vector<raft::Member> members = replica::members_to_show(status);
   reply.array(members.size());
   for (const raft::Member& member : members) {
-    const bool voter = raft::contains(replica::committed_voters(status), member.id);
     std::vector<Pair> pairs = {
         {"id", fmt::format("{}", member.id)},
         {"peer_address", member.peer_address},
         {"client_address", member.client_address},
-        {"kind", voter ? "voter" : "learner"},
+        {"kind", std::string(replica::kind_of(status, member))},
         {"leader", member.id == status.leader ? "yes" : "no"},
     };
     const replica::MemberFacts facts = replica::facts_about(member.id, report);
     for (const auto& [name, value] : facts) pairs.push_back({name, value});
     pairs.push_back({"reachable", peers.reaches(member.id) ? "yes" : "no"});
+    pairs.push_back({"site", member.site});
     write_map(reply, pairs);
   }
 }
@@ -168,6 +177,26 @@ void change(ClientContext& client, Args args) {
   client.node().raft.post(replica::RaftStage::Change{Request{node}, answer_change(client.defer())});
 }
 
+void move_voters(ClientContext& client, Args args) {
+  client.node().raft.post(replica::RaftStage::Change{replica::MoveVoters{std::string(args[2])},
+                                                     answer_change(client.defer())});
+}
+
+void take_over(ClientContext& client, Args args) {
+  const bool confirmed = args.size() == 3 && command::is_word(args[2], "yes");
+  if (args.size() > 2 && !confirmed)
+    return client.reply().error("ERR expected RAFT TAKEOVER [YES]");
+  client.node().peers.post_takeover(
+      confirmed, [deferred = client.defer()](const Result<TakeoverReport>& report) {
+        deferred.reply([&](resp::ReplyWriter& reply) {
+          if (!report) return reply.error(report.error().message);
+          std::vector<Pair> pairs;
+          for (const auto& [name, value] : *report) pairs.push_back({name, value});
+          write_map(reply, pairs);
+        });
+      });
+}
+
 void check(ClientContext& client, Args) {
   client.node().raft.post(
       replica::RaftStage::Change{replica::CompareStates{}, answer_change(client.defer())});
@@ -189,6 +218,13 @@ void help(ClientContext& client, Args) {
       "PROMOTE <id>",
       "    Make a learner a voter as soon as it has caught up, also when their number becomes "
       "even.",
+      "DEMOTE <id>",
+      "    Make a member a read replica, which has no vote until it is promoted.",
+      "MOVE <site>",
+      "    Move the voters and the leader to a site. Members elsewhere become read replicas.",
+      "TAKEOVER [YES]",
+      "    If the voters are gone: go on with the members that answer, with voters at this site.",
+      "    Writes that none of them has are lost. Without YES, only show what would happen.",
       "TRANSFER [<id>]",
       "    Hand leadership over, to that voter or to the one that is furthest.",
       "CHECK",
@@ -223,6 +259,16 @@ constexpr CommandSpec kRaftRows[] = {
               "Remove a member", "id", change<replica::RemoveMember>),
     local_row(kServerAdmin, "raft|promote", 3, "7.0.0", "O(1), and until the learner has caught up",
               "Make a learner a voter", "id", change<replica::PromoteMember>),
+    at_level(
+        kSites,
+        local_row(kServerAdmin, "raft|demote", 3, "7.0.0", "O(1), and as long as the change takes",
+                  "Make a member a read replica", "id", change<replica::DemoteMember>)),
+    at_level(kSites, local_row(kServerAdmin, "raft|move", 3, "7.0.0",
+                               "O(1), and until the site has caught up",
+                               "Move the voters and the leader to a site", "site", move_voters)),
+    local_row(kServerAdmin.with(kLoadingStale), "raft|takeover", -2, "7.0.0",
+              "O(N) where N is the number of members", "Go on without voters that are lost",
+              "[YES]", take_over),
     local_row(kServerAdmin, "raft|transfer", -2, "7.0.0", "O(1), and as long as it takes",
               "Hand leadership over", "[id]", change<replica::TransferLeadership>),
     at_level(

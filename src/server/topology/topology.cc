@@ -14,7 +14,7 @@ const Topology::Member* Topology::find(raft::NodeId id) const {
 std::vector<const Topology::Member*> Topology::replicas() const {
   std::vector<const Member*> found;
   for (const Member& member : members) {
-    if (member.id != leader) found.push_back(&member);
+    if (member.id != leader && !member.distant) found.push_back(&member);
   }
   return found;
 }

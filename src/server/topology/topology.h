@@ -20,6 +20,7 @@ struct Topology {
     uint64_t offset = 0;  // the last log index that it is known to have
     uint64_t silent_ms = 0;
     bool voter = false;
+    bool distant = false;  // a read replica at another site: clients are not sent there
     bool down = false;
   };
 

@@ -67,6 +67,8 @@ void TopologyTracker::update(const raft::CoreStatus& status) {
     member.name = member_name(node_.identity.cluster, member.id);
     member.client = *client;
     member.voter = raft::is_voter(status.configuration, member.id);
+    member.distant =
+        configured.replica && configured.site != config_->node.site && member.id != status.id;
     set_health(member, status, *before, now->leader);
   }
   // First, so that a client that reacts to a message finds the new state.

@@ -2,6 +2,7 @@
 
 const SILENT_TICKS = 100;
 const LAG_WARNING_ENTRIES = 1000;
+const LAG_WARNING_MS = 1000;  // Many entries are always on their way to a distant replica.
 const DISK_WARNING_BYTES = 2 ** 30;
 const ACTION_TIMEOUT_MS = 3600 * 1000;  // A backup copies the whole store.
 
@@ -14,7 +15,9 @@ const leaderless = () => cluster.info !== null && !(Number(cluster.info.raft_lea
 function trouble(member) {
   if (member.lag === 'unknown') return member.reachable === 'no' ? 'not reachable' : 'unknown';
   if (Number(member.last_contact_ticks) > SILENT_TICKS) return 'not answering';
-  if (Number(member.lag) > LAG_WARNING_ENTRIES) return 'behind';
+  const behind = member.kind === 'replica' ? Number(member.lag_ms) > LAG_WARNING_MS :
+    Number(member.lag) > LAG_WARNING_ENTRIES;
+  if (behind) return 'behind';
   if (Number(member.disk_free_bytes) < DISK_WARNING_BYTES) return 'low on disk space';
   return '';
 }
@@ -80,8 +83,8 @@ const MEMBER_ACTIONS = [{
 }, {
   label: 'Promote',
   subcommand: 'PROMOTE',
-  applies: (member) => member.kind === 'learner',
-  effect: 'This learner becomes a voter. That can raise the number of nodes that a write needs.',
+  applies: (member) => member.kind !== 'voter',
+  effect: 'This member becomes a voter. That can raise the number of nodes that a write needs.',
 }, {
   label: 'Remove',
   subcommand: 'REMOVE',
@@ -106,12 +109,18 @@ function memberRow(member) {
   const actions = MEMBER_ACTIONS.filter((action) => action.applies(member));
   return [
     [member.client_address, element('span', 'muted', own ? ' (this node)' : ''), small(member.id)],
-    member.leader === 'yes' ? badge('accent', 'leader') : badge('muted', member.kind),
+    [
+      member.leader === 'yes' ? badge('accent', 'leader') : badge('muted', member.kind),
+      small(member.site ?? ''),
+    ],
     [
       element('span', {'': 'good', unknown: 'muted'}[problem] ?? 'warn', `● ${state}`),
-      small(problem ? '' : member.why_learner),
+      small(problem || member.kind === 'replica' ? '' : member.why_learner),
     ],
-    member.lag === 'unknown' ? '–' : `${formatCount(member.lag)} entries`,
+    member.lag === 'unknown' ? '–' : [
+      `${formatCount(member.lag)} entries`,
+      small(member.kind === 'replica' ? `${formatCount(member.lag_ms)} ms` : ''),
+    ],
     [
       `${formatBytes(member.disk_used_bytes)} used`,
       small(`${formatBytes(member.disk_free_bytes)} free`),

@@ -95,7 +95,11 @@ void Surveys::ask_others(const SurveyWords& question, SurveyDone done) {
   if (loop_.node().state.feature_level.load() < kOneServer) return done({});
   const uint64_t number = next_number_++;
   Open& survey = open_[number] = {{}, {}, loop_.now() + kSurveyPatience, std::move(done)};
-  for (const raft::NodeId member : loop_.node().peers.reached_members()) {
+  // Every subscription waits for these two.
+  const bool hurries =
+      !question.empty() && (question[0] == survey::kFlush || question[0] == survey::kApplied);
+  for (const raft::NodeId member :
+       loop_.node().peers.reached_members(hurries ? Audience::kNear : Audience::kAll)) {
     if (silent_.contains(member)) continue;
     survey.missing.insert(member);
     send(member, number, question);

@@ -1,0 +1,138 @@
+// `kvorum takeover`: sends RAFT TAKEOVER, waits for the new cluster, and reports what it has.
+
+#include <map>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "base/parse_number.h"
+#include "cli/client_options.h"
+#include "cli/maintenance/contents.h"
+#include "cli/maintenance/subcommands.h"
+#include "cli/printing.h"
+
+namespace kvorum::maintenance {
+
+namespace {
+
+// Longer than a node takes to give up a change of the cluster.
+constexpr cli::Millis kRaftReplyPatience{70'000};
+constexpr cli::Millis kTakeoverPoll{50};
+
+using ReplyFields = std::map<std::string, std::string, std::less<>>;
+
+// An error reply leaves the connection open.
+client::Expected<ReplyFields> call_raft(client::Remote& node, const client::Request& request) {
+  auto sent = node.connect();
+  if (sent) sent = node.send(request);
+  if (!sent) return tl::unexpected(sent.error());
+  const auto reply = node.receive(cli::now() + kRaftReplyPatience);
+  if (!reply) return tl::unexpected(reply.error());
+  const std::optional<resp::Value>& value = *reply;
+  if (!value) {
+    node.disconnect();
+    return tl::unexpected(client::classify("UNCERTAIN the node did not answer in time"));
+  }
+  if (value->is_error()) return tl::unexpected(client::classify(value->text));
+  ReplyFields fields;
+  for (size_t i = 0; i + 1 < value->elements.size(); i += 2) {
+    fields[value->elements[i].text] = value->elements[i + 1].text;
+  }
+  return fields;
+}
+
+void print_now(const std::string& line) {
+  (void)cli::print_line(line);
+}
+
+std::string time_in(ReplyFields& fields, const char* name) {
+  return utc_text(parse_number<uint64_t>(fields[name]).value_or(0));
+}
+
+void print_takeover_plan(ReplyFields& plan) {
+  print_now(fmt::format("Members that go on:\n{}\nMembers that are given up:\n{}", plan["kept"],
+                        plan["given_up"]));
+  print_now(fmt::format("Node {} is the most advanced.", plan["leader"]));
+}
+
+Status preview_takeover(client::Remote& node) {
+  auto plan = call_raft(node, {"RAFT", "TAKEOVER"});
+  if (!plan) return tl::unexpected(plan.error());
+  print_takeover_plan(*plan);
+  print_now(
+      fmt::format("It has everything up to {}: event {}, and {} more entries of the log.\n{}.",
+                  time_in(*plan, "last_time_ms"), (*plan)["last_id"], (*plan)["later_entries"],
+                  (*plan)["warning"]));
+  return fail("nothing was changed. To take over, run the same command with --yes");
+}
+
+// Returns RAFT STATUS of a node that is up to date in the new cluster.
+Result<ReplyFields> await_new_cluster(client::Remote& node, const std::string& former,
+                                      cli::Deadline deadline) {
+  for (; cli::now() < deadline; std::this_thread::sleep_for(kTakeoverPoll)) {
+    auto status = call_raft(node, {"RAFT", "STATUS"});
+    if (!status) continue;
+    if ((*status)["cluster"] != former && !(*status)["takeover_last_id"].empty() &&
+        (*status)["leader"] != "0" && (*status)["staleness_ms"] != "unknown") {
+      return std::move(*status);
+    }
+  }
+  return fail("the new cluster has no leader yet: read the log of the most advanced node");
+}
+
+Status await_voters(client::Remote& node, const std::string& site, cli::Deadline deadline) {
+  for (;; std::this_thread::sleep_for(kTakeoverPoll)) {
+    const auto moved = call_raft(node, {"RAFT", "MOVE", site});
+    if (moved) return ok();
+    if (cli::now() >= deadline || (moved.error().is_reply() && !moved.error().is_temporary())) {
+      return fail("the new cluster serves, but lacks voters; see RAFT MEMBERS: {}",
+                  moved.error().message);
+    }
+  }
+}
+
+Status perform_takeover(client::Remote& node, cli::Deadline deadline) {
+  auto before = call_raft(node, {"RAFT", "STATUS"});
+  if (!before) return tl::unexpected(before.error());
+  auto plan = call_raft(node, {"RAFT", "TAKEOVER", "YES"});
+  if (plan) {
+    print_takeover_plan(*plan);
+  } else if (plan.error().is_reply() && plan.error().kind != client::ErrorKind::kUncertain) {
+    return tl::unexpected(plan.error());
+  } else {
+    cli::report(plan.error().message);
+  }
+  Result<ReplyFields> status = await_new_cluster(node, (*before)["cluster"], deadline);
+  if (!status) return tl::unexpected(status.error());
+  print_now(fmt::format(
+      "Cluster {} has taken over, with everything up to event {} at {}.\n"
+      "Writes that were acknowledged later are lost. Make sure that the old site stays down.",
+      (*status)["cluster"], (*status)["takeover_last_id"],
+      time_in(*status, "takeover_last_time_ms")));
+  const std::string site = plan ? (*plan)["site"] : (*before)["site"];
+  if (Status voting = await_voters(node, site, deadline); !voting) return voting;
+  print_now("The voters have their copies of the data.");
+  return ok();
+}
+
+}  // namespace
+
+int run_takeover(const cli::Arguments& arguments) {
+  cli::Flags flags("takeover",
+                   "Promotes the standby site after the voters were lost. Writes that it has not "
+                   "received are lost. Give --nodes of that site.");
+  bool yes = false;
+  cli::Millis wait{3'600'000};
+  cli::ClientOptions options;
+  flags.add("--yes", &yes, "Do it: the old site is down. Otherwise only show what would happen");
+  flags.add("--wait", &wait, "How long to wait for the new leader and voters");
+  options.add_to(flags);
+  if (const std::optional<int> status = flags.parse(arguments)) return *status;
+  Result<client::Remote> node = options.make_client();
+  if (!node) return flags.refuse(node.error().message);
+  const Status done = yes ? perform_takeover(*node, cli::now() + wait) : preview_takeover(*node);
+  if (!done) cli::report(done.error().message);
+  return done ? 0 : 1;
+}
+
+}  // namespace kvorum::maintenance

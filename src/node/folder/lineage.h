@@ -1,0 +1,24 @@
+// Lineage: what a cluster that was made by a takeover remembers of it.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+#include "base/event_id.h"
+#include "raft/types.h"
+
+namespace kvorum::server {
+
+struct Lineage {
+  raft::Index begins_at;     // far above every index of the former cluster
+  EventId last_id;           // the last event that was kept
+  UnixMillis last_time = 0;  // the stamp of the last entry that was kept
+
+  //   text = begins_at " " last_id " " last_time
+  std::string text() const;
+  static std::optional<Lineage> parse(std::string_view text);
+};
+
+}  // namespace kvorum::server

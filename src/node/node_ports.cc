@@ -1,0 +1,92 @@
+// The part of Node that opens the ports for clients and accepts their connections.
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/logger.h"
+#include "frontend/sentinel/sentinel_port.h"
+#include "node/node.h"
+#include "node/ports/admission.h"
+#include "node/ports/dns_port.h"
+#include "node/ports/http_port.h"
+
+namespace kvorum::server {
+
+uint16_t Node::port() const {
+  for (const auto& listener : listeners_) {
+    if (listener->port() != 0) return listener->port();
+  }
+  return 0;
+}
+
+Status Node::open_listeners() {
+  net::ListenOptions options;
+  options.backlog = static_cast<int>(config_.server.tcp_backlog);
+  options.unix_mode = static_cast<mode_t>(config_.server.unix_socket_perm);
+  auto open = [&](const net::Address& address) -> Status {
+    const bool sentinel = !address.is_unix() && address.port == config_.sentinel.port;
+    const bool tls =
+        sentinel ? config_.sentinel.tls : !address.is_unix() && address.port == config_.tls.port;
+    const PortPolicy* port = sentinel ? &sentinel_->policy() : &kDataPort;
+    auto listener = net::Listener::open(
+        control_, address,
+        [this, tls, port](net::Fd socket) { accept(std::move(socket), tls, *port); },
+        [](const std::string& error) { log_warning("accept: {}", error); }, options);
+    if (!listener) return tl::unexpected(listener.error());
+    listeners_.push_back(std::move(*listener));
+    return ok();
+  };
+  for (const uint16_t port : {config_.server.port, config_.tls.port, config_.sentinel.port}) {
+    if (port == 0) continue;
+    for (std::string host : config_.server.bind) {
+      bool optional = host.starts_with('-');
+      if (optional) host.erase(0, 1);
+      net::Address address;
+      address.host = host;
+      address.port = port;
+      Status opened = open(address);
+      if (opened) continue;
+      if (!optional) return opened;
+      log_info("not listening on {}: {}", host, opened.error().message);
+    }
+  }
+  if (!config_.server.unix_socket.empty()) {
+    net::Address address;
+    address.path = config_.server.unix_socket;
+    if (Status opened = open(address); !opened) return opened;
+  }
+  if (listeners_.empty() && (!config_.embedded || config_.server.port != 0)) {
+    return fail(
+        "there is nothing to listen on: set server.port and server.bind, or "
+        "server.unix_socket");
+  }
+  return ok();
+}
+
+Status Node::open_dns() {
+  if (config_.dns.port == 0) return ok();
+  dns_ = std::make_unique<DnsPort>(*services_);
+  return dns_->listen();
+}
+
+Status Node::open_http() {
+  if (config_.http.port == 0) return ok();
+  http_ = std::make_unique<HttpPort>(*services_, certificates_, ready_);
+  return http_->listen();
+}
+
+void Node::accept(net::Fd fd, bool tls, const PortPolicy& port) {
+  if (loops_.clients().load() >= settings_.snapshot()->server.max_clients) {
+    loops_.turned_away().fetch_add(1);
+    // A handshake would be too much work for a client that is not served.
+    if (!tls) turn_away(std::move(fd));
+    return;
+  }
+  net::Socket socket(std::move(fd), tls ? certificates_.for_clients().get() : nullptr);
+  loops_.clients().fetch_add(1);
+  if (loops_started_) return loops_.accept(std::move(socket), port);
+  early_sockets_.emplace_back(std::move(socket), &port);
+}
+
+}  // namespace kvorum::server

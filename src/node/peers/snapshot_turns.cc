@@ -1,0 +1,35 @@
+#include "node/peers/snapshot_turns.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace kvorum::server {
+
+namespace {
+
+// A member that waits for a snapshot asks at least this often.
+constexpr std::chrono::seconds kAsksWithin{2};
+
+}  // namespace
+
+std::optional<peer::SnapshotSender::MayGoOn> SnapshotTurns::begin(bool for_replica) {
+  if (for_replica && others_wait()) return std::nullopt;
+  if (sending_.exchange(true)) {
+    if (!for_replica) others_wait_until_ns_.store((clock_.monotonic() + kAsksWithin).count());
+    return std::nullopt;
+  }
+  if (!for_replica) return ok;
+  return [this, used = state_.disk_used_bytes.load()] { return may_replica_go_on(used); };
+}
+
+Status SnapshotTurns::may_replica_go_on(uint64_t used_bytes_before) const {
+  if (others_wait()) return fail("a member that may vote needs one first");
+  const uint64_t used = state_.disk_used_bytes.load();
+  const uint64_t grown = used_bytes_before == 0 ? 0 : used - std::min(used, used_bytes_before);
+  if (grown > (state_.refuses_writes() ? 0 : state_.disk_free_bytes.load() / 2)) {
+    return fail("it takes so long that its checkpoint could fill this node's disk");
+  }
+  return ok();
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,35 @@
+// SnapshotTurns: only one snapshot is sent at a time, and its checkpoint stays on disk meanwhile.
+// So the one for a replica, which may be slow, gives way to other members and to a disk that fills.
+// Any thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+
+#include "base/clock.h"
+#include "peer/snapshot_sender.h"
+#include "replica/node_state.h"
+
+namespace kvorum::server {
+
+class SnapshotTurns {
+ public:
+  SnapshotTurns(const Clock& clock, const replica::NodeState& state)
+      : clock_(clock), state_(state) {}
+
+  // Returns nothing if the member has to ask again. Otherwise call end() after the transfer.
+  std::optional<peer::SnapshotSender::MayGoOn> begin(bool for_replica);
+  void end() { sending_.store(false); }
+
+ private:
+  bool others_wait() const { return clock_.monotonic().count() < others_wait_until_ns_.load(); }
+  Status may_replica_go_on(uint64_t used_bytes_before) const;
+
+  const Clock& clock_;
+  const replica::NodeState& state_;
+  std::atomic<bool> sending_{false};
+  std::atomic<int64_t> others_wait_until_ns_{0};
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,142 @@
+#include "node/recovery/takeover_plan.h"
+
+#include <algorithm>
+#include <sstream>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/checked_lines.h"
+#include "base/feature_level.h"
+#include "base/parse_number.h"
+#include "raft/configuration.h"
+#include "raft/quorum.h"
+#include "replica/members/membership.h"
+
+namespace kvorum::server {
+
+std::string Standing::encode() const {
+  std::string bytes;
+  ByteWriter out(bytes);
+  for (const uint64_t number :
+       {node.value(), last.term.value(), last.index.value(), last_stamp, applied.value(),
+        applied_id.revision, uint64_t{applied_id.change}}) {
+    out.varint(number);
+  }
+  out.u8(hears_leader ? 1 : 0);
+  out.u8(has_wrong_state ? 1 : 0);
+  out.string(cluster);
+  out.string(raft::encode(configuration));
+  return bytes;
+}
+
+// Later versions may append fields.
+std::optional<Standing> Standing::decode(std::string_view bytes) {
+  ByteReader in(bytes);
+  Standing standing;
+  standing.node = raft::NodeId(in.varint());
+  standing.last.term = raft::Term(in.varint());
+  standing.last.index = raft::Index(in.varint());
+  standing.last_stamp = in.varint();
+  standing.applied = raft::Index(in.varint());
+  standing.applied_id.revision = in.varint();
+  standing.applied_id.change = static_cast<uint32_t>(in.varint());
+  standing.hears_leader = in.u8() != 0;
+  standing.has_wrong_state = in.u8() != 0;
+  standing.cluster = in.string();
+  if (!raft::decode(in.string(), standing.configuration) || !in.ok()) return std::nullopt;
+  return standing;
+}
+
+std::string TakeoverPlan::text() const {
+  return with_checksum(fmt::format("cluster {}\nleader {}\nsite ={}\nkept {}\n", cluster, leader,
+                                   site, fmt::join(kept, " ")));
+}
+
+std::optional<TakeoverPlan> TakeoverPlan::parse(std::string_view text) {
+  const std::optional<std::string_view> lines = without_checksum(text);
+  if (!lines) return std::nullopt;
+  NamedValues values = named_values(*lines);
+  const std::optional<uint64_t> leader = parse_number<uint64_t>(values["leader"]);
+  if (!leader || !values["site"].starts_with('=')) return std::nullopt;
+  TakeoverPlan plan{values["cluster"], raft::NodeId(*leader), values["site"].substr(1), {}};
+  std::istringstream ids(values["kept"]);
+  for (uint64_t id = 0; ids >> id;) plan.kept.emplace_back(id);
+  if (!raft::contains(plan.kept, plan.leader)) return std::nullopt;
+  return plan;
+}
+
+const Standing* most_advanced(std::span<const Standing> standings, std::string_view site) {
+  const Standing* best = nullptr;
+  const auto rank = [site](const Standing& standing) {
+    const raft::Member* self = raft::find_member(standing.configuration.members, standing.node);
+    return std::tuple(standing.last, self->site == site, standing.node);
+  };
+  for (const Standing& standing : standings) {
+    const bool usable = !standing.has_wrong_state && standing.applied != raft::Index() &&
+                        raft::is_member(standing.configuration, standing.node);
+    if (usable && (best == nullptr || rank(standing) > rank(*best))) best = &standing;
+  }
+  return best;
+}
+
+Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site) {
+  for (const Standing& standing : standings) {
+    if (!standing.hears_leader) continue;
+    return fail(
+        "ERR the cluster has a leader, which node {} hears from. RAFT MOVE moves the voters "
+        "without "
+        "a loss",
+        standing.node);
+  }
+  const Standing* best = most_advanced(standings, site);
+  if (best == nullptr) return fail("ERR no member that answers has data: restore a backup");
+  const raft::Configuration& configuration = best->configuration;
+  if (configuration.level < kSites) {
+    return fail("ERR a takeover needs feature level {}: use kvorum force-new-cluster", kSites);
+  }
+  TakeoverPlan plan{best->cluster, best->node, site, {}};
+  for (const Standing& standing : standings) {
+    if (raft::is_member(configuration, standing.node)) plan.kept.push_back(standing.node);
+  }
+  std::ranges::sort(plan.kept);
+  const auto vote = [&plan](raft::NodeId id) {
+    return raft::contains(plan.kept, id) ? raft::Vote::kGranted : raft::Vote::kDenied;
+  };
+  if (raft::count_votes(configuration, vote) == raft::VoteOutcome::kWon) {
+    return fail(
+        "ERR a majority of the voters is running, so nothing is lost: wait for their election, or "
+        "repair the network between them");
+  }
+  return plan;
+}
+
+raft::Configuration after_takeover(const raft::Configuration& before, const TakeoverPlan& plan) {
+  raft::Configuration after;
+  after.voters = {plan.leader};
+  after.level = before.level;
+  after.removed = before.removed;
+  for (const raft::Member& member : before.members) {
+    if (raft::contains(plan.kept, member.id)) {
+      after.members.push_back(member);
+    } else if (!raft::contains(after.removed, member.id)) {
+      after.removed.push_back(member.id);
+    }
+  }
+  if (after.removed.size() > raft::kRemovedRemembered) {
+    after.removed.erase(after.removed.begin(), after.removed.end() - raft::kRemovedRemembered);
+  }
+  if (raft::find_member(after.members, plan.leader) == nullptr)
+    after.members.push_back({plan.leader, "", ""});
+  const auto at_site =
+      static_cast<size_t>(std::ranges::count(after.members, plan.site, &raft::Member::site));
+  size_t learners = std::max<size_t>(replica::voters_at_site(at_site, before.voters.size()), 1) - 1;
+  for (raft::Member& member : after.members) {
+    member.replica = member.id != plan.leader && (member.site != plan.site || learners == 0);
+    if (member.id == plan.leader) continue;
+    after.learners.push_back(member.id);
+    if (!member.replica) --learners;
+  }
+  return raft::normalised(std::move(after));
+}
+
+}  // namespace kvorum::server

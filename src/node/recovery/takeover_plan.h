@@ -1,0 +1,52 @@
+// What the members that are left know before a takeover, and what follows from it. Pure.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/event_id.h"
+#include "base/result.h"
+#include "raft/types.h"
+
+namespace kvorum::server {
+
+// A member's answer to "standing".
+struct Standing {
+  raft::NodeId node;
+  std::string cluster;
+  raft::EntryId last;  // of its log
+  UnixMillis last_stamp = 0;
+  raft::Index applied;
+  EventId applied_id;
+  bool hears_leader = false;
+  bool has_wrong_state = false;
+  raft::Configuration configuration;  // the newest
+
+  std::string encode() const;
+  static std::optional<Standing> decode(std::string_view bytes);
+};
+
+struct TakeoverPlan {
+  std::string cluster;  // that is given up
+  raft::NodeId leader;
+  std::string site;                // of the new voters
+  std::vector<raft::NodeId> kept;  // the members of the new cluster
+
+  // Checked lines with the names of the fields.
+  std::string text() const;
+  static std::optional<TakeoverPlan> parse(std::string_view text);
+};
+
+// The member with the newest log, preferably at `site`. Null if no member's state can be used.
+const Standing* most_advanced(std::span<const Standing> standings, std::string_view site);
+// Fails with an error reply if the members that have answered need no takeover, or cannot do one.
+Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site);
+
+// The first configuration of the new cluster. Only its leader votes. Enough members at the site are
+// learners, which get their votes when they have the new state. The others are replicas.
+raft::Configuration after_takeover(const raft::Configuration& before, const TakeoverPlan& plan);
+
+}  // namespace kvorum::server
