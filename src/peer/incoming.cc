@@ -91,14 +91,9 @@ void Incoming::greet(const Frame& frame) {
   if (const auto* challenge = std::get_if<std::string>(&step)) {
     connection_->out().append(*challenge);
   } else if (const auto* refusal = std::get_if<Refusal>(&step)) {
-    if (refusal->code != "REMOVED") {
-      refuse(*refusal);
-    } else if (auto farewell = context_.handler.farewell_to(from_, refusal->why)) {
-      refuse({"REMOVED", std::move(*farewell)});
-    } else {
-      refuse(
-          {"REFUSED", "this node is following a takeover, and does not know the new members yet"});
-    }
+    refuse(refusal->code == "REMOVED"
+               ? Refusal{refusal->code, context_.handler.farewell_to(from_, refusal->why)}
+               : *refusal);
     if (handshake_.wants_member_of_other_cluster(context_.identity)) {
       context_.handler.dialled_by_other_cluster(handshake_.greeting());
     }

@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -96,10 +95,8 @@ class Handler {
   // Returns why `from` may not connect, or an empty string. A leader refuses nodes that were
   // removed from its configuration. Also called for every connected node when members are posted.
   virtual std::string refusal_of(raft::NodeId from) = 0;
-  // What a member of a former cluster gets in peer_refused_us(). Nothing: it should dial again.
-  virtual std::optional<std::string> farewell_to(raft::NodeId, const std::string& usual) {
-    return usual;
-  }
+  // What a member of a former cluster gets in peer_refused_us().
+  virtual std::string farewell_to(raft::NodeId, const std::string& usual) { return usual; }
   // A message for the operator, as a sentence without its full stop: links that come and go, and
   // refusals on either side. Not repeated for the same peer until something changes.
   virtual void peer_note(NoteSeverity severity, std::string text) = 0;

@@ -193,7 +193,6 @@ void RaftStage::handle(Install& message) {
 void RaftStage::handle(Installed& message) {
   const raft::EntryId last = message.snapshot.last;
   core_.restore(std::move(message.snapshot));
-  links_.restored();
   executed(last, std::move(message.proposers));
   if (message.done) message.done(ok());
   if (divergence_.has_wrong_state()) peers_.rebuilt();

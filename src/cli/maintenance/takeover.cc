@@ -80,13 +80,15 @@ Result<ReplyFields> await_new_cluster(client::Remote& node, const std::string& f
   return fail("the new cluster has no leader yet: read the log of the most advanced node");
 }
 
+// The most advanced member may be at another site.
 Status await_voters(client::Remote& node, const std::string& site, cli::Deadline deadline) {
   for (;; std::this_thread::sleep_for(kTakeoverPoll)) {
     const auto moved = call_raft(node, {"RAFT", "MOVE", site});
     if (moved) return ok();
     if (cli::now() >= deadline || (moved.error().is_reply() && !moved.error().is_temporary())) {
-      return fail("the new cluster serves, but lacks voters; see RAFT MEMBERS: {}",
-                  moved.error().message);
+      return fail(
+          "the new cluster serves, but not all voters are at its site; see RAFT MEMBERS: {}",
+          moved.error().message);
     }
   }
 }
@@ -110,9 +112,7 @@ Status perform_takeover(client::Remote& node, cli::Deadline deadline) {
       (*status)["cluster"], (*status)["takeover_last_id"],
       time_in(*status, "takeover_last_time_ms")));
   const std::string site = plan ? (*plan)["site"] : (*before)["site"];
-  if (Status voting = await_voters(node, site, deadline); !voting) return voting;
-  print_now("The voters have their copies of the data.");
-  return ok();
+  return await_voters(node, site, deadline);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/event_id.h"
@@ -12,11 +13,12 @@
 namespace kvorum::server {
 
 struct Lineage {
-  raft::Index begins_at;     // far above every index of the former cluster
-  EventId last_id;           // the last event that was kept
-  UnixMillis last_time = 0;  // the stamp of the last entry that was kept
+  raft::Index begins_at;              // far above every index of the former cluster
+  EventId last_id;                    // the last event that was kept
+  UnixMillis last_time = 0;           // the stamp of the last entry that was kept
+  std::vector<raft::NodeId> members;  // of the former cluster that go on in this one
 
-  //   text = begins_at " " last_id " " last_time
+  //   text = begins_at " " last_id " " last_time {" " member}
   std::string text() const;
   static std::optional<Lineage> parse(std::string_view text);
 };

@@ -243,12 +243,9 @@ void Peers::peer_refused_us(raft::NodeId, std::string why) {
   leave(why);
 }
 
-// Until its first snapshot, a node that follows a takeover has the members of the former cluster.
-std::optional<std::string> Peers::farewell_to(raft::NodeId from, const std::string& usual) {
+std::string Peers::farewell_to(raft::NodeId from, const std::string& usual) {
   const std::optional<Lineage>& lineage = folder_.lineage();
-  if (!lineage) return usual;
-  if (state_.commit_index.load() < lineage->begins_at.value()) return std::nullopt;
-  if (raft::find_member(*members(), from) == nullptr) return usual;
+  if (!lineage || !raft::contains(lineage->members, from)) return usual;
   return Invitation{folder_.cluster(), *lineage}.text();
 }
 

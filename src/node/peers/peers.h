@@ -103,7 +103,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   void outsider_request(std::vector<std::string> words,
                         std::function<void(bool ok, std::string text)> answer) override;
   std::string refusal_of(raft::NodeId from) override;
-  std::optional<std::string> farewell_to(raft::NodeId from, const std::string& usual) override;
+  std::string farewell_to(raft::NodeId from, const std::string& usual) override;
   void peer_note(peer::NoteSeverity severity, std::string text) override;
 
   // Runs on the receiver's thread, and blocks until the snapshot is installed.

@@ -31,6 +31,8 @@ bool SecondClusterGuard::listens_for_members() const {
 }
 
 std::optional<std::string> SecondClusterGuard::dialled_by(const peer::Greeting& greeting) {
+  // The dialler has taken over from this node's cluster. A member that lost its disk has a new id.
+  if (greeting.to == folder_.node()) return std::nullopt;
   std::optional<uint64_t> age_ms;
   if (folder_.is_new()) age_ms = (clock_.monotonic() - started_) / std::chrono::milliseconds(1);
   if (!is_fresh_and_younger(folder_.cluster(), greeting.cluster, clock_.wall_ms(), age_ms) ||

@@ -139,7 +139,8 @@ Status take_over(DataFolder& folder, const Config& config, const TakeoverPlan& p
   const auto state = leave_with_log(folder, std::move(*stored), end, table, plan, std::nullopt);
   if (!state) return tl::unexpected(state.error());
   const EventId last_id = std::max(state->history.last, EventId{state->revision, 0});
-  if (Status s = folder.note_lineage({state->applied.index, last_id, end.stamp}); !s) return s;
+  if (Status s = folder.note_lineage({state->applied.index, last_id, end.stamp, plan.kept}); !s)
+    return s;
   const auto begun = begin_cluster(folder, config, *state, *state->configuration, std::nullopt);
   if (!begun) return tl::unexpected(begun.error());
   log_warning(

@@ -129,12 +129,11 @@ raft::Configuration after_takeover(const raft::Configuration& before, const Take
     after.members.push_back({plan.leader, "", ""});
   const auto at_site =
       static_cast<size_t>(std::ranges::count(after.members, plan.site, &raft::Member::site));
-  size_t learners = std::max<size_t>(replica::voters_at_site(at_site, before.voters.size()), 1) - 1;
+  const size_t voters = replica::voters_at_site(at_site, before.voters.size());
   for (raft::Member& member : after.members) {
-    member.replica = member.id != plan.leader && (member.site != plan.site || learners == 0);
-    if (member.id == plan.leader) continue;
-    after.learners.push_back(member.id);
-    if (!member.replica) --learners;
+    const bool leads = member.id == plan.leader;
+    member.replica = !leads && (member.site != plan.site || after.voters.size() >= voters);
+    if (!leads) (member.replica ? after.learners : after.voters).push_back(member.id);
   }
   return raft::normalised(std::move(after));
 }

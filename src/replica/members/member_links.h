@@ -18,11 +18,6 @@ class MemberLinks {
   void update();
   // Called for each committed configuration, in order. The links are stale until the next update().
   void committed(const raft::Entry& entry);
-  // A snapshot has replaced the configurations.
-  void restored() {
-    committed_members_ = core_.configuration().members;
-    stale_ = true;
-  }
   bool stale() const { return stale_; }
   // Whether the removal of this node was committed.
   bool removed() const { return removed_; }
