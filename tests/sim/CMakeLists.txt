@@ -1,6 +1,6 @@
 file(GLOB parts CONFIGURE_DEPENDS clients/*.cc cluster/*.cc)
 kvorum_module(sim
-  SOURCES campaign.cc faults.cc incidents.cc judge.cc simulation.cc world.cc ${parts}
+  SOURCES campaign.cc faults.cc incidents.cc judge.cc simulation.cc sites.cc world.cc ${parts}
   DEPENDS kvorum_node kvorum_fault_file_system command_testing
 )
 

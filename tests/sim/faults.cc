@@ -222,6 +222,9 @@ void Faults::change_membership() {
   if (configuration.members.empty()) return;
   const size_t members = configuration.members.size();
   const raft::NodeId some = configuration.members[world_.random(members)].id;
+  if (simulation_.sites().exist() && world_.chance(50)) {
+    return simulation_.sites().change_something(*through, wipes_);
+  }
   if (moves_ && world_.chance(40)) return simulation_.machines().move(*through);
   const uint64_t die = world_.random(10);
   if (die < 3) {

@@ -35,6 +35,9 @@ Time Incidents::begin() {
     return simulation_.find(member.id)->gone();
   };
   if (std::ranges::any_of(configuration.members, gone)) return 0;
+  if (Sites& sites = simulation_.sites(); sites.exist() && world_.chance(60)) {
+    return world_.chance(70) ? sites.move_voters() : sites.pause_replicas();
+  }
   const raft::NodeId some = configuration.voters[world_.random(configuration.voters.size())];
   Node& node = *simulation_.find(some);
   const bool follower = &node != leader;

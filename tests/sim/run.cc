@@ -15,14 +15,15 @@ using namespace kvorum::sim;
 constexpr std::string_view kUsage =
     "usage: sim_run [--seconds N] [--seed S] [--mutation NAME] [--with NAME]... [--without "
     "NAME]...\n"
-    "               [--working-sets] [--trace]\n"
+    "               [--working-sets] [--replicas N] [--trace]\n"
     "  --seconds   of new seeds, drawn from the clock (20)\n"
     "  --seed      this one alone, which runs as it did the first time\n"
     "  --mutation  with a deliberate bug (mutation.h)\n"
     "  --with, --without   a hazard: rollbacks, wrong_clocks, unequal_options, hanging_disks,\n"
     "              low_disks, old_folders, founding, wiped_disks, moves,\n"
-    "              wrong_states, scripts, changed_timeouts, or all\n"
+    "              wrong_states, scripts, changed_timeouts, sites, or all\n"
     "  --working-sets   in every seed, not only in a fifth\n"
+    "  --replicas  this many at a second site, in every seed\n"
     "  --trace     what happens, on standard error\n";
 
 struct HazardName {
@@ -42,6 +43,7 @@ constexpr std::array kHazards = {
     HazardName{&Hazards::wrong_states, "wrong_states"},
     HazardName{&Hazards::scripts, "scripts"},
     HazardName{&Hazards::changed_timeouts, "changed_timeouts"},
+    HazardName{&Hazards::sites, "sites"},
 };
 
 bool set_hazard(Hazards& hazards, std::string_view name, bool on) {
@@ -80,6 +82,8 @@ Arguments parse(int count, char** values) {
     const char* value = values[++i];
     if (name == "--seconds") {
       arguments.seconds = std::strtoull(value, nullptr, 10);
+    } else if (name == "--replicas") {
+      arguments.options.replicas = std::strtoull(value, nullptr, 10);
     } else if (name == "--seed") {
       arguments.options.seed = std::strtoull(value, nullptr, 10);
       arguments.one_seed = true;

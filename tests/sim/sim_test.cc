@@ -48,6 +48,28 @@ TEST(Simulation, CrashesWithinWriteBacksAndLoadsWhatWasEvicted) {
   EXPECT_GT(counts.evicted, 0U);
 }
 
+TEST(Simulation, MovesTheVotersBetweenSites) {
+  SimulationOptions options;
+  options.replicas = 3;
+  SimulationReport sum;
+  for (options.seed = 1; options.seed <= 20 && sum.site_moves < 3; ++options.seed) {
+    const std::optional<std::string> failure = failure_of(options, sum);
+    ASSERT_FALSE(failure) << *failure << " --replicas 3";
+  }
+  EXPECT_GE(sum.site_moves, 3U);
+}
+
+TEST(CostlySimulation, KeepsEveryPromiseWithFiftyReplicas) {
+  SimulationOptions options;
+  options.replicas = 50;
+  options.seed = 1;
+  SimulationReport sum;
+  const std::optional<std::string> failure = failure_of(options, sum);
+  ASSERT_FALSE(failure) << *failure << " --replicas 50";
+  EXPECT_GT(sum.nodes, 50U);
+  EXPECT_GT(sum.acknowledged, 0U);
+}
+
 TEST(CostlySimulation, PassesEverySeedThatFailedOnce) {
   std::ifstream file(SIM_SEEDS);
   ASSERT_TRUE(file.is_open());

@@ -41,6 +41,7 @@ void SimulationReport::add(const SimulationReport& other) {
   crashes += other.crashes;
   snapshots += other.snapshots;
   nodes += other.nodes;
+  site_moves += other.site_moves;
   working.add(other.working);
 }
 
@@ -88,6 +89,11 @@ void Simulation::choose_options() {
   budget_random_ = ~options_.seed;
   has_working_sets_ = options_.mutation == Mutation::kNone &&
                       splitmix64(budget_random_) % 100 < options_.working_set_percent;
+  uint64_t site_random = options_.seed;
+  const bool has_sites = options_.hazards.sites && options_.mutation == Mutation::kNone &&
+                         splitmix64(site_random) % 4 == 0;
+  replicas_ = options_.replicas != 0 ? options_.replicas : has_sites ? 3 : 0;
+  if (replicas_ != 0) core.eager_appends_max = 2;
 }
 
 std::optional<uint64_t> Simulation::draw_budget() {
@@ -127,25 +133,27 @@ uint64_t Simulation::draw_clock_rate() {
 }
 
 void Simulation::first_nodes() {
-  if (options_.hazards.founding && world_.one_in(5)) {
+  if (replicas_ == 0 && options_.hazards.founding && world_.one_in(5)) {
     first_level_ = kFeatureLevelMax;
     return machines_->start_empty(world_.one_in(4) ? 5 : 3);
   }
   const uint64_t voters = world_.one_in(4) ? 1 : world_.one_in(4) ? 5 : 3;
   // The others are the majority that knows the correct time.
-  if (options_.hazards.wrong_clocks && voters > 1) wrong_clock_ = NodeId(1 + world_.random(voters));
+  if (options_.hazards.wrong_clocks && voters > 1 && replicas_ == 0)
+    wrong_clock_ = NodeId(1 + world_.random(voters));
   raft::Configuration configuration;
   // At level 0, a member that has not reported its clock is assumed never to do so.
   if (wrong_clock_ != raft::kNoNode) {
     // Often it rises while commands arrive.
     configuration.level = world_.chance(30) ? kReadsCarryTime : kFeatureLevelMax;
   }
-  first_level_ = configuration.level;
   for (uint64_t id = 1; id <= voters; ++id) {
     configuration.voters.emplace_back(id);
     configuration.members.push_back(member(NodeId(id)));
   }
-  for (uint64_t id = 1; id <= voters; ++id) {
+  if (replicas_ != 0) sites_.begin(configuration, replicas_);
+  first_level_ = configuration.level;
+  for (uint64_t id = 1; id <= voters + replicas_; ++id) {
     nodes_.push_back(std::make_unique<Node>(*this, NodeId(id), configuration));
   }
   for (auto& node : nodes_) {
@@ -156,7 +164,7 @@ void Simulation::first_nodes() {
 }
 
 Node* Simulation::add_node() {
-  return nodes_.size() < kNodesMax ? &start_node(std::nullopt) : nullptr;
+  return nodes_.size() < kNodesMax + replicas_ ? &start_node(std::nullopt) : nullptr;
 }
 
 Node& Simulation::start_node(const std::optional<raft::Member>& founder) {
@@ -220,7 +228,8 @@ bool Simulation::is_healthy_member(const Node& node) {
 }
 
 void Simulation::schedule_clients(Node& node) {
-  world_.after(world_.random(40 * kMillisecond), [this, &node] {
+  // Many replicas share the load of a few.
+  world_.after(world_.random(40 * kMillisecond * (1 + replicas_ / 8)), [this, &node] {
     if (!loaded_ || node.gone()) return;
     if (node.serves_clients()) node.when_awake(0, [&node] { node.connections().ask(); });
     schedule_clients(node);
@@ -329,7 +338,8 @@ void Simulation::check_recovered() {
     const std::string open = node->connections().unanswered();
     if (!open.empty()) world_.violated("not answered: {}", open);
   }
-  for (const auto& [id, peer_address, client_address] : chief->configuration().members) {
+  for (const raft::Member& each : chief->configuration().members) {
+    const NodeId id = each.id;
     Node* node = find(id);
     if (!node->running()) world_.violated("member n{} does not run", id);
     if (node->changes_open() > 0) world_.violated("n{} never ended a change", id);
@@ -357,6 +367,7 @@ SimulationReport Simulation::report() {
   report.crashes = crashes_;
   report.snapshots = network_->snapshots_installed();
   report.nodes = nodes_.size();
+  report.site_moves = sites_.moves();
   report.working = working_counts_;
   return report;
 }

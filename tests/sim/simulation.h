@@ -20,6 +20,7 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/incidents.h"
 #include "tests/sim/judge.h"
+#include "tests/sim/sites.h"
 #include "tests/sim/world.h"
 
 namespace kvorum::sim {
@@ -37,6 +38,7 @@ struct Hazards {
   bool moves = true;         // members restart at new or swapped addresses
   bool wrong_states = true;  // the state of a member becomes wrong
   bool scripts = true;       // clients run scripts, and some exceed their limits
+  bool sites = true;         // replicas at a distant site, and moves of the voters
   // A member restarts with another election timeout.
   bool changed_timeouts = true;
 };
@@ -49,6 +51,8 @@ struct SimulationOptions {
   Hazards hazards;
   // The share of seeds in which members have working sets. Runs with a mutation have none.
   uint64_t working_set_percent = 20;
+  // 0: three in a quarter of the seeds. Runs with a mutation have none.
+  uint64_t replicas = 0;
 };
 
 struct SimulationReport {
@@ -61,6 +65,7 @@ struct SimulationReport {
   uint64_t crashes = 0;
   uint64_t snapshots = 0;
   uint64_t nodes = 0;
+  uint64_t site_moves = 0;
   WorkingCounts working;
 
   void add(const SimulationReport& other);
@@ -78,6 +83,7 @@ class Simulation {
   Judge& judge() { return judge_; }
   Network& network() { return *network_; }
   Machines& machines() { return *machines_; }
+  Sites& sites() { return sites_; }
   Writes& writes() { return *writes_; }
   Reads& reads() { return *reads_; }
   Mutation mutation() const { return options_.mutation; }
@@ -128,6 +134,8 @@ class Simulation {
   const SimulationOptions options_;
   World world_;
   Judge judge_;
+  Sites sites_{*this};
+  uint64_t replicas_ = 0;  // at the beginning
   command::CommandTable table_;
   MemberOptions member_options_;
   uint64_t drift_ppm_ = 0;

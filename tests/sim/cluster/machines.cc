@@ -24,7 +24,7 @@ constexpr Time kFoundingIsCalmFrom = 2 * kSecond;
 Machines::Machines(Simulation& simulation) : simulation_(simulation), world_(simulation.world()) {}
 
 raft::Member Machines::member(NodeId node) const {
-  return {node, addresses_.at(node), fmt::format("n{}:2", node)};
+  return {node, addresses_.at(node), fmt::format("n{}:2", node), simulation_.sites().site_of(node)};
 }
 
 Node* Machines::running_at(const std::string& address) {
@@ -110,6 +110,7 @@ void Machines::end_round(EmptyMachine& machine) {
   world_.trace("{} {} as n{}", machine.address, founds ? "founds the cluster" : "joins", id);
   addresses_[id] = machine.address;
   began_empty_.insert(id);
+  simulation_.sites().place(id, simulation_.sites().site_of(wiped_));
   simulation_.start_node(founds ? std::optional(member(id)) : std::nullopt);
 }
 
@@ -127,7 +128,9 @@ void Machines::wipe(Node& node) {
   }
   // The cluster recognises the machine by its address.
   const raft::Member* known = raft::find_member(configuration.members, node.id());
-  if (known == nullptr || *known != member(node.id()) || moved_.contains(node.id())) return;
+  if (known == nullptr || known->peer_address != addresses_.at(node.id()) ||
+      moved_.contains(node.id()))
+    return;
   world_.trace("n{} loses its disk", node.id());
   wiped_ = node.id();
   EmptyMachine& machine =
@@ -209,7 +212,7 @@ void Machines::look(Node& node) {
   const raft::Member self = member(node.id());
   const raft::Member* known = raft::find_member(run.members, node.id());
   if (known == nullptr && began_empty(node.id())) node.trouble_for(2 * kSecond);
-  if (known != nullptr && *known != self && world_.one_in(4)) {
+  if (known != nullptr && known->peer_address != self.peer_address && world_.one_in(4)) {
     node.raft().post(RaftStage::Change{replica::MoveMember{self}, [](bool, const std::string&) {}});
   }
   if (run.book->begin_search(node.state().leader_id.load() != 0)) return search(node);

@@ -150,7 +150,7 @@ void Network::carry(const Way& way, peer::Message message) {
 
 // Messages arrive in sending order, except those that are overtaken.
 Time Network::arrival(const Way& way) {
-  Time time = world_.now() + delay(way.to);
+  Time time = world_.now() + delay(way.to) + simulation_.sites().distance(way.from, way.to);
   if (way.connection == Connection::kBulk) time += world_.random(bulk_delay_max_);
   if (world_.chance(overtake_percent_)) return time;
   Time& last = last_arrivals_[way];
