@@ -42,6 +42,9 @@ elseif(KVORUM_SANITIZE)  # most of what it finds only shows with the address san
     LABELS cluster IN_CI_WITH address)
 endif()
 if(KVORUM_SANITIZE)
+  kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 20 LOAD 2 LABELS cluster
+    ARGUMENTS Takeover.test_the_most_advanced_member_leads_and_the_old_site_stops
+    IN_CI_WITH address thread)
   return()
 endif()
 
@@ -90,5 +93,6 @@ kvorum_process_test(cluster.narrow_links SCRIPT narrow_links_test.py SECONDS 28 
   LABELS cluster long)
 kvorum_process_test(cluster.recovery SCRIPT recovery_test.py SECONDS 20 LABELS cluster long)
 kvorum_process_test(cluster.redo SCRIPT redo_test.py SECONDS 20 LOAD 3 LABELS cluster long)
+kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 70 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.tracking SCRIPT tracking_test.py SECONDS 14 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.watchers SCRIPT watchers_test.py SECONDS 30 LOAD 3 LABELS cluster long)

@@ -1,6 +1,7 @@
 """Random faults for tools/torture, from one seed: one at a time, or a few together."""
 
 import shutil
+import threading
 import time
 
 from nodes import harness
@@ -53,6 +54,8 @@ class Nemesis:
             self.move,
             self.replace_under_partition,
         ]
+        if cluster.at("west"):
+            self.faults += [self.move_voters] * 4
 
     def strike(self):
         """Injects one fault, sometimes a second one at the same time, then repairs everything."""
@@ -255,6 +258,19 @@ class Nemesis:
         if node := self.node():
             self.tell("transfer leadership to", node)
             self.ask(node, "TRANSFER", node.id)
+
+    def move_voters(self):
+        """Moves the voters to the other site, often while another fault strikes."""
+        self.cluster.restore(self.size)
+        site = next(node.site for node in self.cluster.nodes if node.replica)
+        node = self.chance.choice(self.cluster.nodes)
+        self.tell(f"move the voters to the {site} through", node)
+        asking = threading.Timer(self.chance.uniform(0, 0.3), self.ask, (node, "MOVE", site))
+        asking.start()
+        self.chance.choice([self.last, self.kill, self.kill_many, self.isolate, self.split])()
+        self.cluster.restore(self.size)
+        asking.join()
+        self.cluster.move_voters(site)
 
     def ask(self, node, *words):
         """Sends a RAFT command that may be refused, depending on the state of the cluster."""

@@ -77,6 +77,8 @@ class Node(harness.Server):
         self.join = join
         self.id = 0  # of its data folder; known once the node answers
         self.extra = list(arguments)
+        self.site = None
+        self.replica = False
 
     @property
     def address(self):
@@ -90,6 +92,10 @@ class Node(harness.Server):
             self.address,
             *self.extra,
         ]
+        if self.site is not None:
+            self.arguments += ["--site", self.site]
+        if self.replica:
+            self.arguments.append("--replica")
         if self.join is not None:
             self.arguments += ["--join", self.join.address]
         parts = [part for part in (self.disk, self.clock) if part is not None]
@@ -210,6 +216,7 @@ class Cluster:
         arguments = options.get("arguments", self.arguments)
         proxied = self.proxy is not None
         node = Node(next(self.names), self.folder, join, arguments, proxied, *self.faulty)
+        node.site, node.replica = options.get("site"), options.get("replica", False)
         self.nodes.append(node)
         if self.proxy is not None:
             self.proxy.listen(node.address_port, node.peer_port)
@@ -219,6 +226,33 @@ class Cluster:
         node = self.add_node(**options).start()
         self.apply_rules()
         return node
+
+    def start_sites(self, voters=3, replicas=3):
+        """Fills an empty cluster: voters in the east, and replicas in the west."""
+        for _ in range(voters):
+            self.join(site="east")
+        for _ in range(replicas):
+            self.join(site="west", replica=True)
+        self.wait_voters(voters + replicas)
+        self.wait_caught_up()
+
+    def at(self, site):
+        return [node for node in self.nodes if node.site == site]
+
+    def move_voters(self, site):
+        """RAFT MOVE. Afterwards, a node that joins again gets the kind that its site has now."""
+
+        def moved():
+            try:
+                return self.wait_leader().call("RAFT", "MOVE", site, timeout=WAIT_SECONDS)
+            except (OSError, harness.ReplyError) as error:
+                if str(error).startswith("ERR"):
+                    raise
+                return None
+
+        harness.wait_until(moved, f"the voters are at {site}", WAIT_SECONDS, 0.02)
+        for node in self.nodes:
+            node.replica = node.site != site
 
     def forget(self, node):
         """Removes a node that is no longer a member from the list."""

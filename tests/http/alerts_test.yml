@@ -76,6 +76,16 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'kvorum_raft_member_lag_seconds{kind="replica"}', values: 0.1x30 60x30}
+    alert_rule_test:
+      - {alertname: KvorumReplicaLags, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumReplicaLags", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'kvorum_disk_free_bytes', values: 9e9x30 4e9x30}
       - {series: 'kvorum_disk_used_bytes', values: 4e9x30 4e9x30}
     alert_rule_test:

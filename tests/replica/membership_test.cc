@@ -20,7 +20,7 @@ constexpr raft::Index kLast{5000};
 raft::CoreStatus leader_of(uint64_t voters, const std::vector<uint64_t>& lags) {
   raft::CoreStatus status;
   status.id = status.leader = raft::NodeId(1);
-  status.last.index = status.persisted = kLast;
+  status.last.index = status.persisted = status.first = kLast;
   auto add = [&status](std::vector<raft::NodeId>& kind, uint64_t lag) {
     const raft::NodeId id(status.configuration.members.size() + 1);
     kind.push_back(id);
@@ -29,7 +29,7 @@ raft::CoreStatus leader_of(uint64_t voters, const std::vector<uint64_t>& lags) {
     raft::PeerStatus progress;
     progress.id = id;
     progress.match = raft::Index(kLast.value() - lag);
-    progress.recently_active = true;
+    progress.recently_active = progress.answers_in_time = true;
     status.progress.push_back(progress);
   };
   for (uint64_t i = 0; i < voters; ++i) add(status.configuration.voters, 0);
@@ -82,11 +82,12 @@ TEST(Membership, ALearnerIsToldWhyItIsOne) {
 
 TEST(Membership, TheReportOfALeaderIsReadBackAndItsAbsenceIsAdmitted) {
   const raft::CoreStatus status = leader_of(3, {7});
-  EXPECT_THAT(facts_about(raft::NodeId(4), report(status)),
-              ElementsAre(Pair("match_index", "4993"), Pair("lag", "7"),
-                          Pair("last_contact_ticks", "0"), Pair("supports_level", "0"),
-                          Pair("equal_at_index", "0"), Pair("why_learner", HasSubstr("4")),
-                          Pair("disk_used_bytes", "unknown"), Pair("disk_free_bytes", "unknown")));
+  EXPECT_THAT(
+      facts_about(raft::NodeId(4), report(status)),
+      ElementsAre(Pair("match_index", "4993"), Pair("lag", "7"), Pair("last_contact_ticks", "0"),
+                  Pair("supports_level", "0"), Pair("equal_at_index", "0"),
+                  Pair("why_learner", HasSubstr("4")), Pair("disk_used_bytes", "unknown"),
+                  Pair("disk_free_bytes", "unknown"), Pair("lag_ms", "0")));
   for (const auto& [name, value] : facts_about(raft::NodeId(4), "")) EXPECT_EQ(value, "unknown");
 }
 

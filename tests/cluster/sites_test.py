@@ -1,0 +1,336 @@
+#!/usr/bin/env python3
+"""Read replicas, planned moves between sites, and the takeover by a standby site."""
+
+import contextlib
+import itertools
+import pathlib
+import re
+import subprocess
+import sys
+import time
+import unittest
+import urllib.request
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "dns"))
+import harness  # noqa: E402
+from lookups import DOMAIN, Resolver, free_port  # noqa: E402
+from nodes import REMOVED_STATUS, SMALL, WAIT_SECONDS, Cluster, pairs  # noqa: E402
+from watchers import ARGUMENTS, Watchers  # noqa: E402
+from workload import Load  # noqa: E402
+
+# What the manual recommends for voters in several sites.
+SPREAD = ["--raft.election-timeout-ms", "1000", "--raft.heartbeat-interval-ms", "100"]
+SECRET = ["--raft.secret", "a secret of the members"]
+
+
+def wait(condition, what):
+    return harness.wait_until(condition, what, WAIT_SECONDS, 0.02)
+
+
+def member(asked, node):
+    """What `asked` says about `node` in RAFT MEMBERS."""
+    members = wait(asked.members, "RAFT MEMBERS is answered")
+    return next((each for each in members if int(each["id"]) == node.id), {})
+
+
+def kinds(asked, nodes):
+    return [member(asked, node).get("kind", b"none").decode() for node in nodes]
+
+
+def reply(node, *command, level="LEASE"):
+    """An error is returned, as text."""
+    with harness.Client(node.port, timeout=WAIT_SECONDS) as client:
+        client.call("CLIENT", "CONSISTENCY", *level.split())
+        answer = client.pipeline([command])[0]
+    return str(answer) if isinstance(answer, harness.ReplyError) else answer
+
+
+def separate(cluster, delay_ms=40):
+    for source, target in itertools.permutations(cluster.nodes, 2):
+        if source.site != target.site:
+            cluster.rules[source, target] = {"delay_ms": delay_ms}
+    cluster.apply_rules()
+
+
+def takeover(node, *flags):
+    return subprocess.run(
+        [harness.binary(), "takeover", "--nodes", f"127.0.0.1:{node.port}", *flags],
+        capture_output=True,
+        text=True,
+        timeout=3 * WAIT_SECONDS,
+        preexec_fn=harness.die_with_parent,
+    )
+
+
+class SitesCase(unittest.TestCase):
+    def sites(self, voters=3, replicas=3, arguments=()):
+        cluster = Cluster(0, [*SMALL, *arguments])
+        self.addCleanup(cluster.close)
+        self.addCleanup(lambda: self._outcome.success or cluster.show_logs())
+        cluster.start_sites(voters, replicas)
+        return cluster, cluster.at("east"), cluster.at("west")
+
+
+class Replicas(SitesCase):
+    def test_a_distant_replica_serves_everything_and_old_data_when_cut_off(self):
+        cluster, (voter,), _ = self.sites(1, 0)
+        resolver, http = Resolver(free_port()), harness.free_port()
+        flags = [*resolver.flags(), "--dns.max-stale", "5000", "--http-port", str(http)]
+        replica = cluster.join(site="west", replica=True, arguments=flags)
+        other = cluster.join(site="west", replica=True)
+        cluster.wait_voters(3)
+        separate(cluster)
+        self.assertEqual(kinds(other, cluster.nodes), ["voter", "replica", "replica"])
+        self.assertEqual(member(voter, replica)["site"], b"west")
+        cluster.wait_caught_up()
+
+        events = []
+        for node, value in ((replica, "1"), (voter, "2")):
+            cluster.wait_caught_up()
+            with harness.Client(voter.port) as here, harness.Client(replica.port) as there:
+                for watcher in (here, there):
+                    watcher.call("SUBSCRIBE", "__watch__:k")
+                self.assertEqual(node.call("SET", "k", value), "OK")
+                for level in ("LINEARIZABLE", "LEASE", "EVENTUAL"):
+                    self.assertEqual(reply(replica, "GET", "k", level=level), value.encode())
+                events.append(here.message()[2])
+                self.assertEqual(there.message()[2], events[-1])
+        voter.call("SET", "services/web/a", "10.0.0.1:80")
+        resolver.wait(f"web.{DOMAIN}", "A", ["10.0.0.1"])
+        with urllib.request.urlopen(f"http://127.0.0.1:{http}/metrics") as page:
+            metrics = page.read().decode()
+        self.assertIn('kvorum_raft_role{role="replica"} 1', metrics)
+        self.assertIn("kvorum_raft_staleness_seconds ", metrics)
+
+        cluster.isolate(replica)
+        wait(lambda: replica.status()["leader"] == 0, "the replica misses its leader")
+        self.assertEqual(resolver.outcome(f"web.{DOMAIN}"), ["10.0.0.1"])
+        voter.call("SET", "k", "3")
+        self.assertEqual(reply(replica, "GET", "k", level="EVENTUAL MAXSTALE 600000"), b"2")
+        self.assertIn("STALE", reply(replica, "GET", "k", level="EVENTUAL MAXSTALE 100"))
+        self.assertIn("nothing was written", reply(replica, "SET", "k", "4"))
+        wait(lambda: int(member(voter, replica)["lag_ms"]) > 2000, "the lag shows")
+        resolver.wait(f"web.{DOMAIN}", "A", "SERVFAIL")
+        cluster.heal()
+        wait(lambda: member(voter, replica)["lag_ms"] == b"0", "the replica has caught up")
+        self.assertEqual(reply(replica, "GET", "k"), b"3")
+
+    def test_a_voter_gets_its_snapshot_before_a_slow_replica(self):
+        cluster, east, _ = self.sites(3, 0, ["--raft.max-tail-bytes", "1MiB"])
+        leader = cluster.wait_leader()
+        voter = next(node for node in east if node is not leader)
+        replica = cluster.join(site="west", replica=True)
+        cluster.wait_voters(4)
+        cluster.wait_caught_up()
+        for node in (voter, replica):
+            node.kill()
+        noise = pathlib.Path("/dev/urandom").open("rb")
+        with noise, harness.Client(leader.port, timeout=WAIT_SECONDS) as client:
+            for number in range(200):
+                client.call("SET", number, noise.read(50_000))
+        for node in east:
+            cluster.set_rule(node, replica, rate=20_000)
+        snapshots = cluster.proxy.count("snapshots")
+        replica.start()
+        wait(lambda: cluster.proxy.count("snapshots") > snapshots, "the slow snapshot begins")
+        voter.start()
+        wait(lambda: reply(voter, "DBSIZE") == 200, "the voter has caught up")
+        self.assertEqual(reply(replica, "DBSIZE", level="EVENTUAL"), 0)
+        wait(lambda: isinstance(reply(voter, "RAFT", "CHECK"), bytes), "the voters are compared")
+        cluster.heal()
+        self.assertEqual(cluster.differences(), [])
+
+    def test_kinds_change_only_on_request_and_sites_with_a_restart(self):
+        cluster, east, (replica,) = self.sites(3, 1)
+        self.assertIn("not a voter", reply(replica, "RAFT", "TRANSFER", replica.id))
+        self.assertIn("'east' or 'west'", reply(replica, "RAFT", "MOVE", "north"))
+        self.assertEqual(replica.call("RAFT", "PROMOTE", replica.id), "OK")
+        leader = cluster.wait_leader()
+        self.assertEqual(replica.call("RAFT", "DEMOTE", leader.id), "OK")
+        cluster.wait_leader(other_than=leader)
+        replica.site = "north"
+        replica.restart()
+        leader.restart()
+        wait(lambda: member(leader, replica)["site"] == b"north", "the new site is known")
+        self.assertEqual(kinds(leader, [leader, replica]), ["replica", "voter"])
+
+    def test_a_replica_founds_no_cluster(self):
+        with Cluster(0) as cluster:
+            node = cluster.add_node(replica=True)
+            node.launch()
+            self.assertEqual(cluster.wait_removed(node), 1)
+            self.assertIn("raft.join", node.log())
+
+
+class Moves(SitesCase):
+    def test_the_voters_move_and_return_while_clients_write_and_watch(self):
+        cluster, east, west = self.sites(arguments=[*ARGUMENTS, *SPREAD])
+        separate(cluster)
+        with Watchers(cluster, 1) as watchers:
+            with Load(cluster, 6, seed=1) as load:
+                watchers.follow(load)
+                for to, away, through in ((west, east, east[1]), (east, west, east[2])):
+                    load.go_on(50)
+                    moved = through.call("RAFT", "MOVE", to[0].site, timeout=2 * WAIT_SECONDS)
+                    self.assertEqual(moved, "OK")
+                    self.assertIn(cluster.wait_leader(), to)
+                    self.assertEqual(kinds(to[0], to + away), ["voter"] * 3 + ["replica"] * 3)
+                load.go_on(50)
+            cluster.wait_equal()
+            watchers.judge(load)
+        self.assertEqual(cluster.differences(), [])
+
+    def test_voters_in_three_sites_survive_the_loss_of_one(self):
+        cluster, _, _ = self.sites(1, 0, SPREAD)
+        for site in ("north", "west"):
+            cluster.join(site=site)
+        separate(cluster, 75)
+        cluster.wait_voters(3)
+
+        def work():
+            for number, node in enumerate(cluster.nodes * 2):
+                node.call("SET", "k", number)
+                self.assertEqual(reply(node, "GET", "k", level="LINEARIZABLE"), b"%d" % number)
+
+        cluster.undisturbed(work)
+        cluster.wait_leader().kill()
+        cluster.write("k", "after")
+
+
+class Takeover(SitesCase):
+    def lose(self, nodes, left):
+        for node in nodes:
+            node.kill()
+        for node in left:
+            wait(lambda node=node: node.status()["leader"] == 0, "the leader is missed")
+
+    def test_the_most_advanced_member_leads_and_the_old_site_stops(self):
+        cluster, east, west = self.sites(arguments=SECRET)
+        self.assertIn("RAFT MOVE", takeover(west[0], "--yes").stderr)
+        cluster.write("everywhere", "1")
+        cluster.wait_caught_up()
+        cluster.part([[*east, west[1]], west], "cut")
+        cluster.write("only at one", "2", among=[*east, west[1]])
+        self.assertEqual(reply(west[1], "GET", "only at one"), b"2")
+        last_id = f"{west[1].status()['revision']}-0"
+        cluster.part([east, west], "cut")
+        cluster.write("lost", "3", among=east)
+        self.lose(east, west)
+        cluster.heal()
+
+        preview = takeover(west[0])
+        self.assertEqual(preview.returncode, 1)
+        self.assertIn(f"Node {west[1].id} is the most advanced", preview.stdout)
+        self.assertIn("are lost", preview.stdout)
+        old_cluster = west[0].status()["cluster"]
+        done = takeover(west[0], "--yes")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, rf"up to event {last_id} at \d{{4}}-")
+        self.assertNotEqual(west[2].status()["cluster"], old_cluster)
+        self.assertEqual(west[2].status()["takeover_last_id"], last_id)
+        self.assertEqual(kinds(west[0], west + east), ["voter"] * 3 + ["none"] * 3)
+        for node in west:
+            found = reply(node, "MGET", "everywhere", "only at one", "lost")
+            self.assertEqual(found, [b"1", b"2", None])
+        self.assertIn("COMPACTED", reply(west[2], "SUBSCRIBE", f"__watch__@{last_id}:k"))
+        cluster.wait_leader().kill()
+        cluster.write("new", "4")
+
+        for node in east:
+            node.launch()
+        for node in east:
+            self.assertEqual(cluster.wait_removed(node), REMOVED_STATUS)
+            self.assertIn("was given up", node.log())
+        cluster.part([east, west], "cut")
+        east[0].launch()
+        self.assertEqual(cluster.wait_removed(east[0]), REMOVED_STATUS)
+        cluster.heal()
+
+        for node in west:
+            if not node.running():
+                node.start()
+        for node in east:
+            node.wipe()
+            node.join, node.replica = west[0], True
+            node.start()
+        cluster.wait_voters(6)
+        cluster.move_voters("east")
+        self.assertEqual(reply(east[0], "MGET", "new", "lost"), [b"4", None])
+        self.assertEqual(cluster.differences(), [])
+
+    def test_an_old_site_that_was_only_cut_off_stops_when_it_meets_the_new_one(self):
+        cluster, east, west = self.sites(3, 2)
+        cluster.part([east, west], "cut")
+        self.lose([], west)
+        # The proxy cannot tell who asks a question, so the old site must not answer meanwhile.
+        for node in east:
+            node.pause()
+        self.assertEqual(takeover(west[0], "--yes").returncode, 0)
+        for node in east:
+            node.resume()
+        cluster.write("k", "east", among=east)
+        cluster.write("k", "west", among=west)
+        cluster.heal()
+        for node in east:
+            self.assertEqual(cluster.wait_removed(node), REMOVED_STATUS)
+        self.assertEqual([reply(node, "GET", "k") for node in west], [b"west"] * 2)
+
+    def test_a_crash_at_any_moment_gives_one_cluster_with_all_data(self):
+        for delay in (0.0, 0.03, 0.1, 0.3):
+            with self.subTest(delay=delay), Cluster(0) as cluster:
+                cluster.start_sites(1, 3)
+                east, west = cluster.at("east"), cluster.at("west")
+                for _ in range(20):
+                    east[0].call("INCR", "count")
+                cluster.wait_caught_up()
+                self.lose(east, west)
+                cluster.forget(east[0])
+                report = pairs(west[0].call("RAFT", "TAKEOVER", "YES"))
+                time.sleep(delay)
+                for node in west:
+                    node.kill()
+                chosen = next(node for node in west if node.id == int(report["leader"]))
+                chosen.start()
+                cluster.restart_dead()
+                cluster.wait_voters(3)
+                self.assertEqual([reply(node, "GET", "count") for node in west], [b"20"] * 3)
+                self.assertEqual(chosen.status()["takeover_last_id"], "20-0")
+
+    def test_a_leader_that_was_given_up_halfway_accepts_no_writes(self):
+        cluster, east, west = self.sites(1, 3)
+        self.lose(east, west)
+        cluster.forget(east[0])
+        cluster.part([[node] for node in west], "cut")
+        report = pairs(west[0].call("RAFT", "TAKEOVER", "YES"))
+        first = next(node for node in west if node.id == int(report["leader"]))
+        first.kill()
+        others = [node for node in west if node is not first]
+        self.assertIn("was chosen", takeover(others[0], "--yes").stderr)
+        cluster.heal()
+        for node in others:
+            node.restart()
+        self.assertEqual(takeover(others[0], "--yes").returncode, 0)
+        first.start()
+        self.assertIn("CLUSTERDOWN", reply(first, "SET", "k", "first"))
+        cluster.write("k", "second", among=others)
+
+    def test_two_operators_at_once_make_one_cluster(self):
+        cluster, east, west = self.sites(1, 3)
+        cluster.write("k", "v")
+        cluster.wait_caught_up()
+        self.lose(east, west)
+        with contextlib.ExitStack() as stack:
+            clients = [stack.enter_context(harness.Client(node.port)) for node in west]
+            for client in clients:
+                client.send("RAFT", "TAKEOVER", "YES")
+            for client in clients:
+                with contextlib.suppress(OSError):
+                    client.reply()
+        cluster.wait_voters(3)
+        self.assertEqual(len({node.status()["cluster"] for node in west}), 1)
+        self.assertEqual(sum(len(re.findall("has taken over", node.log())) for node in west), 1)
+
+
+if __name__ == "__main__":
+    sys.exit(unittest.main(verbosity=2))

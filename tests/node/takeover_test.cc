@@ -1,0 +1,109 @@
+// Who goes on after a takeover, and when the snapshot for a replica gives way.
+#include "node/recovery/takeover.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "base/feature_level.h"
+#include "node/peers/snapshot_turns.h"
+#include "raft/configuration.h"
+
+namespace kvorum::server {
+namespace {
+
+// Voters 1 to 3 are in the east, replicas 4 to 7 in the west.
+Standing standing_of(uint64_t node, uint64_t term, uint64_t index) {
+  Standing standing;
+  standing.node = raft::NodeId(node);
+  standing.cluster = "c";
+  standing.last = {raft::Term(term), raft::Index(index)};
+  standing.applied = raft::Index(index);
+  raft::Configuration& configuration = standing.configuration;
+  configuration.level = kSites;
+  for (raft::NodeId id(1); id.value() <= 7; ++id) {
+    const bool west = id.value() > 3;
+    (west ? configuration.learners : configuration.voters).push_back(id);
+    configuration.members.push_back({id, "host:1", "", west ? "west" : "east", west});
+  }
+  return Standing::decode(standing.encode()).value();
+}
+
+std::string refusal_of_takeover(const std::vector<Standing>& standings) {
+  const Result<TakeoverPlan> plan = plan_takeover(standings, "west");
+  return plan ? "planned" : plan.error().message;
+}
+
+TEST(TakeoverPlan, ChoosesTheNewestUsableLogWhereverItIs) {
+  std::vector standings{standing_of(4, 1, 90), standing_of(5, 2, 50), standing_of(1, 2, 50)};
+  EXPECT_EQ(plan_takeover(standings, "west").value().leader, raft::NodeId(5));
+  standings[2] = standing_of(1, 2, 51);
+  EXPECT_EQ(plan_takeover(standings, "west").value().leader, raft::NodeId(1));
+  standings[2].has_wrong_state = true;
+  EXPECT_EQ(plan_takeover(standings, "west").value().leader, raft::NodeId(5));
+}
+
+TEST(TakeoverPlan, IsRefusedWhileTheClusterCanGoOn) {
+  std::vector standings{standing_of(4, 1, 9), standing_of(1, 1, 9), standing_of(2, 1, 9)};
+  EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("majority of the voters"));
+  standings.pop_back();
+  EXPECT_EQ(refusal_of_takeover(standings), "planned");
+  standings[1].hears_leader = true;
+  EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("has a leader"));
+}
+
+TEST(TakeoverPlan, KeepsThoseThatAnsweredWithThreeVoters) {
+  const std::vector standings{standing_of(1, 1, 8), standing_of(4, 1, 9), standing_of(5, 1, 8),
+                              standing_of(6, 1, 8), standing_of(7, 1, 8)};
+  const TakeoverPlan plan =
+      TakeoverPlan::parse(plan_takeover(standings, "west").value().text()).value();
+  const raft::Configuration after = after_takeover(standings[0].configuration, plan);
+  EXPECT_TRUE(raft::check_configuration(after).has_value());
+  EXPECT_THAT(after.voters,
+              testing::ElementsAre(raft::NodeId(4), raft::NodeId(5), raft::NodeId(6)));
+  EXPECT_THAT(after.removed, testing::ElementsAre(raft::NodeId(2), raft::NodeId(3)));
+  for (const raft::Member& member : after.members) {
+    EXPECT_EQ(member.replica, member.id.value() == 1 || member.id.value() == 7)
+        << member.id.value();
+  }
+}
+
+TEST(TakeoverInvitation, IsNotMistakenForAnotherSentence) {
+  const Invitation sent{std::string(32, 'a'), {raft::Index(77), {5, 2}, 1234, {raft::NodeId(9)}}};
+  const Invitation read = Invitation::parse(sent.text()).value();
+  EXPECT_EQ(read.cluster, sent.cluster);
+  EXPECT_EQ(read.lineage.text(), "77 5-2 1234 9");
+  for (size_t size = 0; size + 2 < sent.text().size(); ++size) {
+    EXPECT_FALSE(Invitation::parse(sent.text().substr(0, size)).has_value());
+  }
+}
+
+struct SnapshotTurnsTest : testing::Test {
+  SystemClock clock;
+  replica::NodeState state;
+  SnapshotTurns turns{clock, state};
+};
+
+TEST_F(SnapshotTurnsTest, AReplicaGivesWayToOtherMembersOnly) {
+  const auto may_go_on = turns.begin(true).value();
+  EXPECT_FALSE(turns.begin(true).has_value());
+  EXPECT_TRUE(may_go_on().has_value());
+  EXPECT_FALSE(turns.begin(false).has_value());
+  EXPECT_FALSE(may_go_on().has_value());
+  turns.end();
+  EXPECT_TRUE(turns.begin(false).value()().has_value());
+}
+
+TEST_F(SnapshotTurnsTest, AReplicaGivesWayBeforeTheDiskIsFull) {
+  state.disk_used_bytes = 1000;
+  state.disk_free_bytes = 900;
+  const auto may_go_on = turns.begin(true).value();
+  state.disk_used_bytes = 1200;
+  state.disk_free_bytes = 700;
+  EXPECT_TRUE(may_go_on().has_value());
+  state.disk_used_bytes = 1400;
+  state.disk_free_bytes = 500;
+  EXPECT_FALSE(may_go_on().has_value());
+}
+
+}  // namespace
+}  // namespace kvorum::server
