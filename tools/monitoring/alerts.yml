@@ -58,6 +58,14 @@ groups:
           summary: "Member {{ $labels.member }} is far behind the leader"
           description: Check its disk and its network. RAFT MEMBERS shows its address.
 
+      - alert: KvorumReplicaLags
+        expr: kvorum_raft_member_lag_seconds{kind="replica"} > 10
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replica {{ $labels.member }} is {{ $value | humanizeDuration }} behind the leader"
+          description: A takeover could lose that much. Check the replica, its disk and its link.
+
       - alert: KvorumDiskLow
         expr: kvorum_disk_free_bytes < kvorum_disk_used_bytes + 2^30
         for: 10m
