@@ -35,6 +35,8 @@ kvorum_benchmark(watch_load
     load/watch_load_redis.cc load/watch_load_run.cc
   DEPENDS load_common)
 
+kvorum_benchmark(delay_line SOURCES load/delay_line.cc DEPENDS kvorum_base)
+
 # The host program of `embedded`. Like most programs, it uses the allocator of the C library.
 add_executable(embedded_load load/embedded_load.cc)
 target_link_libraries(embedded_load PRIVATE kvorum_embedded)
