@@ -15,6 +15,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "dns"))
 import harness  # noqa: E402
 from lookups import DOMAIN, Resolver, free_port  # noqa: E402
+from membership_test import MembershipCase  # noqa: E402
 from nodes import REMOVED_STATUS, SMALL, WAIT_SECONDS, Cluster, pairs  # noqa: E402
 from watchers import ARGUMENTS, Watchers  # noqa: E402
 from workload import Load  # noqa: E402
@@ -63,11 +64,9 @@ def takeover(node, *flags):
     )
 
 
-class SitesCase(unittest.TestCase):
+class SitesCase(MembershipCase):
     def sites(self, voters=3, replicas=3, arguments=()):
-        cluster = Cluster(0, [*SMALL, *arguments])
-        self.addCleanup(cluster.close)
-        self.addCleanup(lambda: self._outcome.success or cluster.show_logs())
+        cluster = self.cluster(0, [*SMALL, *arguments])
         cluster.start_sites(voters, replicas)
         return cluster, cluster.at("east"), cluster.at("west")
 

@@ -102,15 +102,14 @@ void Peers::attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter) 
                       .raft = raft,
                       .members = [this] { return members(); },
                       .leave = [this](const std::string& why) { leave(why); }});
+  takeover_answers_ = std::make_unique<TakeoverAnswers>(
+      TakeoverAnswers::Context{.folder = folder_,
+                               .state = state_,
+                               .raft = raft,
+                               .hears_leader = [this] { return hears_from_leader(state_); },
+                               .restart = [this] { on_takeover_(std::nullopt); }});
   takeover_ = std::make_unique<Takeover>(
-      Takeover::Context{.folder = folder_,
-                        .site = self_.site,
-                        .asker = asker_,
-                        .addresses = *addresses_,
-                        .state = state_,
-                        .raft = raft,
-                        .hears_leader = [this] { return hears_from_leader(state_); },
-                        .restart = [this] { on_takeover_(std::nullopt); }});
+      Takeover::Context{folder_, self_.site, asker_, *addresses_, *takeover_answers_});
 }
 
 void Peers::start() {
@@ -120,6 +119,7 @@ void Peers::start() {
   large_messages_->start();
   network_->start();
   joiner_->start();
+  takeover_answers_->start();
   takeover_->start();
   post_look();
 }
@@ -131,6 +131,7 @@ void Peers::stop() {
   if (sender_) sender_->stop();
   if (joiner_) joiner_->stop();
   if (takeover_) takeover_->stop();
+  if (takeover_answers_) takeover_answers_->stop();
 }
 
 void Peers::send(raft::NodeId to, peer::Message message) {
@@ -320,11 +321,11 @@ void Peers::outsider_request(std::vector<std::string> words,
     }
     return answer(true, identification() + "\n" + links_text(addresses_->links()));
   }
-  if (is("add", 4) || is("add", 5) || is("add", 7) || Takeover::is_question(words)) {
+  if (is("add", 4) || is("add", 5) || is("add", 7) || TakeoverAnswers::is_question(words)) {
     if (bypasses_users() && words[0] != "standing") {
       return answer(false, "ERR this cluster has users: set raft.secret or tls.peers on all nodes");
     }
-    if (words[0] != "add") return takeover_->post_question(std::move(words), std::move(answer));
+    if (words[0] != "add") return takeover_answers_->post(std::move(words), std::move(answer));
     return raft_->post(
         replica::RaftStage::Change{replica::decode_admin_request(words), std::move(answer)});
   }

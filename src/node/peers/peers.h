@@ -76,7 +76,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
     joiner_->post_add(std::move(address), std::move(done));
   }
   void post_takeover(bool confirmed, TakeoverDone done) override {
-    takeover_->post_command(confirmed, std::move(done));
+    takeover_->post(confirmed, std::move(done));
   }
 
   void send(raft::NodeId to, peer::Message message) override;
@@ -137,6 +137,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   std::unique_ptr<peer::SnapshotSender> sender_;
   std::unique_ptr<peer::SnapshotReceiver> receiver_;
   std::unique_ptr<Joiner> joiner_;
+  std::unique_ptr<TakeoverAnswers> takeover_answers_;
   std::unique_ptr<Takeover> takeover_;
   std::unique_ptr<LargeMessages> large_messages_;
   replica::RaftStage* raft_ = nullptr;

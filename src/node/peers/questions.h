@@ -28,7 +28,7 @@ namespace kvorum::server {
 //   "members"                  a line for each of the node's links: node id, peer address
 //   "meet" cluster id address  a line as for "identify", then "members"; tells who is asking
 //   "add" ...                  replica/members/admin_request.h
-//   "standing", "promise" ..., "take-over" ...      recovery/takeover.h
+//   "standing", "promise" ..., "take-over" ...      recovery/takeover_answers.h
 //
 // Versions that do not know a question answer with an error that begins like this one.
 inline constexpr std::string_view kUnknownQuestion = "ERR unknown question";
