@@ -14,7 +14,6 @@ EXCLUDED = {
     "FLUSHALL": "leaves no data to repeat it on; `large` measures it",
     "FLUSHDB": "leaves no data to repeat it on; `large` measures it",
     "MIGRATE": "depends on a second server; DUMP and RESTORE do its work",
-    "FETCHALL": "the peers have nothing that returns keys with their values by prefix",
     "OBJECT|FREQ": "always an error, because reads are not recorded",
     "OBJECT|IDLETIME": "always an error, because reads are not recorded",
     "LOLWUT": "is flagged as a read, but reads no data",

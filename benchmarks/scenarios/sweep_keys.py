@@ -92,6 +92,13 @@ def key_cells(n: int) -> list[Cell]:
         with_own_key(f"RENAME own:<c> {NEW_KEY}; RENAMENX {NEW_KEY} own:<c> => :1"),
         with_own_key("MOVE own:<c> 1 => :1; SELECT 1; MOVE own:<c> 0 => :1; SELECT 0"),
         Cell("SWAPDB 0 1; SWAPDB 0 1"),
+        # Ranges of one key or none, whose cost must not grow with the keys around them.
+        Cell(f"FETCHALL [{KEY},{KEY}!) => *2", for_peers=f"GET {KEY}"),
+        Cell(
+            f"SET {NEW_KEY} {VALUE}; DELALL [{NEW_KEY},{NEW_KEY}!) => :1",
+            for_peers=f"SET {NEW_KEY} {VALUE}; DEL {NEW_KEY} => :1",
+        ),
+        Cell(f"CHECKALL [{NEW_KEY},{NEW_KEY}!) 0 0-0 => :1", for_peers=f"DEL {NEW_KEY} => :0"),
     ]
 
 

@@ -28,7 +28,7 @@ namespace kvorum::command {
 //                                             that keys are qualified (plain_keys.h)
 //   identity    = node:u64 incarnation:u64 sequence:u64, little-endian
 //   item        = (7:u8 permissions:bytes)? kind:u8 body
-//                                those of its scripts (acl/user.h); since feature level 5
+//                                of its user (acl/user.h); since feature level 5
 //   kind 0      command:         argc:varint (length:varint bytes)*
 //   kind 1      transaction:     watches:varint (key revision:varint change:varint)*
 //                                commands:varint command*

@@ -362,11 +362,12 @@ bool Executor::run_command(Keyspace& keys, Args args, std::string& out, resp::Pr
 std::string Executor::run_transaction(size_t item, Keyspace& keys,
                                       const BatchTransaction& transaction, resp::ReplyWriter& reply,
                                       ReplyBuffer* replies) {
-  if (!holds(keys, transaction)) {
+  const bool keyless = has_keyless_write(transaction);
+  if (!holds(keys, transaction) || (keyless && !conditions_hold(keys, transaction))) {
     reply.null_array();
     return {};
   }
-  note_keys_of(keys, transaction);
+  if (keyless) note_keys_of(keys, transaction);
   reply.array(transaction.commands.size());
   const uint64_t weight_max = keys.weight() + keys.size_limits().transaction_weight_max;
   const uint64_t steps_max = keys.script().steps + steps_of_scripts_max(keys);
@@ -390,14 +391,24 @@ std::string Executor::run_transaction(size_t item, Keyspace& keys,
   return {};
 }
 
+bool Executor::has_keyless_write(const BatchTransaction& transaction) const {
+  return std::ranges::any_of(transaction.commands, [this](Args args) {
+    const CommandSpec& spec = row_of(args);
+    return has_flag(spec, kFlagWrite) && spec.keys.first == 0;
+  });
+}
+
+bool Executor::conditions_hold(Keyspace& keys, const BatchTransaction& transaction) const {
+  return std::ranges::all_of(transaction.commands, [&](Args args) {
+    const auto* write = std::get_if<Write>(&row_of(args).handler);
+    if (write == nullptr || write->holds == nullptr) return true;
+    keys.select(split_key(args[0]).database);
+    return write->holds(keys, args);
+  });
+}
+
 // Needed only if one of the commands removes all keys at once.
 void Executor::note_keys_of(Keyspace& keys, const BatchTransaction& transaction) {
-  bool clears = false;
-  for (const std::vector<std::string_view>& args : transaction.commands) {
-    const CommandSpec& spec = row_of(args);
-    clears |= (spec.flags & kFlagWrite) != 0 && spec.keys.first == 0;
-  }
-  if (!clears) return;
   for (const std::vector<std::string_view>& args : transaction.commands) {
     for (std::string_view key : keys_of(row_of(args), args)) keys.note_created(key);
   }

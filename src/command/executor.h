@@ -137,6 +137,8 @@ class Executor {
                    bool reads);
   std::string run_transaction(size_t item, Keyspace& keys, const BatchTransaction& transaction,
                               resp::ReplyWriter& reply, ReplyBuffer* replies);
+  bool has_keyless_write(const BatchTransaction& transaction) const;
+  bool conditions_hold(Keyspace& keys, const BatchTransaction& transaction) const;
   void note_keys_of(Keyspace& keys, const BatchTransaction& transaction);
   const CommandSpec& row_of(Args args) const;
 

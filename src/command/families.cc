@@ -22,6 +22,7 @@ void add_families(CommandTable& table) {
   table.add(key_dump_commands());
   table.add(key_expiry_commands());
   table.add(key_inspection_commands());
+  table.add(key_selections_commands());
   table.add(key_walks_commands());
   table.add(hash_basic_commands());
   table.add(hash_expiry_commands());

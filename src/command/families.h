@@ -51,6 +51,7 @@ std::span<const CommandSpec> key_discovery_commands();
 std::span<const CommandSpec> key_dump_commands();
 std::span<const CommandSpec> key_expiry_commands();
 std::span<const CommandSpec> key_inspection_commands();
+std::span<const CommandSpec> key_selections_commands();
 std::span<const CommandSpec> key_walks_commands();
 std::span<const CommandSpec> hash_basic_commands();
 std::span<const CommandSpec> hash_expiry_commands();

@@ -88,6 +88,9 @@ struct Write {
   // For a write that returns values which `handles` does not cover: about how many bytes it would
   // return now. Only the node that receives it uses this, to pace it. Replies arrive without it.
   uint64_t (*returns)(Keyspace& keys, Args args) = nullptr;
+  // For a condition that names no key. Unless it holds before the first command of its transaction,
+  // that is not executed, as if a watched key had changed.
+  bool (*holds)(Keyspace& keys, Args args) = nullptr;
 };
 // Concerns the connection or this node; never logged. Replies through the context, now or later.
 struct Local {
@@ -135,6 +138,7 @@ enum Flag : uint32_t {
   kFlagReadsStore = 1 << 23,
   kFlagFreesSpace = 1 << 24,     // only removes, although it has no kFlagWrite
   kFlagChangesShared = 1 << 25,  // client loops keep copies of what it changes, such as the users
+  kFlagSelectsKeys = 1 << 26,    // a write that finds its keys when it runs
 };
 
 // The positions of the keys among the arguments, as COMMAND reports them. last < 0 counts from the
@@ -197,6 +201,10 @@ constexpr bool has_flag(const CommandSpec& spec, uint32_t flags) {
 }
 constexpr bool runs_script(const CommandSpec& spec) {
   return has_flag(spec, kFlagScript);
+}
+// Whether its item of a batch must carry the permissions of its user.
+constexpr bool checks_permissions_late(const CommandSpec& spec) {
+  return has_flag(spec, kFlagScript | kFlagSelectsKeys);
 }
 constexpr bool is_pop(const CommandSpec& spec) {
   return has_flag(spec, kFlagPops);

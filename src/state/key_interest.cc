@@ -1,9 +1,12 @@
 #include "state/key_interest.h"
 
+#include <algorithm>
 #include <bit>
 #include <functional>
 
 #include "base/glob.h"
+#include "base/key_selection.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 
@@ -40,10 +43,29 @@ void KeyInterest::count_key(std::string_view key, int change) {
 }
 
 void KeyInterest::count_glob(std::string_view glob, int change) {
+  if (is_range(shown_key(glob))) return count_range(glob, change);
   const LiteralPrefix prefix = literal_prefix(glob);
   if (prefix.is_literal()) return count_key(prefix.text, change);
   if (prefix.text.empty()) return count_all(change);
   count_prefix(std::string_view(prefix.text).substr(0, kPrefixMax), change);
+}
+
+// A range is covered by what its bounds have in common, followed by each byte between them.
+void KeyInterest::count_range(std::string_view range, int change) {
+  const QualifiedKey split = split_key(range);
+  const Result<KeyBounds> bounds = parse_range(split.key);
+  if (!bounds || bounds->empty()) return count_listener(change);
+  const std::string& from = bounds->from;
+  const std::string& to = bounds->to;
+  const auto common = static_cast<size_t>(std::ranges::mismatch(from, to).in1 - from.begin());
+  if (common == from.size()) count_key(qualify(split.database, from), change);
+  const int first = common < from.size() ? static_cast<uint8_t>(from[common]) : 0;
+  const int last = to.empty() ? UINT8_MAX : static_cast<uint8_t>(to[common]);
+  std::string prefix = from.substr(0, std::min(common, kPrefixMax)) + '\0';
+  for (int byte = first; byte <= last; ++byte) {
+    prefix.back() = static_cast<char>(byte);
+    count_prefix(qualify(split.database, prefix).substr(0, kPrefixMax), change);
+  }
 }
 
 void KeyInterest::count_prefix(std::string_view prefix, int change) {

@@ -18,7 +18,8 @@ class KeyInterest {
 
   void add_key(std::string_view key) { count_key(key, 1); }
   void remove_key(std::string_view key) { count_key(key, -1); }
-  // All keys that match a glob (base/glob.h).
+  // All keys that match a glob, or are in a range (base/key_selection.h). It is qualified like a
+  // key.
   void add_glob(std::string_view glob) { count_glob(glob, 1); }
   void remove_glob(std::string_view glob) { count_glob(glob, -1); }
   // Every key.
@@ -50,6 +51,7 @@ class KeyInterest {
   void count(std::string_view text, size_t seed, int change);
   void count_key(std::string_view key, int change);
   void count_glob(std::string_view glob, int change);
+  void count_range(std::string_view range, int change);
   void count_prefix(std::string_view prefix, int change);
   void count_all(int change);
   void count_all_names(int change);

@@ -170,6 +170,36 @@ void KeyStore::for_each(uint32_t database, std::string_view prefix,
   });
 }
 
+void KeyStore::for_each_from(uint32_t database, std::string_view start,
+                             const storage::View::Visit& visit) {
+  if (databases_->plain()) {
+    if (database == 0) view_.for_each_from(start, visit);
+    return;
+  }
+  const uint32_t space = databases_->space_of(database);
+  bool wanted = true;
+  const auto walk_marked = [&](std::string_view prefix, std::string_view first) {
+    const std::string stored_prefix = databases_->stored_name(space, prefix);
+    view_.for_each_from(databases_->stored_name(space, first),
+                        [&](std::string_view name, const Record& record) {
+                          if (!name.starts_with(stored_prefix)) return false;
+                          return wanted = visit(databases_->split(name).key, record);
+                        });
+  };
+  if (space != 0) return walk_marked({}, start);
+  // The other spaces lie between the keys of space 0, around those that begin with the marker.
+  const std::string_view marker = databases_->marker();
+  const std::string rest = after_marked(*databases_);
+  if (start < marker) {
+    view_.for_each_from(start, [&](std::string_view name, const Record& record) {
+      if (name >= marker) return false;
+      return wanted = visit(name, record);
+    });
+  }
+  if (wanted && start < rest) walk_marked(marker, std::max(start, marker));
+  if (wanted) view_.for_each_from(std::max<std::string_view>(start, rest), visit);
+}
+
 void KeyStore::for_each_created_before(uint32_t database, std::optional<EventId> before,
                                        const VisitCreated& visit) {
   const uint32_t space = databases_->space_of(database);

@@ -65,6 +65,8 @@ class KeyStore {
   // The keys of a database that begin with `prefix`, in byte order, until `visit` returns false.
   // Neither the prefix nor the keys are qualified. The records are as stored: see whole().
   void for_each(uint32_t database, std::string_view prefix, const storage::View::Visit& visit);
+  // The same for the keys at or after `start`.
+  void for_each_from(uint32_t database, std::string_view start, const storage::View::Visit& visit);
   // Keys of all databases, newest first (storage::View). `key` is null if it is in another one.
   using VisitCreated = std::function<bool(EventId created, std::optional<std::string_view> key)>;
   void for_each_created_before(uint32_t database, std::optional<EventId> before,

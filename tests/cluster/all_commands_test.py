@@ -29,8 +29,9 @@ APART = set(
 )
 # These take long, or leave little for the others to work on.
 RARE = set(
-    "bgrewriteaof bgsave client|pause command|docs command|info flushall flushdb function|delete "
-    "function|flush raft|check raft|snapshot raft|transfer save script|flush sync".split()
+    "bgrewriteaof bgsave client|pause command|docs command|info delall flushall flushdb "
+    "function|delete function|flush raft|check raft|snapshot raft|transfer save script|flush "
+    "sync".split()
 )
 # These are sent too, but have to fail in this cluster.
 FAILING = set(

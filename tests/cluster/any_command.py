@@ -154,7 +154,7 @@ class Commands:
             "function-code": [LIBRARY],
             "group": [1, 1, 1, 2],
             "id": [self.chance.randrange(1, 30)],
-            "pattern": ["*", "l*", "__watch__:*", "__key*"],
+            "pattern": ["*", "l*", "__watch__:*", "__key*", "[l,m)", "__watch__:[h,)"],
             "port": self.ports,
             "script": [SCRIPT],
             "timeout": [0.001, 0.02],

@@ -88,9 +88,9 @@ TEST(Introspection, WithoutNamesAllRowsAreDescribed) {
 
 TEST(Introspection, ListFilters) {
   EXPECT_EQ(call(command_list, {"COMMAND", "LIST", "FILTERBY", "PATTERN", "GETE*"}), "[\"getex\"]");
-  EXPECT_EQ(
-      call(command_list, {"COMMAND", "LIST", "filterby", "aclcat", "dangerous"}),
-      "[\"flushall\", \"flushdb\", \"keys\", \"restore\", \"sort\", \"sort_ro\", \"swapdb\"]");
+  EXPECT_EQ(call(command_list, {"COMMAND", "LIST", "filterby", "aclcat", "dangerous"}),
+            "[\"delall\", \"flushall\", \"flushdb\", \"keys\", \"restore\", \"sort\", \"sort_ro\", "
+            "\"swapdb\"]");
   EXPECT_EQ(call(command_list, {"COMMAND", "LIST", "FILTERBY", "PATTERN", "memory*"}),
             "[\"memory\", \"memory|help\", \"memory|usage\"]");
   EXPECT_EQ(call(command_list, {"COMMAND", "LIST", "FILTERBY", "MODULE", "x"}), "[]");

@@ -93,7 +93,7 @@ constexpr std::string_view kReadsOfLostViews[] = {
     "XINFO CONSUMERS x g", "DUMP h", "DUMP s", "DUMP z", "DUMP l", "DUMP x", "MEMORY USAGE l",
     "OBJECT ENCODING z", "SCAN 0", "KEYS *", "RANDOMKEY", "GET b", "GETRANGE b 1001 1030",
     "GETRANGE b 1002 -2", "GETBIT b 8001", "BITCOUNT b", "BITPOS b 1 2000", "DUMP b",
-    "FETCHALL b*"};
+    "FETCHALL b*", "FETCHALL [a,z)"};
 // clang-format on
 
 void read_while_views_are_lost(storage::Store& later) {

@@ -19,7 +19,7 @@ SECONDS = harness.sized(4, 15)
 SESSIONS = 8  # at the same time
 BYTES_MAX = 200_000  # that one session sends without waiting
 # These stop the server or the test's own access, or block all clients by design.
-LEFT_OUT = {"SHUTDOWN", "DEBUG", "CONFIG", "RAFT", "FLUSHALL", "FLUSHDB", "MONITOR"}
+LEFT_OUT = {"SHUTDOWN", "DEBUG", "CONFIG", "RAFT", "FLUSHALL", "FLUSHDB", "DELALL", "MONITOR"}
 LEFT_OUT_CLIENT = {b"PAUSE", b"KILL"}
 WORDS = [
     b"", b"0", b"1", b"-1", b"9223372036854775807", b"-9223372036854775808", b"1e400", b"nan",

@@ -92,11 +92,11 @@ std::optional<Denial> check_selector(const Selector& selector, const CommandSpec
   return check_sort_options(selector.keys, spec, args);
 }
 
-void add_readable(const Selector& selector, Patterns& readable) {
-  readable.all |= selector.keys.contain("*", kMayRead);
+void add_allowed(const Selector& selector, Access access, Patterns& allowed) {
+  allowed.all |= selector.keys.contain("*", access);
   for (const Pattern& pattern : selector.keys.some) {
-    if ((pattern.access & kMayRead) != 0)
-      readable.some.push_back({pattern.text, kMayRead, pattern.glob});
+    if ((pattern.access & access) != 0)
+      allowed.some.push_back({pattern.text, access, pattern.glob});
   }
 }
 
@@ -154,17 +154,17 @@ Patterns readable_keys(const User& user, const CommandTable& table) {
       const std::vector<KeySpec> keys = key_specs_of(*spec);
       return !keys.empty() && access_in(keys.front().flags) == kMayRead;
     };
-    if (std::ranges::any_of(rows, reads_values)) add_readable(selector, readable);
+    if (std::ranges::any_of(rows, reads_values)) add_allowed(selector, kMayRead, readable);
   }
   return readable;
 }
 
-Patterns keys_readable_with(const User& user, const CommandSpec& spec) {
-  Patterns readable;
+Patterns keys_allowed_with(const User& user, const CommandSpec& spec, Access access) {
+  Patterns allowed;
   for (const Selector& selector : user.selectors) {
-    if (allows_command(selector, spec, {})) add_readable(selector, readable);
+    if (allows_command(selector, spec, {})) add_allowed(selector, access, allowed);
   }
-  return readable;
+  return allowed;
 }
 
 bool covers(const Patterns& now, const Patterns& before) {

@@ -14,8 +14,8 @@ std::optional<Denial> check(const User& user, const CommandTable& table, const C
 
 // The keys that the user can read with some command.
 Patterns readable_keys(const User& user, const CommandTable& table);
-// The same for one command.
-Patterns keys_readable_with(const User& user, const CommandSpec& spec);
+// The keys that the user can read, or write, with one command.
+Patterns keys_allowed_with(const User& user, const CommandSpec& spec, Access access);
 
 // Whether everything that `before` allows is still allowed. False if that is not obvious.
 bool covers(const Patterns& now, const Patterns& before);

@@ -4,9 +4,9 @@
 #include <limits>
 
 #include "base/feature_level.h"
-#include "base/glob.h"
 #include "command/acl/permissions.h"
 #include "command/families.h"
+#include "command/keys/selected_keys.h"
 #include "command/strings/string_access.h"
 #include "state/collection/hash.h"
 #include "state/database.h"
@@ -22,6 +22,8 @@ struct FetchPage {
   uint64_t count = kNoFetchLimit;
   uint64_t bytes_max = kNoFetchLimit;
   uint64_t value_bytes_max = kNoFetchLimit;
+  bool values = true;
+  bool created = false;
 };
 
 // Collects the entries of a reply, whose number is only known at the end.
@@ -40,14 +42,14 @@ class FetchedKeys {
     const size_t start = bytes_.size();
     const storage::KeyHeader header = record.header;
     const bool chunked = header.type == storage::kChunkedString;
-    entries_.array(5);
+    entries_.array(page_.created ? 6 : 5);
     entries_.bulk(key);
     entries_.bulk(type_name(chunked ? ValueType::kString : header.type));
     entries_.bulk(header.modified.to_string());
     write_time_left(header.deadline);
     values_ += 6;
     const size_t value_at = bytes_.size();
-    write_value(record);
+    page_.values ? write_value(record) : entries_.null();
     if (entries_.incomplete()) return false;
     const bool fits = !is_full();
     if (!fits && count_ > 0) {
@@ -58,6 +60,7 @@ class FetchedKeys {
       bytes_.resize(value_at);
       entries_.null();
     }
+    if (page_.created) entries_.bulk(header.created.to_string());
     return ++count_ < page_.count && fits;
   }
 
@@ -73,7 +76,9 @@ class FetchedKeys {
   // A short value takes a client more memory than its bytes.
   bool is_full() const {
     constexpr uint64_t kValueBytesMin = 32;
-    return std::max<uint64_t>(bytes_.size(), values_ * kValueBytesMin) > page_.bytes_max;
+    constexpr uint64_t kIdBytesMax = 38;
+    const uint64_t bytes = bytes_.size() + (page_.created ? kIdBytesMax : 0);
+    return std::max<uint64_t>(bytes, values_ * kValueBytesMin) > page_.bytes_max;
   }
 
   void write_value(const storage::Record& record) {
@@ -135,9 +140,16 @@ void fetch(Keyspace& keys, Args args, ReplyWriter& reply) {
 }
 
 // Logged scripts get the result of versions that had no limits on sizes.
-std::optional<FetchPage> parse_fetch_page(Args options, bool logged) {
+std::optional<FetchPage> parse_fetch_page(Args options, bool logged, bool has_ranges) {
   FetchPage page;
-  for (; options.size() >= 2; options = options.subspan(2)) {
+  while (!options.empty()) {
+    if (has_ranges && (is_word(options[0], "novalues") || is_word(options[0], "withcreated"))) {
+      page.values &= !is_word(options[0], "novalues");
+      page.created |= is_word(options[0], "withcreated");
+      options = options.subspan(1);
+      continue;
+    }
+    if (options.size() < 2) return std::nullopt;
     const int64_t number = parse_integer(options[1]).value_or(0);
     if (is_word(options[0], "after")) {
       page.after = options[1];
@@ -148,13 +160,21 @@ std::optional<FetchPage> parse_fetch_page(Args options, bool logged) {
     } else if (is_word(options[0], "maxvalue") && number > 0 && !logged) {
       page.value_bytes_max = static_cast<uint64_t>(number);
     } else {
-      break;
+      return std::nullopt;
     }
+    options = options.subspan(2);
   }
-  return options.empty() ? std::optional(page) : std::nullopt;
+  return page;
 }
 
-// The keys with this prefix. Those before `start` are mostly left out.
+uint32_t level_of_fetchall(Args args) {
+  const bool new_options = !parse_fetch_page(args.subspan(2), false, false) &&
+                           parse_fetch_page(args.subspan(2), false, true);
+  return is_range(args[1]) || new_options ? kKeyRanges : kScripts;
+}
+
+// The walk below kKeyRanges, for whose steps logged scripts have paid: the keys with this prefix.
+// Those before `start` are mostly left out.
 void walk_prefix(Keyspace& keys, std::string_view prefix, std::string_view start,
                  const storage::View::Visit& visit) {
   // The keys of other databases lie among those that begin with a zero byte.
@@ -171,22 +191,29 @@ void walk_prefix(Keyspace& keys, std::string_view prefix, std::string_view start
 
 void fetchall(Keyspace& keys, Args args, ReplyWriter& reply) {
   constexpr uint64_t kStepsEach = 150;
+  const bool has_ranges = keys.feature_level() >= kKeyRanges;
   const std::optional<FetchPage> page =
-      parse_fetch_page(args.subspan(2), keys.script().messages != nullptr);
+      parse_fetch_page(args.subspan(2), keys.script().messages != nullptr, has_ranges);
   if (!page) return reply.error(errors::kSyntax);
+  const std::optional<KeySelection> selection =
+      has_ranges ? parse_selection(args[1], reply) : KeySelection::of_glob(args[1]);
+  if (!selection) return;
   const acl::User* user = keys.script().user;
   const CommandSpec& row = key_discovery_commands().front();
   const acl::Patterns readable =
-      user != nullptr ? acl::keys_readable_with(*user, row) : acl::Patterns{true, {}};
-  const Glob glob(args[1]);
+      user != nullptr ? acl::keys_allowed_with(*user, row, acl::kMayRead) : acl::Patterns{true, {}};
   FetchedKeys fetched(keys, reply, *page);
   const auto visit = [&](std::string_view key, const storage::Record& record) {
     if (!keys.spend(kStepsEach + key.size() * (1 + readable.some.size()))) return false;
     const bool wanted = (!page->after || key > *page->after) && !keys.due(record.header) &&
-                        glob.matches(key) && readable.allow(key, acl::kMayRead);
+                        selection->matches(key) && readable.allow(key, acl::kMayRead);
     return !wanted || fetched.add(key, record);
   };
-  walk_prefix(keys, literal_prefix(args[1]).text, page->after.value_or(""), visit);
+  if (has_ranges) {
+    for_each_within(keys, selection->bounds(), page->after, visit);
+  } else {
+    walk_prefix(keys, selection->bounds().from, page->after.value_or(""), visit);
+  }
   fetched.finish();
 }
 
@@ -214,11 +241,13 @@ constexpr CommandSpec kKeyDiscoveryRows[] = {
      .group = "generic",
      .categories = "@read",
      .since = "7.2.0",
-     .complexity = "O(N) where N is the number of keys with the pattern's prefix",
-     .summary = "Gives the keys that match a pattern, with their values and ids",
-     .syntax = "pattern [AFTER name] [COUNT count] [MAXBYTES bytes] [MAXVALUE bytes]",
+     .complexity = "O(N) where N is the number of keys in the range, or with the pattern's prefix",
+     .summary = "Gives the keys of a range or pattern, with their values and ids",
+     .syntax = "pattern [AFTER name] [COUNT count] [MAXBYTES bytes] [MAXVALUE bytes] [NOVALUES] "
+               "[WITHCREATED]",
      .handler = Read{fetchall},
-     .level = kScripts},
+     .level = kScripts,
+     .level_for = level_of_fetchall},
     {.name = "fetch",
      .arity = -2,
      .flags = kFlagReadOnly,

@@ -17,6 +17,7 @@
 #include "server/client/loop_group.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/selections.h"
 #include "server/watch/stream_id.h"
 #include "server/watch/watch_channel.h"
 #include "state/database.h"
@@ -42,7 +43,9 @@ std::optional<std::string> target_of(ClientContext& client, std::string_view nam
     client.reply().error("ERR watches are switched off here (watch.enabled)");
     return std::nullopt;
   }
-  return command::qualify(client.session().database, name.substr(kWatchPrefix.size()));
+  const std::string_view selection = name.substr(kWatchPrefix.size());
+  if (!check_selection(client, selection)) return std::nullopt;
+  return command::qualify(client.session().database, selection);
 }
 
 EventId last_change(ClientContext& client) {

@@ -14,6 +14,7 @@
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/selections.h"
 #include "server/watch/watch_channel.h"
 #include "state/database.h"
 
@@ -95,6 +96,8 @@ bool fill_watch(ClientContext& client, Subscription& subscription) {
     client.reply().error("ERR watches are switched off here (watch.enabled)");
     return false;
   }
+  const bool selects = subscription.kind == SubscriptionKind::kPattern;
+  if (selects && !check_selection(client, channel->target)) return false;
   if (client.session().listing == Session::Listing::kOutdated) {
     client.session().listing = Session::Listing::kNone;
     client.reply().error("TRYAGAIN the user's permissions have changed; repeat FETCHALL");

@@ -14,7 +14,9 @@ namespace kvorum::server {
 namespace {
 
 bool may_download(const Session& session, const NodeServices& node) {
-  return command::acl::keys_readable_with(session.account->user, *node.table.find_name("sync")).all;
+  return command::acl::keys_allowed_with(session.account->user, *node.table.find_name("sync"),
+                                         command::acl::kMayRead)
+      .all;
 }
 
 // Owned by its session. The export ends with it.

@@ -10,7 +10,7 @@ namespace kvorum::server {
 struct Account {
   command::acl::User user = {};
   command::acl::Patterns readable = {};  // see may_see()
-  // For the scripts that it sends to the log: the user without passwords. Empty if all is allowed.
+  // See checks_permissions_late(): the user without passwords. Empty if all is allowed.
   std::string permissions = {};
 
   // Whether a connection may use it without AUTH.

@@ -1,10 +1,34 @@
 #include "server/session/pattern_index.h"
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 #include "base/check.h"
+#include "base/key_selection.h"
+#include "state/database.h"
 
 namespace kvorum::server {
+
+namespace {
+
+// `name` is qualified if the subscription is a watch.
+std::optional<KeyBounds> watched_range(std::string_view name, const Subscription& subscription) {
+  const std::string_view text = command::shown_key(name);
+  if (!subscription.watch || subscription.kind != SubscriptionKind::kPattern || !is_range(text)) {
+    return std::nullopt;
+  }
+  Result<KeyBounds> bounds = parse_range(text);
+  return bounds ? std::optional(std::move(*bounds)) : std::nullopt;
+}
+
+}  // namespace
+
+bool is_compared(const Subscription& subscription) {
+  return subscription.kind == SubscriptionKind::kPattern &&
+         !watched_range(subscription.target, subscription) &&
+         PatternIndex::is_compared(subscription.watch ? subscription.target : subscription.name);
+}
 
 void remove_subscription(PatternIndex::Subscriptions& subscriptions, Subscription& subscription) {
   auto found = std::ranges::find(subscriptions, &subscription);
@@ -20,6 +44,9 @@ bool PatternIndex::is_compared(std::string_view pattern) {
 }
 
 void PatternIndex::add(std::string_view name, Subscription& subscription) {
+  if (const std::optional<KeyBounds> range = watched_range(name, subscription)) {
+    return ranges_.add(command::split_key(name).database, *range, subscription);
+  }
   if (subscription.kind != SubscriptionKind::kPattern) {
     exact_[std::string(name)].push_back(&subscription);
     return;
@@ -38,6 +65,9 @@ void PatternIndex::add(std::string_view name, Subscription& subscription) {
 }
 
 void PatternIndex::remove(std::string_view name, Subscription& subscription) {
+  if (const std::optional<KeyBounds> range = watched_range(name, subscription)) {
+    return ranges_.remove(command::split_key(name).database, *range, subscription);
+  }
   const bool pattern = subscription.kind == SubscriptionKind::kPattern;
   const LiteralPrefix prefix = pattern ? literal_prefix(name) : LiteralPrefix{std::string(name)};
   if (prefix.is_literal()) {
@@ -67,6 +97,9 @@ void PatternIndex::for_each_match(std::string_view text, const Visit& visit) con
       if (!matched.glob || matched.glob->matches(text)) visit_all(matched.subscriptions);
     }
   });
+  if (ranges_.empty()) return;
+  const command::QualifiedKey key = command::split_key(text);
+  ranges_.for_each_match(key.database, key.key, visit);
 }
 
 }  // namespace kvorum::server

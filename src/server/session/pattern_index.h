@@ -1,7 +1,8 @@
 // PatternIndex: finds the subscriptions that match a text. Exact names are in a hash table, and
 // patterns in a radix tree of their literal prefixes. So the cost depends on the number of matches,
 // not on the number of subscriptions. Only patterns with is_compared() have to be compared with
-// every text that starts with their prefix. Used by one thread.
+// every text that starts with their prefix. The pattern of a watch may be a range of keys instead
+// (base/key_selection.h). Used by one thread.
 #pragma once
 
 #include <functional>
@@ -15,6 +16,7 @@
 #include "base/glob.h"
 #include "base/string_hash.h"
 #include "server/session/prefix_tree.h"
+#include "server/session/range_index.h"
 #include "server/session/subscription.h"
 
 namespace kvorum::server {
@@ -46,12 +48,10 @@ class PatternIndex {
 
   std::unordered_map<std::string, Subscriptions, StringHash, std::equal_to<>> exact_;
   PrefixTree<Patterns> patterns_;
+  RangeIndex ranges_;
 };
 
-inline bool is_compared(const Subscription& subscription) {
-  return subscription.kind == SubscriptionKind::kPattern &&
-         PatternIndex::is_compared(subscription.watch ? subscription.target : subscription.name);
-}
+bool is_compared(const Subscription& subscription);
 
 // `subscriptions` must contain `subscription`. Changes the order of the others.
 void remove_subscription(PatternIndex::Subscriptions& subscriptions, Subscription& subscription);

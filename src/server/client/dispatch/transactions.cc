@@ -208,8 +208,9 @@ void Transactions::execute(ClientContext& client) {
 void Transactions::send(Session& session, RunningTransaction running, uint64_t handled_bytes) {
   ++session.writes_in_flight;
   if (running.scripts.with_arguments) loop_.writes().want_script_arguments();
-  if (std::ranges::any_of(running.commands,
-                          [](const auto& queued) { return runs_script(*queued.spec); })) {
+  if (std::ranges::any_of(running.commands, [](const auto& queued) {
+        return checks_permissions_late(*queued.spec);
+      })) {
     loop_.writes().restrict_scripts(session.account->permissions);
   }
   WriteTarget target{session.slot, session.id, session.silent(), true, exec_};

@@ -58,9 +58,9 @@ WriteLoad WriteCommands::load_of(const Call& call) {
 void WriteCommands::send(Session& session, const Call& call, uint64_t handled) {
   WriteTarget target{session.slot, session.id, session.silent(), false, call.spec};
   target.brief = command::is_brief(*call.spec, call.args);
+  if (checks_permissions_late(*call.spec)) batcher_.restrict_scripts(session.account->permissions);
   if (runs_script(*call.spec)) {
     target.script = WritingScripts::id_of(call.args);
-    batcher_.restrict_scripts(session.account->permissions);
     if (answers_.wants_script_arguments(session)) batcher_.want_script_arguments();
   }
   ++session.writes_in_flight;
