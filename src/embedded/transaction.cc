@@ -61,6 +61,8 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
     // The error of a command that could not be queued says more than EXECABORT.
     const auto error = std::ranges::find_if(replies, &resp::Value::is_error);
     if (error != replies.end()) return done_(outcome_of(*error));
+    // Without watched keys, it was a CHECKALL among the commands.
+    if (replies.back().is_null() && conditions_.empty()) return done_({});
     // A key was written since it was read, but the conditions may still hold.
     if (replies.back().is_null()) return attempt();
     done_({KVORUM_OK, std::move(replies.back())});

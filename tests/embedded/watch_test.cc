@@ -32,6 +32,19 @@ TEST(Watching, DeliversLaterChangesOfItsPatternAndDatabase) {
   EXPECT_EQ(event.key, "w/second");
 }
 
+TEST(Watching, FollowsARangeThatIsScannedAndRemoved) {
+  const TestNode node;
+  node.execute({"MSET", "a", "1", "b,]", "2", "c", "3"}).value();
+  const std::string keys = key_range("b,]", "c");
+  const Page page = node.scan(keys, 10).value();
+  ASSERT_EQ(page.entries.size(), 1U);
+  const Watch watch = node.watch(keys, {.after = page.id}).value();
+  EXPECT_EQ(node.remove_all(key_range("")).value(), 3U);
+  EXPECT_EQ(next_event(watch).key, "b,]");
+  const Transaction stale = Transaction().add({"CHECKALL", keys, "1", page.entries[0].id});
+  EXPECT_FALSE(node.transact(stale).value());
+}
+
 TEST(Watching, ReplaysAfterAnIdFromBeforeARestart) {
   TestNode node;
   const Watch old = node.watch("w/*").value();

@@ -64,6 +64,23 @@ class OneNode(WithNode):
         for path in ("/kv?limit=0", "/watch/", "/watch/a?after=1:b", "/watch/a?after=1&wait_ms=x"):
             self.assertEqual(self.status(path), 400, path)
 
+    def test_a_range_is_read_watched_and_deleted(self):
+        def keys(page):
+            return [each["key"] for each in page["keys"]]
+
+        self.redis.call("MSET", "r,1", 1, "r,2", 2, "r]3", 3, "r]4", 4)
+        query = "from=r,2&to=r%5D4"
+        first = self.json(f"/kv?{query}&limit=1")
+        self.assertEqual(keys(first) + keys(self.json(first["next"])), ["r,2", "r]3"])
+        for bad in ("", "prefix=", "from=", "from=r&to=", "prefix=r&to=s", "prefix=r&limit=1"):
+            self.assertEqual(self.status("/kv?" + bad, "DELETE"), 400, bad)
+        self.assertEqual(self.status("/kv?prefix=r", "DELETE", None, {"If-Match": "*"}), 400)
+        self.assertEqual(self.json(f"/kv?{query}", method="DELETE"), {"deleted": 2})
+        self.assertEqual(self.json("/kv?prefix=r%5D", method="DELETE"), {"deleted": 1})
+        polled = self.json(f"/watch?{query}&after={first['id']}")["events"]
+        self.assertEqual([each["key"] for each in polled], ["r,2", "r]3"])
+        self.assertEqual(self.status("/watch/%5Ba)?after=now"), 400)
+
     def test_conditions(self):
         self.assertEqual(self.status("/kv/c", "PUT", "0", {"If-Match": "*"}), 412)
         tag = self.web.ask("/kv/c", "PUT", "1", {"If-None-Match": "*"}).headers["ETag"]

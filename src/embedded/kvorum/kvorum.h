@@ -147,6 +147,20 @@ struct Status {
 // Names from kvorum.yaml, such as "node.data_dir", or "config" for such a file.
 using Options = std::map<std::string, std::string>;
 
+// The keys from `from` up to but not including `to`, in byte order, for use in place of a pattern.
+// Without `to`, the range has no end.
+inline std::string key_range(std::string_view from, std::string_view to = {}) {
+  std::string text = "[";
+  for (const auto& [bound, end] : {std::pair(from, ','), std::pair(to, ')')}) {
+    for (const char byte : bound) {
+      if (byte == '\\' || byte == ',' || byte == ']') text += '\\';
+      text += byte;
+    }
+    text += end;
+  }
+  return text;
+}
+
 namespace internal {
 
 struct Free {
@@ -193,6 +207,9 @@ void decode(Source from, std::optional<T>& to) {
 inline void decode(Source, std::monostate&) {}
 inline void decode(Source from, bool& to) {
   to = from.type() == KVORUM_TEXT || from.number() != 0;
+}
+inline void decode(Source from, uint64_t& to) {
+  to = from.number();
 }
 inline void decode(Source from, std::string& to) {
   to = from.text();
@@ -336,6 +353,11 @@ class Node {
   Future<bool> remove(std::string_view key, Access access = {}) const {
     return Future<bool>(kvorum_remove(node_.get(), internal::bytes(key), &access));
   }
+  // Removes all keys of a pattern or key_range() atomically, and returns their number.
+  Future<uint64_t> remove_all(std::string_view pattern, Access access = {}) const {
+    const kvorum_bytes words[] = {internal::bytes("delall"), internal::bytes(pattern)};
+    return Future<uint64_t>(kvorum_execute(node_.get(), {words, 2}, &access));
+  }
   // Whether the key had the expected value, and so was set. nullopt: it must not exist.
   Future<bool> compare_and_set(std::string_view key, std::optional<std::string_view> expected,
                                std::string_view value, std::chrono::milliseconds ttl = {},
@@ -345,7 +367,8 @@ class Node {
                                                {internal::bytes(key), expected ? &old : nullptr},
                                                internal::bytes(value), ttl.count(), &access));
   }
-  // Up to `limit` keys that match, in byte order. For the next page, pass the last key as `after`.
+  // Up to `limit` keys of a pattern or key_range(), in byte order. For the next page, pass the last
+  // key as `after`.
   Future<Page> scan(std::string_view pattern, uint32_t limit,
                     std::optional<std::string_view> after = {}, Access access = {}) const {
     const kvorum_bytes last = internal::bytes(after.value_or(""));
@@ -379,7 +402,7 @@ class Node {
     return execute_words(internal::words(command), access);
   }
 
-  // `pattern` is a key, or a pattern as in KEYS.
+  // `pattern` is a key, a pattern as in KEYS, or a key_range().
   Result<Watch> watch(std::string_view pattern, const WatchOptions& options = {}) const {
     kvorum_watch* made = nullptr;
     const uint32_t flags = options.sync ? uint32_t{KVORUM_WATCH_SYNC} : 0;

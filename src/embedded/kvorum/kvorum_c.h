@@ -93,7 +93,9 @@ KVORUM_API void kvorum_on_status(kvorum_node* node, kvorum_callback callback);
 // The term if this node leads and its lease rules out another leader right now; otherwise 0.
 KVORUM_API uint64_t kvorum_leading_term(kvorum_node* node);
 
-// Operations
+// Operations. In place of a pattern, "[from,to)" selects a range of keys in byte order. Without
+// `to`, it has no end. Put a backslash before each backslash, comma and "]" in the two keys. The
+// command DELALL removes the keys of a pattern or range.
 
 enum { KVORUM_DEFAULT = 0, KVORUM_LINEARIZABLE = 1, KVORUM_LEASE = 2, KVORUM_EVENTUAL = 3 };
 

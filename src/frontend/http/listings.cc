@@ -1,7 +1,6 @@
 #include "frontend/http/listings.h"
 
 #include "base/parse_number.h"
-#include "client/event.h"
 #include "frontend/http/node_calls.h"
 
 namespace kvorum::http {
@@ -45,22 +44,47 @@ std::string json_page(const client::Page& page, Query query, size_t limit) {
   return fmt::format(R"({{"id":"{}","keys":[{}],"next":{}}})", page.id, items, next);
 }
 
+// A variable that is empty by mistake must not delete more than was meant.
+bool limits_deletion(const Query& query) {
+  if (parameter(query, "prefix") == "" || parameter(query, "to") == "") return false;
+  return query.contains("prefix") || query.contains("to") ||
+         !parameter(query, "from").value_or("").empty();
+}
+
+void delete_key_list(Client& client, const net::HttpRequest& request) {
+  if (request.headers.contains("if-match") || request.headers.contains("if-none-match")) {
+    return client.refuse(400, "ERR conditions only work on one key; remove the header");
+  }
+  apply_query(client, request.query, {"prefix", "from", "to"}, [&client](const Query& query) {
+    if (!limits_deletion(query)) {
+      return client.refuse(400, "ERR missing or empty parameter; use prefix, or from and to");
+    }
+    const std::optional<std::string> selection = selection_of(client, query);
+    if (!selection) return;
+    call_all(client, {Command{"DELALL", *selection}}, [&client](const Replies& replies) {
+      client.reply(200, "application/json", fmt::format(R"({{"deleted":{}}})", replies[0].integer));
+    });
+  });
+}
+
 }  // namespace
 
 void serve_key_list(Client& client, const net::HttpRequest& request) {
-  apply_query(client, request.query, {"prefix", "after", "limit"}, [&client](const Query& query) {
+  if (request.method == "DELETE") return delete_key_list(client, request);
+  const auto list = [&client](const Query& query) {
     const size_t limit =
         parse_number<size_t>(parameter(query, "limit").value_or("100")).value_or(0);
     if (limit == 0 || limit > kPageKeysMax) {
       return client.refuse(400, fmt::format("ERR invalid limit; use 1 to {}", kPageKeysMax));
     }
-    const Command fetch =
-        client::fetch_all(client::prefix_pattern(parameter(query, "prefix").value_or("")), limit,
-                          parameter(query, "after"));
+    const std::optional<std::string> selection = selection_of(client, query);
+    if (!selection) return;
+    const Command fetch = client::fetch_all(*selection, limit, parameter(query, "after"));
     call_all(client, {fetch}, [&client, query, limit](const Replies& replies) {
       client.reply(200, "application/json", json_page(page_of(replies[0]), query, limit));
     });
-  });
+  };
+  apply_query(client, request.query, {"prefix", "from", "to", "after", "limit"}, list);
 }
 
 }  // namespace kvorum::http

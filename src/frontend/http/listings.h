@@ -1,4 +1,4 @@
-// /kv: the keys under a prefix as JSON. docs/guides/http.md has the formats.
+// /kv: reads and deletes the keys of a prefix or range. docs/guides/http.md has the formats.
 #pragma once
 
 #include "frontend/http/client.h"

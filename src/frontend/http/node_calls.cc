@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/key_selection.h"
+#include "client/event.h"
 
 namespace kvorum::http {
 
@@ -38,6 +40,17 @@ void apply_query(Client& client, std::string_view text,
     }
   }
   call_all(client, commands, [query, next = std::move(then)](const Replies&) { next(*query); });
+}
+
+std::optional<std::string> selection_of(Client& client, const Query& query) {
+  if (!query.contains("from") && !query.contains("to")) {
+    return client::prefix_pattern(parameter(query, "prefix").value_or(""));
+  }
+  if (query.contains("prefix")) {
+    client.refuse(400, "ERR a prefix and a range exclude each other; remove one");
+    return std::nullopt;
+  }
+  return range_text({parameter(query, "from").value_or(""), parameter(query, "to").value_or("")});
 }
 
 client::Page page_of(const resp::Value& reply) {

@@ -22,6 +22,10 @@ void call_all(Client& client, const std::vector<Command>& commands,
 void apply_query(Client& client, std::string_view text,
                  std::initializer_list<std::string_view> names, std::function<void(Query)> then);
 
+// The pattern or range that the parameters `prefix`, or `from` and `to`, stand for; all keys
+// without them. nullopt: the request was refused.
+std::optional<std::string> selection_of(Client& client, const Query& query);
+
 // `reply` is the own node's reply to FETCH or FETCHALL.
 client::Page page_of(const resp::Value& reply);
 

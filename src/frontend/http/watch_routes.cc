@@ -105,6 +105,22 @@ void poll_watch(Client& client, const std::string& pattern, const Query& query) 
                           [poll](const resp::Value& value) { poll->take(value); });
 }
 
+// `last` is the header Last-Event-ID.
+void start_watch(Client& client, const std::string& pattern, const Query& query,
+                 const std::string& last) {
+  if (query.contains("after") && last.empty() && !client.accepts_events()) {
+    return poll_watch(client, pattern, query);
+  }
+  // A browser reconnects with its original URL, so the header takes precedence.
+  const std::string after = last.empty() ? parameter(query, "after").value_or("now") : last;
+  if (!check_start(client, after)) return;
+  EventStream{.client = client,
+              .follower = client::Follower({pattern}, after),
+              .quote = json_text,
+              .self_healing = true}
+      .start();
+}
+
 }  // namespace
 
 void serve_watch(Client& client, const net::HttpRequest& request) {
@@ -112,19 +128,18 @@ void serve_watch(Client& client, const net::HttpRequest& request) {
   if (!pattern) return client.refuse(400, "ERR missing or malformed pattern; use /watch/<glob>");
   const std::string last(request.header("last-event-id"));
   const auto start = [&client, pattern, last](const Query& query) {
-    if (query.contains("after") && last.empty() && !client.accepts_events()) {
-      return poll_watch(client, *pattern, query);
-    }
-    // A browser reconnects with its original URL, so the header takes precedence.
-    const std::string after = last.empty() ? parameter(query, "after").value_or("now") : last;
-    if (!check_start(client, after)) return;
-    EventStream{.client = client,
-                .follower = client::Follower({*pattern}, after),
-                .quote = json_text,
-                .self_healing = true}
-        .start();
+    start_watch(client, *pattern, query, last);
   };
   apply_query(client, request.query, {"after", "wait_ms"}, start);
+}
+
+void serve_selected_watch(Client& client, const net::HttpRequest& request) {
+  const std::string last(request.header("last-event-id"));
+  const auto start = [&client, last](const Query& query) {
+    const std::optional<std::string> selection = selection_of(client, query);
+    if (selection) start_watch(client, *selection, query, last);
+  };
+  apply_query(client, request.query, {"prefix", "from", "to", "after", "wait_ms"}, start);
 }
 
 void serve_events(Client& client, const net::HttpRequest& request) {
