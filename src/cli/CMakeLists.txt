@@ -1,6 +1,6 @@
 find_package(CLI11 REQUIRED)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc register/*.cc watch/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc register/*.cc versions/*.cc watch/*.cc)
 # CLI11 takes longer to compile than the rest of the module, and its speed does not matter.
 set_source_files_properties(flags.cc PROPERTIES COMPILE_OPTIONS -O0)
 

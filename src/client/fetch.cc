@@ -18,7 +18,8 @@ Request limited(Request fetch_all, size_t page_bytes_max, size_t value_bytes_max
   return fetch_all;
 }
 
-// reply = [id, [entry...]];  entry = [key, type, id, ttl, value];  field = [name, value, ttl]
+// reply = [id, [entry...]];  entry = [key, type, id, ttl, value, created?]
+// field = [name, value, ttl]
 Result<Page> Page::parse(const resp::Value& reply) {
   const auto malformed = [] { return fail("the node sent a malformed list of keys"); };
   const auto is_field = [](const resp::Value& element) { return element.elements.size() >= 3; };
@@ -33,6 +34,7 @@ Result<Page> Page::parse(const resp::Value& reply) {
     }
     page.entries.push_back(
         {parts[0].text, parts[1].text, parts[2].text, parts[3].integer, parts[4]});
+    if (parts.size() > 5) page.entries.back().created = parts[5].text;
   }
   return page;
 }

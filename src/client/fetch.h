@@ -34,6 +34,7 @@ struct Entry {
   int64_t ttl_ms;           // negative: none
   // The text of a string, or the elements of a set or hash. Null for other types.
   const resp::Value& value;
+  std::string_view created = {};  // the id of its creation; only WITHCREATED
 };
 
 // An element of the value of a hash's entry.

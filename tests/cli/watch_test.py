@@ -312,6 +312,13 @@ class History(WatchCase):
         self.assertEqual(len(self.kvorum("log", "l*", "--count", "1").splitlines()), 1)
         self.assertIn("no change", self.kvorum("log", "unknown", status=1))
 
+    def test_a_range_is_printed_but_not_rendered(self):
+        after = self.call("FETCH", "none")[0].decode()
+        self.call("MSET", "a", 1, "c", 1, "b", 1)
+        self.watch("[b,c)", "--after", after)
+        self.assertEqual(self.wait_for("out", "\n").split()[1:], ["set", "b", "1"])
+        self.assertIn("not a range", self.kvorum("watch", "[b,c)", "--env", "--", "true", status=2))
+
     def test_rollback_restores_strings_and_deletions(self):
         versions = {
             self.change("SET", "r", b"\0\xff"): b"\0\xff",

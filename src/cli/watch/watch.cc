@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/key_selection.h"
 #include "cli/child.h"
 #include "cli/init.h"
 #include "cli/subcommands.h"
@@ -16,7 +17,7 @@ namespace {
 constexpr Millis kWatchReconnectPause{200};
 
 void add_watch_flags(Flags& flags, WatchOptions& options) {
-  flags.require("pattern", &options.pattern, "The keys to watch, such as 'conf/*'");
+  flags.require("pattern", &options.pattern, "The keys to watch, such as 'conf/*' or '[a,b)'");
   flags.add("--json", &options.json, "Print one JSON object per line");
   flags.add("--unicode", &options.unicode, "Print changes with the escapes of Python's strings");
   flags.add("--after", &options.after, "Print the changes after this id, not only new ones");
@@ -40,6 +41,9 @@ Status validate_watch(const WatchOptions& options) {
   const bool resumes = !options.after.empty() || !options.state_file.empty();
   if (int{renders} + int{resumes} + int{options.copy} + int{options.env} > 1) {
     return fail("choose only one of --template, --env, --copy, and --after or --state");
+  }
+  if ((renders || options.env) && is_range(options.pattern)) {
+    return fail("--template and --env take a pattern, not a range");
   }
   if (renders == options.file.path.empty()) return fail("--template and --to need each other");
   std::error_code missing;

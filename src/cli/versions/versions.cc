@@ -1,14 +1,15 @@
-// `kvorum log` and `kvorum rollback`: the versions of a key, from the history of changes.
+// `kvorum log` and `kvorum rollback`: the versions of a key or prefix, from the history of changes.
 
 #include <algorithm>
 #include <array>
 #include <ctime>
 
 #include "base/event_id.h"
-#include "base/parse_number.h"
 #include "cli/client_options.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
+#include "cli/versions/history.h"
+#include "cli/versions/prefix_rollback.h"
 #include "client/event.h"
 
 namespace kvorum::cli {
@@ -24,38 +25,14 @@ constexpr std::string_view kStringEvents[] = {"set",         "append",  "setrang
                                               "copy_to",     "move_to", "restore"};
 constexpr std::string_view kRemovalEvents[] = {"del", "expired", "rename_from", "move_from"};
 
-struct KeyVersion {
-  std::string id;
-  std::string event;
-  uint64_t time_ms = 0;
-  std::optional<std::string> value;
-};
-
-std::string history_name(const std::string& key) {
-  return fmt::format("{}{}", client::kChangeChannel, client::literal_pattern(key));
-}
-
-Result<std::vector<KeyVersion>> read_versions(client::Remote& client, const Request& range,
-                                              Millis timeout) {
+Result<std::vector<HistoryEntry>> read_versions(client::Remote& client, const Request& range,
+                                                Millis timeout) {
   const auto reply = client.call_with_retries(range, now() + 2 * timeout);
   if (!reply && reply.error().kind == client::ErrorKind::kCompacted) {
     return fail("this version is no longer in the history ({})", reply.error().message);
   }
   if (!reply) return tl::unexpected(reply.error());
-  std::vector<KeyVersion> versions;
-  for (const resp::Value& entry : reply->elements) {
-    if (entry.elements.size() != 2) return fail("the node sent a malformed history");
-    KeyVersion& version = versions.emplace_back();
-    version.id = entry.elements[0].text;
-    const std::vector<resp::Value>& fields = entry.elements[1].elements;
-    for (size_t i = 0; i + 1 < fields.size(); i += 2) {
-      const std::string& text = fields[i + 1].text;
-      if (fields[i].text == "event") version.event = text;
-      if (fields[i].text == "time") version.time_ms = parse_number<uint64_t>(text).value_or(0);
-      if (fields[i].text == "value") version.value = text;
-    }
-  }
-  return versions;
+  return parse_history(*reply);
 }
 
 std::string utc_time(uint64_t time_ms) {
@@ -67,17 +44,21 @@ std::string utc_time(uint64_t time_ms) {
   return fmt::format("{}.{:03}Z", text.data(), time_ms % 1000);
 }
 
-Status list_versions(client::Remote& client, const std::string& key, uint32_t count,
+Status list_versions(client::Remote& client, const std::string& key, bool prefix, uint32_t count,
                      Millis timeout) {
+  const std::string pattern = prefix ? client::prefix_pattern(key) : client::literal_pattern(key);
   const std::string asked = std::to_string(uint64_t{count} + 1);
   const auto versions = read_versions(
-      client, {"XREVRANGE", history_name(key), "+", "-", "COUNT", asked, "WITHTIMES"}, timeout);
+      client, {"XREVRANGE", history_name(pattern), "+", "-", "COUNT", asked, "WITHTIMES"}, timeout);
   if (!versions) return tl::unexpected(versions.error());
-  if (versions->empty()) return fail("the history contains no change of {}", printable(key));
+  if (versions->empty()) {
+    return fail("the history contains no change {} {}", prefix ? "under" : "of", printable(key));
+  }
   for (size_t i = 0; i < std::min<size_t>(count, versions->size()); ++i) {
-    const KeyVersion& version = (*versions)[i];
+    const HistoryEntry& version = (*versions)[i];
     std::string line =
         fmt::format("{} {} {}", version.id, utc_time(version.time_ms), version.event);
+    if (prefix) line.append(" ").append(version.key);
     if (version.value) line.append(" ").append(*version.value);
     if (Status status = print_line(printable(line)); !status) return status;
   }
@@ -87,8 +68,9 @@ Status list_versions(client::Remote& client, const std::string& key, uint32_t co
 
 // `versions` is the wanted change, and the key's next one in the same revision if there is one.
 // Both commands fail on a collection, which no later rollback could bring back.
-Result<Request> restoring_request(const std::string& key, const std::vector<KeyVersion>& versions) {
-  const KeyVersion& version = versions[0];
+Result<Request> restoring_request(const std::string& key,
+                                  const std::vector<HistoryEntry>& versions) {
+  const HistoryEntry& version = versions[0];
   if (std::ranges::count(kRemovalEvents, version.event) > 0) return Request{"GETDEL", key};
   if (std::ranges::count(kStringEvents, version.event) == 0 || !version.value) {
     return fail(
@@ -103,12 +85,12 @@ Result<Request> restoring_request(const std::string& key, const std::vector<KeyV
 }
 
 Status restore_version(client::Remote& client, const std::string& key, EventId id, Millis timeout) {
-  const auto versions = read_versions(
-      client,
-      {"XRANGE", history_name(key), id.to_string(), std::to_string(id.revision), "COUNT", "2"},
-      timeout);
+  const auto versions = read_versions(client,
+                                      {"XRANGE", history_name(client::literal_pattern(key)),
+                                       id.to_string(), std::to_string(id.revision), "COUNT", "2"},
+                                      timeout);
   if (!versions) return tl::unexpected(versions.error());
-  if (versions->empty() || versions->front().id != id.to_string()) {
+  if (versions->empty() || versions->front().id != id) {
     return fail("the history contains no change {} of {}: see `kvorum log`", id, printable(key));
   }
   const Result<Request> request = restoring_request(key, *versions);
@@ -131,36 +113,51 @@ int reported_exit_status(const Status& status) {
 }  // namespace
 
 int run_log(const Arguments& arguments) {
-  Flags flags("log", "Lists the changes of a key with their ids and times, newest first.");
+  Flags flags("log", "Lists the changes of a key or prefix with ids and times, newest first.");
   std::string key;
+  bool prefix = false;
   uint64_t count = 100;
   ClientOptions options;
   options.timeout = kHistoryTimeout;
   flags.require("name", &key, "The key, not a pattern");
+  flags.add("--prefix", &prefix, "List the changes of all keys that begin with the name");
   flags.add("--count", &count, "Maximum number of changes to list");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
   Result<client::Remote> client = options.make_client();
   if (!client) return flags.refuse(client.error().message);
   const auto limited = static_cast<uint32_t>(std::min<uint64_t>(count, UINT32_MAX));
-  return reported_exit_status(list_versions(*client, key, limited, options.timeout));
+  return reported_exit_status(list_versions(*client, key, prefix, limited, options.timeout));
 }
 
 int run_rollback(const Arguments& arguments) {
-  Flags flags("rollback", "Restores the value that a key had after one of its changes.");
+  Flags flags("rollback",
+              "Restores a key, or all keys with a prefix, as they were after a change.");
   std::string key;
+  bool prefix = false;
+  PrefixRollback rollback;
   std::string id_text;
   ClientOptions options;
   options.timeout = kHistoryTimeout;
   flags.require("name", &key, "The key, not a pattern");
-  flags.require("id", &id_text, "An id that `kvorum log` lists for this key");
+  flags.require("id", &id_text, "An id that `kvorum log` lists");
+  flags.add("--prefix", &prefix, "Restore all keys that begin with the name, in one transaction");
+  flags.add("--dry-run", &rollback.dry_run, "With --prefix: only print what would change");
+  flags.add("--keep", &rollback.kept, "With --prefix: leave this key as it is; may be repeated");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
   const std::optional<EventId> id = EventId::parse(id_text);
   if (!id) return flags.refuse(fmt::format("'{}' is not an id such as 42-0", id_text));
+  if (!prefix && (rollback.dry_run || !rollback.kept.empty())) {
+    return flags.refuse("--dry-run and --keep need --prefix");
+  }
   Result<client::Remote> client = options.make_client();
   if (!client) return flags.refuse(client.error().message);
-  return reported_exit_status(restore_version(*client, key, *id, options.timeout));
+  if (!prefix) return reported_exit_status(restore_version(*client, key, *id, options.timeout));
+  rollback.prefix = key;
+  rollback.id = *id;
+  rollback.patience = 2 * options.timeout;
+  return reported_exit_status(roll_back_prefix(*client, rollback));
 }
 
 }  // namespace kvorum::cli

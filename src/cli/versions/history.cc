@@ -1,0 +1,96 @@
+#include "cli/versions/history.h"
+
+#include <utility>
+
+#include "base/parse_number.h"
+#include "client/event.h"
+
+namespace kvorum::cli {
+
+namespace {
+
+constexpr size_t kHistoryPageEntries = 2048;
+constexpr const char* kMalformedHistory = "the node sent a malformed history";
+
+// Each page begins with the id at which the last one ended. Unlike an excluded id, that makes the
+// node refuse even if only the very next change is gone.
+client::Expected<void> read_history_pages(client::Remote& client, bool back,
+                                          const std::string& pattern, EventId start,
+                                          const TakeEntry& take) {
+  size_t count = kHistoryPageEntries;
+  bool start_taken = !back;
+  while (true) {
+    const bool excludes = back && start_taken;
+    const auto reply = client.call({back ? "XREVRANGE" : "XRANGE", history_name(pattern),
+                                    (excludes ? "(" : "") + start.to_string(), back ? "-" : "+",
+                                    "COUNT", std::to_string(count)});
+    // The values may be too large for one reply.
+    if (!reply && reply.error().kind == client::ErrorKind::kInvalid && count > 2) {
+      count /= 4;
+      continue;
+    }
+    if (!reply) return tl::unexpected(reply.error());
+    Result<std::vector<HistoryEntry>> entries = parse_history(*reply);
+    if (!entries) return own_failure(entries.error().message);
+    for (HistoryEntry& entry : *entries) {
+      if (start_taken && entry.id == start) continue;
+      start = entry.id;
+      start_taken = true;
+      if (!take(entry)) return {};
+    }
+    if (entries->size() < count) return {};
+  }
+}
+
+}  // namespace
+
+std::string history_name(const std::string& pattern) {
+  return fmt::format("{}{}", client::kChangeChannel, pattern);
+}
+
+Result<std::vector<HistoryEntry>> parse_history(const resp::Value& reply) {
+  std::vector<HistoryEntry> entries;
+  for (const resp::Value& element : reply.elements) {
+    const std::optional<EventId> id =
+        element.elements.size() == 2 ? EventId::parse(element.elements[0].text) : std::nullopt;
+    if (!id) return fail("{}", kMalformedHistory);
+    HistoryEntry& entry = entries.emplace_back();
+    entry.id = *id;
+    const std::vector<resp::Value>& fields = element.elements[1].elements;
+    for (size_t i = 0; i + 1 < fields.size(); i += 2) {
+      const std::string& text = fields[i + 1].text;
+      if (fields[i].text == "event") entry.event = text;
+      if (fields[i].text == "key") entry.key = text;
+      if (fields[i].text == "time") entry.time_ms = parse_number<uint64_t>(text).value_or(0);
+      if (fields[i].text == "value") entry.value = text;
+    }
+  }
+  return entries;
+}
+
+client::Expected<void> read_history_after(client::Remote& client, const std::string& pattern,
+                                          EventId after, const TakeEntry& take) {
+  return read_history_pages(client, false, pattern, after, take);
+}
+
+client::Expected<void> read_history_back(client::Remote& client, const std::string& pattern,
+                                         EventId through, const TakeEntry& take) {
+  return read_history_pages(client, true, pattern, through, take);
+}
+
+client::Expected<EventId> read_history_floor(client::Remote& client, const std::string& pattern) {
+  const auto reply = client.call({"XINFO", "STREAM", history_name(pattern)});
+  if (!reply) return tl::unexpected(reply.error());
+  const std::vector<resp::Value>& fields = reply->elements;
+  for (size_t i = 0; i + 1 < fields.size(); i += 2) {
+    if (fields[i].text != "max-deleted-entry-id") continue;
+    if (const std::optional<EventId> floor = EventId::parse(fields[i + 1].text)) return *floor;
+  }
+  return own_failure(kMalformedHistory);
+}
+
+tl::unexpected<client::Error> own_failure(std::string message) {
+  return tl::unexpected(client::Error{{std::move(message)}});
+}
+
+}  // namespace kvorum::cli

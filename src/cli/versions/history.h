@@ -1,0 +1,43 @@
+// Reads the history of changes through its streams (docs/guides/watches.md). Main thread only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/event_id.h"
+#include "client/remote.h"
+
+namespace kvorum::cli {
+
+struct HistoryEntry {
+  EventId id;
+  std::string event;
+  std::string key;
+  uint64_t time_ms = 0;  // only WITHTIMES
+  std::optional<std::string> value;
+};
+
+// The name of the stream with the changes of these keys.
+std::string history_name(const std::string& pattern);
+// `reply` is that of XRANGE or XREVRANGE.
+Result<std::vector<HistoryEntry>> parse_history(const resp::Value& reply);
+
+// The functions below never repeat a request, so all that they read comes from one node.
+using TakeEntry = std::function<bool(HistoryEntry& entry)>;
+// Passes the changes after `after` to `take`, until it returns false. Fails with kCompacted if some
+// are gone, unless `after` has revision 0.
+client::Expected<void> read_history_after(client::Remote& client, const std::string& pattern,
+                                          EventId after, const TakeEntry& take);
+// The same for those that still exist up to `through`, newest first.
+client::Expected<void> read_history_back(client::Remote& client, const std::string& pattern,
+                                         EventId through, const TakeEntry& take);
+// The newest change of any key that has left the history; 0-0 if it has them all.
+client::Expected<EventId> read_history_floor(client::Remote& client, const std::string& pattern);
+
+// A failure that is no reply of a node.
+tl::unexpected<client::Error> own_failure(std::string message);
+
+}  // namespace kvorum::cli

@@ -1,0 +1,219 @@
+#!/usr/bin/env python3
+"""`kvorum log` and `kvorum rollback` with --prefix. KVORUM_SEED selects the random changes."""
+
+import contextlib
+import os
+import random
+import socket
+import threading
+import unittest
+
+from watch_case import WAIT_SECONDS, WatchCase, harness
+
+SEED = int(os.environ.get("KVORUM_SEED", 28))
+HISTORY = "watch.history.max_bytes"
+
+
+@contextlib.contextmanager
+def relay(port, before_exec):
+    """Yields a port that leads to `port`. `before_exec` runs before each EXEC is passed on; if it
+    returns True, the connection ends before the reply."""
+
+    def pass_replies(source, target):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                target.sendall(data)
+
+    def serve():
+        with contextlib.suppress(OSError):
+            while True:
+                with listener.accept()[0] as near, harness.Client(port) as far:
+                    replies = threading.Thread(target=pass_replies, args=(far.socket, near))
+                    replies.start()
+                    while data := near.recv(1 << 16):
+                        if data == harness.encode("EXEC") and before_exec():
+                            near.shutdown(socket.SHUT_RDWR)
+                        far.send_raw(data)
+                    far.socket.shutdown(socket.SHUT_WR)
+                    replies.join()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        server = threading.Thread(target=serve)
+        server.start()
+        try:
+            yield listener.getsockname()[1]
+        finally:
+            listener.shutdown(socket.SHUT_RDWR)
+            server.join()
+
+
+class RollbackCase(WatchCase):
+    def setUp(self):
+        super().setUp()
+        self.client = self.enterContext(self.server.client())
+
+    def newest(self):
+        return self.call("FETCH", "none")[0].decode()
+
+    def state(self, pattern="c/*"):
+        """{key: (type, whether it expires, value)}"""
+        return {
+            key: (kind, ttl >= 0, value if kind == b"string" else sorted(value or []))
+            for key, kind, _, ttl, value in self.call("FETCHALL", pattern)[1]
+        }
+
+    def run_all(self, text):
+        for command in text.split(";"):
+            self.call(*command.split())
+        return self.newest()
+
+    def roll_back(self, version, *flags, status=0):
+        return self.kvorum("rollback", "--prefix", "c/", version, *flags, status=status)
+
+    def refused(self, version, *flags):
+        before = self.newest()
+        errors = self.roll_back(version, *flags, status=1)
+        self.assertEqual(self.newest(), before)
+        return errors
+
+
+class WholeHistory(RollbackCase):
+    def test_a_push_is_shown_previewed_and_undone_in_one_transaction(self):
+        self.run_all("MSET c/same 1 c/changed 1 c/deleted 1 other 1")
+        good = self.kvorum("log", "--prefix", "c/", "--count", "3").splitlines()[-1].split()
+        self.assertEqual(good[2:], ["set", "c/same", "1"])
+        before = self.state()
+        bad = self.run_all("MSET c/same 1 c/changed 2 c/new 2 other 2; DEL c/deleted")
+        commands = "SET c/changed 1\nSET c/deleted 1\nDEL c/new\n"
+        summary = f"3 keys under c/ to {good[0]}\n"
+        self.assertEqual(self.roll_back(good[0], "--dry-run"), f"{commands}would restore {summary}")
+        self.assertEqual(self.newest(), bad)
+        self.assertEqual(self.roll_back(good[0]), f"{commands}restored {summary}")
+        self.assertEqual(self.newest(), f"{int(bad.split('-')[0]) + 1}-2")
+        self.assertEqual((self.state(), self.call("GET", "other")), (before, b"2"))
+        self.assertIn("restored 0 keys", self.roll_back(good[0]))
+
+    def test_random_changes_are_undone(self):
+        chance = random.Random(SEED)
+        templates = """SET K V; APPEND K V; INCR K; DEL K; HSET K V V; HSET K V V V V; HDEL K V;
+            HINCRBY K V 1; SADD K V V; SREM K V; SPOP K; MSET K V K V; DELALL [c/1,c/3)"""
+        words = {
+            "K": lambda: chance.choice(["c/0", "c/1", "c/2", "c/3", b"c/\xff*"]),
+            "V": lambda: chance.choice([1, 2, "", 'a "b"', b"\0\xff\n"]),
+        }
+        states = {}
+        for _ in range(harness.sized(15, 300)):
+            for _ in range(12):
+                template = chance.choice(templates.split(";")).split()
+                self.client.pipeline([[words[w]() if w in words else w for w in template]])
+                states[self.newest()] = self.state()
+            version = chance.choice(list(states))
+            self.roll_back(version)
+            self.assertEqual(self.state(), states[version], f"seed {SEED}")
+
+    def test_thousands_of_keys_in_another_database(self):
+        self.call("SELECT", 5)
+        self.call("MSET", *(word for i in range(6000) for word in (f"c/{i}", i)))
+        version, before = self.newest(), self.state()
+        self.call("MSET", *(word for i in range(3000, 9000) for word in (f"c/{i}", "bad")))
+        self.call("DELALL", "c/1*")
+        self.roll_back(version, "--db", "5")
+        self.assertEqual(self.state(), before)
+
+    def test_values_that_do_not_fit_into_one_reply(self):
+        self.call("CONFIG", "SET", "client-output-buffer-limit", "normal 16mb 0 0")
+        self.addCleanup(self.call, "CONFIG", "SET", "client-output-buffer-limit", "normal 0 0 0")
+        version = self.run_all("SET c/a 1")
+        for number in range(12):
+            self.call("SET", f"c/{number}", "v" * (1 << 20))
+        self.assertIn("restored 12 keys", self.roll_back(version))
+
+    def test_deadlines(self):
+        self.run_all("SET c/kept 1 EX 9999; SET c/none 1; SET c/brief 1 PX 50; HSET c/hash f 1")
+        version = self.run_all("SET c/untouched 1 EX 9999")
+        self.run_all("INCR c/kept; EXPIRE c/none 9999; EXPIRE c/hash 9999")
+        self.run_all("HEXPIRE c/hash 9999 FIELDS 1 f")
+        harness.wait_until(lambda: not self.call("EXISTS", "c/brief"), "the expiry", WAIT_SECONDS)
+        self.roll_back(version)
+        expected = {b"c/kept": (b"string", True, b"1"), b"c/none": (b"string", False, b"1")}
+        expected |= {b"c/hash": (b"hash", False, [[b"f", b"1", -1]])}
+        self.assertEqual(self.state(), {**expected, b"c/untouched": (b"string", True, b"1")})
+        self.run_all("SET c/kept 2")
+        self.assertIn("c/kept: it had a time to live", self.refused(version))
+
+    def test_a_value_that_the_history_lacks_stops_everything(self):
+        version = self.run_all("RPUSH c/list 1; RPUSH c/untouched 1; SET c/text 1")
+        self.run_all("RPUSH c/list 2; SET c/text 2; ZADD c/new 1 m")
+        self.assertIn("c/list: the history does not record", self.refused(version))
+        self.roll_back(version, "--keep", "c/list")
+        self.assertEqual(list(self.state()), [b"c/list", b"c/text", b"c/untouched"])
+        self.assertEqual((self.call("LLEN", "c/list"), self.call("GET", "c/text")), (2, b"1"))
+
+    def test_a_user_who_may_not_write_one_key_changes_none(self):
+        self.call("ACL", "SETUSER", "few", "on", ">word", "~c/a", "%R~c/b", "+@all")
+        (self.folder / "password").write_text("word")
+        version = self.run_all("MSET c/a 1 c/b 1")
+        self.run_all("MSET c/a 2 c/b 2")
+        errors = self.refused(version, "--user", "few", "--password-file", "password")
+        self.assertIn("SET c/b: NOPERM", errors)
+
+    def through_relay(self, before_exec, version, status=0):
+        with relay(self.server.port, before_exec) as port:
+            self.nodes = [type("Relay", (), {"port": port})]
+            return self.roll_back(version, status=status)
+
+    def test_writes_just_before_the_transaction_are_undone_too(self):
+        version = self.run_all("MSET c/a 1 c/b 1 c/c 1")
+        before = self.state()
+        self.run_all("SET c/a 2")
+        writes = ["SET elsewhere 1", "DEL c/c", "SET c/b 2", "SET c/new 1"]
+        self.through_relay(lambda: not self.run_all(writes.pop()), version)
+        self.assertEqual((self.state(), writes), (before, []))
+
+    def test_it_gives_up_on_keys_that_keep_changing(self):
+        version = self.run_all("SET c/a 1")
+        self.run_all("SET c/a 2")
+        errors = self.through_relay(lambda: not self.run_all("INCR c/n"), version, status=1)
+        self.assertIn("keep changing", errors)
+        self.assertEqual(self.call("GET", "c/a"), b"2")
+
+    def test_a_lost_reply_is_reported(self):
+        version = self.run_all("SET c/a 1")
+        self.run_all("SET c/a 2")
+        self.assertIn("restored or none", self.through_relay(lambda: True, version, status=1))
+
+    def test_mistakes(self):
+        self.assertIn("no change 999999999-0 yet", self.refused("999999999-0"))
+        self.assertIn("--prefix", self.kvorum("rollback", "k", "1-0", "--dry-run", status=2))
+        self.assertIn("no change under", self.kvorum("log", "--prefix", "unknown/", status=1))
+
+
+class ShortHistory(RollbackCase):
+    def keep_history(self, size):
+        def applied():
+            self.call("SET", "probe", 1)
+            return bool(self.call("XLEN", "__watch__:probe")) == bool(size)
+
+        self.call("CONFIG", "SET", HISTORY, size)
+        harness.wait_until(applied, "the history's limit", WAIT_SECONDS, pause=0.05)
+
+    def test_only_what_is_needed_must_be_there(self):
+        gone = self.run_all("MSET c/old 1 c/untouched 1; HSET c/hash f 1")
+        self.keep_history(0)
+        self.keep_history(1 << 20)
+        version = self.run_all("SET c/recent 1")
+        before = self.state()
+        self.run_all("MSET c/recent 2 c/new 2; HSET c/newhash f 1")
+        for too_old in (gone, "0-0"):
+            self.assertIn("no longer reaches back", self.refused(too_old))
+        self.roll_back(version)
+        self.assertEqual(self.state(), before)
+        version = self.run_all("HSET c/hash g 1")
+        self.run_all("MSET c/old 2 c/recent 2; HSET c/hash f 2")
+        errors = self.refused(version)
+        for key in ("c/old", "c/hash"):
+            self.assertIn(f"{key}: the history no longer has its old value", errors)
+
+
+if __name__ == "__main__":
+    unittest.main()
