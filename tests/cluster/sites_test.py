@@ -16,7 +16,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "dns"))
 import harness  # noqa: E402
 from lookups import DOMAIN, Resolver, free_port  # noqa: E402
 from membership_test import MembershipCase  # noqa: E402
-from nodes import REMOVED_STATUS, SMALL, WAIT_SECONDS, Cluster, pairs  # noqa: E402
+from nodes import REMOVED_STATUS, WAIT_SECONDS, Cluster, pairs  # noqa: E402
 from watchers import ARGUMENTS, Watchers  # noqa: E402
 from workload import Load  # noqa: E402
 
@@ -66,7 +66,7 @@ def takeover(node, *flags):
 
 class SitesCase(MembershipCase):
     def sites(self, voters=3, replicas=3, arguments=()):
-        cluster = self.cluster(0, [*SMALL, *arguments])
+        cluster = self.cluster(0, *arguments)
         cluster.start_sites(voters, replicas)
         return cluster, cluster.at("east"), cluster.at("west")
 
