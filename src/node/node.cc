@@ -201,7 +201,6 @@ Status Node::open_peers() {
       },
       [this] { begin_again(Again::kRebuilt); });
   peers_->on_takeover([this](std::optional<Invitation> invitation) {
-    if (in_takeover_.exchange(true)) return;
     invitation_ = std::move(invitation);
     Again no = Again::kNo;
     again_.compare_exchange_strong(no, Again::kTakeover);

@@ -166,8 +166,7 @@ class Node {
   std::atomic<int64_t> handing_over_until_ns_{0};
   std::atomic<bool> removed_{false};
   std::atomic<Again> again_{Again::kNo};
-  std::string divergence_;  // written before again_
-  std::atomic<bool> in_takeover_{false};
+  std::string divergence_;                // written before again_
   std::optional<Invitation> invitation_;  // the same
   uint64_t promised_ms_ = 0;              // by earlier runs, see DataFolder::promised_ms()
   const Monotonic opened_ = clock_.monotonic();

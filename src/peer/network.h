@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -95,8 +96,12 @@ class Handler {
   // Returns why `from` may not connect, or an empty string. A leader refuses nodes that were
   // removed from its configuration. Also called for every connected node when members are posted.
   virtual std::string refusal_of(raft::NodeId from) = 0;
-  // What a member of a former cluster gets in peer_refused_us().
-  virtual std::string farewell_to(raft::NodeId, const std::string& usual) { return usual; }
+  // What a node of another cluster gets in peer_refused_us(); nothing if it may go on dialling.
+  // There is a `usual` sentence if that is a former cluster.
+  virtual std::optional<std::string> farewell_to(const Greeting&,
+                                                 std::optional<std::string> usual) {
+    return usual;
+  }
   // A message for the operator, as a sentence without its full stop: links that come and go, and
   // refusals on either side. Not repeated for the same peer until something changes.
   virtual void peer_note(NoteSeverity severity, std::string text) = 0;

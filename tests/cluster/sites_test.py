@@ -296,23 +296,39 @@ class Takeover(SitesCase):
                 self.assertEqual([reply(node, "GET", "count") for node in west], [b"20"] * 3)
                 self.assertEqual(chosen.status()["takeover_last_id"], "20-0")
 
-    def test_a_leader_that_was_given_up_halfway_accepts_no_writes(self):
+    def interrupted(self):
+        """A takeover whose leader dies before anyone has followed it."""
         cluster, east, west = self.sites(1, 3)
         self.lose(east, west)
-        cluster.forget(east[0])
         cluster.part([[node] for node in west], "cut")
         report = pairs(west[0].call("RAFT", "TAKEOVER", "YES"))
         first = next(node for node in west if node.id == int(report["leader"]))
         first.kill()
-        others = [node for node in west if node is not first]
-        self.assertIn("was chosen", takeover(others[0], "--yes").stderr)
         cluster.heal()
+        return cluster, first, [node for node in west if node is not first]
+
+    def test_a_leader_that_was_given_up_halfway_stops(self):
+        cluster, first, others = self.interrupted()
+        self.assertIn("was chosen", takeover(others[0], "--yes").stderr)
         for node in others:
             node.restart()
         self.assertEqual(takeover(others[0], "--yes").returncode, 0)
-        first.start()
-        self.assertIn("CLUSTERDOWN", reply(first, "SET", "k", "first"))
+        first.launch()
+        self.assertEqual(cluster.wait_removed(first), REMOVED_STATUS)
         cluster.write("k", "second", among=others)
+
+    def test_a_takeover_that_came_to_nothing_leaves_the_recovered_cluster_alone(self):
+        cluster, first, others = self.interrupted()
+        (voter,) = cluster.at("east")
+        voter.start()
+        cluster.write("k", "later")
+        cluster.wait_caught_up()
+        first.start()
+        for node in others:
+            wait(lambda node=node: "which is forming" in node.log(), "an invitation arrives")
+        wait(lambda: "not complete" in voter.log(), "the voter meets the leader of the takeover")
+        self.assertIn("CLUSTERDOWN", reply(first, "SET", "k", "first"))
+        self.assertEqual([reply(node, "GET", "k") for node in (voter, *others)], [b"later"] * 3)
 
     def test_two_operators_at_once_make_one_cluster(self):
         cluster, east, west = self.sites(1, 3)

@@ -67,13 +67,27 @@ TEST(TakeoverPlan, KeepsThoseThatAnsweredWithThreeVoters) {
   }
 }
 
-TEST(TakeoverInvitation, IsNotMistakenForAnotherSentence) {
-  const Invitation sent{std::string(32, 'a'), {raft::Index(77), {5, 2}, 1234, {raft::NodeId(9)}}};
-  const Invitation read = Invitation::parse(sent.text()).value();
-  EXPECT_EQ(read.cluster, sent.cluster);
-  EXPECT_EQ(read.lineage.text(), "77 5-2 1234 9");
-  for (size_t size = 0; size + 2 < sent.text().size(); ++size) {
-    EXPECT_FALSE(Invitation::parse(sent.text().substr(0, size)).has_value());
+TEST(TakeoverPlan, HasASoleVoterOnlyIfNobodyElseIsLeft) {
+  for (const auto& standings : {std::vector{standing_of(1, 1, 9), standing_of(4, 1, 8)},
+                                std::vector{standing_of(1, 1, 8), standing_of(4, 1, 9)}}) {
+    const TakeoverPlan plan = plan_takeover(standings, "west").value();
+    EXPECT_EQ(after_takeover(standings[0].configuration, plan).voters.size(), 2U);
+  }
+}
+
+TEST(TakeoverInvitation, IsReadBackAndNotMistakenForAnotherSentence) {
+  const raft::NodeId founder(9);
+  for (const bool established : {false, true}) {
+    const Invitation sent{std::string(32, 'a'),
+                          {raft::Index(77), {5, 2}, 1234, founder, {founder}, {raft::NodeId(3)}},
+                          established};
+    const Invitation read = Invitation::parse(sent.text()).value();
+    EXPECT_EQ(read.cluster, sent.cluster);
+    EXPECT_EQ(read.established, established);
+    EXPECT_EQ(read.lineage.text(), "77 5-2 1234 9 +9 -3");
+    for (size_t size = 0; size < sent.text().rfind(" 9 "); ++size) {
+      EXPECT_FALSE(Invitation::parse(sent.text().substr(0, size)).has_value());
+    }
   }
 }
 

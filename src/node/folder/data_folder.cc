@@ -387,8 +387,8 @@ Status DataFolder::begin_new_cluster() {
 }
 
 Status DataFolder::note_lineage(const Lineage& lineage) {
-  if (lineage_) return ok();
-  lineage_ = lineage;
+  if (!lineage_) lineage_ = lineage;
+  lineage_->begins_at = lineage.begins_at;
   return write_identity(kUnfinishedFormat);
 }
 

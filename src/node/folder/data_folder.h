@@ -21,6 +21,7 @@ namespace kvorum::server {
 //                     earlier, lineage. Written last: without it the folder is incomplete, and no
 //                     node starts on it
 //   <data>/takeover   checked lines, only while this node takes over: recovery/takeover_plan.h
+//   <data>/follows    checked lines, if any: the takeover that the node has promised to follow
 //   <data>/run        checked lines: the number of the node's incarnation
 //   <data>/session    the same number in the format of older versions, to make a downgrade possible
 //   <data>/diverged   text, only while the state must be replaced: how it differs from the others'
@@ -58,7 +59,7 @@ class DataFolder {
   // Gives the node a new cluster and keeps the old one as the former cluster. Until
   // save_identity(), no node starts on the folder, so its content can be changed.
   Status begin_new_cluster();
-  // Between these two, for a takeover. Does nothing if an earlier attempt got this far.
+  // Between these two, for a takeover. If an earlier attempt got this far, only begins_at changes.
   Status note_lineage(const Lineage& lineage);
   // The node goes on in the cluster that has taken over from its own. Its state stays as it is.
   Status follow_takeover(std::string cluster, const Lineage& lineage);

@@ -13,12 +13,15 @@
 namespace kvorum::server {
 
 struct Lineage {
-  raft::Index begins_at;              // far above every index of the former cluster
-  EventId last_id;                    // the last event that was kept
-  UnixMillis last_time = 0;           // the stamp of the last entry that was kept
-  std::vector<raft::NodeId> members;  // of the former cluster that go on in this one
+  raft::Index begins_at;     // far above every index of the former cluster
+  EventId last_id;           // the last event that was kept
+  UnixMillis last_time = 0;  // the stamp of the last entry that was kept
+  raft::NodeId founder;
+  // The members of the former cluster: those that go on in this one, and the others.
+  std::vector<raft::NodeId> kept;
+  std::vector<raft::NodeId> given_up;
 
-  //   text = begins_at " " last_id " " last_time {" " member}
+  //   text = begins_at " " last_id " " last_time " " founder {" +" kept} {" -" given_up}
   std::string text() const;
   static std::optional<Lineage> parse(std::string_view text);
 };

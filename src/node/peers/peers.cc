@@ -107,7 +107,7 @@ void Peers::attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter) 
                                .state = state_,
                                .raft = raft,
                                .hears_leader = [this] { return hears_from_leader(state_); },
-                               .restart = [this] { on_takeover_(std::nullopt); }});
+                               .restart = on_takeover_});
   takeover_ = std::make_unique<Takeover>(
       Takeover::Context{folder_, self_.site, asker_, *addresses_, *takeover_answers_});
 }
@@ -236,7 +236,7 @@ void Peers::leave(const std::string& why) {
 
 void Peers::peer_refused_us(raft::NodeId, std::string why) {
   if (std::optional<Invitation> invitation = Invitation::parse(why))
-    return on_takeover_(std::move(invitation));
+    return takeover_answers_->post(std::move(*invitation));
   // Otherwise this node would serve again if it were restarted out of the new cluster's reach.
   if (why.find(peer::kGivenUp) != std::string::npos && !ended_.load()) {
     if (Status noted = folder_.note_stopped(why); !noted) log_error("{}", noted.error().message);
@@ -244,10 +244,22 @@ void Peers::peer_refused_us(raft::NodeId, std::string why) {
   leave(why);
 }
 
-std::string Peers::farewell_to(raft::NodeId from, const std::string& usual) {
+// A takeover may yet come to nothing, so nobody is stopped before its cluster has committed an
+// entry.
+std::optional<std::string> Peers::farewell_to(const peer::Greeting& greeting,
+                                              std::optional<std::string> usual) {
   const std::optional<Lineage>& lineage = folder_.lineage();
-  if (!lineage || !raft::contains(lineage->members, from)) return usual;
-  return Invitation{folder_.cluster(), *lineage}.text();
+  if (!lineage) return usual;
+  const bool established = std::max(state_.commit_index.load(), state_.applied_index.load()) >
+                           lineage->begins_at.value();
+  if (usual && raft::contains(lineage->kept, greeting.from)) {
+    return Invitation{folder_.cluster(), *lineage, established}.text();
+  }
+  if (!established) return std::nullopt;
+  if (usual || greeting.to != self_.id || !raft::contains(lineage->given_up, greeting.from))
+    return usual;
+  return fmt::format("cluster {} {} for another takeover, by cluster {}", greeting.cluster,
+                     peer::kGivenUp, folder_.cluster());
 }
 
 void Peers::end(std::string message) {

@@ -54,8 +54,8 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
     on_diverged_ = std::move(diverged);
     on_rebuilt_ = std::move(rebuilt);
   }
-  // `restart` is called on any thread if this node takes over, or, with an invitation, follows one
-  // that has. Call this before attach().
+  // `restart` is called once, on any thread, if this node takes over, or, with an invitation,
+  // follows one that has. Call this before attach().
   void on_takeover(std::function<void(std::optional<Invitation>)> restart) {
     on_takeover_ = std::move(restart);
   }
@@ -103,7 +103,8 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   void outsider_request(std::vector<std::string> words,
                         std::function<void(bool ok, std::string text)> answer) override;
   std::string refusal_of(raft::NodeId from) override;
-  std::string farewell_to(raft::NodeId from, const std::string& usual) override;
+  std::optional<std::string> farewell_to(const peer::Greeting& greeting,
+                                         std::optional<std::string> usual) override;
   void peer_note(peer::NoteSeverity severity, std::string text) override;
 
   // Runs on the receiver's thread, and blocks until the snapshot is installed.

@@ -139,8 +139,11 @@ Status take_over(DataFolder& folder, const Config& config, const TakeoverPlan& p
   const auto state = leave_with_log(folder, std::move(*stored), end, table, plan, std::nullopt);
   if (!state) return tl::unexpected(state.error());
   const EventId last_id = std::max(state->history.last, EventId{state->revision, 0});
-  if (Status s = folder.note_lineage({state->applied.index, last_id, end.stamp, plan.kept}); !s)
-    return s;
+  Lineage lineage{state->applied.index, last_id, end.stamp, folder.node(), plan.kept, {}};
+  for (const raft::Member& member : end.configuration.members) {
+    if (!raft::contains(plan.kept, member.id)) lineage.given_up.push_back(member.id);
+  }
+  if (Status noted = folder.note_lineage(lineage); !noted) return noted;
   const auto begun = begin_cluster(folder, config, *state, *state->configuration, std::nullopt);
   if (!begun) return tl::unexpected(begun.error());
   log_warning(

@@ -2,9 +2,13 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
 #include <utility>
 
+#include "base/checked_lines.h"
+#include "base/parse_number.h"
 #include "base/replace_file.h"
+#include "config/read_file.h"
 #include "node/folder/cluster_id.h"
 #include "node/recovery/force_new_cluster.h"
 
@@ -13,22 +17,28 @@ namespace kvorum::server {
 namespace {
 
 constexpr std::string_view kInvitationIs = "a takeover has made it a member of cluster ";
+constexpr std::string_view kEstablished = ", which is established: ";
+constexpr std::string_view kForming = ", which is forming: ";
 // Longer than the chosen node needs to restart, during which it looks dead.
 constexpr std::chrono::seconds kPromiseLasts{120};
 
 }  // namespace
 
 std::string Invitation::text() const {
-  return fmt::format("{}{} ({})", kInvitationIs, cluster, lineage.text());
+  return fmt::format("{}{}{}{}", kInvitationIs, cluster, established ? kEstablished : kForming,
+                     lineage.text());
 }
 
 std::optional<Invitation> Invitation::parse(std::string_view text) {
   if (!text.starts_with(kInvitationIs)) return std::nullopt;
   text.remove_prefix(kInvitationIs.size());
-  if (text.find(" (") != kClusterDigits) return std::nullopt;
-  const std::optional<Lineage> lineage = Lineage::parse(text.substr(kClusterDigits + 2));
+  const std::string_view cluster = text.substr(0, kClusterDigits);
+  text.remove_prefix(cluster.size());
+  const bool established = text.starts_with(kEstablished);
+  if (!established && !text.starts_with(kForming)) return std::nullopt;
+  std::optional<Lineage> lineage = Lineage::parse(text.substr(text.find(':') + 1));
   if (!lineage) return std::nullopt;
-  return Invitation{std::string(text.substr(0, kClusterDigits)), *lineage};
+  return Invitation{std::string(cluster), std::move(*lineage), established};
 }
 
 TakeoverAnswers::TakeoverAnswers(Context context) : context_(std::move(context)) {
@@ -37,12 +47,44 @@ TakeoverAnswers::TakeoverAnswers(Context context) : context_(std::move(context))
 
 bool TakeoverAnswers::drain() {
   if (!mailbox_.drain(inbox_)) return false;
-  for (const Question& question : inbox_) {
-    const Status agreed = answer(question.words);
-    question.answer(agreed.has_value(), agreed ? "OK" : agreed.error().message);
+  for (Task& task : inbox_) {
+    if (const auto* question = std::get_if<Question>(&task)) {
+      const Status agreed = answer(question->words);
+      question->answer(agreed.has_value(), agreed ? "OK" : agreed.error().message);
+    } else if (auto* invitation = std::get_if<Invitation>(&task)) {
+      if (invitation->established || has_promised(invitation->lineage.founder))
+        restart(std::move(*invitation));
+    }
   }
   inbox_.clear();
   return true;
+}
+
+void TakeoverAnswers::restart(std::optional<Invitation> invitation) {
+  if (!std::exchange(restarts_, true)) context_.restart(std::move(invitation));
+}
+
+std::string TakeoverAnswers::promise_text(raft::NodeId leader) const {
+  const raft::EntryId last = own_last();
+  return with_checksum(fmt::format("cluster {}\nleader {}\nterm {}\nindex {}\n",
+                                   context_.folder.cluster(), leader, last.term, last.index));
+}
+
+// A promise ends with the next one, and when the log grows: then the cluster has gone on after all.
+bool TakeoverAnswers::has_promised(raft::NodeId leader) const {
+  const std::string text = config::read_file(promise_path()).value_or("");
+  NamedValues values = named_values(without_checksum(text).value_or(""));
+  const raft::EntryId last{raft::Term(parse_number<uint64_t>(values["term"]).value_or(0)),
+                           raft::Index(parse_number<uint64_t>(values["index"]).value_or(0))};
+  return values["cluster"] == context_.folder.cluster() &&
+         parse_number<uint64_t>(values["leader"]) == leader.value() && own_last() <= last;
+}
+
+raft::EntryId TakeoverAnswers::own_last() const {
+  const auto last = std::make_shared<std::promise<raft::EntryId>>();
+  std::future<raft::EntryId> known = last->get_future();
+  own_standing([last](const Standing& own) { last->set_value(own.last); });
+  return known.get();
 }
 
 bool TakeoverAnswers::is_question(const std::vector<std::string>& words) {
@@ -82,6 +124,8 @@ Status TakeoverAnswers::answer(const std::vector<std::string>& words) {
     return fail("ERR node {} has a leader by now", self);
   }
   const Monotonic now = clock_.monotonic();
+  if (restarts_ && promised_to_ != plan->leader)
+    return fail("ERR node {} is following a takeover", self);
   if (now < promised_until_ && promised_to_ != plan->leader) {
     return fail("ERR node {} was chosen to take over. If it is gone too, wait {} s", promised_to_,
                 (promised_until_ - now) / std::chrono::seconds(1) + 1);
@@ -99,12 +143,13 @@ Status TakeoverAnswers::answer(const std::vector<std::string>& words) {
   }
   promised_to_ = plan->leader;
   promised_until_ = now + kPromiseLasts;
-  if (words[0] == "promise") return ok();
-  if (plan->leader != self) return fail("ERR node {} is not the one that was chosen", self);
-  if (Status stored = replace_file(takeover_path(context_.folder.path()), plan->text()); !stored) {
-    return fail("ERR {}", stored.error().message);
-  }
-  context_.restart();
+  const bool leads = words[0] == "take-over";
+  if (leads && plan->leader != self)
+    return fail("ERR node {} is not the one that was chosen", self);
+  const Status stored = leads ? replace_file(takeover_path(context_.folder.path()), plan->text())
+                              : replace_file(promise_path(), promise_text(plan->leader));
+  if (!stored) return fail("ERR {}", stored.error().message);
+  if (leads) restart(std::nullopt);
   return ok();
 }
 

@@ -9,6 +9,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/mailbox.h"
@@ -23,6 +25,7 @@ namespace kvorum::server {
 struct Invitation {
   std::string cluster;
   Lineage lineage;
+  bool established = false;  // the cluster has committed an entry
 
   std::string text() const;
   static std::optional<Invitation> parse(std::string_view text);
@@ -35,7 +38,8 @@ class TakeoverAnswers final : private Stage {
     const replica::NodeState& state;
     replica::RaftStage& raft;
     std::function<bool()> hears_leader;
-    std::function<void()> restart;  // the plan is on disk
+    // The plan is on disk, or the invitation is accepted. Called once.
+    std::function<void(std::optional<Invitation>)> restart;
   };
 
   explicit TakeoverAnswers(Context context);
@@ -47,22 +51,30 @@ class TakeoverAnswers final : private Stage {
   static bool is_question(const std::vector<std::string>& words);
   // Any thread.
   void post(std::vector<std::string> words, replica::AdminDone answer);
+  void post(Invitation invitation) { mailbox_.post(std::move(invitation)); }
 
  private:
   struct Question {
     std::vector<std::string> words;
     replica::AdminDone answer;
   };
+  using Task = std::variant<Question, Invitation>;
 
   bool drain() override;
   void own_standing(std::function<void(const Standing&)> done) const;
+  raft::EntryId own_last() const;
   Status answer(const std::vector<std::string>& words);
+  std::string promise_path() const { return context_.folder.path() + "/follows"; }
+  std::string promise_text(raft::NodeId leader) const;
+  bool has_promised(raft::NodeId leader) const;
+  void restart(std::optional<Invitation> invitation);
 
   const Context context_;
   const SystemClock clock_{};
   StageThread thread_{"takeover-member"};
-  Mailbox<Question> mailbox_{kUnboundedMailbox, thread_.waker()};  // one for each connection
-  std::vector<Question> inbox_;
+  Mailbox<Task> mailbox_{kUnboundedMailbox, thread_.waker()};  // one for each connection
+  std::vector<Task> inbox_;
+  bool restarts_ = false;
   raft::NodeId promised_to_;
   Monotonic promised_until_{0};
 };

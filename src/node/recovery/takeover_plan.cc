@@ -127,12 +127,18 @@ raft::Configuration after_takeover(const raft::Configuration& before, const Take
   }
   if (raft::find_member(after.members, plan.leader) == nullptr)
     after.members.push_back({plan.leader, "", ""});
-  const auto at_site =
-      static_cast<size_t>(std::ranges::count(after.members, plan.site, &raft::Member::site));
-  const size_t voters = replica::voters_at_site(at_site, before.voters.size());
+  const auto preferred = [&plan](const raft::Member& member) {
+    return member.id == plan.leader || member.site == plan.site;
+  };
+  const auto candidates =
+      std::stable_partition(after.members.begin(), after.members.end(), preferred) -
+      after.members.begin();
+  // A sole voter could serve beside a later takeover by the others.
+  const size_t voters = std::max<size_t>(
+      replica::voters_at_site(static_cast<size_t>(candidates), before.voters.size()), 2);
   for (raft::Member& member : after.members) {
     const bool leads = member.id == plan.leader;
-    member.replica = !leads && (member.site != plan.site || after.voters.size() >= voters);
+    member.replica = !leads && after.voters.size() >= voters;
     if (!leads) (member.replica ? after.learners : after.voters).push_back(member.id);
   }
   return raft::normalised(std::move(after));
