@@ -158,6 +158,7 @@ struct Config {
     uint64_t checkpoint_log_bytes = 256 << 20;
     uint64_t wal_segment_bytes = 64 << 20;
     uint64_t min_free_bytes = 64 << 20;
+    uint64_t archive_log_bytes = 1 << 30;
   } storage;
 
   struct Scripts {

@@ -385,6 +385,10 @@ storage:
   # CONFIG SET storage.min_free_bytes
   #min_free_bytes: 64MiB
 
+  # Size up to which the write-ahead log keeps entries that an archive (kvorum backup --archive)
+  # lacks. They are dropped earlier if the disk is nearly full.
+  #archive_log_bytes: 1GiB
+
 expiry:
   # Maximum number of expired keys that one log entry removes.
   # CONFIG SET expiry.max_batch

@@ -267,6 +267,10 @@ void add_storage(Rows& rows) {
        bytes(FIELD(storage.min_free_bytes), 0, kTiB),
        "Free disk space below which writes fail with NOSPACE; reads continue. Up to 64 MiB of it "
        "are reserved in a file in the data folder, in case other programs fill the disk."});
+  rows.push_back({"storage.archive_log_bytes", "storage.archive_log_bytes", "", kAtStart,
+                  bytes(FIELD(storage.archive_log_bytes), 0, kTiB),
+                  "Size up to which the write-ahead log keeps entries that an archive (kvorum "
+                  "backup --archive) lacks. They are dropped earlier if the disk is nearly full."});
   rows.push_back({"expiry.max_batch", "expiry.max_batch", "", kAtRunTime,
                   number(FIELD(expiry.max_batch), 1, 1'000'000),
                   "Maximum number of expired keys that one log entry removes."});

@@ -254,6 +254,11 @@ void Node::make_stages(raft::Recovered recovered, replica::Incarnation incarnati
   applier_->attach(*raft_, *log_writer_, *snapshotter_);
   peers_->attach(*raft_, *snapshotter_);
   snapshotter_->attach(*raft_, *log_writer_);
+  state_.archive_log_bytes.store(config_.storage.archive_log_bytes);
+  archive_feed_ = std::make_unique<replica::ArchiveFeed>(
+      replica::ArchiveFeed::Parts{*store_, clock_, state_, *log_writer_, *snapshotter_},
+      folder_.wal_path(), folder_.cluster(), archive_thread_.waker());
+  archive_thread_.host(*archive_feed_);
 }
 
 void Node::make_loops() {
@@ -264,6 +269,7 @@ void Node::make_loops() {
       new NodeServices{clock_, state_, table_, history_table_, settings_, *store_, *raft_,
                        *snapshotter_, *peers_, loops_, *long_reads_, identity_,
                        [this](ShutdownMode mode) { stop(mode); }, FailedLogins(random_u64())});
+  services_->archive_feed = archive_feed_.get();
   const TopologyTracker::Published announce = [this](const Topology& before, const Topology& now) {
     sentinel_->announce(before, now, loops_);
   };
@@ -309,6 +315,7 @@ Status Node::run(bool handle_signals) {
   write_host_.start();
   snapshotter_thread_.start();
   long_reads_thread_.start();
+  archive_thread_.start();
   rdb_exporter_ = std::make_unique<RdbExporter>(*store_, settings_);
   services_->rdb_exporter = rdb_exporter_.get();
   peers_->start();
@@ -475,6 +482,7 @@ void Node::look_after_disk() {
   // snapshot that replaces them.
   if (state_.rebuild_from.load() == 0) checkpoints_.look(options, *store_, *snapshotter_);
   reclaimer_.look(stats, *snapshotter_);
+  archive_feed_->look();
 }
 
 // Stops the parts in reverse order. No new work is accepted, then work in progress is finished, and
@@ -492,6 +500,8 @@ void Node::shut_down() {
   early_sockets_.clear();
   loops_.stop();
   rdb_exporter_.reset();
+  archive_thread_.stop();
+  archive_feed_->close();
   long_reads_->stop();
   long_reads_thread_.stop();
   peers_->stop();

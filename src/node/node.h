@@ -25,6 +25,7 @@
 #include "node/peers/first_start.h"
 #include "node/peers/peers.h"
 #include "replica/applier.h"
+#include "replica/archive_feed.h"
 #include "replica/disk_margin.h"
 #include "replica/disk_watch.h"
 #include "replica/log_writer.h"
@@ -130,6 +131,7 @@ class Node {
   SharedHost write_host_{"log-writer"};
   StageThread snapshotter_thread_{"snapshotter", Pace::kPolite};
   StageThread long_reads_thread_{"long-reads"};
+  StageThread archive_thread_{"archive-feed"};
   StoredTimeLag time_lag_{folder_, state_.cluster_time, snapshotter_thread_.waker()};
 
   LoopGroup loops_;
@@ -138,6 +140,7 @@ class Node {
   std::unique_ptr<replica::LogWriter> log_writer_;
   std::unique_ptr<replica::Applier> applier_;
   std::unique_ptr<replica::Snapshotter> snapshotter_;
+  std::unique_ptr<replica::ArchiveFeed> archive_feed_;
   std::unique_ptr<LongReads> long_reads_;
   std::unique_ptr<RdbExporter> rdb_exporter_;
   std::unique_ptr<NodeServices> services_;

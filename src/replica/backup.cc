@@ -135,7 +135,7 @@ Status write_files(storage::Store& store, const std::string& folder, const std::
   const storage::AppliedState& state = (*source)->applied_state();
   const Backup backup{
       cluster, now, state.applied, state.revision, state.key_count, std::move(*copied), files};
-  return replace_file(fs::path(folder) / kManifest, manifest_of(backup));
+  return write_manifest(folder, backup);
 }
 
 // Returns whether `folder` is inside a node's data folder. A backup there would be lost with the
@@ -187,6 +187,10 @@ Status write_backup(storage::Store& store, const std::string& folder, const std:
   std::error_code ignored;
   if (!written) fs::remove_all(fs::path(folder) / kStore, ignored);
   return written;
+}
+
+Status write_manifest(const std::string& folder, const Backup& backup) {
+  return replace_file(fs::path(folder) / kManifest, manifest_of(backup));
 }
 
 Result<Backup> read_backup(const std::string& folder) {

@@ -39,6 +39,8 @@ Result<std::string> place_of_backup(const std::string& root, std::string_view na
 // files are removed.
 Status write_backup(storage::Store& store, const std::string& folder, const std::string& cluster,
                     UnixMillis now);
+// Completes a backup whose files are durably in `folder`.
+Status write_manifest(const std::string& folder, const Backup& backup);
 // Fails if the backup is incomplete or its manifest is damaged. Does not read the files.
 Result<Backup> read_backup(const std::string& folder);
 // Durably copies the store's files to `to`. If a file has changed since the backup was taken, it

@@ -165,7 +165,24 @@ void LogWriter::account(const UnderWay& written) {
   disk_.wrote(written.bytes);
 }
 
+// A part of what an archive lacks would be of no use to it, so all of that stays or goes.
 void LogWriter::compact(raft::Index index) {
+  const raft::Index archived(state_.archived_index.load());
+  if (archived < index) {
+    remove_segments(archived);
+    if (may_keep_for_archive()) return state_.compaction_postponed.store(index.value());
+  }
+  remove_segments(index);
+  state_.compaction_postponed.store(0);
+}
+
+bool LogWriter::may_keep_for_archive() const {
+  return !state_.short_of_disk() && !state_.log_blocked.load() &&
+         wal_->bytes() <=
+             std::min(state_.archive_log_bytes.load(), state_.disk_free_bytes.load() / 2);
+}
+
+void LogWriter::remove_segments(raft::Index index) {
   Status compacted = wal_->compact(index);
   if (!compacted) die("write-ahead log: {}", compacted.error().message);
   publish_size();

@@ -84,6 +84,14 @@ struct NodeState {
   std::atomic<uint64_t> wal_appended_bytes{0};  // since the start
   std::atomic<bool> log_blocked{false};         // the disk was full at the last write
 
+  // Written by the log writer: a compaction up to this index waits for an archive; 0: none.
+  std::atomic<uint64_t> compaction_postponed{0};
+  // Written by the ArchiveFeed: an archive lacks the entries after this index.
+  static constexpr uint64_t kNoArchive = std::numeric_limits<uint64_t>::max();
+  std::atomic<uint64_t> archived_index{kNoArchive};
+  // Set by the node at its start: storage.archive_log_bytes.
+  std::atomic<uint64_t> archive_log_bytes{0};
+
   // Written by DiskWatch: the disk has less room than DiskMargin asks for.
   std::atomic<bool> disk_low{false};
   bool refuses_writes() const { return disk_low.load() || log_blocked.load(); }

@@ -23,6 +23,7 @@
 #include "storage/store/store.h"
 
 namespace kvorum::replica {
+class ArchiveFeed;
 class RaftStage;
 class Snapshotter;
 }  // namespace kvorum::replica
@@ -73,6 +74,7 @@ struct NodeServices {
   command::acl::StoredUsers initial_users{};
   // Set before the loops start.
   RdbExporter* rdb_exporter = nullptr;
+  replica::ArchiveFeed* archive_feed = nullptr;
 
   // Any thread. Never null once the loops run.
   std::shared_ptr<const Topology> topology() const { return latest_topology.load(); }

@@ -36,7 +36,7 @@ RARE = set(
 # These are sent too, but have to fail in this cluster.
 FAILING = set(
     "acl|load acl|save cluster config|rewrite function|kill latency|graph "
-    "psync raft|add raft|backup raft|promote raft|remove script|kill "
+    "psync raft|add raft|archive raft|backup raft|promote raft|remove script|kill "
     "shutdown".split()
 )
 NEEDS = {

@@ -49,6 +49,7 @@ TEMPLATES = {
     "migrate": ["127.0.0.1 {port} {key} {db} 1000 REPLACE"],
     "psync": ["? -1"],
     "raft|add": [""],
+    "raft|archive": ["FORGET nothing"],
     "raft|backup": [""],
     "raft|promote": ["1"],
     "raft|remove": ["1"],

@@ -162,6 +162,26 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'kvorum_archive_lag_seconds{archive="auto"}', values: 1x30 1+60x30}
+    alert_rule_test:
+      - {alertname: KvorumArchiveBehind, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumArchiveBehind", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_archive_lag_seconds{archive="auto"}', values: 1x30 stale}
+    alert_rule_test:
+      - {alertname: KvorumArchiveMissing, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumArchiveMissing", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'kvorum_certificate_expiry_timestamp_seconds{use="peers", instance="a"}', values: 1212000x30 1212000x30}
     alert_rule_test:
       - alertname: KvorumCertificateExpires

@@ -103,6 +103,7 @@ def main():
             for node, http_port in http_ports.items():
                 with node.client() as client:
                     client.pipeline([("GET", "key"), ("AUTH", "nobody", "wrong")])
+                node.call("RAFT", "ARCHIVE", "REPORT", "auto", "none", 0, 0)
                 promtool(checks, "check", "metrics", text=get(http_port, "/metrics"))
             eventually("three nodes are ready", lambda: len(query(port, "kvorum_ready == 1")) == 3)
             check_queries(port)

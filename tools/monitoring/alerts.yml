@@ -120,6 +120,24 @@ groups:
           summary: "Logins at {{ $labels.instance }} keep failing"
           description: ACL LOG on that node shows the users and their addresses.
 
+      - alert: KvorumArchiveBehind
+        expr: min by (cluster, archive) (kvorum_archive_lag_seconds) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Archive {{ $labels.archive }} of cluster {{ $labels.cluster }} lacks recent writes"
+          description: Its archiver is down, or its folder is full or missing. Read the archiver's output.
+
+      - alert: KvorumArchiveMissing
+        expr: >-
+          max by (cluster, archive) (max_over_time(kvorum_archive_lag_seconds[1d]))
+          unless max by (cluster, archive) (kvorum_archive_lag_seconds)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No node of cluster {{ $labels.cluster }} knows archive {{ $labels.archive }} any more"
+          description: Start its archiver. If the archive was given up, this ends after a day.
+
       - alert: KvorumCertificateExpires
         expr: kvorum_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -5,6 +5,7 @@
 
 #include "frontend/http/metrics_text.h"
 #include "raft/configuration.h"
+#include "replica/archive_feed.h"
 #include "replica/members/membership.h"
 
 namespace kvorum::server {
@@ -102,6 +103,15 @@ void storage_metrics(http::MetricsText& out, const replica::NodeState& state, co
   out.counter("checkpoints_total", state.checkpoints, "Checkpoints taken.");
 }
 
+void archive_metrics(http::MetricsText& out, const NodeServices& node) {
+  const UnixMillis now = node.state.cluster_time.at(node.clock.monotonic());
+  out.begin("archive_lag_seconds", "gauge", "Age of the last moment that an archive can restore.");
+  const auto archives = node.archive_feed->archives();
+  for (const auto& [name, progress] : *archives) {
+    out.sample(http::label("archive", name), (now - std::min(now, progress.time)) / 1000);
+  }
+}
+
 void client_metrics(http::MetricsText& out, const Config& config, const LoopStats& stats) {
   out.gauge("clients", stats.clients, "Connected clients.");
   out.gauge("clients_max", config.server.max_clients, "Maximum number of clients.");
@@ -164,6 +174,7 @@ std::string metrics_text(const NodeServices& node, const Config& config,
   raft_metrics(out, node.state, samples.raft);
   lag_metrics(out, node, samples.raft);
   storage_metrics(out, node.state, config, samples);
+  archive_metrics(out, node);
   client_metrics(out, config, samples.loops);
   error_metrics(out, samples.loops);
   duration_metrics(out, node.state, samples.loops);

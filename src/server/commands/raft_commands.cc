@@ -15,6 +15,7 @@
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
+#include "server/commands/archive_commands.h"
 #include "server/commands/command_rows.h"
 #include "server/peer_services.h"
 
@@ -236,6 +237,9 @@ void help(ClientContext& client, Args) {
       "beside",
       "    the data folder. 'kvorum restore' makes a new cluster from it. If node.backup_dir is",
       "    not set, a client on the node's machine may also give any path outside the data folder.",
+      "ARCHIVE FORGET <name>",
+      "    Keep no more log for an archive that is given up, and drop its metric. The other forms",
+      "    of ARCHIVE serve 'kvorum backup --archive'.",
       "HELP",
       "    Print this help.",
   };
@@ -279,6 +283,9 @@ constexpr CommandSpec kRaftRows[] = {
               snapshot),
     local_row(kServerAdmin, "raft|backup", 3, "7.0.0", "O(N) where N is the size of the data",
               "Copy a checkpoint to a folder of the server's machine", "name", backup),
+    local_row(kServerAdmin.with(kLoadingStale | command::kFlagNoMulti), "raft|archive", -4, "7.0.0",
+              "O(N) where N is the size of the reply", "Serve an archive of the log",
+              "action argument [argument ...]", serve_archiver),
     help_row(kServerAdmin, "raft|help", "7.0.0", help),
 };
 

@@ -1,0 +1,190 @@
+// RAFT ARCHIVE: what `kvorum backup --archive` asks. A staleness is in milliseconds; -1: unknown.
+//   REPORT name cluster index time -> cluster leads staleness
+//   FORGET name                    -> OK
+//   END cluster                    -> like LOG, without entries
+//   LOG cluster term index offset  -> continues term index revision time staleness total bytes
+//   BASE cluster index             -> handle term index revision keys time (name bytes)*
+//   FILE handle number offset      -> bytes
+//   DONE handle                    -> OK
+
+#include "server/commands/archive_commands.h"
+
+#include <algorithm>
+#include <cctype>
+#include <chrono>
+#include <utility>
+
+#include "base/parse_number.h"
+#include "command/acl/permissions.h"
+#include "command/parse.h"
+#include "replica/archive_feed.h"
+#include "server/client/text.h"
+
+namespace kvorum::server {
+
+namespace {
+
+using replica::ArchiveFeed;
+
+constexpr size_t kArchiveNameBytesMax = 200;
+
+// The words of a request after its action.
+struct ArchiveCall {
+  std::vector<std::string_view> texts;
+  std::vector<uint64_t> numbers;
+};
+
+void write_unsigned(resp::ReplyWriter& reply, std::initializer_list<uint64_t> numbers) {
+  for (const uint64_t number : numbers) reply.integer(static_cast<int64_t>(number));
+}
+
+void write_staleness(resp::ReplyWriter& reply, std::optional<Monotonic> staleness) {
+  reply.integer(staleness ? std::chrono::ceil<std::chrono::milliseconds>(*staleness).count() : -1);
+}
+
+void write_from_feed(resp::ReplyWriter& reply, const ArchiveFeed::LogPiece& piece) {
+  reply.array(8);
+  write_unsigned(reply, {piece.continues ? 1U : 0U, piece.applied.term.value(),
+                         piece.applied.index.value(), piece.revision, piece.time});
+  write_staleness(reply, piece.staleness);
+  write_unsigned(reply, {piece.block_bytes});
+  reply.bulk(piece.bytes);
+}
+
+void write_from_feed(resp::ReplyWriter& reply, const ArchiveFeed::Base& base) {
+  const storage::AppliedState& state = base.state;
+  reply.array(6 + 2 * base.files.size());
+  write_unsigned(reply, {base.handle, state.applied.term.value(), state.applied.index.value(),
+                         state.revision, state.key_count, base.time});
+  for (const storage::BackupSource::File& file : base.files) {
+    reply.bulk(file.name);
+    write_unsigned(reply, {file.bytes});
+  }
+}
+
+void write_from_feed(resp::ReplyWriter& reply, const std::string& bytes) {
+  reply.bulk(bytes);
+}
+
+constexpr std::string_view kFeedIsBusy = "TRYAGAIN too many requests of archivers are waiting";
+
+template <class Request>
+void ask_feed(ClientContext& client, Request request) {
+  const Deferred deferred = client.defer_for_disk();
+  request.done = [deferred](const auto& result) {
+    deferred.reply([&](resp::ReplyWriter& reply) {
+      if (!result) return reply.error("TRYAGAIN " + result.error().message);
+      write_from_feed(reply, *result);
+    });
+  };
+  if (client.node().archive_feed->post(std::move(request))) return;
+  deferred.reply([](resp::ReplyWriter& reply) { reply.error(kFeedIsBusy); });
+}
+
+void tell_feed(ClientContext& client, ArchiveFeed::Request request) {
+  if (!client.node().archive_feed->post(std::move(request))) {
+    return client.reply().error(kFeedIsBusy);
+  }
+  client.reply().ok();
+}
+
+// Answered here, so that a feed that is reading much does not make the node look dead.
+void archive_report(ClientContext& client, const ArchiveCall& call) {
+  NodeServices& node = client.node();
+  const std::string_view name = call.texts[0];
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '-' || c == '_';
+  };
+  if (name.empty() || name.size() > kArchiveNameBytesMax || !std::ranges::all_of(name, is_plain)) {
+    return client.reply().error("ERR an archive's name consists of letters, digits, - and _");
+  }
+  ArchiveFeed::Progress progress{{}, call.numbers[1], node.clock.monotonic()};
+  if (call.texts[1] == node.identity.cluster) progress.index = raft::Index(call.numbers[0]);
+  // If it is dropped, the next one follows soon.
+  (void)node.archive_feed->post(ArchiveFeed::Report{std::string(name), progress});
+  resp::ReplyWriter& reply = client.reply();
+  reply.array(3);
+  reply.bulk(node.identity.cluster);
+  reply.integer(node.state.leader.load() ? 1 : 0);
+  write_staleness(reply, replica::staleness(node.state, progress.heard));
+}
+
+void archive_forget(ClientContext& client, const ArchiveCall& call) {
+  const std::string name(call.texts[0]);
+  if (!client.node().archive_feed->archives()->contains(name)) {
+    return client.reply().error("ERR no archive of this name has reported to this node");
+  }
+  tell_feed(client, ArchiveFeed::Report{name, std::nullopt});
+}
+
+void archive_end(ClientContext& client, const ArchiveCall&) {
+  ask_feed(client, ArchiveFeed::ReadLog{});
+}
+
+void archive_log(ClientContext& client, const ArchiveCall& call) {
+  const raft::EntryId after{raft::Term(call.numbers[0]), raft::Index(call.numbers[1])};
+  ask_feed(client, ArchiveFeed::ReadLog{after, call.numbers[2], {}});
+}
+
+void archive_base(ClientContext& client, const ArchiveCall& call) {
+  ask_feed(client, ArchiveFeed::OpenBase{raft::Index(call.numbers[0]), {}});
+}
+
+void archive_file(ClientContext& client, const ArchiveCall& call) {
+  ask_feed(client, ArchiveFeed::ReadBase{call.numbers[0], call.numbers[1], call.numbers[2], {}});
+}
+
+void archive_done(ClientContext& client, const ArchiveCall& call) {
+  tell_feed(client, ArchiveFeed::CloseBase{call.numbers[0]});
+}
+
+struct ArchiveAction {
+  std::string_view name;
+  std::string_view words;  // t: a text, n: a number, c: the id of this cluster
+  void (*run)(ClientContext& client, const ArchiveCall& call);
+};
+
+constexpr ArchiveAction kArchiveActions[] = {
+    {"report", "ttnn", archive_report}, {"forget", "t", archive_forget},
+    {"end", "c", archive_end},          {"log", "cnnn", archive_log},
+    {"base", "cn", archive_base},       {"file", "nnn", archive_file},
+    {"done", "n", archive_done},
+};
+
+Result<ArchiveCall> parse_archive_call(const ArchiveAction& action, command::Args words,
+                                       std::string_view cluster) {
+  if (words.size() != action.words.size()) return fail("{}", command::errors::kSyntax);
+  ArchiveCall call;
+  for (size_t i = 0; i < words.size(); ++i) {
+    if (action.words[i] == 't') {
+      call.texts.push_back(words[i]);
+    } else if (action.words[i] == 'c') {
+      if (words[i] != cluster) return fail("ERR this node is a member of cluster {}", cluster);
+    } else if (!parse_number(words[i], call.numbers.emplace_back())) {
+      return fail("{}", command::errors::kSyntax);
+    }
+  }
+  return call;
+}
+
+}  // namespace
+
+void serve_archiver(ClientContext& client, command::Args args) {
+  const NodeServices& node = client.node();
+  const Session& session = client.session();
+  const command::CommandSpec& row = *node.table.find_name("raft|archive");
+  if (!command::acl::keys_readable_with(session.account->user, row).all) {
+    return client.reply().error("NOPERM the log shows all keys, so the user needs %R~*");
+  }
+  if (session.provisional) {
+    return client.reply().error("TRYAGAIN this node does not know yet if a password is required");
+  }
+  const auto* action = std::ranges::find_if(
+      kArchiveActions, [&](const ArchiveAction& each) { return same_word(args[2], each.name); });
+  if (action == std::end(kArchiveActions)) return client.reply().error(command::errors::kSyntax);
+  const auto call = parse_archive_call(*action, args.subspan(3), node.identity.cluster);
+  if (!call) return client.reply().error(call.error().message);
+  action->run(client, *call);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,11 @@
+// The handler of RAFT ARCHIVE. Runs on a client loop, and leaves all reading to the ArchiveFeed.
+#pragma once
+
+#include "command/spec.h"
+#include "server/client/client_context.h"
+
+namespace kvorum::server {
+
+void serve_archiver(ClientContext& client, command::Args args);
+
+}  // namespace kvorum::server
