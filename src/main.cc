@@ -39,15 +39,19 @@ struct Subcommand {
 constexpr Subcommand kSubcommands[] = {
     {Group::kNode, "run", "", "Run a node, as without a subcommand", maintenance::run_node},
     {Group::kNode, "restore", " <backup>",
-     "Make a new cluster of one node in --data-dir from what RAFT BACKUP wrote",
+     "Make a new cluster of one node in --data-dir from a backup or an archive",
      maintenance::run_restore},
     {Group::kNode, "force-new-cluster", "",
      "After a majority was lost for good: the member in --data-dir goes on alone (--yes: do it)",
      maintenance::run_force_new_cluster},
     {Group::kFiles, "check", " <folder>",
-     "Verify a data folder, log, store, snapshot or backup, or print it", maintenance::run_check},
+     "Verify a data folder, log, store, snapshot, backup or archive, or print it",
+     maintenance::run_check},
     {Group::kFiles, "backup", "",
-     "Take verified backups, once or on a schedule, and remove old ones", maintenance::run_backup},
+     "Take verified backups, once or on a schedule, or archive the log (--archive)",
+     maintenance::run_backup},
+    {Group::kFiles, "events", " <archive>", "Print the events of an archive, from any id or time",
+     maintenance::run_events},
     {Group::kClient, "register", " <name> <value>",
      "Keep a service registered while it is healthy, or run a command under a lock",
      cli::run_register},
@@ -76,6 +80,8 @@ std::string usage() {
   add_group(Group::kNode, "Subcommands, in front of the flags");
   add_line("  --revision-above <number>",
            "For these two: continue above this revision, whatever the clock shows");
+  add_line("  --until, --before <time or event id>",
+           "For restore: the moment of an archive; by default its end");
   add_group(Group::kFiles, "Subcommands for a node's files, each with its own --help");
   add_group(Group::kClient, "Subcommands that connect to a cluster, each with its own --help");
   return text;

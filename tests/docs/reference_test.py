@@ -17,6 +17,7 @@ from page import ROOT, harness
 DOCS = ROOT / "docs"
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
 SUBCOMMANDS = ("register", "watch", "log", "rollback", "import", "backup", "check", "check-dns")
+SUBCOMMANDS += ("events",)
 OTHER_PROGRAMS = {
     "redis-check-aof": "--fix",
     "cmake": "--build --install --preset --target",

@@ -3,6 +3,10 @@ if(NOT TARGET kvorum)
 endif()
 kvorum_process_test(maintenance.check SCRIPT check_test.py LABELS cli IN_CI_WITH address)
 kvorum_process_test(maintenance.backup SCRIPT backup_test.py LABELS cli IN_CI_WITH address thread)
+kvorum_process_test(maintenance.archive SCRIPT archive_test.py SECONDS 40 LABELS cli
+  IN_CI_WITH address)
+kvorum_process_test(maintenance.archive_faults SCRIPT archive_faults_test.py SECONDS 30 LOAD 2
+  LABELS cli IN_CI_WITH thread)
 kvorum_process_test(maintenance.rdb SCRIPT rdb_test.py LABELS cli IN_CI_WITH address thread)
 kvorum_process_test(maintenance.new_dumps SCRIPT new_dumps_test.py ARGUMENTS Recorded LABELS cli
   IN_CI_WITH address)

@@ -9,6 +9,7 @@
 
 #include "cli/child.h"
 #include "cli/client_options.h"
+#include "cli/maintenance/archive/archiver.h"
 #include "cli/maintenance/contents.h"
 #include "cli/maintenance/retention.h"
 #include "cli/maintenance/subcommands.h"
@@ -16,6 +17,7 @@
 #include "cli/printing.h"
 #include "config/config.h"
 #include "node/folder/data_folder.h"
+#include "storage/store/store_folder.h"
 
 namespace kvorum::maintenance {
 namespace {
@@ -26,6 +28,8 @@ namespace fs = std::filesystem;
 constexpr std::chrono::minutes kBackupPatience{61};
 // Doubles with each failure, up to --every.
 constexpr cli::Millis kFirstRetry{1000};
+
+constexpr size_t kNameBytesMax = 200;
 
 struct BackupPlan {
   cli::Millis every{0};
@@ -153,32 +157,53 @@ class BackupSchedule {
   bool misconfigured_ = false;  // trying again would not help
 };
 
+int run_archive(const std::string& folder, const BackupPlan& plan,
+                const cli::ClientOptions& options) {
+  constexpr cli::Millis kBasePeriod = std::chrono::hours(24);
+  // A write beyond `ulimit -f` then fails like one on a full disk.
+  std::signal(SIGXFSZ, SIG_IGN);
+  const Status ended =
+      archive::run_archiver({storage::without_trailing_slash(folder), plan.name,
+                             plan.every.count() == 0 ? kBasePeriod : plan.every, plan.keep},
+                            options);
+  if (!ended) cli::report(ended.error().message);
+  return ended ? 0 : 1;
+}
+
 }  // namespace
 
 int run_backup(const cli::Arguments& arguments) {
   cli::Flags flags(
       "backup",
-      "Takes a backup and verifies it. Run it on the node's machine, as the node's user.");
+      "Takes a backup and verifies it. Run it on the node's machine, as the node's user. With "
+      "--archive it runs on any machine, and also copies the log, so that any moment can be "
+      "restored.");
   BackupPlan plan;
   cli::ClientOptions options;
   flags.add("--every", &plan.every, "Repeat at this interval instead of exiting");
   flags.add("--keep", &plan.keep, "Number of backups to keep; 0 keeps all");
   flags.add("--name", &plan.name, "Prefix of the backups' names; --keep counts each separately");
   flags.add("--dir", &plan.dir, "Path of the node's backup folder; by default the node is asked");
+  std::string archive;
+  flags.add("--archive", &archive,
+            "Keep running, and write the log and the backups to this folder instead of the node's; "
+            "--every is 24h by default, and --nodes should name all nodes");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
   const auto is_plain = [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '-' || c == '_';
   };
-  if (plan.name.empty() || !std::ranges::all_of(plan.name, is_plain)) {
-    return flags.refuse("--name must consist of letters, digits, - and _");
+  if (plan.name.empty() || plan.name.size() > kNameBytesMax ||
+      !std::ranges::all_of(plan.name, is_plain)) {
+    return flags.refuse("--name must consist of letters, digits, - and _, at most 200");
   }
-  if (options.nodes.find(',') != std::string::npos) {
+  if (archive.empty() && options.nodes.find(',') != std::string::npos) {
     return flags.refuse("--nodes must name only the local node");
   }
   Result<client::Remote> client = options.make_client();
   if (!client) return flags.refuse(client.error().message);
   std::signal(SIGPIPE, SIG_IGN);
+  if (!archive.empty()) return run_archive(archive, plan, options);
   return BackupSchedule(std::move(plan), *client).run();
 }
 

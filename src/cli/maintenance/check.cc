@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/damage.h"
+#include "cli/maintenance/archive/check_archive.h"
 #include "cli/maintenance/contents.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/maintenance/verify.h"
@@ -86,6 +87,8 @@ class FolderCheck {
       check_data_folder(folder);
     } else if (is_present(folder / "manifest") || is_present(folder / "store")) {
       check_backup(folder);
+    } else if (archive::is_archive(folder)) {
+      return archive::check_archive(folder).map([this](bool intact) { damaged_ = !intact; });
     } else if (has_file_ending(folder, ".wal")) {
       check_log(folder, nullptr);
     } else if (has_file_ending(folder, ".wt")) {
@@ -209,7 +212,7 @@ int run_check(const cli::Arguments& arguments) {
                    "they are damaged, 2 if they could not be checked.");
   std::string folder;
   Shown shown;
-  flags.require("folder", &folder, "A data folder, log, store, snapshot or backup");
+  flags.require("folder", &folder, "A data folder, log, store, snapshot, backup or archive");
   flags.add("--keys", &shown.keys, "Print the keys; for a data folder, after executing its log");
   flags.add("--entries", &shown.entries, "Print the log's entries with their commands");
   flags.add("--from", &shown.from, "Print the log's entries from this index on");

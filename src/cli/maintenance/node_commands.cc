@@ -9,6 +9,8 @@
 
 #include "base/logger.h"
 #include "base/parse_number.h"
+#include "cli/maintenance/archive/layout.h"
+#include "cli/maintenance/archive/restore_moment.h"
 #include "config/load.h"
 #include "node/logger_setup.h"
 #include "node/node.h"
@@ -17,6 +19,7 @@
 #include "node/recovery/restore.h"
 #include "node/start_check.h"
 #include "server/commands/command_rows.h"
+#include "storage/store/store_folder.h"
 
 namespace kvorum::maintenance {
 
@@ -27,6 +30,7 @@ struct NodeCall {
   std::vector<std::string> operands;  // in front of them
   bool yes = false;                   // --yes was given
   server::RevisionsUsed revisions_used;
+  std::optional<archive::Moment> moment;
 };
 
 struct NodeCommand {
@@ -34,6 +38,7 @@ struct NodeCommand {
   size_t operand_count = 0;
   bool takes_revision = false;  // --revision-above
   bool takes_yes = false;
+  bool takes_moment = false;  // --until and --before
 };
 
 // A node that is no member any more. It would end the same way at every start.
@@ -87,6 +92,17 @@ bool could_start(const Config& config) {
 
 int restore(NodeCall call) {
   log_warnings();
+  const std::string folder = storage::without_trailing_slash(call.operands[0]);
+  if (archive::is_archive(folder)) {
+    return end_with(archive::restore_moment(folder, call.moment.value_or(archive::Moment{}),
+                                            call.startup.config, call.revisions_used));
+  }
+  if (call.moment) {
+    return end_with(fail(
+        "--until and --before need a readable folder that 'kvorum backup --archive' has written, "
+        "and {} is none",
+        folder));
+  }
   return end_with(
       server::restore_backup(call.operands[0], call.startup.config, call.revisions_used));
 }
@@ -106,25 +122,44 @@ int force_new_cluster(NodeCall call) {
       "of the members is lost for good, run the same command with --yes"));
 }
 
-// Removes --revision-above and its value from the arguments.
-Status take_revisions_used(std::vector<const char*>& arguments, NodeCall& call) {
-  constexpr std::string_view kFlag = "--revision-above";
-  const auto flag = std::ranges::find_if(arguments, [kFlag](std::string_view argument) {
-    return argument.substr(0, argument.find('=')) == kFlag;
+// Removes a flag and its value from the arguments, and returns the value.
+std::optional<std::string_view> take_flag(std::vector<const char*>& arguments,
+                                          std::string_view name) {
+  const auto flag = std::ranges::find_if(arguments, [name](std::string_view argument) {
+    return argument.substr(0, argument.find('=')) == name;
   });
-  if (flag == arguments.end()) return ok();
+  if (flag == arguments.end()) return std::nullopt;
   auto end = flag + 1;
-  std::string_view value = std::string_view(*flag).substr(kFlag.size());
+  std::string_view value = std::string_view(*flag).substr(name.size());
   if (!value.empty()) {
     value.remove_prefix(1);
   } else if (end != arguments.end()) {
     value = *end++;
   }
-  call.revisions_used = parse_number<uint64_t>(value);
-  if (!call.revisions_used || *call.revisions_used > server::kRevisionsUsedMax) {
-    return fail("{} needs a revision up to {}, not '{}'", kFlag, server::kRevisionsUsedMax, value);
-  }
   arguments.erase(flag, end);
+  return value;
+}
+
+Status take_revisions_used(std::vector<const char*>& arguments, NodeCall& call) {
+  constexpr std::string_view kFlag = "--revision-above";
+  const std::optional<std::string_view> value = take_flag(arguments, kFlag);
+  if (!value) return ok();
+  call.revisions_used = parse_number<uint64_t>(*value);
+  if (!call.revisions_used || *call.revisions_used > server::kRevisionsUsedMax) {
+    return fail("{} needs a revision up to {}, not '{}'", kFlag, server::kRevisionsUsedMax, *value);
+  }
+  return ok();
+}
+
+Status take_moment(std::vector<const char*>& arguments, NodeCall& call) {
+  const std::optional<std::string_view> until = take_flag(arguments, "--until");
+  const std::optional<std::string_view> before = take_flag(arguments, "--before");
+  if (!until && !before) return ok();
+  if (until && before) return fail("give either --until or --before");
+  const auto moment = archive::parse_moment(until ? *until : *before, SystemClock().wall_ms());
+  if (!moment) return tl::unexpected(moment.error());
+  call.moment = *moment;
+  call.moment->before = before.has_value();
   return ok();
 }
 
@@ -132,10 +167,9 @@ int carry_out(const NodeCommand& command, NodeCommandLine line) {
   server::hold_signals();
   std::vector<const char*>& arguments = line.arguments;
   NodeCall call;
-  if (command.takes_revision) {
-    if (Status s = take_revisions_used(arguments, call); !s)
-      return refuse_command_line(s.error().message);
-  }
+  Status taken = command.takes_revision ? take_revisions_used(arguments, call) : ok();
+  if (taken && command.takes_moment) taken = take_moment(arguments, call);
+  if (!taken) return refuse_command_line(taken.error().message);
   auto next = arguments.begin() + 1;  // behind the program's name
   while (next != arguments.end() && **next != '-') {
     call.operands.emplace_back(*next);
@@ -162,7 +196,9 @@ int run_node(NodeCommandLine line) {
 }
 
 int run_restore(NodeCommandLine line) {
-  return carry_out({.run = restore, .operand_count = 1, .takes_revision = true}, std::move(line));
+  return carry_out(
+      {.run = restore, .operand_count = 1, .takes_revision = true, .takes_moment = true},
+      std::move(line));
 }
 
 int run_force_new_cluster(NodeCommandLine line) {

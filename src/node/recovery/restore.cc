@@ -7,6 +7,7 @@
 
 #include "node/folder/data_folder.h"
 #include "node/folder/plain_file.h"
+#include "node/folder/stored_state.h"
 #include "replica/backup.h"
 #include "storage/store/store_folder.h"
 
@@ -52,13 +53,23 @@ void remove_interrupted(const std::string& folder) {
   if (!std::filesystem::exists(folder + "/identity", error) && !error) remove_unfinished(folder);
 }
 
+// Closes the store again.
+Result<storage::AppliedState> rolled_forward(const DataFolder& folder, const Config& config,
+                                             const RollForward& roll_forward) {
+  const auto store = storage::Store::open(store_options(folder, config));
+  if (!store) return tl::unexpected(store.error());
+  if (Status rolled = roll_forward(**store); !rolled) return tl::unexpected(rolled.error());
+  return (*store)->checkpoint();
+}
+
 Result<std::string> fill(const DataFolder& folder, const Config& config,
-                         const replica::Backup& backup, const std::string& name,
-                         RevisionsUsed used) {
+                         const replica::Backup& backup, const std::string& name, RevisionsUsed used,
+                         const RollForward& roll_forward) {
   Status copied = mark_unfinished(folder.path());
   if (copied) copied = replica::copy_backup_files(backup, folder.store_path());
   if (!copied) return tl::unexpected(copied.error());
-  const auto state = storage::Store::verify(folder.store_path(), cache_bytes_of(config));
+  auto state = storage::Store::verify(folder.store_path(), cache_bytes_of(config));
+  if (state && roll_forward) state = rolled_forward(folder, config, roll_forward);
   if (!state) return tl::unexpected(state.error());
   Result<std::string> history = begin_cluster(
       folder, config, *state, alone(folder.node(), state->configuration->level), used);
@@ -73,13 +84,13 @@ Result<std::string> fill(const DataFolder& folder, const Config& config,
 }  // namespace
 
 Result<std::string> restore_backup(const std::string& backup, const Config& config,
-                                   RevisionsUsed used) {
+                                   RevisionsUsed used, const RollForward& roll_forward) {
   const Result<replica::Backup> found = replica::read_backup(backup);
   if (!found) return tl::unexpected(found.error());
   remove_interrupted(config.node.data_dir);
   const Result<DataFolder> folder = DataFolder::make(config.node.data_dir);
   if (!folder) return tl::unexpected(folder.error());
-  Result<std::string> report = fill(*folder, config, *found, backup, used);
+  Result<std::string> report = fill(*folder, config, *found, backup, used, roll_forward);
   if (!report) {
     remove_unfinished(folder->path());
     return report;

@@ -1,6 +1,7 @@
 // kvorum restore: creates a new cluster of one node from a backup (backup.h).
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "base/result.h"
@@ -9,11 +10,14 @@
 
 namespace kvorum::server {
 
+// Takes the copy of a backup's store to a later state.
+using RollForward = std::function<Status(storage::Store& store)>;
+
 // Creates the data folder of `config`, which must be missing or empty. Cluster and node get new
 // ids, and revisions jump ahead (storage/new_history.h). If this is interrupted, no node starts on
 // the folder, and it can be repeated. If it fails, the folder is left empty. Returns a message for
 // the operator.
 Result<std::string> restore_backup(const std::string& backup, const Config& config,
-                                   RevisionsUsed used = {});
+                                   RevisionsUsed used = {}, const RollForward& roll_forward = {});
 
 }  // namespace kvorum::server

@@ -1,0 +1,63 @@
+#include "cli/maintenance/archive/check_archive.h"
+
+#include <algorithm>
+
+#include "cli/maintenance/archive/log_files.h"
+#include "cli/maintenance/archive/moment.h"
+#include "cli/maintenance/verify.h"
+
+namespace kvorum::maintenance::archive {
+namespace {
+
+// From a base backup to the next one, or to the head.
+Status check_log_after(const Strand& strand, size_t base) {
+  const bool newest = base + 1 == strand.bases.size();
+  LogReader reader(strand, strand.bases[base].backup.last);
+  for (raft::Index at = strand.bases[base].backup.last.index;
+       newest || at < strand.bases[base + 1].backup.last.index;) {
+    const auto entry = reader.next();
+    if (!entry) return tl::unexpected(entry.error());
+    if (!*entry) break;
+    at = (*entry)->id.index;
+  }
+  return ok();
+}
+
+bool check_strand(const Strand& strand) {
+  fmt::print("{}\n", strand.folder.filename().string());
+  bool intact = true;
+  const auto tell_damage = [&intact](const Error& error) {
+    intact = false;
+    fmt::print("  DAMAGED: {}\n", error.message);
+  };
+  std::ranges::for_each(strand.unreadable_bases, tell_damage);
+  for (size_t number = 0; number < strand.bases.size(); ++number) {
+    const Base& base = strand.bases[number];
+    fmt::print("  {}: {} keys at revision {}\n", base.folder.filename().string(), base.backup.keys,
+               base.backup.revision);
+    if (const VerifiedStore store = verify_backup(base.backup); !store) tell_damage(store.error());
+    if (const Status log = check_log_after(strand, number); !log) tell_damage(log.error());
+  }
+  if (strand.bases.empty()) {
+    fmt::print("  restores nothing, because it has no base backup\n");
+  } else if (intact) {
+    const replica::Backup& first = strand.bases.front().backup;
+    fmt::print("  restores {} to {}, revisions {} to {}\n", time_text(first.taken_ms),
+               time_text(std::max(first.taken_ms, strand.head->time)), first.revision,
+               std::max(first.revision, strand.head->revision));
+  }
+  return intact;
+}
+
+}  // namespace
+
+Result<bool> check_archive(const fs::path& folder) {
+  const auto strands = read_strands(folder);
+  if (!strands) return tl::unexpected(strands.error());
+  if (strands->empty()) return fail("nothing was archived in {} yet", folder.string());
+  bool intact = true;
+  for (const Strand& strand : *strands) intact &= check_strand(strand);
+  return intact;
+}
+
+}  // namespace kvorum::maintenance::archive

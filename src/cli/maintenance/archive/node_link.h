@@ -1,0 +1,77 @@
+// NodeLink: a connection to one node, with the requests of RAFT ARCHIVE
+// (server/commands/archive_commands.cc) and their checked replies. Used by one thread.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/client_options.h"
+#include "replica/backup.h"
+
+namespace kvorum::maintenance::archive {
+
+// What an archiver tells the nodes.
+struct Progress {
+  std::string cluster = "none";
+  raft::Index index = {};  // it has the log up to here
+  UnixMillis time = 0;     // the last moment that can be restored
+};
+
+struct NodeReport {
+  std::string cluster;
+  bool leads = false;
+  std::optional<cli::Millis> staleness;  // nothing: it was never up to date
+};
+
+// See replica::ArchiveFeed::LogPiece.
+struct LogBlock {
+  bool continues = true;
+  raft::EntryId applied;
+  uint64_t revision = 0;
+  UnixMillis time = 0;
+  std::optional<cli::Millis> staleness;
+  std::string records;
+};
+
+// A checkpoint that a node holds open. Its files have no checksums yet.
+struct OpenBase {
+  uint64_t handle = 0;
+  replica::Backup backup;
+};
+
+class NodeLink {
+ public:
+  // One for each address in `options.nodes`.
+  static Result<std::vector<NodeLink>> to_each(const cli::ClientOptions& options);
+
+  const std::string& address() const { return address_; }
+  void disconnect() { remote_.disconnect(); }
+
+  // Waits as long as --timeout says.
+  client::Expected<NodeReport> report(const std::string& name, const Progress& progress);
+
+  // The others may take long. They ask this several times a second, and fail if it is false.
+  using Patient = std::function<bool()>;
+  // Without `after`, the block has no records.
+  Result<LogBlock> read_log(const std::string& cluster, std::optional<raft::EntryId> after,
+                            const Patient& patient);
+  Result<OpenBase> open_base(const std::string& cluster, raft::Index at_least,
+                             const Patient& patient);
+  Result<std::string> read_base(uint64_t handle, size_t file, uint64_t offset,
+                                const Patient& patient);
+  void close_base(uint64_t handle);
+
+ private:
+  NodeLink(std::string address, client::Remote remote)
+      : address_(std::move(address)), remote_(std::move(remote)) {}
+
+  Result<resp::Value> ask(cli::Request words, const Patient& patient);
+  tl::unexpected<Error> give_up(std::string_view why);
+
+  std::string address_;
+  client::Remote remote_;
+};
+
+}  // namespace kvorum::maintenance::archive
