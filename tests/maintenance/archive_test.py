@@ -208,6 +208,16 @@ class Archiving(OneNode):
         printed = self.kvorum("events", self.archive, "--from", second, status=1)
         self.assertRegex(printed, "set key second\n.*a gap or a new cluster follows")
 
+    def test_restarts_of_the_node_leave_no_gap(self):
+        self.start_node()
+        self.start().wait_for("verified")
+        for end in (self.node.kill, self.node.stop):
+            self.write_mib(3)
+            end()
+            self.node.start()
+        self.set("last")
+        self.assertEqual((len(self.strands()), self.head("revision")), (1, 13))
+
     def test_a_low_disk_drops_the_kept_log(self):
         self.start_node()
         running = self.start().wait_for("verified")

@@ -176,12 +176,13 @@ void serve_archiver(ClientContext& client, command::Args args) {
   if (!command::acl::keys_readable_with(session.account->user, row).all) {
     return client.reply().error("NOPERM the log shows all keys, so the user needs %R~*");
   }
-  if (session.provisional) {
-    return client.reply().error("TRYAGAIN this node does not know yet if a password is required");
-  }
   const auto* action = std::ranges::find_if(
       kArchiveActions, [&](const ArchiveAction& each) { return same_word(args[2], each.name); });
   if (action == std::end(kArchiveActions)) return client.reply().error(command::errors::kSyntax);
+  // A report shows no data, and must arrive before the first checkpoint after a start.
+  if (session.provisional && action->run != archive_report) {
+    return client.reply().error("TRYAGAIN this node does not know yet if a password is required");
+  }
   const auto call = parse_archive_call(*action, args.subspan(3), node.identity.cluster);
   if (!call) return client.reply().error(call.error().message);
   action->run(client, *call);
