@@ -82,8 +82,9 @@ class Moments(OneNode):
         with self.node.client() as client:
             lengths = client.pipeline([("EVAL", heavy, 0)] * 8)
         whole = self.call("GET", "key")
+        self.call("FLUSHALL")
         self.wait_archived(self.node)
-        for done in (3, 4, 7):
+        for done in (3, 4, 8):
             value = self.restored_value("key", "--before", done + 2)
             self.assertEqual(value, whole[: lengths[done - 1]])
 

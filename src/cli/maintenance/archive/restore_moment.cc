@@ -72,7 +72,7 @@ Result<std::string> restore_moment(const std::string& archive, const Moment& mom
       return tl::unexpected(open.error());
     }
     std::optional<Result<std::string>> rolled;
-    const Result<std::string> report =
+    Result<std::string> report =
         server::restore_backup(base.folder, config, *above, [&](storage::Store& store) {
           rolled = roll_forward(*starts->strand, base, moment, store);
           return *rolled ? ok() : tl::unexpected(rolled->error());
