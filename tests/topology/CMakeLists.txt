@@ -6,4 +6,5 @@ kvorum_process_test(topology.protocols SCRIPT protocols_test.py SECONDS 8 LABELS
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(topology.libraries SCRIPT libraries_test.py SECONDS 18 LOAD 3
     LABELS cluster long)
+  kvorum_process_test(topology.twemproxy SCRIPT twemproxy_test.py SECONDS 60 LABELS cluster long)
 endif()
