@@ -3,7 +3,8 @@
 target_compile_options(kvorum_test_options INTERFACE -Wno-sign-conversion)
 set(modules base resp config raft storage net command state rdb script peer replica client server node
   fuzz tidy sim clients programs cluster
-  topology hostile http dns cli import maintenance embedded docs benchmarks packaging process)
+  topology hostile http dns cli import maintenance embedded docs benchmarks packaging kubernetes
+  process)
 if(KVORUM_SANITIZE MATCHES thread)
   list(REMOVE_ITEM modules resp config state rdb script fuzz sim)  # no thread there, nothing to find
 endif()

@@ -14,6 +14,11 @@ import urllib.request
 
 from page import ROOT, harness
 
+try:
+    import yaml
+except ImportError:
+    harness.missing("python3-yaml")
+
 DOCS = ROOT / "docs"
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
 SUBCOMMANDS = ("register", "watch", "log", "rollback", "import", "backup", "check", "check-dns")
@@ -23,6 +28,7 @@ OTHER_PROGRAMS = {
     "cmake": "--build --install --preset --target",
     "curl": "--data-binary",
     "docker": "--volumes",
+    "helm": "--reuse-values --set --wait",
     "pkg-config": "--cflags --libs",
     "redis-cli": "--functions-rdb --no-auth-warning --pass --rdb",
     "systemctl": "--now",
@@ -94,7 +100,11 @@ def options():
 def unknown_options(text):
     sections = "|".join({name.split(".")[0] for name in options()})
     named = re.findall(rf"`((?:{sections})\.[a-z_.]+)[`: ]", text)
-    return set(named) - set(options())
+    known = set(options())
+    if "values.yaml" in text:
+        values = yaml.safe_load((ROOT / "tools/packaging/helm/values.yaml").read_text())
+        known |= {f"tls.{name}" for name in values["tls"]}
+    return set(named) - known
 
 
 def unknown_flags(text):

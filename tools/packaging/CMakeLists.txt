@@ -7,7 +7,7 @@ install(FILES completion.bash
   DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME kvorum)
 install(FILES completion.zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions RENAME _kvorum)
 install(FILES ${PROJECT_SOURCE_DIR}/config/kvorum.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/kvorum)
-install(DIRECTORY ../monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/kvorum)
+install(DIRECTORY ../monitoring helm DESTINATION ${CMAKE_INSTALL_DATADIR}/kvorum)
 install(FILES copyright ${PROJECT_SOURCE_DIR}/README.md TYPE DOC)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs TYPE DOC)
 install(CODE "

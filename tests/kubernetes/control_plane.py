@@ -1,0 +1,190 @@
+"""A real Kubernetes control plane on loopback: etcd, the API server, the scheduler and the
+controllers that the chart relies on. Call `enter_namespaces` first: the ports are fixed."""
+
+import http.client
+import json
+import os
+import pathlib
+import secrets
+import shutil
+import ssl
+import subprocess
+import sys
+import threading
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
+import harness  # noqa: E402
+
+WAIT_SECONDS = 180
+API_PORT = 6443
+GATEWAY = "10.77.0.1"  # the test's address in the network of the pods
+CONTROLLERS = [
+    *["statefulset", "endpointslice", "disruption", "serviceaccount", "garbagecollector"],
+    *["persistentvolume-binder", "pvc-protection"],
+]
+GROUPS = {
+    "statefulsets": "apis/apps/v1",
+    "endpointslices": "apis/discovery.k8s.io/v1",
+    "poddisruptionbudgets": "apis/policy/v1",
+}
+
+
+def program(variable, name):
+    """The path in this variable, or else of the program in PATH."""
+    return os.environ.get(variable) or shutil.which(name) or harness.missing(name)
+
+
+def run(*command):
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    if done.returncode != 0:
+        raise RuntimeError(f"{command} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
+    return done.stdout
+
+
+def enter_namespaces():
+    """Starts this script again with a network, mounts and process ids of its own. Nothing that it
+    starts can reach the machine's network or outlive it."""
+    if os.getpid() != 1:
+        isolate = ["unshare", "--net", "--pid", "--mount-proc", "--kill-child"]
+        if os.geteuid() != 0 or subprocess.run([*isolate, "true"]).returncode != 0:
+            harness.skip("this needs root, and permission to create namespaces")
+        os.execvp("unshare", [*isolate, sys.executable, "-B", *sys.argv])
+    run("mount", "-t", "tmpfs", "tmpfs", "/run")  # for `ip netns`
+    run("ip", "link", "set", "lo", "up")
+    run("ip", "link", "add", "name", "pods", "address", "02:00:00:00:00:01", "type", "bridge")
+    run("ip", "address", "add", f"{GATEWAY}/24", "dev", "pods")
+    run("ip", "link", "set", "pods", "up")
+
+
+class ApiError(Exception):
+    def __init__(self, status, text):
+        super().__init__(f"{status}: {text}")
+        self.status = status
+
+
+class ControlPlane:
+    def __init__(self, folder, api_server):
+        """The scheduler and the controller manager must be next to `api_server`."""
+        self.folder = folder
+        self.programs = pathlib.Path(api_server).parent
+        self.token = secrets.token_hex(16)
+        self.authority = folder / "certificates/apiserver.crt"
+        self.kubeconfig = folder / "kubeconfig"
+        self.processes = {}
+        self.connections = threading.local()
+
+    def start(self):
+        self.launch("etcd", f"--data-dir={self.folder}/etcd")
+        self.start_api_server()
+        self.write_kubeconfig()
+        common = [f"--kubeconfig={self.kubeconfig}", "--leader-elect=false", "--secure-port=0"]
+        self.launch(self.programs / "kube-scheduler", *common)
+        self.launch(
+            self.programs / "kube-controller-manager",
+            *common,
+            f"--controllers={','.join(CONTROLLERS)}",
+        )
+
+    def stop(self):
+        for process in self.processes.values():
+            process.kill()
+            process.wait()
+
+    def launch(self, *command):
+        name = pathlib.Path(command[0]).name
+        with open(self.folder / f"{name}.log", "wb") as log:
+            self.processes[name] = subprocess.Popen(command, stdout=log, stderr=log)
+
+    def check(self):
+        for name, process in self.processes.items():
+            if process.poll() is not None:
+                log = (self.folder / f"{name}.log").read_text()[-4000:]
+                raise RuntimeError(f"{name} ended with {process.returncode}:\n{log}")
+
+    def start_api_server(self):
+        key, tokens = self.folder / "accounts.key", self.folder / "tokens.csv"
+        run("openssl", "genrsa", "-out", key, "2048")
+        tokens.write_text(f"{self.token},test,test,system:masters\n")
+        self.launch(
+            self.programs / "kube-apiserver",
+            "--etcd-servers=http://127.0.0.1:2379",
+            "--bind-address=127.0.0.1",
+            f"--secure-port={API_PORT}",
+            f"--advertise-address={GATEWAY}",
+            "--endpoint-reconciler-type=none",
+            f"--cert-dir={self.authority.parent}",
+            f"--token-auth-file={tokens}",
+            "--service-account-issuer=https://127.0.0.1",
+            f"--service-account-key-file={key}",
+            f"--service-account-signing-key-file={key}",
+            "--service-cluster-ip-range=10.78.0.0/24",
+            # No controller runs that would remove this taint from new machines.
+            "--disable-admission-plugins=TaintNodesByCondition",
+        )
+
+        def ready():
+            self.check()
+            try:
+                return self.request("GET", "/readyz")
+            except (OSError, ApiError):
+                return False
+
+        harness.wait_until(ready, "the API server is ready", WAIT_SECONDS, 0.5)
+
+    def write_kubeconfig(self):
+        server = {
+            "server": f"https://127.0.0.1:{API_PORT}",
+            "certificate-authority": str(self.authority),
+        }
+        config = {
+            "apiVersion": "v1",
+            "kind": "Config",
+            "clusters": [{"name": "test", "cluster": server}],
+            "users": [{"name": "test", "user": {"token": self.token}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
+            "current-context": "test",
+        }
+        self.kubeconfig.touch(0o600)
+        self.kubeconfig.write_text(json.dumps(config))
+
+    def request(self, method, path, body=None):
+        if getattr(self.connections, "own", None) is None:
+            context = ssl.create_default_context(cafile=self.authority)
+            self.connections.own = http.client.HTTPSConnection(
+                "127.0.0.1", API_PORT, timeout=WAIT_SECONDS, context=context
+            )
+        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        headers = {"Authorization": f"Bearer {self.token}", "Content-Type": kind}
+        try:
+            self.connections.own.request(method, path, body and json.dumps(body), headers)
+            response = self.connections.own.getresponse()
+        except OSError:
+            self.connections.own = None
+            raise
+        text = response.read().decode()
+        if response.status >= 300:
+            raise ApiError(response.status, text)
+        return text
+
+    def call(self, method, what, namespace=None, body=None):
+        """`what` is a path such as pods, pods/a or pods/a/status."""
+        group = GROUPS.get(what.split("/")[0], "api/v1")
+        scope = f"namespaces/{namespace}/" if namespace else ""
+        return json.loads(self.request(method, f"/{group}/{scope}{what}", body))
+
+    def list(self, kind, namespace=None):
+        return self.call("GET", kind, namespace)["items"]
+
+    def add_machine(self, name):
+        room = {"cpu": "16", "memory": "64Gi", "pods": "110"}
+        metadata = {"name": name, "labels": {"kubernetes.io/hostname": name}}
+        status = {"capacity": room, "conditions": [{"type": "Ready", "status": "True"}]}
+        self.call("POST", "nodes", body={"metadata": metadata, "status": status})
+
+    def add_namespace(self, name):
+        """It admits only pods that meet the strictest Pod Security Standard."""
+        labels = {"pod-security.kubernetes.io/enforce": "restricted"}
+        self.call("POST", "namespaces", body={"metadata": {"name": name, "labels": labels}})
+        harness.wait_until(
+            lambda: self.list("serviceaccounts", name), "the controllers run", WAIT_SECONDS, 0.5
+        )
