@@ -119,7 +119,9 @@ Result<std::vector<SocketAddress>> resolve(const Address& address, bool numeric)
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_NUMERICSERV | (numeric ? AI_NUMERICHOST : 0);
-  std::string host = address.host == "*" ? "0.0.0.0" : address.host;
+  std::string host = address.host;
+  if (host == "*") host = "0.0.0.0";
+  if (host == "::*") host = "::";
   std::string port = std::to_string(address.port);
   addrinfo* list = nullptr;
   int error = getaddrinfo(host.c_str(), port.c_str(), &hints, &list);

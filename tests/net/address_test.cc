@@ -38,6 +38,12 @@ TEST(Address, ResolvesNumbersWithoutLookingNamesUp) {
   EXPECT_FALSE(resolve({"localhost", 80, ""}, true));
 }
 
+TEST(Address, ResolvesTheStarForEveryIpv6Address) {
+  const auto every = resolve({"::*", 80, ""}, true);
+  ASSERT_TRUE(every);
+  EXPECT_EQ(every->front().text(), "[::]:80");
+}
+
 TEST(Address, RefusesUnixPathsTheKernelCannotHold) {
   EXPECT_TRUE(resolve({"", 0, std::string(107, 'p')}, true));
   EXPECT_FALSE(resolve({"", 0, std::string(108, 'p')}, true));
