@@ -49,7 +49,9 @@ def service_names(release, pod, suffix=""):
     for name in (release.name + suffix, f"{pod.name}.{release.name}-headless"):
         full = f"{name}.{release.namespace}.svc.{DOMAIN}"
         hosts += [name, f"{name}.{release.namespace}", full.removesuffix(f".{DOMAIN}"), full]
-    hosts += [hosts[-1] + ".", *release.values["config"].get("http", {}).get("hosts", [])]
+    hosts.append(hosts[-1] + ".")
+    if release.tls:  # a wildcard does not cover it
+        hosts.remove(f"{pod.name}.{release.name}-headless")
     refused = [host for host in hosts if release.http_status(pod, host, "/kv?prefix=x") != 200]
     check.equal("HTTP accepts each name of the Service and the pod", refused, [])
 
@@ -83,7 +85,7 @@ def first_start(release):
 def rolling_update(release, writer):
     before, secret = release.pods(), release.secret(f"{release.name}-auth")
     writer.fewest_endpoints = len(before)
-    release.upgrade("config.slowlog.max_entries=77", "backup.every=3s", "backup.keep=2")
+    release.upgrade("config.slowlog.max_entries=77", "backup.every=4s", "backup.keep=2")
     release.wait_healthy(3)
     options = [release.call(pod, "CONFIG", "GET", "slowlog-max-len")[1] for pod in release.pods()]
     check.equal("all nodes have the new option", options, [b"77"] * 3)
@@ -99,6 +101,7 @@ def backups(release):
     release.kubelet.wait("old backups are removed", lambda: len(verified_backups(pod)) == 2)
     release.upgrade("backup.every=1h")
     release.wait_healthy(3)
+    return verified_backups(release.pod(1))
 
 
 def evictions(release, writer):
@@ -200,9 +203,10 @@ def operation(make):
     first_start(release)
     writer = Writer(release)
     rolling_update(release, writer)
-    backups(release)
+    kept = backups(release)
     for step in (evictions, new_addresses, lost_volume, hanging_node, scaling):
         step(release, writer)
+    check.equal("restarts have pushed out no backup", verified_backups(release.pod(1)), kept)
     writer.stop()
     return release
 

@@ -104,5 +104,5 @@ class Kubelet:
                     print(f"--- {pod.name} {container.name} at {pod.address}: {container.exits}")
                     print(container.log.read_text(errors="replace")[-3000:], flush=True)
         for event in self.api.list("events")[-40:]:
-            if event["type"] != "Normal":
+            if event["type"] != "Normal" and "unbound immediate" not in event["message"]:
                 print(f"--- {event['involvedObject']['name']}: {event['message']}")

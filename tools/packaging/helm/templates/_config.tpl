@@ -17,7 +17,7 @@
 
 {{- define "kvorum.ownOptions" -}}
 server:
-  bind: ["*", "-::*"]
+  bind: ["0.0.0.0", "-::"]
   port: {{ ternary 0 6379 .Values.tls.enabled }}
 raft:
   peer_port: 7379
@@ -26,7 +26,7 @@ node:
   data_dir: /var/lib/kvorum/data
   backup_dir: /var/lib/kvorum-backups
 http:
-  bind: ["*", "-::*"]
+  bind: ["0.0.0.0", "-::"]
   port: 9379
   tls: {{ .Values.tls.enabled }}
 {{- if .Values.tls.enabled }}

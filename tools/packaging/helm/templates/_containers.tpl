@@ -86,17 +86,25 @@ httpGet: {path: {{ last . }}, port: http, scheme: {{ ternary "HTTPS" "HTTP" $val
 {{- define "kvorum.backupContainer" -}}
 {{- $backup := .Values.backup -}}
 {{- $secret := $backup.existingSecret | default (include "kvorum.authSecret" .) -}}
+{{- $unit := get (dict "s" 1 "m" 60 "h" 3600) (regexFind "[smh]" $backup.every) -}}
+{{- $seconds := regexFind "[0-9]+" $backup.every | atoi | mul $unit -}}
 - name: backup
   {{- include "kvorum.containerSettings" . | nindent 2 }}
-  # `kvorum backup` ends if its login is refused. A container that has ended would take the pod out
-  # of the Service, so the shell tries again instead.
+  {{- /*
+  `kvorum backup` begins with a backup, so a few restarts would push out all older ones. The shell
+  waits until one is due. It also tries again after a refused login, because a container that has
+  ended would take the pod out of the Service.
+  */}}
   command:
     - sh
     - -c
     - |
       trap 'kill $!; wait; exit 0' TERM
       while true; do
-        kvorum backup "$@" & wait $!
+        if ! find /var/lib/kvorum-backups/auto-*/receipt -newermt '{{ $seconds }} seconds ago' \
+          2>/dev/null | grep -q .; then
+          kvorum backup "$@" & wait $!
+        fi
         sleep 10 & wait $!
       done
     - backup

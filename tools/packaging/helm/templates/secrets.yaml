@@ -31,6 +31,8 @@ data:
   {{- toYaml $data | nindent 2 }}
   {{- else }}
   {{- $hosts := append (include "kvorum.hosts" (list . "*") | splitList ",") "localhost" }}
+  {{- /* Clients accept no wildcard in front of a single label. */}}
+  {{- $hosts = without $hosts (printf "*.%s-headless" (include "kvorum.name" .)) }}
   {{- $hosts = concat $hosts (dig "http" "hosts" list .Values.config) }}
   {{- $ca := genCA (printf "%s-ca" (include "kvorum.name" .)) 3650 }}
   {{- $own := genSignedCert (include "kvorum.name" .) (list "127.0.0.1") $hosts 3650 $ca }}
