@@ -28,7 +28,7 @@ OTHER_PROGRAMS = {
     "cmake": "--build --install --preset --target",
     "curl": "--data-binary",
     "docker": "--volumes",
-    "helm": "--reuse-values --set --wait",
+    "helm": "--reset-then-reuse-values --set --wait",
     "pkg-config": "--cflags --libs",
     "redis-cli": "--functions-rdb --no-auth-warning --pass --rdb",
     "systemctl": "--now",

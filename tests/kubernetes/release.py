@@ -59,7 +59,7 @@ class Release:
 
     def upgrade(self, *settings):
         flags = [f"--set={setting}" for setting in settings]
-        return self.helm("upgrade", self.release, CHART, "--reuse-values", *flags)
+        return self.helm("upgrade", self.release, CHART, "--reset-then-reuse-values", *flags)
 
     def uninstall(self):
         self.helm("uninstall", self.release)
