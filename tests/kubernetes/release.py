@@ -83,16 +83,20 @@ class Release:
     def delete(self, what):
         self.api.call("DELETE", what, self.namespace)
 
-    def pods(self):
-        """Those that run and are not being deleted, by name."""
+    def running(self):
+        """The pods that run and are not being deleted, by name."""
         pods = self.kubelet.pods.values()
         own = [pod for pod in pods if pod.namespace == self.namespace and not pod.deleted]
         return sorted((pod for pod in own if pod.reported), key=lambda pod: pod.name)
 
+    def pods(self):
+        """Those of the members."""
+        return [pod for pod in self.running() if "kvorum" in pod.containers]
+
     def pod(self, suffix):
         name = f"{self.name}-{suffix}"
         return self.kubelet.wait(
-            f"{name} runs", lambda: next((pod for pod in self.pods() if pod.name == name), None)
+            f"{name} runs", lambda: next((pod for pod in self.running() if pod.name == name), None)
         )
 
     def delete_pods(self, pods):
@@ -109,7 +113,8 @@ class Release:
             fields = ("replicas", "updatedReplicas", "availableReplicas")
             if any(status.get(field, 0) != count for field in fields):
                 return False
-        return len(self.pods()) == len(self.list("pods")) and all(pod.ready for pod in self.pods())
+        running = self.running()
+        return len(running) == len(self.list("pods")) and all(pod.ready for pod in running)
 
     def wait_healthy(self, voters, others=0):
         def complete(pod):

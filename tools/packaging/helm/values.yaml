@@ -75,6 +75,23 @@ backup:
   resources:
     requests: {cpu: 50m, memory: 128Mi}
 
+# One more pod copies the log to a volume of its own, so that any moment can be restored.
+archive:
+  enabled: false
+  volume:
+    size: 100Gi
+    storageClass: ""
+  # The time between base backups, and how many of them stay.
+  every: 24h
+  keep: 7
+  # A user with +raft|archive %R~*, and a Secret with its `password`. Empty means the default user.
+  user: ""
+  existingSecret: ""
+  resources:
+    requests: {cpu: 50m, memory: 256Mi}
+  nodeSelector: {}
+  tolerations: []
+
 # Options of the nodes, as in kvorum.yaml. For example: {server: {io_threads: 2}}
 config: {}
 

@@ -1,0 +1,74 @@
+{{- if .Values.archive.enabled }}
+{{- $name := include "kvorum.name" . }}
+{{- $archive := .Values.archive }}
+{{- $secret := $archive.existingSecret | default (include "kvorum.authSecret" .) }}
+{{- $nodes := list }}
+{{- range until (int .Values.voters.count) }}
+{{- $nodes = append $nodes (printf "%s-%d.%s:6379" $name . (include "kvorum.podDomain" $)) }}
+{{- end }}
+{{- /* Its own name keeps it out of the headless Service, which lists the members. */}}
+{{- $selector := include "kvorum.selector" . | fromYaml }}
+{{- $_ := set $selector "app.kubernetes.io/name" "kvorum-archive" }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "kvorum.metadata" (list . (printf "%s-archive" $name)) | nindent 2 }}
+spec:
+  replicas: 1
+  serviceName: {{ $name }}-headless
+  # Otherwise an upgrade would wait for a failing pod instead of replacing it.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      {{- toYaml $selector | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- toYaml (merge (dict) $selector .Values.podLabels) | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      {{- include "kvorum.podSettings" . | nindent 6 }}
+      {{- with $archive.nodeSelector }}
+      nodeSelector:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with $archive.tolerations }}
+      tolerations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      containers:
+        - name: archive
+          {{- include "kvorum.containerSettings" . | nindent 10 }}
+          args:
+            - backup
+            - --archive=/var/lib/kvorum-backups/archive
+            - --nodes={{ join "," $nodes }}
+            - --every={{ $archive.every }}
+            - --keep={{ int $archive.keep }}
+            {{- with $archive.user }}
+            - {{ printf "--user=%s" . | quote }}
+            {{- end }}
+            {{- range include "kvorum.tlsFlags" . | splitList " " | compact }}
+            - {{ . }}
+            {{- end }}
+          env:
+            {{- $password := list "KVORUM_PASSWORD" $secret "password" }}
+            {{- include "kvorum.secretVariable" $password | nindent 12 }}
+            # For `kvorum events`.
+            - {name: TMPDIR, value: /var/lib/kvorum-backups}
+          resources:
+            {{- toYaml $archive.resources | nindent 12 }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - {name: archive, mountPath: /var/lib/kvorum-backups}
+            {{- if .Values.tls.enabled }}
+            - {name: tls, mountPath: /etc/kvorum-tls, readOnly: true}
+      volumes:
+        {{- include "kvorum.tlsVolume" . | nindent 8 }}
+            {{- end }}
+  volumeClaimTemplates:
+    {{- include "kvorum.claim" (list "archive" $archive.volume) | nindent 4 }}
+{{- end }}
