@@ -95,7 +95,8 @@ def main():
     checks = harness.Checks()
     check_files(checks)
     with empty_cluster() as cluster:
-        http_ports = join_three(cluster, *expiring_certificate(cluster.folder))
+        tls = expiring_certificate(cluster.folder)
+        http_ports = join_three(cluster, *tls)
         targets = {node: f"127.0.0.1:{port}" for node, port in http_ports.items()}
         port = harness.free_port()
         with prometheus(cluster.folder, port, targets):
@@ -106,7 +107,9 @@ def main():
                 node.call("RAFT", "ARCHIVE", "REPORT", "auto", "none", 0, 0)
                 promtool(checks, "check", "metrics", text=get(http_port, "/metrics"))
             eventually("three nodes are ready", lambda: len(query(port, "kvorum_ready == 1")) == 3)
+            replica = cluster.join(replica=True, arguments=tls)
             check_queries(port)
+            cluster.forget(replica)
             check_alerts(port, cluster, targets)
     return checks.finish()
 

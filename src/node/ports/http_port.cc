@@ -72,9 +72,11 @@ Status HttpPort::listen() {
 // The HTTP thread must not post to the raft stage, because the thread that posts also runs it.
 void HttpPort::look(const storage::StoreStats& store) {
   auto inspect = [this, store, config = node_.settings.snapshot()](const raft::CoreStatus& status) {
-    service_.post([this, store, config, status] {
+    const UnixMillis time = node_.state.cluster_time.at(node_.clock.monotonic());
+    service_.post([this, store, config, status, time] {
       samples_.store = store;
       samples_.raft = status;
+      samples_.raft_time = time;
       config_ = config;
       looked_at_ = node_.clock.monotonic();
     });

@@ -66,9 +66,9 @@ void raft_metrics(http::MetricsText& out, const replica::NodeState& state,
   }
 }
 
-void lag_metrics(http::MetricsText& out, const NodeServices& node, const raft::CoreStatus& status) {
-  const Monotonic now = node.clock.monotonic();
-  if (const std::optional<Monotonic> staleness = node.state.staleness(now)) {
+void lag_metrics(http::MetricsText& out, const NodeServices& node, const MetricSamples& samples) {
+  const raft::CoreStatus& status = samples.raft;
+  if (const std::optional<Monotonic> staleness = node.state.staleness(node.clock.monotonic())) {
     out.begin("raft_staleness_seconds", "gauge", "Time since this node was last up to date.");
     out.seconds({}, *staleness);
   }
@@ -76,7 +76,7 @@ void lag_metrics(http::MetricsText& out, const NodeServices& node, const raft::C
   out.begin("raft_member_lag_seconds", "gauge", "Age of the oldest entry that a member lacks.");
   for (const raft::PeerStatus& progress : status.progress) {
     const raft::Member& member = *raft::find_member(status.configuration.members, progress.id);
-    const std::chrono::milliseconds lag(replica::lag_ms(progress, node.state.cluster_time.at(now)));
+    const std::chrono::milliseconds lag(replica::lag_ms(progress, samples.raft_time));
     out.seconds(fmt::format("{},{},{}", http::label("member", std::to_string(member.id.value())),
                             http::label("kind", replica::kind_of(status, member)),
                             http::label("site", member.site)),
@@ -172,7 +172,7 @@ std::string metrics_text(const NodeServices& node, const Config& config,
   http::MetricsText out;
   process_metrics(out, node.identity, samples);
   raft_metrics(out, node.state, samples.raft);
-  lag_metrics(out, node, samples.raft);
+  lag_metrics(out, node, samples);
   storage_metrics(out, node.state, config, samples);
   archive_metrics(out, node);
   client_metrics(out, config, samples.loops);

@@ -15,6 +15,7 @@ namespace kvorum::server {
 struct MetricSamples {
   LoopStats loops;
   raft::CoreStatus raft;
+  UnixMillis raft_time = 0;  // the cluster time of that sample
   storage::StoreStats store;
   std::vector<Certificates::Expiry> certificates;
   uint64_t unresponsive_parts = 0;
