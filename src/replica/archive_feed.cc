@@ -25,12 +25,6 @@ constexpr std::chrono::hours kFeedSilenceMax{24};
 
 }  // namespace
 
-std::optional<Monotonic> staleness(const NodeState& state, Monotonic now) {
-  const Monotonic up_to_date(state.up_to_date_ns.load());
-  if (up_to_date == Monotonic(0)) return std::nullopt;
-  return std::max(now - up_to_date, Monotonic(0));
-}
-
 ArchiveFeed::ArchiveFeed(Parts parts, std::string wal_folder, std::string cluster, Waker& waker)
     : parts_(parts),
       cluster_(std::move(cluster)),
@@ -70,7 +64,7 @@ void ArchiveFeed::handle(ReadLog& request) {
   LogPiece piece;
   // Read before the applied state, which then has at least what the node had at that time.
   const Monotonic now = parts_.clock.monotonic();
-  piece.staleness = staleness(parts_.state, now);
+  piece.staleness = parts_.state.staleness(now);
   if (piece.staleness) {
     const UnixMillis time = parts_.state.cluster_time.at(now);
     const auto age = std::chrono::ceil<std::chrono::milliseconds>(*piece.staleness).count();
@@ -119,15 +113,16 @@ void ArchiveFeed::handle(BaseReady& ready) {
   if (!ready.source) return ready.done(tl::unexpected(ready.source.error()));
   base_ = std::move(ready.source->files);
   base_used_ = parts_.clock.monotonic();
+  disk_used_at_base_ = parts_.state.disk_used_bytes.load();
   const storage::AppliedState& state = base_->applied_state();
-  const bool knows_time = staleness(parts_.state, base_used_).has_value();
+  const bool knows_time = parts_.state.staleness(base_used_).has_value();
   const UnixMillis now = knows_time ? parts_.state.cluster_time.at(base_used_) : 0;
   ready.done(Base{++base_handle_, state, std::max(state.stamp, now), base_->files()});
 }
 
 void ArchiveFeed::handle(ReadBase& request) {
   if (!base_ || request.handle != base_handle_) {
-    return request.done(fail("this base backup is no longer open"));
+    return request.done(fail("this base backup was read too slowly, and is no longer open"));
   }
   const std::vector<storage::BackupSource::File>& files = base_->files();
   if (request.file >= files.size() || request.offset > files[request.file].bytes) {
@@ -162,7 +157,11 @@ void ArchiveFeed::handle(Report& report) {
 
 void ArchiveFeed::let_go() {
   const Monotonic now = parts_.clock.monotonic();
-  if (now - base_used_ > kFeedIdleMax) base_.reset();
+  // A node that has a leader and falls behind may be waiting to install a snapshot.
+  const bool behind =
+      parts_.state.leader_id.load() != 0 && parts_.state.staleness(now) > kFeedIdleMax;
+  if (now - base_used_ > kFeedIdleMax || behind || parts_.state.outgrows_disk(disk_used_at_base_))
+    base_.reset();
   std::erase_if(large_, [now](const auto& kept) { return now - kept.second.used > kFeedIdleMax; });
   uint64_t archived = NodeState::kNoArchive;
   for (const auto& [name, progress] : archives_) {

@@ -23,10 +23,6 @@
 
 namespace kvorum::replica {
 
-// For how long this node has not been known to have everything that is committed. Nothing if it
-// never was.
-std::optional<Monotonic> staleness(const NodeState& state, Monotonic now);
-
 class ArchiveFeed final : public Stage {
  public:
   // What an archiver has reported last.
@@ -137,6 +133,7 @@ class ArchiveFeed final : public Stage {
   std::unique_ptr<storage::BackupSource> base_;
   uint64_t base_handle_ = 0;
   Monotonic base_used_{0};
+  uint64_t disk_used_at_base_ = 0;
 };
 
 }  // namespace kvorum::replica

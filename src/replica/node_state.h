@@ -102,6 +102,12 @@ struct NodeState {
   // Written by the control loop: the size of the store and the log (0: not measured), and the room.
   std::atomic<uint64_t> disk_used_bytes{0};
   std::atomic<uint64_t> disk_free_bytes{0};
+  // Whether a checkpoint that is held open since the files had this size must be let go.
+  bool outgrows_disk(uint64_t used_bytes_before) const {
+    const uint64_t used = disk_used_bytes.load();
+    if (used_bytes_before == 0 || used <= used_bytes_before) return false;
+    return refuses_writes() || used - used_bytes_before > disk_free_bytes.load() / 2;
+  }
   // Lower than the configured limit while the event history is what fills the disk.
   std::atomic<uint64_t> history_bytes_allowed{std::numeric_limits<uint64_t>::max()};
 

@@ -278,6 +278,36 @@ class Archiving(OneNode):
             self.assertEqual(call(node, "GET", "key"), b"old")
             self.assertGreater(int(status_of(node, "revision")), int(new.split("-")[0]))
 
+    def test_a_removed_strand_gets_a_new_base_backup(self):
+        self.start_node()
+        running = self.start().wait_for("verified")
+        self.strands()[0].rename(self.folder / "removed")
+        self.call("SET", "key", "first")
+        running.wait_for("verified", 2)
+        self.set("second")
+        self.assertEqual(self.restored_value("key"), b"second")
+
+    def test_a_node_that_was_put_back_begins_a_strand_and_displaces_nothing(self):
+        self.start_node()
+        running = self.start("--keep", "2").wait_for("verified")
+        data, copy = self.node.folder / "data", self.folder / "copy"
+        self.node.stop()
+        shutil.copytree(data, copy)
+        for value in ("a", "b", "c"):
+            shutil.rmtree(data)
+            shutil.copytree(copy, data)
+            self.node.start()
+            for _ in range(5 * (ord(value) - ord("a") + 1)):
+                self.call("SET", "key", value)
+            if value != "a":
+                running = self.start("--keep", "2").wait_for("has a gap").wait_for("verified")
+            last = self.set(value)
+            running.stop()
+            self.node.stop()
+        self.assertEqual(len(self.strands()), 3)
+        self.assertEqual(self.restored_value("key", "--until", last), b"c")
+        self.assertEqual(self.restored_value("key", source=self.strands()[0]), b"a")
+
     def test_a_second_archiver_waits(self):
         self.start_node()
         first = self.start().wait_for("verified")

@@ -1,6 +1,5 @@
 #include "node/peers/snapshot_turns.h"
 
-#include <algorithm>
 #include <chrono>
 
 namespace kvorum::server {
@@ -24,9 +23,7 @@ std::optional<peer::SnapshotSender::MayGoOn> SnapshotTurns::begin(bool for_repli
 
 Status SnapshotTurns::may_replica_go_on(uint64_t used_bytes_before) const {
   if (others_wait()) return fail("a member that may vote needs one first");
-  const uint64_t used = state_.disk_used_bytes.load();
-  const uint64_t grown = used_bytes_before == 0 ? 0 : used - std::min(used, used_bytes_before);
-  if (grown > (state_.refuses_writes() ? 0 : state_.disk_free_bytes.load() / 2)) {
+  if (state_.outgrows_disk(used_bytes_before)) {
     return fail("it takes so long that its checkpoint could fill this node's disk");
   }
   return ok();

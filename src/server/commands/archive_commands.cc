@@ -106,7 +106,7 @@ void archive_report(ClientContext& client, const ArchiveCall& call) {
   reply.array(3);
   reply.bulk(node.identity.cluster);
   reply.integer(node.state.leader.load() ? 1 : 0);
-  write_staleness(reply, replica::staleness(node.state, progress.heard));
+  write_staleness(reply, node.state.staleness(progress.heard));
 }
 
 void archive_forget(ClientContext& client, const ArchiveCall& call) {
@@ -173,7 +173,7 @@ void serve_archiver(ClientContext& client, command::Args args) {
   const NodeServices& node = client.node();
   const Session& session = client.session();
   const command::CommandSpec& row = *node.table.find_name("raft|archive");
-  if (!command::acl::keys_readable_with(session.account->user, row).all) {
+  if (!command::acl::keys_allowed_with(session.account->user, row, command::acl::kMayRead).all) {
     return client.reply().error("NOPERM the log shows all keys, so the user needs %R~*");
   }
   const auto* action = std::ranges::find_if(

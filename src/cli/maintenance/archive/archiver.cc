@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/bytes.h"
 #include "cli/child.h"
 #include "cli/maintenance/archive/archive_lock.h"
 #include "cli/maintenance/archive/base_schedule.h"
@@ -32,14 +33,21 @@ constexpr cli::Millis kStalenessMax{2000};
 constexpr UnixMillis kShorterForMs = 5000;
 // A gap is accepted once all nodes were asked so often. One of them may only have had a bad moment.
 constexpr int kRoundsBeforeGap = 3;
+// A node that does not answer may still have the log.
+constexpr cli::Millis kAbsentNodePatience{30'000};
 
 bool is_up_to_date(const LogBlock& block) {
   return block.staleness && *block.staleness <= kStalenessMax;
 }
 
+uint64_t header_of(std::string_view records) {
+  return ByteReader(records).u64_le();
+}
+
 // The head after a block, if its records are intact and follow `head`.
 std::optional<Head> head_after(Head head, const LogBlock& block, const std::string& cluster) {
   for (std::string_view rest = block.records; !rest.empty();) {
+    head.last_header = header_of(rest);
     const std::optional<ArchivedEntry> entry = replica::take_archive_record(rest, cluster);
     if (!entry || entry->id.index != head.last.index.next()) return std::nullopt;
     head.last = entry->id;
@@ -124,9 +132,13 @@ class Archiver {
   Result<bool> end_round() {
     exhausted_.clear();
     if (Status committed = commit(); !committed) return tl::unexpected(committed.error());
-    rounds_with_gap_ = std::exchange(saw_gap_, false) ? rounds_with_gap_ + 1 : 0;
+    const size_t lacking = std::exchange(lacking_, 0);
+    if (rounds_with_gap_ == 0) gap_seen_at_ = cli::now();
+    rounds_with_gap_ = lacking > 0 ? rounds_with_gap_ + 1 : 0;
     if (rounds_with_gap_ == 0) return fail("the archive is falling behind: {}", node_error_);
     if (rounds_with_gap_ < kRoundsBeforeGap || !log_) return false;
+    if (lacking < links_.log.size() && cli::now() - gap_seen_at_ < kAbsentNodePatience)
+      return false;
     cli::report(fmt::format(
         "the archive has a gap: no node has the log after entry {} any more. The moments from {} "
         "until the next base backup can't be restored. To outlast longer interruptions, raise "
@@ -139,6 +151,7 @@ class Archiver {
 
   bool try_next_node(std::string why) {
     links_.log[node_].disconnect();
+    same_history_.reset();
     exhausted_.insert(node_);
     node_error_ = std::move(why);
     return true;
@@ -174,10 +187,13 @@ class Archiver {
     if (strand && !*strand) {
       if (!is_up_to_date(*end)) return skip_stale_node();
       const Head head{end->applied, end->time, end->revision, end->applied.index.value() + 1, 0};
+      // A strand that was removed gets the same name again.
+      bases_.reset();
       strand = create_strand(plan_.folder, cluster_, head);
     }
     if (!strand) return tl::unexpected(strand.error());
     gap_ = false;
+    same_history_.reset();
     Result<LogAppender> log = LogAppender::open(**strand);
     if (!log) return tl::unexpected(log.error());
     log_.emplace(std::move(*log));
@@ -194,25 +210,39 @@ class Archiver {
     bases_.reset();
     log_.reset();
     exhausted_.clear();
-    saw_gap_ = false;
+    lacking_ = 0;
     rounds_with_gap_ = 0;
+  }
+
+  // A single node that was put back from a copy of its folder gives other entries the same ids. So
+  // the last entry is read once more from each new connection, if the node still has it.
+  Result<LogBlock> read_after(const Head& head) {
+    if (same_history_ == node_ || head.last_header == 0) return read_block(head.last);
+    Result<LogBlock> again = read_block(raft::EntryId{raft::Term(), head.last.index.prev()});
+    if (!again || (again->continues && again->records.empty())) return again;
+    if (again->continues && header_of(again->records) != head.last_header) {
+      again->continues = false;
+      return again;
+    }
+    same_history_ = node_;
+    return read_block(head.last);
   }
 
   Result<bool> copy_log() {
     const Head before = log_->head();
-    const Result<LogBlock> block = read_block(before.last);
+    const Result<LogBlock> block = read_after(before);
     if (!block) return try_next_node(block.error().message);
     const bool shorter = block->applied.index < before.last.index && is_up_to_date(*block) &&
                          block->time > before.time + kShorterForMs;
     if (!block->continues || shorter) {
-      saw_gap_ = true;
+      ++lacking_;
       return try_next_node(links_.log[node_].address() + " no longer has the next entries");
     }
     const std::optional<Head> head = head_after(before, *block, cluster_);
     if (!head) return try_next_node(links_.log[node_].address() + " has sent damaged entries");
     if (block->records.empty() && !is_up_to_date(*block)) return skip_stale_node();
     exhausted_.clear();
-    saw_gap_ = false;
+    lacking_ = 0;
     rounds_with_gap_ = 0;
     const bool more = head->last.index < block->applied.index;
     if (Status stored = store(block->records, *head, more); !stored) {
@@ -278,7 +308,9 @@ class Archiver {
   size_t node_ = 0;
   std::set<size_t> exhausted_;
   std::string node_error_ = "no node is up to date with a majority";
-  bool saw_gap_ = false;
+  size_t lacking_ = 0;  // nodes that lack the next entries
+  cli::Deadline gap_seen_at_{0};
+  std::optional<size_t> same_history_;  // the node whose log was last found to continue the archive
   int rounds_with_gap_ = 0;
   bool gap_ = false;  // the newest strand of the cluster must not be continued
 

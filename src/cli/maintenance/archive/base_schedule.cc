@@ -70,7 +70,7 @@ Status BaseSchedule::take_one(size_t attempt, const std::stop_token& stop) {
   (void)cli::print_line(
       fmt::format("verified {}: {} keys", base->folder.string(), base->backup.keys));
   // The backup is good, so the next one is not due any earlier.
-  if (Status removed = remove_old_bases(folder_, plan_.keep); !removed) {
+  if (Status removed = remove_old_bases(folder_, plan_.keep, plan_.every / 2); !removed) {
     cli::report(removed.error().message);
   }
   return ok();

@@ -86,6 +86,24 @@ Status remove_old_log(const Strand& strand, const Base& oldest) {
   return ok();
 }
 
+// How many of the oldest base backups are not needed.
+uint64_t surplus_of(const std::vector<Strand>& strands, uint64_t keep, cli::Millis spacing) {
+  std::vector<std::pair<UnixMillis, const Strand*>> bases;
+  for (const Strand& strand : strands) {
+    for (const Base& base : strand.bases) bases.emplace_back(base.backup.taken_ms, &strand);
+  }
+  for (std::pair<UnixMillis, const Strand*> counted; keep > 0 && !bases.empty(); bases.pop_back()) {
+    const auto [time, strand] = bases.back();
+    if (strand != counted.second &&
+        time + static_cast<UnixMillis>(spacing.count()) > counted.first &&
+        counted.second != nullptr)
+      continue;
+    counted = bases.back();
+    --keep;
+  }
+  return bases.size();
+}
+
 }  // namespace
 
 Result<Base> take_base(NodeLink& node, const fs::path& strand, const NodeLink::Patient& patient) {
@@ -98,7 +116,7 @@ Result<Base> take_base(NodeLink& node, const fs::path& strand, const NodeLink::P
   return base;
 }
 
-Status remove_old_bases(const fs::path& current, uint64_t keep) {
+Status remove_old_bases(const fs::path& current, uint64_t keep, cli::Millis spacing) {
   if (keep == 0) return ok();
   auto strands = read_strands(current.parent_path());
   if (!strands) return tl::unexpected(strands.error());
@@ -106,10 +124,9 @@ Status remove_old_bases(const fs::path& current, uint64_t keep) {
   if (own == strands->end()) return fail("{} is gone", current.string());
   const std::string cluster = own->cluster;
   std::erase_if(*strands, [&cluster](const Strand& strand) { return strand.cluster != cluster; });
-  uint64_t count = 0;
-  for (const Strand& strand : *strands) count += strand.bases.size();
+  uint64_t count = surplus_of(*strands, keep, spacing);
   for (const Strand& strand : *strands) {
-    const size_t surplus = std::min<uint64_t>(count - std::min(count, keep), strand.bases.size());
+    const size_t surplus = std::min<uint64_t>(count, strand.bases.size());
     count -= surplus;
     // A backup that can't be read now may still be good, and need the log.
     const bool trims = strand.unreadable_bases.empty();

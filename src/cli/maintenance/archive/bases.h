@@ -15,7 +15,8 @@ Result<Base> take_base(NodeLink& node, const fs::path& strand, const NodeLink::P
 
 // Keeps the newest `keep` base backups of the cluster of `current`, the strand that is being
 // written; 0 keeps all. Other clusters' are left alone, so a node that has lost its data can't
-// displace good backups. Prints what it removes.
-Status remove_old_bases(const fs::path& current, uint64_t keep);
+// displace good backups. Nor can gaps: those of different strands within `spacing` count as one.
+// Prints what it removes.
+Status remove_old_bases(const fs::path& current, uint64_t keep, cli::Millis spacing);
 
 }  // namespace kvorum::maintenance::archive

@@ -54,7 +54,8 @@ Result<Head> read_head(const fs::path& strand, std::string& cluster) {
   if (!parse_number(values["term"], term) || !parse_number(values["index"], index) ||
       !parse_number(values["time_ms"], head.time) ||
       !parse_number(values["revision"], head.revision) ||
-      !parse_number(values["file"], head.file) || !parse_number(values["bytes"], head.bytes)) {
+      !parse_number(values["file"], head.file) || !parse_number(values["bytes"], head.bytes) ||
+      !parse_number(values["last_header"], head.last_header)) {
     return fail("{} is damaged", path);
   }
   head.last = {raft::Term(term), raft::Index(index)};
@@ -138,9 +139,10 @@ Status write_head(const fs::path& strand, const std::string& cluster, const Head
   return replace_file(
       strand / "head",
       with_checksum(fmt::format(
-          "format {}\ncluster {}\nterm {}\nindex {}\ntime_ms {}\nrevision {}\nfile {}\nbytes {}\n",
+          "format {}\ncluster {}\nterm {}\nindex {}\ntime_ms {}\nrevision {}\nfile {}\nbytes {}\n"
+          "last_header {}\n",
           kHeadFormat, cluster, head.last.term, head.last.index, head.time, head.revision,
-          head.file, head.bytes)));
+          head.file, head.bytes, head.last_header)));
 }
 
 fs::path log_path(const fs::path& strand, uint64_t file) {

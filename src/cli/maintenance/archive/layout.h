@@ -33,6 +33,7 @@ struct Head {
   uint64_t revision = 0;  // the log reaches at least this one
   uint64_t file = 0;      // the newest log file. It may be missing if it has no bytes
   uint64_t bytes = 0;
+  uint64_t last_header = 0;  // the length and checksum of the last record; 0 if there is none
   bool operator==(const Head&) const = default;
 };
 

@@ -110,7 +110,8 @@ Status LogAppender::append(std::string_view records, const Head& end) {
     const storage::IoStatus written = file_->write(head_.bytes, records);
     if (!written) return as_error(written.error());
   }
-  head_ = {end.last, end.time, end.revision, head_.file, head_.bytes + records.size()};
+  head_ = {end.last,       end.time, end.revision, head_.file, head_.bytes + records.size(),
+           end.last_header};
   return ok();
 }
 

@@ -80,11 +80,16 @@ Result<Starts> find_starts(const std::vector<Strand>& strands, const Moment& mom
   Starts best;
   std::set<std::string> clusters;
   std::string folders;
+  uint64_t reached = 0;  // the revision at the end of the last strand with the moment
+  bool overlap = false;  // as after a single node was put back from a copy
   for (const Strand& strand : strands) {
     Starts starts{&strand, bases_for(strand, moment)};
     if (starts.bases.empty()) continue;
     if (is_known_to_reach(strand, moment)) {
       clusters.insert(strand.cluster);
+      overlap |=
+          moment.kind == Moment::Kind::kEvent && strand.bases.front().backup.revision < reached;
+      reached = strand.head->revision;
       folders += "\n  " + strand.folder.string();
     }
     if (best.strand == nullptr || rank_of(starts, moment) >= rank_of(best, moment)) {
@@ -92,9 +97,9 @@ Result<Starts> find_starts(const std::vector<Strand>& strands, const Moment& mom
     }
   }
   if (best.strand == nullptr) return begins_later(strands, moment);
-  if (clusters.size() > 1) {
-    return fail("several clusters have {}. Instead of the archive, give one of these folders:{}",
-                moment.text(), folders);
+  if (clusters.size() > 1 || overlap) {
+    return fail("several {} have {}. Instead of the archive, give one of these folders:{}",
+                clusters.size() > 1 ? "clusters" : "histories", moment.text(), folders);
   }
   if (moment.kind != Moment::Kind::kEnd) return best;
   return require_last(strands, *best.strand, rank_of(best, moment).second).map([&] {
