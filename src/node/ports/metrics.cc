@@ -72,7 +72,7 @@ void lag_metrics(http::MetricsText& out, const NodeServices& node, const MetricS
     out.begin("raft_staleness_seconds", "gauge", "Time since this node was last up to date.");
     out.seconds({}, *staleness);
   }
-  if (status.progress.empty()) return;
+  if (!node.state.leader) return;
   out.begin("raft_member_lag_seconds", "gauge", "Age of the oldest entry that a member lacks.");
   for (const raft::PeerStatus& progress : status.progress) {
     const raft::Member& member = *raft::find_member(status.configuration.members, progress.id);
