@@ -6,7 +6,8 @@ std::optional<std::string> failure_of(const SimulationOptions& options, Simulati
   try {
     sum.add(Simulation(options).run());
   } catch (const Violation& violation) {
-    return fmt::format("{}\nagain with: sim_run --trace --seed {}", violation.what(), options.seed);
+    return fmt::format("{}\nagain with: sim_run --trace --seed {} --replicas {}", violation.what(),
+                       options.seed, options.replicas);
   }
   return std::nullopt;
 }

@@ -54,7 +54,7 @@ TEST(Simulation, MovesTheVotersBetweenSites) {
   SimulationReport sum;
   for (options.seed = 1; options.seed <= 20 && sum.site_moves < 3; ++options.seed) {
     const std::optional<std::string> failure = failure_of(options, sum);
-    ASSERT_FALSE(failure) << *failure << " --replicas 3";
+    ASSERT_FALSE(failure) << *failure;
   }
   EXPECT_GE(sum.site_moves, 3U);
 }
@@ -62,10 +62,11 @@ TEST(Simulation, MovesTheVotersBetweenSites) {
 TEST(CostlySimulation, KeepsEveryPromiseWithFiftyReplicas) {
   SimulationOptions options;
   options.replicas = 50;
+  options.working_set_percent = 0;
   options.seed = 1;
   SimulationReport sum;
   const std::optional<std::string> failure = failure_of(options, sum);
-  ASSERT_FALSE(failure) << *failure << " --replicas 50";
+  ASSERT_FALSE(failure) << *failure;
   EXPECT_GT(sum.nodes, 50U);
   EXPECT_GT(sum.acknowledged, 0U);
 }

@@ -21,6 +21,7 @@ constexpr Time kSettleTime = 2500 * kMillisecond;
 constexpr Time kCalmTime = 500 * kMillisecond;
 constexpr Time kAnswerTime = 4 * kSecond;
 constexpr size_t kNodesMax = 9;
+constexpr size_t kSitesTailBytes = 15'000;
 constexpr std::array<uint64_t, 4> kTicksMs = {10, 10, 5, 20};
 constexpr std::array<uint64_t, 4> kElectionTimeoutsMs = {100, 100, 200, 400};
 constexpr std::array<uint64_t, 5> kBudgets = {0, 8 << 10, 32 << 10, 128 << 10, 64 << 20};
@@ -93,7 +94,12 @@ void Simulation::choose_options() {
   const bool has_sites = options_.hazards.sites && options_.mutation == Mutation::kNone &&
                          splitmix64(site_random) % 4 == 0;
   replicas_ = options_.replicas != 0 ? options_.replicas : has_sites ? 3 : 0;
-  if (replicas_ != 0) core.eager_appends_max = 2;
+  if (replicas_ == 0) return;
+  // Enough for the entries of a round trip between the sites.
+  core.eager_appends_max = 2;
+  core.inflight_appends_max = 32;
+  core.inflight_bytes_max = 60'000;
+  core.tail_bytes_max += kSitesTailBytes;
 }
 
 std::optional<uint64_t> Simulation::draw_budget() {
@@ -118,11 +124,13 @@ MemberOptions Simulation::draw_member_options(NodeId id) {
   options.core.election_timeout_ticks = static_cast<uint32_t>(election_ms / tick_ms);
   options.core.heartbeat_interval_ticks = static_cast<uint32_t>(20 / tick_ms);
   options.core.lease_ticks = static_cast<uint32_t>(election_ms * 8 / 10 / tick_ms);
-  options.core.tail_bytes_max = 2000 + world_.random(20'000);
+  options.core.tail_bytes_max =
+      2000 + world_.random(20'000) + (replicas_ != 0 ? kSitesTailBytes : 0);
   options.stage.expire_batch_max = kExpireBatchMin + world_.random(5);
   options.stage.hold_feature_level = world_.chance(30);
   // Such a member does not report its clock, so a wrong one could mislead the others.
-  options.old_version = faulty_ && wrong_clock_ == raft::kNoNode && world_.chance(50);
+  options.old_version =
+      faulty_ && wrong_clock_ == raft::kNoNode && replicas_ == 0 && world_.chance(50);
   options.stage.history_bytes_max = world_.random(20'000);
   options.stage.history_age_max_ms = world_.random(1000);
   return options;

@@ -57,8 +57,8 @@ bool names_limit(std::string_view reply, uint64_t limit, std::string_view unit) 
 }  // namespace
 
 command::WorkLimits work_limits_at(raft::NodeId node) {
-  return {.script_steps_max = 30'000 + 7000 * node.value(),
-          .script_bytes_max = 60'000 - 4000 * node.value()};
+  const uint64_t step = node.value() % 10;
+  return {.script_steps_max = 30'000 + 7000 * step, .script_bytes_max = 60'000 - 4000 * step};
 }
 
 Task Scripts::draw(raft::NodeId node) {

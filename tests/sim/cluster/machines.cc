@@ -131,6 +131,10 @@ void Machines::wipe(Node& node) {
   if (known == nullptr || known->peer_address != addresses_.at(node.id()) ||
       moved_.contains(node.id()))
     return;
+  // A move to its site may be under way.
+  if (!known->site.empty() &&
+      std::ranges::count(configuration.members, known->site, &raft::Member::site) < 3)
+    return;
   world_.trace("n{} loses its disk", node.id());
   wiped_ = node.id();
   EmptyMachine& machine =
