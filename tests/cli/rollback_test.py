@@ -201,9 +201,9 @@ class ShortHistory(RollbackCase):
         gone = self.run_all("MSET c/old 1 c/untouched 1; HSET c/hash f 1")
         self.keep_history(0)
         self.keep_history(1 << 20)
-        version = self.run_all("SET c/recent 1")
+        version = self.run_all("SET c/recent 1; HSET c/young f 1; SADD c/set a; HSET c/young g 1")
         before = self.state()
-        self.run_all("MSET c/recent 2 c/new 2; HSET c/newhash f 1")
+        self.run_all("MSET c/recent 2 c/new 2; HSET c/newhash f 1; HSET c/young f 2; SADD c/set b")
         for too_old in (gone, "0-0"):
             self.assertIn("no longer reaches back", self.refused(too_old))
         self.roll_back(version)

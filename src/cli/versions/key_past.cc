@@ -120,7 +120,8 @@ void KeyPast::add_later(const HistoryEntry& entry) {
 
 void KeyPast::add_earlier(const HistoryEntry& entry) {
   Step step = step_of(entry);
-  has_origin_ = step.origin;
+  starts_missing_ = entry.id == created_;
+  has_origin_ = step.origin || starts_missing_;
   // Of a string's older changes, only those of its deadline matter.
   if (step.whole_string && std::exchange(has_earlier_string_, true)) return;
   earlier_.push_back(std::move(step));
@@ -134,6 +135,7 @@ KeyPast::OldDeadline KeyPast::old_deadline(const ListedKey* now) const {
 }
 
 void KeyPast::conclude_from(const ListedKey* now) {
+  if (now != nullptr) created_ = now->created;
   const bool is_new = now != nullptr && now->created == first_later_;
   if (!is_new && old_deadline(now) != OldDeadline::kReached) return;
   earlier_.clear();

@@ -48,6 +48,7 @@ class KeyPast {
   OldDeadline old_deadline(const ListedKey* now) const;
 
   std::optional<EventId> first_later_;
+  std::optional<EventId> created_;  // of the key that exists now
   OldDeadline old_deadline_ = OldDeadline::kUntouched;
   std::vector<Step> later_;    // those that the present value depends on
   std::vector<Step> earlier_;  // newest first

@@ -213,6 +213,8 @@ Status print_plan(const RollbackPlan& plan, const PrefixRollback& rollback) {
     for (const std::string& word : command) line.append(line.empty() ? "" : " ").append(word);
     if (Status printed = print_line(printable(line)); !printed) return printed;
   }
+  if (plan.keys == 0 && rollback.prefix.ends_with('*'))
+    report("a prefix is no pattern: leave out the *");
   return print_line(fmt::format(
       "{} {} {} under {} to {}", rollback.dry_run ? "would restore" : "restored", plan.keys,
       plan.keys == 1 ? "key" : "keys", printable(rollback.prefix), rollback.id));
