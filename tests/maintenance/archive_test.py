@@ -272,6 +272,9 @@ class Archiving(OneNode):
         self.node.start()
         running.wait_for("verified", 2)
         new = self.set("new")
+        self.assertIn("For earlier ones, use --from", self.kvorum("events", self.archive))
+        earlier = self.kvorum("events", self.archive, "--from", "2020-01-01T00:00:00Z", status=1)
+        self.assertRegex(earlier, "(?s)the archive begins at .*set key old")
         self.assertIn("--revision-above", self.refusal("--until", old))
         self.assertEqual(self.restored_value("key", "--until", new, "--revision-above", 1), b"new")
         with self.restored("--until", old, "--revision-above", 1) as node:

@@ -120,8 +120,20 @@ Status require_newest(const std::vector<Strand>& strands, const Strand& printed)
 Status print_events(const EventQuery& query) {
   const auto strands = read_strands(query.archive);
   if (!strands) return tl::unexpected(strands.error());
-  const Result<Starts> starts = find_starts(*strands, query.from.value_or(query.until));
+  Result<Starts> starts = find_starts(*strands, query.from.value_or(query.until));
+  const auto first =
+      std::ranges::find_if(*strands, [](const Strand& strand) { return !strand.bases.empty(); });
+  if (query.from && query.from->kind == Moment::Kind::kTime && first != strands->end() &&
+      query.from->last_time() < first->bases.front().backup.taken_ms) {
+    cli::report("the archive begins at " + time_text(first->bases.front().backup.taken_ms));
+    starts = Starts{&*first, {&first->bases.front()}};
+  }
   if (!starts) return tl::unexpected(starts.error());
+  if (!query.from && starts->strand != &*first) {
+    cli::report(
+        fmt::format("these events follow a gap or a new cluster. For earlier ones, use --from {}",
+                    time_text(first->bases.front().backup.taken_ms)));
+  }
   const Base& base = query.from ? *starts->bases.front() : starts->strand->bases.front();
   Route route(*starts->strand, base, query.until);
   EventPrinter printer(query);
