@@ -153,6 +153,7 @@ class Replicas(SitesCase):
         leader.restart()
         wait(lambda: member(leader, replica)["site"] == b"north", "the new site is known")
         self.assertEqual(kinds(leader, [leader, replica]), ["replica", "voter"])
+        self.assertIn(b"has only 1", reply(leader, "RAFT", "MOVE", "north"))
 
     def test_a_replica_founds_no_cluster(self):
         with Cluster(0) as cluster:
@@ -329,6 +330,20 @@ class Takeover(SitesCase):
         wait(lambda: "not complete" in voter.log(), "the voter meets the leader of the takeover")
         self.assertIn("CLUSTERDOWN", reply(first, "SET", "k", "first"))
         self.assertEqual([reply(node, "GET", "k") for node in (voter, *others)], [b"later"] * 3)
+
+    def test_a_survivor_of_the_old_site_leads_until_the_standby_has_its_data(self):
+        cluster, east, west = self.sites()
+        cluster.part([east, west], "cut")
+        cluster.write("k", "only in the east", among=east)
+        self.assertEqual(reply(east[0], "GET", "k"), b"only in the east")
+        self.lose(east[1:], [east[0], *west])
+        cluster.heal()
+        preview = takeover(east[0]).stdout
+        self.assertEqual(preview.split("Replicas:")[0].count(" in west"), 2)
+        done = takeover(west[0], "--yes")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(kinds(west[0], [east[0], *west]), ["replica"] + ["voter"] * 3)
+        self.assertEqual(reply(west[1], "GET", "k"), b"only in the east")
 
     def test_two_operators_at_once_make_one_cluster(self):
         cluster, east, west = self.sites(1, 3)

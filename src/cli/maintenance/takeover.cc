@@ -1,5 +1,6 @@
 // `kvorum takeover`: sends RAFT TAKEOVER, waits for the new cluster, and reports what it has.
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <thread>
@@ -50,9 +51,16 @@ std::string time_in(ReplyFields& fields, const char* name) {
 }
 
 void print_takeover_plan(ReplyFields& plan) {
-  print_now(fmt::format("Members that go on:\n{}\nMembers that are given up:\n{}", plan["kept"],
-                        plan["given_up"]));
+  for (const auto& [field, heading] :
+       {std::pair("voters", "New voters"), std::pair("replicas", "Replicas"),
+        std::pair("given_up", "Given up")}) {
+    if (!plan[field].empty()) print_now(fmt::format("{}:\n{}", heading, plan[field]));
+  }
   print_now(fmt::format("Node {} is the most advanced.", plan["leader"]));
+  if (!plan["then_move_to"].empty())
+    print_now(fmt::format("Its vote then moves to {}.", plan["then_move_to"]));
+  if (std::ranges::count(plan["voters"], '\n') < 2)
+    print_now("With fewer than three voters, the loss of one stops the cluster.");
 }
 
 Status preview_takeover(client::Remote& node) {
@@ -111,8 +119,8 @@ Status perform_takeover(client::Remote& node, cli::Deadline deadline) {
       "Writes that were acknowledged later are lost. Make sure that the old site stays down.",
       (*status)["cluster"], (*status)["takeover_last_id"],
       time_in(*status, "takeover_last_time_ms")));
-  const std::string site = plan ? (*plan)["site"] : (*before)["site"];
-  return await_voters(node, site, deadline);
+  if (!plan || (*plan)["then_move_to"].empty()) return ok();
+  return await_voters(node, (*plan)["then_move_to"], deadline);
 }
 
 }  // namespace

@@ -11,11 +11,11 @@ namespace kvorum::server {
 
 namespace {
 
-std::string described_members(const raft::Configuration& configuration, const TakeoverPlan& plan,
-                              bool kept) {
+std::string described_members(const raft::Configuration& configuration,
+                              const std::vector<raft::NodeId>& ids, bool among) {
   std::vector<std::string> lines;
   for (const raft::Member& member : configuration.members) {
-    if (raft::contains(plan.kept, member.id) != kept) continue;
+    if (raft::contains(ids, member.id) != among) continue;
     lines.push_back(fmt::format("{} at {}{}", member.id, member.peer_address,
                                 member.site.empty() ? "" : " in " + member.site));
   }
@@ -23,14 +23,18 @@ std::string described_members(const raft::Configuration& configuration, const Ta
 }
 
 TakeoverReport takeover_report(const Standing& best, const TakeoverPlan& plan) {
+  const raft::Configuration after = after_takeover(best.configuration, plan);
+  const bool moves = raft::find_member(after.members, plan.leader)->site != plan.site &&
+                     std::ranges::count(after.members, plan.site, &raft::Member::site) >= 3;
   return {
       {"leader", fmt::format("{}", plan.leader)},
-      {"site", plan.site},
+      {"voters", described_members(after, after.voters, true)},
+      {"replicas", described_members(after, after.voters, false)},
+      {"then_move_to", moves ? plan.site : ""},
       {"last_id", best.applied_id.to_string()},
       {"later_entries", std::to_string(best.last.index.value() - best.applied.value())},
       {"last_time_ms", std::to_string(best.last_stamp)},
-      {"kept", described_members(best.configuration, plan, true)},
-      {"given_up", described_members(best.configuration, plan, false)},
+      {"given_up", described_members(best.configuration, plan.kept, false)},
       {"warning",
        "Writes that were acknowledged later are lost. Make sure that the members that are given up "
        "are down: if they run, they may go on serving clients until they meet the new cluster"},

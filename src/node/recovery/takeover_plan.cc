@@ -135,7 +135,7 @@ raft::Configuration after_takeover(const raft::Configuration& before, const Take
       after.members.begin();
   // A sole voter could serve beside a later takeover by the others.
   const size_t voters = std::max<size_t>(
-      replica::voters_at_site(static_cast<size_t>(candidates), before.voters.size()), 2);
+      replica::voters_at_site(static_cast<size_t>(candidates), before.voters.size()), 3);
   for (raft::Member& member : after.members) {
     const bool leads = member.id == plan.leader;
     member.replica = !leads && after.voters.size() >= voters;

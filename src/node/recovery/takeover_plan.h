@@ -45,8 +45,8 @@ const Standing* most_advanced(std::span<const Standing> standings, std::string_v
 // Fails with an error reply if the members that have answered need no takeover, or cannot do one.
 Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site);
 
-// The first configuration of the new cluster. Its leader votes, and enough members at the site, or
-// else one elsewhere. The others are replicas.
+// The first configuration of the new cluster. Its leader votes, and enough members at the site. If
+// those are fewer than three, so do members elsewhere. The others are replicas.
 raft::Configuration after_takeover(const raft::Configuration& before, const TakeoverPlan& plan);
 
 }  // namespace kvorum::server

@@ -187,7 +187,7 @@ std::optional<Administration::End> Administration::go_on(Change& change, UnixMil
     if (raft::is_joint(core_.status().committed_configuration)) return std::nullopt;
     const bool moves = std::holds_alternative<MoveVoters>(change.request);
     if (moves && !raft::contains(core_.configuration().voters, core_.leader())) return std::nullopt;
-    return End{true, "OK"};
+    return moves ? moved() : End{true, "OK"};
   }
   if (!leads) change.roll_call_tick.reset();
   if (handed_over(change)) return End{true, fmt::format("{}", core_.leader())};

@@ -111,6 +111,7 @@ class Administration {
   std::string why_not_added(const AddMember& request) const;
   // The end of a request for what is in the newest configuration already.
   std::optional<End> once_settled() const;
+  End moved() const;
   End timed_out(const Change& change) const;
   void look_after_members(uint64_t tick, UnixMillis now);
 

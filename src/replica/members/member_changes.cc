@@ -79,6 +79,14 @@ std::optional<Administration::End> Administration::once_settled() const {
   return settled ? std::optional(End{true, "OK"}) : std::nullopt;
 }
 
+Administration::End Administration::moved() const {
+  const size_t voters = core_.configuration().voters.size();
+  if (voters >= 3) return {true, "OK"};
+  return {true, fmt::format(
+                    "OK, but the cluster stops if it loses a voter, because that site has only {}",
+                    voters)};
+}
+
 std::string Administration::why_not_added(const AddMember& request) const {
   const raft::Member& wanted = request.member;
   const raft::Configuration& current = core_.configuration();
@@ -205,7 +213,7 @@ std::optional<Administration::End> Administration::start(Change& change, const M
     change.why_not_yet = target.error().message;
     return std::nullopt;
   }
-  if (*target == current) return End{true, "OK"};
+  if (*target == current) return moved();
   return propose_voters(change, std::move(*target), now);
 }
 
