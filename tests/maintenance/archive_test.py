@@ -25,6 +25,13 @@ class OneNode(ArchiveCase):
     def start(self, *flags):
         return self.archiver([self.node], *flags)
 
+    def start_and_report(self):
+        """The node only keeps its log once a report has named its cluster; several are sent."""
+        running = self.start().wait_for("verified")
+        began = self.head("time_ms")
+        wait_until(lambda: self.head("time_ms") > began + 1500, "the archiver has run for a while")
+        return running
+
     def call(self, *command):
         return call(self.node, *command)
 
@@ -187,7 +194,7 @@ class Damage(OneNode):
 class Archiving(OneNode):
     def test_the_node_keeps_the_log_within_its_limit(self):
         self.start_node("--storage.archive-log-bytes", "8MiB")
-        running = self.start().wait_for("verified")
+        running = self.start_and_report()
         self.set("first")
         running.kill()
         self.write_mib(4)
@@ -211,7 +218,7 @@ class Archiving(OneNode):
 
     def test_restarts_of_the_node_leave_no_gap(self):
         self.start_node()
-        self.start().wait_for("verified")
+        self.start_and_report()
         for end in (self.node.kill, self.node.stop):
             self.write_mib(3)
             end()
@@ -221,8 +228,7 @@ class Archiving(OneNode):
 
     def test_a_low_disk_drops_the_kept_log(self):
         self.start_node()
-        running = self.start().wait_for("verified")
-        running.kill()
+        self.start_and_report().kill()
         self.write_mib(3)
         self.call("RAFT", "SNAPSHOT")
         self.call("SET", "key", "passes the log writer")
