@@ -26,12 +26,13 @@ VALUE_BYTES = 20_000
 
 def mark(number):
     """A pattern that identifies this value in a file."""
-    return b"<%06d>" % number * 16
+    return b"<%06d>" % number
 
 
 def value(number):
-    """Mostly random, so that the store does not compress it."""
-    return mark(number) + random.Random(number).randbytes(VALUE_BYTES)
+    """Mostly random, so that the store does not compress it. It has its mark twice, because the
+    stamp at the end of a sector of the log may split one."""
+    return mark(number) * 2 + random.Random(number).randbytes(VALUE_BYTES)
 
 
 def flip(path, found, at=0):
