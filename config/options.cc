@@ -137,7 +137,7 @@ void add_consensus(Rows& rows) {
   rows.push_back({"node.backup_dir", "node.backup_dir", "", kAtStart, text(FIELD(node.backup_dir)),
                   "Folder that RAFT BACKUP writes to, outside node.data_dir. Empty means the name "
                   "of node.data_dir with -backups appended."});
-  rows.push_back({"node.site", "node.site", "site", kAtStart, name(FIELD(node.site)),
+  rows.push_back({"node.site", "node.site", "site", kAtStart, site_name(FIELD(node.site)),
                   "Name of the data centre or zone in which this node runs. RAFT MOVE and a "
                   "takeover choose the voters by it."});
   rows.push_back(

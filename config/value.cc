@@ -251,12 +251,12 @@ Value path(TextField field) {
   return value;
 }
 
-Value name(TextField field) {
+Value site_name(TextField field) {
   Value value = text(field);
   value.type = "NAME";
   value.parse = [inner = value.parse](Config& config, std::string_view text) -> MaybeError {
-    if (is_plain_name(text)) return inner(config, text);
-    return ValueError{std::string(kPlainNameIs), fmt::format("argument must be {}", kPlainNameIs)};
+    if (is_site_name(text)) return inner(config, text);
+    return ValueError{std::string(kSiteNameIs), fmt::format("argument must be {}", kSiteNameIs)};
   };
   return value;
 }

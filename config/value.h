@@ -96,8 +96,8 @@ Value text(TextField field);
 Value secret(TextField field);
 // Must not be empty.
 Value path(TextField field);
-// Empty, or a name: see is_plain_name().
-Value name(TextField field);
+// Empty, or the name of a site: see is_site_name().
+Value site_name(TextField field);
 Value list(ListField field);
 // A list that is kept as one text, with its words separated by spaces.
 Value words(TextField field);

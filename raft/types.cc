@@ -58,10 +58,6 @@ bool read_members(ByteReader& in, std::vector<Member>& members) {
   return in.ok();
 }
 
-bool has_place(const Member& member) {
-  return member.replica || !member.site.empty();
-}
-
 bool read_places(ByteReader& in, std::vector<Member>& members) {
   for (Member& member : members) {
     member.site = in.string();
@@ -69,12 +65,12 @@ bool read_places(ByteReader& in, std::vector<Member>& members) {
     if (replica > 1) return false;
     member.replica = replica == 1;
   }
-  return in.ok() && std::ranges::any_of(members, has_place);
+  return in.ok() && std::ranges::any_of(members, &Member::has_place);
 }
 
 uint8_t version_for(const Configuration& configuration) {
   if (configuration.level == 0) return kVersionWithoutLevel;
-  const bool places = std::ranges::any_of(configuration.members, has_place);
+  const bool places = std::ranges::any_of(configuration.members, &Member::has_place);
   return places ? kVersionWithPlaces : kVersionWithLevel;
 }
 

@@ -59,6 +59,9 @@ struct Member {
   std::string client_address;  // host:port announced to clients; may be empty
   std::string site = {};       // where it runs; may be empty
   bool replica = false;        // a learner that stays one until an operator decides otherwise
+
+  // Whether it uses what came with the feature level of sites.
+  bool has_place() const { return replica || !site.empty(); }
   auto operator<=>(const Member&) const = default;
 };
 

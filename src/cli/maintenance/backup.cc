@@ -3,10 +3,10 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cctype>
 #include <csignal>
 #include <utility>
 
+#include "base/plain_name.h"
 #include "cli/child.h"
 #include "cli/client_options.h"
 #include "cli/maintenance/archive/archiver.h"
@@ -28,8 +28,6 @@ namespace fs = std::filesystem;
 constexpr std::chrono::minutes kBackupPatience{61};
 // Doubles with each failure, up to --every.
 constexpr cli::Millis kFirstRetry{1000};
-
-constexpr size_t kNameBytesMax = 200;
 
 struct BackupPlan {
   cli::Millis every{0};
@@ -190,12 +188,8 @@ int run_backup(const cli::Arguments& arguments) {
             "--every is 24h by default, and --nodes should name all nodes");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '-' || c == '_';
-  };
-  if (plan.name.empty() || plan.name.size() > kNameBytesMax ||
-      !std::ranges::all_of(plan.name, is_plain)) {
-    return flags.refuse("--name must consist of letters, digits, - and _, at most 200");
+  if (!is_backup_name(plan.name)) {
+    return flags.refuse(fmt::format("--name must consist of {}", kBackupNameIs));
   }
   if (archive.empty() && options.nodes.find(',') != std::string::npos) {
     return flags.refuse("--nodes must name only the local node");

@@ -27,7 +27,7 @@ AdminWords words_of(const AddMember& request) {
   AdminWords words = words_of("add", request.member);
   if (!request.supported_level) return words;
   words.push_back(std::to_string(*request.supported_level));
-  if (request.member.replica || !request.member.site.empty()) {
+  if (request.member.has_place()) {
     words.push_back(request.member.site);
     words.emplace_back(request.member.replica ? "replica" : "learner");
   }

@@ -33,7 +33,7 @@ std::string sites_too_early(uint32_t level) {
 }
 
 std::string bad_site_name() {
-  return fmt::format("ERR a site's name has {}", kPlainNameIs);
+  return fmt::format("ERR a site's name has {}", kSiteNameIs);
 }
 
 }  // namespace
@@ -92,7 +92,7 @@ std::string Administration::why_not_added(const AddMember& request) const {
   const raft::Configuration& current = core_.configuration();
   std::string why = too_old_to_join(wanted.id, request.supported_level.value_or(0), current.level);
   if (!why.empty()) return why;
-  if (!is_plain_name(wanted.site)) return bad_site_name();
+  if (!is_site_name(wanted.site)) return bad_site_name();
   if (wanted.replica && current.level < kSites) return sites_too_early(current.level);
   const bool succeeds =
       std::ranges::count(current.members, wanted.peer_address, &raft::Member::peer_address) > 0;
@@ -187,7 +187,7 @@ std::optional<Administration::End> Administration::start(Change& change, const N
                                                          UnixMillis now) {
   raft::Configuration target = core_.configuration();
   if (target.level < kSites) return End{false, sites_too_early(target.level)};
-  if (!is_plain_name(request.site)) return End{false, bad_site_name()};
+  if (!is_site_name(request.site)) return End{false, bad_site_name()};
   const auto member = std::ranges::find(target.members, request.node, &raft::Member::id);
   if (member == target.members.end()) return End{false, unknown_member(request.node)};
   if (std::exchange(member->site, request.site) == request.site) return once_settled();
@@ -199,7 +199,7 @@ std::optional<Administration::End> Administration::start(Change& change, const M
                                                          UnixMillis now) {
   const raft::Configuration& current = core_.configuration();
   if (current.level < kSites) return End{false, sites_too_early(current.level)};
-  if (!is_plain_name(request.site)) return End{false, bad_site_name()};
+  if (!is_site_name(request.site)) return End{false, bad_site_name()};
   std::set<std::string_view> sites;
   for (const raft::Member& member : current.members) sites.insert(member.site);
   if (!sites.contains(request.site)) {

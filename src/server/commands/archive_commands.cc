@@ -10,11 +10,11 @@
 #include "server/commands/archive_commands.h"
 
 #include <algorithm>
-#include <cctype>
 #include <chrono>
 #include <utility>
 
 #include "base/parse_number.h"
+#include "base/plain_name.h"
 #include "command/acl/permissions.h"
 #include "command/parse.h"
 #include "replica/archive_feed.h"
@@ -25,8 +25,6 @@ namespace kvorum::server {
 namespace {
 
 using replica::ArchiveFeed;
-
-constexpr size_t kArchiveNameBytesMax = 200;
 
 // The words of a request after its action.
 struct ArchiveCall {
@@ -92,11 +90,8 @@ void tell_feed(ClientContext& client, ArchiveFeed::Request request) {
 void archive_report(ClientContext& client, const ArchiveCall& call) {
   NodeServices& node = client.node();
   const std::string_view name = call.texts[0];
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '-' || c == '_';
-  };
-  if (name.empty() || name.size() > kArchiveNameBytesMax || !std::ranges::all_of(name, is_plain)) {
-    return client.reply().error("ERR an archive's name consists of letters, digits, - and _");
+  if (!is_backup_name(name)) {
+    return client.reply().error(fmt::format("ERR an archive's name consists of {}", kBackupNameIs));
   }
   ArchiveFeed::Progress progress{{}, call.numbers[1], node.clock.monotonic()};
   if (call.texts[1] == node.identity.cluster) progress.index = raft::Index(call.numbers[0]);

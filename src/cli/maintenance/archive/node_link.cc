@@ -29,7 +29,7 @@ std::optional<cli::Millis> staleness_of(const resp::Value& value) {
 }
 
 // What a node sends becomes part of a path.
-bool is_plain_name(std::string_view name) {
+bool is_safe_file_name(std::string_view name) {
   return !name.empty() && !name.starts_with('.') && std::ranges::all_of(name, [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-';
   });
@@ -61,7 +61,7 @@ client::Expected<NodeReport> NodeLink::report(const std::string& name, const Pro
     return tl::unexpected(std::move(error));
   }
   const std::vector<resp::Value>& fields = reply->elements;
-  if (fields.size() < 3 || !is_plain_name(fields[0].text)) {
+  if (fields.size() < 3 || !is_safe_file_name(fields[0].text)) {
     return tl::unexpected(client::Error{give_up(kStrangeReply).value()});
   }
   return NodeReport{fields[0].text, fields[1].integer != 0, staleness_of(fields[2])};
@@ -108,7 +108,7 @@ Result<OpenBase> NodeLink::open_base(const std::string& cluster, raft::Index at_
   base.backup.keys = unsigned_of(fields[4]);
   base.backup.taken_ms = unsigned_of(fields[5]);
   for (size_t i = kFirstFile; i + 1 < fields.size(); i += 2) {
-    if (!is_plain_name(fields[i].text)) return give_up(kStrangeReply);
+    if (!is_safe_file_name(fields[i].text)) return give_up(kStrangeReply);
     base.backup.files.push_back({fields[i].text, unsigned_of(fields[i + 1]), 0});
   }
   return base;
