@@ -263,7 +263,7 @@ class Takeover(SitesCase):
         cluster, east, west = self.sites(3, 2)
         cluster.part([east, west], "cut")
         self.lose([], west)
-        # The proxy cannot tell who asks a question, so the old site must not answer meanwhile.
+        # The cut does not stop the questions of a takeover, so the old site is paused.
         for node in east:
             node.pause()
         self.assertEqual(takeover(west[0], "--yes").returncode, 0)
