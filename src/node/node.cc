@@ -79,8 +79,10 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   warm_up.join();
   if (Status s = node->open_storage(); !s) return tl::unexpected(s.error());
   // The cluster that it was about to join may have been given up since, so it asks its list again.
+  // But a takeover that it has promised to follow counts on its vote.
   if (node->folder_.joined() && !node->folder_.is_new() && node->replayed_to_ == raft::Index() &&
-      !node->state_.has_peers.load() && listed_addresses(node->config_).size() > 1) {
+      !node->state_.has_peers.load() && listed_addresses(node->config_).size() > 1 &&
+      !has_made_promise(node->folder_.path())) {
     DataFolder locked = std::move(node->folder_);
     node.reset();
     if (Status s = forget_join(std::move(locked)); !s) return tl::unexpected(s.error());

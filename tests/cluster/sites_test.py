@@ -3,8 +3,8 @@
 
 import contextlib
 import itertools
+import os
 import pathlib
-import re
 import subprocess
 import sys
 import time
@@ -29,6 +29,10 @@ def wait(condition, what):
     return harness.wait_until(condition, what, WAIT_SECONDS, 0.02)
 
 
+def status(node):
+    return wait(node.status, "RAFT STATUS is answered")
+
+
 def member(asked, node):
     """What `asked` says about `node` in RAFT MEMBERS."""
     members = wait(asked.members, "RAFT MEMBERS is answered")
@@ -37,6 +41,10 @@ def member(asked, node):
 
 def kinds(asked, nodes):
     return [member(asked, node).get("kind", b"none").decode() for node in nodes]
+
+
+def wait_kinds(asked, nodes, wanted):
+    wait(lambda: kinds(asked, nodes) == wanted, f"the members are {wanted}")
 
 
 def reply(node, *command, level="LEASE"):
@@ -54,9 +62,13 @@ def separate(cluster, delay_ms=40):
     cluster.apply_rules()
 
 
+def takeover_command(node, *flags):
+    return [harness.binary(), "takeover", "--nodes", f"127.0.0.1:{node.port}", *flags]
+
+
 def takeover(node, *flags):
     return subprocess.run(
-        [harness.binary(), "takeover", "--nodes", f"127.0.0.1:{node.port}", *flags],
+        takeover_command(node, *flags),
         capture_output=True,
         text=True,
         timeout=3 * WAIT_SECONDS,
@@ -103,7 +115,7 @@ class Replicas(SitesCase):
         self.assertIn("kvorum_raft_staleness_seconds ", metrics)
 
         cluster.isolate(replica)
-        wait(lambda: replica.status()["leader"] == 0, "the replica misses its leader")
+        wait(lambda: status(replica)["leader"] == 0, "the replica misses its leader")
         self.assertEqual(resolver.outcome(f"web.{DOMAIN}"), ["10.0.0.1"])
         voter.call("SET", "k", "3")
         self.assertEqual(reply(replica, "GET", "k", level="EVENTUAL MAXSTALE 600000"), b"2")
@@ -175,7 +187,7 @@ class Moves(SitesCase):
                     moved = through.call("RAFT", "MOVE", to[0].site, timeout=2 * WAIT_SECONDS)
                     self.assertEqual(moved, "OK")
                     self.assertIn(cluster.wait_leader(), to)
-                    self.assertEqual(kinds(to[0], to + away), ["voter"] * 3 + ["replica"] * 3)
+                    wait_kinds(to[0], to + away, ["voter"] * 3 + ["replica"] * 3)
                 load.go_on(50)
             cluster.wait_equal()
             watchers.judge(load)
@@ -203,17 +215,17 @@ class Takeover(SitesCase):
         for node in nodes:
             node.kill()
         for node in left:
-            wait(lambda node=node: node.status()["leader"] == 0, "the leader is missed")
+            wait(lambda node=node: status(node)["leader"] == 0, "the leader is missed")
 
     def test_the_most_advanced_member_leads_and_the_old_site_stops(self):
         cluster, east, west = self.sites(arguments=SECRET)
-        self.assertIn("RAFT MOVE", takeover(west[0], "--yes").stderr)
+        wait(lambda: "RAFT MOVE" in takeover(west[0], "--yes").stderr, "the takeover is refused")
         cluster.write("everywhere", "1")
         cluster.wait_caught_up()
         cluster.part([[*east, west[1]], west], "cut")
         cluster.write("only at one", "2", among=[*east, west[1]])
         self.assertEqual(reply(west[1], "GET", "only at one"), b"2")
-        last_id = f"{west[1].status()['revision']}-0"
+        last_id = f"{status(west[1])['revision']}-0"
         cluster.part([east, west], "cut")
         cluster.write("lost", "3", among=east)
         self.lose(east, west)
@@ -223,12 +235,14 @@ class Takeover(SitesCase):
         self.assertEqual(preview.returncode, 1)
         self.assertIn(f"Node {west[1].id} is the most advanced", preview.stdout)
         self.assertIn("are lost", preview.stdout)
-        old_cluster = west[0].status()["cluster"]
+        old_cluster = status(west[0])["cluster"]
         done = takeover(west[0], "--yes")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stdout, rf"up to event {last_id} at \d{{4}}-")
-        self.assertNotEqual(west[2].status()["cluster"], old_cluster)
-        self.assertEqual(west[2].status()["takeover_last_id"], last_id)
+        cluster.wait_voters(3)
+        cluster.wait_caught_up()
+        self.assertNotEqual(status(west[2])["cluster"], old_cluster)
+        self.assertEqual(status(west[2])["takeover_last_id"], last_id)
         self.assertEqual(kinds(west[0], west + east), ["voter"] * 3 + ["none"] * 3)
         for node in west:
             found = reply(node, "MGET", "everywhere", "only at one", "lost")
@@ -295,7 +309,7 @@ class Takeover(SitesCase):
                 cluster.restart_dead()
                 cluster.wait_voters(3)
                 self.assertEqual([reply(node, "GET", "count") for node in west], [b"20"] * 3)
-                self.assertEqual(chosen.status()["takeover_last_id"], "20-0")
+                self.assertEqual(status(chosen)["takeover_last_id"], "20-0")
 
     def interrupted(self):
         """A takeover whose leader dies before anyone has followed it."""
@@ -331,6 +345,46 @@ class Takeover(SitesCase):
         self.assertIn("CLUSTERDOWN", reply(first, "SET", "k", "first"))
         self.assertEqual([reply(node, "GET", "k") for node in (voter, *others)], [b"later"] * 3)
 
+        voter.kill()
+        for node in (first, *others):
+            wait(
+                lambda node=node: "different clusters" in takeover(node, "--yes").stderr,
+                "the abandoned takeover is named",
+            )
+        first.kill()
+        for node in others:
+            node.restart()
+        self.assertEqual(takeover(others[0], "--yes").returncode, 0)
+        self.assertEqual(reply(others[0], "GET", "k"), b"later")
+
+    def test_a_repeated_command_gives_up_no_member_that_is_restarting(self):
+        cluster, first, others = self.interrupted()
+        for node in others:
+            node.kill()
+        first.start()
+        self.assertIn("under way", takeover(first, "--yes").stderr)
+        for node in others:
+            node.start()
+        cluster.wait_voters(3)
+
+    def test_a_replica_without_its_first_snapshot_follows_and_votes(self):
+        cluster, (voter,), (standby,) = self.sites(1, 1)
+        with harness.Client(voter.port, timeout=WAIT_SECONDS) as client:
+            for number in range(120):
+                client.call("SET", number, os.urandom(50_000))
+        cluster.wait_caught_up()
+        empty = cluster.add_node(site="west", replica=True)
+        empty.join = None
+        empty.extra += ["--join", ",".join(node.address for node in cluster.nodes)]
+        cluster.set_rule(voter, empty, rate=20_000)
+        empty.start()
+        wait(lambda: member(standby, empty), "the replica is a member")
+        self.lose([voter], [standby, empty])
+        self.assertEqual(status(empty)["applied_index"], 0)
+        wait(lambda: takeover(standby, "--yes").returncode == 0, "the takeover is complete")
+        wait_kinds(standby, [standby, empty], ["voter"] * 2)
+        self.assertEqual(reply(empty, "DBSIZE"), 120)
+
     def test_a_survivor_of_the_old_site_leads_until_the_standby_has_its_data(self):
         cluster, east, west = self.sites()
         cluster.part([east, west], "cut")
@@ -342,7 +396,7 @@ class Takeover(SitesCase):
         self.assertEqual(preview.split("Replicas:")[0].count(" in west"), 2)
         done = takeover(west[0], "--yes")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertEqual(kinds(west[0], [east[0], *west]), ["replica"] + ["voter"] * 3)
+        wait_kinds(west[0], [east[0], *west], ["replica"] + ["voter"] * 3)
         self.assertEqual(reply(west[1], "GET", "k"), b"only in the east")
 
     def test_two_operators_at_once_make_one_cluster(self):
@@ -358,8 +412,34 @@ class Takeover(SitesCase):
                 with contextlib.suppress(OSError):
                     client.reply()
         cluster.wait_voters(3)
-        self.assertEqual(len({node.status()["cluster"] for node in west}), 1)
-        self.assertEqual(sum(len(re.findall("has taken over", node.log())) for node in west), 1)
+        self.assertEqual(len({status(node)["cluster"] for node in west}), 1)
+        logs = "".join((node.folder / "output").read_text(errors="replace") for node in west)
+        self.assertEqual(logs.count("has taken over"), 1)
+
+    def test_the_command_says_what_it_waits_for_and_ends_if_the_chosen_node_gives_up(self):
+        cluster, east, west = self.sites(1, 3)
+        self.lose(east, west)
+        leader = int(pairs(west[0].call("RAFT", "TAKEOVER"))["leader"])
+        chosen = next(node for node in west if node.id == leader)
+        asked = next(node for node in west if node is not chosen)
+        data = chosen.folder / "data"
+        (data / "identity").rename(chosen.folder / "identity")
+        with subprocess.Popen(
+            takeover_command(asked, "--yes", "--wait", f"{2 * WAIT_SECONDS}s"),
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+            text=True,
+            preexec_fn=harness.die_with_parent,
+        ) as command:
+            self.assertIn(f"waiting for node {leader}", command.stderr.readline())
+            wait(lambda: not chosen.running(), "the chosen node fails to restart")
+            (chosen.folder / "identity").rename(data / "identity")
+            (data / "takeover").unlink()
+            chosen.start()
+            self.assertIn(f"node {leader} has given up", command.stderr.read())
+        self.assertEqual(command.returncode, 1)
+        done = takeover(asked, "--yes")
+        self.assertEqual(done.returncode, 0, done.stderr)
 
 
 if __name__ == "__main__":

@@ -45,6 +45,8 @@ TEST(TakeoverPlan, IsRefusedWhileTheClusterCanGoOn) {
   EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("majority of the voters"));
   standings.pop_back();
   EXPECT_EQ(refusal_of_takeover(standings), "planned");
+  standings[1].cluster = "another";
+  EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("4 and 1 are in different"));
   standings[1].hears_leader = true;
   EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("has a leader"));
 }

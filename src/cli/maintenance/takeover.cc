@@ -19,6 +19,8 @@ namespace {
 // Longer than a node takes to give up a change of the cluster.
 constexpr cli::Millis kRaftReplyPatience{70'000};
 constexpr cli::Millis kTakeoverPoll{50};
+// How often all members are asked what has become of the chosen one.
+constexpr cli::Millis kSurveyEvery{5000};
 
 using ReplyFields = std::map<std::string, std::string, std::less<>>;
 
@@ -74,16 +76,39 @@ Status preview_takeover(client::Remote& node) {
   return fail("nothing was changed. To take over, run the same command with --yes");
 }
 
-// Returns RAFT STATUS of a node that is up to date in the new cluster.
+// Whether the chosen node runs in the former cluster, with no restart to come.
+bool has_given_up(client::Remote& node, const std::string& former, const std::string& chosen) {
+  auto plan = call_raft(node, {"RAFT", "TAKEOVER"});
+  if (!plan || (*plan)["leader"] != chosen || (*plan)["begun"] != "no") return false;
+  auto status = call_raft(node, {"RAFT", "STATUS"});
+  return status && (*status)["cluster"] == former;
+}
+
+// Returns RAFT STATUS of a node that is up to date in the new cluster. `chosen` is the id of its
+// leader, or empty if the reply that names it was lost.
 Result<ReplyFields> await_new_cluster(client::Remote& node, const std::string& former,
-                                      cli::Deadline deadline) {
-  for (; cli::now() < deadline; std::this_thread::sleep_for(kTakeoverPoll)) {
+                                      const std::string& chosen, cli::Deadline deadline) {
+  bool has_explained = false;
+  for (cli::Deadline survey_at = cli::now() + kSurveyEvery; cli::now() < deadline;
+       std::this_thread::sleep_for(kTakeoverPoll)) {
     auto status = call_raft(node, {"RAFT", "STATUS"});
-    if (!status) continue;
-    if ((*status)["cluster"] != former && !(*status)["takeover_last_id"].empty() &&
+    if (status && (*status)["cluster"] != former && !(*status)["takeover_last_id"].empty() &&
         (*status)["leader"] != "0" && (*status)["staleness_ms"] != "unknown") {
       return std::move(*status);
     }
+    if (cli::now() < survey_at) continue;
+    if (has_given_up(node, former, chosen)) {
+      return fail(
+          "node {} has given up the takeover, and nothing was changed. Correct what its log "
+          "names, and run this command again",
+          chosen);
+    }
+    survey_at = cli::now() + kSurveyEvery;
+    if (std::exchange(has_explained, true)) continue;
+    cli::report(fmt::format(
+        "waiting for {} to restart, and for the others to copy its data. If it has stopped, read "
+        "its log and start it again",
+        chosen.empty() ? "the most advanced node" : "node " + chosen));
   }
   return fail("the new cluster has no leader yet: read the log of the most advanced node");
 }
@@ -112,7 +137,8 @@ Status perform_takeover(client::Remote& node, cli::Deadline deadline) {
   } else {
     cli::report(plan.error().message);
   }
-  Result<ReplyFields> status = await_new_cluster(node, (*before)["cluster"], deadline);
+  Result<ReplyFields> status =
+      await_new_cluster(node, (*before)["cluster"], plan ? (*plan)["leader"] : "", deadline);
   if (!status) return tl::unexpected(status.error());
   print_now(fmt::format(
       "Cluster {} has taken over, with everything up to event {} at {}.\n"

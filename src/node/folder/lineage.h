@@ -17,7 +17,8 @@ struct Lineage {
   EventId last_id;           // the last event that was kept
   UnixMillis last_time = 0;  // the stamp of the last entry that was kept
   raft::NodeId founder;
-  // The members of the former cluster: those that go on in this one, and the others.
+  // The members of the former cluster that go on in this one, and those that were given up or
+  // removed, now or recently.
   std::vector<raft::NodeId> kept;
   std::vector<raft::NodeId> given_up;
 

@@ -250,8 +250,7 @@ std::optional<std::string> Peers::farewell_to(const peer::Greeting& greeting,
                                               std::optional<std::string> usual) {
   const std::optional<Lineage>& lineage = folder_.lineage();
   if (!lineage) return usual;
-  const bool established = std::max(state_.commit_index.load(), state_.applied_index.load()) >
-                           lineage->begins_at.value();
+  const bool established = is_established(*lineage, state_);
   if (usual && raft::contains(lineage->kept, greeting.from)) {
     return Invitation{folder_.cluster(), *lineage, established}.text();
   }
@@ -355,8 +354,7 @@ std::string Peers::refusal_of(raft::NodeId from) {
   if (!leads || raft::find_member(*members(), from) != nullptr) return {};
   return fmt::format(
       "node {} was removed from the cluster, or never was a member: to make it one, start it with "
-      "an "
-      "empty folder and --join",
+      "an empty folder and --join",
       from);
 }
 

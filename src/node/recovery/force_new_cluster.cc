@@ -27,6 +27,8 @@ constexpr std::chrono::milliseconds kSilenceTimeout{1000};
 // follow its leader, and replace their state with a snapshot.
 constexpr uint64_t kTermsSkipped = uint64_t{1} << 20;
 constexpr uint64_t kIndexesSkipped = uint64_t{1} << 40;
+// More than a cluster can have.
+constexpr size_t kLineageMembersMax = 64;
 
 // The end of the log.
 struct LogEnd {
@@ -130,6 +132,14 @@ Result<Survivor> open_survivor(const Config& config) {
   return Survivor{std::move(*folder), std::move(*stored), std::move(end), std::move(report)};
 }
 
+// Those that this takeover gives up, and those of earlier ones while an invitation stays short.
+// The former configuration would not do: a repeated attempt no longer has it.
+std::vector<raft::NodeId> newest_removed(const raft::Configuration& after) {
+  const size_t room = kLineageMembersMax - std::min(kLineageMembersMax, after.members.size());
+  const auto count = static_cast<ptrdiff_t>(std::min(room, after.removed.size()));
+  return {after.removed.end() - count, after.removed.end()};
+}
+
 Status take_over(DataFolder& folder, const Config& config, const TakeoverPlan& plan) {
   Result<StoredState> stored = open_stored_state(folder, config);
   if (!stored) return tl::unexpected(stored.error());
@@ -139,22 +149,24 @@ Status take_over(DataFolder& folder, const Config& config, const TakeoverPlan& p
   const auto state = leave_with_log(folder, std::move(*stored), end, table, plan, std::nullopt);
   if (!state) return tl::unexpected(state.error());
   const EventId last_id = std::max(state->history.last, EventId{state->revision, 0});
-  Lineage lineage{state->applied.index, last_id, end.stamp, folder.node(), plan.kept, {}};
-  for (const raft::Member& member : end.configuration.members) {
-    if (!raft::contains(plan.kept, member.id)) lineage.given_up.push_back(member.id);
-  }
+  const Lineage lineage{state->applied.index, last_id,   end.stamp,
+                        folder.node(),        plan.kept, newest_removed(*state->configuration)};
   if (Status noted = folder.note_lineage(lineage); !noted) return noted;
   const auto begun = begin_cluster(folder, config, *state, *state->configuration, std::nullopt);
   if (!begun) return tl::unexpected(begun.error());
   log_warning(
-      "this node has taken over from cluster {}, with everything up to event {} at Unix time {} "
-      "ms. "
-      "Later writes are lost",
+      "this node has taken over from cluster {}, with everything up to event {} at Unix time "
+      "{} ms. Later writes are lost",
       plan.cluster, folder.lineage()->last_id, folder.lineage()->last_time);
   return ok();
 }
 
 }  // namespace
+
+bool has_made_promise(const std::string& data_folder) {
+  std::error_code error;
+  return std::filesystem::exists(promise_path(data_folder), error);
+}
 
 Status finish_takeover(const Config& config) {
   const std::string path = takeover_path(config.node.data_dir);

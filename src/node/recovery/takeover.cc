@@ -28,6 +28,7 @@ TakeoverReport takeover_report(const Standing& best, const TakeoverPlan& plan) {
                      std::ranges::count(after.members, plan.site, &raft::Member::site) >= 3;
   return {
       {"leader", fmt::format("{}", plan.leader)},
+      {"begun", best.restarts ? "yes" : "no"},
       {"voters", described_members(after, after.voters, true)},
       {"replicas", described_members(after, after.voters, false)},
       {"then_move_to", moves ? plan.site : ""},
@@ -97,8 +98,6 @@ std::vector<Standing> Takeover::survey() {
     for (auto& [id, answer] : asked) {
       std::optional<Standing> standing = Standing::decode(answer.get().value_or(""));
       if (!standing || standing->node != id) continue;
-      // A member that has gone on in another cluster is about to invite this node, or to stop it.
-      standing->hears_leader |= standing->cluster != context_.folder.cluster();
       standings.push_back(std::move(*standing));
     }
     const Standing* best = most_advanced(standings, context_.site);

@@ -41,6 +41,11 @@ std::optional<Invitation> Invitation::parse(std::string_view text) {
   return Invitation{std::string(cluster), std::move(*lineage), established};
 }
 
+bool is_established(const Lineage& lineage, const replica::NodeState& state) {
+  return std::max(state.commit_index.load(), state.applied_index.load()) >
+         lineage.begins_at.value();
+}
+
 TakeoverAnswers::TakeoverAnswers(Context context) : context_(std::move(context)) {
   thread_.host(*this);
 }
@@ -61,7 +66,7 @@ bool TakeoverAnswers::drain() {
 }
 
 void TakeoverAnswers::restart(std::optional<Invitation> invitation) {
-  if (!std::exchange(restarts_, true)) context_.restart(std::move(invitation));
+  if (!restarts_.exchange(true)) context_.restart(std::move(invitation));
 }
 
 std::string TakeoverAnswers::promise_text(raft::NodeId leader) const {
@@ -72,7 +77,7 @@ std::string TakeoverAnswers::promise_text(raft::NodeId leader) const {
 
 // A promise ends with the next one, and when the log grows: then the cluster has gone on after all.
 bool TakeoverAnswers::has_promised(raft::NodeId leader) const {
-  const std::string text = config::read_file(promise_path()).value_or("");
+  const std::string text = config::read_file(promise_path(context_.folder.path())).value_or("");
   NamedValues values = named_values(without_checksum(text).value_or(""));
   const raft::EntryId last{raft::Term(parse_number<uint64_t>(values["term"]).value_or(0)),
                            raft::Index(parse_number<uint64_t>(values["index"]).value_or(0))};
@@ -112,6 +117,7 @@ void TakeoverAnswers::own_standing(std::function<void(const Standing&)> done) co
           .applied_id = std::max(in_history, EventId{state.revision.load(), 0}),
           .hears_leader = context_.hears_leader(),
           .has_wrong_state = state.rebuild_from.load() != 0,
+          .restarts = restarts_.load(),
           .configuration = status.configuration});
   };
   context_.raft.post(replica::RaftStage::Inspect{look});
@@ -124,11 +130,20 @@ Status TakeoverAnswers::answer(const std::vector<std::string>& words) {
     return fail("ERR node {} has a leader by now", self);
   }
   const Monotonic now = clock_.monotonic();
-  if (restarts_ && promised_to_ != plan->leader)
+  const auto seconds_until = [now](Monotonic end) {
+    return (end - now) / std::chrono::seconds(1) + 1;
+  };
+  // The other members of a forming cluster look dead while they restart.
+  const std::optional<Lineage>& lineage = context_.folder.lineage();
+  if (lineage && !is_established(*lineage, context_.state) && now < started_at_ + kPromiseLasts) {
+    return fail("ERR node {} is in a takeover that is under way. If that fails, wait {} s", self,
+                seconds_until(started_at_ + kPromiseLasts));
+  }
+  if (restarts_.load() && promised_to_ != plan->leader)
     return fail("ERR node {} is following a takeover", self);
   if (now < promised_until_ && promised_to_ != plan->leader) {
     return fail("ERR node {} was chosen to take over. If it is gone too, wait {} s", promised_to_,
-                (promised_until_ - now) / std::chrono::seconds(1) + 1);
+                seconds_until(promised_until_));
   }
   if (plan->leader == self) {
     storage::AppliedState state;
@@ -136,8 +151,8 @@ Status TakeoverAnswers::answer(const std::vector<std::string>& words) {
     state.revision = context_.state.revision.load();
     if (!check_new_history(state, std::nullopt)) {
       return fail(
-          "ERR the clock of node {} does not fit the data, and new ids are taken from it: correct "
-          "it",
+          "ERR the clock of node {} does not fit the data, and new ids are taken from it: "
+          "correct it",
           self);
     }
   }
@@ -146,8 +161,9 @@ Status TakeoverAnswers::answer(const std::vector<std::string>& words) {
   const bool leads = words[0] == "take-over";
   if (leads && plan->leader != self)
     return fail("ERR node {} is not the one that was chosen", self);
-  const Status stored = leads ? replace_file(takeover_path(context_.folder.path()), plan->text())
-                              : replace_file(promise_path(), promise_text(plan->leader));
+  const Status stored =
+      leads ? replace_file(takeover_path(context_.folder.path()), plan->text())
+            : replace_file(promise_path(context_.folder.path()), promise_text(plan->leader));
   if (!stored) return fail("ERR {}", stored.error().message);
   if (leads) restart(std::nullopt);
   return ok();

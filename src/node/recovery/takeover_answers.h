@@ -5,6 +5,7 @@
 //   "take-over" plan      OK, once the plan is on disk
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <optional>
 #include <string>
@@ -30,6 +31,9 @@ struct Invitation {
   std::string text() const;
   static std::optional<Invitation> parse(std::string_view text);
 };
+
+// Whether this node knows of an entry that the cluster of `lineage` has committed.
+bool is_established(const Lineage& lineage, const replica::NodeState& state);
 
 class TakeoverAnswers final : private Stage {
  public:
@@ -64,17 +68,17 @@ class TakeoverAnswers final : private Stage {
   void own_standing(std::function<void(const Standing&)> done) const;
   raft::EntryId own_last() const;
   Status answer(const std::vector<std::string>& words);
-  std::string promise_path() const { return context_.folder.path() + "/follows"; }
   std::string promise_text(raft::NodeId leader) const;
   bool has_promised(raft::NodeId leader) const;
   void restart(std::optional<Invitation> invitation);
 
   const Context context_;
   const SystemClock clock_{};
+  const Monotonic started_at_ = clock_.monotonic();
   StageThread thread_{"takeover-member"};
   Mailbox<Task> mailbox_{kUnboundedMailbox, thread_.waker()};  // one for each connection
   std::vector<Task> inbox_;
-  bool restarts_ = false;
+  std::atomic<bool> restarts_{false};
   raft::NodeId promised_to_;
   Monotonic promised_until_{0};
 };

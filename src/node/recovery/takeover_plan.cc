@@ -24,6 +24,7 @@ std::string Standing::encode() const {
   }
   out.u8(hears_leader ? 1 : 0);
   out.u8(has_wrong_state ? 1 : 0);
+  out.u8(restarts ? 1 : 0);
   out.string(cluster);
   out.string(raft::encode(configuration));
   return bytes;
@@ -42,6 +43,7 @@ std::optional<Standing> Standing::decode(std::string_view bytes) {
   standing.applied_id.change = static_cast<uint32_t>(in.varint());
   standing.hears_leader = in.u8() != 0;
   standing.has_wrong_state = in.u8() != 0;
+  standing.restarts = in.u8() != 0;
   standing.cluster = in.string();
   if (!raft::decode(in.string(), standing.configuration) || !in.ok()) return std::nullopt;
   return standing;
@@ -84,9 +86,16 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
     if (!standing.hears_leader) continue;
     return fail(
         "ERR the cluster has a leader, which node {} hears from. RAFT MOVE moves the voters "
-        "without "
-        "a loss",
+        "without a loss",
         standing.node);
+  }
+  for (const Standing& standing : standings) {
+    if (standing.cluster == standings.front().cluster) continue;
+    return fail(
+        "ERR nodes {} and {} are in different clusters, so a takeover is under way or was "
+        "abandoned. If this lasts, stop the node that it had chosen, and repeat the command on "
+        "another",
+        standings.front().node, standing.node);
   }
   const Standing* best = most_advanced(standings, site);
   if (best == nullptr) return fail("ERR no member that answers has data: restore a backup");

@@ -23,6 +23,7 @@ struct Standing {
   EventId applied_id;
   bool hears_leader = false;
   bool has_wrong_state = false;
+  bool restarts = false;              // for a takeover
   raft::Configuration configuration;  // the newest
 
   std::string encode() const;
