@@ -175,7 +175,8 @@ class ThreeNodes(unittest.TestCase):
 
         model, expected = set(), []
         with Cluster(3, arguments=["--watch.progress-interval-ms", "100"]) as cluster:
-            leader, follower = cluster.wait_leader(), cluster.follower()
+            leader = cluster.wait_leader()
+            follower = next(node for node in cluster.nodes if node is not leader)
             with follower.client() as client:
                 wait_for_ranges(client)
             seen = follow(leader, b"0-0", write(follower))
@@ -190,7 +191,8 @@ class ThreeNodes(unittest.TestCase):
 
     def test_a_rollback_through_a_follower_outlasts_the_leader(self):
         with Cluster(3, arguments=[]) as cluster:
-            leader, follower = cluster.wait_leader(), cluster.follower()
+            leader = cluster.wait_leader()
+            follower = next(node for node in cluster.nodes if node is not leader)
             with follower.client() as client:
                 wait_for_ranges(client)
                 client.call("MSET", "c/a", 1, "c/b", 1)

@@ -241,10 +241,17 @@ class Archiving(OneNode):
         self.start_node()
         running = self.start("--every", "500ms", "--keep", "2").wait_for("verified")
         first = self.set("first")
-        while running.output().count("removed") < 4:
-            self.set("more")
-        running.stop()
+        index = int(status_of(self.node, "commit_index"))
         (strand,) = self.strands()
+
+        def trimmed():
+            self.set("more")
+            oldest = int(min(strand.glob("*.log"), default=strand / "0.log").stem)
+            return running.output().count("removed") >= 4 and oldest > index + 1
+
+        wait_until(trimmed, "old bases and their log are removed")
+        running.stop()
+        self.assertEqual(self.strands(), [strand])
         bases = sorted(strand.glob("base-*"))
         self.assertEqual(len(bases), 2)
         self.assertIn("does not reach back", self.refusal("--until", first))
