@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "cli/flags.h"
+#include "cli/versions/archived_keys.h"
 
 namespace kvorum::cli {
 
@@ -14,6 +15,7 @@ void report(std::string_view message);
 int run_register(const Arguments& arguments);
 int run_watch(const Arguments& arguments);
 int run_log(const Arguments& arguments);
-int run_rollback(const Arguments& arguments);
+// `read` comes from the module that knows the files of nodes.
+int run_rollback(const Arguments& arguments, const ReadArchive& read);
 
 }  // namespace kvorum::cli

@@ -8,6 +8,7 @@ namespace kvorum::maintenance {
 int run_check(const cli::Arguments& arguments);
 int run_backup(const cli::Arguments& arguments);
 int run_events(const cli::Arguments& arguments);
+int run_rollback(const cli::Arguments& arguments);
 int run_check_dns(const cli::Arguments& arguments);
 int run_takeover(const cli::Arguments& arguments);
 

@@ -7,16 +7,10 @@
 #include <vector>
 
 #include "cli/versions/history.h"
+#include "cli/versions/rollback_plan.h"
 #include "client/change.h"
 
 namespace kvorum::cli {
-
-// A key that exists now.
-struct ListedKey {
-  EventId modified;
-  EventId created;
-  bool expires = false;
-};
 
 class KeyPast {
  public:

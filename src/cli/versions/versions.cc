@@ -8,7 +8,9 @@
 #include "cli/client_options.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
+#include "cli/versions/archive_planner.h"
 #include "cli/versions/history.h"
+#include "cli/versions/history_planner.h"
 #include "cli/versions/prefix_rollback.h"
 #include "client/event.h"
 
@@ -130,34 +132,45 @@ int run_log(const Arguments& arguments) {
   return reported_exit_status(list_versions(*client, key, prefix, limited, options.timeout));
 }
 
-int run_rollback(const Arguments& arguments) {
+int run_rollback(const Arguments& arguments, const ReadArchive& read) {
   Flags flags("rollback",
               "Restores a key, or all keys with a prefix, as they were after a change.");
   std::string key;
   bool prefix = false;
   PrefixRollback rollback;
-  std::string id_text;
+  std::string archive;
   ClientOptions options;
   options.timeout = kHistoryTimeout;
   flags.require("name", &key, "The key, not a pattern");
-  flags.require("id", &id_text, "An id that `kvorum log` lists");
+  flags.require("id", &rollback.moment,
+                "An id that `kvorum log` lists; with --archive also a time");
   flags.add("--prefix", &prefix, "Restore all keys that begin with the name, in one transaction");
   flags.add("--dry-run", &rollback.dry_run, "With --prefix: only print what would change");
   flags.add("--keep", &rollback.kept, "With --prefix: leave this key as it is; may be repeated");
+  flags.add("--archive", &archive,
+            "With --prefix: take the old keys from this archive. Needs room for a copy of the data "
+            "in TMPDIR");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
-  const std::optional<EventId> id = EventId::parse(id_text);
-  if (!id) return flags.refuse(fmt::format("'{}' is not an id such as 42-0", id_text));
-  if (!prefix && (rollback.dry_run || !rollback.kept.empty())) {
-    return flags.refuse("--dry-run and --keep need --prefix");
+  if (!prefix && (rollback.dry_run || !rollback.kept.empty() || !archive.empty())) {
+    return flags.refuse("--archive, --dry-run and --keep need --prefix");
+  }
+  const std::optional<EventId> id = EventId::parse(rollback.moment);
+  if (!id && archive.empty()) {
+    return flags.refuse(fmt::format("'{}' is not an id such as 42-0", rollback.moment));
   }
   Result<client::Remote> client = options.make_client();
   if (!client) return flags.refuse(client.error().message);
   if (!prefix) return reported_exit_status(restore_version(*client, key, *id, options.timeout));
   rollback.prefix = key;
-  rollback.id = *id;
   rollback.patience = 2 * options.timeout;
-  return reported_exit_status(roll_back_prefix(*client, rollback));
+  const ArchiveQuery query{archive, rollback.moment, static_cast<uint32_t>(options.db), key, "", 0};
+  const Result<RollbackPlanner> planner = archive.empty()
+                                              ? history_planner(*client, rollback, *id)
+                                              : archive_planner(*client, rollback, query, read);
+  if (!planner)
+    return reported_exit_status(fail("{}; nothing was changed", planner.error().message));
+  return reported_exit_status(roll_back_prefix(*client, rollback, *planner));
 }
 
 }  // namespace kvorum::cli

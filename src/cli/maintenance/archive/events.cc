@@ -4,14 +4,13 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
-#include <cstdlib>
 #include <utility>
 
 #include "base/glob.h"
-#include "cli/child.h"
-#include "cli/maintenance/archive/replay.h"
+#include "cli/maintenance/archive/replayed_copy.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/printing.h"
+#include "net/fd.h"
 #include "state/database.h"
 #include "storage/store/store_folder.h"
 
@@ -51,9 +50,6 @@ class EventPrinter {
   bool is_unread() const { return unread_; }
 
   Status print(UnixMillis stamp, const command::EventBatch& events) {
-    while (const auto signal = signals_.next()) {
-      if (cli::asks_to_stop(*signal)) return fail("stopped by a signal");
-    }
     if (events.overflowed()) {
       cli::report(fmt::format("some events at {} lack their long values", time_text(stamp)));
     }
@@ -86,25 +82,9 @@ class EventPrinter {
 
   const EventQuery& query_;
   const Glob match_;
-  cli::Signals signals_;
   uint64_t shown_revision_ = 0;
   bool unread_ = false;
 };
-
-Status replay_in(const std::string& folder, const Base& base, Route& route, EventPrinter& printer) {
-  storage::StoreOptions options;
-  options.folder = folder + "/store";
-  if (Status copied = replica::copy_backup_files(base.backup, options.folder); !copied) {
-    return copied;
-  }
-  const auto store = storage::Store::open(options);
-  if (!store) return tl::unexpected(store.error());
-  const Status replayed = replay(route, **store, [&](UnixMillis stamp, const auto& events) {
-    return printer.print(stamp, events);
-  });
-  const Status flushed = printer.flush();
-  return replayed ? flushed : replayed;
-}
 
 // Output that ends at a gap must not look complete.
 Status require_newest(const std::vector<Strand>& strands, const Strand& printed) {
@@ -137,14 +117,9 @@ Status print_events(const EventQuery& query) {
   const Base& base = query.from ? *starts->bases.front() : starts->strand->bases.front();
   Route route(*starts->strand, base, query.until);
   EventPrinter printer(query);
-  std::error_code error;
-  std::string folder = fs::temp_directory_path(error) / "kvorum-events-XXXXXX";
-  if (error || ::mkdtemp(folder.data()) == nullptr) {
-    return fail("can't create a temporary folder ({}): set TMPDIR",
-                error ? error.message() : net::errno_text(errno));
-  }
-  Status printed = replay_in(folder, base, route, printer);
-  fs::remove_all(folder, error);
+  Status printed =
+      with_replayed_copy(base, route, std::bind_front(&EventPrinter::print, &printer), {});
+  if (Status flushed = printer.flush(); printed) printed = std::move(flushed);
   if (printer.is_unread()) return ok();
   if (!printed || query.until.kind != Moment::Kind::kEnd) return printed;
   return require_newest(*strands, *starts->strand);

@@ -1,0 +1,138 @@
+#include "cli/versions/history_planner.h"
+
+#include <limits>
+#include <utility>
+
+#include "cli/printing.h"
+#include "cli/subcommands.h"
+#include "cli/versions/history.h"
+#include "cli/versions/key_past.h"
+#include "client/event.h"
+
+namespace kvorum::cli {
+
+namespace {
+
+using client::Expected;
+
+constexpr size_t kObstaclesShownMax = 20;
+
+// Remembers what it has read of the history, so a further plan takes little more than a listing.
+class HistoryPlanner {
+ public:
+  HistoryPlanner(client::Remote& client, const PrefixRollback& rollback, EventId id)
+      : client_(client),
+        rollback_(rollback),
+        pattern_(client::prefix_pattern(rollback.prefix)),
+        target_{id.revision, std::numeric_limits<uint32_t>::max()},
+        read_through_(target_) {}
+
+  Expected<std::optional<RollbackPlan>> operator()() {
+    const Expected<KeyListing> listing = list_keys(client_, pattern_);
+    if (!listing) return tl::unexpected(listing.error());
+    if (target_.revision > listing->id.revision) {
+      return own_failure(
+          fmt::format("there is no change {} yet: see `kvorum log`", rollback_.moment));
+    }
+    if (const auto read = read_later(listing->id); !read) return tl::unexpected(read.error());
+    if (last_change_ > listing->id) return std::nullopt;
+    if (const auto read = read_earlier(*listing); !read) return tl::unexpected(read.error());
+    return plan_for(*listing);
+  }
+
+ private:
+  tl::unexpected<client::Error> too_old(std::string_view oldest) const {
+    return own_failure(
+        fmt::format("the history no longer reaches back to {}: it begins after {}. If you keep an "
+                    "archive, use --archive",
+                    rollback_.moment, oldest));
+  }
+
+  // The node has reached `listed`.
+  Expected<void> read_later(EventId listed) {
+    const bool unchecked = read_through_.revision == 0;
+    Expected<void> read =
+        read_history_after(client_, pattern_, read_through_, [this](const HistoryEntry& entry) {
+          if (!rollback_.keeps(entry.key)) changed_[entry.key].add_later(entry);
+          read_through_ = last_change_ = entry.id;
+          return true;
+        });
+    if (!read && read.error().kind == client::ErrorKind::kCompacted) {
+      return too_old(read.error().message.substr(read.error().message.rfind(' ') + 1));
+    }
+    if (read) read_through_ = std::max(read_through_, listed);
+    needs_whole_history_ |= unchecked;
+    if (!read || !needs_whole_history_) return read;
+    const Expected<EventId> floor = read_history_floor(client_, pattern_);
+    if (!floor) return tl::unexpected(floor.error());
+    needs_whole_history_ = false;
+    return *floor == EventId{} ? read : too_old(floor->to_string());
+  }
+
+  Expected<void> read_earlier(const KeyListing& listing) {
+    // Permissions may hide a change from the history, although the listing shows it.
+    for (const auto& [key, now] : listing.keys) {
+      if (now.modified > target_ && !rollback_.keeps(key)) changed_.try_emplace(key);
+    }
+    // Copies, so that a read that fails halfway can be repeated.
+    std::map<std::string, KeyPast> open;
+    for (auto& [key, past] : changed_) {
+      if (past.needs_earlier()) past.conclude_from(listing.find(key));
+      if (past.needs_earlier()) open.emplace(key, past);
+    }
+    size_t left = open.size();
+    if (left == 0) return {};
+    Expected<void> read =
+        read_history_back(client_, pattern_, target_, [&](const HistoryEntry& entry) {
+          const auto found = open.find(entry.key);
+          if (found == open.end() || !found->second.needs_earlier()) return true;
+          found->second.add_earlier(entry);
+          return found->second.needs_earlier() || --left > 0;
+        });
+    if (!read) return read;
+    const Expected<EventId> floor = left > 0 ? read_history_floor(client_, pattern_) : EventId{};
+    if (!floor) return tl::unexpected(floor.error());
+    for (auto& [key, past] : open) {
+      if (past.needs_earlier()) past.end_earlier(*floor == EventId{});
+      changed_[key] = std::move(past);
+    }
+    return {};
+  }
+
+  Expected<std::optional<RollbackPlan>> plan_for(const KeyListing& listing) const {
+    RollbackPlan plan(pattern_, listing);
+    size_t obstacles = 0;
+    for (const auto& [key, past] : changed_) {
+      Result<std::vector<client::Request>> commands =
+          past.restoring_commands(key, listing.find(key));
+      if (!commands && ++obstacles <= kObstaclesShownMax) {
+        report(fmt::format("{}: {}", printable(key), commands.error().message));
+      }
+      if (!commands || commands->empty()) continue;
+      ++plan.keys;
+      for (client::Request& command : *commands) plan.commands.push_back(std::move(command));
+    }
+    if (obstacles == 0) return plan;
+    return own_failure(fmt::format(
+        "{} of the keys cannot be restored to {}: use --archive, or leave them out with --keep",
+        obstacles, rollback_.moment));
+  }
+
+  client::Remote& client_;
+  const PrefixRollback& rollback_;
+  const std::string pattern_;
+  const EventId target_;
+  EventId read_through_;
+  EventId last_change_;
+  bool needs_whole_history_ = false;
+  std::map<std::string, KeyPast> changed_;  // since the target
+};
+
+}  // namespace
+
+RollbackPlanner history_planner(client::Remote& client, const PrefixRollback& rollback,
+                                EventId id) {
+  return HistoryPlanner(client, rollback, id);
+}
+
+}  // namespace kvorum::cli

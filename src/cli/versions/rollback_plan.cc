@@ -1,0 +1,77 @@
+#include "cli/versions/rollback_plan.h"
+
+#include "cli/printing.h"
+#include "cli/versions/history.h"
+#include "client/event.h"
+#include "resp/request_writer.h"
+
+namespace kvorum::cli {
+
+namespace {
+
+using client::Expected;
+
+constexpr size_t kListedKeysPerPage = 5000;
+constexpr size_t kPipelinedAtOnce = 500;
+
+Expected<void> call_portion(client::Remote& client, const std::vector<client::Request>& requests,
+                            size_t first, Millis timeout, const TakeReply& take) {
+  const size_t end = std::min(requests.size(), first + kPipelinedAtOnce);
+  std::string encoded;
+  for (size_t i = first; i < end; ++i) encoded += resp::encode_request(requests[i]);
+  if (Expected<void> sent = client.send_encoded(encoded); !sent) return sent;
+  for (size_t i = first; i < end; ++i) {
+    const auto reply = client.receive(now() + timeout);
+    if (!reply) return tl::unexpected(reply.error());
+    if (!*reply) return tl::unexpected(client::Error{{"no reply"}, client::ErrorKind::kNodeFailed});
+    if (Expected<void> taken = take(i, **reply); !taken) return taken;
+  }
+  return {};
+}
+
+}  // namespace
+
+Expected<KeyListing> list_keys(client::Remote& client, const std::string& pattern) {
+  KeyListing listing;
+  std::optional<std::string> after;
+  while (true) {
+    client::Request request = client::fetch_all(pattern, kListedKeysPerPage, after);
+    request.insert(request.end(), {"NOVALUES", "WITHCREATED"});
+    const auto reply = client.call(request);
+    if (!reply) return tl::unexpected(reply.error());
+    const Result<client::Page> page = client::Page::parse(*reply);
+    if (!page) return own_failure(page.error().message);
+    const auto id_of = [](std::string_view text) {
+      return EventId::parse(text).value_or(EventId{});
+    };
+    if (!after) listing.id = id_of(page->id);
+    for (const client::Entry& entry : page->entries) {
+      listing.keys[entry.key] = {id_of(entry.id), id_of(entry.created), entry.ttl_ms >= 0};
+      listing.newest = std::max(listing.newest, id_of(entry.id));
+    }
+    if (page->entries.size() < kListedKeysPerPage) return listing;
+    after = page->entries.back().key;
+  }
+}
+
+RollbackPlan::RollbackPlan(const std::string& pattern, const KeyListing& listing)
+    : condition{"CHECKALL", pattern, std::to_string(listing.keys.size()),
+                listing.newest.to_string()} {}
+
+Expected<void> call_each(client::Remote& client, const std::vector<client::Request>& requests,
+                         Millis timeout, const TakeReply& take) {
+  for (size_t first = 0; first < requests.size(); first += kPipelinedAtOnce) {
+    Expected<void> called = call_portion(client, requests, first, timeout, take);
+    if (called) continue;
+    client.disconnect();
+    return called;
+  }
+  return {};
+}
+
+tl::unexpected<client::Error> refused_command(const client::Request& command,
+                                              const resp::Value& reply) {
+  return own_failure(fmt::format("{} {}: {}", command[0], printable(command[1]), reply.text));
+}
+
+}  // namespace kvorum::cli

@@ -1,0 +1,70 @@
+// The plan of `kvorum rollback --prefix`, and what its planners share. Main thread only.
+#pragma once
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/event_id.h"
+#include "cli/deadline.h"
+#include "client/remote.h"
+
+namespace kvorum::cli {
+
+struct PrefixRollback {
+  bool keeps(const std::string& key) const { return std::ranges::count(kept, key) > 0; }
+
+  std::string prefix;
+  std::string moment;             // as the user wrote it
+  std::vector<std::string> kept;  // keys that stay as they are
+  bool dry_run = false;
+  Millis patience{0};  // for nodes that fail
+};
+
+// A key that exists now.
+struct ListedKey {
+  EventId modified;
+  EventId created;
+  bool expires = false;
+};
+
+struct KeyListing {
+  const ListedKey* find(const std::string& key) const {
+    const auto found = keys.find(key);
+    return found == keys.end() ? nullptr : &found->second;
+  }
+
+  EventId id;  // of its first page
+  EventId newest;
+  std::map<std::string, ListedKey> keys;
+};
+
+client::Expected<KeyListing> list_keys(client::Remote& client, const std::string& pattern);
+
+struct RollbackPlan {
+  // Without commands, for the keys of this listing.
+  RollbackPlan(const std::string& pattern, const KeyListing& listing);
+
+  client::Request condition;
+  std::vector<client::Request> commands;
+  size_t keys = 0;
+};
+
+// Called again if the keys change, or a node fails. nullopt: they have changed meanwhile.
+using RollbackPlanner = std::function<client::Expected<std::optional<RollbackPlan>>()>;
+
+// Receives the position of a request, and its reply, which may be an error.
+using TakeReply = std::function<client::Expected<void>(size_t position, const resp::Value& reply)>;
+// Pipelines the requests on an open connection. `timeout` is for each reply. Disconnects if it
+// fails.
+client::Expected<void> call_each(client::Remote& client,
+                                 const std::vector<client::Request>& requests, Millis timeout,
+                                 const TakeReply& take);
+// The failure for an error reply to a command on a key.
+tl::unexpected<client::Error> refused_command(const client::Request& command,
+                                              const resp::Value& reply);
+
+}  // namespace kvorum::cli

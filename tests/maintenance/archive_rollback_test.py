@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+"""`kvorum rollback --prefix --archive`. KVORUM_SEED selects the random changes."""
+
+import contextlib
+import datetime
+import os
+import random
+import time
+import unittest
+
+from archive_case import ArchiveCase, harness, wait_until
+from node_case import flip
+
+SEED = int(os.environ.get("KVORUM_SEED", 28))
+READS = {
+    b"string": ("GET",),
+    b"hash": ("HGETALL",),
+    b"set": ("SMEMBERS",),
+    b"list": ("LRANGE", 0, -1),
+    b"zset": ("ZRANGE", 0, -1, "WITHSCORES"),
+    b"stream": ("XRANGE", "-", "+"),
+}
+CHANGES = """SET k n; SET k n EX 900n; SET k n KEEPTTL; SETRANGE k 90000n n; DEL k; EXPIRE k 800n;
+    PERSIST k; RENAME k k; COPY k k REPLACE; HSET k n n; HDEL k n; HEXPIRE k 700n FIELDS 1 n;
+    SADD k n; SPOP k; RPUSH k n; LPOP k; ZADD k n n; ZPOPMIN k; XADD k * n n"""
+
+
+class Rollback(ArchiveCase):
+    def setUp(self):
+        super().setUp()
+        self.node = self.enterContext(harness.running("kvorum", "--watch.history.max-bytes", "0"))
+        self.client = self.enterContext(self.node.client())
+        self.call = self.client.call
+        self.temporary = self.folder / "temporary"
+        self.temporary.mkdir()
+
+    def start(self, *flags):
+        return self.archiver([self.node], *flags).wait_for("verified")
+
+    def newest(self):
+        return self.call("FETCH", "none")[0].decode()
+
+    def run_all(self, text):
+        for command in text.split(";"):
+            self.call(*command.split())
+        return self.newest()
+
+    def state(self, pattern="c/*"):
+        state = {}
+        for key in self.call("KEYS", pattern):
+            kind = self.call("TYPE", key).encode()
+            value = self.call(READS[kind][0], key, *READS[kind][1:])
+            if kind == b"hash":
+                fields = value[::2]
+                deadlines = self.call("HPEXPIRETIME", key, "FIELDS", len(fields), *fields)
+                value = sorted(zip(fields, value[1::2], deadlines))
+            value = sorted(value) if kind == b"set" else value
+            state[key] = (kind, value, self.call("PEXPIRETIME", key))
+        return state
+
+    def roll_back(self, moment, *flags, status=0, source=None, node=None, password=""):
+        self.wait_archived(self.node)
+        output = self.kvorum(
+            *("rollback", "--prefix", "c/", moment, "--archive", source or self.archive, *flags),
+            *("--nodes", f"127.0.0.1:{(node or self.node).port}"),
+            status=status,
+            environment={"TMPDIR": str(self.temporary), "KVORUM_PASSWORD": password},
+        )
+        self.assertEqual(list(self.temporary.iterdir()), [])
+        return output
+
+    def test_keys_older_than_the_archive_come_back_in_one_transaction(self):
+        self.run_all("MSET c/same 1 c/changed 1 c/kept 1 c 1; RPUSH c/list a b; ZADD c/zset 1 a")
+        self.start()
+        good, before = self.run_all("SET d 1"), self.state()
+        bad = self.run_all("MSET c/same 1 c/changed 2 c/kept 2 c/new 2 c/list 2 c 2; DEL c/zset")
+        preview = self.roll_back(good, "--dry-run", "--keep", "c/kept")
+        self.assertRegex(
+            preview,
+            r"^SET c/changed 1\nRESTORE c/list 0 \(\d+ bytes\) REPLACE ABSTTL\nDEL c/new\n"
+            rf"RESTORE c/zset .*\nwould restore 4 keys under c/ to {good}\n$",
+        )
+        self.assertEqual(self.newest(), bad)
+        self.assertIn("restored 5 keys", self.roll_back(good))
+        self.assertEqual((self.state(), self.call("GET", "c")), (before, b"2"))
+        self.assertEqual(self.newest(), f"{int(bad.split('-')[0]) + 1}-4")
+        self.assertIn("restored 0 keys", self.roll_back(good))
+
+    def test_random_changes_of_all_types_and_deadlines_are_undone(self):
+        self.start("--every", "1s")
+        chance = random.Random(SEED)
+
+        def word(text):
+            if text == "k":
+                return f"c/{chance.randrange(25)}"
+            return text.replace("n", str(chance.randrange(4)))
+
+        states = {}
+        for _ in range(8):
+            for _ in range(150):
+                with contextlib.suppress(harness.ReplyError):
+                    self.call(*map(word, chance.choice(CHANGES.split(";")).split()))
+            states[self.newest()] = self.state()
+            moment = chance.choice(list(states))
+            self.roll_back(moment)
+            self.assertTrue(self.state() == states[moment], f"seed {SEED}, at {moment}")
+
+    def test_a_time_a_database_and_deadlines_that_have_passed(self):
+        self.start()
+        self.run_all("SET c/a 0; SELECT 3; SET c/a 1; SET c/lease 1 PX 1500")
+        time.sleep(0.01)
+        seconds, micros = map(int, self.call("TIME"))
+        moment = datetime.datetime.fromtimestamp(seconds + micros / 1e6, datetime.timezone.utc)
+        wait_until(lambda: not self.call("EXISTS", "c/lease"), "the lease ends")
+        self.run_all("SET c/a 2")
+        self.roll_back(moment.isoformat(timespec="milliseconds"), "--db", "3")
+        self.assertEqual(self.state(), {b"c/a": (b"string", b"1", -1)})
+        self.run_all("SELECT 0")
+        self.assertEqual(self.call("GET", "c/a"), b"0")
+
+    def test_the_archive_of_another_cluster_must_be_meant(self):
+        self.start()
+        good = self.run_all("SET c/a staging")
+        with harness.running("kvorum") as other, other.client() as client:
+            client.call("SET", "c/a", "production")
+            self.assertIn("the nodes belong to", self.roll_back(good, node=other, status=1))
+            self.assertEqual(client.call("GET", "c/a"), b"production")
+            self.roll_back(good, node=other, source=self.strands()[0])
+            self.assertEqual(client.call("GET", "c/a"), b"staging")
+
+    def test_refusals_change_nothing(self):
+        self.run_all("SET c/a 0; MSET c/a 1 c/hidden 1")
+        self.start()
+        good = self.newest()
+        self.call("ACL", "SETUSER", "blind", "on", ">secret", "+@all", "~c/a", "%W~c/hidden")
+        bad = self.run_all("MSET c/a 2 c/hidden 2")
+        for output, expected in (
+            (self.roll_back("1-0", status=1), "does not reach back"),
+            (self.roll_back("99-0", status=1), "99-0"),
+            (self.roll_back("noon", status=1), "noon"),
+            (self.roll_back(good, source=self.folder / "missing", status=1), "missing"),
+            (self.roll_back(good, "--user", "blind", password="secret", status=1), "c/hidden"),
+        ):
+            self.assertIn(expected, output)
+            self.assertIn("nothing was changed", output)
+        self.assertEqual(self.newest(), bad)
+
+    def test_the_base_before_a_damaged_one_is_used(self):
+        running = self.start("--every", "500ms")
+        self.run_all("SET c/a 1")
+        running.wait_for("verified", running.output().count("verified") + 2)
+        good = self.run_all("SET c/a 2")
+        self.run_all("SET c/a 3")
+        self.wait_archived(self.node)
+        running.stop()
+        for base in sorted(self.strands()[0].glob("base-*"))[1:]:
+            flip(next(base.rglob("WiredTiger.backup")), 10)
+        self.assertIn("before it is tried", self.roll_back(good))
+        self.assertEqual(self.call("GET", "c/a"), b"2")
+
+
+if __name__ == "__main__":
+    unittest.main()
