@@ -75,6 +75,16 @@ TEST(TakeoverPlan, HasASoleVoterOnlyIfNobodyElseIsLeft) {
   }
 }
 
+TEST(TakeoverStanding, IsReadWithoutItsLastFieldAndWithFurtherOnes) {
+  Standing sent = standing_of(4, 1, 8);
+  sent.restarts = true;
+  const std::string bytes = sent.encode();
+  EXPECT_TRUE(Standing::decode(bytes + "more").value().restarts);
+  const Standing shorter = Standing::decode(bytes.substr(0, bytes.size() - 1)).value();
+  EXPECT_EQ(shorter.cluster, sent.cluster);
+  EXPECT_FALSE(shorter.restarts);
+}
+
 TEST(TakeoverInvitation, IsReadBackAndNotMistakenForAnotherSentence) {
   const raft::NodeId founder(9);
   for (const bool established : {false, true}) {

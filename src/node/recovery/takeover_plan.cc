@@ -24,9 +24,9 @@ std::string Standing::encode() const {
   }
   out.u8(hears_leader ? 1 : 0);
   out.u8(has_wrong_state ? 1 : 0);
-  out.u8(restarts ? 1 : 0);
   out.string(cluster);
   out.string(raft::encode(configuration));
+  out.u8(restarts ? 1 : 0);
   return bytes;
 }
 
@@ -43,9 +43,9 @@ std::optional<Standing> Standing::decode(std::string_view bytes) {
   standing.applied_id.change = static_cast<uint32_t>(in.varint());
   standing.hears_leader = in.u8() != 0;
   standing.has_wrong_state = in.u8() != 0;
-  standing.restarts = in.u8() != 0;
   standing.cluster = in.string();
   if (!raft::decode(in.string(), standing.configuration) || !in.ok()) return std::nullopt;
+  standing.restarts = !in.done() && in.u8() != 0;
   return standing;
 }
 
