@@ -157,10 +157,10 @@ class WholeHistory(RollbackCase):
         errors = self.refused(version, "--user", "few", "--password-file", "password")
         self.assertIn("SET c/b: NOPERM", errors)
 
-    def through_relay(self, before_exec, version, status=0):
+    def through_relay(self, before_exec, version, *flags, status=0):
         with relay(self.server.port, before_exec) as port:
             self.nodes = [type("Relay", (), {"port": port})]
-            return self.roll_back(version, status=status)
+            return self.roll_back(version, *flags, status=status)
 
     def test_writes_just_before_the_transaction_are_undone_too(self):
         version = self.run_all("MSET c/a 1 c/b 1 c/c 1")
@@ -176,6 +176,18 @@ class WholeHistory(RollbackCase):
         errors = self.through_relay(lambda: not self.run_all("INCR c/n"), version, status=1)
         self.assertIn("keep changing", errors)
         self.assertEqual(self.call("GET", "c/a"), b"2")
+
+    def test_kept_keys_may_keep_changing_but_not_their_neighbours(self):
+        version = self.run_all("SET c/a 1")
+        self.run_all("SET c/a 2")
+        writes = ["SET elsewhere 1", "SET c/z 1", "SET c/n\0 1", "SET c/m 1"]
+
+        def write():
+            self.run_all(f"INCR c/; INCR c/n; {writes.pop()}")
+
+        self.through_relay(write, version, "--keep", "c/n", "--keep", "c/")
+        self.assertEqual((list(self.state()), writes), ([b"c/", b"c/a", b"c/n"], []))
+        self.assertEqual(self.call("MGET", "c/a", "c/n"), [b"1", b"4"])
 
     def test_a_lost_reply_is_reported(self):
         version = self.run_all("SET c/a 1")

@@ -4,12 +4,17 @@
 import contextlib
 import datetime
 import os
+import pathlib
 import random
+import sys
 import time
 import unittest
 
-from archive_case import ArchiveCase, harness, wait_until
+from archive_case import ArchiveCase, call, harness, wait_until
 from node_case import flip
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
+from nodes import Cluster  # noqa: E402
 
 SEED = int(os.environ.get("KVORUM_SEED", 28))
 READS = {
@@ -136,14 +141,46 @@ class Rollback(ArchiveCase):
         bad = self.run_all("MSET c/a 2 c/hidden 2")
         for output, expected in (
             (self.roll_back("1-0", status=1), "does not reach back"),
-            (self.roll_back("99-0", status=1), "99-0"),
+            (self.roll_back("99-0", status=1), "check that its archiver runs"),
+            (self.roll_back("now", status=1), "give the last good id"),
             (self.roll_back("noon", status=1), "noon"),
-            (self.roll_back(good, source=self.folder / "missing", status=1), "missing"),
+            (self.roll_back(good, source=self.temporary, status=1), "is not an archive"),
             (self.roll_back(good, "--user", "blind", password="secret", status=1), "c/hidden"),
         ):
             self.assertIn(expected, output)
             self.assertIn("nothing was changed", output)
+        self.assertIn("begins with c/", self.roll_back(good, "--keep", "a", status=2))
+        self.assertIn("one folder", self.roll_back(good, "--archive", "", status=2))
         self.assertEqual(self.newest(), bad)
+
+    def test_a_value_above_a_lowered_limit_is_refused_before_any_change(self):
+        self.start()
+        good = self.run_all(f"RPUSH c/list {'x' * 200_000}")
+        with harness.running("kvorum", "--storage.max-value-bytes", "100000") as other:
+            call(other, "SET", "c/new", 1)
+            refusal = self.roll_back(good, node=other, source=self.strands()[0], status=1)
+            self.assertIn("c/list had an element of 200000 bytes", refusal)
+            self.assertEqual(call(other, "KEYS", "*"), [b"c/new"])
+
+    def test_a_consumer_group_gets_back_what_it_has_acknowledged(self):
+        self.start()
+        self.run_all("XADD c/jobs 1 a 1; XGROUP CREATE c/jobs g 0")
+        good = self.run_all("XREADGROUP GROUP g worker STREAMS c/jobs >; SET d 1")
+        self.run_all("XACK c/jobs g 1; SET d 2")
+        self.roll_back(good)
+        self.assertEqual(self.call("XPENDING", "c/jobs", "g")[0], 1)
+
+    def test_through_a_follower_whose_clock_is_ahead(self):
+        with Cluster(3, faulty_clocks=True) as cluster:
+            self.node = cluster.wait_leader()
+            follower = next(node for node in cluster.nodes if node is not self.node)
+            self.start()
+            cluster.write("c/a", "1")
+            call(self.node, "SET", "c/lock", "held", "EX", 600)
+            good = call(self.node, "FETCH", "none")[0].decode()
+            cluster.write("c/a", "2")
+            follower.clock.wrong_by(1200)
+            self.assertEqual(self.roll_back(good, node=follower).splitlines()[:-1], ["SET c/a 1"])
 
     def test_the_base_before_a_damaged_one_is_used(self):
         running = self.start("--every", "500ms")

@@ -1,10 +1,11 @@
 #include "cli/versions/archive_planner.h"
 
-#include <set>
+#include <string_view>
 #include <utility>
 
 #include "base/parse_number.h"
-#include "client/event.h"
+#include "cli/printing.h"
+#include "cli/versions/history.h"
 
 namespace kvorum::cli {
 
@@ -12,19 +13,21 @@ namespace {
 
 using client::Expected;
 
-Status ask_cluster_and_time(client::Remote& client, Millis patience, ArchiveQuery& query) {
-  const auto status = client.call_with_retries({"RAFT", "STATUS"}, now() + patience);
+struct ClusterFacts {
+  std::string id;
+  UnixMillis time = 0;  // by which it judges deadlines; 0 if the node does not know it
+};
+
+Expected<ClusterFacts> cluster_facts(const Expected<resp::Value>& status) {
   if (!status) return tl::unexpected(status.error());
+  ClusterFacts facts;
   for (size_t i = 0; i + 1 < status->elements.size(); i += 2) {
-    if (status->elements[i].text == "cluster") query.cluster = status->elements[i + 1].text;
+    const std::string& name = status->elements[i].text;
+    const std::string& value = status->elements[i + 1].text;
+    if (name == "cluster") facts.id = value;
+    if (name == "cluster_time_ms") facts.time = parse_number<UnixMillis>(value).value_or(0);
   }
-  const auto time = client.call_with_retries({"TIME"}, now() + patience);
-  if (!time) return tl::unexpected(time.error());
-  const std::optional<uint64_t> seconds =
-      time->elements.empty() ? std::nullopt : parse_number<uint64_t>(time->elements[0].text);
-  if (!seconds || query.cluster.empty()) return fail("the node did not name its cluster and time");
-  query.now = *seconds * 1000;
-  return ok();
+  return facts;
 }
 
 client::Request writing_command(const std::string& key, const ArchivedKey& then) {
@@ -37,55 +40,88 @@ client::Request writing_command(const std::string& key, const ArchivedKey& then)
 class ArchivePlanner {
  public:
   ArchivePlanner(client::Remote& client, const PrefixRollback& rollback, ArchivedKeys archived)
-      : client_(client),
-        rollback_(rollback),
-        pattern_(client::prefix_pattern(rollback.prefix)),
-        archived_(std::move(archived)) {
+      : client_(client), rollback_(rollback), archived_(std::move(archived)) {
     for (const std::string& key : rollback.kept) archived_.erase(key);
   }
 
-  Expected<std::optional<RollbackPlan>> operator()() const {
-    const Expected<KeyListing> listing = list_keys(client_, pattern_);
+  Expected<std::optional<RollbackPlan>> operator()() {
+    const Expected<ClusterFacts> cluster = cluster_facts(client_.call({"RAFT", "STATUS"}));
+    if (!cluster) return tl::unexpected(cluster.error());
+    std::erase_if(archived_, [&](const auto& key) {
+      return key.second.deadline != 0 && key.second.deadline <= cluster->time;
+    });
+    const Expected<KeyListing> listing = list_keys(client_, rollback_);
     if (!listing) return tl::unexpected(listing.error());
     if (listing->newest > listing->id) return std::nullopt;
-    Expected<std::set<std::string>> changed = changed_keys(*listing);
-    if (!changed) return tl::unexpected(changed.error());
-    RollbackPlan plan(pattern_, *listing);
-    plan.keys = changed->size();
-    for (const std::string& key : *changed) {
-      const auto then = archived_.find(key);
-      plan.commands.push_back(then == archived_.end() ? client::Request{"DEL", key}
-                                                      : writing_command(key, then->second));
+    if (const auto compared = compare(*listing); !compared) return tl::unexpected(compared.error());
+    std::map<std::string_view, client::Request> commands;
+    for (const auto& [key, now] : listing->keys) {
+      if (!archived_.contains(key)) commands[key] = {"DEL", key};
     }
+    for (const auto& [key, then] : archived_) {
+      if (listing->find(key) == nullptr || compared_.at(key).differs)
+        commands[key] = writing_command(key, then);
+    }
+    RollbackPlan plan(rollback_, *listing);
+    plan.keys = commands.size();
+    for (auto& [key, command] : commands) plan.commands.push_back(std::move(command));
+    if (const auto fits = check_sizes(plan); !fits) return tl::unexpected(fits.error());
     return plan;
   }
 
  private:
-  // If a key changes between the listing and its reading, the plan's condition fails. A key that is
-  // not listed is read too: it may exist, and the user may not see it.
-  Expected<std::set<std::string>> changed_keys(const KeyListing& listing) const {
-    std::set<std::string> changed;
-    for (const auto& [key, now] : listing.keys) {
-      if (!archived_.contains(key) && !rollback_.keeps(key)) changed.insert(key);
-    }
+  struct Comparison {
+    EventId modified;  // of the key in the cluster; 0-0 if it was not listed
+    bool differs = false;
+  };
+
+  // Ids cannot decide: the archive may be of another history, and consumer groups change without
+  // one. If a key changes between the listing and its reading, the plan's conditions fail. A key
+  // that is not listed is read too: it may exist, and the user may not see it.
+  Expected<void> compare(const KeyListing& listing) {
+    std::map<std::string, Comparison> fresh;
     std::vector<client::Request> reads;
     for (const auto& [key, then] : archived_) {
       const ListedKey* now = listing.find(key);
-      if (now != nullptr && now->modified == then.modified) continue;
-      if (now == nullptr) changed.insert(key);
+      const EventId modified = now != nullptr ? now->modified : EventId{};
+      const auto known = compared_.find(key);
+      if (known != compared_.end() && known->second.modified == modified) continue;
+      fresh[key].modified = modified;
       reads.push_back({then.is_string ? "GET" : "DUMP", key});
       if (now != nullptr) reads.push_back({"PEXPIRETIME", key});
     }
-    const Expected<void> compared = call_each(
+    Expected<void> read = call_each(
         client_, reads, rollback_.patience,
         [&](size_t i, const resp::Value& reply) -> Expected<void> {
           const bool has_other_type = reply.is_error() && reply.text.starts_with("WRONGTYPE");
           if (reply.is_error() && !has_other_type) return refused_command(reads[i], reply);
-          if (has_other_type || !is_as_archived(reads[i], reply)) changed.insert(reads[i][1]);
+          fresh[reads[i][1]].differs |= has_other_type || !is_as_archived(reads[i], reply);
           return {};
         });
-    if (!compared) return tl::unexpected(compared.error());
-    return changed;
+    if (!read) return read;
+    for (const auto& [key, comparison] : fresh) compared_[key] = comparison;
+    return {};
+  }
+
+  // RESTORE would refuse only during the transaction. Without permission for CONFIG, it may.
+  Expected<void> check_sizes(const RollbackPlan& plan) {
+    const std::string* longest = nullptr;
+    uint64_t bytes = 0;
+    for (const client::Request& command : plan.commands) {
+      if (command[0] != "RESTORE" || archived_.at(command[1]).longest_bytes <= bytes) continue;
+      longest = &command[1];
+      bytes = archived_.at(command[1]).longest_bytes;
+    }
+    if (longest == nullptr) return {};
+    const auto option = client_.call({"CONFIG", "GET", "storage.max_value_bytes"});
+    if (!option && option.error().kind == client::ErrorKind::kNodeFailed)
+      return tl::unexpected(option.error());
+    if (!option || option->elements.size() != 2 ||
+        bytes <= parse_number<uint64_t>(option->elements[1].text).value_or(bytes))
+      return {};
+    return own_failure(
+        fmt::format("{} had an element of {} bytes: raise storage.max_value_bytes, or use --keep",
+                    printable(*longest), bytes));
   }
 
   bool is_as_archived(const client::Request& read, const resp::Value& reply) const {
@@ -96,17 +132,19 @@ class ArchivePlanner {
 
   client::Remote& client_;
   const PrefixRollback& rollback_;
-  std::string pattern_;
   ArchivedKeys archived_;
+  std::map<std::string, Comparison> compared_;  // so a further plan reads only what has changed
 };
 
 }  // namespace
 
 Result<RollbackPlanner> archive_planner(client::Remote& client, const PrefixRollback& rollback,
                                         ArchiveQuery query, const ReadArchive& read) {
-  if (Status asked = ask_cluster_and_time(client, rollback.patience, query); !asked) {
-    return tl::unexpected(asked.error());
-  }
+  const Expected<ClusterFacts> cluster =
+      cluster_facts(client.call_with_retries({"RAFT", "STATUS"}, now() + rollback.patience));
+  if (!cluster) return tl::unexpected(cluster.error());
+  query.cluster = cluster->id;
+  query.now = cluster->time;
   // The node may close a connection that is idle during a long replay.
   client.disconnect();
   Result<ArchivedKeys> archived = read(query);

@@ -4,20 +4,18 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 
 #include "base/clock.h"
-#include "base/event_id.h"
 #include "base/result.h"
 
 namespace kvorum::cli {
 
 struct ArchivedKey {
-  std::optional<EventId> modified;  // only if the archive is known to have the cluster's ids
-  UnixMillis deadline = 0;          // 0: none
+  UnixMillis deadline = 0;  // 0: none
   bool is_string = false;
-  std::string value;  // the string, or else what DUMP returns
+  std::string value;           // the string, or else what DUMP returns
+  uint64_t longest_bytes = 0;  // of a collection's elements
 };
 using ArchivedKeys = std::map<std::string, ArchivedKey>;
 

@@ -28,7 +28,7 @@ class HistoryPlanner {
         read_through_(target_) {}
 
   Expected<std::optional<RollbackPlan>> operator()() {
-    const Expected<KeyListing> listing = list_keys(client_, pattern_);
+    const Expected<KeyListing> listing = list_keys(client_, rollback_);
     if (!listing) return tl::unexpected(listing.error());
     if (target_.revision > listing->id.revision) {
       return own_failure(
@@ -53,8 +53,10 @@ class HistoryPlanner {
     const bool unchecked = read_through_.revision == 0;
     Expected<void> read =
         read_history_after(client_, pattern_, read_through_, [this](const HistoryEntry& entry) {
-          if (!rollback_.keeps(entry.key)) changed_[entry.key].add_later(entry);
-          read_through_ = last_change_ = entry.id;
+          read_through_ = entry.id;
+          if (rollback_.keeps(entry.key)) return true;
+          changed_[entry.key].add_later(entry);
+          last_change_ = entry.id;
           return true;
         });
     if (!read && read.error().kind == client::ErrorKind::kCompacted) {
@@ -72,7 +74,7 @@ class HistoryPlanner {
   Expected<void> read_earlier(const KeyListing& listing) {
     // Permissions may hide a change from the history, although the listing shows it.
     for (const auto& [key, now] : listing.keys) {
-      if (now.modified > target_ && !rollback_.keeps(key)) changed_.try_emplace(key);
+      if (now.modified > target_) changed_.try_emplace(key);
     }
     // Copies, so that a read that fails halfway can be repeated.
     std::map<std::string, KeyPast> open;
@@ -100,7 +102,7 @@ class HistoryPlanner {
   }
 
   Expected<std::optional<RollbackPlan>> plan_for(const KeyListing& listing) const {
-    RollbackPlan plan(pattern_, listing);
+    RollbackPlan plan(rollback_, listing);
     size_t obstacles = 0;
     for (const auto& [key, past] : changed_) {
       Result<std::vector<client::Request>> commands =

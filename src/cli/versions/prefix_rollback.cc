@@ -20,19 +20,35 @@ Expected<void> queue_plan(client::Remote& client, const RollbackPlan& plan, Mill
       return reply.is_error() ? refused_command(commands[i], reply) : Expected<void>();
     });
   };
-  const Expected<void> guarded = queue({plan.condition});
+  const Expected<void> guarded = queue(plan.conditions);
   return guarded ? queue(plan.commands) : guarded;
 }
 
 std::string shown_command(const client::Request& command) {
   constexpr size_t kPayloadPosition = 3;
-  std::string line = command[0];
-  for (size_t i = 1; i < command.size(); ++i) {
+  constexpr size_t kShownValueBytesMax = 4096;
+  std::string line = command[0] + " " + printable(command[1]);
+  for (size_t i = 2; i < command.size(); ++i) {
     const bool is_payload = command[0] == "RESTORE" && i == kPayloadPosition;
-    line +=
-        " " + (is_payload ? fmt::format("({} bytes)", command[i].size()) : printable(command[i]));
+    const bool is_shown = !is_payload && command[i].size() <= kShownValueBytesMax;
+    line += " " + (is_shown ? printable(command[i]) : fmt::format("({} bytes)", command[i].size()));
   }
   return line;
+}
+
+// `replies` are those of EXEC.
+Status require_no_error(const RollbackPlan& plan, const std::vector<resp::Value>& replies) {
+  size_t failed = 0;
+  for (size_t i = 0; i < plan.commands.size() && plan.conditions.size() + i < replies.size(); ++i) {
+    const resp::Value& reply = replies[plan.conditions.size() + i];
+    if (!reply.is_error()) continue;
+    report(refused_command(plan.commands[i], reply).value().message);
+    ++failed;
+  }
+  return failed == 0
+             ? ok()
+             : fail("{} of the rollback's commands have failed, and the others were executed",
+                    failed);
 }
 
 Status print_plan(const RollbackPlan& plan, const PrefixRollback& rollback) {
@@ -67,10 +83,8 @@ Status roll_back_prefix(client::Remote& client, const PrefixRollback& rollback,
       continue;
     }
     if (replies) {
-      const auto error = std::ranges::find_if(replies->elements, &resp::Value::is_error);
-      if (error == replies->elements.end()) return print_plan(**plan, rollback);
-      return fail("a command of the rollback has failed, and the others were executed: {}",
-                  error->text);
+      const Status executed = require_no_error(**plan, replies->elements);
+      return executed ? print_plan(**plan, rollback) : executed;
     }
     const client::Error& error = replies.error();
     // Not sent again, because that could overwrite what somebody has written after the first one.
@@ -83,8 +97,9 @@ Status roll_back_prefix(client::Remote& client, const PrefixRollback& rollback,
     }
     client::wait_readable({}, now() + kRollbackRetryPause);
   }
-  return fail("the keys under {} keep changing: stop their writers; nothing was changed",
-              printable(rollback.prefix));
+  return fail(
+      "the keys under {} keep changing: stop their writers, or use --keep; nothing was changed",
+      printable(rollback.prefix));
 }
 
 }  // namespace kvorum::cli

@@ -1,5 +1,8 @@
 #include "cli/versions/rollback_plan.h"
 
+#include <set>
+
+#include "base/key_selection.h"
 #include "cli/printing.h"
 #include "cli/versions/history.h"
 #include "client/event.h"
@@ -29,9 +32,21 @@ Expected<void> call_portion(client::Remote& client, const std::vector<client::Re
   return {};
 }
 
+client::Request condition_for(const KeyBounds& bounds, const KeyListing& listing) {
+  size_t count = 0;
+  EventId newest;
+  for (auto key = listing.keys.lower_bound(bounds.from);
+       key != listing.keys.end() && bounds.contains(key->first); ++key) {
+    ++count;
+    newest = std::max(newest, key->second.modified);
+  }
+  return {"CHECKALL", range_text(bounds), std::to_string(count), newest.to_string()};
+}
+
 }  // namespace
 
-Expected<KeyListing> list_keys(client::Remote& client, const std::string& pattern) {
+Expected<KeyListing> list_keys(client::Remote& client, const PrefixRollback& rollback) {
+  const std::string pattern = client::prefix_pattern(rollback.prefix);
   KeyListing listing;
   std::optional<std::string> after;
   while (true) {
@@ -46,6 +61,7 @@ Expected<KeyListing> list_keys(client::Remote& client, const std::string& patter
     };
     if (!after) listing.id = id_of(page->id);
     for (const client::Entry& entry : page->entries) {
+      if (rollback.keeps(entry.key)) continue;
       listing.keys[entry.key] = {id_of(entry.id), id_of(entry.created), entry.ttl_ms >= 0};
       listing.newest = std::max(listing.newest, id_of(entry.id));
     }
@@ -54,9 +70,14 @@ Expected<KeyListing> list_keys(client::Remote& client, const std::string& patter
   }
 }
 
-RollbackPlan::RollbackPlan(const std::string& pattern, const KeyListing& listing)
-    : condition{"CHECKALL", pattern, std::to_string(listing.keys.size()),
-                listing.newest.to_string()} {}
+RollbackPlan::RollbackPlan(const PrefixRollback& rollback, const KeyListing& listing) {
+  KeyBounds rest = KeySelection::of_glob(client::prefix_pattern(rollback.prefix)).bounds();
+  for (const std::string& kept : std::set(rollback.kept.begin(), rollback.kept.end())) {
+    if (kept > rest.from) conditions.push_back(condition_for({rest.from, kept}, listing));
+    rest.from = kept + '\0';
+  }
+  conditions.push_back(condition_for(rest, listing));
+}
 
 Expected<void> call_each(client::Remote& client, const std::vector<client::Request>& requests,
                          Millis timeout, const TakeReply& take) {

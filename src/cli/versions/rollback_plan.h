@@ -42,13 +42,14 @@ struct KeyListing {
   std::map<std::string, ListedKey> keys;
 };
 
-client::Expected<KeyListing> list_keys(client::Remote& client, const std::string& pattern);
+// Without the keys that are kept.
+client::Expected<KeyListing> list_keys(client::Remote& client, const PrefixRollback& rollback);
 
 struct RollbackPlan {
   // Without commands, for the keys of this listing.
-  RollbackPlan(const std::string& pattern, const KeyListing& listing);
+  RollbackPlan(const PrefixRollback& rollback, const KeyListing& listing);
 
-  client::Request condition;
+  std::vector<client::Request> conditions;  // for the ranges between the keys that are kept
   std::vector<client::Request> commands;
   size_t keys = 0;
 };

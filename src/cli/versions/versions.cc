@@ -138,7 +138,7 @@ int run_rollback(const Arguments& arguments, const ReadArchive& read) {
   std::string key;
   bool prefix = false;
   PrefixRollback rollback;
-  std::string archive;
+  std::vector<std::string> archives;  // a list, so that an empty name shows
   ClientOptions options;
   options.timeout = kHistoryTimeout;
   flags.require("name", &key, "The key, not a pattern");
@@ -147,17 +147,26 @@ int run_rollback(const Arguments& arguments, const ReadArchive& read) {
   flags.add("--prefix", &prefix, "Restore all keys that begin with the name, in one transaction");
   flags.add("--dry-run", &rollback.dry_run, "With --prefix: only print what would change");
   flags.add("--keep", &rollback.kept, "With --prefix: leave this key as it is; may be repeated");
-  flags.add("--archive", &archive,
+  flags.add("--archive", &archives,
             "With --prefix: take the old keys from this archive. Needs room for a copy of the data "
             "in TMPDIR");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
+  const std::string archive = archives.empty() ? "" : archives.front();
+  if (archives.size() != (archive.empty() ? 0 : 1))
+    return flags.refuse("--archive needs one folder");
   if (!prefix && (rollback.dry_run || !rollback.kept.empty() || !archive.empty())) {
     return flags.refuse("--archive, --dry-run and --keep need --prefix");
   }
   const std::optional<EventId> id = EventId::parse(rollback.moment);
   if (!id && archive.empty()) {
-    return flags.refuse(fmt::format("'{}' is not an id such as 42-0", rollback.moment));
+    return flags.refuse(
+        fmt::format("'{}' is not an id such as 42-0; a time needs --archive", rollback.moment));
+  }
+  for (const std::string& kept : rollback.kept) {
+    if (kept.starts_with(key)) continue;
+    return flags.refuse(fmt::format("--keep needs a whole key that begins with {}, not {}",
+                                    printable(key), printable(kept)));
   }
   Result<client::Remote> client = options.make_client();
   if (!client) return flags.refuse(client.error().message);

@@ -81,6 +81,7 @@ std::vector<Pair> describe(const raft::CoreStatus& status, NodeServices& node) {
        staleness ? std::to_string(*staleness / std::chrono::milliseconds(1)) : "unknown"},
       {"takeover_last_id", node.identity.takeover_last_id},
       {"takeover_last_time_ms", std::to_string(node.identity.takeover_last_time)},
+      {"cluster_time_ms", std::to_string(state.cluster_time.for_reads(node.clock.monotonic()))},
   };
 }
 

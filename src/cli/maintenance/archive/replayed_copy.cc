@@ -23,7 +23,7 @@ Status replay_in(const std::string& folder, const Base& base, Route& route, cons
   if (!store) return tl::unexpected(store.error());
   Status replayed = replay(route, **store, [&](UnixMillis stamp, const auto& events) -> Status {
     while (const auto signal = signals.next()) {
-      if (cli::asks_to_stop(*signal)) return fail("stopped by a signal");
+      if (cli::asks_to_stop(*signal) || *signal == SIGHUP) return fail("stopped by a signal");
     }
     return sink ? sink(stamp, events) : ok();
   });

@@ -1,41 +1,79 @@
 // `kvorum rollback`, with the part that reads the keys of a moment from an archive.
 
 #include <algorithm>
+#include <thread>
 
 #include "base/check.h"
 #include "cli/maintenance/archive/replayed_copy.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/maintenance/verify.h"
 #include "command/keys/dumped_types.h"
-#include "state/database.h"
+#include "rdb/codec.h"
 #include "storage/store/store_folder.h"
 
 namespace kvorum::maintenance::archive {
 namespace {
 
-// `has_ids`: an id of the view means the same change in the cluster.
-cli::ArchivedKeys keys_with_prefix(storage::View& view, const cli::ArchiveQuery& query,
-                                   bool has_ids) {
+constexpr cli::Millis kArchiverPatience{5000};
+constexpr cli::Millis kArchiverPoll{100};
+
+// nullopt if all its fields are due. `record` is no longer valid afterwards.
+std::optional<cli::ArchivedKey> archived_key(command::Keyspace& keys,
+                                             const storage::Record& record) {
+  cli::ArchivedKey key{.deadline = record.header.deadline,
+                       .is_string = record.header.type == storage::ValueType::kString,
+                       .value = {}};
+  if (key.is_string) {
+    key.value = record.value;
+    return key;
+  }
+  std::string unused;
+  resp::ReplyWriter unbounded(unused, resp::Protocol::kResp2);
+  std::optional<std::string> payload = command::dump(keys, record, unbounded);
+  CHECK(!unbounded.incomplete(), "a dump without limits was left out");
+  if (!payload) return std::nullopt;
+  key.value = std::move(*payload);
+  if (const std::optional<rdb::Value> value = rdb::decode(key.value)) {
+    rdb::for_each_string(*value, [&key](std::string_view element) {
+      key.longest_bytes = std::max<uint64_t>(key.longest_bytes, element.size());
+    });
+  }
+  return key;
+}
+
+cli::ArchivedKeys keys_with_prefix(storage::View& view, const cli::ArchiveQuery& query) {
   command::Keyspace keys(view, query.now, 0);
   cli::ArchivedKeys found;
   keys.keys().for_each(
       query.database, query.prefix, [&](std::string_view name, const storage::Record& stored) {
         if (keys.due(stored.header)) return true;
-        const std::string key(name);
-        const storage::Record record = keys.keys().whole(stored);
-        const storage::KeyHeader header = record.header;
-        const bool is_string = header.type == storage::ValueType::kString;
-        std::string unused;
-        resp::ReplyWriter unbounded(unused, resp::Protocol::kResp2);
-        std::optional<std::string> value =
-            is_string ? std::string(record.value) : command::dump(keys, record, unbounded);
-        CHECK(!unbounded.incomplete(), "a dump without limits was left out");
-        if (!value) return true;
-        found[key] = {has_ids ? std::optional(header.modified) : std::nullopt, header.deadline,
-                      is_string, std::move(*value)};
+        std::string copied_name(name);
+        std::optional<cli::ArchivedKey> key = archived_key(keys, keys.keys().whole(stored));
+        if (key) found.emplace(std::move(copied_name), std::move(*key));
         return true;
       });
   return found;
+}
+
+// The moment may be so recent that the archiver has yet to copy it.
+Result<std::vector<Strand>> strands_with(const std::string& folder, const Moment& moment) {
+  if (!is_archive(folder))
+    return fail("{} is not an archive: give a folder that 'kvorum backup --archive' writes",
+                folder);
+  for (const cli::Deadline deadline = cli::now() + kArchiverPatience;;
+       std::this_thread::sleep_for(kArchiverPoll)) {
+    Result<std::vector<Strand>> strands = read_strands(folder);
+    if (!strands || strands->empty() || !strands->back().head) return strands;
+    const auto reaches = [&moment](const Strand& strand) {
+      return is_known_to_reach(strand, moment);
+    };
+    if (std::ranges::any_of(*strands, reaches)) return strands;
+    if (cli::now() < deadline) continue;
+    cli::report(
+        fmt::format("the archive ends at {}. If that is too early, check that its archiver runs",
+                    time_text(strands->back().head->time)));
+    return strands;
+  }
 }
 
 // After a takeover or a restore, the archive has strands of the cluster and of its predecessor.
@@ -55,21 +93,22 @@ Status require_cluster(const std::vector<Strand>& strands, const Strand& chosen,
 Result<cli::ArchivedKeys> read_archived_keys(const cli::ArchiveQuery& query) {
   const Result<Moment> moment = parse_moment(query.moment, SystemClock().wall_ms());
   if (!moment) return tl::unexpected(moment.error());
-  const auto strands = read_strands(storage::without_trailing_slash(query.folder));
+  if (moment->kind == Moment::Kind::kEnd) {
+    return fail("'now' would undo what the archive has yet to copy: give the last good id or time");
+  }
+  const auto strands = strands_with(storage::without_trailing_slash(query.folder), *moment);
   if (!strands) return tl::unexpected(strands.error());
   const Result<Starts> starts = find_starts(*strands, *moment);
   if (!starts) return tl::unexpected(starts.error());
   const Strand& strand = *starts->strand;
   if (Status own = require_cluster(*strands, strand, query); !own)
     return tl::unexpected(own.error());
-  const bool has_ids = strand.cluster == query.cluster && strand.number == strands->back().number;
   for (size_t number = 0;; ++number) {
     const Base& base = *starts->bases[number];
-    Route route(strand, base, *moment);
+    Route route(strand, base, *moment, "");
     cli::ArchivedKeys keys;
-    const Status read = with_replayed_copy(base, route, {}, [&](storage::View& view) {
-      keys = keys_with_prefix(view, query, has_ids);
-    });
+    const Status read = with_replayed_copy(
+        base, route, {}, [&](storage::View& view) { keys = keys_with_prefix(view, query); });
     if (read) return keys;
     if (number + 1 == starts->bases.size() || verify_backup(base.backup))
       return tl::unexpected(read.error());

@@ -13,12 +13,6 @@ bool leads_to(const replica::Backup& base, const Moment& moment) {
   return moment.before ? base.revision < moment.id.revision : base.revision <= moment.id.revision;
 }
 
-bool is_known_to_reach(const Strand& strand, const Moment& moment) {
-  if (!strand.head || moment.kind == Moment::Kind::kEnd) return false;
-  if (moment.kind == Moment::Kind::kTime) return moment.last_time() <= strand.head->time;
-  return moment.id.revision <= strand.head->revision;
-}
-
 std::vector<const Base*> bases_for(const Strand& strand, const Moment& moment) {
   std::vector<const Base*> bases;
   for (const Base& base : strand.bases) {
@@ -76,6 +70,12 @@ uint64_t percent_between(uint64_t from, uint64_t at, uint64_t to) {
 
 }  // namespace
 
+bool is_known_to_reach(const Strand& strand, const Moment& moment) {
+  if (!strand.head || moment.kind == Moment::Kind::kEnd) return false;
+  if (moment.kind == Moment::Kind::kTime) return moment.last_time() <= strand.head->time;
+  return moment.id.revision <= strand.head->revision;
+}
+
 Result<Starts> find_starts(const std::vector<Strand>& strands, const Moment& moment) {
   Starts best;
   std::set<std::string> clusters;
@@ -126,9 +126,8 @@ Result<std::optional<ArchivedEntry>> Route::next() {
 
 tl::unexpected<Error> Route::refusal(const Error& why, std::optional<EventId> last) const {
   std::vector<std::string> ways;
-  if (complete_to_ >= base_.backup.taken_ms) ways.push_back("--until " + time_text(complete_to_));
-  if (last && last->revision > base_.backup.revision)
-    ways.push_back("--until " + last->to_string());
+  if (complete_to_ >= base_.backup.taken_ms) ways.push_back(flag_ + time_text(complete_to_));
+  if (last && last->revision > base_.backup.revision) ways.push_back(flag_ + last->to_string());
   if (ways.empty()) ways.push_back("the base backup " + base_.folder.string());
   return fail("can't reach {}: {}. The last moment before it that can be restored: {}",
               goal_.text(), why.message, fmt::join(ways, " or "));
