@@ -72,6 +72,10 @@ class WrongPages(unittest.TestCase):
     def test_a_command_that_fails(self):
         self.finds("```sh\ntrue\nfalse\ntrue\n```\n", "failed: false")
 
+    def test_a_command_that_would_reach_another_server(self):
+        self.finds("```sh\necho kvorum log key\n```\n", "needs --nodes")
+        run("```sh\necho kvorum log key \\\n  --nodes 127.0.0.1:6379\n```\n")
+
     def test_an_error_that_the_page_does_not_show(self):
         self.finds("```sh\necho '(error) ERR'\n```\n", "(error) ERR")
 

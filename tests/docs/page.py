@@ -44,6 +44,10 @@ END = re.compile(r"\036(\d+)\036\n")
 # What a terminal no longer shows, because the program went back to the beginning of the line.
 OVERWRITTEN = re.compile(r"[^\n]*\r(?=[^\r\n])")
 FAILED = re.compile(r"\035(.*?)\035")
+# A subcommand that would connect to the real port 6379, which is not the page's own.
+WITHOUT_NODES = re.compile(
+    r"\bkvorum (register|watch|log|rollback|import|check-dns|backup|takeover) (?!.*--nodes).*"
+)
 
 
 class Mismatch(Exception):
@@ -225,6 +229,8 @@ class Page:
     def run_block(self, kind, content, notes, expected):
         if "skip" in notes or (kind in PROGRAMS and not self.has_client(kind)):
             return
+        if command := WITHOUT_NODES.search(content.replace("\\\n", " ")):
+            raise Mismatch(f"needs --nodes to reach the page's own node: {command[0]}")
         content = self.typed(content)
         if "terminal" in notes:
             self.terminal(notes["terminal"]).begin(content)
