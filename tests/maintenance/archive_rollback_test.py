@@ -133,6 +133,29 @@ class Rollback(ArchiveCase):
             self.roll_back(good, node=other, source=self.strands()[0])
             self.assertEqual(client.call("GET", "c/a"), b"staging")
 
+    def test_an_id_that_only_an_earlier_cluster_has_is_refused(self):
+        earlier = self.start()
+        staging = self.run_all("SET c/a staging")
+        self.wait_archived(self.node)
+        earlier.stop()
+        self.node = self.enterContext(harness.running("kvorum"))
+        for _ in range(3):
+            call(self.node, "SET", "c/a", "production")
+        self.start()
+        self.assertIn(str(self.strands()[0]), self.roll_back(staging, status=1))
+        self.assertEqual(call(self.node, "GET", "c/a"), b"production")
+
+    def test_a_key_that_has_grown_too_large_for_a_reply_is_replaced(self):
+        self.start()
+        good, before = self.run_all("RPUSH c/list a"), self.state()
+        for _ in range(200):
+            self.call("RPUSH", "c/list", os.urandom(100_000))
+        self.call("CONFIG", "SET", "server.max_pending_bytes", 32 << 20)
+        with self.assertRaisesRegex(harness.ReplyError, "read less at once"):
+            self.call("DUMP", "c/list")
+        self.roll_back(good)
+        self.assertEqual(self.state(), before)
+
     def test_refusals_change_nothing(self):
         self.run_all("SET c/a 0; MSET c/a 1 c/hidden 1")
         self.start()

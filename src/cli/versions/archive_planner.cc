@@ -37,6 +37,12 @@ client::Request writing_command(const std::string& key, const ArchivedKey& then)
   return {"SET", key, then.value, "PXAT", deadline};
 }
 
+// The key has another type, or has grown too large for a reply. It can still be replaced.
+bool is_due_to_value(const resp::Value& error) {
+  return error.text.starts_with("WRONGTYPE") ||
+         error.text.starts_with("ERR the reply would take more than");
+}
+
 class ArchivePlanner {
  public:
   ArchivePlanner(client::Remote& client, const PrefixRollback& rollback, ArchivedKeys archived)
@@ -90,15 +96,12 @@ class ArchivePlanner {
       reads.push_back({then.is_string ? "GET" : "DUMP", key});
       if (now != nullptr) reads.push_back({"PEXPIRETIME", key});
     }
-    Expected<void> read = call_each(
-        client_, reads, rollback_.patience,
-        [&](size_t i, const resp::Value& reply) -> Expected<void> {
-          const bool has_other_type = reply.is_error() && reply.text.starts_with("WRONGTYPE");
-          if (reply.is_error() && !has_other_type) return refused_command(reads[i], reply);
-          fresh[reads[i][1]].differs |= has_other_type || !is_as_archived(reads[i], reply);
-          return {};
-        });
-    if (!read) return read;
+    const auto take = [&](size_t i, const resp::Value& reply) -> Expected<void> {
+      if (reply.is_error() && !is_due_to_value(reply)) return refused_command(reads[i], reply);
+      fresh[reads[i][1]].differs |= reply.is_error() || !is_as_archived(reads[i], reply);
+      return {};
+    };
+    if (auto read = call_each(client_, reads, rollback_.patience, take); !read) return read;
     for (const auto& [key, comparison] : fresh) compared_[key] = comparison;
     return {};
   }

@@ -55,39 +55,30 @@ cli::ArchivedKeys keys_with_prefix(storage::View& view, const cli::ArchiveQuery&
   return found;
 }
 
+// An archive keeps the strands of earlier clusters, whose ids may stand for other data.
+bool is_meant(const Strand& strand, const cli::ArchiveQuery& query) {
+  std::error_code error;
+  return strand.cluster == query.cluster || fs::equivalent(strand.folder, query.folder, error);
+}
+
 // The moment may be so recent that the archiver has yet to copy it.
-Result<std::vector<Strand>> strands_with(const std::string& folder, const Moment& moment) {
+Result<std::vector<Strand>> strands_with(const cli::ArchiveQuery& query, const Moment& moment) {
+  const std::string folder = storage::without_trailing_slash(query.folder);
   if (!is_archive(folder))
     return fail("{} is not an archive: give a folder that 'kvorum backup --archive' writes",
                 folder);
   for (const cli::Deadline deadline = cli::now() + kArchiverPatience;;
        std::this_thread::sleep_for(kArchiverPoll)) {
     Result<std::vector<Strand>> strands = read_strands(folder);
-    if (!strands || strands->empty() || !strands->back().head) return strands;
-    const auto reaches = [&moment](const Strand& strand) {
-      return is_known_to_reach(strand, moment);
-    };
-    if (std::ranges::any_of(*strands, reaches)) return strands;
+    if (!strands || strands->empty()) return strands;
+    const Strand& last = strands->back();
+    if (!last.head || !is_meant(last, query) || is_known_to_reach(last, moment)) return strands;
     if (cli::now() < deadline) continue;
     cli::report(
         fmt::format("the archive ends at {}. If that is too early, check that its archiver runs",
-                    time_text(strands->back().head->time)));
+                    time_text(last.head->time)));
     return strands;
   }
-}
-
-// After a takeover or a restore, the archive has strands of the cluster and of its predecessor.
-Status require_cluster(const std::vector<Strand>& strands, const Strand& chosen,
-                       const cli::ArchiveQuery& query) {
-  std::error_code error;
-  if (std::ranges::count(strands, query.cluster, &Strand::cluster) > 0 ||
-      fs::equivalent(chosen.folder, query.folder, error)) {
-    return ok();
-  }
-  return fail(
-      "the archive is of cluster {}, but the nodes belong to {}. To use it all the same, give the "
-      "folder {}",
-      chosen.cluster, query.cluster, chosen.folder.string());
 }
 
 Result<cli::ArchivedKeys> read_archived_keys(const cli::ArchiveQuery& query) {
@@ -96,13 +87,17 @@ Result<cli::ArchivedKeys> read_archived_keys(const cli::ArchiveQuery& query) {
   if (moment->kind == Moment::Kind::kEnd) {
     return fail("'now' would undo what the archive has yet to copy: give the last good id or time");
   }
-  const auto strands = strands_with(storage::without_trailing_slash(query.folder), *moment);
+  const auto strands = strands_with(query, *moment);
   if (!strands) return tl::unexpected(strands.error());
   const Result<Starts> starts = find_starts(*strands, *moment);
   if (!starts) return tl::unexpected(starts.error());
   const Strand& strand = *starts->strand;
-  if (Status own = require_cluster(*strands, strand, query); !own)
-    return tl::unexpected(own.error());
+  if (!is_meant(strand, query)) {
+    return fail(
+        "the archive has {} only of cluster {}, but the nodes belong to {}. To use that all the "
+        "same, as after a takeover or a restore, give the folder {}",
+        moment->text(), strand.cluster, query.cluster, strand.folder.string());
+  }
   for (size_t number = 0;; ++number) {
     const Base& base = *starts->bases[number];
     Route route(strand, base, *moment, "");
