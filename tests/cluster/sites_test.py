@@ -5,8 +5,11 @@ import contextlib
 import itertools
 import os
 import pathlib
+import select
+import socketserver
 import subprocess
 import sys
+import threading
 import time
 import unittest
 import urllib.request
@@ -23,6 +26,7 @@ from workload import Load  # noqa: E402
 # What the manual recommends for voters in several sites.
 SPREAD = ["--raft.election-timeout-ms", "1000", "--raft.heartbeat-interval-ms", "100"]
 SECRET = ["--raft.secret", "a secret of the members"]
+PROMISE_SECONDS = 120
 
 
 def wait(condition, what):
@@ -74,6 +78,23 @@ def takeover(node, *flags):
         timeout=3 * WAIT_SECONDS,
         preexec_fn=harness.die_with_parent,
     )
+
+
+class LosesConfirmation(socketserver.BaseRequestHandler):
+    """Relays to `server.node`, but answers RAFT TAKEOVER YES itself."""
+
+    def handle(self):
+        with harness.Client(self.server.node.port) as node:
+            while True:
+                sender = select.select([self.request, node.socket], [], [])[0][0]
+                if not (data := sender.recv(65536)):
+                    return
+                if sender is node.socket:
+                    self.request.sendall(data)
+                elif data.endswith(b"YES\r\n"):
+                    self.request.sendall(b"-UNCERTAIN the node may be taking over\r\n")
+                else:
+                    node.send_raw(data)
 
 
 class SitesCase(MembershipCase):
@@ -327,6 +348,10 @@ class Takeover(SitesCase):
         self.assertIn("was chosen", takeover(others[0], "--yes").stderr)
         for node in others:
             node.restart()
+        self.assertIn("was chosen", takeover(others[0], "--yes").stderr)
+        for node in others:
+            os.utime(node.folder / "data/follows", (time.time() - PROMISE_SECONDS,) * 2)
+            node.restart()
         self.assertEqual(takeover(others[0], "--yes").returncode, 0)
         first.launch()
         self.assertEqual(cluster.wait_removed(first), REMOVED_STATUS)
@@ -351,6 +376,7 @@ class Takeover(SitesCase):
                 lambda node=node: "different clusters" in takeover(node, "--yes").stderr,
                 "the abandoned takeover is named",
             )
+        self.assertIn(f"{first.id} in ", takeover(others[0]).stderr)
         first.kill()
         for node in others:
             node.restart()
@@ -440,6 +466,16 @@ class Takeover(SitesCase):
         self.assertEqual(command.returncode, 1)
         done = takeover(asked, "--yes")
         self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_the_command_ends_if_an_uncertain_takeover_has_not_begun(self):
+        _, east, west = self.sites(1, 1)
+        self.lose(east, west)
+        with socketserver.TCPServer(("127.0.0.1", 0), LosesConfirmation) as relay:
+            relay.node, relay.port = west[0], relay.server_address[1]
+            threading.Thread(target=relay.handle_request, daemon=True).start()
+            done = takeover(relay, "--yes")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("has not begun", done.stderr)
 
 
 if __name__ == "__main__":

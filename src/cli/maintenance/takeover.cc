@@ -85,7 +85,7 @@ bool has_given_up(client::Remote& node, const std::string& former, const std::st
 }
 
 // Returns RAFT STATUS of a node that is up to date in the new cluster. `chosen` is the id of its
-// leader, or empty if the reply that names it was lost.
+// leader.
 Result<ReplyFields> await_new_cluster(client::Remote& node, const std::string& former,
                                       const std::string& chosen, cli::Deadline deadline) {
   bool has_explained = false;
@@ -99,16 +99,16 @@ Result<ReplyFields> await_new_cluster(client::Remote& node, const std::string& f
     if (cli::now() < survey_at) continue;
     if (has_given_up(node, former, chosen)) {
       return fail(
-          "node {} has given up the takeover, and nothing was changed. Correct what its log "
+          "node {} has given up the takeover, or has not begun it. Correct anything that its log "
           "names, and run this command again",
           chosen);
     }
     survey_at = cli::now() + kSurveyEvery;
     if (std::exchange(has_explained, true)) continue;
     cli::report(fmt::format(
-        "waiting for {} to restart, and for the others to copy its data. If it has stopped, read "
-        "its log and start it again",
-        chosen.empty() ? "the most advanced node" : "node " + chosen));
+        "waiting for node {} to restart, and for the others to copy its data. If it has stopped, "
+        "read its log and start it again",
+        chosen));
   }
   return fail("the new cluster has no leader yet: read the log of the most advanced node");
 }
@@ -129,23 +129,26 @@ Status await_voters(client::Remote& node, const std::string& site, cli::Deadline
 Status perform_takeover(client::Remote& node, cli::Deadline deadline) {
   auto before = call_raft(node, {"RAFT", "STATUS"});
   if (!before) return tl::unexpected(before.error());
-  auto plan = call_raft(node, {"RAFT", "TAKEOVER", "YES"});
-  if (plan) {
+  // The preview stands in for a reply that is lost, as when this node is the one that restarts.
+  auto plan = call_raft(node, {"RAFT", "TAKEOVER"});
+  if (!plan) return tl::unexpected(plan.error());
+  if (auto begun = call_raft(node, {"RAFT", "TAKEOVER", "YES"})) {
+    plan = std::move(begun);
     print_takeover_plan(*plan);
-  } else if (plan.error().is_reply() && plan.error().kind != client::ErrorKind::kUncertain) {
-    return tl::unexpected(plan.error());
+  } else if (begun.error().is_reply() && begun.error().kind != client::ErrorKind::kUncertain) {
+    return tl::unexpected(begun.error());
   } else {
-    cli::report(plan.error().message);
+    cli::report(begun.error().message);
   }
   Result<ReplyFields> status =
-      await_new_cluster(node, (*before)["cluster"], plan ? (*plan)["leader"] : "", deadline);
+      await_new_cluster(node, (*before)["cluster"], (*plan)["leader"], deadline);
   if (!status) return tl::unexpected(status.error());
   print_now(fmt::format(
       "Cluster {} has taken over, with everything up to event {} at {}.\n"
       "Writes that were acknowledged later are lost. Make sure that the old site stays down.",
       (*status)["cluster"], (*status)["takeover_last_id"],
       time_in(*status, "takeover_last_time_ms")));
-  if (!plan || (*plan)["then_move_to"].empty()) return ok();
+  if ((*plan)["then_move_to"].empty()) return ok();
   return await_voters(node, (*plan)["then_move_to"], deadline);
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <future>
 #include <utility>
 
@@ -57,7 +58,7 @@ bool TakeoverAnswers::drain() {
       const Status agreed = answer(question->words);
       question->answer(agreed.has_value(), agreed ? "OK" : agreed.error().message);
     } else if (auto* invitation = std::get_if<Invitation>(&task)) {
-      if (invitation->established || has_promised(invitation->lineage.founder))
+      if (invitation->established || stored_promise() == invitation->lineage.founder)
         restart(std::move(*invitation));
     }
   }
@@ -76,13 +77,27 @@ std::string TakeoverAnswers::promise_text(raft::NodeId leader) const {
 }
 
 // A promise ends with the next one, and when the log grows: then the cluster has gone on after all.
-bool TakeoverAnswers::has_promised(raft::NodeId leader) const {
+std::optional<raft::NodeId> TakeoverAnswers::stored_promise() const {
   const std::string text = config::read_file(promise_path(context_.folder.path())).value_or("");
   NamedValues values = named_values(without_checksum(text).value_or(""));
   const raft::EntryId last{raft::Term(parse_number<uint64_t>(values["term"]).value_or(0)),
                            raft::Index(parse_number<uint64_t>(values["index"]).value_or(0))};
-  return values["cluster"] == context_.folder.cluster() &&
-         parse_number<uint64_t>(values["leader"]) == leader.value() && own_last() <= last;
+  const std::optional<uint64_t> leader = parse_number<uint64_t>(values["leader"]);
+  if (!leader || values["cluster"] != context_.folder.cluster() || own_last() > last)
+    return std::nullopt;
+  return raft::NodeId(*leader);
+}
+
+// A restart must not shorten a promise. Only the file's time tells how much of it is left.
+void TakeoverAnswers::recall_promise() {
+  const std::optional<raft::NodeId> leader = stored_promise();
+  std::error_code error;
+  const auto made = std::filesystem::last_write_time(promise_path(context_.folder.path()), error);
+  if (!leader || error) return;
+  const auto age = std::chrono::floor<std::chrono::seconds>(
+      std::filesystem::file_time_type::clock::now() - made);
+  promised_to_ = *leader;
+  promised_until_ = clock_.monotonic() + kPromiseLasts - std::clamp(age, {}, kPromiseLasts);
 }
 
 raft::EntryId TakeoverAnswers::own_last() const {
@@ -129,6 +144,7 @@ Status TakeoverAnswers::answer(const std::vector<std::string>& words) {
   if (!plan || plan->cluster != context_.folder.cluster() || context_.hears_leader()) {
     return fail("ERR node {} has a leader by now", self);
   }
+  if (promised_to_ == raft::NodeId()) recall_promise();
   const Monotonic now = clock_.monotonic();
   const auto seconds_until = [now](Monotonic end) {
     return (end - now) / std::chrono::seconds(1) + 1;

@@ -69,7 +69,8 @@ class TakeoverAnswers final : private Stage {
   raft::EntryId own_last() const;
   Status answer(const std::vector<std::string>& words);
   std::string promise_text(raft::NodeId leader) const;
-  bool has_promised(raft::NodeId leader) const;
+  std::optional<raft::NodeId> stored_promise() const;
+  void recall_promise();
   void restart(std::optional<Invitation> invitation);
 
   const Context context_;

@@ -1,6 +1,7 @@
 #include "node/recovery/takeover_plan.h"
 
 #include <algorithm>
+#include <map>
 #include <sstream>
 #include <utility>
 
@@ -13,6 +14,25 @@
 #include "replica/members/membership.h"
 
 namespace kvorum::server {
+
+namespace {
+
+Status require_one_cluster(std::span<const Standing> standings) {
+  std::map<std::string, std::vector<raft::NodeId>> nodes_in;
+  for (const Standing& standing : standings) nodes_in[standing.cluster].push_back(standing.node);
+  if (nodes_in.size() <= 1) return ok();
+  std::vector<std::string> groups;
+  groups.reserve(nodes_in.size());
+  for (const auto& [cluster, nodes] : nodes_in)
+    groups.push_back(fmt::format("{} in {}", fmt::join(nodes, ", "), cluster));
+  return fail(
+      "ERR the nodes are in different clusters ({}), so a takeover is under way or was abandoned. "
+      "If this lasts, leave only the nodes of the cluster that clients last wrote to running, and "
+      "repeat the command on one of them",
+      fmt::join(groups, "; "));
+}
+
+}  // namespace
 
 std::string Standing::encode() const {
   std::string bytes;
@@ -89,14 +109,7 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
         "without a loss",
         standing.node);
   }
-  for (const Standing& standing : standings) {
-    if (standing.cluster == standings.front().cluster) continue;
-    return fail(
-        "ERR nodes {} and {} are in different clusters, so a takeover is under way or was "
-        "abandoned. If this lasts, stop the node that it had chosen, and repeat the command on "
-        "another",
-        standings.front().node, standing.node);
-  }
+  if (Status one = require_one_cluster(standings); !one) return tl::unexpected(one.error());
   const Standing* best = most_advanced(standings, site);
   if (best == nullptr) return fail("ERR no member that answers has data: restore a backup");
   const raft::Configuration& configuration = best->configuration;
