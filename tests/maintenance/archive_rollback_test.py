@@ -150,7 +150,7 @@ class Rollback(ArchiveCase):
         good, before = self.run_all("RPUSH c/list a"), self.state()
         for _ in range(200):
             self.call("RPUSH", "c/list", os.urandom(100_000))
-        self.call("CONFIG", "SET", "server.max_pending_bytes", 32 << 20)
+        self.call("CONFIG", "SET", "maxmemory-clients", 32 << 20)
         with self.assertRaisesRegex(harness.ReplyError, "read less at once"):
             self.call("DUMP", "c/list")
         self.roll_back(good)
