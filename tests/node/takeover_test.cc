@@ -46,7 +46,7 @@ TEST(TakeoverPlan, IsRefusedWhileTheClusterCanGoOn) {
   standings.pop_back();
   EXPECT_EQ(refusal_of_takeover(standings), "planned");
   standings[1].cluster = "another";
-  EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("4 and 1 are in different"));
+  EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("(1 in another; 4 in c)"));
   standings[1].hears_leader = true;
   EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("has a leader"));
 }
