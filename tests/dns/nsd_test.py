@@ -3,6 +3,7 @@
 
 Its refresh timers are set to a day, so only a NOTIFY can make it ask for a change."""
 
+import contextlib
 import re
 import shutil
 import subprocess
@@ -25,6 +26,17 @@ STALE_ZONE = """$ORIGIN {name}.
 @ 30 NS localhost.
 host-2 30 A 10.9.9.9
 """
+
+
+class Secondary(lookups.Resolver):
+    def ask(self, *question, **options):
+        """NSD drops its connections whenever it loads a zone."""
+
+        def reply():
+            with contextlib.suppress(ConnectionError, EOFError):
+                return lookups.Resolver.ask(self, *question, **options)
+
+        return lookups.wait(reply, "NSD answers")
 
 
 def transfer_sizes(log):
@@ -152,7 +164,7 @@ def follow_with_signatures(secondary):
 
 def main():
     harness.require_program(lookups.NSD)
-    checks, secondary = harness.Checks(), lookups.Resolver(lookups.free_port())
+    checks, secondary = harness.Checks(), Secondary(lookups.free_port())
     flags = ["--dns.zones", "example.com", "--dns.secondaries", f"{HOST}:{secondary.port}"]
     peer_port = harness.free_port()
     with lookups.serving(*flags, "--peer-port", str(peer_port)) as (server, client, primary):

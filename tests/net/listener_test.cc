@@ -67,14 +67,14 @@ TEST_F(ListenerTest, AcceptsOnAFreeIpv4Port) {
 TEST_F(ListenerTest, AcceptsOnIpv6AndLeavesIpv4Alone) {
   auto six = open("[::1]:0");
   KVORUM_NEEDS(six, "IPv6: " + six.error().message);
-  uint16_t port = (*six)->port();
-  auto four = open(fmt::format("127.0.0.1:{}", port));
-  EXPECT_TRUE(four);
-  Fd client = connect_to({"::1", port, ""});
+  Fd client = connect_to({"::1", (*six)->port(), ""});
   EXPECT_EQ(accepted().peer(), fmt::format("[::1]:{}", local_port(client.get())));
-  auto both = open("[::]:0");
-  ASSERT_TRUE(both);
-  EXPECT_TRUE(open(fmt::format("*:{}", (*both)->port())));
+  // IPv4 chooses the port, because other programs hold far more ports there.
+  for (const auto& [ipv4, ipv6] : {std::pair("127.0.0.1", "[::1]"), std::pair("*", "[::]")}) {
+    auto four = open(fmt::format("{}:0", ipv4));
+    ASSERT_TRUE(four);
+    EXPECT_TRUE(open(fmt::format("{}:{}", ipv6, (*four)->port()))) << ipv6;
+  }
 }
 
 TEST_F(ListenerTest, LooksUpHostNames) {
