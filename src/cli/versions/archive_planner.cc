@@ -6,6 +6,7 @@
 #include "base/parse_number.h"
 #include "cli/printing.h"
 #include "cli/versions/history.h"
+#include "client/error.h"
 
 namespace kvorum::cli {
 
@@ -39,7 +40,7 @@ client::Request writing_command(const std::string& key, const ArchivedKey& then)
 
 // The key has another type, or has grown too large for a reply. It can still be replaced.
 bool is_due_to_value(const resp::Value& error) {
-  return error.text.starts_with("WRONGTYPE") ||
+  return client::classify(error.text).kind == client::ErrorKind::kWrongType ||
          error.text.starts_with("ERR the reply would take more than");
 }
 
