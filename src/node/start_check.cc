@@ -1,11 +1,15 @@
 #include "node/start_check.h"
 
+#include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <filesystem>
 
+#include "config/text.h"
 #include "frontend/dns/settings.h"
 #include "net/address.h"
 #include "net/fd.h"
@@ -13,6 +17,7 @@
 #include "node/folder/data_folder.h"
 #include "node/peers/own_address.h"
 #include "node/ports/http_port.h"
+#include "node/recovery/force_new_cluster.h"
 #include "server/client/users.h"
 #include "server/commands/command_rows.h"
 
@@ -34,11 +39,36 @@ Status check_writable(std::string_view option, const std::string& path, MissingF
     place = place.parent_path();
   }
   const bool is_folder = fs::is_directory(place, error);
-  if (::access(place.c_str(), W_OK) != 0) {
+  if (::faccessat(AT_FDCWD, place.c_str(), W_OK, AT_EACCESS) != 0) {
     return fail("{}: can't write to {}: {}", option, place.string(), net::errno_text(errno));
   }
   if (is_folder == (!exists || option == "node.data_dir")) return ok();
   return fail("{}: {} is {} folder", option, place.string(), is_folder ? "a" : "not a");
+}
+
+// A start makes the folders of the log and of the data before it creates any other file.
+MissingFolders folders_above(const std::string& file, const Config& config) {
+  const std::filesystem::path folder = config::whole_path(file).parent_path();
+  for (const std::string& path : {config.log.file, config.node.data_dir}) {
+    const std::filesystem::path made = config::whole_path(path);
+    if (std::ranges::mismatch(folder, made).in1 == folder.end()) return MissingFolders::kAreMade;
+  }
+  return MissingFolders::kFail;
+}
+
+Status check_data_folder(const std::string& path) {
+  return check_writable("node.data_dir", path, MissingFolders::kAreMade).and_then([&path] {
+    // A start completes an interrupted takeover, which DataFolder::check() would refuse.
+    std::error_code error;
+    return std::filesystem::exists(takeover_path(path), error) ? ok() : DataFolder::check(path);
+  });
+}
+
+// Released systemd units pass --data-dir to the start but not to the check. That flag replaces the
+// default, and also a folder in the file. systemd sets the variable for those units.
+bool start_may_use_another_folder(const Config& config) {
+  return config.node.data_dir == Config().node.data_dir ||
+         std::getenv("STATE_DIRECTORY") != nullptr;
 }
 
 Status check_address(const std::string& host) {
@@ -53,7 +83,8 @@ Status check_address(const std::string& host) {
   return fail("can't listen on {}: {}", host, net::errno_text(error));
 }
 
-Status check_addresses(std::string_view option, const std::vector<std::string>& hosts) {
+Status check_addresses(std::string_view option, const std::vector<std::string>& hosts,
+                       bool needs_one = true) {
   bool listens = false;
   for (const std::string& host : hosts) {
     const bool optional = host.starts_with('-');
@@ -61,10 +92,17 @@ Status check_addresses(std::string_view option, const std::vector<std::string>& 
     if (!usable && !optional) return fail("{}: {}", option, usable.error().message);
     listens |= usable.has_value();
   }
-  return listens ? ok() : fail("{} has no address of this machine", option);
+  return listens || !needs_one ? ok() : fail("{} has no address of this machine", option);
 }
 
-// Ports with other addresses may have the same number.
+// Without other members, a unix socket is enough.
+bool needs_tcp(const Config& config) {
+  return config.server.unix_socket.empty() || config.raft.peer_port != 0 ||
+         !listed_addresses(config).empty();
+}
+
+// Ports with other addresses may have the same number. As in a start, each port in turn takes the
+// first free address of a host.
 Status check_ports_differ(const Config& config) {
   struct Port {
     std::string_view option;
@@ -83,22 +121,29 @@ Status check_ports_differ(const Config& config) {
     std::string address;  // with the port
     uint16_t number;
     bool on_all() const { return address.starts_with("0.0.0.0:") || address.starts_with("[::]:"); }
+    bool collides_with(const Listener& other) const {
+      return number == other.number && family == other.family &&
+             (address == other.address || on_all() || other.on_all());
+    }
   };
   std::vector<Listener> listeners;
   for (const auto& [option, number, hosts] : ports) {
     for (const std::string& host : hosts) {
       if (number == 0 || host.starts_with('-')) continue;
       const auto resolved = net::resolve({host, number, {}}, false);
-      if (!resolved || resolved->empty()) continue;
-      listeners.push_back({option, resolved->front().family(), resolved->front().text(), number});
-    }
-  }
-  for (const Listener& one : listeners) {
-    for (const Listener& other : listeners) {
-      if (one.option == other.option || one.number != other.number) continue;
-      if (one.family != other.family) continue;
-      if (one.address == other.address || one.on_all() || other.on_all()) {
-        return fail("{} and {} are both {}", one.option, other.option, one.number);
+      if (!resolved) continue;
+      std::string_view taken_by;
+      for (const net::SocketAddress& address : *resolved) {
+        const Listener wanted{option, address.family(), address.text(), number};
+        const auto other = std::ranges::find_if(
+            listeners, [&wanted](const Listener& each) { return each.collides_with(wanted); });
+        taken_by = other == listeners.end() ? std::string_view() : other->option;
+        if (!taken_by.empty()) continue;
+        listeners.push_back(wanted);
+        break;
+      }
+      if (!taken_by.empty() && taken_by != option) {
+        return fail("{} and {} are both {}", taken_by, option, number);
       }
     }
   }
@@ -107,16 +152,24 @@ Status check_ports_differ(const Config& config) {
 
 }  // namespace
 
-std::vector<std::string> check_start(const Config& config) {
-  std::vector<std::string> errors;
-  const auto note = [&errors](const auto& result) {
-    if (!result) errors.push_back(result.error().message);
+StartProblems check_start(const Config& config, bool has_data_dir_flag) {
+  StartProblems problems;
+  const auto note = [&problems](const auto& result) {
+    if (!result) problems.errors.push_back(result.error().message);
   };
   note(check_writable("log.file", config.log.file, MissingFolders::kAreMade));
-  note(check_writable("server.pid_file", config.server.pid_file, MissingFolders::kFail));
-  note(check_writable("server.unix_socket", config.server.unix_socket, MissingFolders::kFail));
-  note(check_writable("node.data_dir", config.node.data_dir, MissingFolders::kAreMade));
-  note(DataFolder::check(config.node.data_dir));
+  const Config::Server& server = config.server;
+  note(check_writable("server.pid_file", server.pid_file, folders_above(server.pid_file, config)));
+  note(check_writable("server.unix_socket", server.unix_socket,
+                      folders_above(server.unix_socket, config)));
+  const Status folder = check_data_folder(config.node.data_dir);
+  if (!folder && !has_data_dir_flag && start_may_use_another_folder(config)) {
+    problems.warnings.push_back(
+        fmt::format("{}. If the node starts with --data-dir, add that flag to the check",
+                    folder.error().message));
+  } else {
+    note(folder);
+  }
   note(Certificates().configure(config));
   command::CommandTable table;
   add_all_rows(table);
@@ -124,7 +177,7 @@ std::vector<std::string> check_start(const Config& config) {
   note(read_users_file(config.acl.file, table));
   note(check_ports_differ(config));
   if (config.server.port != 0 || config.tls.port != 0 || peer_port_of(config) != 0) {
-    note(check_addresses("server.bind", config.server.bind));
+    note(check_addresses("server.bind", config.server.bind, needs_tcp(config)));
   }
   if (config.http.port != 0) {
     note(HttpPort::check(config.http));
@@ -134,7 +187,7 @@ std::vector<std::string> check_start(const Config& config) {
     note(dns::Settings::from(config));
     note(check_addresses("dns.bind", config.dns.bind));
   }
-  return errors;
+  return problems;
 }
 
 }  // namespace kvorum::server

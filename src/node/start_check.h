@@ -10,6 +10,11 @@
 namespace kvorum::server {
 
 // One sentence for each reason why the node would not start.
-std::vector<std::string> check_start(const Config& config);
+struct StartProblems {
+  std::vector<std::string> errors;
+  std::vector<std::string> warnings;  // about a data folder that the start may not use
+};
+
+StartProblems check_start(const Config& config, bool has_data_dir_flag);
 
 }  // namespace kvorum::server

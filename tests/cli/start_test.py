@@ -22,6 +22,15 @@ user nine on #{HASH} resetchannels alldbs -@all (~* resetchannels alldbs -@all +
 """
 
 
+def with_checksum(lines):
+    crc = 0xFFFFFFFF
+    for byte in lines.encode():
+        crc ^= byte
+        for _ in range(8):
+            crc = (crc >> 1) ^ (0x82F63B78 if crc & 1 else 0)  # CRC-32C
+    return f"{lines}crc {crc ^ 0xFFFFFFFF:08x}\n"
+
+
 class Start(WatchCase):
     def save(self, name, text):
         (self.folder / name).write_bytes(text.encode())
@@ -102,6 +111,53 @@ class Start(WatchCase):
                 self.assertEqual((done.returncode, done.stdout), (1, ""), (flags, more))
                 self.assertIn(message, done.stderr)
         self.assertEqual(os.listdir(self.folder / "redis"), ["appendonlydir"])
+
+    def test_the_check_only_warns_of_a_data_folder_that_nobody_named(self):
+        self.save("data", "")
+        done = self.node("--check-config")
+        self.assertEqual((done.returncode, done.stdout), (0, "ok\n"))
+        self.assertIn("warning: node.data_dir", done.stderr)
+        file = self.save("options", "node: {data_dir: data/below}")
+        with mock.patch.dict(os.environ):
+            os.environ.pop("STATE_DIRECTORY", None)
+            for flags in ("--data-dir data", "--node.data_dir=data", f"--config {file}"):
+                self.assertEqual(self.node("--check-config", *flags.split()).returncode, 1, flags)
+
+    def test_the_check_accepts_what_the_start_accepts(self):
+        for flags in (
+            "--data-dir a --pid-file a/pid --unix-socket a/socket",
+            "--data-dir b/data/ --pid-file b/pid",
+            "--log-file c/log --pid-file c/pid",
+            "--bind=-192.0.2.1 --unix-socket socket --pid-file pid",
+        ):
+            with self.subTest(flags):
+                words = flags.split()
+                self.assertEqual(self.node(*words, "--check-config").stderr, "")
+                pid_file = self.folder / words[words.index("--pid-file") + 1]
+                words += ["--port", str(harness.free_port()), *harness.cache_arguments]
+                with subprocess.Popen([harness.binary(), *words], cwd=self.folder) as node:
+                    try:
+                        harness.wait_until(pid_file.exists, "the node has started")
+                    finally:
+                        node.terminate()
+                self.assertEqual(node.returncode, 0)
+
+    def test_the_check_accepts_an_interrupted_takeover(self):
+        with harness.running("kvorum") as server:
+            with server.client() as client:
+                client.call("SET", "k", "v")
+            server.stop()
+            data = server.folder / "data"
+            old = dict(line.split() for line in (data / "identity").read_text().splitlines())
+            identity = "format 1-unfinished\ncluster {}\nnode {node}\nformer {cluster}\n"
+            (data / "identity").write_text(with_checksum(identity.format("1" * 32, **old)))
+            self.assertIn("interrupted", self.node("--data-dir", data, "--check-config").stderr)
+            plan = "cluster {cluster}\nleader {node}\nsite =\nkept {node}\n"
+            (data / "takeover").write_text(with_checksum(plan.format(**old)))
+            checked = self.node("--data-dir", data, "--check-config")
+            with server.start().client() as client:
+                self.assertEqual(client.call("GET", "k"), b"v")
+            self.assertEqual(checked.stdout, "ok\n", checked.stderr)
 
     def test_the_check_passes_beside_the_running_node(self):
         flags = ["--port", self.server.port, "--data-dir", self.server.folder / "data"]

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -83,9 +84,17 @@ void log_warnings() {
   (void)set_up_logger(options);
 }
 
-bool could_start(const Config& config) {
+bool is_data_dir_flag(std::string_view argument) {
+  std::string name(argument.substr(0, argument.find('=')));
+  std::ranges::replace(name, '_', '-');
+  return name == "--data-dir" || name == "--node.data-dir";
+}
+
+bool could_start(const Config& config, std::span<const char* const> arguments) {
   log_warnings();
-  const std::vector<std::string> errors = server::check_start(config);
+  const auto [errors, warnings] =
+      server::check_start(config, std::ranges::any_of(arguments, is_data_dir_flag));
+  for (const std::string& warning : warnings) fmt::print(stderr, "kvorum: warning: {}\n", warning);
   for (const std::string& error : errors) fmt::print(stderr, "kvorum: {}\n", error);
   return errors.empty();
 }
@@ -180,7 +189,7 @@ int carry_out(const NodeCommand& command, NodeCommandLine line) {
   call.startup = config::start_up(static_cast<int>(arguments.size()), arguments.data(),
                                   KVORUM_VERSION, line.more_help);
   fmt::print(stderr, "{}", call.startup.errors);
-  if (call.startup.check && !could_start(call.startup.config)) return 1;
+  if (call.startup.check && !could_start(call.startup.config, arguments)) return 1;
   fmt::print("{}", call.startup.output);
   if (!call.startup.run) return call.startup.exit_code;
   if (call.operands.size() != command.operand_count) {
