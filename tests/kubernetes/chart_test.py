@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-from control_plane import ApiError, ControlPlane, enter_namespaces, harness, program, run
+from control_plane import ApiError, ControlPlane, harness, program, run, sandbox
 from kubelet import Kubelet
 from release import Release, Writer
 
@@ -502,9 +502,9 @@ SCENARIOS = {
 def main():
     helm = program("KVORUM_HELM", "helm")
     api_server = program("KVORUM_KUBE_APISERVER", "kube-apiserver")
-    for name in ("bwrap", "etcd", "ip", "openssl", "redis-cli"):
+    for name in ("etcd", "openssl"):
         harness.require_program(name)
-    enter_namespaces()
+    sandbox.enter_namespaces()
     with tempfile.TemporaryDirectory(prefix="kvorum-test-", ignore_cleanup_errors=True) as folder:
         api, kubelet = ControlPlane(pathlib.Path(folder), api_server), None
         try:

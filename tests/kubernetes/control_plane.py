@@ -1,5 +1,5 @@
 """A real Kubernetes control plane on loopback: etcd, the API server, the scheduler and the
-controllers that the chart relies on. Call `enter_namespaces` first: the ports are fixed."""
+controllers that the chart relies on. Call `sandbox.enter_namespaces` first: the ports are fixed."""
 
 import http.client
 import json
@@ -12,12 +12,15 @@ import subprocess
 import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "packaging"))
+import image  # noqa: E402
+import sandbox  # noqa: E402
+from service import harness  # noqa: E402
 
 WAIT_SECONDS = 180
 API_PORT = 6443
-GATEWAY = "10.77.0.1"  # the test's address in the network of the pods
+GATEWAY = sandbox.GATEWAY
+IMAGE = image.Image()
 CONTROLLERS = [
     *["statefulset", "endpointslice", "disruption", "serviceaccount", "garbagecollector"],
     *["persistentvolume-binder", "pvc-protection"],
@@ -39,21 +42,6 @@ def run(*command):
     if done.returncode != 0:
         raise RuntimeError(f"{command} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
     return done.stdout
-
-
-def enter_namespaces():
-    """Starts this script again with a network, mounts and process ids of its own. Nothing that it
-    starts can reach the machine's network or outlive it."""
-    if os.getpid() != 1:
-        isolate = ["unshare", "--net", "--pid", "--mount-proc", "--kill-child"]
-        if os.geteuid() != 0 or subprocess.run([*isolate, "true"]).returncode != 0:
-            harness.skip("this needs root, and permission to create namespaces")
-        os.execvp("unshare", [*isolate, sys.executable, "-B", *sys.argv])
-    run("mount", "-t", "tmpfs", "tmpfs", "/run")  # for `ip netns`
-    run("ip", "link", "set", "lo", "up")
-    run("ip", "link", "add", "name", "pods", "address", "02:00:00:00:00:01", "type", "bridge")
-    run("ip", "address", "add", f"{GATEWAY}/24", "dev", "pods")
-    run("ip", "link", "set", "pods", "up")
 
 
 class ApiError(Exception):

@@ -1,12 +1,11 @@
 """Stands in for the kubelets of all machines, and for a provisioner of volumes."""
 
-import shutil
 import signal
 import threading
 import time
 import traceback
 
-from control_plane import GATEWAY, WAIT_SECONDS, harness
+from control_plane import WAIT_SECONDS, harness, sandbox
 from names import Names
 from pod import Pod
 
@@ -17,12 +16,10 @@ class Kubelet:
     def __init__(self, api, folder, domain):
         self.api, self.folder = api, folder
         self.names = Names(domain)
-        self.image = folder / "image"
-        self.image.mkdir()
-        shutil.copy(harness.binary(), self.image / "kvorum")
+        self.programs = sandbox.copy_binary(folder)
         self.pods = {}  # by uid, also those that have ended
         self.claims = set()
-        self.unused = (f"{GATEWAY.rpartition('.')[0]}.{host}" for host in range(2, 255))
+        self.unused = sandbox.addresses()
         self.next_address = {}  # by a pod's name; the others get one that was never used
         self.held = set()  # names of pods that are not started for now
         # (pod, container, exit status or probe) for each end that was not a clean, requested stop.
@@ -98,7 +95,7 @@ class Kubelet:
                 container.send(signal.SIGKILL)
 
     def show_logs(self):
-        for pod in list(self.pods.values())[-8:]:
+        for pod in list(self.pods.values())[-10:]:
             for container in pod.containers.values():
                 if container.log.exists():
                     print(f"--- {pod.name} {container.name} at {pod.address}: {container.exits}")

@@ -9,16 +9,18 @@ import contextlib
 import http.client
 import itertools
 import os
-import pathlib
 import re
 import signal
 import ssl
 import subprocess
 import time
 
-from control_plane import GATEWAY, WAIT_SECONDS, ApiError, run
+from control_plane import GATEWAY, IMAGE, WAIT_SECONDS, ApiError, run, sandbox
 
-ENTRYPOINT = ["kvorum"]  # of the Dockerfile
+CONTAINER_FIELDS = """name image imagePullPolicy securityContext command args workingDir env ports
+resources volumeMounts lifecycle startupProbe livenessProbe readinessProbe terminationMessagePath
+terminationMessagePolicy"""
+SECURITY_FIELDS = "allowPrivilegeEscalation readOnlyRootFilesystem capabilities"
 BACK_OFF_SECONDS = 10
 TICK_SECONDS = 0.2
 versions = itertools.count()
@@ -82,6 +84,9 @@ class Probe:
 class Container:
     def __init__(self, pod, spec):
         self.pod, self.spec, self.name = pod, spec, spec["name"]
+        sandbox.require_known(self.name, spec, CONTAINER_FIELDS)
+        sandbox.require_known(self.name, spec.get("securityContext", {}), SECURITY_FIELDS)
+        sandbox.require_known(self.name, spec.get("lifecycle", {}), "preStop")
         self.log = pod.folder / f"{self.name}.log"
         self.process = None
         self.variables, self.probes = {}, {}
@@ -91,23 +96,21 @@ class Container:
 
     def wrapped(self, command):
         security = self.pod.spec["securityContext"]
-        words = ["nsenter", f"--net=/run/netns/{self.pod.link}", "bwrap", "--clearenv"]
-        words += ["--unshare-pid", "--as-pid-1", "--unshare-uts", "--hostname", self.pod.name]
-        words += ["--dev", "/dev", "--proc", "/proc", "--chdir", "/"]
-        for path in ("/usr", "/bin", "/lib", "/lib64"):
-            words += ["--ro-bind", path, path]
-        words += ["--ro-bind", self.pod.kubelet.image, "/image", "--dir", "/var/lib"]
-        words += ["--dir", "/etc"]
-        for file in (self.pod.folder / "etc").iterdir():
-            words += ["--ro-bind", file, f"/etc/{file.name}"]
+        files = {f"/etc/{file.name}": file for file in (self.pod.folder / "etc").iterdir()}
+        box = sandbox.Sandbox(
+            user=security["runAsUser"],
+            groups=[security["runAsGroup"], security["fsGroup"]],
+            working_folder=self.spec.get("workingDir", IMAGE.working_folder),
+            variables=self.variables,
+            read_only={sandbox.PROGRAMS: self.pod.kubelet.programs, **files},
+            writable={},
+            network=self.pod.link,
+            hostname=self.pod.name,
+        )
         for mount in self.spec.get("volumeMounts", []):
-            how = "--ro-bind" if mount.get("readOnly") else "--bind"
-            words += [how, self.pod.volumes[mount["name"]], mount["mountPath"]]
-        for variable in {"PATH": "/image:/usr/bin", **self.variables}.items():
-            words += ["--setenv", *variable]
-        words += ["--remount-ro", "/", "setpriv", "--no-new-privs", "--bounding-set=-all"]
-        words += [f"--reuid={security['runAsUser']}", f"--regid={security['runAsGroup']}"]
-        return [*words, f"--groups={security['fsGroup']}", "--inh-caps=-all", *command]
+            mounts = box.read_only if mount.get("readOnly") else box.writable
+            mounts[mount["mountPath"]] = self.pod.volumes[mount["name"]]
+        return box.wrapped(command)
 
     def execute(self, *command):
         """Like `kubectl exec`."""
@@ -115,7 +118,7 @@ class Container:
 
     def start(self):
         self.variables = {each["name"]: self.pod.value(each) for each in self.spec.get("env", [])}
-        command = self.spec.get("command", ENTRYPOINT) + self.spec.get("args", [])
+        command = IMAGE.command(self.spec.get("command", []), self.spec.get("args", []))
         ports = {port["name"]: port["containerPort"] for port in self.spec.get("ports", [])}
         self.probes = {
             kind: Probe(self.spec[f"{kind}Probe"], ports)
@@ -123,7 +126,7 @@ class Container:
             if f"{kind}Probe" in self.spec
         }
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
+            self.process = sandbox.Process(
                 self.wrapped([expand(word, self.variables) for word in command]),
                 stdin=subprocess.DEVNULL,
                 stdout=log,
@@ -132,10 +135,7 @@ class Container:
 
     def send(self, number):
         if process := self.process:
-            children = pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children")
-            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                for child in children.read_text().split():
-                    os.kill(int(child), number)
+            process.send_signal(number)
 
     def stop(self, seconds):
         self.ready = False
@@ -185,6 +185,8 @@ class Pod:
         self.kubelet, self.api = kubelet, kubelet.api
         self.metadata, self.spec = manifest["metadata"], manifest["spec"]
         self.name, self.namespace = self.metadata["name"], self.metadata["namespace"]
+        lists = [field for field in self.spec if field.lower().endswith("containers")]
+        sandbox.require_known(self.name, lists, "containers")
         self.address = address
         self.link = f"pod{self.metadata['uid'][:8]}"
         self.folder = kubelet.folder / self.link
@@ -210,15 +212,7 @@ class Pod:
         return variable["value"]
 
     def connect(self):
-        # An address keeps its MAC address, so that neighbours need not notice a new owner.
-        mac = "02:00:00:00:00:%02x" % int(self.address.rpartition(".")[2])
-        run("ip", "netns", "add", self.link)
-        other_end = ["peer", "name", "eth0", "address", mac, "netns", self.link]
-        run("ip", "link", "add", "name", self.link, "type", "veth", *other_end)
-        run("ip", "link", "set", self.link, "master", "pods", "up")
-        run("ip", "-n", self.link, "address", "add", f"{self.address}/24", "dev", "eth0")
-        for device in ("lo", "eth0"):
-            run("ip", "-n", self.link, "link", "set", device, "up")
+        sandbox.add_network(self.link, self.address)
         domain, names = self.kubelet.names.domain, self.name
         services = f"{self.namespace}.svc.{domain}"
         if "subdomain" in self.spec:
@@ -239,11 +233,11 @@ class Pod:
             if source := volume.get("configMap"):
                 data = self.get(f"configmaps/{source['name']}")["data"]
                 files = {name: text.encode() for name, text in data.items()}
-                project(folder, files, source["defaultMode"], group)
+                project(folder, files, source.get("defaultMode", 0o644), group)
             elif source := volume.get("secret"):
                 data = self.get(f"secrets/{source['secretName']}")["data"]
                 files = {name: base64.b64decode(text) for name, text in data.items()}
-                project(folder, files, source["defaultMode"], group)
+                project(folder, files, source.get("defaultMode", 0o644), group)
             else:
                 if source := volume.get("persistentVolumeClaim"):
                     claim = self.get(f"persistentvolumeclaims/{source['claimName']}")

@@ -41,13 +41,17 @@ def sees_three_voters(client):
         return sum(b"voter" in member for member in client.call("RAFT", "MEMBERS")) == 3
 
 
+def compose_services():
+    return yaml.safe_load((harness.ROOT / "tools/packaging/compose.yaml").read_text())["services"]
+
+
 def main():
-    compose = yaml.safe_load((harness.ROOT / "tools/packaging/compose.yaml").read_text())
-    peer_ports = {name: harness.free_port() for name in compose["services"]}
+    services = compose_services()
+    peer_ports = {name: harness.free_port() for name in services}
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-test-"))
         # None of them serves before all have started.
-        nodes = [start(*named, peer_ports, folder) for named in compose["services"].items()]
+        nodes = [start(*named, peer_ports, folder) for named in services.items()]
         clients = [stack.enter_context(node) for node in nodes]
         harness.wait_until(
             lambda: all(map(sees_three_voters, clients)), "three voters", WAIT_SECONDS, 0.05

@@ -12,6 +12,7 @@ from roots import HOST_SUITE, bootstrap, in_namespaces
 from service import build_package, harness, node, run, settings, write_everything
 
 CONFIGURATION = "etc/kvorum/kvorum.yaml"
+UNIT = "lib/systemd/system/kvorum.service"
 
 
 def dependencies(package):
@@ -49,9 +50,9 @@ class System:
         run("cp", package, self.root / "tmp")
         self.run("dpkg", "--force-confold", "--install", f"/tmp/{package.name}")
 
-    def service(self):
+    def service(self, path=UNIT):
         """Runs the unit's commands as the unit's user."""
-        unit = self.root / "lib/systemd/system/kvorum.service"
+        unit = self.root / path
         user, group, before, start = (
             settings(unit, name)[0] for name in ("User", "Group", "ExecStartPre", "ExecStart")
         )

@@ -45,7 +45,7 @@ def node(command, port, password=None, environment=None):
 
 
 @contextlib.contextmanager
-def serving(process, port, password):
+def serving(process, port, password, host="127.0.0.1"):
     """Yields a client once the node accepts writes. It must exit cleanly on SIGTERM."""
     command = process.args
 
@@ -53,7 +53,7 @@ def serving(process, port, password):
         if process.poll() is not None:
             raise RuntimeError(f"{command} ended with {process.returncode}")
         with contextlib.suppress(OSError, harness.ReplyError):
-            client = harness.Client(port, timeout=WAIT_SECONDS)
+            client = harness.Client(port, host, timeout=WAIT_SECONDS)
             if password:
                 client.call("AUTH", password)
             client.call("SET", "started", port)

@@ -1,0 +1,121 @@
+#!/usr/bin/python3
+"""Runs every container, probe and hook that the chart renders, without a control plane."""
+
+import json
+import pathlib
+import sys
+import tempfile
+
+from control_plane import harness, sandbox
+from kubelet import Kubelet
+from manifests import Manifests
+from release import CHART, VALUES
+from render_test import run, yaml
+
+ARCHIVE = "/var/lib/kvorum-backups/archive"
+# By namespace. They run at the same time.
+RELEASES = {
+    "plain": "archive.enabled=true",
+    "tls": "tls.enabled=true,tls.authClients=true,archive.enabled=true,voters.count=1,"
+    "voters.site=a,readReplicas.count=1,readReplicas.site=b",
+    "maintenance": "maintenance=true,voters.count=1",
+}
+check = harness.Checks()
+
+
+def install(api, folder):
+    """Returns the hooks, which are not applied yet."""
+    values, hooks = folder / "values.json", []
+    values.write_text(json.dumps(VALUES))
+    for namespace, settings in RELEASES.items():
+        done = run("template", "db", CHART, "-n", namespace, "-f", values, "--set", settings)
+        if done.returncode != 0:
+            raise RuntimeError(done.stderr)
+        for manifest in filter(None, yaml.safe_load_all(done.stdout)):
+            if "helm.sh/hook" not in manifest["metadata"].get("annotations", {}):
+                api.apply(manifest)
+            elif namespace != "maintenance":
+                hooks.append(manifest)
+    return hooks
+
+
+def wait(kubelet, what, condition):
+    """Gives up as soon as a container fails."""
+
+    def holds():
+        result = condition()
+        if failed := [each for each in kubelet.incidents if each != ("db-kvorum-test", "test", 0)]:
+            raise RuntimeError(f"containers have failed: {failed}")
+        return result
+
+    check.that(what, kubelet.wait(what, holds))
+
+
+def has_done_its_work(container):
+    pod = container.pod
+    if pod.namespace == "maintenance":
+        return container.execute("touch", "/var/lib/kvorum/file") == ""
+    if container.name == "backup":
+        return any(pod.volumes["backups"].glob("*/receipt"))
+    if container.name == "archive":
+        return "verified" in container.log.read_text()
+    probes = container.probes.values()
+    return container.ready and all(probe.succeeds(pod.address) for probe in probes)
+
+
+def run_containers(kubelet):
+    wait(kubelet, "all pods run", lambda: all("status" in pod for pod in kubelet.api.list("pods")))
+    for pod in kubelet.pods.values():
+        for name, container in pod.containers.items():
+            what = f"{pod.namespace}/{pod.name}: {name} works"
+            wait(kubelet, what, lambda: has_done_its_work(container))
+            if name == "archive":
+                container.execute("kvorum", "events", ARCHIVE)
+
+
+def run_hook(kubelet, hook):
+    namespace = hook["metadata"]["namespace"]
+    pods = [pod for pod in kubelet.pods.values() if pod.namespace == namespace]
+    voters = [pod for pod in pods if "voter" in pod.metadata["labels"].values()]
+    if len(voters) > 1:  # a member is ready before its promotion
+        command = ["redis-cli", "raft", "members"]
+        for node in (pod.containers["kvorum"] for pod in voters):
+            kubelet.wait(
+                "all voters", lambda: node.execute(*command).split().count("voter") == len(voters)
+            )
+    service = f"db-kvorum.{namespace}.svc.{kubelet.names.domain}"
+    wait(kubelet, f"{service} resolves", lambda: service in kubelet.names.served)
+    kubelet.api.apply(hook)
+    what = f"{namespace}/{hook['metadata']['name']} succeeds"
+    wait(kubelet, what, lambda: hook.get("status", {}).get("phase") == "Succeeded")
+
+
+def delete_pods(kubelet):
+    pods = kubelet.pods.values()
+    for pod in pods:
+        kubelet.api.call("DELETE", f"pods/{pod.name}", pod.namespace)
+    wait(kubelet, "all containers stop cleanly", lambda: all(pod.gone for pod in pods))
+
+
+def main():
+    sandbox.enter_namespaces()
+    with tempfile.TemporaryDirectory(prefix="kvorum-test-", ignore_cleanup_errors=True) as name:
+        api, folder = Manifests(), pathlib.Path(name)
+        hooks = install(api, folder)
+        check.that("the chart has hooks", hooks)
+        kubelet = Kubelet(api, folder, "cluster.local")
+        try:
+            run_containers(kubelet)
+            for hook in hooks:
+                run_hook(kubelet, hook)
+            delete_pods(kubelet)
+        except BaseException:
+            kubelet.show_logs()
+            raise
+        finally:
+            kubelet.stop()
+    return check.finish()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

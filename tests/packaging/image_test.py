@@ -1,0 +1,110 @@
+#!/usr/bin/python3
+"""Runs the image's default command and the compose file's services unchanged, in sandboxes."""
+
+import contextlib
+import pathlib
+import re
+import shlex
+import socket
+import tempfile
+import unittest
+
+import sandbox
+from compose_test import compose_services, sees_three_voters
+from image import DOCKERFILE, Image
+from service import WAIT_SECONDS, harness, serving
+
+PASSWORD = "the password"
+EXPORTED = {"KVORUM_PASSWORD": PASSWORD, "KVORUM_SECRET": "the secret of the members"}
+SERVICE_KEYS = "build command environment restart stop_grace_period read_only cap_drop"
+SERVICE_KEYS += " ports volumes"
+unused_addresses = sandbox.addresses()
+
+
+class Containers(unittest.TestCase):
+    def setUp(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="kvorum-test-"))
+        self.folder = pathlib.Path(folder)
+        self.image = Image()
+        self.addresses = {}
+        self.hosts = self.folder / "hosts"
+        self.hosts.write_text("127.0.0.1 localhost\n")
+        self.files = {sandbox.PROGRAMS: sandbox.copy_binary(self.folder), "/etc/hosts": self.hosts}
+
+    def container(self, name, variables, volumes):
+        """`volumes` has names by path. The image's other volumes are anonymous."""
+        image = self.image
+        self.addresses[name] = next(unused_addresses)
+        sandbox.add_network(name, self.addresses[name])
+        box = sandbox.Sandbox(
+            image.user, [image.group], image.working_folder, variables, self.files, {}, name
+        )
+        box.hostname = name.encode().hex()  # Docker uses the container's id
+        with open(self.hosts, "a") as hosts:
+            print(self.addresses[name], name, box.hostname, file=hosts)
+        # A volume belongs to root unless the image has a folder of its user at that path.
+        postinst = (DOCKERFILE.parent / "debian/postinst").read_text()
+        (owned,) = re.findall(r"for folder in (.*); do", postinst)
+        for path in {*image.volumes, *volumes}:
+            self.assertIn(path, owned.split())
+            outside = self.folder / volumes.get(path, name + path)
+            box.writable[path] = box.make_folder(outside, 0o700)
+        return box
+
+    def launch(self, box, arguments, port):
+        process = box.start(self.image.command(arguments=arguments))
+        return serving(process, port, PASSWORD, self.addresses[box.network])
+
+    def compose_container(self, name, service):
+        """Returns the arguments of `launch`."""
+        sandbox.require_known(name, service, SERVICE_KEYS)
+        variables = {
+            variable: re.sub(r"\$\{(\w+).*?\}", lambda match: EXPORTED[match[1]], value)
+            for variable, value in service["environment"].items()
+        }
+        volumes = dict(volume.split(":")[::-1] for volume in service["volumes"])
+        port = int(service["ports"][0].split(":")[-1])
+        return self.container(name, variables, volumes), shlex.split(service["command"]), port
+
+    def test_the_default_command_serves_the_exposed_ports_and_keeps_its_data(self):
+        variables = {"KVORUM_SERVER_REQUIREPASS": PASSWORD, "KVORUM_RAFT_SECRET": PASSWORD}
+        box = self.container("single", variables, {})
+        for start in (1, 2):
+            box.run(*self.image.command(), "--check-config")
+            with self.launch(box, [], self.image.ports[0]) as client:
+                self.assertEqual(client.call("INCR", "starts"), start)
+                client.call("RAFT", "BACKUP", f"backup-{start}")
+                for port in self.image.ports:
+                    socket.create_connection((self.addresses["single"], port)).close()
+
+    def test_the_default_command_needs_no_variables(self):
+        box = self.container("bare", {}, {})
+        process = box.start(self.image.command())
+
+        def accepts_writes():
+            self.assertIsNone(process.poll())
+            with contextlib.suppress(RuntimeError):
+                return box.run("redis-cli", "set", "k", "v") == "OK"
+
+        harness.wait_until(accepts_writes, "the node accepts writes", WAIT_SECONDS, 0.1)
+        process.terminate()
+        self.assertEqual(process.wait(WAIT_SECONDS), 0)
+
+    def test_the_compose_services_form_a_cluster_and_keep_their_data(self):
+        containers = [self.compose_container(*named) for named in compose_services().items()]
+        for start in (1, 2):
+            with contextlib.ExitStack() as stack:
+                # None of them serves before all have started.
+                nodes = [self.launch(*container) for container in containers]
+                clients = [stack.enter_context(node) for node in nodes]
+                harness.wait_until(
+                    lambda: all(map(sees_three_voters, clients)), "three voters", WAIT_SECONDS, 0.05
+                )
+                self.assertEqual(clients[0].call("INCR", "starts"), start)
+                for client in clients:
+                    client.call("RAFT", "BACKUP", f"backup-{start}")
+
+
+if __name__ == "__main__":
+    sandbox.enter_namespaces()
+    unittest.main()
