@@ -1,10 +1,12 @@
 #include "storage/store/frozen_store.h"
 
+#include <filesystem>
 #include <utility>
 
 #include "storage/store/frozen_files.h"
 #include "storage/store/read_only_files.h"
 #include "storage/store/store_folder.h"
+#include "storage/store/store_swap.h"
 #include "storage/store/store_tables.h"
 #include "storage/store/wt_backing.h"
 #include "storage/working_set/working_set.h"
@@ -42,13 +44,14 @@ class FrozenEngine final : public FrozenStore {
 };
 
 Result<std::unique_ptr<WtConnection>> connect_frozen(FrozenFiles& files, const std::string& name,
-                                                     uint64_t cache_bytes) {
+                                                     uint64_t cache_bytes,
+                                                     Presence presence = Presence::kMustExist) {
   StoreOptions options;
   options.folder = name;
   options.cache_bytes = cache_bytes;
   options.readers_max = 1;
   FrozenFiles::opening() = &files;
-  auto connection = open_tables(options, Presence::kMustExist);
+  auto connection = open_tables(options, presence);
   FrozenFiles::opening() = nullptr;
   return connection;
 }
@@ -58,6 +61,7 @@ Status freeze_folder(const std::string& folder, FrozenFiles& files) {
   if (!names) return tl::unexpected(names.error());
   const auto disk = make_read_only_file_system();
   for (const std::string& name : *names) {
+    if (name == kBackupRecord && has_stale_backup_record(folder)) continue;
     auto opened = disk->open(fmt::format("{}/{}", folder, name), FileSystem::Mode::kOpenExisting);
     if (!opened) return fail("{}", opened.error().message);
     const std::shared_ptr<File> file = std::move(*opened);
@@ -72,6 +76,20 @@ Status freeze_folder(const std::string& folder, FrozenFiles& files) {
 }
 
 }  // namespace
+
+Result<AppliedState> inspect_store(const std::string& store_folder) {
+  const std::string folder = folder_before_settling(store_folder);
+  std::error_code error;
+  if (!std::filesystem::exists(folder, error) && !error) return AppliedState();
+  const Result<bool> recorded = examine_store_folder(folder);
+  if (!recorded) return tl::unexpected(recorded.error());
+  if (!*recorded) return AppliedState();
+  FrozenFiles files;
+  if (Status frozen = freeze_folder(folder, files); !frozen) return tl::unexpected(frozen.error());
+  const auto connection = connect_frozen(files, folder, kLookCacheBytes, Presence::kMakeIfMissing);
+  if (!connection) return tl::unexpected(connection.error());
+  return read_checkpointed_state(**connection, folder);
+}
 
 Result<std::unique_ptr<FrozenStore>> FrozenStore::open_verified(const std::string& folder,
                                                                 uint64_t cache_bytes) {

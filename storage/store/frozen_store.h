@@ -11,6 +11,10 @@
 
 namespace kvorum::storage {
 
+// The state that Store::open() would find; an empty one if it would create the store. Unlike
+// opening, this changes no file. The store must not be open.
+Result<AppliedState> inspect_store(const std::string& store_folder);
+
 class FrozenStore {
  public:
   // The last checkpoint of the store in `folder`, which nobody may change meanwhile. Reads all of

@@ -24,9 +24,6 @@
 namespace kvorum::storage {
 namespace {
 
-// Reading only the state of a store needs hardly any cache.
-constexpr uint64_t kLookCacheBytes = uint64_t{1} << 20;
-
 // A transaction that has made less than this never spills.
 constexpr uint64_t kUnspilledBytes = 8 << 20;
 

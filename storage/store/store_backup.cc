@@ -20,6 +20,9 @@ Result<std::unique_ptr<BackupSource>> StoreBackup::open(WtConnection& connection
   auto backup = std::unique_ptr<StoreBackup>(new StoreBackup(connection, held));
   if (Status listed = backup->list(folder); !listed) return tl::unexpected(listed.error());
   if (Status opened = backup->open_files(folder); !opened) return tl::unexpected(opened.error());
+  // The record is read through its descriptor. Without its name, a crash leaves a folder that older
+  // versions and the engine's own tools also open at the last checkpoint.
+  if (Status gone = remove_backup_record(folder); !gone) return tl::unexpected(gone.error());
   auto state = read_checkpointed_state(connection, folder);
   if (!state) return tl::unexpected(state.error());
   backup->state_ = std::move(*state);

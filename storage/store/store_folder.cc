@@ -40,16 +40,15 @@ bool is_engine_file(const std::string& name) {
 // The engine's first file. It leads to all others.
 constexpr std::string_view kTurtle = "WiredTiger.turtle";
 
-// Returns false for a file of which only the beginning was written: the creation of the store was
-// interrupted there, and the engine can't open it.
-bool names_metadata(const fs::path& turtle) {
-  std::ifstream file(turtle);
-  std::string line;
-  while (std::getline(file, line)) {
+// What the turtle file says about the engine's metadata. nullopt if only the beginning of the file
+// was written: the creation of the store was interrupted there, and the engine can't open it.
+std::optional<std::string> metadata_description(const fs::path& folder) {
+  std::ifstream file(folder / kTurtle);
+  for (std::string line; std::getline(file, line);) {
     // The next line has the value, and ends with a line feed.
-    if (line == "file:WiredTiger.wt") return std::getline(file, line) && !file.eof();
+    if (line == "file:WiredTiger.wt" && std::getline(file, line) && !file.eof()) return line;
   }
-  return false;
+  return std::nullopt;
 }
 
 }  // namespace
@@ -111,8 +110,7 @@ Result<bool> examine_store_folder(const std::string& folder) {
     if (!is_engine_file(name)) {
       return fail("the folder {} is not a store: it holds {}", folder, name);
     }
-    recorded |=
-        (name == kTurtle && names_metadata(fs::path(folder) / name)) || name == kBackupRecord;
+    recorded |= (name == kTurtle && metadata_description(folder)) || name == kBackupRecord;
     data |= !name.starts_with("WiredTiger");
   }
   if (data && !recorded) {
@@ -125,6 +123,22 @@ Result<bool> examine_store_folder(const std::string& folder) {
 void remove_incomplete_creation(const std::string& folder) {
   std::error_code missing;
   fs::remove(fs::path(folder) / kTurtle, missing);
+}
+
+// The first opening of a copy writes the turtle file before the metadata has a checkpoint. If it
+// was interrupted there, only the record leads to the data.
+bool has_stale_backup_record(const std::string& folder) {
+  std::error_code error;
+  return fs::exists(fs::path(folder) / kBackupRecord, error) &&
+         fs::exists(fs::path(folder) / "WiredTiger.wt", error) &&
+         metadata_description(folder).value_or("").find("WiredTigerCheckpoint") !=
+             std::string::npos;
+}
+
+Status remove_backup_record(const std::string& folder) {
+  const std::string path = fs::path(folder) / kBackupRecord;
+  if (::unlink(path.c_str()) != 0) return could_not("remove", path);
+  return sync_path(folder);
 }
 
 uint64_t folder_bytes(const std::string& folder) {

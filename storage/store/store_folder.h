@@ -53,6 +53,12 @@ Result<bool> examine_store_folder(const std::string& folder);
 // creation has left and the engine can't continue.
 void remove_incomplete_creation(const std::string& folder);
 
+// Whether the folder is a store that crashed while it was being copied, and not a copy. The engine
+// must not see its backup record: it would return to that checkpoint, and cut off all later ones.
+bool has_stale_backup_record(const std::string& folder);
+// The removal is durable.
+Status remove_backup_record(const std::string& folder);
+
 uint64_t folder_bytes(const std::string& folder);
 
 // Space that can still be written on the folder's disk.

@@ -53,6 +53,11 @@ Result<bool> settle_swap(const std::string& folder) {
   return false;
 }
 
+std::string folder_before_settling(const std::string& folder) {
+  const std::string old = old_folder(folder);
+  return !is_there(folder).value_or(true) && is_there(old).value_or(false) ? old : folder;
+}
+
 Status prepare_swap(const std::string& folder, const std::string& replacement) {
   struct stat ours {};
   struct stat theirs {};

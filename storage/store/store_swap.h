@@ -13,6 +13,8 @@ namespace kvorum::storage {
 // one. Returns true if both exist: the new one is complete, and the old one must be removed once
 // the new one is open.
 Result<bool> settle_swap(const std::string& folder);
+// The present place of the store that settle_swap() would leave in `folder`.
+std::string folder_before_settling(const std::string& folder);
 
 // Detects what would make the swap fail, while nothing has been changed. Removes leftovers of an
 // earlier swap.

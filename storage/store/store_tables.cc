@@ -241,6 +241,11 @@ Result<std::unique_ptr<WtConnection>> open_engine(const StoreOptions& options, P
     return fail("the folder {} holds no store", folder);
   }
   if (!*recorded) remove_incomplete_creation(folder);
+  if (has_stale_backup_record(folder)) {
+    if (Status removed = remove_backup_record(folder); !removed) {
+      return tl::unexpected(removed.error());
+    }
+  }
   return open_tables(options, presence);
 }
 

@@ -12,6 +12,9 @@
 
 namespace kvorum::storage {
 
+// Reading only the state of a store needs hardly any cache.
+inline constexpr uint64_t kLookCacheBytes = uint64_t{1} << 20;
+
 // Whether to create the store if there is none.
 enum class Presence : uint8_t { kMakeIfMissing, kMustExist };
 // The engine gets all of `options.cache_bytes`.

@@ -18,6 +18,7 @@
 #include "server/commands/command_rows.h"
 #include "storage/store/read_only_files.h"
 #include "storage/store/store_folder.h"
+#include "storage/store/store_swap.h"
 #include "storage/wal/wal_recovery.h"
 
 namespace kvorum::maintenance {
@@ -112,9 +113,7 @@ class FolderCheck {
 
   void check_data_folder(const fs::path& folder) {
     check_identity(folder);
-    // After a crash while a snapshot was installed, the node continues with the old store.
-    const bool swapping = !is_present(folder / "store") && is_present(folder / "store.old");
-    const fs::path store = folder / (swapping ? "store.old" : "store");
+    const fs::path store = storage::folder_before_settling(folder / "store");
     std::unique_ptr<storage::FrozenStore> intact;
     if (has_file_ending(store, ".wt")) {
       intact = report_store(verify_store(store));

@@ -4,6 +4,7 @@
 #include <random>
 #include <thread>
 
+#include "storage/store/frozen_store.h"
 #include "store_testing.h"
 #include "tests/base/sanitized.h"
 
@@ -116,6 +117,51 @@ TEST(BackupSource, IsReadOnAnotherThreadBesideTheWriterAndCheckpoints) {
   streaming.store(false);
   writes.join();
   checkpoints.join();
+}
+
+// "copy" has the checkpoint of entry 1. "crashed" is the store during that copy, after a checkpoint
+// of entry 2.
+class CrashDuringACopy : public testing::Test {
+ protected:
+  void SetUp() override {
+    auto store = open_store(folder_.path());
+    put(*store->new_writer(), 1);
+    ASSERT_TRUE(store->checkpoint());
+    auto source = store->open_backup();
+    ASSERT_TRUE(source);
+    put(*store->new_writer(), 2);
+    ASSERT_TRUE(store->checkpoint());
+    stream(**source, copy_, 4096, [] {});
+    fs::copy(folder_.path(), crashed_);
+  }
+
+  static void expect_keys(const std::string& folder, uint64_t count) {
+    EXPECT_EQ(inspect_store(folder).value().applied, entry(count));
+    EXPECT_EQ(contents(FrozenStore::open_verified(folder, 1 << 20).value()->view()).size(), count);
+    const auto store = open_store(folder);
+    EXPECT_EQ(store->applied_state().applied, entry(count));
+    EXPECT_EQ(contents(store->new_reader()->begin()).size(), count);
+  }
+
+  StoreFolder folder_;
+  const fs::path copy_ = folder_.path("copy");
+  const fs::path crashed_ = folder_.path("crashed");
+};
+
+TEST_F(CrashDuringACopy, LeavesTheLastCheckpointAndNothingThatMisleadsOlderVersions) {
+  EXPECT_FALSE(fs::exists(crashed_ / "WiredTiger.backup"));
+  expect_keys(crashed_, 2);
+}
+
+TEST_F(CrashDuringACopy, OfAnOlderVersionLeavesTheLastCheckpoint) {
+  fs::copy(copy_ / "WiredTiger.backup", crashed_);
+  expect_keys(crashed_, 2);
+}
+
+TEST_F(CrashDuringACopy, DiffersFromACopyWhoseFirstOpeningWasInterrupted) {
+  std::ofstream(copy_ / "WiredTiger.wt") << "not checkpointed";
+  std::ofstream(copy_ / "WiredTiger.turtle") << "file:WiredTiger.wt\ncheckpoint=,checkpoint_lsn=\n";
+  expect_keys(copy_, 1);
 }
 
 TEST(BackupSource, IsTheOnlyOne) {
