@@ -9,6 +9,8 @@ release reported it:
     kept      a killed node with every write of writes.py in its checkpoint, and again in its log
     flushed   the same with a large FLUSHALL at the beginning of the log
     backup    what RAFT BACKUP wrote at the checkpoint
+    copying   a node that was killed while a checkpoint was being copied, after a later checkpoint
+              had shortened the log. From feature level 9 on
 """
 
 import json
@@ -38,9 +40,9 @@ class Recorder(harness.Client):
         return super().call(*arguments)
 
 
-def status(client, name):
+def status(client, name, kind=int):
     flat = client.call("RAFT", "STATUS")
-    return int(dict(zip(flat[::2], flat[1::2])).get(name.encode(), 0))
+    return kind(dict(zip(flat[::2], flat[1::2])).get(name.encode(), 0))
 
 
 def write_commands(client):
@@ -52,6 +54,16 @@ def describe(client, level, path):
     path.write_text(json.dumps({"level": level, "content": content(client, level)}))
 
 
+def checkpoint_during_a_copy(server, client):
+    client.call("RAFT", "ARCHIVE", "BASE", status(client, "cluster", bytes), 0)
+    padding = ("SET", "absent", "x" * 100_000, "XX")  # fills the log, but not the store
+    for _ in range(30):
+        writes.transaction(client, "during", ("INCR", "during"), padding)
+    client.call("SAVE")
+    first = server.folder / "data/wal/0000000000000001.wal"
+    harness.wait_until(lambda: not first.exists(), "the log is shortened")
+
+
 def make(out, name):
     options = [*OPTIONS, "--storage.checkpoint-interval-s", "3600"]
     with harness.running("kvorum", *options) as server, Recorder(server.port) as client:
@@ -59,6 +71,10 @@ def make(out, name):
         writes.everything(client, "old_", level)
         backup = server.folder / "data-backups/backup"
         client.call("RAFT", "BACKUP", backup)
+        if name == "copying":
+            if level < 9:
+                return
+            checkpoint_during_a_copy(server, client)
         checkpoint = status(client, "snapshot_index")
         if name == "kept":
             describe(client, level, out / "backup.json")
@@ -86,7 +102,7 @@ def stored(member):
 def main(commit):
     with tempfile.TemporaryDirectory() as folder:
         out = pathlib.Path(folder)
-        for name in ("kept", "flushed"):
+        for name in ("kept", "flushed", "copying"):
             make(out, name)
         with tarfile.open(HERE / f"{commit}.tar.xz", "w:xz") as archive:
             for path in sorted(out.iterdir()):

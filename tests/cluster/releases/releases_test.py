@@ -18,7 +18,7 @@ from content import OPTIONS, content  # noqa: E402
 from nodes import Cluster  # noqa: E402
 from upgrade_test import HOLD, LEVEL, status_of, wait_level  # noqa: E402
 
-RELEASES = ["b9e1e32", "86fee3a"]
+RELEASES = ["b9e1e32", "86fee3a", "394bd693"]
 
 
 def unpack(release, name, folder):
@@ -69,6 +69,14 @@ class Releases(unittest.TestCase):
                     level, expected = unpack(release, name, server.folder)
                     (server.folder / name).rename(server.folder / "data")
                     self.check_upgrade(server, level, expected)
+
+    def test_a_node_that_was_killed_during_a_copy_has_what_it_had(self):
+        server = self.new_server()
+        level, expected = unpack("394bd693", "copying", server.folder)
+        data = (server.folder / "copying").rename(server.folder / "data")
+        subprocess.run([harness.binary(), "check", data], check=True)
+        self.assertTrue((data / "store/WiredTiger.backup").exists())
+        self.check_upgrade(server, level, expected)
 
     def test_a_backup_has_what_the_node_had(self):
         for release in RELEASES:

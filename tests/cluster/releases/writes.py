@@ -56,6 +56,15 @@ TYPES = f"""
     XGROUP CREATECONSUMER @x g idle; XGROUP DELCONSUMER @x g idle;
     XREADGROUP GROUP g one STREAMS @x >; XACK @x g 2-1; XCLAIM @x g two 0 3-1;
     XAUTOCLAIM @x g three 0 4-1 COUNT 1; XDEL @x 2-1; XTRIM @x MINID 2; XSETID @x {MS}-0"""
+LEVEL_9 = f"""
+    MSETEX 3 @r1 1 @r2 2 @r3 3 PXAT {MS}; INCREX @r3; DELEX @r1 IFEQ 1; DELALL [@r1,@r3);
+    MULTI; CHECKALL [@r1,@r3) 0 0-0; SET @checked v; EXEC;
+
+    SETRANGE @long 70000 end; APPEND @long more; SETBIT @long 9 1; BITOP XOR @xor @long @bits;
+
+    XADD @y 1-1 f 1; XADD @y 2-1 f 2; XADD @y 3-1 f 3; XGROUP CREATE @y g 0;
+    XREADGROUP GROUP g one STREAMS @y >; XACKDEL @y g IDS 1 1-1; XDELEX @y DELREF IDS 1 2-1;
+    XNACK @y g FAIL IDS 1 3-1; XCFGSET @y IDMP-MAXSIZE 7"""
 
 
 def run(client, prefix, text):
@@ -116,6 +125,8 @@ def everything(client, prefix, level):
         run(client, prefix, TYPES)
         programs_and_users(client, prefix)
         databases(client, prefix)
+    if level >= 9:
+        run(client, prefix, LEVEL_9)
     time.sleep(1)  # for the entries that remove what has expired
 
 
