@@ -8,7 +8,6 @@
 
 #include "base/check.h"
 #include "base/compartment.h"
-#include "base/damage.h"
 #include "base/lasting_memory.h"
 #include "base/logger.h"
 #include "config/log_memory.h"
@@ -135,8 +134,7 @@ Status Node::open_storage() {
   store_ = std::move(stored->store);
   wal_ = std::move(stored->wal);
   storage::WalRecovery& recovery = stored->recovery;
-  if (Status s = check_log_level(recovery, folder_.path()); !s) return s;
-  if (Status s = first_configuration(recovery); !s) return s;
+  if (Status s = first_configuration(); !s) return s;
   state_.checkpoint_index.store(store_->applied_state().applied.index.value());
   const storage::AppliedState state = load_redo_files(*store_, folder_, recovery);
   state_.checkpoint_unix_s.store(clock_.wall_ms() / 1000);
@@ -211,7 +209,7 @@ Status Node::open_peers() {
 }
 
 // A store without a configuration belongs to a node that was never a member of a cluster.
-Status Node::first_configuration(const storage::WalRecovery& recovery) {
+Status Node::first_configuration() {
   const raft::Configuration configuration = *store_->applied_state().configuration;
   if (!configuration.voters.empty()) {
     const bool member = raft::find_member(configuration.members, folder_.node()) != nullptr;
@@ -221,12 +219,6 @@ Status Node::first_configuration(const storage::WalRecovery& recovery) {
   if (folder_.joined()) {
     if (!config_.raft.join.empty()) return ok();
     return fail("this node was about to join cluster {}: start it with --join", folder_.cluster());
-  }
-  if (!recovery.entries.empty()) {
-    return fail(
-        "the write-ahead log in {} has entries but the store in {} is empty: it was removed or is "
-        "not mounted. Put it back; nothing was changed. {}",
-        folder_.wal_path(), folder_.store_path(), kDamageAdvice);
   }
   return form_cluster(*store_, peers_->self(), config_.raft.hold_feature_level);
 }

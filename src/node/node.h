@@ -86,7 +86,7 @@ class Node {
   Status open_storage();
   Status open_http();
   Status open_dns();
-  Status first_configuration(const storage::WalRecovery& recovery);
+  Status first_configuration();
   Status begin_promises();
   void end_old_promises();
   void make_stages(raft::Recovered recovered, replica::Incarnation incarnation);

@@ -320,8 +320,8 @@ Result<AppendOutcome> Wal::append(std::span<const WalBatch> batches) {
 }
 
 Result<std::unique_ptr<Wal>> Wal::open(FileSystem& files, WalOptions options, raft::Index after,
-                                       WalRecovery& recovered) {
-  auto log = wal::recover_log(files, options.folder, after);
+                                       WalRecovery& recovered, const WalApproval& approve) {
+  auto log = wal::recover_log(files, options.folder, after, approve);
   if (!log) return tl::unexpected<Error>(std::move(log.error()));
   const bool is_new = log->segments.empty();
   const bool behind = log->last.index < after;

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -35,6 +36,9 @@ struct WalRecovery {
   uint64_t torn_bytes = 0;  // removed from the end: an unfinished write, never acknowledged
 };
 
+// Gets what an intact log contains, before any file is changed. An error ends the opening.
+using WalApproval = std::function<Status(const WalRecovery& found)>;
+
 struct WalBatch {
   std::optional<raft::HardState> hard_state;
   // Contiguous; an entry at or before the last index replaces everything from its index on.
@@ -56,7 +60,7 @@ class Wal {
   // a restored store, open it with 0 and then call reset(). If a log ends before `after`, its reset
   // behind an installed snapshot was interrupted, and is completed now.
   static Result<std::unique_ptr<Wal>> open(FileSystem& files, WalOptions options, raft::Index after,
-                                           WalRecovery& recovered);
+                                           WalRecovery& recovered, const WalApproval& approve = {});
   virtual ~Wal() = default;
 
   // Writes all batches as one frame and syncs once. Does nothing if they are empty. After kWritten

@@ -1,5 +1,6 @@
 #include "storage/wal/wal_recovery.h"
 
+#include <cerrno>
 #include <utility>
 
 #include "base/damage.h"
@@ -25,6 +26,7 @@ struct Listing {
 
 Result<Listing> list_log(FileSystem& files, const std::string& folder) {
   auto names = files.list(folder);
+  if (!names && names.error().number == ENOENT) return Listing();
   if (!names) return as_error(names.error());
   Listing listing;
   for (const std::string& name : *names) {
@@ -63,8 +65,7 @@ class Recovery {
   Recovery(FileSystem& files, const std::string& folder, raft::Index after)
       : files_(files), folder_(folder), after_(after), replay_(after) {}
 
-  Result<RecoveredLog> run() {
-    if (IoStatus made = make_folder(); !made) return as_error(made.error());
+  Result<RecoveredLog> run(const WalApproval& approve) {
     auto listing = list_log(files_, folder_);
     if (!listing) return tl::unexpected<Error>(std::move(listing.error()));
     log_.segments = std::move(listing->segments);
@@ -74,8 +75,12 @@ class Recovery {
     if (Status complete = check_complete(); !complete) {
       return tl::unexpected<Error>(complete.error());
     }
-    if (IoStatus settled = settle(listing->unfinished); !settled) return as_error(settled.error());
     fill_in();
+    if (Status approved = approve ? approve(log_.recovery) : ok(); !approved) {
+      return tl::unexpected<Error>(approved.error());
+    }
+    if (IoStatus made = make_folder(); !made) return as_error(made.error());
+    if (IoStatus settled = settle(listing->unfinished); !settled) return as_error(settled.error());
     return std::move(log_);
   }
 
@@ -190,8 +195,9 @@ class Recovery {
 
 }  // namespace
 
-Result<RecoveredLog> recover_log(FileSystem& files, const std::string& folder, raft::Index after) {
-  return Recovery(files, folder, after).run();
+Result<RecoveredLog> recover_log(FileSystem& files, const std::string& folder, raft::Index after,
+                                 const WalApproval& approve) {
+  return Recovery(files, folder, after).run(approve);
 }
 
 }  // namespace kvorum::storage::wal

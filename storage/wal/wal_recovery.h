@@ -39,6 +39,7 @@ struct RecoveredLog {
 };
 
 // Creates `folder` if it is missing.
-Result<RecoveredLog> recover_log(FileSystem& files, const std::string& folder, raft::Index after);
+Result<RecoveredLog> recover_log(FileSystem& files, const std::string& folder, raft::Index after,
+                                 const WalApproval& approve = {});
 
 }  // namespace kvorum::storage::wal

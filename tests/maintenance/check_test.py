@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""`kvorum check`. Every run is also checked for changes to the files."""
+"""`kvorum check`, and whatever else promises to leave a data folder as it is. Every run is also
+checked for changes to the files."""
 
 import unittest
 
@@ -91,6 +92,33 @@ class Check(NodeCase):
         self.assertIn("store: DAMAGED", output)
         (self.backups / "copy/manifest").unlink()
         self.assertIn("incomplete", self.check(self.backups / "copy", status=1))
+
+    def check_refusal(self, command):
+        def stored():
+            parts = (self.data / "store", self.data / "wal", self.data / "redo")
+            files = self.files()
+            return {path: files[path] for path in files if any(map(path.is_relative_to, parts))}
+
+        before = stored()
+        self.assertRegex(self.program(*command, status=1), "[Nn]othing was changed")
+        self.assertTrue(stored() == before, "files were changed")
+
+    def test_a_start_that_is_refused_changes_nothing(self):
+        self.crash()
+        for part in (self.data / "store", self.data / "wal"):
+            aside = part.rename(self.node.folder / "aside")
+            self.check_refusal(self.node.command())
+            aside.rename(part)
+        place = self.segment.read_bytes().index(b"kvorumWL") + 20
+        flip(self.segment, place)
+        self.check_refusal(self.node.command())
+        flip(self.segment, place)
+        self.node.start()
+        self.assertEqual(self.call("GET", "greeting"), b"checkpointed")
+
+    def test_the_preview_of_a_new_cluster_changes_nothing(self):
+        self.crash()
+        self.check_refusal([harness.binary(), "force-new-cluster", "--data-dir", self.data])
 
 
 if __name__ == "__main__":

@@ -8,7 +8,6 @@
 
 #include "base/feature_level.h"
 #include "raft/configuration.h"
-#include "replica/members/feature_levels.h"
 #include "storage/store/store_folder.h"
 
 namespace kvorum::server {
@@ -43,16 +42,6 @@ Status forget_join(DataFolder folder) {
     if (error) return fail("can't remove {}: {}; empty the data folder", path, error.message());
     if (Status synced = storage::sync_path(folder.path()); !synced) return synced;
     std::filesystem::remove_all(aside, error);
-  }
-  return ok();
-}
-
-Status check_log_level(const storage::WalRecovery& recovery, const std::string& folder) {
-  for (const raft::EntryPtr& entry : recovery.entries) {
-    if (entry->kind != raft::EntryKind::kConfiguration) continue;
-    Status supported =
-        replica::check_feature_level(raft::encoded_level(entry->data), "the data folder " + folder);
-    if (!supported) return supported;
   }
   return ok();
 }

@@ -19,9 +19,6 @@ Status form_cluster(storage::Store& store, const raft::Member& self, bool hold_l
 // store and log must be closed. If this is interrupted, it is repeated at the next start.
 Status forget_join(DataFolder folder);
 
-// Fails if the log has a configuration that this version can't read. It must not reach the core.
-Status check_log_level(const storage::WalRecovery& recovery, const std::string& folder);
-
 // Takes the store from its checkpoint as far into the log as its redo files lead. Returns its
 // state.
 storage::AppliedState load_redo_files(storage::Store& store, const DataFolder& folder,

@@ -2,8 +2,14 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "base/compartment.h"
+#include "base/damage.h"
 #include "base/logger.h"
+#include "replica/members/feature_levels.h"
+#include "storage/store/frozen_store.h"
+#include "storage/store/read_only_files.h"
+#include "storage/wal/wal_recovery.h"
 
 namespace kvorum::server {
 
@@ -39,6 +45,29 @@ Status drop_other_history(StoredState& state, raft::EntryId applied) {
   return state.wal->reset(applied, recovery.hard_state);
 }
 
+// A configuration that this version can't read must not reach the core.
+Status check_log_level(const storage::WalRecovery& log, const std::string& folder) {
+  for (const raft::EntryPtr& entry : log.entries) {
+    if (entry->kind != raft::EntryKind::kConfiguration) continue;
+    Status supported =
+        replica::check_feature_level(raft::encoded_level(entry->data), "the data folder " + folder);
+    if (!supported) return supported;
+  }
+  return ok();
+}
+
+// A founder stores its first configuration before it logs anything.
+Status check_usable(const DataFolder& folder, const storage::AppliedState& checkpoint,
+                    const storage::WalRecovery& log) {
+  if (checkpoint.configuration->voters.empty() && !folder.joined() && !log.entries.empty()) {
+    return fail(
+        "the write-ahead log in {} has entries but the store in {} is empty: it was removed or is "
+        "not mounted. Put it back; nothing was changed. {}",
+        folder.wal_path(), folder.store_path(), kDamageAdvice);
+  }
+  return check_log_level(log, folder.path());
+}
+
 }  // namespace
 
 bool continues(const storage::WalRecovery& log, raft::EntryId applied) {
@@ -54,21 +83,42 @@ storage::StoreOptions store_options(const DataFolder& folder, const Config& conf
   return options;
 }
 
+Result<InspectedState> inspect_stored_state(const DataFolder& folder) {
+  Result<storage::AppliedState> checkpoint = storage::inspect_store(folder.store_path());
+  if (!checkpoint) return tl::unexpected(checkpoint.error());
+  const auto files = storage::make_read_only_file_system();
+  auto log = storage::wal::recover_log(
+      *files, folder.wal_path(), checkpoint->applied.index,
+      [&](const storage::WalRecovery& found) { return check_usable(folder, *checkpoint, found); });
+  if (!log) return tl::unexpected(log.error());
+  if (!continues(log->recovery, checkpoint->applied)) log->recovery.entries.clear();
+  return InspectedState{std::move(*checkpoint), std::move(log->recovery)};
+}
+
+// Opening the engine shortens and rewrites its files, so the log is judged first. The log is
+// repaired last, because completing its reset relies on the store.
 Result<StoredState> open_stored_state(const DataFolder& folder, const Config& config,
                                       DiskCare care) {
+  const Result<storage::AppliedState> checkpoint = storage::inspect_store(folder.store_path());
+  if (!checkpoint) return tl::unexpected(checkpoint.error());
+  const raft::EntryId applied = checkpoint->applied;
   StoredState state;
   storage::StoreOptions store_opening = store_options(folder, config);
   if (care.disk_full) store_opening.disk_full = in_this_compartment(std::move(care.disk_full));
-  Result<std::unique_ptr<storage::Store>> store = storage::Store::open(store_opening);
-  if (!store) return tl::unexpected(store.error());
-  state.store = std::move(*store);
+  const auto open_store = [&](const storage::WalRecovery& log) -> Status {
+    if (Status usable = check_usable(folder, *checkpoint, log); !usable) return usable;
+    Result<std::unique_ptr<storage::Store>> store = storage::Store::open(store_opening);
+    if (!store) return tl::unexpected(store.error());
+    state.store = std::move(*store);
+    CHECK(state.store->applied_state().applied == applied, "the store is what was inspected");
+    return ok();
+  };
   state.files = storage::make_posix_file_system();
   storage::WalOptions options;
   options.folder = folder.wal_path();
   options.segment_bytes = config.storage.wal_segment_bytes;
   options.disk_low = care.disk_low;
-  const raft::EntryId applied = state.store->applied_state().applied;
-  auto wal = storage::Wal::open(*state.files, options, applied.index, state.recovery);
+  auto wal = storage::Wal::open(*state.files, options, applied.index, state.recovery, open_store);
   if (!wal) return tl::unexpected(wal.error());
   state.wal = std::move(*wal);
   if (state.recovery.torn_bytes > 0) {

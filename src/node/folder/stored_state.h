@@ -34,7 +34,15 @@ struct DiskCare {
   const std::atomic<bool>* disk_low = nullptr;
 };
 
-// Repairs what a crash left behind. Fails with a message if the files are damaged.
+// What open_stored_state() would find, without changing a file.
+struct InspectedState {
+  storage::AppliedState checkpoint;
+  storage::WalRecovery log;
+};
+Result<InspectedState> inspect_stored_state(const DataFolder& folder);
+
+// Repairs what a crash left behind. If the store or the log is damaged or too new, or if they do
+// not belong together, it fails with a message and changes neither.
 Result<StoredState> open_stored_state(const DataFolder& folder, const Config& config,
                                       DiskCare care = {});
 

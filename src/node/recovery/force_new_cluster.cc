@@ -64,13 +64,13 @@ Status require_silence(const std::vector<raft::Member>& others) {
   return ok();
 }
 
-SurvivorReport report_on(const DataFolder& folder, const StoredState& stored, const LogEnd& end) {
-  SurvivorReport report{
-      folder.node(),
-      folder.cluster(),
-      end.last.index,
-      std::max(stored.recovery.hard_state.commit, stored.store->applied_state().applied.index),
-      {}};
+SurvivorReport report_on(const DataFolder& folder, const InspectedState& stored,
+                         const LogEnd& end) {
+  SurvivorReport report{folder.node(),
+                        folder.cluster(),
+                        end.last.index,
+                        std::max(stored.log.hard_state.commit, stored.checkpoint.applied.index),
+                        {}};
   std::ranges::copy_if(end.configuration.members, std::back_inserter(report.others),
                        [&](const raft::Member& member) { return member.id != folder.node(); });
   return report;
@@ -110,17 +110,15 @@ Result<storage::AppliedState> leave_with_log(DataFolder& folder, StoredState sto
 
 struct Survivor {
   DataFolder folder;
-  StoredState stored;
-  LogEnd end;
   SurvivorReport report;
 };
 
 Result<Survivor> open_survivor(const Config& config) {
   Result<DataFolder> folder = DataFolder::open_existing(config.node.data_dir);
   if (!folder) return tl::unexpected(folder.error());
-  Result<StoredState> stored = open_stored_state(*folder, config);
+  const Result<InspectedState> stored = inspect_stored_state(*folder);
   if (!stored) return tl::unexpected(stored.error());
-  LogEnd end = end_of(stored->store->applied_state(), stored->recovery);
+  const LogEnd end = end_of(stored->checkpoint, stored->log);
   if (end.configuration.voters.empty()) {
     return fail("the node in {} was never a member of a cluster: there is nothing to go on with",
                 folder->path());
@@ -129,7 +127,7 @@ Result<Survivor> open_survivor(const Config& config) {
   if (Status silent = require_silence(report.others); !silent) {
     return tl::unexpected(silent.error());
   }
-  return Survivor{std::move(*folder), std::move(*stored), std::move(end), std::move(report)};
+  return Survivor{std::move(*folder), std::move(report)};
 }
 
 // Those that this takeover gives up, and those of earlier ones while an invitation stays short.
@@ -182,7 +180,7 @@ Status finish_takeover(const Config& config) {
   if (folder->unfinished() || folder->cluster() == plan->cluster) {
     const Status taken = take_over(*folder, config, *plan);
     if (!taken && folder->unfinished()) return fail("taking over: {}", taken.error().message);
-    if (!taken) log_error("the takeover has changed nothing: {}", taken.error().message);
+    if (!taken) log_error("the takeover has changed no data: {}", taken.error().message);
   }
   std::filesystem::remove(path, error);
   if (error) return fail("can't remove {}: {}", path, error.message());
@@ -219,8 +217,10 @@ Result<std::string> force_new_cluster(const Config& config, const command::Comma
   if (!survivor) return tl::unexpected(survivor.error());
   DataFolder& folder = survivor->folder;
   const TakeoverPlan alone{folder.cluster(), folder.node(), "", {folder.node()}};
-  const auto state =
-      leave_with_log(folder, std::move(survivor->stored), survivor->end, table, alone, used);
+  Result<StoredState> stored = open_stored_state(folder, config);
+  if (!stored) return tl::unexpected(stored.error());
+  const LogEnd end = end_of(stored->store->applied_state(), stored->recovery);
+  const auto state = leave_with_log(folder, std::move(*stored), end, table, alone, used);
   if (!state) return tl::unexpected(state.error());
   Result<std::string> history = begin_cluster(folder, config, *state, *state->configuration, used);
   if (!history) return history;

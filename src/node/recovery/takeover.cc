@@ -114,7 +114,7 @@ Result<TakeoverReport> Takeover::carry_out(bool confirmed) {
   // In the order of their ids, so that one of two concurrent commands gets all promises.
   for (const raft::NodeId member : plan->kept) {
     if (const auto promised = ask(member, {"promise", plan->text()}); !promised) {
-      return fail("TRYAGAIN nothing was changed: {}", promised.error().message);
+      return fail("TRYAGAIN the takeover has not begun: {}", promised.error().message);
     }
   }
   log_warning("takeover: node {} goes on with the members {}", plan->leader,
