@@ -49,6 +49,7 @@ class DryTransaction final : public storage::Transaction {
     if (!failed_) view_.for_each_element_back(end, visit);
   }
   const storage::AppliedState& applied_state() override { return view_.applied_state(); }
+  bool consistent() const override { return view_.consistent(); }
 
   void put(std::string_view, const storage::KeyHeader&, std::string_view) override { fail(); }
   size_t put_header(std::string_view, const storage::KeyHeader&) override {

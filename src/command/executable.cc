@@ -44,7 +44,13 @@ void run_read(const Read& read, Keyspace& keys, Args args, resp::ReplyWriter& re
   if (args.size() > kFewArguments && !keys.spend(args.size() * kStepsPerArgument)) {
     return reply.leave_out();
   }
+  const size_t begin = reply.buffer().size();
   read.run(keys, args, reply);
+  // The handler may have announced more elements than it then found.
+  if (!keys.view().consistent()) [[unlikely]] {
+    reply.buffer().resize(begin);
+    reply.error(kViewLost);
+  }
 }
 
 bool is_executable(const CommandTable& table, std::string_view data) {

@@ -229,6 +229,8 @@ class CommandHost final : public Host {
     const uint64_t weight_max = command::kTransactionValuesMax * keys_.value_bytes_max();
     if (keys_.in_write() && keys_.failed()) {
       stop_error_ = "TRYAGAIN the store has failed";  // the entry is executed again
+    } else if (!keys_.view().consistent()) {
+      stop_error_ = command::kViewLost;  // the script runs again, so it must not catch this
     } else if (reply.incomplete() || published_bytes_ > keys_.work_limits().script_bytes_max) {
       stop_error_ = too_much_memory(keys_);
     } else if (std::string_view(reply_).substr(1).starts_with(command::kNotReturned)) {

@@ -205,6 +205,8 @@ class View {
   virtual void expect_elements(std::span<const std::string_view> /*keys*/) {}
 
   virtual const AppliedState& applied_state() = 0;
+  // Reader::consistent() of the reader that has this view. A transaction is never lost.
+  virtual bool consistent() const { return true; }
 };
 
 // The only writer. Its reads see its own writes, and it may have any size. If it refuses a change,

@@ -137,12 +137,8 @@ class WtCursor final : public BackingCursor {
     record_.reset();
     if (valid_) key_ = key_of(loan_->get());
   }
-  // If the row is gone, so is the caller's view. It gets the shortest row of its table.
-  std::string_view value_again() const {
-    static constexpr std::array<char, kHeaderBytesMin> kEmptyRecord{};
-    return reader_.find(table_, key())
-        .value_or(std::string_view(kEmptyRecord.data(), kEmptyRecord.size()));
-  }
+  // If the row is gone, so is the caller's view.
+  std::string_view value_again() const { return reader_.find(table_, key()).value_or(""); }
 
   WtReader& reader_;
   const Table table_;

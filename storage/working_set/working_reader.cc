@@ -123,10 +123,12 @@ bool WorkingReader::walk_gap(Walk& walk, const Row* end, const VisitElement& eac
   for (; stored.valid() && (end == nullptr || before(stored.key(), end->key())); stored.advance()) {
     if (!goes_on()) return false;
     if (table.is_erased(stored.key())) continue;
-    if (walk.miss && !is_worth_loading(stored.value())) {
+    const std::string_view value = stored.value();
+    if (!consistent()) return false;  // the row may be gone, and then `value` is not a row
+    if (walk.miss && !is_worth_loading(value)) {
       --misses_[*std::exchange(walk.miss, std::nullopt)].rows;
     }
-    if (!each(stored.key(), stored.value())) return false;
+    if (!each(stored.key(), value)) return false;
     if (walk.miss && missed_rows_ < rows_max) {
       ++missed_rows_;
       ++misses_[*walk.miss].rows;

@@ -1,5 +1,5 @@
 // The engine may give up a view at any moment. The read then sees a newer state, or nothing at all.
-// Its reply is dropped, but it must end without harm.
+// It must end without harm, and its caller gets an error instead of a part of the reply.
 
 #include <gtest/gtest.h>
 
@@ -16,7 +16,7 @@ class LostView final : public storage::View {
  public:
   LostView(View& first, View& later, int accesses)
       : first_(first), later_(later), left_(accesses) {}
-  bool lost() const { return left_ < 0; }
+  bool consistent() const override { return left_ >= 0; }
 
   std::optional<storage::Record> get(std::string_view key) override { return next().get(key); }
   std::optional<storage::KeyHeader> header(std::string_view key) override {
@@ -103,8 +103,13 @@ void read_while_views_are_lost(storage::Store& later) {
   const auto later_reader = later.new_reader();
   storage::View& first_view = first_reader->begin();
   storage::View& later_view = later_reader->begin();
+  std::vector<Words> commands;
   for (std::string_view line : kReadsOfLostViews) {
-    const Words command = words(line);
+    commands.push_back(words(line));
+    commands.push_back(words(fmt::format("EVAL_RO pcall(redis.call,unpack(ARGV)) 0 {}", line)));
+  }
+  for (const Words& command : commands) {
+    const std::string line = fmt::format("{}", fmt::join(command, " "));
     const std::vector<std::string_view> args(command.begin(), command.end());
     const CommandSpec* spec = test_table().find(args);
     ASSERT_NE(spec, nullptr) << line;
@@ -116,12 +121,30 @@ void read_while_views_are_lost(storage::Store& later) {
       std::string out;
       resp::ReplyWriter reply(out, resp::Protocol::kResp2);
       run_read(read_of(*spec), keys, args, reply);
-      lost = view.lost();
+      lost = !view.consistent();
+      ASSERT_EQ(readable(out) == fmt::format("(error) {}", kViewLost), lost) << line << ": " << out;
     }
     EXPECT_GT(accesses, 2) << line;
   }
   first_reader->end();
   later_reader->end();
+}
+
+TEST(LostViews, StopAScriptThatCatchesErrors) {
+  MemoryStore store;
+  add_large_collections(store, {});
+  const auto reader = store.new_reader();
+  storage::View& whole = reader->begin();
+  LostView view(whole, whole, 10);
+  Keyspace keys(view, 1, 1);
+  const std::vector<std::string_view> args = {
+      "EVAL_RO", "for i = 1, 1000 do pcall(redis.call, 'LLEN', 'l') end", "0"};
+  std::string out;
+  resp::ReplyWriter reply(out, resp::Protocol::kResp2);
+  run_read(read_of(*test_table().find(args)), keys, args, reply);
+  EXPECT_GT(keys.hits(), 0u);
+  EXPECT_LE(keys.hits(), 10u);
+  reader->end();
 }
 
 TEST(LostViews, ThatShowNothingEndReadsWithoutHarm) {

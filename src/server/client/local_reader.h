@@ -4,19 +4,17 @@
 
 #include <memory>
 #include <optional>
-#include <string_view>
 #include <utility>
 
 #include "base/clock.h"
+#include "command/executable.h"
 #include "replica/node_state.h"
 #include "state/databases.h"
 #include "storage/store/store.h"
 
 namespace kvorum::server {
 
-inline constexpr std::string_view kViewLost =
-    "TRYAGAIN the storage engine ran short of cache while this was read; try again, and raise "
-    "storage.cache_bytes if that happens often";
+using command::kViewLost;
 
 class LocalReader {
  public:

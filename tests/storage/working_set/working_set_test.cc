@@ -220,6 +220,11 @@ TEST_F(WorkingSetTest, LosesAShortViewOnlyIfItMissesARowAfterALaterWriteBack) {
   EXPECT_TRUE(reader_->consistent());
   view.element("evicted");
   EXPECT_FALSE(reader_->consistent());
+  EXPECT_FALSE(view.consistent());
+  view.for_each_element({}, [](std::string_view key, std::string_view value) {
+    EXPECT_EQ(value, "1") << key;
+    return true;
+  });
   EXPECT_EQ(long_view.element("evicted"), "1");
   EXPECT_TRUE(long_reader->consistent());
   reader_->end();
