@@ -139,6 +139,7 @@ enum Flag : uint32_t {
   kFlagFreesSpace = 1 << 24,     // only removes, although it has no kFlagWrite
   kFlagChangesShared = 1 << 25,  // client loops keep copies of what it changes, such as the users
   kFlagSelectsKeys = 1 << 26,    // a write that finds its keys when it runs
+  kFlagForLeader = 1 << 27,      // a local command that is passed on to the leader
 };
 
 // The positions of the keys among the arguments, as COMMAND reports them. last < 0 counts from the

@@ -66,7 +66,7 @@ std::optional<Outcome> DirectReads::with_slot(Consistency consistency, const Use
   const bool may_read =
       consistency == Consistency::kEventual ||
       (consistency == Consistency::kLease && server::lease_covers_view(node_.state, node_.clock));
-  Slot* slot = may_read ? take_slot() : nullptr;
+  Slot* slot = may_read && !node_.state.joining() ? take_slot() : nullptr;
   if (slot == nullptr) return std::nullopt;
   const Compartment::Scope scope(&compartment_, Compartment::Owner::kHost);
   std::optional<Outcome> outcome;

@@ -144,6 +144,9 @@ Status Node::open_storage() {
   state_.applied_stamp.store(state.stamp);
   state_.feature_level.store(state.configuration->level);
   state_.applied_index.store(state.applied.index.value());
+  if (raft::find_member(state.configuration->members, folder_.node()) == nullptr) {
+    state_.joining_id.store(folder_.node().value());
+  }
   if (!folder_.divergence().empty()) {
     state_.rebuild_from.store(std::max<uint64_t>(1, state.applied.index.value()));
     log_error(

@@ -7,6 +7,7 @@
 #include "base/feature_level.h"
 #include "command/brief.h"
 #include "command/plain_keys.h"
+#include "raft/configuration.h"
 #include "replica/entry_execution.h"
 #include "replica/log_writer.h"
 #include "replica/raft_stage.h"
@@ -397,6 +398,11 @@ void Applier::publish(const Published& after) {
   state_.first_deadline.store(after.first_deadline, std::memory_order_relaxed);
   state_.feature_level.store(after.feature_level, std::memory_order_relaxed);
   state_.applied_index.store(after.index.value());
+  // Last, so that a thread that sees this change takes a new view.
+  if (state_.joining() && raft::find_member(store_.applied_state().configuration->members,
+                                            raft::NodeId(state_.joining_id.load())) != nullptr) {
+    state_.joining_id.store(0);
+  }
 }
 
 void Applier::hand_out(LiveEvents live) {

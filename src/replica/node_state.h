@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <string_view>
 
 #include "base/clock.h"
 #include "base/duration_histogram.h"
@@ -15,6 +16,11 @@
 #include "state/key_interest.h"
 
 namespace kvorum::replica {
+
+// The error for requests that a node cannot answer while it is joining().
+inline constexpr std::string_view kStillJoining =
+    "TRYAGAIN this node has just joined the cluster and has not received its data yet; nothing was "
+    "read, try again or ask another node";
 
 struct NodeState {
   // Written by the applier, after its transaction has committed: a view opened later contains this
@@ -36,6 +42,10 @@ struct NodeState {
   // Set by the node at its start. If it is not 0, this node's state differs from the majority's. It
   // serves no clients until a snapshot that reaches this index has replaced that state.
   std::atomic<uint64_t> rebuild_from{0};
+  // The id of a node that is joining; otherwise 0. Until the applied configuration lists it, its
+  // keys and users are not the cluster's. Set by the node at its start, and cleared by the applier.
+  std::atomic<uint64_t> joining_id{0};
+  bool joining() const { return joining_id.load() != 0; }
   // Set by the node at its start.
   Loading loading;
   // See storage::HistoryState. Only for display: the parts of an id may be from different moments.

@@ -36,6 +36,8 @@ class PeerServices {
   virtual std::vector<raft::NodeId> reached_members(Audience audience) const = 0;
   // Whether clients without a password may not do everything.
   virtual void set_users_required(bool required) = 0;
+  // Called after that, once the users are those of the cluster.
+  virtual void note_users_known() = 0;
   virtual void send(raft::NodeId to, peer::Message message) = 0;
   // Sends to all other members.
   virtual void broadcast(peer::Message message) = 0;

@@ -55,9 +55,12 @@ class Users(unittest.TestCase):
         stranger = self.connect(late.start())
         self.assertEqual(stranger.call("PING"), "PONG")
         stranger.send("SET", "k", "v")
+        remover = self.connect(late)
+        remover.send("RAFT", "REMOVE", others[0].id)
         for node in others:
             node.resume()
         self.assertRegex(str(stranger.reply()), "^NOAUTH")
+        self.assertRegex(str(remover.reply()), "^NOAUTH")
 
 
 if __name__ == "__main__":

@@ -10,6 +10,22 @@ namespace {
 
 using namespace std::chrono_literals;
 
+TEST(AJoiningNode, DoesNotSayThatKeysAreMissing) {
+  const Port first_port;
+  const Port own_port;
+  const TestNode first({{"raft.peer_port", first_port.text()}});
+  ASSERT_TRUE(first.execute({"SET", "key", "value"}).wait().ok());
+  // Nothing listens at the address that it advertises, so its data never arrive.
+  const Port unreachable;
+  const TestNode joining({{"raft.peer_port", own_port.text()},
+                          {"raft.advertise", "127.0.0.1:" + unreachable.text()},
+                          {"raft.join", "127.0.0.1:" + first_port.text()},
+                          {"reads.default_consistency", "eventual"}});
+  ASSERT_TRUE(eventually([&] { return joining.status().state == Status::State::kRunning; }));
+  EXPECT_EQ(code_of(joining.get("key")), Code::kUnavailable);
+  EXPECT_EQ(code_of(joining.execute({"DBSIZE"})), Code::kUnavailable);
+}
+
 // An election may interrupt any operation, so these tests repeat them.
 class ThreeNodes : public testing::Test {
  protected:

@@ -11,6 +11,7 @@
 #include "cli/maintenance/contents.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/printing.h"
+#include "replica/node_state.h"
 
 namespace kvorum::maintenance {
 
@@ -65,8 +66,17 @@ void print_takeover_plan(ReplyFields& plan) {
     print_now("With fewer than three voters, the loss of one stops the cluster.");
 }
 
+// Moves on from nodes that are still joining.
+client::Expected<ReplyFields> ask_for_plan(client::Remote& node) {
+  constexpr int kNodesMax = 64;
+  for (int asked = 1;; ++asked, node.disconnect()) {
+    auto plan = call_raft(node, {"RAFT", "TAKEOVER"});
+    if (plan || plan.error().message != replica::kStillJoining || asked == kNodesMax) return plan;
+  }
+}
+
 Status preview_takeover(client::Remote& node) {
-  auto plan = call_raft(node, {"RAFT", "TAKEOVER"});
+  auto plan = ask_for_plan(node);
   if (!plan) return tl::unexpected(plan.error());
   print_takeover_plan(*plan);
   print_now(
@@ -78,7 +88,7 @@ Status preview_takeover(client::Remote& node) {
 
 // Whether the chosen node runs in the former cluster, with no restart to come.
 bool has_given_up(client::Remote& node, const std::string& former, const std::string& chosen) {
-  auto plan = call_raft(node, {"RAFT", "TAKEOVER"});
+  auto plan = ask_for_plan(node);
   if (!plan || (*plan)["leader"] != chosen || (*plan)["begun"] != "no") return false;
   auto status = call_raft(node, {"RAFT", "STATUS"});
   return status && (*status)["cluster"] == former;
@@ -130,7 +140,7 @@ Status perform_takeover(client::Remote& node, cli::Deadline deadline) {
   auto before = call_raft(node, {"RAFT", "STATUS"});
   if (!before) return tl::unexpected(before.error());
   // The preview stands in for a reply that is lost, as when this node is the one that restarts.
-  auto plan = call_raft(node, {"RAFT", "TAKEOVER"});
+  auto plan = ask_for_plan(node);
   if (!plan) return tl::unexpected(plan.error());
   if (auto begun = call_raft(node, {"RAFT", "TAKEOVER", "YES"})) {
     plan = std::move(begun);

@@ -333,6 +333,9 @@ void Peers::outsider_request(std::vector<std::string> words,
     return answer(true, identification() + "\n" + links_text(addresses_->links()));
   }
   if (is("add", 4) || is("add", 5) || is("add", 7) || TakeoverAnswers::is_question(words)) {
+    if (words[0] == "add" && trusts_strangers() && !users_known_.load()) {
+      return answer(false, "TRYAGAIN that node does not know yet whether the cluster has users");
+    }
     if (bypasses_users() && words[0] != "standing") {
       return answer(false, "ERR this cluster has users: set raft.secret or tls.peers on all nodes");
     }

@@ -71,6 +71,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   bool reaches(raft::NodeId member) const override;
   std::vector<raft::NodeId> reached_members(Audience audience) const override;
   void set_users_required(bool required) override;
+  void note_users_known() override { users_known_.store(true); }
   void broadcast(peer::Message message) override { network_->post_send_all(std::move(message)); }
   void post_add(std::string address, replica::AdminDone done) override {
     joiner_->post_add(std::move(address), std::move(done));
@@ -144,6 +145,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   replica::RaftStage* raft_ = nullptr;
   replica::Snapshotter* snapshotter_ = nullptr;
   std::atomic<bool> users_required_{false};
+  std::atomic<bool> users_known_{false};
   std::atomic<bool> ended_{false};
   const SystemClock clock_{};
   SnapshotTurns snapshot_turns_{clock_, state_};

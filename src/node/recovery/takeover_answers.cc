@@ -162,6 +162,7 @@ Status TakeoverAnswers::answer(const std::vector<std::string>& words) {
                 seconds_until(promised_until_));
   }
   if (plan->leader == self) {
+    if (context_.state.applied_index.load() == 0) return fail("ERR node {} has no data", self);
     storage::AppliedState state;
     state.stamp = context_.state.applied_stamp.load();
     state.revision = context_.state.revision.load();

@@ -32,7 +32,7 @@ std::string too_early(const command::CommandSpec& spec, command::Args args,
   const bool known = knows_level(state);
   const uint32_t level = state.feature_level.load(std::memory_order_relaxed);
   if (needed <= level) return {};
-  if (!known) return std::string(kLevelUnknown);
+  if (!known) return std::string(kStillJoining);
   std::string text = fmt::format("ERR '{}' needs feature level {}, and the cluster is at {}",
                                  spec.name, needed, level);
   const uint64_t member = state.level_held_back_by.load(std::memory_order_relaxed);

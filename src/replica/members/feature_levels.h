@@ -26,12 +26,10 @@ Status check_feature_level(uint32_t level, const std::string& whose);
 inline constexpr std::string_view kTooOldToJoin = "ERR the cluster is at feature level";
 std::string too_old_to_join(raft::NodeId node, uint32_t supported, uint32_t level);
 
-// The error of a node that has just joined. It learns the cluster's level from its first snapshot.
-inline constexpr std::string_view kLevelUnknown =
-    "TRYAGAIN this node has just joined the cluster and has not received its data yet";
-// False until then. Call this before looking at the level, which is published earlier.
+// False until a node that joins has its data. Call this before looking at the level, which is
+// published earlier.
 inline bool knows_level(const NodeState& state) {
-  return state.applied_index.load() > 0;
+  return state.applied_index.load() > 0 && !state.joining();
 }
 // Why the cluster's level does not allow the command yet; empty when it does.
 std::string too_early(const command::CommandSpec& spec, command::Args args, const NodeState& state);

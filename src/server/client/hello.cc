@@ -64,7 +64,7 @@ std::string_view refusal(const Session& session, const Users& users, const Hello
   if (!request.error.empty()) return request.error;
   if (request.user) {
     return users.is_right(session, *request.user, request.password) ? std::string_view()
-                                                                    : kWrongPassword;
+                                                                    : users.login_refusal(session);
   }
   return must_authenticate(session) ? kNotAuthenticated : std::string_view();
 }

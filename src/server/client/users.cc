@@ -29,6 +29,15 @@ void add_configured_password(acl::User& user, const Config& config, const std::s
   if (verbatim != password) user.password_hashes.push_back(acl::hash_password(verbatim));
 }
 
+bool accepts_all_logins(const acl::User& user, const acl::User& earlier) {
+  const auto is_kept = [&user](const std::string& hash) {
+    return std::ranges::count(user.password_hashes, hash) > 0;
+  };
+  return user.enabled &&
+         (user.any_password ||
+          (!earlier.any_password && std::ranges::all_of(earlier.password_hashes, is_kept)));
+}
+
 bool is_watching(const Session& session) {
   return std::ranges::any_of(session.patterns, [](const auto& each) { return each.second.watch; });
 }
@@ -66,8 +75,12 @@ Result<acl::StoredUsers> read_users_file(const std::string& path,
 // Following the replicated state
 
 void Users::refresh() {
+  const bool joining = loop_.node().state.joining();
   const uint64_t version = loop_.node().state.shared_version.load();
-  if (version == version_ && loop_.config().server.requirepass == requirepass_) return;
+  if (version == version_ && joining == preliminary_ &&
+      loop_.config().server.requirepass == requirepass_) {
+    return;
+  }
   acl::StoredUsers stored;
   LocalReader& reader = loop_.reader();
   do {
@@ -86,9 +99,12 @@ void Users::refresh() {
   }
   stored_ = std::move(stored);
   const Account& stranger = *find(acl::kDefaultUser);
-  if (loop_.number() == 0)
+  if (loop_.number() == 0) {
     loop_.node().peers.set_users_required(!stranger.is_open() || stranger.restricted() != nullptr);
+    if (!joining) loop_.node().peers.note_users_known();
+  }
   update_sessions();
+  preliminary_ = joining;
 }
 
 std::shared_ptr<const Account> Users::make_account(std::string_view stored) const {
@@ -113,6 +129,11 @@ void Users::update_sessions() {
     std::shared_ptr<const Account> now = find(before->user.name);
     if (now == before) return;
     if (now != nullptr && now->user.created != before->user.created) now = nullptr;
+    // The cluster may have revoked a password that this node's options still have.
+    if (now != nullptr && preliminary_ && session.authenticated &&
+        !accepts_all_logins(now->user, before->user)) {
+      now = nullptr;
+    }
     session.account = now != nullptr ? now : std::make_shared<const Account>();
     const auto [lost, first] = has_lost.emplace(before, true);
     if (first && now != nullptr)
@@ -225,6 +246,11 @@ bool Users::log_in(Session& session, std::string_view name, std::string_view pas
   if (session.subscribed() || session.monitor)
     session.closing |= !may_keep_listening(session, *before);
   return true;
+}
+
+// Clients give up after WRONGPASS, but the cluster may have this user.
+std::string_view Users::login_refusal(const Session& session) const {
+  return preliminary_ && !uses_port_password(session) ? replica::kStillJoining : kWrongPassword;
 }
 
 // Permissions

@@ -30,6 +30,8 @@ class Users {
   void look_after();
   // Whether this node has caught up with a leader since it was started.
   bool knows_the_cluster() const;
+  // Whether the accounts were made while the node was joining, and so are not the cluster's.
+  bool are_preliminary() const { return preliminary_; }
 
   using Accounts = std::map<std::string, std::shared_ptr<const Account>, std::less<>>;
   const Accounts& all() const { return accounts_; }
@@ -46,6 +48,8 @@ class Users {
   void confirm(Session& session);
   bool is_right(const Session& session, std::string_view name, std::string_view password) const;
   bool log_in(Session& session, std::string_view name, std::string_view password);
+  // The error for a login that is not right.
+  std::string_view login_refusal(const Session& session) const;
 
   // nullopt if the session may run the command. Keys are not qualified.
   std::optional<command::acl::Denial> check(const Session& session,
@@ -70,6 +74,7 @@ class Users {
   std::string requirepass_;
   command::acl::StoredUsers stored_;
   bool replicated_ = false;  // otherwise they are the initial ones
+  bool preliminary_ = false;
 
   Accounts accounts_;
   std::map<const PortPolicy*, std::shared_ptr<const Account>> port_accounts_;  // made when needed

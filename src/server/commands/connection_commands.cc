@@ -49,7 +49,7 @@ void auth(ClientContext& client, Args args) {
   }
   std::string_view user = args.size() == 3 ? args[1] : command::acl::kDefaultUser;
   if (!users.log_in(client.session(), user, args.back())) {
-    return client.reply().error(kWrongPassword);
+    return client.reply().error(users.login_refusal(client.session()));
   }
   client.reply().ok();
 }

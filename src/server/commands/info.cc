@@ -111,7 +111,7 @@ void persistence_section(Report& report) {
   uint64_t applied = state.applied_index.load();
   uint64_t checkpoint = state.checkpoint_index.load();
   const bool loading = state.loading.active();
-  report.field("loading", loading ? 1 : 0);
+  report.field("loading", loading || state.joining() ? 1 : 0);
   if (loading) {
     const auto progress = state.loading.progress(applied, report.node.clock.monotonic());
     report.field("loading_start_time", progress.began_unix_s);

@@ -252,32 +252,34 @@ constexpr CommandSpec at_level(uint32_t level, CommandSpec row) {
   return row;
 }
 
+constexpr LocalFamily kLeaderAdmin = kServerAdmin.with(command::kFlagForLeader);
+
 constexpr CommandSpec kRaftRows[] = {
     container_row(kServerAdmin, "raft", "7.0.0", "A container for commands on the cluster"),
     local_row(kServerAdmin.with(kLoadingStale), "raft|status", 2, "7.0.0", "O(1)",
               "This node's role, term, leader, indexes, log and snapshot", "", status),
     local_row(kServerAdmin.with(kLoadingStale), "raft|members", 2, "7.0.0",
               "O(N) where N is the number of members", "The members of the cluster", "", members),
-    local_row(kServerAdmin, "raft|add", 3, "7.0.0", "O(1), and as long as the change takes",
+    local_row(kLeaderAdmin, "raft|add", 3, "7.0.0", "O(1), and as long as the change takes",
               "Add a node as a learner", "peer-address", add),
-    local_row(kServerAdmin, "raft|remove", 3, "7.0.0", "O(1), and as long as the change takes",
+    local_row(kLeaderAdmin, "raft|remove", 3, "7.0.0", "O(1), and as long as the change takes",
               "Remove a member", "id", change<replica::RemoveMember>),
-    local_row(kServerAdmin, "raft|promote", 3, "7.0.0", "O(1), and until the learner has caught up",
+    local_row(kLeaderAdmin, "raft|promote", 3, "7.0.0", "O(1), and until the learner has caught up",
               "Make a learner a voter", "id", change<replica::PromoteMember>),
     at_level(
         kSites,
-        local_row(kServerAdmin, "raft|demote", 3, "7.0.0", "O(1), and as long as the change takes",
+        local_row(kLeaderAdmin, "raft|demote", 3, "7.0.0", "O(1), and as long as the change takes",
                   "Make a member a read replica", "id", change<replica::DemoteMember>)),
-    at_level(kSites, local_row(kServerAdmin, "raft|move", 3, "7.0.0",
+    at_level(kSites, local_row(kLeaderAdmin, "raft|move", 3, "7.0.0",
                                "O(1), and until the site has caught up",
                                "Move the voters and the leader to a site", "site", move_voters)),
     local_row(kServerAdmin.with(kLoadingStale), "raft|takeover", -2, "7.0.0",
               "O(N) where N is the number of members", "Go on without voters that are lost",
               "[YES]", take_over),
-    local_row(kServerAdmin, "raft|transfer", -2, "7.0.0", "O(1), and as long as it takes",
+    local_row(kLeaderAdmin, "raft|transfer", -2, "7.0.0", "O(1), and as long as it takes",
               "Hand leadership over", "[id]", change<replica::TransferLeadership>),
     at_level(
-        1, local_row(kServerAdmin, "raft|check", 2, "7.0.0", "O(N) where N is the size of the data",
+        1, local_row(kLeaderAdmin, "raft|check", 2, "7.0.0", "O(N) where N is the size of the data",
                      "Compare the state of all members", "", check)),
     local_row(kServerAdmin, "raft|snapshot", 2, "7.0.0",
               "O(N) where N is what changed since the last checkpoint", "Take a checkpoint now", "",

@@ -11,6 +11,8 @@
 #include "server/client/cluster/earlier_messages.h"
 #include "server/client/cluster/shared_options.h"
 #include "server/client/disk_admission.h"
+#include "server/client/dispatch/joining_commands.h"
+#include "server/client/hello.h"
 #include "server/client/text.h"
 #include "server/client/transaction_reads.h"
 #include "server/session/authentication.h"
@@ -112,6 +114,7 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
     if (call.spec == exec_) error = abort_transaction(session, error);
     return answers_.refuse(session, call, error);
   }
+  if (serves_data && must_wait_until_joined(session, call)) return wait_until_joined(session, call);
   if (const auto denial = loop_.users().check(session, *call.spec, args))
     return deny(session, call, *denial);
   if (serves_data && needs_current_users(session, call)) {
@@ -212,6 +215,27 @@ bool Dispatcher::needs_read_point(const Session& session, const Call& call) cons
   return call.spec == watch_ || reads_store(*call.spec);
 }
 
+// A read point also shows that the node has the cluster's state.
+bool Dispatcher::must_wait_until_joined(const Session& session, const Call& call) const {
+  const Users& users = loop_.users();
+  if (!users.are_preliminary() || session.input.command_end <= session.read_point.granted_to) {
+    return false;
+  }
+  // Unless the node's own options have a password, there is nothing to compare a login with.
+  const bool has_password =
+      call.spec == auth_ || (call.spec == hello_ && hello_credentials(call.args));
+  return !is_served_while_joining(*call.spec) || (has_password && !users.are_protected(session));
+}
+
+Verdict Dispatcher::wait_until_joined(Session& session, const Call& call) {
+  if (session.writes_in_flight > 0) return Verdict::kWait;
+  if (waits_while_joining(*call.spec, session.consistency)) {
+    return holds_.until_read_point(session, call);
+  }
+  const std::string stale = staleness(session, node_.state, node_.clock);
+  return answers_.refuse(session, call, stale.empty() ? replica::kStillJoining : stale);
+}
+
 // Whether the command must wait for a read point, because this node's users may be outdated. A node
 // that has just started must not pass on the writes of strangers. A user that was just created on
 // another node must be able to log in.
@@ -220,6 +244,7 @@ bool Dispatcher::needs_current_users(const Session& session, const Call& call) c
   if (!logs_in(call)) {
     if (!session.provisional || queues(session, call)) return false;
     return call.spec == exec_ || is_write(*call.spec) || call.spec->level >= kUsers ||
+           has_flag(*call.spec, command::kFlagForLeader) ||
            (node_.state.feature_level.load() >= kOneServer &&
             sets_shared_option(*call.spec, call.args));
   }

@@ -31,6 +31,8 @@ class Dispatcher {
   bool is_only_logged(const Session& session) const;
   Verdict deny(Session& session, const Call& call, const command::acl::Denial& denial);
   bool needs_read_point(const Session& session, const Call& call) const;
+  bool must_wait_until_joined(const Session& session, const Call& call) const;
+  Verdict wait_until_joined(Session& session, const Call& call);
   bool needs_current_users(const Session& session, const Call& call) const;
   bool logs_in(const Call& call) const;
   bool paused(const command::CommandSpec& spec, const Session& session) const;
