@@ -25,6 +25,10 @@ kvorum_process_test(cluster.kill9 SCRIPT kill9_test.py SECONDS 12 LOAD 2 LABELS 
   IN_CI_WITH address thread ENVIRONMENT ${kills})
 kvorum_process_test(cluster.copies SCRIPT copies_test.py SECONDS 10 LOAD 2 LABELS cluster
   IN_CI_WITH thread)
+kvorum_process_test(cluster.joining SCRIPT joining_test.py SECONDS 12 LABELS cluster
+  IN_CI_WITH thread)
+kvorum_process_test(cluster.snapshots SCRIPT snapshots_test.py SECONDS 12 LOAD 2 LABELS cluster
+  IN_CI_WITH address)
 kvorum_process_test(cluster.ranges SCRIPT ranges_test.py LABELS cluster IN_CI_WITH address)
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py SECONDS 6 LOAD 2 LABELS cluster
   IN_CI_WITH address)
