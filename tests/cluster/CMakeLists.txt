@@ -25,7 +25,7 @@ kvorum_process_test(cluster.kill9 SCRIPT kill9_test.py SECONDS 12 LOAD 2 LABELS 
   IN_CI_WITH address thread ENVIRONMENT ${kills})
 kvorum_process_test(cluster.copies SCRIPT copies_test.py SECONDS 10 LOAD 2 LABELS cluster
   IN_CI_WITH thread)
-kvorum_process_test(cluster.joining SCRIPT joining_test.py SECONDS 12 LABELS cluster
+kvorum_process_test(cluster.joining SCRIPT joining_test.py SECONDS 30 LABELS cluster
   IN_CI_WITH thread)
 kvorum_process_test(cluster.snapshots SCRIPT snapshots_test.py SECONDS 12 LOAD 2 LABELS cluster
   IN_CI_WITH address)

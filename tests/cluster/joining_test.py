@@ -23,11 +23,14 @@ PATIENT = ["--server.request-timeout-ms", "60000"]
 
 
 def other_commands(client):
-    """Each command that is not in SERVED, with enough arguments."""
+    """Each command that is not in SERVED, with enough arguments. SELECT ends the connection, and
+    subscriptions to messages keep waiting, so these have tests of their own."""
     for command in client.call("COMMAND"):
         for name, arity, *_ in command[9] or [command]:
             words = name.decode().split("|")
-            if name.decode() not in SERVED:
+            if name.endswith(b"subscribe"):
+                yield [*words, "__watch__:key"]
+            elif name.decode() not in SERVED | {"select"}:
                 yield words + ["0"] * (abs(arity) - len(words))
 
 
@@ -70,6 +73,21 @@ class Joining(unittest.TestCase):
         harness.wait_until(lambda: b"\nloading:0" in client.call("INFO"), "it has joined")
         client.call("CLIENT", "CONSISTENCY", "EVENTUAL")
         self.assertEqual(client.call("GET", "key"), b"value")
+
+    def test_no_client_goes_on_in_the_wrong_database(self):
+        client = self.connect(self.begin_join(*IMPATIENT))
+        self.assertRaisesRegex(harness.ReplyError, RETRYABLE, client.call, "SELECT", 1)
+        self.assertRaises(ConnectionError, client.read)
+
+    def test_a_subscription_waits_for_the_join(self):
+        node = self.begin_join("--server.request-timeout-ms", "4000")
+        subscriber = self.connect(node)
+        subscriber.send("SUBSCRIBE", "news")
+        self.assertRaisesRegex(harness.ReplyError, RETRYABLE, node.call, "GET", "key")
+        self.cluster.heal()
+        self.assertEqual(subscriber.message(), [b"subscribe", b"news", 1])
+        self.admin.call("PUBLISH", "news", "joined")
+        self.assertEqual(subscriber.message(), [b"message", b"news", b"joined"])
 
     def test_only_a_node_that_has_joined_serves_after_a_restart_without_a_leader(self):
         options = [*STEADY, "--reads.default-consistency", "eventual"]

@@ -58,6 +58,12 @@ uint32_t database_of(const Session& session) {
   return session.transaction.database.value_or(session.database);
 }
 
+bool subscribes_to_messages(const Call& call) {
+  return has_flag(*call.spec, command::kFlagPubSub) &&
+         has_flag(*call.spec, command::kFlagWhileSubscribed) &&
+         std::ranges::none_of(call.args, is_watch_channel);
+}
+
 bool queues(const Session& session, const Call& call) {
   return session.transaction.open && !has_flag(*call.spec, command::kFlagNeverQueued);
 }
@@ -229,11 +235,18 @@ bool Dispatcher::must_wait_until_joined(const Session& session, const Call& call
 
 Verdict Dispatcher::wait_until_joined(Session& session, const Call& call) {
   if (session.writes_in_flight > 0) return Verdict::kWait;
-  if (waits_while_joining(*call.spec, session.consistency)) {
-    return holds_.until_read_point(session, call);
+  if (!waits_while_joining(*call.spec, session.consistency)) {
+    const std::string stale = staleness(session, node_.state, node_.clock);
+    return answers_.refuse(session, call, stale.empty() ? replica::kStillJoining : stale);
   }
-  const std::string stale = staleness(session, node_.state, node_.clock);
-  return answers_.refuse(session, call, stale.empty() ? replica::kStillJoining : stale);
+  // Clients do not repeat a subscription that has failed, so it waits as long as a leader answers.
+  if (subscribes_to_messages(call) && !session.input_ended && was_only_behind(session.read_point)) {
+    session.read_point.refused_to = 0;
+  }
+  const Verdict verdict = holds_.until_read_point(session, call);
+  // Clients that ignore a failed SELECT would go on in the wrong database.
+  session.closing |= verdict == Verdict::kDone && call.spec == select_;
+  return verdict;
 }
 
 // Whether the command must wait for a read point, because this node's users may be outdated. A node

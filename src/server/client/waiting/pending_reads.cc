@@ -15,6 +15,10 @@ constexpr std::string_view kBehind =
 
 }  // namespace
 
+bool was_only_behind(const ReadPoint& point) {
+  return point.refusal == kBehind;
+}
+
 Session* PendingReads::find(const Waiting& waiting) {
   Session* session = host_.find(waiting.slot, waiting.session_id);
   return session != nullptr && session->read_point.request == waiting.request ? session : nullptr;

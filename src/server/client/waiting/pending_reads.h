@@ -89,4 +89,7 @@ class PendingReads {
   std::atomic<uint64_t> lowest_awaited_{0};  // the lowest index in granted_; 0 if there is none
 };
 
+// Whether the last request timed out although a leader had answered it.
+bool was_only_behind(const ReadPoint& point);
+
 }  // namespace kvorum::server
