@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/store/wt_files.h"
 #include "storage/store/wt_memory.h"
 
 namespace kvorum::storage {
@@ -64,12 +65,16 @@ struct FrozenFiles::Calls : EnginesMemory {
     return 0;
   }
 
-  static int read(WT_FILE_HANDLE* handle, WT_SESSION*, wt_off_t offset, size_t bytes, void* into) {
+  static int read(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, size_t bytes,
+                  void* into) {
     const Calls call(handle);
     const Content& content = content_of(handle);
     const auto at = static_cast<uint64_t>(offset);
-    if (at > content.bytes || bytes > content.bytes - at) return WT_ERROR;
-    return content.read(at, {static_cast<char*>(into), bytes}) ? 0 : EIO;
+    if (at > content.bytes || bytes > content.bytes - at) {
+      return call.self.reporter_->failed(session, WT_ERROR, "read beyond the end of", handle->name);
+    }
+    if (content.read(at, {static_cast<char*>(into), bytes})) return 0;
+    return call.self.reporter_->failed(session, EIO, "read", handle->name);
   }
 
   static int write(WT_FILE_HANDLE* handle, WT_SESSION*, wt_off_t offset, size_t bytes,
@@ -94,12 +99,14 @@ struct FrozenFiles::Calls : EnginesMemory {
     return 0;
   }
 
-  static int open(WT_FILE_SYSTEM* system, WT_SESSION*, const char* path, WT_FS_OPEN_FILE_TYPE,
-                  uint32_t flags, WT_FILE_HANDLE** opened) {
+  static int open(WT_FILE_SYSTEM* system, WT_SESSION* session, const char* path,
+                  WT_FS_OPEN_FILE_TYPE, uint32_t flags, WT_FILE_HANDLE** opened) {
     const Calls call(system);
     const std::string name = name_of(path);
     if (!call.self.files_.contains(name)) {
-      if ((flags & WT_FS_OPEN_CREATE) == 0) return ENOENT;
+      if ((flags & WT_FS_OPEN_CREATE) == 0) {
+        return call.self.reporter_->failed(session, ENOENT, "open", path);
+      }
       call.self.add(name, 0, {});
     }
     auto* handle = new Handle{{}, path, call.self.files_.at(name)};

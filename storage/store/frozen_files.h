@@ -14,6 +14,8 @@
 
 namespace kvorum::storage {
 
+class WtFiles;
+
 class FrozenFiles : public WT_FILE_SYSTEM {
  public:
   FrozenFiles();
@@ -22,6 +24,8 @@ class FrozenFiles : public WT_FILE_SYSTEM {
   using Read = std::function<bool(uint64_t offset, std::span<char> into)>;
   // Before the engine is opened.
   void add(const std::string& name, uint64_t bytes, Read read);
+  // Called as the engine opens. Its own errors do not name the file that has failed.
+  void report_to(WtFiles& reporter) { reporter_ = &reporter; }
 
   // The files that wiredtiger_open() uses on this thread. Null: the usual ones.
   static FrozenFiles*& opening();
@@ -31,6 +35,7 @@ class FrozenFiles : public WT_FILE_SYSTEM {
   struct Handle;
   struct Calls;
 
+  WtFiles* reporter_ = nullptr;
   std::mutex mutex_;
   std::map<std::string, std::shared_ptr<Content>> files_;  // by name, without the folder
 };

@@ -307,11 +307,12 @@ std::string WtFiles::engine_options() {
 }
 
 int WtFiles::install(WT_CONNECTION* connection) {
-  if (FrozenFiles* frozen = FrozenFiles::opening()) {
-    return connection->set_file_system(connection, frozen, nullptr);
-  }
   CHECK(opening_files != nullptr, "an engine is opened by WtConnection alone");
   opening_files->engine_ = connection->get_extension_api(connection);
+  if (FrozenFiles* frozen = FrozenFiles::opening()) {
+    frozen->report_to(*opening_files);
+    return connection->set_file_system(connection, frozen, nullptr);
+  }
   return connection->set_file_system(connection, opening_files, nullptr);
 }
 
