@@ -80,8 +80,9 @@ def fanout(checks, server):
         )
     with connect(server) as connection:
         connection.Producer(exchange=news).publish("hello")
-    for reader in readers:
-        reader.drain_events(timeout=programs.WAIT_SECONDS)
+    for i, reader in enumerate(readers):
+        while len(received) <= i:  # a late confirmation of the subscription also ends a call
+            reader.drain_events(timeout=programs.WAIT_SECONDS)
         reader.close()
     checks.equal("a fanout exchange", received, [(0, "hello"), (1, "hello")])
 
