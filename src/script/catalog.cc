@@ -45,11 +45,12 @@ std::optional<std::string_view> Catalog::find(char table, std::string_view name)
 
 void Catalog::for_each(char table, const Visit& visit) {
   const std::string prefix = catalog_row(table, {});
-  keys_.view().for_each_element(prefix, [&](std::string_view row, std::string_view value) {
-    if (!row.starts_with(prefix)) return false;
-    visit(row.substr(prefix.size()), value);
-    return true;
-  });
+  keys_.view().for_each_element_of(prefix, prefix,
+                                   [&](std::string_view row, std::string_view value) {
+                                     if (!row.starts_with(prefix)) return false;
+                                     visit(row.substr(prefix.size()), value);
+                                     return true;
+                                   });
 }
 
 std::vector<std::string> Catalog::names_in(char table) {

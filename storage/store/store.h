@@ -7,6 +7,7 @@
 // outlive the objects it creates. Its destructor takes a last checkpoint.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -167,6 +168,17 @@ class View {
   virtual void for_each_element(std::string_view start, const VisitElement& visit) = 0;
   // Rows before `end`, which is not empty, in descending order.
   virtual void for_each_element_back(std::string_view end, const VisitElement& visit) = 0;
+  // The same two for a `visit` that stops at the first row without `prefix`. The store need not
+  // read that row, which may be huge. No such row may lie between the bound and those with the
+  // prefix.
+  virtual void for_each_element_of(std::string_view /*prefix*/, std::string_view start,
+                                   const VisitElement& visit) {
+    for_each_element(start, visit);
+  }
+  virtual void for_each_element_back_of(std::string_view /*prefix*/, std::string_view end,
+                                        const VisitElement& visit) {
+    for_each_element_back(end, visit);
+  }
   // The number of element rows from `start` on and before `end`.
   uint64_t count_elements(std::string_view start, std::string_view end) {
     if (const std::optional<uint64_t> known = count_elements_in_memory(start, end)) return *known;
@@ -306,6 +318,8 @@ class BackupSource {
   // Fills `into` from the file's `offset` on. Returns the number of bytes, which is smaller than
   // requested only at the end of the file.
   virtual Result<size_t> read(size_t file, uint64_t offset, std::span<char> into) = 0;
+  // Passes damage in these files on to the store's EngineWatch.
+  virtual void report_damage(std::string_view /*what*/) {}
 };
 
 enum class StoreSeverity : uint8_t { kInfo, kWarning, kError };
@@ -316,6 +330,25 @@ using StoreLog = std::function<void(StoreSeverity severity, std::string_view mes
 // for some. True: the write is retried. False: the engine fails, which may end the process.
 using DiskFull = std::function<bool()>;
 
+// What the store's owner learns about the engine, on any thread. Either part may be empty.
+struct EngineWatch {
+  // The engine cannot read its files. The process usually ends right after this call.
+  std::function<void(std::string_view what)> damaged = {};
+  std::atomic<uint64_t>* steps = nullptr;  // grows while write-backs and checkpoints make progress
+};
+
+struct ScrubOptions {
+  bool bypasses_cache = false;  // that of the kernel, where the file system allows it
+  // Called before each read, and may wait. False ends the scrub.
+  std::function<bool(uint64_t bytes)> may_read = {};
+};
+
+struct ScrubResult {
+  enum class Verdict : uint8_t { kIntact, kDamaged, kUnknown };
+  Verdict verdict = Verdict::kIntact;
+  std::string reason = {};  // unless it is intact
+};
+
 struct StoreOptions {
   std::string folder;  // created if missing
   // The memory for the working set and the engine's cache. Any size works.
@@ -324,6 +357,7 @@ struct StoreOptions {
   StoreLog log = {};                // receives the engine's messages; may be empty
   DiskFull disk_full = {};          // empty: as if it always returned false
   std::string engine_options = {};  // added to WiredTiger's configuration; for tests and tuning
+  EngineWatch watch = {};
 };
 
 struct StoreStats {
@@ -394,11 +428,14 @@ class Store {
     return false;
   }
   // Copies the last checkpoint into `folder`, which must be absent or empty, and syncs it. A store
-  // can be opened there. Fails while a BackupSource is open.
+  // can be opened there.
   virtual Status backup(const std::string& folder) = 0;
 
-  // Holds the last checkpoint open. Fails if one is already held open.
+  // Holds the last checkpoint open. Fails if too many others are held open.
   virtual Result<std::unique_ptr<BackupSource>> open_backup() = 0;
+  // Reads every page of the last checkpoint, and compares the indexes with the keys. Damage does
+  // not end the process. One call at a time; it gives way to replace().
+  virtual ScrubResult scrub(const ScrubOptions& /*options*/) { return {}; }
   // Durably replaces all data with the store in `folder`, which must be complete, verified, and on
   // the same file system. The folder is gone afterwards. The call waits for an open transaction,
   // and for views that use the engine; those that need it later are lost. Anything committed during

@@ -19,6 +19,11 @@ inline constexpr size_t kTableCount = 5;
 
 enum class Direction : uint8_t { kForward, kBackward };
 
+// Whether a walk that has come to this key can find no more keys with `prefix`.
+inline bool is_past(std::string_view prefix, Direction direction, std::string_view key) {
+  return !key.starts_with(prefix) || (direction == Direction::kBackward && key == prefix);
+}
+
 class BackingCursor {
  public:
   virtual ~BackingCursor() = default;

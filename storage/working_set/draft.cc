@@ -6,19 +6,12 @@
 #include <utility>
 
 #include "base/check.h"
+#include "storage/working_set/changed_rows.h"
 #include "storage/working_set/tree_ranks.h"
 
 namespace kvorum::storage {
 namespace {
 
-// About a page of the engine, which costs more to read than these rows do.
-constexpr size_t kBlockRows = 64;
-constexpr size_t kBlockRowsWhenFull = 8;
-constexpr size_t kBlockBytes = 32 << 10;
-// The neighbours of a key are rarely used with it. So keys are loaded one by one, until that has
-// cost about as much as loading all of them in long blocks would.
-constexpr uint64_t kKeysPerSingleLoad = 32;
-constexpr size_t kKeyBlockRows = 256;
 // A row's share of its leaf.
 constexpr uint64_t kEntryBytes = 26;
 
@@ -43,80 +36,6 @@ std::optional<std::string_view> Draft::find(Table table, std::string_view key) {
   if (entry.row == nullptr || entry.marker) return std::nullopt;
   entry.row->set_used(true);
   return entry.row->value();
-}
-
-// The backing may be halfway through a write-back. That only changes rows which have an entry or an
-// erasure here, and those are not loaded.
-void Draft::load_key(Table table, std::string_view key) {
-  ++loads_;
-  data_missed_ |= is_data(table);
-  backing_->begin();
-  const bool of_keys = table == Table::kKeys;
-  if (has_room() && (!of_keys || ++key_loads_ > key_count_ / kKeysPerSingleLoad)) {
-    load_rows(table, Direction::kForward, key, of_keys ? kKeyBlockRows : kBlockRows, false);
-    // More new keys are likely to fall into the same gap.
-    if (rows(table).locate(key).marker && !key.empty()) {
-      load_rows(table, Direction::kBackward, key, 1, false);
-    }
-  } else {
-    load_row(table, key);
-  }
-  backing_->end();
-}
-
-void Draft::load(Table table, Direction direction, std::string_view bound) {
-  ++loads_;
-  data_missed_ |= is_data(table);
-  backing_->begin();
-  load_rows(table, direction, bound, has_room() ? kBlockRows : kBlockRowsWhenFull, true);
-  backing_->end();
-}
-
-void Draft::load_rows(Table table, Direction direction, std::string_view bound, size_t rows_max,
-                      bool must_advance) {
-  Tree& tree = rows(table);
-  const TableVersion erased = of(table).version();
-  std::optional<std::string> last;  // none: the table ends
-  std::string previous;
-  size_t loaded = 0;
-  size_t bytes = 0;
-  for (auto stored = backing_->walk(table, direction, bound); stored->valid(); stored->advance()) {
-    const std::string_view key = stored->key();
-    const bool needed = key == bound || (must_advance && loaded == 0);
-    if (!needed && stored->value().size() > kBlockBytes) {
-      last = loaded > 0 ? std::string_view(previous) : bound;
-      break;
-    }
-    previous = key;
-    const TreeEntry entry = tree.locate(key);
-    const bool rest_known = entry.row != nullptr && tree.is_known_toward(direction);
-    if (!entry.known && !erased.is_erased(key)) {
-      tree.insert(tree.new_row(0, key, stored->value(), {}), false);
-    }
-    bytes += key.size() + stored->value().size();
-    if (key != bound && (++loaded >= rows_max || bytes >= kBlockBytes || rest_known)) {
-      last = key;
-      break;
-    }
-  }
-  std::optional<std::string_view> first;
-  if (direction == Direction::kForward || !bound.empty()) first = bound;
-  // A backward walk leaves out its bound, which may have a row too.
-  if (first && direction == Direction::kBackward && !tree.locate(bound).known &&
-      !erased.is_erased(bound)) {
-    load_row(table, bound);
-  }
-  if (first) add_marker(tree, *first);
-  if (last) add_marker(tree, *last);
-  direction == Direction::kForward ? tree.mark_known(first, last) : tree.mark_known(last, first);
-}
-
-// For a key in a gap that is not known.
-void Draft::load_row(Table table, std::string_view key) {
-  const std::optional<std::string_view> value = backing_->find(table, key);
-  Tree& tree = rows(table);
-  tree.locate(key);
-  tree.insert(value ? tree.new_row(0, key, *value, {}) : tree.new_key(key), !value);
 }
 
 void Draft::add_marker(Tree& tree, std::string_view key) {
@@ -144,7 +63,7 @@ void Draft::put(Table table, std::string_view key, std::string_view front, std::
   const TreeEntry entry = tree.locate(key);
   const Row* const old = entry.marker ? nullptr : entry.row;
   CHECK(old == nullptr || !is_new, "a new row of table {} exists already", static_cast<int>(table));
-  if (old != nullptr && old->changed_since(heap_.version() - 1) && walks_ == 0 &&
+  if (old != nullptr && old->changed_since(heap_.version() - 1) && walk_ == nullptr &&
       old->value_bytes == front.size() + back.size()) {
     char* const value = const_cast<Row*>(old)->text() + key.size();
     // `back` may be a part of the old value.
@@ -273,6 +192,9 @@ SinceCut Draft::cut(uint64_t erasure_bytes_max) {
 // No gap becomes unknown before a row is evicted, and so before the backing is emptied too.
 void Draft::erase_all() {
   for (const Table which : {Table::kKeys, Table::kCreated, Table::kDeadlines, Table::kElements}) {
+    for (ChangedRows gone(rows(which).root(), frozen_); gone.row() != nullptr; gone.advance()) {
+      count(*gone.row(), false);
+    }
     for (Tree* tree : of(which).trees()) {
       heap_.retire_tree(tree->root().node);
       tree->clear(true);
@@ -283,6 +205,7 @@ void Draft::erase_all() {
 }
 
 void Draft::describe(Version& version) {
+  end_surplus();
   erased_bytes_committed_ = erased_ ? erased_->size() : 0;
   for (size_t i = 0; i < kTableCount; ++i) version.tables[i] = tables_[i].version();
   version.unwritten = unwritten_;
@@ -296,6 +219,7 @@ void Draft::roll_back(const Version& newest) {
     tables_[i].ranges.restore(newest.tables[i].erased.ranges);
   }
   if (erased_) erased_->resize(erased_bytes_committed_);
+  end_surplus();
   heap_.roll_back();
   unwritten_ = newest.unwritten;
 }

@@ -32,12 +32,14 @@ class Draft {
   // Below `roomy_bytes` in memory, a missed row is loaded with its neighbours.
   Draft(PieceHeap& heap, std::unique_ptr<BackingReader> backing, uint64_t roomy_bytes);
 
-  // What these return stays valid until the next change outside of a walk.
+  // The value stays valid until the next call has returned.
   std::optional<std::string_view> find(Table table, std::string_view key);
   // Calls `each(key, value)` until it returns false; see BackingReader::walk() about `bound`.
-  // `each` may change rows, and the walk shows that.
+  // `each` may change rows, and the walk shows that. It must stop at a key without `prefix`, and
+  // may not get to see that one.
   template <class Each>
-  void walk(Table table, Direction direction, std::string_view bound, const Each& each);
+  void walk(Table table, Direction direction, std::string_view bound, const Each& each,
+            std::string_view prefix = {});
   std::optional<std::string> random_stored_key();
 
   // The value is `front` followed by `back`. `is_new`: the table has no row with this key.
@@ -53,7 +55,7 @@ class Draft {
   void erase_all();
   // Call this after changes, when their arguments are no longer needed.
   void settle() {
-    if (walks_ == 0) heap_.settle();
+    if (walk_ == nullptr) heap_.settle();
   }
 
   Tree& rows(Table table) { return tables_[static_cast<size_t>(table)].rows; }
@@ -98,11 +100,14 @@ class Draft {
     TableVersion::Erasures frozen;
   };
   struct Walking {
-    explicit Walking(int& count) : walks(count) { ++walks; }
-    ~Walking() { --walks; }
+    Walking(const Walking*& innermost, const std::string_view& place)
+        : slot(innermost), outer(std::exchange(innermost, this)), bound(place) {}
+    ~Walking() { slot = outer; }
     Walking(const Walking&) = delete;
     Walking& operator=(const Walking&) = delete;
-    int& walks;
+    const Walking*& slot;
+    const Walking* const outer;
+    const std::string_view& bound;  // may point into a row
   };
 
   TableDraft& of(Table table) { return tables_[static_cast<size_t>(table)]; }
@@ -111,10 +116,17 @@ class Draft {
   void load_key(Table table, std::string_view key);
   void load_row(Table table, std::string_view key);
   // Makes the gaps from `bound` on known, for a few rows.
-  void load(Table table, Direction direction, std::string_view bound);
+  void load(Table table, Direction direction, std::string_view bound, std::string_view prefix);
   // Ends before a large row, unless it is at `bound` or the load `must_advance` by it.
   void load_rows(Table table, Direction direction, std::string_view bound, size_t rows_max,
-                 bool must_advance);
+                 bool must_advance, std::string_view prefix = {});
+  void begin_load(Table table);
+  // For a located key without an entry.
+  void add_loaded(Table table, const Row* row, bool marker);
+  uint64_t surplus_bytes_max() const { return roomy_bytes_ / 32; }
+  void shed_surplus();
+  bool is_walked(const Row& row) const;
+  void end_surplus();
   void add_marker(Tree& tree, std::string_view key);
   void add_erasure(TableDraft& table, std::string_view key);
   void add_range(TableDraft& table, std::string_view first, std::string_view last);
@@ -138,7 +150,11 @@ class Draft {
   bool data_missed_ = false;
   uint64_t key_loads_ = 0;  // of keys that were looked up while there was room
   uint64_t key_count_ = 0;
-  int walks_ = 0;  // in progress
+  const Walking* walk_ = nullptr;  // the innermost one in progress
+  // What this version has loaded although memory was full. The first few rows are not listed.
+  std::vector<std::pair<Table, std::string>> surplus_;
+  uint64_t surplus_bytes_ = 0;
+  uint64_t surplus_bytes_shed_ = 0;  // at the last shed_surplus()
 
   // For the next cut.
   std::optional<std::string> erased_;
@@ -148,8 +164,9 @@ class Draft {
 };
 
 template <class Each>
-void Draft::walk(Table table, Direction direction, std::string_view bound, const Each& each) {
-  const Walking walking(walks_);
+void Draft::walk(Table table, Direction direction, std::string_view bound, const Each& each,
+                 std::string_view prefix) {
+  const Walking walking(walk_, bound);
   Tree& tree = rows(table);
   bool passed = false;  // the walk has passed an entry, whose key is `bound`
   uint64_t steps = 0;
@@ -165,13 +182,14 @@ void Draft::walk(Table table, Direction direction, std::string_view bound, const
       if (++steps == 2) cursor.prefetch_rows(direction);
       const TreeEntry entry = cursor.step(direction);
       if (!entry.known && !at_entry) {
-        load(table, direction, bound);
+        load(table, direction, bound, prefix);
         break;
       }
       if (entry.row == nullptr) return;
       bound = entry.row->key();
       passed = true;
       entry.row->set_used(true);
+      if (entry.marker && is_past(prefix, direction, bound)) return;
       if (!entry.marker && !each(bound, entry.row->value())) {
         if (edits == tree.edits()) tree.expect_near(cursor);
         return;

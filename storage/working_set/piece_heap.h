@@ -60,6 +60,15 @@ class PieceHeap {
   void settle() {
     if (!unsettled_.empty()) free_unsettled();
   }
+  // The same, except for those that are `in_use`.
+  template <class InUse>
+  void settle_except(const InUse& in_use) {
+    std::erase_if(unsettled_, [&](const Piece* piece) {
+      if (in_use(*static_cast<const Row*>(piece))) return false;
+      free(piece);
+      return true;
+    });
+  }
 
   // Begins the next version. `garbage`, which must be empty, gets what this one has retired.
   void commit(Garbage& garbage);

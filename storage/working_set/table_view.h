@@ -1,6 +1,6 @@
 // TableView: a View in terms of the five tables (store_format.h), for readers and transactions.
 // `Rows` derives from it and has:
-//   find(table, key), walk(table, step, bound, each)    as Draft has them
+//   find(table, key), walk(table, step, bound, each, prefix)    as Draft has them
 //   root(table), random_stored_key()
 #pragma once
 
@@ -108,6 +108,14 @@ class TableView : public Interface {
   void for_each_element_back(std::string_view end, const View::VisitElement& visit) final {
     CHECK(!end.empty());
     self().walk(Table::kElements, Direction::kBackward, end, visit);
+  }
+  void for_each_element_of(std::string_view prefix, std::string_view start,
+                           const View::VisitElement& visit) final {
+    self().walk(Table::kElements, Direction::kForward, start, visit, prefix);
+  }
+  void for_each_element_back_of(std::string_view prefix, std::string_view end,
+                                const View::VisitElement& visit) final {
+    self().walk(Table::kElements, Direction::kBackward, end, visit, prefix);
   }
   std::optional<uint64_t> count_elements_in_memory(std::string_view start,
                                                    std::string_view end) final {

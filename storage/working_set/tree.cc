@@ -181,6 +181,12 @@ void Tree::remove() {
   if (leaf->count < kEntriesFew) rebalance();
 }
 
+void Tree::forget() {
+  TreeNode* const leaf = own_path();
+  if (!leaf->is_marker(at_.index())) leaf->known &= ~(1U << at_.index());
+  remove();
+}
+
 void Tree::remove_range(std::string_view first, std::string_view last,
                         const FunctionRef<void(const Row&)>& removed) {
   const Probe until(last);

@@ -53,6 +53,8 @@ class Tree {
   void replace(const Row* row, bool marker);
   // The gap that it leaves is known if both around it were.
   void remove();
+  // The same, but the backing may still have its row.
+  void forget();
 
   // Removes the entries from `first` to `last`. `removed` sees each that is a row.
   void remove_range(std::string_view first, std::string_view last,

@@ -45,6 +45,8 @@ struct Unwritten {
   uint64_t erasure_bytes = 0;  // the part of it that adds nothing to the files
   uint64_t rows = 0;
   bool erased_all = false;
+
+  uint64_t put_bytes() const { return bytes - erasure_bytes; }
 };
 
 struct Version {

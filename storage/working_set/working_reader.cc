@@ -110,6 +110,7 @@ bool WorkingReader::walk_gap(Walk& walk, const Row* end, const VisitElement& eac
   };
   if (!walk.stored && note_miss(walk.table, walk.bound, walk.direction, walk.passed ? 2 : 1)) {
     walk.miss = misses_.size() - 1;
+    misses_.back().prefix = walk.prefix;
   }
   // The cursor of the last gap is at the entry after that gap, or further.
   if (!walk.stored || (walk.stored->valid() && before(walk.stored->key(), walk.bound))) {
@@ -121,7 +122,7 @@ bool WorkingReader::walk_gap(Walk& walk, const Row* end, const VisitElement& eac
   const TableVersion& table = version_->table(walk.table);
   const size_t rows_max = set_.has_room() ? kMissedRowsMax : kMissedRowsWhenFull;
   for (; stored.valid() && (end == nullptr || before(stored.key(), end->key())); stored.advance()) {
-    if (!goes_on()) return false;
+    if (!goes_on() || !stored.key().starts_with(walk.prefix)) return false;
     if (table.is_erased(stored.key())) continue;
     const std::string_view value = stored.value();
     if (!consistent()) return false;  // the row may be gone, and then `value` is not a row

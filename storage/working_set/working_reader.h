@@ -45,6 +45,7 @@ class WorkingReader final : public Reader, public TableView<View, WorkingReader>
     Table table;
     Direction direction;
     std::string_view bound;  // where it began, or the entry that it passed last
+    std::string_view prefix;
     bool passed = false;
     std::unique_ptr<BackingCursor> stored = {};
     std::optional<size_t> miss = {};  // its number in `misses_`
@@ -54,7 +55,8 @@ class WorkingReader final : public Reader, public TableView<View, WorkingReader>
   std::optional<std::string_view> find(Table table, std::string_view key);
   TreeEntry find_element(std::string_view key);
   template <class Each>
-  void walk(Table table, Direction direction, std::string_view bound, const Each& each);
+  void walk(Table table, Direction direction, std::string_view bound, const Each& each,
+            std::string_view prefix = {});
   // Shows the backing's rows up to `end`; null: all. False: the walk ends.
   bool walk_gap(Walk& walk, const Row* end, const VisitElement& each);
   std::optional<std::string> random_stored_key() { return backing().random_key(); }
@@ -86,9 +88,9 @@ class WorkingReader final : public Reader, public TableView<View, WorkingReader>
 };
 
 template <class Each>
-void WorkingReader::walk(Table table, Direction direction, std::string_view bound,
-                         const Each& each) {
-  Walk way{table, direction, bound};
+void WorkingReader::walk(Table table, Direction direction, std::string_view bound, const Each& each,
+                         std::string_view prefix) {
+  Walk way{table, direction, bound, prefix};
   TreeCursor cursor;
   bool at_entry = cursor.start(root(table), direction, bound);
   for (cursor.prefetch_rows(direction); goes_on(); at_entry = false) {
@@ -98,7 +100,10 @@ void WorkingReader::walk(Table table, Direction direction, std::string_view boun
     way.bound = entry.row->key();
     way.passed = true;
     if (kind_ == Kind::kShortViews) entry.row->set_used(true);
-    if (!entry.marker && !each(way.bound, entry.row->value())) return;
+    if (entry.marker ? is_past(prefix, direction, way.bound)
+                     : !each(way.bound, entry.row->value())) {
+      return;
+    }
     if (direction == Direction::kBackward && way.bound.empty()) return;
   }
 }

@@ -110,7 +110,8 @@ bool WorkingSet::wants_write_back() const {
 }
 
 bool WorkingSet::is_behind() const {
-  return backlog(unwritten_bytes_.load(), unwritten_rows_.load()) > kBacklogPausing;
+  return backlog(unwritten_bytes_.load(), unwritten_rows_.load()) > kBacklogPausing &&
+         !pauses_suspended_.load();
 }
 
 void WorkingSet::wait_for_write_backs() {
@@ -157,9 +158,10 @@ void WorkingSet::roll_back() {
   turn_.unlock();
 }
 
-AppliedState WorkingSet::write_back(BackingWriter& backing) {
+std::optional<AppliedState> WorkingSet::write_back(BackingWriter& backing, uint64_t bytes_max) {
   Versions::Slot slot(versions_);
   std::unique_lock turn(turn_);
+  if (unwritten().put_bytes() > bytes_max) return std::nullopt;
   const uint64_t written = draft_.written();
   frozen_ = draft_.freeze();
   const bool erased_all = frozen_.erased_all;
@@ -279,8 +281,12 @@ void WorkingSet::load(const Miss& miss) {
     draft_.find(miss.table, miss.key);
   } else {
     size_t left = miss.rows;
-    draft_.walk(miss.table, miss.direction, miss.key,
-                [&left](std::string_view, std::string_view) { return --left > 0; });
+    draft_.walk(
+        miss.table, miss.direction, miss.key,
+        [&](std::string_view key, std::string_view) {
+          return --left > 0 && key.starts_with(miss.prefix);
+        },
+        miss.prefix);
   }
 }
 

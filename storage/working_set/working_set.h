@@ -52,10 +52,15 @@ class WorkingSet {
 
   // Brings the backing to the state of the last commit, and returns that state. Waits for an open
   // transaction, but then transactions continue. One call at a time, and none during replace().
-  AppliedState write_back(BackingWriter& backing);
+  AppliedState write_back(BackingWriter& backing) { return *write_back(backing, UINT64_MAX); }
+  // The same, unless the rows that it would put have more than `bytes_max` by then.
+  std::optional<AppliedState> write_back(BackingWriter& backing, uint64_t bytes_max);
   bool wants_write_back() const;
   // Whether transactions have to pause.
   bool is_behind() const;
+  // While the backing has no room for a write-back, transactions do not wait for one. Only they can
+  // remove what does not fit.
+  void suspend_pauses(bool suspended) { pauses_suspended_.store(suspended); }
   // A second budget for unwritten changes, since each may rewrite a page on the disk. Not 0.
   void limit_unwritten_rows(uint64_t rows) { rows_max_.store(rows); }
   // Evicts and frees a little, as each commit does. True: call it again.
@@ -89,6 +94,7 @@ class WorkingSet {
     std::string key;
     Direction direction = Direction::kForward;
     size_t rows = 0;  // that a walk passed; 0: a single key was looked up
+    std::string prefix = {};
   };
   // Loads them, unless somebody else has the turn.
   bool try_load(std::span<const Miss> misses);
@@ -138,6 +144,7 @@ class WorkingSet {
   std::atomic<uint64_t> changed_bytes_{0};  // since the last write-back began
   std::atomic<uint64_t> changed_rows_{0};   // the same
   std::atomic<uint64_t> rows_max_{~uint64_t{0}};
+  std::atomic<bool> pauses_suspended_{false};
   std::atomic<uint64_t> unwritten_bytes_{0};
   std::atomic<uint64_t> unwritten_erasure_bytes_{0};
   std::atomic<uint64_t> unwritten_rows_{0};

@@ -53,8 +53,9 @@ class WorkingTransaction final : public Writer, public TableView<Transaction, Wo
     return draft_.find(table, key);
   }
   template <class Each>
-  void walk(Table table, Direction direction, std::string_view bound, const Each& each) {
-    draft_.walk(table, direction, bound, each);
+  void walk(Table table, Direction direction, std::string_view bound, const Each& each,
+            std::string_view prefix = {}) {
+    draft_.walk(table, direction, bound, each, prefix);
   }
   std::optional<std::string> random_stored_key() { return draft_.random_stored_key(); }
 

@@ -82,7 +82,7 @@ constexpr CommandSpec kStoredUserRows[] = {
 StoredUsers read_users(storage::View& view) {
   const std::string prefix = user_row({});
   StoredUsers users;
-  view.for_each_element(prefix, [&](std::string_view row, std::string_view user) {
+  view.for_each_element_of(prefix, prefix, [&](std::string_view row, std::string_view user) {
     if (!row.starts_with(prefix)) return false;
     users.emplace_hint(users.end(), row.substr(prefix.size()), user);
     return true;

@@ -95,9 +95,10 @@ class TopicCounts {
 // Ends when `visit` returns false.
 void for_each_topic(Keyspace& keys, std::string_view prefix,
                     FunctionRef<bool(const TopicCounts&)> visit) {
-  keys.view().for_each_element(prefix, [&](std::string_view row, std::string_view stored) {
-    return row.starts_with(prefix) && visit(TopicCounts(stored));
-  });
+  keys.view().for_each_element_of(prefix, prefix,
+                                  [&](std::string_view row, std::string_view stored) {
+                                    return row.starts_with(prefix) && visit(TopicCounts(stored));
+                                  });
 }
 
 // Preparing a glob takes long, so the end of the pattern is compared first. Spends steps.
@@ -219,7 +220,7 @@ std::string Reporter::encoded() const {
 std::vector<Reporter> read_reporters(storage::View& view) {
   const std::string prefix = count_table_row('R');
   std::vector<Reporter> reporters;
-  view.for_each_element(prefix, [&](std::string_view row, std::string_view) {
+  view.for_each_element_of(prefix, prefix, [&](std::string_view row, std::string_view) {
     if (!row.starts_with(prefix)) return false;
     ByteReader reader(row.substr(prefix.size()));
     reporters.push_back({raft::NodeId(reader.u64_be()), reader.u64_be(), reader.u32_be()});

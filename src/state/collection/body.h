@@ -51,7 +51,7 @@ class Body {
   void for_each(char table, std::string_view start, const Visit& visit) {
     const Joined from = row_key(table, start);
     const Walk<Visit> walk(*this, from, visit);
-    keys_.view().for_each_element(from, std::cref(walk));
+    keys_.view().for_each_element_of(walk.prefix(), from, std::cref(walk));
   }
   // Rows before `end` in descending order; all rows if there is no `end`.
   template <class Visit>
@@ -59,7 +59,7 @@ class Body {
     const Joined first = row_key(table);
     const Joined until = end ? row_key(table, *end) : row_key(static_cast<char>(table + 1));
     const Walk<Visit> walk(*this, first, visit);
-    keys_.view().for_each_element_back(until, std::cref(walk));
+    keys_.view().for_each_element_back_of(walk.prefix(), until, std::cref(walk));
   }
   // The number of rows from `start` on and before `end`.
   uint64_t count(char table, std::string_view start, std::string_view end);
@@ -85,6 +85,7 @@ class Body {
           visit_(visit) {
       ++reads_.lookups;
     }
+    std::string_view prefix() const { return prefix_; }
     bool operator()(std::string_view key, std::string_view value) const {
       if (!is_own(key)) return false;
       ++reads_.walked;

@@ -36,12 +36,14 @@ struct Piece {
 // The row that begins at `start` or after it, if its time is at most `latest`.
 std::optional<Piece> piece_from(storage::View& view, std::string_view start, UnixMillis latest) {
   std::optional<Piece> piece;
-  view.for_each_element(start, [&](std::string_view row, std::string_view progress) {
-    if (is_due_work(row) && time_of(row) <= latest) {
-      piece = {std::string(row), std::string(progress)};
-    }
-    return false;
-  });
+  const std::string_view prefix(&kDuePrefix, 1);
+  view.for_each_element_of(prefix, std::max(prefix, start),
+                           [&](std::string_view row, std::string_view progress) {
+                             if (is_due_work(row) && time_of(row) <= latest) {
+                               piece = {std::string(row), std::string(progress)};
+                             }
+                             return false;
+                           });
   return piece;
 }
 
@@ -184,11 +186,12 @@ AbandonedRows abandoned_rows(Keyspace& keys, std::string_view body) {
   AbandonedRows abandoned;
   const std::string work = due_row(kAnyTime, DueWork::kRemoveRows);
   const std::string of_body = work + std::string(body);
-  keys.view().for_each_element(of_body, [&](std::string_view row, std::string_view from) {
-    if (!row.starts_with(of_body)) return false;
-    abandoned.emplace(from, row.substr(work.size()));
-    return true;
-  });
+  keys.view().for_each_element_of(of_body, of_body,
+                                  [&](std::string_view row, std::string_view from) {
+                                    if (!row.starts_with(of_body)) return false;
+                                    abandoned.emplace(from, row.substr(work.size()));
+                                    return true;
+                                  });
   return abandoned;
 }
 

@@ -230,5 +230,62 @@ TEST_F(WorkingSetTest, LosesAShortViewOnlyIfItMissesARowAfterALaterWriteBack) {
   reader_->end();
 }
 
+TEST_F(WorkingSetTest, DropsWhatATransactionReadsBeyondTheBudget) {
+  open(64 * kMiB);
+  write([](Transaction& t) { put_rows(t, 0, 2000, 10'000); });
+  write_back_and_tidy();
+  open(kMiB);
+  write([this](Transaction& t) {
+    int walked = 0;
+    t.for_each_element(numbered(0), [&](std::string_view key, std::string_view value) {
+      for (int i = 0; walked % 100 == 0 && i < 30; ++i) EXPECT_TRUE(t.element(numbered(i * 61)));
+      return key == numbered(walked++) && value == std::string(10'000, 'v');
+    });
+    EXPECT_EQ(walked, 2000);
+    const uint64_t read = backing_.rows_read();
+    for (int i = 0; i < 2000; ++i) EXPECT_TRUE(t.element(numbered(i)));
+    EXPECT_GT(backing_.rows_read() - read, 1800U) << "they were not kept";
+  });
+  EXPECT_LT(set_->bytes(), 2 * kMiB);
+}
+
+TEST_F(WorkingSetTest, DoesNotReadAHugeNeighbourForEachWalk) {
+  open(kMiB);
+  write([](Transaction& t) {
+    for (const char* huge : {"a1", "z1"}) t.put_element(huge, std::string(2 * kMiB, 'v'));
+    put_rows(t, 0, 3, 8);
+  });
+  write_back_and_tidy();
+  const auto walk = [](View& view) {
+    int rows = 0;
+    const auto count = [&rows](std::string_view key, std::string_view) {
+      return key.starts_with("row") && ++rows > 0;
+    };
+    view.for_each_element_of("row", "row", count);
+    view.for_each_element_back_of("row", "rox", count);
+    EXPECT_EQ(rows, 6);
+  };
+  for (const bool writes : {true, false}) {
+    open(kMiB);
+    uint64_t read = 0;
+    for (int round = 0; round < 3; ++round) {
+      read = backing_.rows_read();
+      if (writes) write(walk);
+      walk(reader_->begin());
+      reader_->end();
+      EXPECT_LT(set_->bytes(), kMiB);
+    }
+    EXPECT_EQ(backing_.rows_read(), read);
+  }
+}
+
+TEST_F(WorkingSetTest, NeedsNoRoomForRowsThatWereEmptiedOut) {
+  open(kMiB);
+  write([](Transaction& t) { put_rows(t, 0, 100, 1000); });
+  EXPECT_FALSE(set_->write_back(backing_, 1000));
+  write([](Transaction& t) { t.erase_all(); });
+  EXPECT_TRUE(set_->write_back(backing_, 0));
+}
+
 }  // namespace
 }  // namespace kvorum::storage
