@@ -56,12 +56,23 @@ std::optional<std::string> metadata_description(const fs::path& folder) {
 Status make_folder(const std::string& folder) {
   std::error_code error;
   const fs::path path = without_trailing_slash(folder);
+  std::vector<fs::path> missing;
+  for (fs::path at = path; at.has_relative_path() && !fs::exists(at, error);
+       at = at.parent_path()) {
+    missing.push_back(at);
+  }
   if (path.has_parent_path()) fs::create_directories(path.parent_path(), error);
   if (!error && ::mkdir(path.c_str(), 0700) != 0) {
     const int cause = errno == EEXIST ? ENOTDIR : errno;
     if (!fs::is_directory(path, error)) error = {cause, std::generic_category()};
   }
   if (error) return fail("could not make the folder {}: {}", folder, error.message());
+  for (const fs::path& made : missing) {
+    // A parent that may be written but not read cannot be synced.
+    const std::string parent = parent_folder(made);
+    if (::access(parent.c_str(), R_OK) != 0) continue;
+    if (Status synced = sync_path(parent); !synced) return synced;
+  }
   return ok();
 }
 

@@ -35,7 +35,7 @@ class Descriptor {
   const int number_;
 };
 
-// Creates the folder, and missing parent folders. Only its owner may access it.
+// Durably creates the folder, and missing parent folders. Only its owner may access it.
 Status make_folder(const std::string& folder);
 Result<std::vector<std::string>> names_in(const std::string& folder);
 // Syncs a file, or the entries of a folder.
