@@ -12,4 +12,16 @@ inline constexpr std::string_view kDamageAdvice =
     "member of a cluster, start a new member in an empty data folder with --join. Only if it was "
     "the only node, restore a backup into another folder";
 
+// Whether an error is about damage, and not about a cause that may pass.
+inline bool reports_damage(std::string_view message) {
+  return message.ends_with(kDamageAdvice);
+}
+
+// What such an error says before its advice.
+inline std::string_view without_advice(std::string_view message) {
+  if (!reports_damage(message)) return message;
+  message.remove_suffix(kDamageAdvice.size());
+  return message.substr(0, message.find_last_not_of(". ") + 1);
+}
+
 }  // namespace kvorum

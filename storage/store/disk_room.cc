@@ -24,16 +24,6 @@ uint64_t bytes_on_disk(uint64_t dirty_bytes) {
   return dirty_bytes + dirty_bytes / 8;
 }
 
-uint64_t statistic_of(WT_CURSOR* cursor, int which) {
-  const char* description = nullptr;
-  const char* printed = nullptr;
-  int64_t value = 0;
-  cursor->set_key(cursor, which);
-  wt_check(cursor->search(cursor), "read statistics");
-  wt_check(cursor->get_value(cursor, &description, &printed, &value), "read statistics");
-  return static_cast<uint64_t>(std::max<int64_t>(value, 0));
-}
-
 struct TableSpace {
   uint64_t dirty_bytes = 0;
   uint64_t reusable_bytes = 0;
@@ -93,7 +83,7 @@ DiskRoom::Limit DiskRoom::limit() const {
 
 // A few rows stay in the engine's cache, and their pages can then be judged exactly.
 Status DiskRoom::check_for(const Unwritten& unwritten) {
-  const uint64_t bytes = unwritten.bytes - unwritten.erasure_bytes;
+  const uint64_t bytes = unwritten.put_bytes();
   return bytes > kDiskSlack ? check(bytes) : ok();
 }
 

@@ -71,10 +71,11 @@ struct FrozenFiles::Calls : EnginesMemory {
     const Content& content = content_of(handle);
     const auto at = static_cast<uint64_t>(offset);
     if (at > content.bytes || bytes > content.bytes - at) {
-      return call.self.reporter_->failed(session, WT_ERROR, "read beyond the end of", handle->name);
+      return call.self.reporter_->unreadable(session, WT_ERROR, "read beyond the end of",
+                                             handle->name);
     }
     if (content.read(at, {static_cast<char*>(into), bytes})) return 0;
-    return call.self.reporter_->failed(session, EIO, "read", handle->name);
+    return call.self.reporter_->unreadable(session, EIO, "read", handle->name);
   }
 
   static int write(WT_FILE_HANDLE* handle, WT_SESSION*, wt_off_t offset, size_t bytes,
@@ -183,6 +184,15 @@ FrozenFiles::FrozenFiles() : WT_FILE_SYSTEM{} {
 
 void FrozenFiles::add(const std::string& name, uint64_t bytes, Read read) {
   files_[name] = std::make_shared<Content>(Content{std::move(read), bytes, bytes, {}});
+}
+
+Result<std::unique_ptr<WtConnection>> FrozenFiles::connect(StoreOptions options,
+                                                           Presence presence) {
+  options.readers_max = 1;
+  opening() = this;
+  auto connection = open_tables(options, presence);
+  opening() = nullptr;
+  return connection;
 }
 
 FrozenFiles*& FrozenFiles::opening() {

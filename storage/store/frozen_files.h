@@ -12,9 +12,9 @@
 #include <span>
 #include <string>
 
-namespace kvorum::storage {
+#include "storage/store/store_tables.h"
 
-class WtFiles;
+namespace kvorum::storage {
 
 class FrozenFiles : public WT_FILE_SYSTEM {
  public:
@@ -24,6 +24,10 @@ class FrozenFiles : public WT_FILE_SYSTEM {
   using Read = std::function<bool(uint64_t offset, std::span<char> into)>;
   // Before the engine is opened.
   void add(const std::string& name, uint64_t bytes, Read read);
+  // Opens an engine on these files. `options.folder` appears in messages, and must differ from the
+  // folders of all open engines.
+  Result<std::unique_ptr<WtConnection>> connect(StoreOptions options,
+                                                Presence presence = Presence::kMustExist);
   // Called as the engine opens. Its own errors do not name the file that has failed.
   void report_to(WtFiles& reporter) { reporter_ = &reporter; }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/store/frozen_files.h"
+#include "storage/store/postponed_changes.h"
 #include "storage/store/read_only_files.h"
 #include "storage/store/store_folder.h"
 #include "storage/store/store_swap.h"
@@ -26,8 +27,13 @@ class FrozenEngine final : public FrozenStore {
         set_({.bytes_max = kFrozenSetBytes,
               .new_backing_reader = [this] { return new_wt_reader(engine_); }},
              state),
-        reader_(set_.new_long_reader()),
-        view_(&reader_->begin()) {}
+        reader_(set_.new_long_reader()) {
+    set_.redo(state, [this](const WorkingSet::MakeChange& make) {
+      for_each_postponed_change(engine_.connection(), make);
+      return true;
+    });
+    view_ = &reader_->begin();
+  }
   View& view() override { return *view_; }
   void change(const std::function<void(Writer&)>& write) override {
     reader_->end();
@@ -40,21 +46,8 @@ class FrozenEngine final : public FrozenStore {
   StoreEngine engine_;
   WorkingSet set_;
   std::unique_ptr<Reader> reader_;
-  View* view_;
+  View* view_ = nullptr;
 };
-
-Result<std::unique_ptr<WtConnection>> connect_frozen(FrozenFiles& files, const std::string& name,
-                                                     uint64_t cache_bytes,
-                                                     Presence presence = Presence::kMustExist) {
-  StoreOptions options;
-  options.folder = name;
-  options.cache_bytes = cache_bytes;
-  options.readers_max = 1;
-  FrozenFiles::opening() = &files;
-  auto connection = open_tables(options, presence);
-  FrozenFiles::opening() = nullptr;
-  return connection;
-}
 
 Status freeze_folder(const std::string& folder, FrozenFiles& files) {
   const auto names = names_in(folder);
@@ -77,7 +70,7 @@ Status freeze_folder(const std::string& folder, FrozenFiles& files) {
 
 }  // namespace
 
-Result<AppliedState> inspect_store(const std::string& store_folder) {
+Result<AppliedState> inspect_store(const std::string& store_folder, Inspection depth) {
   const std::string folder = folder_before_settling(store_folder);
   std::error_code error;
   if (!std::filesystem::exists(folder, error) && !error) return AppliedState();
@@ -86,7 +79,9 @@ Result<AppliedState> inspect_store(const std::string& store_folder) {
   if (!*recorded) return AppliedState();
   FrozenFiles files;
   if (Status frozen = freeze_folder(folder, files); !frozen) return tl::unexpected(frozen.error());
-  const auto connection = connect_frozen(files, folder, kLookCacheBytes, Presence::kMakeIfMissing);
+  const auto connection = files.connect({folder, kLookCacheBytes}, depth == Inspection::kOnlyState
+                                                                       ? Presence::kOnlyMeta
+                                                                       : Presence::kMakeIfMissing);
   if (!connection) return tl::unexpected(connection.error());
   return read_checkpointed_state(**connection, folder);
 }
@@ -96,7 +91,7 @@ Result<std::unique_ptr<FrozenStore>> FrozenStore::open_verified(const std::strin
   auto files = std::make_unique<FrozenFiles>();
   if (Status frozen = freeze_folder(folder, *files); !frozen) return tl::unexpected(frozen.error());
   if (auto found = examine_store_folder(folder); !found) return tl::unexpected(found.error());
-  auto connection = connect_frozen(*files, folder, cache_bytes);
+  auto connection = files->connect({folder, cache_bytes});
   if (!connection) return tl::unexpected(connection.error());
   const Result<AppliedState> state = verify_tables(**connection, folder);
   if (!state) return tl::unexpected(state.error());
@@ -113,7 +108,9 @@ Result<std::unique_ptr<FrozenStore>> FrozenStore::open(BackupSource& source,
       return source.read(i, offset, into).value_or(0) == into.size();
     });
   }
-  auto connection = connect_frozen(*files, name, cache_bytes);
+  StoreOptions options{name, cache_bytes};
+  options.watch.damaged = [&source](std::string_view what) { source.report_damage(what); };
+  auto connection = files->connect(std::move(options));
   if (!connection) return tl::unexpected(connection.error());
   return std::make_unique<FrozenEngine>(std::move(files), std::move(*connection),
                                         source.applied_state());

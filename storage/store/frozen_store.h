@@ -11,9 +11,13 @@
 
 namespace kvorum::storage {
 
+// With kOnlyState, the tables of the data may be damaged.
+enum class Inspection : uint8_t { kAllTables, kOnlyState };
+
 // The state that Store::open() would find; an empty one if it would create the store. Unlike
 // opening, this changes no file. The store must not be open.
-Result<AppliedState> inspect_store(const std::string& store_folder);
+Result<AppliedState> inspect_store(const std::string& store_folder,
+                                   Inspection depth = Inspection::kAllTables);
 
 class FrozenStore {
  public:

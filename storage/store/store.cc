@@ -5,15 +5,19 @@
 #include <cerrno>
 #include <chrono>
 #include <mutex>
+#include <thread>
 #include <utility>
 
 #include "base/check.h"
+#include "base/compartment.h"
 #include "storage/store/disk_room.h"
+#include "storage/store/postponed_changes.h"
 #include "storage/store/redo_files.h"
 #include "storage/store/store_backup.h"
 #include "storage/store/store_copy.h"
 #include "storage/store/store_engine.h"
 #include "storage/store/store_folder.h"
+#include "storage/store/store_scrub.h"
 #include "storage/store/store_swap.h"
 #include "storage/store/store_tables.h"
 #include "storage/store/store_thread.h"
@@ -26,6 +30,8 @@ namespace {
 
 // A transaction that has made less than this never spills.
 constexpr uint64_t kUnspilledBytes = 8 << 20;
+// Each checkpoint that is held open may keep a copy of the data on the disk.
+constexpr size_t kHeldCheckpointsMax = 3;
 
 // The engine's cache only holds the inner pages of its trees, and the leaves that are being loaded
 // or written back. The working set gets the rest.
@@ -59,6 +65,9 @@ class WtStore final : public Store {
         engine_(std::move(connection)),
         set_(working_set_options(), state),
         written_(state) {
+    if (has_postponed_changes(engine_.connection())) {
+      write_postponed_changes(engine_, state, free_store_bytes(folder_));
+    }
     fit_cache(folder_bytes(folder_));
     thread_.start("write-back", [this] { return maintain(); });
   }
@@ -82,18 +91,22 @@ class WtStore final : public Store {
   bool compact(std::chrono::seconds time_max) override;
   Result<std::unique_ptr<BackupSource>> open_backup() override;
   Status backup(const std::string& folder) override;
+  ScrubResult scrub(const ScrubOptions& options) override;
   Result<AppliedState> replace(const std::string& folder) override;
   StoreStats stats() override;
 
  private:
   WorkingSetOptions working_set_options();
   bool maintain();
+  bool is_held() const { return copies_.load() + scrubs_.load() > 0; }
+  Result<std::unique_ptr<StoreBackup>> hold_checkpoint(std::atomic<int>& holders);
   // The caller must hold `disk_` for the following.
-  AppliedState write_back_now();
+  Status write_back_now();
   Result<AppliedState> checkpoint_now();
   Status checkpoint_engine();
   void fit_cache(uint64_t file_bytes);
   Status may_replace(const std::string& folder);
+  void end_scrub();
   void exchange(const std::string& folder, const AppliedState& expected);
 
   const StoreOptions options_;
@@ -106,18 +119,22 @@ class WtStore final : public Store {
   StoreThread thread_;
   WorkingSet set_;
   RedoFiles redo_{set_};
-  AppliedState written_;           // of the last write-back
-  std::atomic<bool> held_{false};  // a BackupSource exists
+  AppliedState written_;        // of the last write-back
+  std::atomic<int> copies_{0};  // BackupSources
+  std::atomic<int> scrubs_{0};
+  std::atomic<bool> scrub_must_end_{false};
+  std::atomic<bool> damaged_{false};  // according to the last scrub
   std::atomic<uint64_t> checkpoints_{0};
   std::atomic<uint64_t> checkpoint_last_ms_{0};
 };
 
 // The engine takes a checkpoint as it closes.
 WtStore::~WtStore() {
-  CHECK(!held_.load(), "a store outlives its backups");
+  CHECK(!is_held(), "a store outlives its backups");
   thread_.stop();
   redo_.close();
-  if (room_.check_for(set_.unwritten())) write_back_now();
+  // The log has these changes too.
+  if (!damaged_.load()) static_cast<void>(write_back_now());
 }
 
 WorkingSetOptions WtStore::working_set_options() {
@@ -134,12 +151,13 @@ WorkingSetOptions WtStore::working_set_options() {
 bool WtStore::maintain() {
   if (set_.tidy() && !set_.wants_write_back()) return true;
   if (!set_.wants_write_back()) {
+    set_.suspend_pauses(false);
     if (set_.unwritten().rows > 0) set_.limit_unwritten_rows(room_.limit().unwritten_rows);
     return set_.wants_write_back();
   }
   const std::lock_guard alone(disk_);
   if (!set_.wants_write_back()) return true;
-  write_back_now();
+  if (!write_back_now()) return false;
   const DiskRoom::Limit limit = room_.limit();
   set_.limit_unwritten_rows(limit.unwritten_rows);
   // The owner's checkpoints report a refusal.
@@ -149,13 +167,25 @@ bool WtStore::maintain() {
 
 void WtStore::write_back() {
   const std::lock_guard alone(disk_);
-  write_back_now();
+  static_cast<void>(write_back_now());
 }
 
-AppliedState WtStore::write_back_now() {
-  written_ = set_.write_back(*new_wt_writer(engine_));
+// One that has begun cannot be given up, so rows that the disk has no room for stay in memory.
+Status WtStore::write_back_now() {
+  std::optional<AppliedState> written;
+  while (!written) {
+    const Unwritten judged = set_.unwritten();
+    Status fits = room_.check_for(judged);
+    set_.suspend_pauses(!fits);
+    if (!fits) return fits;
+    // If a large transaction commits meanwhile, the room is judged again.
+    const uint64_t free = free_store_bytes(folder_);
+    written = set_.write_back(*new_sparing_writer(engine_, free),
+                              judged.put_bytes() + std::max<uint64_t>(free / 16, 1 << 20));
+  }
+  written_ = std::move(*written);
   thread_.note_write_back();
-  return written_;
+  return ok();
 }
 
 Result<AppliedState> WtStore::checkpoint() {
@@ -166,13 +196,12 @@ Result<AppliedState> WtStore::checkpoint() {
 Result<AppliedState> WtStore::checkpoint_now() {
   using Clock = std::chrono::steady_clock;
   const Clock::time_point begin = Clock::now();
-  if (Status fits = room_.check_for(set_.unwritten()); !fits) return tl::unexpected(fits.error());
-  AppliedState contained = write_back_now();
+  if (Status written = write_back_now(); !written) return tl::unexpected(written.error());
   if (Status taken = checkpoint_engine(); !taken) return tl::unexpected(taken.error());
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
   checkpoint_last_ms_.store(static_cast<uint64_t>(took.count()));
   checkpoints_.fetch_add(1);
-  return contained;
+  return written_;
 }
 
 Status WtStore::checkpoint_engine() {
@@ -200,16 +229,15 @@ void WtStore::fit_cache(uint64_t file_bytes) {
 bool WtStore::compact(std::chrono::seconds time_max) {
   const auto end = std::chrono::steady_clock::now() + time_max;
   std::lock_guard alone(disk_);
-  if (!checkpoint_now()) return true;
+  if (!checkpoint_now() || is_held()) return true;
   WtSession session(engine_.connection());
   bool more = false;
   for (const char* uri : tables_of(engine_.connection())) {
     int code = 0;
     do {
-      if (set_.wants_write_back()) write_back_now();
+      if (set_.wants_write_back() && !write_back_now()) return true;
       code = session.get()->compact(session.get(), uri, "timeout=2");
     } while (code == ETIMEDOUT && std::chrono::steady_clock::now() < end);
-    // Out of time, or a checkpoint is held open.
     more = code == ETIMEDOUT || code == EBUSY || wt_retryable(code);
     if (more) break;
     wt_check(code, "compact a table");
@@ -218,13 +246,41 @@ bool WtStore::compact(std::chrono::seconds time_max) {
   return more;
 }
 
-Result<std::unique_ptr<BackupSource>> WtStore::open_backup() {
-  std::lock_guard alone(disk_);
-  if (held_.load()) {
-    return fail("a checkpoint of {} is already being copied, and only one can be at a time",
-                folder_);
+Result<std::unique_ptr<StoreBackup>> WtStore::hold_checkpoint(std::atomic<int>& holders) {
+  const std::lock_guard alone(disk_);
+  const bool by_others = is_held();
+  auto held = StoreBackup::open(engine_.connection(), options_, holders);
+  if (held && by_others && (*held)->checkpoints() > kHeldCheckpointsMax) {
+    return fail("too many checkpoints of {} are already being copied", folder_);
   }
-  return StoreBackup::open(engine_.connection(), folder_, held_);
+  return held;
+}
+
+Result<std::unique_ptr<BackupSource>> WtStore::open_backup() {
+  return hold_checkpoint(copies_);
+}
+
+ScrubResult WtStore::scrub(const ScrubOptions& options) {
+  const auto held = hold_checkpoint(scrubs_);
+  const auto may_read = [&](uint64_t bytes) {
+    return !scrub_must_end_.load() && (!options.may_read || options.may_read(bytes));
+  };
+  ScrubResult result =
+      held ? scrub_files((*held)->content(), folder_, {options.bypasses_cache, may_read})
+           : scrub_result_of(held.error());
+  if (result.verdict != ScrubResult::Verdict::kUnknown) {
+    damaged_.store(result.verdict == ScrubResult::Verdict::kDamaged);
+  }
+  return result;
+}
+
+void WtStore::end_scrub() {
+  scrub_must_end_.store(true);
+  while (scrubs_.load() > 0) {
+    halt_if_failed();
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  scrub_must_end_.store(false);
 }
 
 Status WtStore::backup(const std::string& folder) {
@@ -235,7 +291,7 @@ Status WtStore::backup(const std::string& folder) {
 }
 
 Status WtStore::may_replace(const std::string& folder) {
-  if (held_.load()) {
+  if (copies_.load() > 0) {
     return fail("the state in {} can't be replaced while a checkpoint of it is being copied",
                 folder_);
   }
@@ -252,6 +308,7 @@ Result<AppliedState> WtStore::replace(const std::string& folder) {
   // The engine always takes a checkpoint when it closes. Take one now, so that nobody waits for it
   // at the gate.
   if (Status taken = checkpoint_engine(); !taken) return tl::unexpected(taken.error());
+  end_scrub();
   set_.replace([&](const WorkingSet::Exchanged& exchanged) {
     engine_.shut();
     exchange(folder, *state);
@@ -259,6 +316,7 @@ Result<AppliedState> WtStore::replace(const std::string& folder) {
     engine_.open();
   });
   written_ = *state;
+  damaged_.store(false);
   fit_cache(folder_bytes(folder_));
   redo_.note_checkpoint(written_);
   if (Status removed = remove_swapped(folder_); !removed && options_.log) {

@@ -16,8 +16,12 @@ struct CopiedFile {
   uint32_t checksum = 0;  // CRC-32C of the whole file
 };
 
+// Asked before each part. An error ends the copy.
+using MayCopy = std::function<Status()>;
+
 // Copies a backup into `to`, which is created and must be empty, and syncs everything. The copy
 // can't be opened before its last file is there. Returns what was copied.
-Result<std::vector<CopiedFile>> copy_backup(BackupSource& source, const std::string& to);
+Result<std::vector<CopiedFile>> copy_backup(BackupSource& source, const std::string& to,
+                                            const MayCopy& may_go_on = ok);
 
 }  // namespace kvorum::storage

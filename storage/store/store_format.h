@@ -5,7 +5,7 @@
 //   deadlines  deadline:u64be key                     -> (nothing)   only keys that have one
 //   history    revision:u64be change:u32be            -> row         of its first event
 //   elements   opaque                                 -> opaque      absent until the first row
-//   meta       "format" | "applied" | "configuration" | "serial_offset" -> see below
+//   meta       "format" | "applied" | "configuration" | "serial_offset" | … -> see below
 #pragma once
 
 #include <cstdint>
@@ -25,6 +25,11 @@ inline constexpr uint32_t kStoreFormat = 4;
 // A store has this one until feature level 7, from which on records may be compressed.
 inline constexpr uint32_t kPlainStoreFormat = 3;
 
+// Added to the format while the tables lack postponed changes, so that older versions refuse them.
+inline constexpr uint32_t kFormatPostponed = uint32_t{1} << 16;
+
+// Followed by step:u64be. The value has the RowChanges of that step (postponed_changes.h).
+inline constexpr std::string_view kMetaPostponed = "~postponed";
 inline constexpr std::string_view kMetaFormat = "format";                // format:u32le
 inline constexpr std::string_view kMetaApplied = "applied";              // see encode_applied
 inline constexpr std::string_view kMetaConfiguration = "configuration";  // raft::encode

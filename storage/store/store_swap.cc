@@ -87,6 +87,18 @@ Status swap_store_folders(const std::string& folder, const std::string& replacem
   return rename_synced(without_trailing_slash(replacement), store);
 }
 
+std::string set_aside_folder(const std::string& folder) {
+  return without_trailing_slash(folder) + ".damaged";
+}
+
+Status set_swapped_aside(const std::string& folder) {
+  const std::string aside = set_aside_folder(folder);
+  std::error_code error;
+  fs::remove_all(aside, error);
+  if (error) return fail("could not remove {}: {}", aside, error.message());
+  return rename_synced(old_folder(folder), aside);
+}
+
 Status remove_swapped(const std::string& folder) {
   const std::string old = old_folder(folder);
   Result<bool> there = is_there(old);

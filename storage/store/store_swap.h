@@ -25,5 +25,8 @@ Status prepare_swap(const std::string& folder, const std::string& replacement);
 Status swap_store_folders(const std::string& folder, const std::string& replacement);
 
 Status remove_swapped(const std::string& folder);
+// Keeps the old store instead, in place of one that was set aside before.
+Status set_swapped_aside(const std::string& folder);
+std::string set_aside_folder(const std::string& folder);
 
 }  // namespace kvorum::storage

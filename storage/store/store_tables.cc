@@ -108,9 +108,7 @@ Result<uint32_t> read_format(WtConnection& connection, WtSession& session,
   return bytes.size() == sizeof(uint32_t) ? get_u32_le(bytes.data()) : UINT32_MAX;
 }
 
-// Checks that all tables exist in this format and can be opened.
-Status check_tables(WtConnection& connection, WtSession& session, uint32_t format,
-                    const std::string& folder) {
+Status check_format(uint32_t format, const std::string& folder) {
   if (format > kStoreFormat) {
     return fail(
         "the store in {} has format {}, made by a newer version of kvorum; this one reads format "
@@ -123,8 +121,12 @@ Status check_tables(WtConnection& connection, WtSession& session, uint32_t forma
         "formats from {} on. Start the version that made it",
         folder, format, kPlainStoreFormat);
   }
-  for (const TableSpec& table : kTables) {
-    if (Status opens = try_table(connection, session, table.uri, folder); !opens) return opens;
+  return ok();
+}
+
+Status check_tables(WtConnection& connection, WtSession& session, const std::string& folder) {
+  for (const char* uri : tables_of(connection)) {
+    if (Status opens = try_table(connection, session, uri, folder); !opens) return opens;
   }
   return ok();
 }
@@ -163,9 +165,13 @@ Status prepare_tables(WtConnection& connection, const std::string& folder, Prese
   if (*created) {
     Result<uint32_t> format = read_format(connection, session, folder);
     if (!format) return tl::unexpected(format.error());
-    if (*format != 0) return check_tables(connection, session, *format, folder);
+    if (*format != 0) {
+      Status known = check_format(*format & ~kFormatPostponed, folder);
+      if (!known || presence == Presence::kOnlyMeta) return known;
+      return check_tables(connection, session, folder);
+    }
   }
-  if (presence == Presence::kMustExist) {
+  if (presence != Presence::kMakeIfMissing) {
     return fail("the store in {} is not whole: its making or copying was cut short", folder);
   }
   return make_tables(connection, session, folder);
@@ -251,8 +257,8 @@ Result<std::unique_ptr<WtConnection>> open_engine(const StoreOptions& options, P
 
 Result<std::unique_ptr<WtConnection>> open_tables(const StoreOptions& options, Presence presence) {
   const std::string& folder = options.folder;
-  auto connection =
-      WtConnection::open(folder, engine_options(options), options.log, options.disk_full);
+  auto connection = WtConnection::open(folder, engine_options(options), options.log,
+                                       options.disk_full, options.watch);
   if (!connection) return connection;
   if (Status ready = prepare_tables(**connection, folder, presence); !ready) {
     return tl::unexpected(ready.error());

@@ -15,8 +15,9 @@ namespace kvorum::storage {
 // Reading only the state of a store needs hardly any cache.
 inline constexpr uint64_t kLookCacheBytes = uint64_t{1} << 20;
 
-// Whether to create the store if there is none.
-enum class Presence : uint8_t { kMakeIfMissing, kMustExist };
+// Whether to create the store if there is none. With kOnlyMeta, it must exist, but its other tables
+// may be damaged.
+enum class Presence : uint8_t { kMakeIfMissing, kMustExist, kOnlyMeta };
 // The engine gets all of `options.cache_bytes`.
 Result<std::unique_ptr<WtConnection>> open_engine(const StoreOptions& options, Presence presence);
 // The same without examining the folder first.

@@ -116,9 +116,9 @@ int read_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, size
   while (bytes > 0) {
     const ssize_t count = ::pread(file.number, to, std::min(bytes, kTransferMax), offset);
     if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return file.files->failed(session, errno, "read", file.name);
+    if (count < 0) return file.files->unreadable(session, errno, "read", file.name);
     if (count == 0)
-      return file.files->failed(session, WT_ERROR, "read beyond the end of", file.name);
+      return file.files->unreadable(session, WT_ERROR, "read beyond the end of", file.name);
     to += count;
     offset += count;
     bytes -= static_cast<size_t>(count);
@@ -144,6 +144,7 @@ int write_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, siz
     const int error = file.files->attempt(
         [&] { return count = ::pwrite(file.number, next, std::min(bytes, kTransferMax), offset); });
     if (error != 0) return file.files->failed(session, error, "write", file.name);
+    file.files->note_step();
     pass_to_disk_steadily(file, static_cast<size_t>(count));
     next += count;
     offset += count;
@@ -277,7 +278,8 @@ int size_of_named(WT_FILE_SYSTEM* system, WT_SESSION* session, const char* name,
 
 }  // namespace
 
-WtFiles::WtFiles(DiskFull disk_full) : WT_FILE_SYSTEM{}, disk_full_(std::move(disk_full)) {
+WtFiles::WtFiles(DiskFull disk_full, const EngineWatch& watch)
+    : WT_FILE_SYSTEM{}, disk_full_(std::move(disk_full)), watch_(watch) {
   fs_directory_list = list_folder;
   fs_directory_list_free = free_list;
   fs_exist = is_there;
@@ -314,6 +316,12 @@ int WtFiles::install(WT_CONNECTION* connection) {
     return connection->set_file_system(connection, frozen, nullptr);
   }
   return connection->set_file_system(connection, opening_files, nullptr);
+}
+
+int WtFiles::unreadable(WT_SESSION* session, int error, std::string_view operation,
+                        const char* path) {
+  if (watch_.damaged) watch_.damaged(fmt::format("could not {} {}", operation, path));
+  return failed(session, error, operation, path);
 }
 
 int WtFiles::failed(WT_SESSION* session, int error, std::string_view operation, const char* path) {

@@ -16,7 +16,7 @@ namespace kvorum::storage {
 class WtFiles : public WT_FILE_SYSTEM {
  public:
   // Without `disk_full`, a full disk is reported to the engine.
-  explicit WtFiles(DiskFull disk_full);
+  WtFiles(DiskFull disk_full, const EngineWatch& watch);
   WtFiles(const WtFiles&) = delete;
   WtFiles& operator=(const WtFiles&) = delete;
 
@@ -48,13 +48,19 @@ class WtFiles : public WT_FILE_SYSTEM {
     }
     return 0;
   }
+  void note_step() const {
+    if (watch_.steps != nullptr) watch_.steps->fetch_add(1, std::memory_order_relaxed);
+  }
   // Whether a full disk was reported to the engine.
   bool were_full() const { return were_full_.load(); }
   // Reports the failure to the engine's log, and returns `error`.
   int failed(WT_SESSION* session, int error, std::string_view operation, const char* path);
+  // The same for a read, which is also reported as damage.
+  int unreadable(WT_SESSION* session, int error, std::string_view operation, const char* path);
 
  private:
   const DiskFull disk_full_;
+  const EngineWatch& watch_;
   WT_EXTENSION_API* engine_ = nullptr;
   std::atomic<bool> were_full_{false};
 };

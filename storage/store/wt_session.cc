@@ -15,13 +15,27 @@ void wt_fatal(int code, std::string_view operation) {
       operation, wt_error(code));
 }
 
-WtEvents::WtEvents(StoreLog log) : WT_EVENT_HANDLER{}, log_(std::move(log)) {
+uint64_t statistic_of(WT_CURSOR* cursor, int which) {
+  const char* description = nullptr;
+  const char* printed = nullptr;
+  int64_t value = 0;
+  cursor->set_key(cursor, which);
+  wt_check(cursor->search(cursor), "read statistics");
+  wt_check(cursor->get_value(cursor, &description, &printed, &value), "read statistics");
+  return static_cast<uint64_t>(std::max<int64_t>(value, 0));
+}
+
+WtEvents::WtEvents(StoreLog log, const EngineWatch& watch)
+    : WT_EVENT_HANDLER{}, log_(std::move(log)), watch_(watch) {
   handle_error = on_error;
   handle_message = on_message;
 }
 
 int WtEvents::on_error(WT_EVENT_HANDLER* self, WT_SESSION*, int code, const char* message) {
   auto* events = static_cast<WtEvents*>(self);
+  // These are its codes for a wrong checksum or content. It reports them before it fails.
+  const bool is_damage = code == WT_ERROR || code == WT_TRY_SALVAGE;
+  if (is_damage && events->watch_.damaged) events->watch_.damaged(message);
   if (events->opener_.load() == std::this_thread::get_id()) {
     if (events->first_error_.empty()) events->first_error_ = message;
     return 0;
@@ -39,8 +53,9 @@ int WtEvents::on_message(WT_EVENT_HANDLER* self, WT_SESSION*, const char* messag
 
 Result<std::unique_ptr<WtConnection>> WtConnection::open(const std::string& folder,
                                                          const std::string& options, StoreLog log,
-                                                         DiskFull disk_full) {
-  std::unique_ptr<WtConnection> opened(new WtConnection(std::move(log), std::move(disk_full)));
+                                                         DiskFull disk_full, EngineWatch watch) {
+  std::unique_ptr<WtConnection> opened(
+      new WtConnection(std::move(log), std::move(disk_full), std::move(watch)));
   const WtFiles::Opening opening(opened->files_);
   const std::string configuration = options + WtFiles::engine_options();
   WT_CONNECTION* connection = nullptr;
@@ -69,6 +84,9 @@ Error WtConnection::opening_failed(int code, const std::string& folder) {
     case EMFILE:
     case ENFILE:
     case ENOMEM:
+    case EAGAIN:
+    case WT_ROLLBACK:
+    case WT_CACHE_FULL:
       return {fmt::format(
           "the store in {} could not be opened: {}. That does not change it: mend the cause and "
           "start again",

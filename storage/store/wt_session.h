@@ -70,11 +70,14 @@ inline std::string_view value_of(WT_CURSOR* cursor) {
   return wt_view(item);
 }
 
+// `cursor` is one of statistics.
+uint64_t statistic_of(WT_CURSOR* cursor, int which);
+
 // Receives the engine's own messages, from any of its threads. While the connection is being
 // opened, the first error is kept instead, because it says more than the returned code.
 class WtEvents : public WT_EVENT_HANDLER {
  public:
-  explicit WtEvents(StoreLog log);
+  WtEvents(StoreLog log, const EngineWatch& watch);
   std::string take_first_error() { return std::move(first_error_); }
   void opened() { opener_.store(std::thread::id()); }
   bool opening() const { return opener_.load() != std::thread::id(); }
@@ -84,6 +87,7 @@ class WtEvents : public WT_EVENT_HANDLER {
   static int on_message(WT_EVENT_HANDLER* self, WT_SESSION*, const char* message);
 
   const StoreLog log_;
+  const EngineWatch& watch_;
   // The thread that is opening the connection. Only its errors are kept.
   std::atomic<std::thread::id> opener_{std::this_thread::get_id()};
   std::string first_error_;
@@ -95,7 +99,8 @@ class WtConnection {
  public:
   static Result<std::unique_ptr<WtConnection>> open(const std::string& folder,
                                                     const std::string& options, StoreLog log,
-                                                    DiskFull disk_full = {});
+                                                    DiskFull disk_full = {},
+                                                    EngineWatch watch = {});
   ~WtConnection();
   WtConnection(const WtConnection&) = delete;
   WtConnection& operator=(const WtConnection&) = delete;
@@ -104,6 +109,7 @@ class WtConnection {
   Error opening_failed(int code, const std::string& folder);
   // From now on errors are logged, and a failure of the engine ends the process.
   void opened() { events_.opened(); }
+  void note_step() const { files_.note_step(); }
   void resize_cache(uint64_t bytes) { cache_->resize(bytes); }
   // Whether the table of element rows exists. Looking for a missing table is slow.
   bool has_elements() const { return has_elements_.load(std::memory_order_acquire); }
@@ -113,9 +119,12 @@ class WtConnection {
 
  private:
   friend class WtSession;
-  WtConnection(StoreLog log, DiskFull disk_full)
-      : events_(std::move(log)), files_(std::move(disk_full)) {}
+  WtConnection(StoreLog log, DiskFull disk_full, EngineWatch watch)
+      : watch_(std::move(watch)),
+        events_(std::move(log), watch_),
+        files_(std::move(disk_full), watch_) {}
 
+  const EngineWatch watch_;
   WtEvents events_;
   WtFiles files_;
   WT_CONNECTION* connection_ = nullptr;

@@ -214,7 +214,6 @@ void WalTail::note_last(raft::EntryId last) {
   last_ = last.index;
 }
 
-// 0 if it is not known.
 raft::Term WalTail::term_at(raft::Index index) const {
   const auto later = std::ranges::upper_bound(terms_, index, {}, &raft::EntryId::index);
   return later == terms_.begin() ? raft::Term() : std::prev(later)->term;

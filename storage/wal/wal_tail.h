@@ -29,6 +29,8 @@ class WalTail {
   // not continue `after`: the next entry is gone, or it follows another one. A term of 0 in `after`
   // is not compared. After an error, a later call may succeed.
   Result<bool> read(raft::EntryId after, raft::EntryId committed, const Visit& visit);
+  // As far as the last read() has shown; otherwise 0.
+  raft::Term term_at(raft::Index index) const;
 
  private:
   // Where a frame begins. An offset of 0 stands for the segment's first frame.
@@ -52,7 +54,6 @@ class WalTail {
   Result<bool> walk_segment(Position& position, const VisitFrame& visit);
   void note_frame(const Position& at, std::string_view records);
   void note_last(raft::EntryId last);
-  raft::Term term_at(raft::Index index) const;
   Status visit_entries(raft::Index after, raft::Index last, const Visit& visit);
 
   FileSystem& files_;

@@ -126,6 +126,33 @@ class Deleting(unittest.TestCase):
     def test_a_burst_of_removals_does_not_fill_a_nearly_full_disk(self):
         self.remove_a_part_of_each_page(12 << 20)
 
+    def test_one_removal_may_change_more_pages_than_the_disk_has_room_for(self):
+        with small_cluster(1, *NO_HISTORY) as cluster:
+            node = cluster.nodes[0]
+
+            def add(number):
+                return "MSET", *(word for i in range(20) for word in (f"{number}:{i}", VALUE[:999]))
+
+            count = fill(node, add)
+            keys = node.call("DBSIZE")
+            keys -= node.call("DEL", *(f"{n}:{i}" for n in range(count) for i in (0, 13, 18, 5)))
+            self.assertEqual(node.restart().call("SAVE"), "OK")
+            self.assertEqual(node.restart().call("DBSIZE"), keys)
+            self.assertEqual(node.call("FLUSHALL"), "OK")
+            wait_writable(node)
+
+    def test_a_write_that_is_larger_than_the_disk_can_be_removed(self):
+        with small_cluster(1, *NO_HISTORY) as cluster:
+            node = cluster.nodes[0]
+            node.call("HSET", "hash", *(word for i in range(200) for word in (i, VALUE)))
+            node.call("EVAL", "for i = 1, 50 do redis.call('COPY', 'hash', i) end", 0)
+            self.assertRaisesRegex(harness.ReplyError, "no checkpoint", node.call, "SAVE")
+            self.assertEqual(node.restart().call("HLEN", 50), 200)
+            self.assertEqual(node.call("DEL", *range(2, 51)), 49)
+            wait_writable(node)
+            self.assertEqual(node.call("SAVE"), "OK")
+            self.assertEqual(node.restart().call("HLEN", 1), 200)
+
     def test_the_history_gives_way_if_it_is_what_fills_the_disk(self):
         with small_cluster(1, "--watch.history.max-bytes", "1GiB") as cluster:
             node = cluster.nodes[0]

@@ -164,17 +164,47 @@ TEST_F(CrashDuringACopy, DiffersFromACopyWhoseFirstOpeningWasInterrupted) {
   expect_keys(copy_, 1);
 }
 
-TEST(BackupSource, IsTheOnlyOne) {
+TEST(BackupSource, KeepsOneCopyHoweverManyCheckpointsFollow) {
   StoreFolder folder;
   auto store = open_store(folder.path());
-  auto first = store->open_backup();
-  ASSERT_TRUE(first);
-  auto second = store->open_backup();
-  ASSERT_FALSE(second);
-  EXPECT_NE(second.error().message.find("only one"), std::string::npos) << second.error().message;
-  EXPECT_FALSE(store->backup(folder.path("backup")));
-  first->reset();
-  EXPECT_TRUE(store->backup(folder.path("backup")));
+  auto writer = store->new_writer();
+  std::unique_ptr<BackupSource> source;
+  uint64_t one_copy = 0;
+  for (uint64_t index = 1; index <= 24'000; ++index) {
+    put(*writer, index, std::string(300, 'v'));
+    if (index % 2000 != 0) continue;
+    ASSERT_TRUE(store->checkpoint());
+    if (source != nullptr) continue;
+    source = std::move(store->open_backup().value());
+    one_copy = store->stats().file_bytes;
+  }
+  EXPECT_LT(store->stats().file_bytes, 4 * one_copy);
+}
+
+// A later copy also lists the checkpoints that others hold, and must outlast those holders.
+TEST(BackupSource, OverlapsWithAFewOthers) {
+  StoreFolder folder;
+  auto store = open_store(folder.path());
+  auto writer = store->new_writer();
+  uint64_t index = 0;
+  const auto rewrite = [&] {
+    for (int i = 0; i < 2000; ++i) put(*writer, ++index, std::string(100, 'v'));
+    CHECK(store->checkpoint());
+  };
+  std::vector<std::unique_ptr<BackupSource>> sources;
+  for (rewrite(); sources.size() < 3; rewrite())
+    sources.push_back(std::move(store->open_backup().value()));
+  EXPECT_FALSE(store->open_backup());
+  for (auto& source : sources) {
+    const std::string copy = folder.path(std::to_string(index));
+    stream(*source, copy, 1 << 20, [] {});
+    const Result<AppliedState> verified = Store::verify(copy, 8 << 20);
+    ASSERT_TRUE(verified) << verified.error().message;
+    EXPECT_EQ(*verified, source->applied_state());
+    source.reset();
+    rewrite();
+    rewrite();
+  }
   EXPECT_TRUE(store->open_backup());
 }
 

@@ -1,0 +1,30 @@
+// Lets a write-back change more pages than the disk has room for. The old place of a page is only
+// free after a checkpoint, so the rest of such a write-back is first listed in the table `meta`,
+// where a change takes only its own size. From then on, every checkpoint leads to the new state,
+// and the list is worked off with checkpoints in between. The caller must hold the store's disk
+// lock.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "base/function_ref.h"
+#include "storage/store/store_engine.h"
+#include "storage/working_set/backing.h"
+#include "storage/working_set/row_change.h"
+
+namespace kvorum::storage {
+
+// Like new_wt_writer(), but it rewrites at most a part of `free_bytes` between two checkpoints.
+// When it has finished, the last checkpoint has no postponed changes.
+std::unique_ptr<BackingWriter> new_sparing_writer(StoreEngine& engine, uint64_t free_bytes);
+
+// Whether a crash has interrupted such a write-back.
+bool has_postponed_changes(WtConnection& connection);
+// Completes it. `state` is that of the store.
+void write_postponed_changes(StoreEngine& engine, const AppliedState& state, uint64_t free_bytes);
+// In the order in which they have to be made.
+void for_each_postponed_change(WtConnection& connection,
+                               const FunctionRef<void(const RowChange&)>& visit);
+
+}  // namespace kvorum::storage

@@ -1,0 +1,95 @@
+// A write-back that changes more pages than the disk has room for, and a crash at each of its
+// steps.
+#include "storage/store/postponed_changes.h"
+
+#include "storage/store/frozen_store.h"
+#include "storage/store/store_folder.h"
+#include "storage/store/store_tables.h"
+#include "storage/store/wt_backing.h"
+#include "storage/working_set/working_set.h"
+#include "store_testing.h"
+
+namespace kvorum::storage {
+namespace {
+
+class PostponedChanges : public testing::Test {
+ protected:
+  static constexpr uint64_t kKeys = 12'000;
+
+  static std::string name(uint64_t number) { return fmt::format("k{:06}", number); }
+
+  void SetUp() override {
+    auto store = open_store(folder_.path());
+    auto writer = store->new_writer();
+    Transaction& transaction = writer->begin();
+    for (uint64_t i = 0; i < kKeys; ++i)
+      transaction.put(name(i), made_at(i + 1), std::string(1000, 'v'));
+    for (uint64_t i = 0; i < 100; ++i) transaction.put_element(name(i), "old");
+    transaction.set_applied(entry(1), 1, 1);
+    ASSERT_TRUE(transaction.commit());
+  }
+
+  // Removes every fifth key, and replaces a range of elements by a large one within it.
+  void write_back(StoreOptions options) {
+    options.folder = folder_.path();
+    StoreEngine engine(std::move(open_engine(options, Presence::kMustExist).value()));
+    WorkingSet set(
+        {.bytes_max = 64 << 20, .new_backing_reader = [&] { return new_wt_reader(engine); }},
+        read_checkpointed_state(engine.connection(), options.folder).value());
+    const auto writer = set.new_writer();
+    Transaction& transaction = writer->begin();
+    for (uint64_t i = 0; i < kKeys; i += 5) transaction.erase(name(i));
+    transaction.erase_elements(name(0), name(99));
+    transaction.put_element(name(50), std::string(50'000, 'n'));
+    transaction.set_applied(entry(2), 2, 2);
+    ASSERT_TRUE(transaction.commit());
+    set.write_back(*new_sparing_writer(engine, 0));
+  }
+
+  static void expect_whole(View& view) {
+    const bool changed = view.applied_state().applied == entry(2);
+    EXPECT_EQ(keys_in_order(view).size(), changed ? kKeys / 5 * 4 : kKeys);
+    EXPECT_EQ(view.count_elements("a", "z"), changed ? 1U : 100U);
+    EXPECT_EQ(view.element(name(50)).value_or("").size(), changed ? 50'000U : 3U);
+    expect_indexes_match(view);
+  }
+  static void expect_opens_whole(const std::string& folder) {
+    expect_whole(FrozenStore::open_verified(folder, 8 << 20).value()->view());
+    const auto store = open_store(folder);
+    expect_whole(store->new_long_reader()->begin());
+    EXPECT_EQ(store->scrub({}).reason, "");
+  }
+
+  StoreFolder folder_;
+};
+
+TEST_F(PostponedChanges, NeedRoomForOnlyAPartOfThePages) {
+  const uint64_t before = folder_bytes(folder_.path());
+  write_back({});
+  EXPECT_LT(folder_bytes(folder_.path()), before + before / 3);
+  EXPECT_EQ(inspect_store(folder_.path()).value().applied, entry(2));
+  expect_opens_whole(folder_.path());
+}
+
+// The engine announces each checkpoint. A copy of the files from then is what a crash would leave.
+TEST_F(PostponedChanges, SurviveACrashAfterAnyCheckpoint) {
+  std::vector<std::string> crashed;
+  StoreOptions options;
+  options.engine_options = "verbose=[checkpoint]";
+  options.log = [&](StoreSeverity, std::string_view message) {
+    if (message.find("starting transaction") == std::string_view::npos) return;
+    std::filesystem::copy(folder_.path(),
+                          crashed.emplace_back(folder_.path(std::to_string(crashed.size()))));
+  };
+  write_back(options);
+  int interrupted = 0;
+  for (const std::string& folder : crashed) {
+    interrupted +=
+        has_postponed_changes(*open_engine({folder}, Presence::kMustExist).value()) ? 1 : 0;
+    expect_opens_whole(folder);
+  }
+  EXPECT_GE(interrupted, 3);
+}
+
+}  // namespace
+}  // namespace kvorum::storage
