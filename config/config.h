@@ -131,13 +131,13 @@ struct Config {
     uint64_t election_timeout_ms = 300;
     uint64_t clock_drift_ms = 60;
     uint64_t disk_stall_ms = 2000;       // 0: never hand over leadership
-    uint64_t max_uncommitted_bytes = 0;  // 0: see log_memory_of(), also for the next two
+    uint64_t max_uncommitted_bytes = 0;  // 0: see log_memory_of(), also for the next one
     uint64_t max_tail_bytes = 0;
-    uint64_t max_catch_up_bytes = 0;
-    uint16_t peer_port = 0;        // 0: server.port + 1000
-    std::string advertise;         // host[:port] that other members use; empty: see options.cc
-    std::string advertise_client;  // the same for clients
-    std::string join;              // a member's peer address; empty: form a cluster
+    uint64_t max_catch_up_bytes = 0;  // 0: only the disk limits it
+    uint16_t peer_port = 0;           // 0: server.port + 1000
+    std::string advertise;            // host[:port] that other members use; empty: see options.cc
+    std::string advertise_client;     // the same for clients
+    std::string join;                 // a member's peer address; empty: form a cluster
     bool replica = false;
     std::string secret;
     uint64_t snapshot_bytes_per_second = 64 << 20;  // 0: no limit
@@ -159,6 +159,8 @@ struct Config {
     uint64_t wal_segment_bytes = 64 << 20;
     uint64_t min_free_bytes = 64 << 20;
     uint64_t archive_log_bytes = 1 << 30;
+    uint64_t scrub_interval_s = 86400;  // 0: only on request
+    uint64_t scrub_bytes_per_second = 16 << 20;
   } storage;
 
   struct Scripts {

@@ -287,7 +287,8 @@ raft:
   #clock_drift_ms: 60
 
   # Milliseconds that a leader waits for its disk while a majority of the other nodes has stored the
-  # same write. Then another node takes over. 0 disables this.
+  # same write. Then another node takes over, as it does if the leader's disk stays much slower than
+  # theirs. 0 disables both.
   #disk_stall_ms: 2000
 
   # TCP port for the other members. 0 means server.port + 1000, or tls.port + 1000 if server.port is
@@ -341,8 +342,9 @@ raft:
   # further behind receives a snapshot. 0 means an eighth of the cache, at most 128 MiB.
   #max_tail_bytes: 0
 
-  # Replaces raft.max_tail_bytes while a node receives a snapshot and catches up after it. If more
-  # is written meanwhile, it needs another snapshot. 0 means half of the cache, at most 1 GiB.
+  # Maximum size of the log that is kept on disk while a node receives a snapshot and catches up
+  # after it. If more is written meanwhile, it needs another snapshot. At most half of the free disk
+  # is used; 0 means only that limit.
   #max_catch_up_bytes: 0
 
 reads:
@@ -388,6 +390,15 @@ storage:
   # Size up to which the write-ahead log keeps entries that an archive (kvorum backup --archive)
   # lacks. They are dropped earlier if the disk is nearly full.
   #archive_log_bytes: 1GiB
+
+  # Seconds between scrubs, which read the whole store from the disk to find damage. 0 scrubs only
+  # on RAFT CHECK, or if a copy turns out to be damaged.
+  # CONFIG SET storage.scrub_interval_s
+  #scrub_interval_s: 86400
+
+  # Maximum speed of the regular scrub. 0 means no limit.
+  # CONFIG SET storage.scrub_bytes_per_second
+  #scrub_bytes_per_second: 16MiB
 
 expiry:
   # Maximum number of expired keys that one log entry removes.

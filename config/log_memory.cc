@@ -17,7 +17,6 @@ LogMemory log_memory_of(const Config& config) {
       .inflight_bytes = option_or(config.server.max_inflight_bytes, share(16 * loops, 1, 64)),
       .uncommitted_bytes = option_or(config.raft.max_uncommitted_bytes, share(8, 4, 64)),
       .tail_bytes = option_or(config.raft.max_tail_bytes, share(8, 4, 128)),
-      .catch_up_bytes = option_or(config.raft.max_catch_up_bytes, share(2, 16, 1024)),
       // More than the core has in flight to a peer.
       .unsent_bytes = share(4, 16, 64),
       .event_bytes = share(8, 8, 1024),

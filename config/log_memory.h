@@ -13,7 +13,6 @@ struct LogMemory {
   uint64_t inflight_bytes = 0;     // server.max_inflight_bytes, for each client loop
   uint64_t uncommitted_bytes = 0;  // raft.max_uncommitted_bytes
   uint64_t tail_bytes = 0;         // raft.max_tail_bytes
-  uint64_t catch_up_bytes = 0;     // raft.max_catch_up_bytes
   uint64_t unsent_bytes = 0;       // on the link to one peer
   uint64_t event_bytes = 0;        // of the events that wait for a client loop
   // storage.checkpoint_log_bytes, limited because a start reads all of that into memory.

@@ -163,7 +163,8 @@ void add_consensus(Rows& rows) {
       {"raft.disk_stall_ms", "raft.disk_stall_ms", "", kAtStart,
        number(FIELD(raft.disk_stall_ms), 0, 600'000),
        "Milliseconds that a leader waits for its disk while a majority of the other nodes has "
-       "stored the same write. Then another node takes over. 0 disables this."});
+       "stored the same write. Then another node takes over, as it does if the leader's disk stays "
+       "much slower than theirs. 0 disables both."});
   rows.push_back({"raft.peer_port", "raft.peer_port", "peer-port", kAtStart,
                   number(FIELD(raft.peer_port), 0, 65535),
                   "TCP port for the other members. 0 means server.port + 1000, or tls.port + 1000 "
@@ -217,9 +218,9 @@ void add_log_memory(Rows& rows) {
                   "cache, at most 128 MiB."});
   rows.push_back({"raft.max_catch_up_bytes", "raft.max_catch_up_bytes", "", kAtStart,
                   bytes(FIELD(raft.max_catch_up_bytes), 0, kTiB),
-                  "Replaces raft.max_tail_bytes while a node receives a snapshot and catches up "
-                  "after it. If more is written meanwhile, it needs another snapshot. 0 means half "
-                  "of the cache, at most 1 GiB."});
+                  "Maximum size of the log that is kept on disk while a node receives a snapshot "
+                  "and catches up after it. If more is written meanwhile, it needs another "
+                  "snapshot. At most half of the free disk is used; 0 means only that limit."});
 }
 
 void add_reads(Rows& rows) {
@@ -232,6 +233,17 @@ void add_reads(Rows& rows) {
                           {"eventual", static_cast<int64_t>(Consistency::kEventual)},
                           {"eventualconsistency", static_cast<int64_t>(Consistency::kEventual)}}),
                   "Consistency of new connections until they change it with CLIENT CONSISTENCY."});
+}
+
+void add_scrub(Rows& rows) {
+  rows.push_back(
+      {"storage.scrub_interval_s", "storage.scrub_interval_s", "", kAtRunTime,
+       number(FIELD(storage.scrub_interval_s), 0, kSecondsMax),
+       "Seconds between scrubs, which read the whole store from the disk to find damage. "
+       "0 scrubs only on RAFT CHECK, or if a copy turns out to be damaged."});
+  rows.push_back({"storage.scrub_bytes_per_second", "storage.scrub_bytes_per_second", "",
+                  kAtRunTime, bytes(FIELD(storage.scrub_bytes_per_second), 0, kTiB),
+                  "Maximum speed of the regular scrub. 0 means no limit."});
 }
 
 void add_storage(Rows& rows) {
@@ -413,6 +425,7 @@ Rows make_rows() {
   add_log_memory(rows);
   add_reads(rows);
   add_storage(rows);
+  add_scrub(rows);
   add_scripts(rows);
   add_watch(rows);
   add_tracking(rows);

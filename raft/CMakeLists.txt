@@ -1,5 +1,6 @@
 kvorum_module(kvorum_raft
   SOURCES
+    catch_up.cc
     configuration.cc
     core.cc
     durability.cc

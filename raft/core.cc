@@ -229,8 +229,6 @@ void Core::Impl::compact() {
   log_.compact({.checkpoint = checkpoint_,
                 .soft_max = tail_max,
                 .hard_max = 2 * tail_max,
-                .needed_from = needed_from(),
-                .needed_max = options_.catch_up_bytes_max,
                 .awaited_from = awaited_from()});
 }
 
@@ -277,6 +275,7 @@ Ready Core::Impl::take_ready() {
   ready.reads = std::exchange(granted_, {});
   ready.lost_reads = std::exchange(lost_, {});
   ready.snapshot_peers = std::exchange(snapshot_peers_, {});
+  ready.log_reads = std::exchange(lead_.log_reads, {});
   return ready;
 }
 
@@ -358,6 +357,9 @@ Status Core::transfer_leadership(NodeId target) {
 void Core::snapshot_sent(NodeId peer, EntryId last, bool delivered) {
   impl_->snapshot_sent(peer, last, delivered);
 }
+void Core::log_read(NodeId peer, EntryId after, std::vector<EntryPtr> entries) {
+  impl_->log_read(peer, after, std::move(entries));
+}
 bool Core::begin_restore(EntryId last) {
   return impl_->begin_restore(last);
 }
@@ -417,6 +419,15 @@ Index Core::configuration_index() const {
 }
 Index Core::first_index() const {
   return impl_->first_index();
+}
+std::optional<Index> Core::needed_from() const {
+  return impl_->needed_from();
+}
+bool Core::disk_stalls() const {
+  return impl_->disk_stalls();
+}
+NodeId Core::transfer_target() const {
+  return impl_->transfer_target();
 }
 
 }  // namespace kvorum::raft

@@ -51,9 +51,6 @@ struct CoreOptions {
   // contains them, twice as many if not. What this node itself needs is always kept. Without peers,
   // nothing else is.
   size_t tail_bytes_max = 128 << 20;
-  // Replaces tail_bytes_max while an active member receives a snapshot and catches up after it.
-  // Otherwise it would need another snapshot as soon as it has this one.
-  size_t catch_up_bytes_max = size_t{1} << 30;
   size_t committed_bytes_max = 1 << 20;  // entries in one Ready::committed; at least one entry
 };
 
@@ -85,6 +82,14 @@ struct ReadGrant {
   Index index;
 };
 
+// A peer that catches up after a snapshot needs entries that are only in the log's files: some of
+// those after `after`, and none beyond `last`. They are committed.
+struct LogRead {
+  NodeId peer;
+  Index after;
+  EntryId last;
+};
+
 // All pending work. Empty parts need no action.
 struct Ready {
   std::optional<PersistRequest> persist;
@@ -97,6 +102,7 @@ struct Ready {
   // Peers that need a snapshot. Always report the outcome with snapshot_sent(). The snapshot must
   // contain everything before CoreStatus::first; take a checkpoint first if the last one is older.
   std::vector<NodeId> snapshot_peers;
+  std::vector<LogRead> log_reads;  // always answer with log_read()
 };
 
 struct PeerStatus {
@@ -175,6 +181,8 @@ class Core {
   Status transfer_leadership(NodeId target);
   // A snapshot was sent to `peer`, successfully if `delivered`. Replication continues after it.
   void snapshot_sent(NodeId peer, EntryId last, bool delivered);
+  // The answer to a LogRead: its entry `after`, and some that follow. None: the files lack them.
+  void log_read(NodeId peer, EntryId after, std::vector<EntryPtr> entries);
   // Announces that a snapshot up to `last` arrived from the leader and is about to replace this
   // node's state. If it returns false, drop the snapshot: it would lose entries, or another one is
   // being installed. After true, the log does not grow and no entries are handed out to apply until
@@ -212,6 +220,12 @@ class Core {
   Index configuration_index() const;
   // The first index still in memory.
   Index first_index() const;
+  // From here on, the log's files should be kept for peers that get a snapshot or catch up after
+  // it.
+  std::optional<Index> needed_from() const;
+  // A log write has taken disk_stall_ticks.
+  bool disk_stalls() const;
+  NodeId transfer_target() const;
 
  private:
   class Impl;

@@ -1,6 +1,7 @@
 // Core::Impl: the state of one node and the rules that change it, in one file per topic:
-// election.cc, replication_leader.cc, replication_follower.cc, transfer.cc, membership.cc,
-// reads.cc, durability.cc, invariants.cc. core.cc takes events in and hands work out.
+// election.cc, replication_leader.cc, catch_up.cc, replication_follower.cc, transfer.cc,
+// membership.cc, reads.cc, durability.cc, invariants.cc. core.cc takes events in and hands work
+// out.
 #pragma once
 
 #include <deque>
@@ -33,6 +34,7 @@ class Core::Impl {
   void read_index(uint64_t context, bool lease);
   Status transfer_leadership(NodeId target);
   void snapshot_sent(NodeId peer, EntryId last, bool delivered);
+  void log_read(NodeId peer, EntryId after, std::vector<EntryPtr> entries);
   bool begin_restore(EntryId last);
   bool reaches(EntryId last) const { return last.index <= log_.committed() || log_.contains(last); }
   void cancel_restore() { restoring_ = false; }
@@ -54,6 +56,9 @@ class Core::Impl {
   const Configuration& configuration() const { return configurations_.current(); }
   Index configuration_index() const { return configurations_.current_index(); }
   Index first_index() const { return log_.first_index(); }
+  std::optional<Index> needed_from() const;
+  bool disk_stalls() const;
+  NodeId transfer_target() const { return lead_.transfer_target; }
 
  private:
   // A log write that was handed out and is not known to be durable yet. `last` is lowered if some
@@ -85,8 +90,9 @@ class Core::Impl {
     std::deque<RoundTick> rounds;
     uint64_t heartbeat_tick = 0;
     NodeId transfer_target;
-    uint64_t transfer_tick = 0;  // when the transfer began
-    bool peers_stale = false;    // entries or a commit index may have to be sent
+    uint64_t transfer_tick = 0;      // when the transfer began
+    bool peers_stale = false;        // entries or a commit index may have to be sent
+    std::vector<LogRead> log_reads;  // to hand out
   };
 
   // core.cc
@@ -130,8 +136,6 @@ class Core::Impl {
   bool write_due() const;
   std::optional<PersistRequest> take_writes();
   void truncate_log(Index index);
-  // The disk has not finished the oldest write for options_.disk_stall_ticks.
-  bool disk_stalls() const;
   bool term_durable() const { return durable_term_ == term_; }
   bool vote_durable() const { return term_durable() && durable_vote_ == vote_; }
   void release_withheld();
@@ -151,10 +155,10 @@ class Core::Impl {
   void feed_all();
   void feed(Progress& peer);
   Index send_entries(Progress& peer);
+  Index send_entries(Progress& peer, EntryId previous, std::vector<EntryPtr> entries);
   bool is_paced(const Progress& peer) const;
   UnixMillis lacks_since(const Progress& peer) const;
   void look_at_peers();
-  Index needed_from() const;
   std::optional<Index> awaited_from() const;
   void on_append_reply(NodeId from, const AppendReply& reply);
   void extend_lease(Progress& peer, const AppendReply& reply);
@@ -162,6 +166,9 @@ class Core::Impl {
   void on_rejected(Progress& peer, const AppendReply& reply);
   void advance_commit();
   void check_quorum();
+
+  // catch_up.cc
+  void catch_up(Progress& peer);
 
   // transfer.cc
   const Progress* best_successor() const;

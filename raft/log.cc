@@ -152,7 +152,6 @@ void RaftLog::compact(const Tail& tail) {
   // `applied` is at most `persisted`.
   while (base_.index < applied_) {
     size_t kept_max = first_index() <= tail.checkpoint ? tail.soft_max : tail.hard_max;
-    if (first_index() >= tail.needed_from) kept_max = std::max(kept_max, tail.needed_max);
     const bool awaited = tail.awaited_from && first_index() >= *tail.awaited_from;
     const bool large = largest_bytes_ > std::max(tail.soft_max / 2, kOrdinaryEntryBytesMax);
     if (awaited && large) kept_max += 2 * largest_bytes_;

@@ -68,10 +68,8 @@ class RaftLog {
   // Maximum number of bytes to keep, depending on the position of the first entry in memory.
   struct Tail {
     Index checkpoint;
-    size_t soft_max = 0;     // up to the checkpoint
-    size_t hard_max = 0;     // after the checkpoint
-    Index needed_from = {};  // from here on needed_max applies, if it is larger
-    size_t needed_max = 0;
+    size_t soft_max = 0;  // up to the checkpoint
+    size_t hard_max = 0;  // after the checkpoint
     // The first entry that a peer which answers still lacks. From here on, two entries that are
     // large compared with the limits do not count. Otherwise each could cost that peer a snapshot.
     std::optional<Index> awaited_from = {};

@@ -54,9 +54,11 @@ struct Progress {
   uint64_t leased_until_tick = 0;      // it votes for no other node before this tick
   uint64_t since_tick = 0;             // when it became a peer of this leader
   uint64_t contact_tick = 0;           // when it last answered, or since_tick
-  // While the peer receives a snapshot or catches up after one, the log is kept from this index on.
-  // Otherwise 0.
+  // While the peer receives a snapshot or catches up after one, it may need the log's files from
+  // this index on. Otherwise 0.
   Index needed_from;
+  bool awaits_files = false;  // a LogRead has no answer yet
+  EntryId last_from_files;    // the last entry of its snapshot, or that was sent from the files
 
   void probe_from(Index from);
   void replicate();

@@ -95,6 +95,7 @@ std::optional<uint64_t> Core::Impl::tick_of_round(uint64_t round) const {
 void Core::Impl::send_heartbeat(Progress& peer) {
   EntryId previous;
   std::optional<Term> term = log_.term_at(peer.next.prev());
+  if (!term && peer.last_from_files.index == peer.next.prev()) term = peer.last_from_files.term;
   if (peer.state != ReplicationState::kSnapshot && term) previous = {*term, peer.next.prev()};
   peer.sent = std::max(peer.sent, previous.index);
   if (peer.state == ReplicationState::kReplicate) peer.commit_sent = log_.committed();
@@ -118,13 +119,7 @@ void Core::Impl::feed_all() {
 
 void Core::Impl::feed(Progress& peer) {
   if (peer.state == ReplicationState::kSnapshot) return;
-  if (peer.next < log_.first_index()) {
-    // Do not take a snapshot for a peer that does not answer.
-    if (!recently_active(peer) || peer.probe_sent) return;
-    peer.await_snapshot(log_.first_index());
-    snapshot_peers_.push_back(peer.id);
-    return;
-  }
+  if (peer.next < log_.first_index()) return catch_up(peer);
   if (peer.state == ReplicationState::kProbe) {
     if (!peer.probe_sent && peer.next <= log_.last_index()) {
       peer.probed = send_entries(peer);
@@ -138,7 +133,7 @@ void Core::Impl::feed(Progress& peer) {
     peer.next = send_entries(peer).next();
     if (peer.next > log_.last_index()) peer.fed_tick = now_;
   }
-  if (peer.next > log_.last_index()) peer.needed_from = Index{};
+  if (peer.next > log_.last_index() && peer.match >= log_.base().index) peer.needed_from = Index{};
   peer.waits_for_tick = is_paced(peer);
   if (peer.commit_sent < log_.committed() && !peer.waits_for_tick) send_heartbeat(peer);
 }
@@ -163,16 +158,6 @@ void Core::Impl::look_at_peers() {
   }
 }
 
-// The first index needed by a peer that catches up after a snapshot; past the end if there is none.
-Index Core::Impl::needed_from() const {
-  Index first = log_.last_index().next();
-  for (const Progress& peer : lead_.peers) {
-    if (peer.needed_from == Index{} || !recently_active(peer)) continue;
-    first = std::min(first, peer.needed_from);
-  }
-  return first;
-}
-
 std::optional<Index> Core::Impl::awaited_from() const {
   std::optional<Index> first;
   for (const Progress& peer : lead_.peers) {
@@ -184,9 +169,14 @@ std::optional<Index> Core::Impl::awaited_from() const {
 
 // Returns the index of the last entry sent.
 Index Core::Impl::send_entries(Progress& peer) {
-  AppendRequest request{.previous = {*log_.term_at(peer.next.prev()), peer.next.prev()},
+  return send_entries(peer, {*log_.term_at(peer.next.prev()), peer.next.prev()},
+                      log_.slice(peer.next, options_.append_bytes_max));
+}
+
+Index Core::Impl::send_entries(Progress& peer, EntryId previous, std::vector<EntryPtr> entries) {
+  AppendRequest request{.previous = previous,
                         .commit = log_.committed(),
-                        .entries = log_.slice(peer.next, options_.append_bytes_max),
+                        .entries = std::move(entries),
                         .round = lead_.round};
   size_t bytes = 0;
   for (const EntryPtr& entry : request.entries) bytes += entry->bytes();
@@ -296,17 +286,6 @@ uint32_t Core::Impl::lease_ticks_left() const {
     return peer == nullptr ? 0 : peer->leased_until_tick;
   });
   return until <= now_ ? 0 : static_cast<uint32_t>(until - now_);
-}
-
-void Core::Impl::snapshot_sent(NodeId id, EntryId last, bool delivered) {
-  Progress* peer = role_ == Role::kLeader ? find_peer(id) : nullptr;
-  if (peer == nullptr || peer->state != ReplicationState::kSnapshot) return;
-  // The match index advances only when the peer itself confirms what arrived.
-  peer->probe_from(delivered ? std::min(last.index, log_.last_index()).next() : Index{});
-  // After a failure, wait until the next heartbeat is answered.
-  peer->probe_sent = !delivered;
-  if (delivered) send_heartbeat(*peer);
-  lead_.peers_stale = true;
 }
 
 }  // namespace kvorum::raft

@@ -8,11 +8,13 @@
 
 #include "base/check.h"
 #include "base/compartment.h"
+#include "base/damage.h"
 #include "base/lasting_memory.h"
 #include "base/logger.h"
 #include "config/log_memory.h"
 #include "frontend/sentinel/sentinel_port.h"
 #include "net/signals.h"
+#include "node/folder/damage_note.h"
 #include "node/folder/recovered_log.h"
 #include "node/folder/stored_state.h"
 #include "node/peers/own_address.h"
@@ -72,11 +74,21 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (Status s = node->certificates_.configure(node->config_); !s) return tl::unexpected(s.error());
   Result<command::acl::StoredUsers> users = read_users_file(node->config_.acl.file, node->table_);
   if (!users) return tl::unexpected(users.error());
-  const bool serves = node->folder_.divergence().empty();
-  if (Status s = serves ? node->open_listeners() : ok(); !s) return tl::unexpected(s.error());
+  if (has_damage_note(node->folder_)) {
+    warm_up.join();
+    node->damaged_ = heeds_damage_note(node->folder_);
+  }
+  if (Status s = node->rebuilds() ? ok() : node->open_listeners(); !s)
+    return tl::unexpected(s.error());
   if (Status s = node->open_peers(); !s) return tl::unexpected(s.error());
-  warm_up.join();
-  if (Status s = node->open_storage(); !s) return tl::unexpected(s.error());
+  if (warm_up.joinable()) warm_up.join();
+  if (Status s = node->open_storage(); !s) {
+    const bool may_rebuild =
+        !node->store_ && !node->rebuilds() && reports_damage(s.error().message);
+    if (!may_rebuild || !notes_damage_at_start(node->folder_)) return tl::unexpected(s.error());
+    node.reset();
+    return open(std::move(config), std::move(config_file), go_on);
+  }
   // The cluster that it was about to join may have been given up since, so it asks its list again.
   // But a takeover that it has promised to follow counts on its vote.
   if (node->folder_.joined() && !node->folder_.is_new() && node->replayed_to_ == raft::Index() &&
@@ -122,13 +134,16 @@ Node::~Node() = default;
 
 Status Node::open_storage() {
   disk_.begin();
-  Result<StoredState> stored = open_stored_state(folder_, config_,
-                                                 {.disk_full =
-                                                      [this] {
-                                                        disk_.wait_for_room();
-                                                        return true;
-                                                      },
-                                                  .disk_low = &state_.disk_tight});
+  const auto disk_full = [this] {
+    disk_.wait_for_room();
+    return true;
+  };
+  const auto damaged = [this](std::string_view what) {
+    static_cast<void>(note_damage(folder_, what));
+  };
+  Result<StoredState> stored = open_stored_state(
+      folder_, config_,
+      {disk_full, &state_.disk_tight, {damaged, &state_.store_steps}, rebuilds()});
   if (!stored) return tl::unexpected(stored.error());
   files_ = std::move(stored->files);
   store_ = std::move(stored->store);
@@ -147,14 +162,7 @@ Status Node::open_storage() {
   if (raft::find_member(state.configuration->members, folder_.node()) == nullptr) {
     state_.joining_id.store(folder_.node().value());
   }
-  if (!folder_.divergence().empty()) {
-    state_.rebuild_from.store(std::max<uint64_t>(1, state.applied.index.value()));
-    log_error(
-        "this node's data differ from the majority's, so it serves no clients until the leader has "
-        "sent it theirs. Should the other members be lost, remove {} and start it again to use its "
-        "data as they are",
-        folder_.divergence_path());
-  }
+  if (rebuilds()) begin_rebuild(state.applied.index);
   raft::Recovered recovered = recovered_from(std::move(recovery), state);
   log_info("node {} of cluster {}: {} keys at index {}, {} entries to replay", folder_.node(),
            folder_.cluster(), state.key_count, state.applied.index, recovered.entries.size());
@@ -253,9 +261,20 @@ void Node::make_stages(raft::Recovered recovered, replica::Incarnation incarnati
   snapshotter_->attach(*raft_, *log_writer_);
   state_.archive_log_bytes.store(config_.storage.archive_log_bytes);
   archive_feed_ = std::make_unique<replica::ArchiveFeed>(
-      replica::ArchiveFeed::Parts{*store_, clock_, state_, *log_writer_, *snapshotter_},
-      folder_.wal_path(), folder_.cluster(), archive_thread_.waker());
+      replica::ArchiveFeed::Parts{*store_, clock_, state_, *snapshotter_}, folder_.wal_path(),
+      folder_.cluster(), archive_thread_.waker());
   archive_thread_.host(*archive_feed_);
+  if (const uint64_t bytes = config_.raft.max_catch_up_bytes)
+    state_.catch_up_log_bytes.store(bytes);
+  log_reader_ = std::make_unique<replica::LogReader>(*reader_files_, folder_.wal_path(), *raft_,
+                                                     archive_thread_.waker());
+  archive_thread_.host(*log_reader_);
+  raft_->attach(*log_reader_);
+  backup_writer_ = std::make_unique<replica::BackupWriter>(
+      *store_, clock_, state_, folder_.cluster(), backup_thread_.waker());
+  backup_thread_.host(*backup_writer_);
+  scrubber_ = std::make_unique<replica::Scrubber>(*store_, clock_, state_, scrub_thread_.waker());
+  scrub_thread_.host(*scrubber_);
 }
 
 void Node::make_loops() {
@@ -267,6 +286,7 @@ void Node::make_loops() {
                        *snapshotter_, *peers_, loops_, *long_reads_, identity_,
                        [this](ShutdownMode mode) { stop(mode); }, FailedLogins(random_u64())});
   services_->archive_feed = archive_feed_.get();
+  services_->backup_writer = backup_writer_.get();
   const TopologyTracker::Published announce = [this](const Topology& before, const Topology& now) {
     sentinel_->announce(before, now, loops_);
   };
@@ -313,6 +333,8 @@ Status Node::run(bool handle_signals) {
   snapshotter_thread_.start();
   long_reads_thread_.start();
   archive_thread_.start();
+  backup_thread_.start();
+  scrub_thread_.start();
   rdb_exporter_ = std::make_unique<RdbExporter>(*store_, settings_);
   services_->rdb_exporter = rdb_exporter_.get();
   peers_->start();
@@ -362,27 +384,6 @@ void Node::end_for_good(const std::string& message) {
   control_.stop();
 }
 
-void Node::begin_again(Again why) {
-  Again no = Again::kNo;
-  if (again_.compare_exchange_strong(no, why)) control_.stop();
-}
-
-// Stores the reason on disk, for the next start.
-void Node::note_restart() {
-  if (invitation_) {
-    log_warning("following the takeover by cluster {}", invitation_->cluster);
-    const Status noted = folder_.follow_takeover(invitation_->cluster, invitation_->lineage);
-    if (!noted) die(noted.error().message);
-  }
-  if (!begins_again() || again_.load() == Again::kTakeover) return;
-  const bool diverged = again_.load() == Again::kDiverged;
-  if (diverged) log_error("this node's data differ from the majority's: {}", divergence_);
-  if (!diverged) log_info("this node's data were replaced by the majority's");
-  if (Status noted = folder_.set_divergence(diverged ? divergence_ : ""); !noted) {
-    die(noted.error().message);
-  }
-}
-
 void Node::hand_over() {
   const int64_t until = handing_over_until_ns_.load();
   const bool takeover = again_.load() == Again::kTakeover;
@@ -400,6 +401,7 @@ void Node::tick() {
   topology_->look();
   if (state_.has_peers.load()) loops_.use_cluster_ids(identity_.run);
   certificates_.reload_if_requested();
+  scrubber_->look();
   if (take_stop_signal()) stop();
   hand_over();
   if (on_tick_) on_tick_();
@@ -480,6 +482,10 @@ void Node::look_after_disk() {
   if (state_.rebuild_from.load() == 0) checkpoints_.look(options, *store_, *snapshotter_);
   reclaimer_.look(stats, *snapshotter_);
   archive_feed_->look();
+  scrubber_->set_options(options);
+  look_for_recovery();
+  const raft::Index postponed(state_.compaction_postponed.load());
+  if (postponed != raft::Index()) log_writer_->post_compact(postponed);
 }
 
 // Stops the parts in reverse order. No new work is accepted, then work in progress is finished, and
@@ -496,6 +502,8 @@ void Node::shut_down() {
   listeners_.clear();
   early_sockets_.clear();
   loops_.stop();
+  scrubber_->stop();
+  scrub_thread_.stop();
   rdb_exporter_.reset();
   archive_thread_.stop();
   archive_feed_->close();
@@ -512,6 +520,7 @@ void Node::shut_down() {
     });
   }
   snapshotter_thread_.stop();
+  backup_thread_.stop();
   note_restart();
   end_old_promises();
   log_info("stopped");

@@ -26,13 +26,16 @@
 #include "node/peers/peers.h"
 #include "replica/applier.h"
 #include "replica/archive_feed.h"
+#include "replica/backup_writer.h"
 #include "replica/disk_margin.h"
 #include "replica/disk_watch.h"
+#include "replica/log_reader.h"
 #include "replica/log_writer.h"
 #include "replica/node_state.h"
 #include "replica/periodic_checkpoints.h"
 #include "replica/raft_stage.h"
 #include "replica/replay_reader.h"
+#include "replica/scrubber.h"
 #include "replica/snapshotter.h"
 #include "replica/space_reclaimer.h"
 #include "server/client/long_reads.h"
@@ -77,7 +80,7 @@ class Node {
   void on_tick(std::function<void()> observer) { on_tick_ = std::move(observer); }
 
  private:
-  enum class Again : uint8_t { kNo, kDiverged, kRebuilt, kTakeover };
+  enum class Again : uint8_t { kNo, kDiverged, kRebuilt, kRecovered, kTakeover };
 
   Node(Config config, std::string config_file, DataFolder folder);
 
@@ -104,12 +107,17 @@ class Node {
   void hand_over();
   void end_for_good(const std::string& message);
   void begin_again(Again why);
+  bool rebuilds() const { return damaged_ || !folder_.divergence().empty(); }
+  void begin_rebuild(raft::Index applied);
+  void look_for_recovery();
   void note_restart();
+  Status note_rebuild();
   void shut_down();
 
   const Config config_;  // as it was at the start
   RuntimeSettings settings_;
   DataFolder folder_;
+  bool damaged_ = false;  // at the start, so that the store has to be rebuilt
   Certificates certificates_;
   SystemClock clock_;
   replica::NodeState state_;
@@ -122,6 +130,7 @@ class Node {
   command::CommandTable history_table_;
   std::unique_ptr<SentinelPort> sentinel_;  // null without sentinel.port
   std::unique_ptr<storage::FileSystem> files_;
+  const std::unique_ptr<storage::FileSystem> reader_files_ = storage::make_posix_file_system();
   std::unique_ptr<storage::Store> store_;
   std::unique_ptr<storage::Wal> wal_;
 
@@ -132,6 +141,8 @@ class Node {
   StageThread snapshotter_thread_{"snapshotter", Pace::kPolite};
   StageThread long_reads_thread_{"long-reads"};
   StageThread archive_thread_{"archive-feed"};
+  StageThread backup_thread_{"backup", Pace::kPolite};
+  StageThread scrub_thread_{"scrub", Pace::kPolite};
   StoredTimeLag time_lag_{folder_, state_.cluster_time, snapshotter_thread_.waker()};
 
   LoopGroup loops_;
@@ -141,6 +152,9 @@ class Node {
   std::unique_ptr<replica::Applier> applier_;
   std::unique_ptr<replica::Snapshotter> snapshotter_;
   std::unique_ptr<replica::ArchiveFeed> archive_feed_;
+  std::unique_ptr<replica::LogReader> log_reader_;
+  std::unique_ptr<replica::BackupWriter> backup_writer_;
+  std::unique_ptr<replica::Scrubber> scrubber_;
   std::unique_ptr<LongReads> long_reads_;
   std::unique_ptr<RdbExporter> rdb_exporter_;
   std::unique_ptr<NodeServices> services_;

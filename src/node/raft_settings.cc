@@ -22,6 +22,7 @@ replica::RaftStageOptions stage_options(const Config& config) {
   options.hold_feature_level = config.raft.hold_feature_level;
   // Without a secret, a learner could belong to anybody.
   options.promotes_learners = !access_of(config).closed();
+  options.disk_stall = std::chrono::milliseconds(config.raft.disk_stall_ms);
   options.check_interval = std::chrono::seconds(config.raft.check_interval_s);
   return options;
 }
@@ -41,7 +42,6 @@ raft::CoreOptions core_options(const Config& config, raft::NodeId id) {
   const LogMemory memory = log_memory_of(config);
   options.uncommitted_bytes_max = memory.uncommitted_bytes;
   options.tail_bytes_max = memory.tail_bytes;
-  options.catch_up_bytes_max = memory.catch_up_bytes;
   return options;
 }
 

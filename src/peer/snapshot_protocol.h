@@ -75,4 +75,7 @@ bool is_installed(const Frame& frame);
 inline constexpr std::string_view kRetry = "RETRY ";
 inline constexpr std::string_view kFinal = "ERR ";
 
+// Begins the error of a transfer whose files cannot be read, or do not pass the verification.
+inline constexpr std::string_view kSnapshotDamaged = "the snapshot is damaged";
+
 }  // namespace kvorum::peer

@@ -253,7 +253,7 @@ Status SnapshotReceiver::Impl::verify_and_install() {
   if (Status synced = folder_->finish(); !synced) return synced;
   const raft::SnapshotMeta& meta = folder_->offer().meta;
   const auto state = options_.verify(path_);
-  if (!state) return fail("the snapshot is damaged: {}", state.error().message);
+  if (!state) return fail("{}: {}", kSnapshotDamaged, state.error().message);
   if (state->applied != meta.last) {
     return fail("the snapshot is at index {} of term {}, not at {} of {} as announced",
                 state->applied.index, state->applied.term, meta.last.index, meta.last.term);

@@ -189,7 +189,10 @@ SnapshotTransfer::Outcome<void> SnapshotTransfer::put_chunk() {
   for (size_t filled = 0; filled < chunk_.size();) {
     const auto n = source_.read(from.file, from.offset + filled,
                                 {chunk_.data() + filled, chunk_.size() - filled});
-    if (!n) return tl::unexpected(Broken{n.error().message, true});
+    if (!n) {
+      return tl::unexpected(
+          Broken{fmt::format("{}: {}", kSnapshotDamaged, n.error().message), true});
+    }
     if (*n == 0) {
       return tl::unexpected(Broken{fmt::format("{} is shorter than expected", file.name), true});
     }

@@ -349,7 +349,7 @@ void Applier::finish(CommittedEntry& committed) {
   if (committed.origin && committed.entry->kind == raft::EntryKind::kCommands &&
       begun_.replies.executed) {
     begun_.elapsed = elapsed;
-    outcomes_.emplace_back(committed.origin->loop, std::exchange(begun_, {}));
+    outcomes_.emplace_back(&*committed.origin, std::exchange(begun_, {}));
   } else {
     committed.origin.reset();
   }
@@ -406,19 +406,21 @@ void Applier::publish(const Published& after) {
 }
 
 void Applier::hand_out(LiveEvents live) {
+  // A batch may have passed its deadline while the disk hung.
+  std::erase_if(outcomes_, [](const auto& each) { return !each.first->claim_answer(); });
   const bool seen = !live.events.empty();
   if (seen) live.posted_at = clock_.monotonic();
   const bool moved = live.through > live.after && state_.interest.any();
   std::shared_ptr<const LiveEvents> events;
   if (seen || moved) events = std::make_shared<const LiveEvents>(std::move(live));
   if (seen) {
-    for (const auto& [loop, outcome] : outcomes_) {
-      clients_.batch_executed(loop, outcome.batch, outcome.replies.reached);
+    for (const auto& [origin, outcome] : outcomes_) {
+      clients_.batch_executed(origin->loop, outcome.batch, outcome.replies.reached);
     }
     clients_.events(events);
   }
   for (SlowNote& note : slow_) clients_.slow(std::move(note));
-  for (auto& [loop, outcome] : outcomes_) clients_.batch_done(loop, std::move(outcome));
+  for (auto& [origin, outcome] : outcomes_) clients_.batch_done(origin->loop, std::move(outcome));
   // A new revision without any events is not worth waking a loop for, so it is reported last.
   if (moved && !seen) clients_.events(std::move(events));
   clients_.applied_moved(raft::Index(state_.applied_index.load(std::memory_order_relaxed)));

@@ -139,7 +139,7 @@ class Applier final : public Stage {
   std::atomic<int> checks_{0};  // checks whose view is still open
   Published executed_;          // the state after the current transaction
   // Results of the current entries. They are kept only if the transaction commits.
-  std::vector<std::pair<uint32_t, BatchOutcome>> outcomes_;
+  std::vector<std::pair<const BatchOrigin*, BatchOutcome>> outcomes_;
   BatchOutcome begun_;          // of the current entry, parts of which may already be committed
   Monotonic began_{0};          // when the current entry was started
   uint64_t weight_ = 0;         // of everything executed since events were last passed on

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "replica/archive_record.h"
-#include "replica/log_writer.h"
 
 namespace kvorum::replica {
 
@@ -18,7 +17,7 @@ constexpr size_t kFeedRecordOverhead = 64;
 constexpr size_t kFeedRequestsMax = 32;
 constexpr size_t kFeedArchivesMax = 16;
 constexpr size_t kFeedLargeBlocksMax = 2;
-// An open checkpoint keeps this node from sending and installing snapshots.
+// An open checkpoint keeps this node from installing snapshots.
 constexpr std::chrono::seconds kFeedIdleMax{10};
 // After so long without a report, the log is no longer kept for an archive.
 constexpr std::chrono::hours kFeedSilenceMax{24};
@@ -41,9 +40,6 @@ bool ArchiveFeed::post(Request request) {
 void ArchiveFeed::look() {
   if (!in_use_.load(std::memory_order_relaxed)) return;
   if (mailbox_.empty()) mailbox_.post(Look{}, 1);
-  // Not left to this stage, which may be waiting for a disk.
-  const raft::Index postponed(parts_.state.compaction_postponed.load());
-  if (postponed != raft::Index()) parts_.log_writer.post_compact(postponed);
 }
 
 bool ArchiveFeed::drain() {

@@ -82,7 +82,6 @@ class ArchiveFeed final : public Stage {
     storage::Store& store;
     const Clock& clock;
     NodeState& state;
-    LogWriter& log_writer;
     Snapshotter& snapshotter;
   };
   ArchiveFeed(Parts parts, std::string wal_folder, std::string cluster, Waker& waker);

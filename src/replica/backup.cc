@@ -13,6 +13,7 @@
 #include "base/parse_number.h"
 #include "base/replace_file.h"
 #include "storage/store/store_folder.h"
+#include "storage/store/store_scrub.h"
 
 namespace kvorum::replica {
 
@@ -126,13 +127,24 @@ Status copy_file(const fs::path& from, const File& expected, bool has_checksum,
 }
 
 Status write_files(storage::Store& store, const std::string& folder, const std::string& cluster,
-                   UnixMillis now) {
+                   UnixMillis now, const BackupWatch& watch) {
   const std::string files = fs::path(folder) / kStore;
-  const auto source = store.open_backup();
+  auto source = store.open_backup();
   if (!source) return tl::unexpected(source.error());
-  auto copied = storage::copy_backup(**source, files);
+  auto copied = storage::copy_backup(**source, files, watch.may_go_on);
   if (!copied) return tl::unexpected(copied.error());
-  const storage::AppliedState& state = (*source)->applied_state();
+  const storage::AppliedState state = (*source)->applied_state();
+  source->reset();
+  const auto may_read = [&watch](uint64_t) {
+    watch.scrubs_a_page();
+    return true;
+  };
+  const storage::ScrubResult scrubbed = storage::scrub_folder(files, {.may_read = may_read});
+  if (scrubbed.verdict == storage::ScrubResult::Verdict::kDamaged) watch.copy_is_damaged();
+  if (scrubbed.verdict != storage::ScrubResult::Verdict::kIntact) {
+    return fail("the backup could not be verified, and was removed: {}. Ask another node",
+                scrubbed.reason);
+  }
   const Backup backup{
       cluster, now, state.applied, state.revision, state.key_count, std::move(*copied), files};
   return write_manifest(folder, backup);
@@ -170,7 +182,7 @@ Result<std::string> place_of_backup(const std::string& root, std::string_view na
 }
 
 Status write_backup(storage::Store& store, const std::string& folder, const std::string& cluster,
-                    UnixMillis now) {
+                    UnixMillis now, const BackupWatch& watch) {
   if (is_among_files_of_node(folder)) {
     return fail("{} is inside the data of a node: choose another folder for the backup", folder);
   }
@@ -182,7 +194,7 @@ Status write_backup(storage::Store& store, const std::string& folder, const std:
   if (!present->empty()) {
     return fail("the folder {} is not empty: choose another one for the backup", folder);
   }
-  Status written = write_files(store, folder, cluster, now);
+  Status written = write_files(store, folder, cluster, now, watch);
   if (written) written = storage::sync_path(storage::parent_folder(folder));
   std::error_code ignored;
   if (!written) fs::remove_all(fs::path(folder) / kStore, ignored);

@@ -35,10 +35,16 @@ struct Backup {
 // `root`, unless `anywhere` is set: then any other path is taken from the working directory.
 Result<std::string> place_of_backup(const std::string& root, std::string_view name, bool anywhere);
 
-// Copies the last checkpoint to `folder`, which must be absent or empty. If this fails, the copied
-// files are removed.
+struct BackupWatch {
+  storage::MayCopy may_go_on;
+  std::function<void()> scrubs_a_page;
+  std::function<void()> copy_is_damaged;
+};
+
+// Copies the last checkpoint to `folder`, which must be absent or empty, and scrubs the copy. If
+// this fails, the copied files are removed.
 Status write_backup(storage::Store& store, const std::string& folder, const std::string& cluster,
-                    UnixMillis now);
+                    UnixMillis now, const BackupWatch& watch);
 // Completes a backup whose files are durably in `folder`.
 Status write_manifest(const std::string& folder, const Backup& backup);
 // Fails if the backup is incomplete or its manifest is damaged. Does not read the files.

@@ -1,6 +1,7 @@
 #include "replica/log_writer.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/check.h"
@@ -165,21 +166,29 @@ void LogWriter::account(const UnderWay& written) {
   disk_.wrote(written.bytes);
 }
 
-// A part of what an archive lacks would be of no use to it, so all of that stays or goes.
+// A part of what an archive or a member lacks would be of no use to it, so all of that stays or
+// goes.
 void LogWriter::compact(raft::Index index) {
-  const raft::Index archived(state_.archived_index.load());
-  if (archived < index) {
-    remove_segments(archived);
-    if (may_keep_for_archive()) return state_.compaction_postponed.store(index.value());
+  struct Claim {
+    uint64_t after = 0;
+    uint64_t bytes_max = 0;
+  };
+  const uint64_t needed = state_.catch_up_index.load();
+  const uint64_t room = state_.refuses_writes() ? 0 : state_.disk_free_bytes.load() / 2;
+  std::array claims{
+      Claim{state_.archived_index.load(),
+            state_.short_of_disk() ? 0 : state_.archive_log_bytes.load()},
+      Claim{needed != 0 ? needed - 1 : index.value(), state_.catch_up_log_bytes.load()}};
+  if (claims[1].after < claims[0].after) std::swap(claims[0], claims[1]);
+  for (const Claim& claim : claims) {
+    if (claim.after >= index.value()) break;
+    remove_segments(raft::Index(claim.after));
+    if (wal_->bytes() <= std::min(claim.bytes_max, room)) {
+      return state_.compaction_postponed.store(index.value());
+    }
   }
   remove_segments(index);
   state_.compaction_postponed.store(0);
-}
-
-bool LogWriter::may_keep_for_archive() const {
-  return !state_.short_of_disk() && !state_.log_blocked.load() &&
-         wal_->bytes() <=
-             std::min(state_.archive_log_bytes.load(), state_.disk_free_bytes.load() / 2);
 }
 
 void LogWriter::remove_segments(raft::Index index) {

@@ -32,7 +32,7 @@ class LogWriter final : public Stage {
   void attach(RaftStage& raft, const Applier& applier);
 
   void post_persist(raft::PersistRequest request);
-  // Entries up to `index` are in a checkpoint, and no peer needs them. Those that an archive
+  // Entries up to `index` are in a checkpoint. Those that an archive or a member
   // lacks stay while there is room (NodeState::compaction_postponed).
   void post_compact(raft::Index index);
   // Starts the log again after `last`, which the store holds durably.
@@ -71,7 +71,6 @@ class LogWriter final : public Stage {
   void account(const UnderWay& written);
   void compact(raft::Index index);
   void remove_segments(raft::Index index);
-  bool may_keep_for_archive() const;
   void reset(raft::EntryId last);
   void publish_size();
 

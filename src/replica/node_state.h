@@ -22,6 +22,20 @@ inline constexpr std::string_view kStillJoining =
     "TRYAGAIN this node has just joined the cluster and has not received its data yet; nothing was "
     "read, try again or ask another node";
 
+// How the Scrubber is asked, and what it has found.
+struct ScrubState {
+  // Has the store scrubbed at once. The result is there when `answered` reaches the returned
+  // number.
+  uint64_t request() { return requested.fetch_add(1) + 1; }
+
+  std::atomic<bool> available{false};  // there is a Scrubber
+  std::atomic<uint64_t> requested{0};
+  std::atomic<uint64_t> answered{0};
+  std::atomic<bool> inconclusive{false};  // of the last answer
+  std::atomic<bool> damaged{false};
+  std::atomic<uint64_t> intact_unix_s{0};  // when the store was last found intact; 0: not yet
+};
+
 struct NodeState {
   // Written by the applier, after its transaction has committed: a view opened later contains this
   // index.
@@ -39,7 +53,10 @@ struct NodeState {
   std::atomic<uint64_t> shared_version{0};
   WorkingThread executing;  // while entries are executed
 
-  // Set by the node at its start. If it is not 0, this node's state differs from the majority's. It
+  std::atomic<uint64_t> store_steps{0};   // see storage::EngineWatch
+  std::atomic<uint64_t> backup_steps{0};  // grows while a backup makes progress
+  ScrubState scrub;
+  // Set by the node at its start. If it is not 0, this node's state is damaged or wrong. It
   // serves no clients until a snapshot that reaches this index has replaced that state.
   std::atomic<uint64_t> rebuild_from{0};
   // The id of a node that is joining; otherwise 0. Until the applied configuration lists it, its
@@ -94,13 +111,17 @@ struct NodeState {
   std::atomic<uint64_t> wal_appended_bytes{0};  // since the start
   std::atomic<bool> log_blocked{false};         // the disk was full at the last write
 
-  // Written by the log writer: a compaction up to this index waits for an archive; 0: none.
+  // Written by the log writer: a compaction up to this index waits for an archive or a member; 0:
+  // none.
   std::atomic<uint64_t> compaction_postponed{0};
   // Written by the ArchiveFeed: an archive lacks the entries after this index.
   static constexpr uint64_t kNoArchive = std::numeric_limits<uint64_t>::max();
   std::atomic<uint64_t> archived_index{kNoArchive};
-  // Set by the node at its start: storage.archive_log_bytes.
+  // Set by the node at its start: storage.archive_log_bytes, raft.max_catch_up_bytes.
   std::atomic<uint64_t> archive_log_bytes{0};
+  std::atomic<uint64_t> catch_up_log_bytes{std::numeric_limits<uint64_t>::max()};
+  // Written by the raft stage: see raft::Core::needed_from(); 0: no member needs the log's files.
+  std::atomic<uint64_t> catch_up_index{0};
 
   // Written by DiskWatch: the disk has less room than DiskMargin asks for.
   std::atomic<bool> disk_low{false};
@@ -117,6 +138,11 @@ struct NodeState {
     const uint64_t used = disk_used_bytes.load();
     if (used_bytes_before == 0 || used <= used_bytes_before) return false;
     return refuses_writes() || used - used_bytes_before > disk_free_bytes.load() / 2;
+  }
+  // The same for a copy that may be the way out of a full disk: half of the room has gone since.
+  bool exhausts_disk(uint64_t used_bytes_before) const {
+    return used_bytes_before != 0 &&
+           disk_used_bytes.load() > used_bytes_before + disk_free_bytes.load();
   }
   // Lower than the configured limit while the event history is what fills the disk.
   std::atomic<uint64_t> history_bytes_allowed{std::numeric_limits<uint64_t>::max()};

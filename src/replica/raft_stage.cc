@@ -6,6 +6,7 @@
 #include "base/logger.h"
 #include "raft/configuration.h"
 #include "replica/applier.h"
+#include "replica/log_reader.h"
 #include "replica/log_writer.h"
 
 namespace kvorum::replica {
@@ -53,7 +54,8 @@ RaftStage::RaftStage(raft::Core core, Incarnation incarnation, RaftStageOptions 
       upkeep_(core_, options_, state, time_, writes_.order()),
       polls_(core_, incarnation.number, ticks_, state, clients, peers),
       reads_(core_, options_, ticks_, clock, state, time_, polls_, clients),
-      status_(core_, ticks_, clock, state, time_, writes_, reads_, administration_) {
+      status_(core_, ticks_, clock, state, time_, writes_, reads_, administration_),
+      store_checks_(core_, incarnation.number, ticks_, state.scrub, peers) {
   set_options();
   links_.update();
   if (incarnation.previous != 0 && core_.configuration().members.size() > 1) {
@@ -91,6 +93,7 @@ bool RaftStage::drain() {
   upkeep_.begin_to_lead();
   writes_.send();
   administration_.advance(ticks_.now(), time_.now());
+  events_.look();
   while (core_.has_ready()) {
     raft::Ready ready = core_.take_ready();
     links_.update();
@@ -124,6 +127,7 @@ void RaftStage::handle(RaftStageOptions& message) {
 }
 
 void RaftStage::set_options() {
+  disk_handover_.set_stall_time(options_.disk_stall);
   administration_.hold_feature_level(options_.hold_feature_level);
   administration_.promote_learners(options_.promotes_learners);
   administration_.set_check_interval(ticks_.of(options_.check_interval));
@@ -168,12 +172,20 @@ void RaftStage::handle(Linked& message) {
 
 void RaftStage::handle(Change& message) {
   const auto patience = is_question(message.request) ? kQuestionTimeout : options_.change_timeout;
+  if (std::holds_alternative<CompareStates>(message.request)) {
+    message.done = store_checks_.begin(ticks_.after(patience), std::move(message.done));
+  }
   administration_.begin(std::move(message.request), true, ticks_.after(patience),
                         std::move(message.done));
 }
 
 void RaftStage::handle(SnapshotSent& message) {
   core_.snapshot_sent(message.peer, message.last, message.delivered);
+  if (message.damaged) state_.scrub.request();
+}
+
+void RaftStage::handle(EntriesRead& message) {
+  core_.log_read(message.peer, message.after, std::move(message.entries));
 }
 
 void RaftStage::handle(Install& message) {
@@ -274,7 +286,8 @@ void RaftStage::from_peer(raft::NodeId from, peer::Request& request) {
 void RaftStage::heard_note(raft::NodeId from, const std::vector<std::string>& note) {
   if (is_incarnation_note(note)) return incarnations_.check_note(note);
   if (time_.heard(from, note) || large_.heard(from, note) || polls_.heard(from, note)) return;
-  if (disk_handover_.heard(from, note, clock_.monotonic())) return;
+  if (disk_handover_.heard(from, note, clock_.monotonic()) || store_checks_.heard(from, note))
+    return;
   divergence_.heard(from, note);
   administration_.reported(from, note);
 }
@@ -296,6 +309,7 @@ void RaftStage::handle(Tick&) {
   administration_.measured_disk({state_.disk_used_bytes.load(), state_.disk_free_bytes.load()},
                                 ticks_.now());
   writes_.tick();
+  store_checks_.tick();
   divergence_.tick();
   if (state_.log_blocked.load(std::memory_order_relaxed)) log_writer_->post_retry();
 }
@@ -319,6 +333,10 @@ void RaftStage::perform(raft::Ready ready) {
     peers_.send(to, std::move(envelope));
   }
   for (raft::NodeId peer : ready.snapshot_peers) send_snapshot(peer);
+  for (const raft::LogRead& read : ready.log_reads) {
+    log_reader_ != nullptr ? log_reader_->post(read)
+                           : core_.log_read(read.peer, {{}, read.after}, {});
+  }
   for (const raft::ReadGrant& grant : ready.reads) reads_.answer(grant.context, true, grant.index);
   for (uint64_t context : ready.lost_reads) reads_.answer(context, false, raft::Index());
   if (!ready.committed.empty()) apply(std::move(ready.committed));
@@ -339,7 +357,10 @@ void RaftStage::apply(std::vector<raft::EntryPtr> entries) {
     if (links_.removed()) break;
     upkeep_.committed(entry->id.index);
     administration_.committed(entry->id);
-    if (entry->kind == raft::EntryKind::kConfiguration) links_.committed(*entry);
+    if (entry->kind == raft::EntryKind::kConfiguration) {
+      events_.committed(*entry);
+      links_.committed(*entry);
+    }
     std::optional<BatchOrigin> origin = writes_.origin_of(*entry);
     committed.push_back({std::move(entry), std::move(origin)});
   }

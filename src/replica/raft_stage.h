@@ -23,10 +23,12 @@
 #include "replica/consensus/upkeep.h"
 #include "replica/consensus/writes.h"
 #include "replica/members/administration.h"
+#include "replica/members/cluster_events.h"
 #include "replica/members/disk_handover.h"
 #include "replica/members/divergence.h"
 #include "replica/members/incarnation_guard.h"
 #include "replica/members/member_links.h"
+#include "replica/members/store_checks.h"
 #include "replica/node_state.h"
 #include "replica/peer_gateway.h"
 #include "replica/stage_messages.h"
@@ -34,6 +36,7 @@
 namespace kvorum::replica {
 
 class Applier;
+class LogReader;
 class LogWriter;
 
 class RaftStage final : public Stage {
@@ -42,6 +45,8 @@ class RaftStage final : public Stage {
             NodeState& state, ClientGateway& clients, PeerGateway& peers, Waker& waker);
 
   void attach(LogWriter& log_writer, Applier& applier);
+  // Without it, a member that falls behind during its snapshot gets another one.
+  void attach(LogReader& log_reader) { log_reader_ = &log_reader; }
 
   // Messages. Any thread may post them.
 
@@ -97,6 +102,13 @@ class RaftStage final : public Stage {
     raft::NodeId peer;
     raft::EntryId last;
     bool delivered = false;
+    bool damaged = false;  // that is why it was not delivered
+  };
+  // See raft::Core::log_read().
+  struct EntriesRead {
+    raft::NodeId peer;
+    raft::EntryId after;
+    std::vector<raft::EntryPtr> entries;
   };
   // A complete snapshot is in a folder. It becomes this node's state if that is useful.
   struct Install {
@@ -126,7 +138,7 @@ class RaftStage final : public Stage {
   // RaftStageOptions changes the options while the node runs.
   using Message = std::variant<Propose, Read, Persisted, Applied, Checkpointed, Tick, Inspect, Act,
                                RaftStageOptions, FromPeer, Linked, Change, SnapshotSent, Install,
-                               Installed, NotInstalled, Checked, Withdraw, Receiving>;
+                               Installed, NotInstalled, Checked, Withdraw, Receiving, EntriesRead>;
   // Work that grows with the size of a batch is done here, before the stage gets the message. So it
   // only delays the caller.
   void post(Message message);
@@ -149,6 +161,7 @@ class RaftStage final : public Stage {
   void handle(Linked& message);
   void handle(Change& message);
   void handle(SnapshotSent& message);
+  void handle(EntriesRead& message);
   void handle(Install& message);
   void handle(Installed& message);
   void handle(NotInstalled& message);
@@ -177,6 +190,7 @@ class RaftStage final : public Stage {
   ClientGateway& clients_;
   PeerGateway& peers_;
   LogWriter* log_writer_ = nullptr;
+  LogReader* log_reader_ = nullptr;
   Applier* applier_ = nullptr;
   Mailbox<Message> mailbox_;
   std::vector<Message> inbox_;
@@ -194,6 +208,8 @@ class RaftStage final : public Stage {
   ReadPolls polls_;
   ReadRequests reads_;
   StatusPublisher status_;
+  StoreChecks store_checks_;
+  ClusterEvents events_{core_};
 
   // The leader, and its term, of which the parts were last told.
   raft::NodeId known_leader_;

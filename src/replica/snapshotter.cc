@@ -4,7 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "replica/backup.h"
 #include "replica/log_writer.h"
 #include "replica/raft_stage.h"
 #include "replica/state_hash.h"
@@ -38,10 +37,6 @@ void Snapshotter::attach(RaftStage& raft, LogWriter& log_writer) {
 
 void Snapshotter::post_checkpoint(Completion done) {
   mailbox_.post(Checkpoint{std::move(done)});
-}
-
-void Snapshotter::post_backup(std::string folder, std::string cluster, Completion done) {
-  mailbox_.post(Backup{std::move(folder), std::move(cluster), std::move(done)});
 }
 
 void Snapshotter::post_compaction(std::function<void(bool more)> done) {
@@ -93,10 +88,6 @@ bool Snapshotter::drain() {
   for (Message& message : inbox_) {
     if (auto* request = std::get_if<Checkpoint>(&message)) {
       report(request->done, taken);
-    } else if (auto* request = std::get_if<Backup>(&message)) {
-      report(request->done,
-             taken ? write_backup(store_, request->folder, request->cluster, clock_.wall_ms())
-                   : taken);
     } else if (auto* request = std::get_if<Stream>(&message)) {
       if (taken) {
         request->ready(open_stream(request->at_least));

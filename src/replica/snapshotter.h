@@ -1,5 +1,5 @@
-// Snapshotter: the stage that takes checkpoints and backups, and the only one that waits for the
-// store's disk. After a checkpoint it tells the core and the log writer what the log no longer
+// Snapshotter: the stage that takes checkpoints, and waits for the store's disk meanwhile.
+// After a checkpoint it tells the core and the log writer what the log no longer
 // needs to hold.
 #pragma once
 
@@ -37,15 +37,11 @@ class Snapshotter final : public Stage {
 
   // `done` may be empty. Requests that are waiting at the same time share one checkpoint.
   void post_checkpoint(Completion done);
-  // Takes a checkpoint, then makes a backup of it in `folder` (backup.h).
-  void post_backup(std::string folder, std::string cluster, Completion done);
-
   // Gives the disk free space from the store's files (storage::Store::compact). `done` is told
   // whether there may be more.
   void post_compaction(std::function<void(bool more)> done);
 
-  // Takes a checkpoint that reaches `at_least`, and opens it for reading. Fails while another one
-  // is open.
+  // Takes a checkpoint that reaches `at_least`, and opens it for reading.
   using StreamReady = std::function<void(Result<SnapshotSource>)>;
   void post_stream(raft::Index at_least, StreamReady ready);
 
@@ -73,15 +69,10 @@ class Snapshotter final : public Stage {
   struct Checkpoint {
     Completion done;
   };
-  struct Backup {
-    std::string folder;
-    std::string cluster;
-    Completion done;
-  };
   struct Compaction {
     std::function<void(bool more)> done;
   };
-  using Message = std::variant<Checkpoint, Backup, Stream, Check, Compaction>;
+  using Message = std::variant<Checkpoint, Stream, Check, Compaction>;
 
   // True if the message is a request that needs no checkpoint. It is handled then.
   bool handle_alone(const Message& message);

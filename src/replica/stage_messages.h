@@ -2,6 +2,7 @@
 // copied.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -35,6 +36,11 @@ struct BatchOrigin {
   bool script_arguments = false;                           // see ScriptTrace::with_arguments
   size_t reply_bytes_max = resp::ReplyWriter::kUnbounded;  // see ReplyBuffer::bytes_max
   bool brief = false;  // it is known to take little time, so a client loop may execute it
+  // Set when it is handed to the applier. From then on two stages may answer it, and the first
+  // counts.
+  std::shared_ptr<std::atomic<bool>> answered = {};
+
+  bool claim_answer() const { return !answered || !answered->exchange(true); }
 };
 
 // A slow command in a batch, and the item that it was or belonged to.

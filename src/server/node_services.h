@@ -24,6 +24,7 @@
 
 namespace kvorum::replica {
 class ArchiveFeed;
+class BackupWriter;
 class RaftStage;
 class Snapshotter;
 }  // namespace kvorum::replica
@@ -75,6 +76,7 @@ struct NodeServices {
   // Set before the loops start.
   RdbExporter* rdb_exporter = nullptr;
   replica::ArchiveFeed* archive_feed = nullptr;
+  replica::BackupWriter* backup_writer = nullptr;
 
   // Any thread. Never null once the loops run.
   std::shared_ptr<const Topology> topology() const { return latest_topology.load(); }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Corrupted bytes in a member's log, store or identity, or in a snapshot in transit. A damaged
+"""Corrupted bytes in a member's log, metadata or identity, or in a snapshot in transit. A damaged
 member must report what is damaged and stop, and never serve wrong data. The others must continue
 without an error. With an empty folder, the member can join again and receives everything."""
 
@@ -99,22 +99,17 @@ class OnDisk(CorruptionCase):
         damage(node.folder / "data", mark(middle))
         return node
 
-    def goes_through(self, node, words, named="", reading=False):
+    def goes_through(self, node, words):
         """Goes from a damaged folder to a complete member, while clients use the other nodes. The
-        node must stop before it answers any client; with `reading`, before it has answered all
-        reads. Its last message contains these words, and it or one before it the file `named`."""
+        node must stop before it answers any client. Its last message contains these words."""
         others = [each for each in self.cluster.nodes if each is not node]
         with Load(self.cluster, nodes=lambda: others) as load:
             load.go_on()
             node.launch()
-            if reading:
-                harness.wait_until(lambda: self.answers(node), "it starts, or has ended")
-                self.assertLess(self.reads(node), self.written)
             harness.wait_until(lambda: not node.running(), "it ends by itself")
             self.assertEqual(node.process.returncode, 1)
             for word in words:
                 self.assertIn(word, node.log().splitlines()[-1])
-            self.assertIn(named, node.log())
             self.replaced(node, self.cluster.wait_leader(among=others))
             load.go_on()
         self.assertEqual(load.refusals(), [])
@@ -128,13 +123,6 @@ class OnDisk(CorruptionCase):
         node.start()
         self.cluster.apply_rules()
         self.cluster.wait_voters(3)
-
-    @staticmethod
-    def answers(node):
-        try:
-            return node.ready()
-        except RuntimeError:  # it has stopped
-            return True
 
     def reads(self, node):
         """Reads everything that was written on this node. Returns how many reads it answered; all
@@ -162,28 +150,11 @@ class OnDisk(CorruptionCase):
         node = self.damaged(lambda data, found: segment_with(data, found).unlink())
         self.goes_through(node, [f"{node.folder}/data/wal", "empty data folder"])
 
-    def test_a_store_file_without_its_content(self):
-        node = self.damaged(lambda data, _: cut(data / "store/keys.wt", 0), checkpoint=True)
-        self.goes_through(node, [f"{node.folder}/data/store", "keys.wt", "damaged", "--join"])
-
-    def test_a_store_file_that_was_cut(self):
-        """The missing part is detected when it is read: at the start, if the root is in it, or when
-        a client reads a page of it."""
-        node = self.damaged(lambda data, _: cut(data / "store/keys.wt"), checkpoint=True)
-        self.goes_through(node, ["disk"], named="keys.wt", reading=True)
-
     def test_a_bit_in_the_metadata_of_the_store(self):
         node = self.damaged(
             lambda data, _: flip(data / "store/WiredTiger.turtle", b"addr=", 1), checkpoint=True
         )
         self.goes_through(node, [f"{node.folder}/data/store", "damaged", "--join"])
-
-    def test_a_bit_in_a_page_of_the_store(self):
-        """Pages are checked when they are read, so damage elsewhere is not detected."""
-        node = self.damaged(
-            lambda data, found: flip(data / "store/keys.wt", found), checkpoint=True
-        )
-        self.goes_through(node, ["could not read", "its disk may be failing"], reading=True)
 
     def test_a_bit_in_the_identity(self):
         node = self.damaged(lambda data, _: flip(data / "identity", b"node ", 6))

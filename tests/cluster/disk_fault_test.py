@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Slow and failing disks in a working cluster. A slow disk delays no heartbeats, so there is no
-election, and one slow disk in three does not slow down the writes of the others. A node whose disk
-fails stops immediately; the others continue, and nothing acknowledged is lost."""
+"""Slow and failing disks in a working cluster. A slow disk delays no heartbeats, and one slow
+disk in three does not slow down the writes of the others. A node whose disk fails stops
+immediately; the others continue, and nothing acknowledged is lost."""
 
 import pathlib
+import re
 import select
 import sys
 import time
@@ -87,8 +88,41 @@ class DiskFaults(unittest.TestCase):
 
         self.assertEqual(self.cluster.undisturbed(attempt), [])
 
-    def test_a_leader_with_a_slow_disk_keeps_leading(self):
-        self.slow_disks_under_load(lambda: [self.cluster.wait_leader()])
+    def test_a_leader_with_a_slow_disk_hands_over_without_a_refusal(self):
+        said = len(self.leader.log())
+        with Load(self.cluster) as load:
+            self.leader.disk.slow(LEADER_SYNC_SECONDS)
+            self.cluster.wait_leader(other_than=self.leader)
+            self.leader.disk.well()
+            load.go_on()
+        self.assertEqual(load.refusals(), [])
+        self.assertIn("much longer than the others': handing over", self.leader.log()[said:])
+
+    def test_a_committed_write_is_answered_although_the_disk_hangs_on_the_next(self):
+        others = [each for each in self.cluster.nodes if each is not self.leader]
+
+        def send(client):
+            before = self.leader.status()["last_index"]
+            client.send("INCR", "committed")
+            harness.wait_until(lambda: self.leader.status()["last_index"] > before, "an entry")
+
+        def syncs():
+            return re.search(rb"wal_syncs:\d+", self.leader.call("INFO", "persistence"))[0]
+
+        with self.leader.client() as first, self.leader.client() as second:
+            for node in others:
+                node.disk.hang()
+            before = syncs()
+            send(first)
+            harness.wait_until(lambda: syncs() != before, "the leader has logged it")
+            self.leader.disk.hang()
+            send(second)
+            for node in others:
+                node.disk.well()
+            for client in (first, second):
+                self.assertIn("UNCERTAIN", str(client.reply()))
+            self.leader.disk.well()
+            self.assertEqual(first.call("GET", "committed"), b"2")
 
     def test_all_disks_are_slow(self):
         self.slow_disks_under_load(lambda: self.cluster.nodes)
@@ -130,6 +164,10 @@ class DiskFaults(unittest.TestCase):
             self.assertIn("UNCERTAIN", str(writer.reply()))
         self.leader.disk.well()
         self.assertEqual(self.leader.call("SET", "hang", "z"), "OK")
+        for words in ("the disk stalls", "stalls: handing over", "is the leader in term"):
+            self.assertIn(words, self.leader.log())
+        for words in ("was elected leader", "the cluster has changed"):
+            self.assertIn(words, "".join(each.log() for each in others))
 
     def test_clients_of_the_others_go_on_while_a_disk_hangs(self):
         for node in (self.leader, self.cluster.follower()):
@@ -153,10 +191,8 @@ class DiskFaults(unittest.TestCase):
             clients = [self.enterContext(node.client()) for node in self.cluster.nodes]
             for client in clients:
                 client.send("SET", "never synced", "x")
-            time.sleep(2 * LASTS_SECONDS)  # the fault itself
             for client in clients:
-                if select.select([client.socket], [], [], 0)[0]:
-                    self.assertIsInstance(client.reply(), harness.ReplyError)
+                self.assertRegex(str(client.reply()), "^(UNCERTAIN|CLUSTERDOWN)")
             for node in self.cluster.nodes:
                 node.disk.well()
             load.go_on()

@@ -4,7 +4,7 @@
 import sys
 import unittest
 
-from nodes import STEADY, WAIT_SECONDS, Cluster, harness
+from nodes import SMALL, STEADY, WAIT_SECONDS, Cluster, harness
 from transfers import begin_transfer, fill
 
 OPTIONS = [*STEADY, "--storage.wal-segment-bytes", "1MiB"]
@@ -23,8 +23,7 @@ class KilledDuringACopy(unittest.TestCase):
             begin_copy(cluster, client)
             segment = max(node.folder.glob("data/wal/*.wal"))
             values |= fill(client, "during")
-            with self.assertRaisesRegex(harness.ReplyError, "already being copied"):
-                client.call("RAFT", "BACKUP", "second")  # it takes a checkpoint first
+            client.call("SAVE")
             harness.wait_until(lambda: not segment.exists(), "the log is shortened")
             values |= fill(client, "after", 1)
             self.assertTrue(node.restart().call("MGET", *values) == list(values.values()))
@@ -70,6 +69,26 @@ class ReadingScript(unittest.TestCase):
     def test_it_lets_the_node_stop(self):
         self.begin_script()
         self.assertEqual(self.member.stop(), 0)
+
+
+class WritesDuringASlowSnapshot(unittest.TestCase):
+    def test_neither_need_another_one_nor_grow_the_store_without_bound(self):
+        options = [*SMALL, *STEADY, "--storage.cache-bytes", "16MiB"]
+        options += ["--watch.history.max-bytes", "0"]
+        with Cluster(1, options) as cluster, cluster.nodes[0].client() as client:
+            leader = cluster.nodes[0]
+            fill(client, "key")
+            begin_transfer(cluster, client, options)
+            for _ in range(12):
+                fill(client, "key")
+                client.call("SAVE")
+            self.assertLess((leader.folder / "data/store/keys.wt").stat().st_size, 16 << 20)
+            cluster.heal()
+            self.assertEqual(cluster.differences(), [])
+            self.assertEqual(leader.log().count("needs a snapshot"), 1)
+            harness.wait_until(
+                lambda: len(list(leader.folder.glob("data/wal/*"))) < 5, "the log is shortened"
+            )
 
 
 if __name__ == "__main__":

@@ -28,6 +28,7 @@ void Cluster::start(uint64_t id) {
   node.reads.clear();
   node.lost_reads.clear();
   node.snapshot_peers.clear();
+  node.log_reads.clear();
   node.core = std::make_unique<Core>(node.options, node.disk.recover());
   node.disk.defends_ms = node.core->defends_ms();
   run(id);
@@ -63,6 +64,7 @@ void Cluster::take_results(TestNode& node, Ready& ready) {
   std::move(ready.lost_reads.begin(), ready.lost_reads.end(), std::back_inserter(node.lost_reads));
   std::move(ready.snapshot_peers.begin(), ready.snapshot_peers.end(),
             std::back_inserter(node.snapshot_peers));
+  node.log_reads.insert(node.log_reads.end(), ready.log_reads.begin(), ready.log_reads.end());
   if (!ready.committed.empty() && !node.apply_held) node.core->applied(node.applied_last.index);
   if (node.disk_held) return;
   while (!node.writes.empty()) {

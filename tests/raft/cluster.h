@@ -32,6 +32,7 @@ struct TestNode {
   std::vector<ReadGrant> reads;
   std::vector<uint64_t> lost_reads;
   std::vector<NodeId> snapshot_peers;
+  std::deque<LogRead> log_reads;
 };
 
 class Cluster {

@@ -135,24 +135,6 @@ TEST(RaftLog, KeepsMoreOfWhatTheCheckpointDoesNotHold) {
   EXPECT_EQ(log.first_index(), Index(6));
 }
 
-TEST(RaftLog, KeepsWhatIsNeededWithinItsOwnBound) {
-  RaftLog log = log_of({1, 1, 1, 1, 1});
-  persist_all(log);
-  log.commit_to(Index(5));
-  log.take_emittable(1 << 20);
-  log.set_applied(Index(5));
-  const size_t one = log.bytes() / 5;
-  RaftLog::Tail tail{.checkpoint = Index(5), .needed_from = Index(3), .needed_max = 3 * one};
-  log.compact(tail);
-  EXPECT_EQ(log.first_index(), Index(3));
-  tail.needed_max = 2 * one;
-  log.compact(tail);
-  EXPECT_EQ(log.first_index(), Index(4));
-  tail.needed_from = Index(6);
-  log.compact(tail);
-  EXPECT_EQ(log.first_index(), Index(6));
-}
-
 TEST(RaftLogDeathTest, NeverTruncatesWhatIsCommitted) {
   RaftLog log = log_of({1, 1});
   log.commit_to(Index(1));

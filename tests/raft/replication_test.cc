@@ -339,9 +339,8 @@ TEST(Replication, APeerBehindTheTailReceivesASnapshot) {
 // Node 3 needs a snapshot, and more entries than the tail can hold are written during the transfer.
 class CatchingUp : public ::testing::Test {
  protected:
-  void begin(size_t catch_up_bytes_max) {
+  void SetUp() override {
     cluster_.node(1).options.tail_bytes_max = 0;
-    cluster_.node(1).options.catch_up_bytes_max = catch_up_bytes_max;
     cluster_.restart(1);
     cluster_.elect(1);
     cluster_.isolate(3);
@@ -359,36 +358,62 @@ class CatchingUp : public ::testing::Test {
     ASSERT_NO_FATAL_FAILURE(install_snapshot(cluster_, meta_));
     cluster_.tick_all(4);
   }
+  // Answers the leader's LogRead with up to so many entries.
+  void read_files(size_t count) {
+    TestNode& leader = cluster_.node(1);
+    ASSERT_EQ(leader.log_reads.size(), 1U);
+    const LogRead read = leader.log_reads.front();
+    leader.log_reads.clear();
+    const auto from = leader.applied.begin() + static_cast<ptrdiff_t>(read.after.value());
+    const auto to = from + static_cast<ptrdiff_t>(std::min(count, read.last.index - read.after));
+    leader.core->log_read(read.peer, from[-1]->id, {from, to});
+    cluster_.tick_all(1);
+  }
+  void expect_caught_up_from_files() {
+    for (int i = 0; i < 20 && !cluster_.node(1).log_reads.empty(); ++i) {
+      read_files(7);
+      if (i < 3) write(2);
+      cluster_.tick_all(2);
+    }
+    EXPECT_EQ(cluster_.node(1).snapshot_peers.size(), 1U) << "it needs no other snapshot";
+    EXPECT_EQ(third().match, cluster_.status(1).last.index);
+  }
+  std::optional<Index> needed_from() { return cluster_.node(1).core->needed_from(); }
   PeerStatus third() { return cluster_.status(1).progress[1]; }
 
   Cluster cluster_{{1, 2, 3}};
   SnapshotMeta meta_;
 };
 
-TEST_F(CatchingUp, ContinuesAfterTheSnapshotWhateverWasWrittenMeanwhile) {
-  begin(1 << 20);
-  EXPECT_EQ(cluster_.status(1).first, meta_.last.index.next()) << "the log is kept for it";
+TEST_F(CatchingUp, ContinuesFromTheFilesWhateverWasWrittenMeanwhile) {
+  EXPECT_GT(cluster_.status(1).first, meta_.last.index + 20) << "nothing is kept in memory";
+  EXPECT_EQ(needed_from(), meta_.last.index.next());
   install();
-  EXPECT_EQ(cluster_.node(1).snapshot_peers.size(), 1U) << "it needs no other snapshot";
-  EXPECT_EQ(third().match, cluster_.status(1).last.index);
-  write(2);
-  EXPECT_GT(cluster_.status(1).first, meta_.last.index + 20) << "but no longer than necessary";
+  expect_caught_up_from_files();
+  EXPECT_EQ(needed_from(), std::nullopt);
 }
 
-TEST_F(CatchingUp, NeedsAnotherSnapshotWhenMoreWasWrittenThanMayBeKept) {
-  begin(5 * sizeof(Entry));
-  EXPECT_GT(cluster_.status(1).first, meta_.last.index.next());
+TEST_F(CatchingUp, ReadsLostEntriesAgain) {
   install();
+  cluster_.isolate(3);
+  read_files(5);
+  cluster_.heal();
+  expect_caught_up_from_files();
+}
+
+TEST_F(CatchingUp, NeedsAnotherSnapshotIfTheFilesAreGone) {
+  install();
+  read_files(0);
   EXPECT_EQ(cluster_.node(1).snapshot_peers.size(), 2U);
 }
 
-TEST_F(CatchingUp, KeepsNothingForAPeerThatIsGone) {
-  begin(1 << 20);
+TEST_F(CatchingUp, KeepsTheFilesThroughAPauseButNotForAPeerThatIsGone) {
   cluster_.isolate(3);
   cluster_.tick_all(40);
+  EXPECT_NE(needed_from(), std::nullopt);
+  cluster_.tick_all(1000);
   ASSERT_EQ(cluster_.status(1).role, Role::kLeader);
-  write(2);
-  EXPECT_GT(cluster_.status(1).first, meta_.last.index + 20);
+  EXPECT_EQ(needed_from(), std::nullopt);
 }
 
 TEST(Replication, ASnapshotThatFailedIsAskedForAgainAfterAHeartbeat) {

@@ -19,7 +19,6 @@ Simulation::Simulation(SimulationOptions options)
   core_options_.inflight_bytes_max = 6000;
   core_options_.uncommitted_bytes_max = 20'000;
   core_options_.tail_bytes_max = 3000;
-  core_options_.catch_up_bytes_max = 9000;
   core_options_.committed_bytes_max = 500;
   delay_max_ = kTick / 2;
   std::vector<uint64_t> voters;
@@ -135,7 +134,10 @@ void Simulation::drain(Node& node) {
   for (int turn = 0; node.core->has_ready(); ++turn) {
     if (turn > 1000) violated(fmt::format("node {} always has more to do", node.id));
     Ready ready = node.core->take_ready();
-    for (const EntryPtr& entry : ready.committed) check_committed(node, entry);
+    for (const EntryPtr& entry : ready.committed) {
+      check_committed(node, entry);
+      log_files_[entry->id.index] = entry;
+    }
     if (ready.persist) {
       check_write(node, *ready.persist);
       node.writes.push_back(std::move(*ready.persist));
@@ -151,6 +153,7 @@ void Simulation::drain(Node& node) {
       if (reads_.erase(context) != 1) violated("a read was lost that nobody asked for");
     }
     for (NodeId peer : ready.snapshot_peers) send_snapshot(node, peer);
+    for (const LogRead& read : ready.log_reads) read_log(node, read);
     check_node(node);
   }
 }
@@ -247,6 +250,15 @@ void Simulation::send_snapshot(Node& leader, NodeId to) {
   at_node(arrival + 3 * kTick, leader, [&leader, to, meta, delivered] {
     leader.core->snapshot_sent(to, meta.last, *delivered);
   });
+}
+
+void Simulation::read_log(Node& leader, const LogRead& read) {
+  std::vector<EntryPtr> entries;
+  const Index last = std::min(read.last.index, read.after + random(60));
+  for (Index at = read.after.next(); at <= last; ++at) entries.push_back(log_files_.at(at));
+  const EntryId after = log_files_.at(read.after)->id;
+  at_node(now_ + 1 + random(chance(5) ? 20 * kTick : kTick), leader,
+          [&leader, read, after, entries] { leader.core->log_read(read.peer, after, entries); });
 }
 
 void Simulation::deliver_snapshot(Node& node, const SnapshotMeta& meta, Time arrival,

@@ -97,6 +97,7 @@ class Simulation {
   void apply_some(Node& node);
   void take_checkpoint(Node& node);
   void send_snapshot(Node& leader, NodeId to);
+  void read_log(Node& leader, const LogRead& read);
   void deliver_snapshot(Node& node, const SnapshotMeta& meta, Time arrival,
                         std::function<void()> done);
 
@@ -155,6 +156,7 @@ class Simulation {
     Term term_at_most;  // committed in this term or an earlier one
   };
   std::map<Index, Committed> committed_;  // every entry that was ever handed out to be applied
+  std::map<Index, EntryPtr> log_files_;   // the same entries
   std::set<EntryId> acknowledged_;        // applied by the node that proposed it
   std::set<std::pair<uint64_t, EntryId>> proposed_;  // by node
   Index known_committed_;                            // the highest commit index of any node so far

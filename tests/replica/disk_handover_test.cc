@@ -122,5 +122,63 @@ TEST_F(DiskHandoverTest, LeavesOtherNotesToOthers) {
   EXPECT_FALSE(handover.heard(kSecondVoter, {"disk"}, now));
 }
 
+TEST_F(DiskHandoverTest, ADamagedLeaderStaysUnlessAnotherVoterIsIntact) {
+  lead();
+  state.scrub.damaged.store(true);
+  handover.heard(kSecondVoter, {"disk", "full"}, now);
+  advance();
+  EXPECT_THAT(successors, IsEmpty());
+  handover.heard(kThirdVoter, {"disk", "free"}, now);
+  advance();
+  EXPECT_THAT(successors, ElementsAre(kThirdVoter));
+}
+
+struct SlowDiskTest : DiskHandoverTest {
+  void SetUp() override {
+    handover.set_stall_time(std::chrono::seconds(2));
+    lead();
+  }
+  // The three voters' syncs take so many milliseconds.
+  void run(int seconds, int own, int second, int third) {
+    for (int i = 0; i < seconds; ++i) {
+      state.sync_times.note(std::chrono::milliseconds(own));
+      state.wal_syncs.fetch_add(1);
+      for (const auto& [id, ms] :
+           {std::pair(kSecondVoter, second), std::pair(kThirdVoter, third)}) {
+        handover.heard(id, {"disk", "free"}, now);
+        handover.heard(id, {"disk-sync", std::to_string(ms * 1000)}, now);
+      }
+      advance();
+    }
+  }
+};
+
+TEST_F(SlowDiskTest, HandsOverOnlyAfterTenSlowSecondsInARow) {
+  run(9, 100, 1, 1);
+  run(1, 2, 1, 1);
+  run(9, 100, 1, 1);
+  EXPECT_THAT(successors, IsEmpty());
+  run(1, 100, 1, 1);
+  EXPECT_THAT(successors, ElementsAre(kSecondVoter));
+}
+
+TEST_F(SlowDiskTest, StaysIfLittleWouldBeGained) {
+  run(30, 15, 1, 1);
+  run(30, 300, 100, 100);
+  run(30, 300, 1, 300);
+  handover.set_stall_time({});
+  run(30, 300, 1, 1);
+  EXPECT_THAT(successors, IsEmpty());
+}
+
+TEST_F(SlowDiskTest, DoesNotOfferToLeadAgainForTenMinutes) {
+  run(10, 100, 1, 1);
+  core.step({kSecondVoter, kFirstVoter, core.term().next(), raft::AppendRequest{}});
+  run(590, 1, 100, 1);
+  EXPECT_EQ(told.back().second, (Note{"disk-sync", "4294967295"}));
+  run(20, 1, 100, 1);
+  EXPECT_EQ(told.back().second, (Note{"disk-sync", "1000"}));
+}
+
 }  // namespace
 }  // namespace kvorum::replica

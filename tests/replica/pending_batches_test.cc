@@ -285,5 +285,21 @@ TEST_F(PendingBatchesTest, IsNotMisledByTheSessionBefore) {
   EXPECT_TRUE(writes.empty());
 }
 
+TEST_F(PendingBatchesTest, ABatchThatAStalledApplierHasGetsOneAnswer) {
+  add(1, 10);
+  send();
+  const BatchOrigin handed =
+      writes.hand_over({kWriter, kIncarnation, 1}, raft::Index(5)).value_or(BatchOrigin());
+  int answers = 0;
+  const auto answer = [&answers](const BatchOrigin& origin) {
+    answers += origin.claim_answer() ? 1 : 0;
+  };
+  writes.expire(20, {}, answer, false);
+  EXPECT_EQ(answers, 0);
+  writes.expire(20, {}, answer, true);
+  EXPECT_EQ(answers, 1);
+  EXPECT_FALSE(handed.claim_answer());
+}
+
 }  // namespace
 }  // namespace kvorum::replica

@@ -72,7 +72,7 @@ void Simulation::choose_options() {
   core.inflight_bytes_max = 6000;
   core.uncommitted_bytes_max = 100'000;
   core.tail_bytes_max = world_.chance(50) ? 2000 : 20'000;
-  core.catch_up_bytes_max = world_.chance(50) ? 2000 : 200'000;
+  member_options_.catch_up_log_bytes = world_.chance(50) ? 2000 : 200'000;
   core.committed_bytes_max = 500;
   replica::RaftStageOptions& stage = member_options_.stage;
   stage.tick = std::chrono::milliseconds(10);

@@ -74,6 +74,13 @@ groups:
           summary: "{{ $labels.instance }} has little room for a second copy of its data"
           description: Snapshots and backups need that room. Enlarge the disk or delete data.
 
+      - alert: KvorumStoreDamaged
+        expr: max_over_time(kvorum_store_damaged[10m]) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The store of {{ $labels.instance }} is damaged"
+          description: It is rebuilt if another voter is intact. Check its log and its disk.
+
       - alert: KvorumWritesRefused
         expr: kvorum_writes_refused == 1
         labels: {severity: critical}

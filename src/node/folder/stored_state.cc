@@ -7,8 +7,8 @@
 #include "base/damage.h"
 #include "base/logger.h"
 #include "replica/members/feature_levels.h"
-#include "storage/store/frozen_store.h"
 #include "storage/store/read_only_files.h"
+#include "storage/store/stand_in_store.h"
 #include "storage/wal/wal_recovery.h"
 
 namespace kvorum::server {
@@ -83,8 +83,8 @@ storage::StoreOptions store_options(const DataFolder& folder, const Config& conf
   return options;
 }
 
-Result<InspectedState> inspect_stored_state(const DataFolder& folder) {
-  Result<storage::AppliedState> checkpoint = storage::inspect_store(folder.store_path());
+Result<InspectedState> inspect_stored_state(const DataFolder& folder, storage::Inspection depth) {
+  Result<storage::AppliedState> checkpoint = storage::inspect_store(folder.store_path(), depth);
   if (!checkpoint) return tl::unexpected(checkpoint.error());
   const auto files = storage::make_read_only_file_system();
   auto log = storage::wal::recover_log(
@@ -99,15 +99,20 @@ Result<InspectedState> inspect_stored_state(const DataFolder& folder) {
 // repaired last, because completing its reset relies on the store.
 Result<StoredState> open_stored_state(const DataFolder& folder, const Config& config,
                                       DiskCare care) {
-  const Result<storage::AppliedState> checkpoint = storage::inspect_store(folder.store_path());
+  using enum storage::Inspection;
+  const Result<storage::AppliedState> checkpoint =
+      storage::inspect_store(folder.store_path(), care.rebuilds ? kOnlyState : kAllTables);
   if (!checkpoint) return tl::unexpected(checkpoint.error());
   const raft::EntryId applied = checkpoint->applied;
   StoredState state;
   storage::StoreOptions store_opening = store_options(folder, config);
   if (care.disk_full) store_opening.disk_full = in_this_compartment(std::move(care.disk_full));
+  store_opening.watch = std::move(care.watch);
   const auto open_store = [&](const storage::WalRecovery& log) -> Status {
     if (Status usable = check_usable(folder, *checkpoint, log); !usable) return usable;
-    Result<std::unique_ptr<storage::Store>> store = storage::Store::open(store_opening);
+    Result<std::unique_ptr<storage::Store>> store =
+        care.rebuilds ? storage::open_stand_in(folder.store_path(), *checkpoint)
+                      : storage::Store::open(store_opening);
     if (!store) return tl::unexpected(store.error());
     state.store = std::move(*store);
     CHECK(state.store->applied_state().applied == applied, "the store is what was inspected");

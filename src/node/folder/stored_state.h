@@ -10,6 +10,7 @@
 #include "config/config.h"
 #include "node/folder/data_folder.h"
 #include "storage/files/file_system.h"
+#include "storage/store/frozen_store.h"
 #include "storage/store/store.h"
 #include "storage/wal/wal.h"
 
@@ -28,10 +29,13 @@ bool continues(const storage::WalRecovery& log, raft::EntryId applied);
 
 storage::StoreOptions store_options(const DataFolder& folder, const Config& config);
 
-// How a running node handles a disk that fills up: see storage::StoreOptions and WalOptions.
+// How a running node handles a disk that fills up or fails: see storage::StoreOptions and
+// WalOptions.
 struct DiskCare {
   std::function<bool()> disk_full = {};
   const std::atomic<bool>* disk_low = nullptr;
+  storage::EngineWatch watch = {};
+  bool rebuilds = false;  // the store is a stand-in (storage/store/stand_in_store.h)
 };
 
 // What open_stored_state() would find, without changing a file.
@@ -39,7 +43,8 @@ struct InspectedState {
   storage::AppliedState checkpoint;
   storage::WalRecovery log;
 };
-Result<InspectedState> inspect_stored_state(const DataFolder& folder);
+Result<InspectedState> inspect_stored_state(
+    const DataFolder& folder, storage::Inspection depth = storage::Inspection::kAllTables);
 
 // Repairs what a crash left behind. If the store or the log is damaged or too new, or if they do
 // not belong together, it fails with a message and changes neither.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/damage.h"
 #include "base/feature_level.h"
 #include "base/logger.h"
 #include "base/parse_number.h"
@@ -11,6 +12,7 @@
 #include "node/peers/own_address.h"
 #include "node/raft_settings.h"
 #include "peer/handshake.h"
+#include "peer/snapshot_protocol.h"
 #include "raft/configuration.h"
 #include "server/client/cluster/surveys.h"
 
@@ -205,7 +207,8 @@ void Peers::send_snapshot(const raft::Member& member, raft::Index at_least) {
     if (!source) {
       log_warning("no snapshot for node {}: {}", peer.id, source.error().message);
       snapshot_turns_.end();
-      return raft_->post(replica::RaftStage::SnapshotSent{peer.id, {}, false});
+      const bool damaged = reports_damage(source.error().message);
+      return raft_->post(replica::RaftStage::SnapshotSent{peer.id, {}, false, damaged});
     }
     const raft::EntryId last = source->meta.last;
     sender_->send(
@@ -214,7 +217,8 @@ void Peers::send_snapshot(const raft::Member& member, raft::Index at_least) {
           if (sent) log_info("node {} has the snapshot at index {}", id, last.index);
           if (!sent) log_warning("snapshot for node {}: {}", id, sent.error().message);
           snapshot_turns_.end();
-          raft_->post(replica::RaftStage::SnapshotSent{id, last, sent.has_value()});
+          const bool damaged = !sent && sent.error().message.starts_with(peer::kSnapshotDamaged);
+          raft_->post(replica::RaftStage::SnapshotSent{id, last, sent.has_value(), damaged});
         },
         may_go_on);
   });

@@ -17,13 +17,15 @@ std::optional<peer::SnapshotSender::MayGoOn> SnapshotTurns::begin(bool for_repli
     if (!for_replica) others_wait_until_ns_.store((clock_.monotonic() + kAsksWithin).count());
     return std::nullopt;
   }
-  if (!for_replica) return ok;
-  return [this, used = state_.disk_used_bytes.load()] { return may_replica_go_on(used); };
+  return [this, for_replica, used = state_.disk_used_bytes.load()] {
+    return may_go_on(for_replica, used);
+  };
 }
 
-Status SnapshotTurns::may_replica_go_on(uint64_t used_bytes_before) const {
-  if (others_wait()) return fail("a member that may vote needs one first");
-  if (state_.outgrows_disk(used_bytes_before)) {
+Status SnapshotTurns::may_go_on(bool for_replica, uint64_t used_bytes_before) const {
+  if (for_replica && others_wait()) return fail("a member that may vote needs one first");
+  if (for_replica ? state_.outgrows_disk(used_bytes_before)
+                  : state_.exhausts_disk(used_bytes_before)) {
     return fail("it takes so long that its checkpoint could fill this node's disk");
   }
   return ok();

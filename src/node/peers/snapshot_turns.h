@@ -1,6 +1,6 @@
 // SnapshotTurns: only one snapshot is sent at a time, and its checkpoint stays on disk meanwhile.
-// So the one for a replica, which may be slow, gives way to other members and to a disk that fills.
-// Any thread.
+// So it gives way to a disk that fills. One for a replica does so sooner, and also to other
+// members. Any thread.
 #pragma once
 
 #include <atomic>
@@ -24,7 +24,7 @@ class SnapshotTurns {
 
  private:
   bool others_wait() const { return clock_.monotonic().count() < others_wait_until_ns_.load(); }
-  Status may_replica_go_on(uint64_t used_bytes_before) const;
+  Status may_go_on(bool for_replica, uint64_t used_bytes_before) const;
 
   const Clock& clock_;
   const replica::NodeState& state_;

@@ -90,6 +90,10 @@ void storage_metrics(http::MetricsText& out, const replica::NodeState& state, co
   out.gauge("disk_free_bytes", state.disk_free_bytes, "Room on the disk of the store.");
   out.gauge("wal_bytes", state.wal_bytes, "Size of the write-ahead log.");
   out.gauge("writes_refused", state.refuses_writes(), "Whether the disk is too full for writes.");
+  out.gauge("store_damaged", state.scrub.damaged.load(), "Whether a scrub has found damage.");
+  out.gauge(
+      "last_scrub_timestamp_seconds", state.scrub.intact_unix_s,
+      "Unix time at which a scrub last found the store intact; 0 if none has since the start.");
   out.gauge("last_checkpoint_timestamp_seconds", state.checkpoint_unix_s,
             "Unix time of the last checkpoint, or of the start.");
   out.gauge("cache_used_bytes", samples.store.cache_bytes_used, "Data in the cache.");

@@ -84,15 +84,18 @@ void LargeWork::tick() {
   if (here || core_.role() == raft::Role::kLeader) tell();
 }
 
-// Whether the applier has worked on the same entry for a whole period.
+// Whether the applier has worked on the same entry for a whole period, or waited for a write-back
+// that makes progress.
 bool LargeWork::executes() {
   if (ticks_.now() <= sample_.tick + ticks_.of(kSamplePeriod)) return executes_;
-  const Sample before = std::exchange(
-      sample_, {ticks_.now(), state_.applied_index.load(), state_.executing.processor_time()});
+  const Sample before =
+      std::exchange(sample_, {ticks_.now(), state_.applied_index.load(),
+                              state_.executing.processor_time(), state_.store_steps.load()});
   const Monotonic elapsed = ticks_.due_at(sample_.tick) - ticks_.due_at(before.tick);
   executes_ = before.applied == sample_.applied && before.processor_time &&
               sample_.processor_time &&
-              *sample_.processor_time - *before.processor_time >= elapsed / kWorkingShare;
+              (*sample_.processor_time - *before.processor_time >= elapsed / kWorkingShare ||
+               sample_.store_steps != before.store_steps);
   return executes_;
 }
 

@@ -37,6 +37,7 @@ class LargeWork {
     uint64_t tick = 0;
     uint64_t applied = 0;
     std::optional<Monotonic> processor_time;
+    uint64_t store_steps = 0;
   };
 
   bool executes();

@@ -29,6 +29,8 @@ struct RaftStageOptions {
   bool promotes_learners = true;
   // How often members compare their states; 0: only on request.
   std::chrono::milliseconds check_interval{0};
+  // See raft::CoreOptions::disk_stall_ticks; 0: a leader with a slow disk stays.
+  std::chrono::milliseconds disk_stall{0};
 };
 
 }  // namespace kvorum::replica

@@ -20,6 +20,11 @@ bool PendingBatches::has_large() const {
       batches_, [](const Batch& batch) { return batch.data.size() >= kLargeEntryBytes; });
 }
 
+bool PendingBatches::has_handed_over() const {
+  return std::ranges::any_of(batches_,
+                             [](const Batch& batch) { return batch.handed_over != raft::Index(); });
+}
+
 void PendingBatches::announce() {
   Batch batch;
   batch.data = command::BatchBuilder().take();
@@ -102,6 +107,7 @@ std::optional<BatchOrigin> PendingBatches::hand_over(const command::BatchIdentit
     if (batch.sequence != identity.sequence) continue;
     batch.handed_over = index;
     if (batch.given_up) return std::nullopt;
+    if (!batch.origin.answered) batch.origin.answered = std::make_shared<std::atomic<bool>>();
     return batch.origin;
   }
   return std::nullopt;
@@ -122,9 +128,11 @@ void PendingBatches::executed(raft::Index applied, const storage::Proposer& own,
   });
 }
 
-void PendingBatches::expire(uint64_t tick, const Refuse& refuse, const Refuse& unknown) {
+void PendingBatches::expire(uint64_t tick, const Refuse& refuse, const Refuse& unknown,
+                            bool applier_stalls) {
   std::erase_if(batches_, [&](Batch& batch) {
-    const bool late = batch.deadline_tick <= tick && batch.handed_over == raft::Index();
+    const bool late =
+        batch.deadline_tick <= tick && (batch.handed_over == raft::Index() || applier_stalls);
     if (!late || batch.given_up) return false;
     if (batch.sequence == 0) {
       refuse(batch.origin);

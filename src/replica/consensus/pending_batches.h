@@ -36,6 +36,7 @@ class PendingBatches {
   uint64_t incarnation() const { return incarnation_; }
   bool empty() const { return batches_.empty(); }
   bool has_large() const;
+  bool has_handed_over() const;
   size_t size() const { return batches_.size(); }
 
   // `spare` is empty or a copy of `data`, with room for an identity. A large batch comes with one,
@@ -76,8 +77,9 @@ class PendingBatches {
   // Gives up batches whose deadline is `tick` or earlier. `refuse` is called for those that were
   // never sent, so nothing was written, and `unknown` for the others, whose result is open. An
   // empty batch replaces each of the latter under the same identity. Whichever of the two is
-  // committed first is executed.
-  void expire(uint64_t tick, const Refuse& refuse, const Refuse& unknown);
+  // committed first is executed. Those that were handed over only expire if `applier_stalls`.
+  void expire(uint64_t tick, const Refuse& refuse, const Refuse& unknown,
+              bool applier_stalls = false);
 
  private:
   struct Batch {

@@ -143,10 +143,12 @@ std::optional<BatchOrigin> Writes::origin_of(const raft::Entry& entry) {
   if (pending_batches_.empty() || entry.kind != raft::EntryKind::kCommands) return std::nullopt;
   std::optional<command::BatchIdentity> identity = command::identity_of(entry.data);
   if (!identity) return std::nullopt;
+  if (!pending_batches_.has_handed_over()) applier_seen_tick_ = large_.patient_tick();
   return pending_batches_.hand_over(*identity, entry.id.index);
 }
 
 void Writes::executed(raft::EntryId last, std::vector<storage::Proposer> proposers) {
+  applier_seen_tick_ = large_.patient_tick();
   if (!pending_batches_.empty()) {
     const storage::Proposer* own = storage::find_proposer(proposers, pending_batches_.node());
     pending_batches_.executed(last.index, own != nullptr ? *own : storage::Proposer{},
@@ -163,11 +165,13 @@ void Writes::tick() {
   pending_batches_.expire(
       large_.patient_tick(),
       [&](const BatchOrigin& origin) { refuse(origin, busy ? kBusy : kNoLeaderToWrite); },
-      [this](const BatchOrigin& origin) { refuse(origin, kUncertain); });
+      [this](const BatchOrigin& origin) { refuse(origin, kUncertain); },
+      large_.patient_tick() >= applier_seen_tick_ + ticks_.of(options_.request_timeout));
 }
 
 void Writes::refuse(const BatchOrigin& origin, std::string_view error) {
-  clients_.batch_done(origin.loop, {origin.batch, {}, std::string(error)});
+  if (origin.claim_answer())
+    clients_.batch_done(origin.loop, {origin.batch, {}, std::string(error)});
 }
 
 }  // namespace kvorum::replica

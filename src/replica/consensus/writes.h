@@ -89,6 +89,8 @@ class Writes {
   PendingBatches pending_batches_;
   std::vector<Withdraw> withdrawals_;  // since the last send()
   BatchOrder order_;
+  uint64_t applier_seen_tick_ =
+      0;  // patient: when it last finished an entry, or nobody waited for it
   uint64_t paused_until_tick_ = 0;  // set when the leader refuses a batch
 };
 

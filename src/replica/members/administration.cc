@@ -232,8 +232,15 @@ void Administration::look_after_members(uint64_t tick, UnixMillis now) {
   if (target == current) return;
   std::vector<raft::NodeId> gone = raft::others(current, core_.leader());
   std::erase_if(gone, [&](raft::NodeId id) { return raft::is_member(target, id); });
+  std::vector<raft::NodeId> new_voters = target.voters;
+  std::erase_if(new_voters, [&](raft::NodeId id) { return raft::is_voter(current, id); });
+  const bool raises = target.level > current.level;
   // This is refused while another change is in progress, and tried again later.
-  if (core_.propose_configuration(std::move(target), now) && !gone.empty()) {
+  if (!core_.propose_configuration(std::move(target), now)) return;
+  if (raises) log_info("raising the feature level, because all members support a higher one");
+  for (const raft::NodeId id : new_voters)
+    log_info("node {} has caught up, and becomes a voter", id);
+  if (!gone.empty()) {
     log_info("replacing node {}, whose machine has joined again with an empty data folder",
              fmt::join(gone, " and "));
   }

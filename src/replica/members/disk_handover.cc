@@ -1,70 +1,135 @@
 #include "replica/members/disk_handover.h"
 
-#include <chrono>
+#include <algorithm>
 
 #include "base/logger.h"
+#include "base/parse_number.h"
 #include "raft/configuration.h"
 
 namespace kvorum::replica {
-
 namespace {
 
 constexpr std::string_view kAboutDisk = "disk";
+constexpr std::string_view kAboutSyncs = "disk-sync";
 constexpr std::string_view kFree = "free";
 constexpr std::string_view kFull = "full";
-
 // A note may be lost, so it is repeated, and stays valid a little longer than that.
 constexpr std::chrono::seconds kTellRoomEvery{1};
 constexpr std::chrono::seconds kBelievedFor{3};
 constexpr std::chrono::seconds kTryEvery{1};
 
+// A disk is slow if its syncs take this many times as long, and this much more, in so many periods.
+constexpr int kSlowFactor = 4;
+constexpr std::chrono::milliseconds kSlowMargin{20};
+constexpr int kSlowPeriods = 10;
+constexpr std::chrono::seconds kSyncPeriod{1};
+// If leading is what makes a disk slow, the leadership must not go round and round.
+constexpr std::chrono::minutes kCountsAsSlowFor{10};
+
 }  // namespace
 
 bool DiskHandover::heard(raft::NodeId from, const std::vector<std::string>& note, Monotonic now) {
-  if (note.size() != 2 || note[0] != kAboutDisk) return false;
+  if (note.size() != 2) return false;
+  if (note[0] == kAboutSyncs) {
+    const std::optional<uint32_t> time = parse_number<uint32_t>(note[1]);
+    if (const auto disk = good_.find(from); disk != good_.end() && time) {
+      disk->second.sync_time = std::chrono::microseconds(*time);
+    }
+    return true;
+  }
+  if (note[0] != kAboutDisk) return false;
   if (note[1] == kFree) {
-    had_room_[from] = now;
+    good_[from].reported_at = now;
   } else {
-    had_room_.erase(from);
+    good_.erase(from);
   }
   return true;
 }
 
 void DiskHandover::advance(Monotonic now) {
-  if (core_.role() == raft::Role::kLeader) {
-    if (state_.refuses_writes()) hand_over(now);
-  } else if (core_.leader() != raft::kNoNode) {
-    tell_leader(now);
+  const bool measured = measure(now);
+  std::erase_if(good_,
+                [now](const auto& disk) { return now - disk.second.reported_at > kBelievedFor; });
+  if (core_.role() != raft::Role::kLeader) {
+    slow_periods_ = 0;
+    if (core_.leader() != raft::kNoNode) tell_leader(now);
+  } else if (state_.refuses_writes()) {
+    hand_over(now, "the disk of this leader is full", false);
+  } else if (state_.scrub.damaged.load()) {
+    hand_over(now, "the store of this leader is damaged", false);
+  } else if (measured && stall_time_.count() > 0) {
+    judge_speed(now);
   }
+}
+
+bool DiskHandover::is_unfit() const {
+  return state_.refuses_writes() || state_.scrub.damaged.load() || state_.rebuild_from.load() != 0;
+}
+
+bool DiskHandover::measure(Monotonic now) {
+  const uint64_t syncs = state_.wal_syncs.load();
+  if (now - measured_at_ < kSyncPeriod || syncs == syncs_) return false;
+  const uint64_t sync_ns = state_.sync_times.sum_ns();
+  sync_time_ = Monotonic((sync_ns - sync_ns_) / (syncs - syncs_));
+  measured_at_ = now;
+  syncs_ = syncs;
+  sync_ns_ = sync_ns;
+  return true;
 }
 
 void DiskHandover::tell_leader(Monotonic now) {
-  const bool full = state_.refuses_writes();
-  const bool news = core_.leader() != told_ || full != told_full_;
+  const bool unfit = is_unfit();
+  const bool news = core_.leader() != told_ || unfit != told_unfit_;
   if (!news && now - told_at_ < kTellRoomEvery) return;
   told_ = core_.leader();
-  told_full_ = full;
+  told_unfit_ = unfit;
   told_at_ = now;
-  tell_(told_, {0, {std::string(kAboutDisk), std::string(full ? kFull : kFree)}});
+  tell_(told_, {0, {std::string(kAboutDisk), std::string(unfit ? kFull : kFree)}});
+  if (!sync_time_) return;
+  const bool slow = now < counts_as_slow_until_ || core_.disk_stalls();
+  const auto time = slow ? UINT32_MAX : *sync_time_ / std::chrono::microseconds(1);
+  tell_(told_, {0, {std::string(kAboutSyncs), std::to_string(time)}});
+}
+
+bool DiskHandover::is_much_faster(raft::NodeId member) const {
+  const auto disk = good_.find(member);
+  if (disk == good_.end()) return false;
+  const std::optional<Monotonic> theirs = disk->second.sync_time;
+  return theirs && sync_time_ > kSlowFactor * *theirs + kSlowMargin;
+}
+
+// Commits only become faster if a majority is.
+void DiskHandover::judge_speed(Monotonic now) {
+  const std::vector<raft::NodeId>& voters = core_.configuration().voters;
+  const auto faster =
+      std::ranges::count_if(voters, [this](raft::NodeId id) { return is_much_faster(id); });
+  slow_periods_ = faster * 2 > std::ssize(voters) ? slow_periods_ + 1 : 0;
+  if (slow_periods_ < kSlowPeriods || slow_periods_ * kSyncPeriod < stall_time_) return;
+  const std::string reason =
+      fmt::format("the disk of this leader takes {} ms for a sync, much longer than the others'",
+                  sync_time_.value_or(Monotonic(0)) / std::chrono::milliseconds(1));
+  if (!hand_over(now, reason, true)) return;
+  slow_periods_ = 0;
+  counts_as_slow_until_ = now + kCountsAsSlowFor;
 }
 
 // Hands over to the voter with the longest log. Members that say nothing, or run an older version,
-// are left out, because their disks may be just as full.
-void DiskHandover::hand_over(Monotonic now) {
-  if (had_room_.empty() || now - tried_at_ < kTryEvery) return;
-  std::erase_if(had_room_, [now](const auto& said) { return now - said.second > kBelievedFor; });
+// are left out, because their disks may be just as bad.
+bool DiskHandover::hand_over(Monotonic now, const std::string& reason, bool to_faster) {
+  if (good_.empty() || now - tried_at_ < kTryEvery) return false;
   const raft::CoreStatus status = core_.status();
   const raft::PeerStatus* best = nullptr;
   for (const raft::PeerStatus& peer : status.progress) {
-    if (!had_room_.contains(peer.id) || !peer.recently_active) continue;
+    if (!good_.contains(peer.id) || !peer.recently_active) continue;
     if (!raft::contains(status.configuration.voters, peer.id)) continue;
+    if (to_faster && !is_much_faster(peer.id)) continue;
     if (best == nullptr || peer.match > best->match) best = &peer;
   }
-  if (best == nullptr) return;
+  if (best == nullptr) return false;
   tried_at_ = now;
-  if (core_.transfer_leadership(best->id)) {
-    log_warning("the disk of this leader is full: handing over to node {}", best->id);
-  }
+  if (!core_.transfer_leadership(best->id)) return false;
+  log_warning("{}: handing over to node {}", reason, best->id);
+  return true;
 }
 
 }  // namespace kvorum::replica

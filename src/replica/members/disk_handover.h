@@ -1,12 +1,14 @@
-// DiskHandover: a leader whose disk is full hands over to a voter that has room, so that the
-// cluster continues to accept writes. For this purpose every member regularly tells the leader
-// about its disk, in a one-way note. Owned and called by the raft stage; uses the core that it is
-// given.
+// DiskHandover: a leader whose disk is full, damaged or much slower than the others' hands over to
+// a voter with a good one. For this purpose every member regularly tells the leader about its disk,
+// in one-way notes. Owned and called by the raft stage; uses the core that it is given.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -19,28 +21,50 @@ namespace kvorum::replica {
 class DiskHandover {
  public:
   using Tell = std::function<void(raft::NodeId leader, peer::Request note)>;
-
   DiskHandover(raft::Core& core, const NodeState& state, Tell tell)
       : core_(core), state_(state), tell_(std::move(tell)) {}
 
-  // A note = "disk" ("free" | "full"). Returns false if the note is about something else.
+  // See RaftStageOptions::disk_stall.
+  void set_stall_time(std::chrono::milliseconds time) { stall_time_ = time; }
+  // Returns false if the note is about something else.
+  //   note = "disk" ("free" | "full")     "full" also stands for a damaged or wrong store
+  //        | "disk-sync" microseconds     how long its recent syncs took
   bool heard(raft::NodeId from, const std::vector<std::string>& note, Monotonic now);
   // Called often: tells the leader, or hands over.
   void advance(Monotonic now);
 
  private:
+  struct GoodDisk {
+    Monotonic reported_at{0};
+    std::optional<Monotonic> sync_time = {};
+  };
+
+  bool is_unfit() const;
+  // True if a period with syncs has ended.
+  bool measure(Monotonic now);
   void tell_leader(Monotonic now);
-  void hand_over(Monotonic now);
+  bool is_much_faster(raft::NodeId member) const;
+  void judge_speed(Monotonic now);
+  bool hand_over(Monotonic now, const std::string& reason, bool to_faster);
 
   raft::Core& core_;
   const NodeState& state_;
   const Tell tell_;
-  std::map<raft::NodeId, Monotonic> had_room_;  // when each member last reported room
+  std::chrono::milliseconds stall_time_{0};
+  std::map<raft::NodeId, GoodDisk> good_;
   // The last note: its receiver, its content and its time.
   raft::NodeId told_;
-  bool told_full_ = false;
+  bool told_unfit_ = false;
   Monotonic told_at_{0};
   Monotonic tried_at_{0};  // when a handover was last attempted
+
+  // At the end of the last period.
+  Monotonic measured_at_{0};
+  uint64_t syncs_ = 0;
+  uint64_t sync_ns_ = 0;
+  std::optional<Monotonic> sync_time_;  // the mean of the last period that had syncs
+  int slow_periods_ = 0;                // in a row
+  Monotonic counts_as_slow_until_{0};
 };
 
 }  // namespace kvorum::replica

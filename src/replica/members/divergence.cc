@@ -1,8 +1,11 @@
 #include "replica/members/divergence.h"
 
+#include <algorithm>
 #include <chrono>
+#include <tuple>
 #include <utility>
 
+#include "base/logger.h"
 #include "base/parse_number.h"
 #include "raft/configuration.h"
 #include "replica/applier.h"
@@ -12,11 +15,15 @@ namespace kvorum::replica {
 namespace {
 
 constexpr std::chrono::milliseconds kStepEvery{1000};
+// A damaged node gives no wrong answers. So there is time to answer the command that found the
+// damage, and for its clients to follow a new leader.
+constexpr std::chrono::milliseconds kServesDamagedFor{5000};
 
 }  // namespace
 
 bool Divergence::has_wrong_state() const {
-  return !difference_.empty() || state_.rebuild_from.load(std::memory_order_relaxed) != 0;
+  return !difference_.empty() || state_.scrub.damaged.load() ||
+         state_.rebuild_from.load(std::memory_order_relaxed) != 0;
 }
 
 void Divergence::accuse(raft::NodeId member, std::string how) {
@@ -28,28 +35,51 @@ void Divergence::accuse(raft::NodeId member, std::string how) {
 }
 
 void Divergence::heard(raft::NodeId from, const std::vector<std::string>& note) {
-  if (note.size() != 2 || has_wrong_state()) return;
+  if (note.size() != 2 || state_.rebuild_from.load() != 0) return;
   if (note[0] == "diverged" && from == core_.leader()) difference_ = note[1];
-  if (note[0] != "rebuild" || core_.role() != raft::Role::kLeader) return;
+  if (has_wrong_state() || core_.role() != raft::Role::kLeader) return;
+  // So if all members are damaged, the last one goes on serving what it can.
+  if (note[0] == "damaged") return accuse(from, std::string(kAccusedOfDamage));
+  if (note[0] != "rebuild") return;
   const raft::Member* member = raft::find_member(core_.configuration().members, from);
   const std::optional<uint64_t> index = parse_number<uint64_t>(note[1]);
   if (member != nullptr && index) peers_.send_snapshot(*member, raft::Index(*index));
 }
 
 void Divergence::tick() {
+  if (!state_.scrub.damaged.load()) serves_until_tick_ = ticks_.after(kServesDamagedFor);
   if (!has_wrong_state() || ticks_.now() < next_step_tick_) return;
   if (core_.leader() == raft::kNoNode) return;
   const bool leads = core_.role() == raft::Role::kLeader;
+  const bool is_rebuilt = state_.rebuild_from.load() != 0;
+  // For a leader with mere damage, DiskHandover looks for a voter that has none.
+  if (!is_rebuilt && difference_.empty() && (leads || ticks_.now() < serves_until_tick_)) return;
   // This is refused until another voter has answered this leader, and tried again at the next tick.
-  if (leads && !core_.transfer_leadership(raft::kNoNode)) return;
+  if (leads && !hand_over()) return;
   next_step_tick_ = ticks_.after(kStepEvery);
   if (leads) return;
   if (!difference_.empty()) {
     peers_.diverged(std::exchange(difference_, {}));
+  } else if (!is_rebuilt) {
+    peers_.send(core_.leader(), peer::Request{0, {"damaged", "store"}});
   } else {
     peers_.send(core_.leader(),
                 peer::Request{0, {"rebuild", std::to_string(state_.rebuild_from.load())}});
   }
+}
+
+// The voters take turns, because the last one may be rebuilt too, and have handed back.
+bool Divergence::hand_over() {
+  std::vector<raft::PeerStatus> voters = core_.status().progress;
+  std::erase_if(voters,
+                [](const raft::PeerStatus& peer) { return peer.learner || !peer.recently_active; });
+  const auto next = std::ranges::min_element(voters, {}, [this](const raft::PeerStatus& peer) {
+    return std::tuple(peer.snapshot_pending, peer.id <= last_target_, peer.id);
+  });
+  if (next == voters.end() || !core_.transfer_leadership(next->id)) return false;
+  last_target_ = next->id;
+  log_warning("the data of this leader must be rebuilt: handing over to node {}", next->id);
+  return true;
 }
 
 bool Divergence::rebuild(Snapshot& snapshot, Completion& done, Applier& applier) {

@@ -1,5 +1,5 @@
-// Divergence: rebuilds a node whose state differs from the majority's. The node's log is right, so
-// it stays a member and a voter. Only the state that it made from the log is replaced:
+// Divergence: rebuilds a node whose store is damaged, or differs from the majority's. Its log is
+// right, so it stays a member and a voter. Only the state that it made from the log is replaced:
 //
 // 1. The leader accuses it (see StateCheck). A leader that is wrong itself hands over first.
 // 2. It restarts without serving clients, and asks the leader for a snapshot.
@@ -21,6 +21,9 @@ namespace kvorum::replica {
 
 class Applier;
 
+// The `how` of a node that has reported damage itself.
+inline constexpr std::string_view kAccusedOfDamage = "its store is damaged";
+
 class Divergence {
  public:
   Divergence(raft::Core& core, const Ticks& ticks, const NodeState& state, PeerGateway& peers)
@@ -34,6 +37,7 @@ class Divergence {
   // Ignores notes about other things.
   //   note = "diverged" how       from the leader: your state differs
   //        | "rebuild" index      to the leader: I need a snapshot that reaches this index
+  //        | "damaged" what       to the leader: accuse me, unless you are damaged too
   void heard(raft::NodeId from, const std::vector<std::string>& note);
   void tick();
   // A leader that is being rebuilt hands over immediately, because all clients' writes wait for
@@ -44,6 +48,8 @@ class Divergence {
   bool rebuild(Snapshot& snapshot, Completion& done, Applier& applier);
 
  private:
+  bool hand_over();
+
   raft::Core& core_;
   const Ticks& ticks_;
   const NodeState& state_;
@@ -52,6 +58,8 @@ class Divergence {
 
   std::string difference_;  // how this node's state differs from the majority's; empty: it does not
   uint64_t next_step_tick_ = 0;
+  uint64_t serves_until_tick_ = 0;  // although it is damaged
+  raft::NodeId last_target_;        // of a handover
 };
 
 }  // namespace kvorum::replica

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/feature_level.h"
+#include "base/logger.h"
 #include "base/plain_name.h"
 #include "raft/configuration.h"
 #include "replica/members/administration.h"
@@ -41,6 +42,7 @@ std::string bad_site_name() {
 void Administration::propose(Change& change, raft::Configuration target, UnixMillis now) {
   Result<raft::EntryId> proposed = core_.propose_configuration(std::move(target), now);
   if (proposed) {
+    log_info("changing the members on request: {}", fmt::join(encode(change.request), " "));
     change.proposed = *proposed;
     change.joint = raft::is_joint(core_.configuration());
   } else {
@@ -270,6 +272,8 @@ std::optional<Administration::End> Administration::start(Change& change,
   if (Status begun = core_.transfer_leadership(request.to); !begun) {
     return End{false, "ERR " + begun.error().message};
   }
+  log_info("handing over to node {} on request, or because this node stops",
+           core_.transfer_target());
   change.transferring = true;
   return std::nullopt;
 }

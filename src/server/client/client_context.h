@@ -16,9 +16,6 @@ namespace kvorum::server {
 
 class ClientLoop;
 
-// Long enough for a large backup.
-inline constexpr std::chrono::hours kDiskPatience{1};
-
 // Longer than any client waits, and short enough to be added to any point in time.
 inline constexpr std::chrono::milliseconds kTimeoutMax = std::chrono::hours(24 * 365 * 10);
 
@@ -76,8 +73,8 @@ class ClientContext {
   std::string& output();
 
   Deferred defer();
-  // For commands that wait for the disk, which may hang. They fail with an error after
-  // kDiskPatience.
+  // For commands that wait for the disk, which may hang. They fail with an error if it
+  // makes no progress.
   Deferred defer_for_disk();
   // Closes the connection once the reply has been sent.
   void close_after_reply() { session_.closing = true; }

@@ -9,6 +9,7 @@
 #include "net/connection.h"
 #include "raft/configuration.h"
 #include "replica/backup.h"
+#include "replica/backup_writer.h"
 #include "replica/members/membership.h"
 #include "replica/raft_stage.h"
 #include "replica/snapshotter.h"
@@ -150,7 +151,10 @@ void backup(ClientContext& client, Args args) {
   const Result<std::string> folder =
       replica::place_of_backup(backup_folder_of(config), args[2], anywhere);
   if (!folder) return client.reply().error("ERR " + folder.error().message);
-  node.snapshotter.post_backup(*folder, node.identity.cluster, answer(client.defer_for_disk()));
+  node.snapshotter.post_checkpoint(
+      [&node, folder = *folder, done = answer(client.defer_for_disk())](const Status& taken) {
+        taken ? node.backup_writer->post(folder, done) : done(taken);
+      });
 }
 
 replica::AdminDone answer_change(const Deferred& deferred) {

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "replica/disk_watch.h"
+#include "replica/log_reader.h"
 #include "tests/sim/clients/watchers.h"
 #include "tests/sim/cluster/connections.h"
 #include "tests/sim/cluster/mutated_commands.h"
@@ -34,6 +35,7 @@ struct Node::Stages {
   std::unique_ptr<replica::LogWriter> log_writer;
   std::unique_ptr<replica::Applier> applier;
   std::unique_ptr<replica::Snapshotter> snapshotter;
+  std::unique_ptr<replica::LogReader> log_reader;  // takes its turns with the log writer
   std::unique_ptr<NodeWatches> watches;
   std::unique_ptr<Connections> connections;
 
@@ -185,6 +187,7 @@ void Node::open_stages() {
   if (diverged_) state.rebuild_from.store(std::max<uint64_t>(1, applied.applied.index.value()));
   // The other values are only reported when they are watched.
   state.disk_low.store(disk_low_);
+  state.disk_free_bytes.store(2 * options_.catch_up_log_bytes);
   tells_all_ = world_.chance(50);
   if (tells_all_) state.interest.add_all();
   seen_ = {applied.revision, kUnknownChange};
@@ -206,6 +209,9 @@ void Node::open_stages() {
                                                                wakers_[kSnapshot]);
   stages->watches = std::make_unique<NodeWatches>(simulation_, *this, state.interest);
   stages->raft->attach(*stages->log_writer, *stages->applier);
+  stages->log_reader =
+      std::make_unique<replica::LogReader>(disk_, "wal", *stages->raft, wakers_[kLog], 3000);
+  stages->raft->attach(*stages->log_reader);
   stages->log_writer->attach(*stages->raft, *stages->applier);
   stages->applier->attach(*stages->raft, *stages->log_writer, *stages->snapshotter);
   stages->snapshotter->attach(*stages->raft, *stages->log_writer);
@@ -354,6 +360,7 @@ void Node::drain(Kind kind) {
     do_due_work_alone(store(), clock_.wall_ms());
   }
   stages_->stage(kind).drain();
+  if (kind == kLog) stages_->log_reader->drain();
   if (simulation_.mutation() == Mutation::kTrustWrongState && state().leader.load()) {
     stages_->state.rebuild_from.store(0);
   }
@@ -542,51 +549,6 @@ void Node::members_changed(const std::vector<raft::Member>& members) {
 
 void Node::send_snapshot(const raft::Member& peer, raft::Index at_least) {
   simulation_.network().send_snapshot(*this, peer.id, at_least);
-}
-
-void Node::spoil_state() {
-  world_.trace("n{}: its state is spoiled", id_);
-  store().spoil(world_.chance(50));
-  spoiled_ = true;
-}
-
-bool Node::has_spoiled_state() {
-  return spoiled_ && (!running() || store().spoiled());
-}
-
-void Node::diverged(std::string how) {
-  if (!has_spoiled_state()) world_.violated("n{} is taken for wrong: {}", id_, how);
-  begin_again(true);
-}
-
-void Node::rebuilt() {
-  if (!spoiled_) world_.violated("n{} was rebuilt", id_);
-  trouble_for(kSecond);
-  begin_again(false);
-}
-
-// A node that is being rebuilt executes nothing, so it cannot tell which batches are new.
-void Node::check_proposes_nothing(const peer::Message& message) const {
-  const auto* envelope = std::get_if<raft::Envelope>(&message);
-  if (envelope == nullptr) return;
-  const auto* request = std::get_if<raft::AppendRequest>(&envelope->message);
-  if (request == nullptr) return;
-  for (const raft::EntryPtr& entry : request->entries) {
-    if (entry->id.term != envelope->term || entry->kind != raft::EntryKind::kCommands) continue;
-    if (command::identity_of(entry->data)) {
-      world_.violated("n{}, which is being rebuilt, proposes a batch", id_);
-    }
-  }
-}
-
-// Waits until the current event has ended. The folder records why the node starts again.
-void Node::begin_again(bool diverged) {
-  world_.trace("n{} starts anew, {}", id_, diverged ? "to be rebuilt" : "as it was rebuilt");
-  world_.after(1, [this, diverged, incarnation = incarnation_] {
-    if (incarnation != incarnation_) return;
-    diverged_ = diverged;
-    crash_and_restart(world_.random(50 * kMillisecond));
-  });
 }
 
 void Node::removed() {

@@ -59,6 +59,7 @@ struct MemberOptions {
   replica::RaftStageOptions stage;
   // The node runs a version without notes and promises.
   bool old_version = false;
+  uint64_t catch_up_log_bytes = 0;
 };
 
 class Node final : public replica::ClientGateway, public replica::PeerGateway {

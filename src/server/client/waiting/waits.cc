@@ -37,15 +37,24 @@ void Waits::resume_timed_out() {
 }
 
 void Waits::limit_time(const Deferred& deferred) {
-  time_limits_.emplace_back(loop_.now() + kDiskPatience, deferred);
+  time_limits_.emplace_back(loop_.patient_now(), deferred);
 }
 
 void Waits::end_overdue() {
-  for (; !time_limits_.empty() && time_limits_.front().first <= loop_.now();
+  constexpr std::chrono::seconds kWithoutProgress{30};
+  constexpr std::chrono::hours kAtMost{2};  // enough to copy and verify a large backup
+  if (time_limits_.empty()) return;
+  const Monotonic now = loop_.patient_now();
+  const uint64_t steps = loop_.node.state.store_steps.load() + loop_.node.state.backup_steps.load();
+  if (std::exchange(disk_steps_, steps) != steps) disk_worked_at_ = now;
+  const Monotonic hang = std::max<Monotonic>(
+      kWithoutProgress, std::chrono::milliseconds(loop_.config().server.request_timeout_ms));
+  const Monotonic patience = now - disk_worked_at_ >= hang ? hang : kAtMost;
+  for (; !time_limits_.empty() && now - time_limits_.front().first >= patience;
        time_limits_.pop_front()) {
     time_limits_.front().second.reply([](resp::ReplyWriter& reply) {
       reply.error(
-          "UNCERTAIN the disk has not done this within an hour, and may still do it: see "
+          "UNCERTAIN the disk has not done this in time, and may still do it: see "
           "rdb_bgsave_in_progress in INFO, and the disk");
     });
   }

@@ -41,7 +41,7 @@ class Waits {
   // If not, the session is resumed then, and regularly until the command has ended.
   bool has_waited(Session& session, std::chrono::milliseconds timeout);
 
-  // Answers a command with an error if it is still unanswered after kDiskPatience.
+  // Answers a command with an error if it is still unanswered when the disk hangs.
   void limit_time(const Deferred& deferred);
 
   // Ends the waits that are over. Call it regularly.
@@ -63,7 +63,9 @@ class Waits {
   std::vector<SessionReference> congested_;
   std::vector<SessionReference> paused_;
   LoginQueue logins_;
-  std::deque<std::pair<Monotonic, Deferred>> time_limits_;  // by deadline
+  std::deque<std::pair<Monotonic, Deferred>> time_limits_;  // oldest first
+  uint64_t disk_steps_ = 0;
+  Monotonic disk_worked_at_{0};
   struct Timeout {
     SessionReference session;
     uint64_t command_end = 0;

@@ -1,0 +1,77 @@
+#include "node/folder/damage_note.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "base/damage.h"
+#include "base/logger.h"
+#include "node/folder/plain_file.h"
+#include "node/folder/stored_state.h"
+#include "raft/configuration.h"
+
+namespace kvorum::server {
+namespace {
+
+// The node needs its log and its applied state, so that it keeps its vote and what it has
+// acknowledged.
+bool can_be_rebuilt(const DataFolder& folder) {
+  const Result<InspectedState> state =
+      inspect_stored_state(folder, storage::Inspection::kOnlyState);
+  if (!state) return false;
+  raft::Configuration newest = *state->checkpoint.configuration;
+  for (const raft::EntryPtr& entry : state->log.entries) {
+    if (entry->kind != raft::EntryKind::kConfiguration) continue;
+    if (raft::Configuration logged; raft::decode(entry->data, logged)) newest = std::move(logged);
+  }
+  return std::ranges::any_of(newest.voters, [&](raft::NodeId id) { return id != folder.node(); });
+}
+
+}  // namespace
+
+std::string damage_note_path(const DataFolder& folder) {
+  return folder.path() + "/damaged";
+}
+
+// Only the file's existence counts, so this works on a full disk and on several threads at once. If
+// a power cut takes it, the damage is found again.
+Status note_damage(const DataFolder& folder, std::string_view what) {
+  const Result<net::Fd> file =
+      open_plain_file(damage_note_path(folder), O_WRONLY | O_CREAT | O_TRUNC);
+  if (!file) return tl::unexpected(file.error());
+  const std::string line = fmt::format("{}\n", what);
+  static_cast<void>(!::write(file->get(), line.data(), line.size()));
+  return ok();
+}
+
+Status remove_damage_note(const DataFolder& folder) {
+  std::error_code error;
+  std::filesystem::remove(damage_note_path(folder), error);
+  if (error) return fail("can't remove {}: {}", damage_note_path(folder), error.message());
+  return ok();
+}
+
+bool has_damage_note(const DataFolder& folder) {
+  std::error_code error;
+  return std::filesystem::exists(damage_note_path(folder), error);
+}
+
+bool heeds_damage_note(const DataFolder& folder) {
+  if (can_be_rebuilt(folder)) return true;
+  log_error("the store was found damaged, and can't be rebuilt from another voter. {}",
+            kDamageAdvice);
+  static_cast<void>(remove_damage_note(folder));
+  return false;
+}
+
+bool notes_damage_at_start(const DataFolder& folder) {
+  const Result<storage::AppliedState> state = storage::inspect_store(folder.store_path());
+  if (state || !reports_damage(state.error().message) || !can_be_rebuilt(folder)) return false;
+  const std::string_view what = without_advice(state.error().message);
+  log_error("{}", what);
+  return note_damage(folder, what).has_value();
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,64 @@
+// The part of Node that has it start again within its process: for a rebuild, or a takeover.
+
+#include <algorithm>
+
+#include "base/logger.h"
+#include "node/folder/damage_note.h"
+#include "node/node.h"
+#include "storage/store/store_swap.h"
+
+namespace kvorum::server {
+
+void Node::begin_again(Again why) {
+  Again no = Again::kNo;
+  if (again_.compare_exchange_strong(no, why)) control_.stop();
+}
+
+void Node::begin_rebuild(raft::Index applied) {
+  state_.rebuild_from.store(std::max<uint64_t>(1, applied.value()));
+  state_.scrub.damaged.store(damaged_);
+  log_error(
+      "this node's data {}, so it serves no clients until the leader has sent it the cluster's. "
+      "Should the other members be lost, remove {} and start it again to use its data as they are",
+      damaged_ ? "are damaged" : "differ from the majority's",
+      damaged_ ? damage_note_path(folder_) : folder_.divergence_path());
+}
+
+// Read errors that pass may have hit all members at once, so that none can rebuild the others.
+void Node::look_for_recovery() {
+  if (damaged_ && !state_.scrub.damaged.load()) begin_again(Again::kRecovered);
+}
+
+// Stores the reason on disk, for the next start.
+void Node::note_restart() {
+  if (invitation_) {
+    log_warning("following the takeover by cluster {}", invitation_->cluster);
+    const Status noted = folder_.follow_takeover(invitation_->cluster, invitation_->lineage);
+    if (!noted) die(noted.error().message);
+  }
+  if (Status noted = note_rebuild(); !noted) die(noted.error().message);
+}
+
+Status Node::note_rebuild() {
+  switch (again_.load()) {
+    case Again::kDiverged:
+      if (divergence_ == replica::kAccusedOfDamage) return note_damage(folder_, "found by a scrub");
+      log_error("this node's data differ from the majority's: {}", divergence_);
+      return folder_.set_divergence(divergence_);
+    case Again::kRebuilt:
+      log_info("this node's data were replaced by the majority's");
+      if (rebuilds()) {
+        log_warning("its former store is kept in {}: remove that once you have checked the disk",
+                    storage::set_aside_folder(folder_.store_path()));
+      }
+      return folder_.set_divergence("").and_then([this] { return remove_damage_note(folder_); });
+    case Again::kRecovered:
+      return remove_damage_note(folder_);
+    case Again::kNo:
+    case Again::kTakeover:
+      break;
+  }
+  return ok();
+}
+
+}  // namespace kvorum::server

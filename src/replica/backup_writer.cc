@@ -1,0 +1,31 @@
+#include "replica/backup_writer.h"
+
+#include "replica/backup.h"
+
+namespace kvorum::replica {
+
+BackupWriter::BackupWriter(storage::Store& store, const Clock& clock, NodeState& state,
+                           std::string cluster, Waker& waker)
+    : store_(store),
+      clock_(clock),
+      state_(state),
+      cluster_(std::move(cluster)),
+      mailbox_(kUnboundedMailbox, waker) {}
+
+bool BackupWriter::drain() {
+  if (!mailbox_.drain(inbox_)) return false;
+  for (const Order& order : inbox_) {
+    const auto step = [this] { state_.backup_steps.fetch_add(1, std::memory_order_relaxed); };
+    const auto may_go_on = [&, used = state_.disk_used_bytes.load()]() -> Status {
+      step();
+      if (!state_.exhausts_disk(used)) return ok();
+      return fail("the backup takes so long that its checkpoint could fill this node's disk");
+    };
+    order.done(write_backup(store_, order.folder, cluster_, clock_.wall_ms(),
+                            {may_go_on, step, [this] { state_.scrub.request(); }}));
+  }
+  inbox_.clear();
+  return true;
+}
+
+}  // namespace kvorum::replica

@@ -1,0 +1,110 @@
+#include "replica/members/store_checks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/parse_number.h"
+#include "raft/configuration.h"
+
+namespace kvorum::replica {
+namespace {
+
+// Notes may be lost, and members may restart.
+constexpr std::chrono::milliseconds kAskForScrubEvery{500};
+constexpr std::chrono::milliseconds kScrubSilenceMax{10'000};
+
+}  // namespace
+
+AdminDone StoreChecks::begin(uint64_t deadline_tick, AdminDone done) {
+  if (!scrub_.available.load()) return done;
+  checks_[++last_check_] = {deadline_tick, std::move(done)};
+  ask();
+  return [this, number = last_check_](bool equal, std::string text) {
+    const auto check = checks_.find(number);
+    if (check == checks_.end()) return;
+    if (!equal) return end(check->second, false, std::move(text));
+    check->second.comparison = std::move(text);
+  };
+}
+
+void StoreChecks::ask() {
+  next_question_tick_ = ticks_.after(kAskForScrubEvery);
+  for (const raft::Member& member : core_.configuration().members) {
+    send(member.id, {"scrub", std::to_string(last_check_)});
+  }
+}
+
+void StoreChecks::send(raft::NodeId to, std::vector<std::string> note) {
+  if (to == self_) {
+    heard(self_, note);
+  } else {
+    peers_.send(to, peer::Request{0, std::move(note)});
+  }
+}
+
+bool StoreChecks::heard(raft::NodeId from, const std::vector<std::string>& note) {
+  const bool is_question = note.size() == 2 && note[0] == "scrub";
+  if (!is_question && (note.size() != 3 || note[0] != "scrubbed")) return false;
+  const std::optional<uint64_t> check = parse_number<uint64_t>(note[1]);
+  if (!check || !raft::is_member(core_.configuration(), from)) return true;
+  if (!is_question) {
+    answered(from, *check, note[2]);
+  } else if (scrub_.available.load()) {
+    Asker& asker = askers_[from];
+    if (asker.check != *check) asker = {*check, scrub_.request()};
+    answer(from, asker);
+  }
+  return true;
+}
+
+void StoreChecks::answer(raft::NodeId member, Asker& asker) {
+  asker.answered = scrub_.answered.load() >= asker.request;
+  const char* result = scrub_.inconclusive.load() ? "unknown" : "intact";
+  if (!asker.answered) result = "running";
+  if (scrub_.damaged.load()) result = "damaged";
+  send(member, {"scrubbed", std::to_string(asker.check), result});
+}
+
+void StoreChecks::answered(raft::NodeId member, uint64_t newest, std::string_view result) {
+  for (auto& [number, check] : checks_) {
+    if (number > newest) return;
+    if (result == "running") {
+      check.awaited[member] = ticks_.after(kScrubSilenceMax);
+    } else if (result == "intact") {
+      check.awaited.erase(member);
+    } else if (result == "damaged") {
+      end(check, false,
+          fmt::format("ERR the store of node {} is damaged: see its log. It is "
+                      "rebuilt if another voter is intact",
+                      member));
+    } else {
+      end(check, false,
+          fmt::format("TRYAGAIN node {} could not scrub its store: see its log", member));
+    }
+  }
+}
+
+void StoreChecks::end(Check& check, bool ok, std::string text) {
+  if (check.done) std::exchange(check.done, nullptr)(ok, std::move(text));
+}
+
+void StoreChecks::tick() {
+  for (auto& [member, asker] : askers_) {
+    if (!asker.answered && scrub_.answered.load() >= asker.request) answer(member, asker);
+  }
+  for (auto& [number, check] : checks_) {
+    if (!check.comparison) continue;  // which has the same deadline
+    if (check.awaited.empty()) end(check, true, *check.comparison);
+    for (const auto& [member, gone_tick] : check.awaited) {
+      if (ticks_.now() < std::min(gone_tick, check.deadline_tick)) continue;
+      end(check, false,
+          fmt::format("TRYAGAIN the members are equal, but node {} has not finished "
+                      "scrubbing its store: see INFO persistence there",
+                      member));
+    }
+  }
+  std::erase_if(checks_, [](const auto& each) { return !each.second.done; });
+  if (!checks_.empty() && ticks_.now() >= next_question_tick_) ask();
+}
+
+}  // namespace kvorum::replica

@@ -1,0 +1,71 @@
+// StoreChecks: the part of RAFT CHECK that has every member scrub its store. The comparison of the
+// members cannot show damage, because it mostly reads from memory. Members that do not answer, such
+// as older versions, are left out. Owned by the raft stage.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "raft/core.h"
+#include "replica/consensus/ticks.h"
+#include "replica/members/administration.h"
+#include "replica/node_state.h"
+#include "replica/peer_gateway.h"
+
+namespace kvorum::replica {
+
+class StoreChecks {
+ public:
+  // Checks are numbered after `incarnation`, so that they differ from those of earlier runs.
+  StoreChecks(const raft::Core& core, uint64_t incarnation, const Ticks& ticks, ScrubState& scrub,
+              PeerGateway& peers)
+      : core_(core),
+        ticks_(ticks),
+        scrub_(scrub),
+        peers_(peers),
+        self_(core.status().id),
+        last_check_(incarnation) {}
+
+  // Returns what has to be called with the result of the comparison. `done` gets that result once
+  // the stores are known to be intact.
+  AdminDone begin(uint64_t deadline_tick, AdminDone done);
+  // Returns false if the note is about something else. An answer also counts for earlier checks.
+  //   note = "scrub" check | "scrubbed" check ("running" | "intact" | "damaged" | "unknown")
+  bool heard(raft::NodeId from, const std::vector<std::string>& note);
+  void tick();
+
+ private:
+  struct Check {
+    uint64_t deadline_tick = 0;
+    AdminDone done;
+    std::optional<std::string> comparison = {};
+    std::map<raft::NodeId, uint64_t> awaited = {};  // members, and when they count as gone
+  };
+  // The newest check of a member that has asked this one.
+  struct Asker {
+    uint64_t check = 0;
+    uint64_t request = 0;  // of ScrubState
+    bool answered = false;
+  };
+
+  void ask();
+  void answer(raft::NodeId member, Asker& asker);
+  void answered(raft::NodeId member, uint64_t newest, std::string_view result);
+  void send(raft::NodeId to, std::vector<std::string> note);
+  static void end(Check& check, bool ok, std::string text);
+
+  const raft::Core& core_;
+  const Ticks& ticks_;
+  ScrubState& scrub_;
+  PeerGateway& peers_;
+  const raft::NodeId self_;
+  uint64_t last_check_;
+  uint64_t next_question_tick_ = 0;
+  std::map<uint64_t, Check> checks_;
+  std::map<raft::NodeId, Asker> askers_;
+};
+
+}  // namespace kvorum::replica

@@ -1,0 +1,111 @@
+#include "replica/scrubber.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "base/compartment.h"
+#include "base/logger.h"
+
+namespace kvorum::replica {
+namespace {
+
+using ScrubVerdict = storage::ScrubResult::Verdict;
+
+// After the start, so that a node that often restarts is scrubbed too, and after a scrub that
+// failed.
+constexpr std::chrono::minutes kScrubSoon{10};
+// A node that has waited this long to be rebuilt looks whether its disk has recovered.
+constexpr std::chrono::seconds kScrubWhileRebuilt{10};
+constexpr std::chrono::milliseconds kScrubNap{10};
+
+}  // namespace
+
+Scrubber::Scrubber(storage::Store& store, const Clock& clock, NodeState& state, Waker& waker)
+    : store_(store),
+      clock_(clock),
+      state_(state),
+      mailbox_(kUnboundedMailbox, waker),
+      rested_since_(clock.monotonic()) {
+  state_.scrub.available.store(true);
+}
+
+void Scrubber::set_options(const Config::Storage& options) {
+  interval_ = std::chrono::seconds(options.scrub_interval_s);
+  bytes_per_second_.store(state_.rebuild_from.load() != 0 ? 0 : options.scrub_bytes_per_second);
+}
+
+Monotonic Scrubber::pause() const {
+  if (state_.rebuild_from.load() != 0 && regular_scrubs_ == 0) return kScrubWhileRebuilt;
+  if (interval_.count() == 0 || state_.refuses_writes()) return Monotonic::max();
+  const bool is_well = was_intact_ && !state_.scrub.damaged.load();
+  return is_well ? interval_ : std::min<Monotonic>(interval_, kScrubSoon);
+}
+
+void Scrubber::look() {
+  if (running_.load() || (!is_requested() && clock_.monotonic() - rested_since_ < pause())) return;
+  running_.store(true);
+  mailbox_.post(Scrub{});
+}
+
+bool Scrubber::drain() {
+  if (!mailbox_.drain(inbox_)) return false;
+  inbox_.clear();
+  if (is_requested()) {
+    const uint64_t request = state_.scrub.requested.load();
+    // The kernel's cache may still have a page that is damaged on the disk.
+    const storage::ScrubResult result =
+        store_.scrub({.bypasses_cache = state_.scrub.damaged.load(),
+                      .may_read = [this](uint64_t) { return !stopping_.load(); }});
+    report(result);
+    state_.scrub.inconclusive.store(result.verdict == ScrubVerdict::kUnknown);
+    state_.scrub.answered.store(request);
+  } else {
+    const storage::ScrubResult result = scrub_slowly();
+    report(result);
+    ++regular_scrubs_;
+    was_intact_ = result.verdict == ScrubVerdict::kIntact;
+    rested_since_ = clock_.monotonic();
+  }
+  running_.store(false);
+  return true;
+}
+
+// Its checkpoint stays on the disk meanwhile, so it gives way if the disk fills.
+storage::ScrubResult Scrubber::scrub_slowly() {
+  const uint64_t used_before = state_.disk_used_bytes.load();
+  Monotonic earned_until = clock_.monotonic();
+  const auto may_read = [&](uint64_t bytes) {
+    // Time that a slow disk has taken is not made up for.
+    earned_until = std::max(earned_until, clock_.monotonic() - kScrubNap);
+    for (;; std::this_thread::sleep_for(kScrubNap)) {
+      halt_if_failed();
+      if (stopping_.load() || is_requested() || state_.refuses_writes() ||
+          state_.outgrows_disk(used_before)) {
+        return false;
+      }
+      const uint64_t speed = bytes_per_second_.load();
+      const Monotonic cost(speed == 0 ? 0 : bytes * std::nano::den / speed);
+      if (clock_.monotonic() < earned_until + cost) continue;
+      earned_until += cost;
+      return true;
+    }
+  };
+  return store_.scrub({.bypasses_cache = true, .may_read = may_read});
+}
+
+void Scrubber::report(const storage::ScrubResult& result) {
+  if (result.verdict == ScrubVerdict::kUnknown) {
+    if (!stopping_.load()) log_info("the scrub of the store did not finish: {}", result.reason);
+  } else if (result.verdict == ScrubVerdict::kDamaged) {
+    log_error(
+        "{}. It is rebuilt as soon as an intact voter leads. If there is none, save the keys "
+        "that can still be read, or restore a backup into another folder",
+        result.reason);
+    state_.scrub.damaged.store(true);
+  } else {
+    if (state_.scrub.damaged.exchange(false)) log_info("the store is no longer damaged");
+    state_.scrub.intact_unix_s.store(clock_.wall_ms() / 1000);
+  }
+}
+
+}  // namespace kvorum::replica

@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+"""Damage in the tables of a store. It is found, and the member is rebuilt from the others under its
+own id. A copy that nobody can replace stays where it is."""
+
+import os
+import random
+import unittest
+
+from nodes import STEADY, Cluster, harness
+
+OPTIONS = [*STEADY, "--raft.max-tail-bytes", "64KiB", "--raft.check-interval-s", "0"]
+VALUES = {f"key:{number}.": random.Random(number).randbytes(1000) for number in range(600)}
+VICTIM = "key:300."
+
+
+def table(node, name="keys.wt", store="store"):
+    return node.folder / "data" / store / name
+
+
+def flip(node, name="keys.wt", found=VALUES[VICTIM]):
+    """Flips a bit in front of each copy of `found`. A second call undoes it."""
+    with table(node, name).open("r+b") as file:
+        data = file.read()
+        at = data.index(found)
+        while at >= 0:
+            os.pwrite(file.fileno(), bytes([data[at - 1] ^ 1]), at - 1)
+            at = data.find(found, at + 1)
+
+
+def own_values(node):
+    """None if the node does not answer."""
+    try:
+        with node.client() as client:
+            client.call("CLIENT", "CONSISTENCY", "EVENTUAL")
+            return dict(zip(VALUES, client.call("MGET", *VALUES)))
+    except (OSError, harness.ReplyError):
+        return None
+
+
+def wait_logged(node, words):
+    harness.wait_until(lambda: words in node.log(), f"node {node.name} says: {words}", 60)
+
+
+def wait_serves(node):
+    assert harness.wait_until(lambda: own_values(node), "it serves", 90, 0.05) == VALUES
+
+
+class Damage(unittest.TestCase):
+    def cluster(self, size=3):
+        cluster = Cluster(size, OPTIONS, proxied=False)
+        with cluster.wait_leader().client() as client:
+            client.pipeline([("SET", *pair) for pair in VALUES.items()])
+        cluster.wait_equal()
+        for node in cluster.nodes:
+            node.call("SAVE")
+        return cluster
+
+    def wait_rebuilt(self, cluster, node):
+        wait_logged(node, "data were replaced")
+        wait_serves(node)
+        self.assertEqual(node.status()["node"], node.id)
+        self.assertTrue(table(node, "meta.wt", "store.damaged").exists())
+        self.assertFalse((node.folder / "data/damaged").exists())
+        cluster.wait_equal()
+        self.assertIn(str(node.id).encode(), node.call("RAFT", "CHECK"))
+
+    def test_the_regular_scrub_finds_a_bit_in_an_index(self):
+        with self.cluster() as cluster:
+            node = cluster.follower()
+            flip(node, "created.wt", VICTIM.encode())
+            node.call("CONFIG", "SET", "storage.scrub_interval_s", 1)
+            self.wait_rebuilt(cluster, node)
+
+    def test_raft_check_names_the_member(self):
+        with self.cluster() as cluster:
+            node = cluster.follower()
+            flip(node)
+            with self.assertRaisesRegex(harness.ReplyError, f"node {node.id} is damaged"):
+                cluster.wait_leader().call("RAFT", "CHECK")
+            self.wait_rebuilt(cluster, node)
+
+    def test_a_leader_whose_snapshot_is_refused_makes_way(self):
+        with self.cluster() as cluster:
+            node = cluster.wait_leader()
+            flip(node)
+            wait_serves(cluster.join())
+            self.wait_rebuilt(cluster, node)
+
+    def test_a_member_that_has_met_damage_is_rebuilt_at_its_next_start(self):
+        with self.cluster() as cluster:
+            node = cluster.follower()
+            node.stop()
+            flip(node)
+            node.start()
+            self.assertIsNone(own_values(node))
+            self.assertEqual(node.process.wait(30), 1)
+            node.launch()
+            self.wait_rebuilt(cluster, node)
+
+    def test_a_table_that_cannot_be_opened(self):
+        for damage in (os.unlink, lambda path: os.truncate(path, 8192)):
+            with self.cluster() as cluster:
+                node = cluster.follower()
+                node.kill()
+                damage(table(node))
+                node.launch()
+                self.wait_rebuilt(cluster, node)
+
+    def test_a_write_survives_in_the_log_of_the_damaged_member_alone(self):
+        with self.cluster() as cluster:
+            leader = cluster.wait_leader()
+            node, behind = (each for each in cluster.nodes if each is not leader)
+            behind.stop()
+            leader.call("SET", "acknowledged", 1)
+            leader.kill()
+            node.kill()
+            table(node).unlink()
+            node.launch()
+            behind.start()
+            wait_serves(node)
+            self.assertEqual(behind.call("GET", "acknowledged"), b"1")
+
+    def test_the_only_copy_is_kept_and_served(self):
+        with self.cluster(1) as cluster:
+            node = cluster.nodes[0]
+            flip(node)
+            with self.assertRaisesRegex(harness.ReplyError, "could not be verified.*keys.wt"):
+                node.call("RAFT", "BACKUP", str(node.folder / "backup"))
+            self.assertEqual(list((node.folder / "backup").iterdir()), [])
+            harness.wait_until(lambda: b"store_damaged:1" in node.call("INFO"), "a scrub")
+            self.assertTrue(own_values(node) == VALUES)
+            self.assertIsNone(own_values(node.restart()))
+            node.process.wait(30)
+            self.assertEqual(node.start().call("GET", "key:599."), VALUES["key:599."])
+
+    def test_if_all_are_damaged_one_goes_on(self):
+        with self.cluster() as cluster:
+            for node in cluster.nodes:
+                flip(node)
+            for node in cluster.nodes:
+                node.call("CONFIG", "SET", "storage.scrub_interval_s", 1)
+            for node in cluster.nodes:
+                wait_logged(node, "is damaged")
+            harness.wait_until(
+                lambda: any(each.log().count("It is rebuilt as") >= 9 for each in cluster.nodes),
+                "more scrubs",
+            )
+            self.assertTrue(any(own_values(node) == VALUES for node in cluster.nodes))
+            self.assertEqual(list(cluster.folder.glob("*/data/store.damaged")), [])
+
+    def test_members_come_back_after_read_errors_that_have_passed(self):
+        with self.cluster() as cluster:
+            for node in cluster.nodes:
+                node.kill()
+                (node.folder / "data/damaged").touch()
+            for node in cluster.nodes:
+                node.launch()
+            for node in cluster.nodes:
+                wait_serves(node)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
