@@ -54,7 +54,9 @@ uint64_t control_group_limit(const std::string& membership, const std::string& r
     std::string group = line.substr(second + 1);
     if (group == "/") group.clear();
     if (controllers == ",,") {
-      lowest = std::min(lowest, lowest_limit(root, group, "memory.max"));
+      // Above memory.high, the kernel throttles the group until it nearly stands still.
+      lowest = std::min({lowest, lowest_limit(root, group, "memory.max"),
+                         lowest_limit(root, group, "memory.high")});
     } else if (controllers.find(",memory,") != std::string::npos) {
       lowest = std::min(lowest, lowest_limit(root + "/memory", group, "memory.limit_in_bytes"));
     }

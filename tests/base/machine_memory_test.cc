@@ -34,6 +34,18 @@ TEST_F(ControlGroups, OfVersion2BoundTheirChildren) {
   EXPECT_EQ(limit_of("0::/\n"), kNoLimit);
 }
 
+TEST_F(ControlGroups, OfVersion2AreAlsoBoundByTheirThrottlingLimit) {
+  limit("a", "memory.max", "1000\n");
+  limit("a", "memory.high", "800\n");
+  limit("a/b", "memory.high", "max\n");
+  limit("a/c", "memory.high", "300\n");
+  limit("a/d", "memory.high", "300\n");
+  limit("a/d", "memory.max", "200\n");
+  EXPECT_EQ(limit_of("0::/a/b\n"), 800U);
+  EXPECT_EQ(limit_of("0::/a/c\n"), 300U);
+  EXPECT_EQ(limit_of("0::/a/d\n"), 200U);
+}
+
 TEST_F(ControlGroups, OfAContainerMayBeMountedAsTheRoot) {
   limit(".", "memory.max", "500\n");
   EXPECT_EQ(limit_of("0::/somewhere/on/the/host\n"), 500U);
