@@ -13,6 +13,9 @@ namespace kvorum::rdb {
 
 namespace {
 
+// The highest server.max_bulk_bytes, and also the size of Redis' largest listpack.
+constexpr uint64_t kFileStringBytesMax = uint64_t{1} << 30;
+
 // In the notation of skip(): `head` occurs once, then a count and that many times `element`.
 struct ValueLayout {
   Type type;
@@ -133,7 +136,7 @@ void FileReader::read_key(uint64_t type, FileItem& item) {
   item.name = string();
   taken_.assign(1, static_cast<char>(type));
   if (!skip_value(type)) {
-    reject(fmt::format("the key {} has the unknown encoding {}", item.name, type));
+    reject(fmt::format("the key {} has the unknown encoding {}", item.name.substr(0, 200), type));
   }
   item.body.swap(taken_);
 }
@@ -166,10 +169,10 @@ void FileReader::skip_stream(uint64_t type) {
   const auto version = static_cast<Type>(type);
   skip_counted("ss");
   skip(version >= Type::kStream2 ? "llllllll" : "lll");
-  for (uint64_t groups = length(); groups > 0 && !error_; --groups) {
+  for (uint64_t groups = within_file(length()); groups > 0 && !error_; --groups) {
     skip(version >= Type::kStream2 ? "slll" : "sll");
     skip_counted("888l");
-    for (uint64_t consumers = length(); consumers > 0 && !error_; --consumers) {
+    for (uint64_t consumers = within_file(length()); consumers > 0 && !error_; --consumers) {
       skip(version >= Type::kStream3 ? "s88" : "s8");
       skip_counted("88");
     }
@@ -180,7 +183,7 @@ void FileReader::skip_stream(uint64_t type) {
 // What XADD with IDMP remembers to recognize duplicates.
 void FileReader::skip_producers() {
   skip("ll");
-  for (uint64_t producers = length(); producers > 0 && !error_; --producers) {
+  for (uint64_t producers = within_file(length()); producers > 0 && !error_; --producers) {
     skip("s");
     skip_counted("sll");
   }
@@ -190,7 +193,7 @@ void FileReader::skip_producers() {
 // An element is its index, a tag from 0 to 3 (string, integer, double, short string) and its value.
 void FileReader::skip_array() {
   constexpr std::string_view kLayoutByTag = "s88s";
-  uint64_t count = length();
+  uint64_t count = within_file(length());
   if (length() != 0) skip("l");  // where ARINSERT continues
   for (; count > 0 && !error_; --count) {
     skip("l");
@@ -225,7 +228,7 @@ void FileReader::skip(std::string_view layout) {
 }
 
 void FileReader::skip_counted(std::string_view layout) {
-  for (uint64_t count = length(); count > 0 && !error_; --count) skip(layout);
+  for (uint64_t count = within_file(length()); count > 0 && !error_; --count) skip(layout);
 }
 
 void FileReader::skip_string() {
@@ -234,10 +237,10 @@ void FileReader::skip_string() {
     take(static_cast<uint64_t>(size));
   } else if (first == kCompressedString) {
     const uint64_t compressed = length();
-    length();
-    take(compressed);
+    within_limit(length());
+    take(within_limit(within_file(compressed)));
   } else {
-    take(length_after(first));
+    take(within_limit(within_file(length_after(first))));
   }
 }
 
@@ -263,6 +266,21 @@ uint64_t FileReader::length_after(uint8_t first) {
   const std::optional<uint64_t> length = read_length(first, [this](size_t n) { return take(n); });
   if (!length) reject("invalid length");
   return length.value_or(0);
+}
+
+uint64_t FileReader::within_file(uint64_t count) {
+  if (!error_ && may_have_ && !may_have_(count)) {
+    reject(fmt::format("it ends too early for a length of {}, so it is damaged or cut off", count));
+  }
+  return error_ ? 0 : count;
+}
+
+uint64_t FileReader::within_limit(uint64_t bytes) {
+  if (bytes > kFileStringBytesMax) {
+    reject(fmt::format("a string of {} bytes exceeds the limit of {}, or its length is damaged",
+                       bytes, kFileStringBytesMax));
+  }
+  return error_ ? 0 : bytes;
 }
 
 uint8_t FileReader::u8() {

@@ -27,7 +27,10 @@ class FileReader {
  public:
   // Returns at most `bytes_max` bytes, and none only at the end of the input.
   using Read = std::function<Result<std::string_view>(size_t bytes_max)>;
-  explicit FileReader(Read read) : read_(std::move(read)) {}
+  // False if fewer than `bytes` are left to read. True if that is unknown.
+  using MayHave = std::function<bool(uint64_t bytes)>;
+  explicit FileReader(Read read, MayHave may_have = nullptr)
+      : read_(std::move(read)), may_have_(std::move(may_have)) {}
 
   Result<FileItem> next();
   // True if next() has failed because of the file's contents, rather than with an error of `read`.
@@ -45,6 +48,10 @@ class FileReader {
   uint8_t u8();
   uint64_t u64_le();
   uint64_t length();
+  // The number of bytes or elements that follow. Fails if the rest of the file is too short for it.
+  uint64_t within_file(uint64_t count);
+  // Fails if no string is that long.
+  uint64_t within_limit(uint64_t bytes);
   uint64_t length_after(uint8_t first);
   std::string string();
   void skip_string();
@@ -65,6 +72,7 @@ class FileReader {
   void reject(const std::string& reason);
 
   Read read_;
+  MayHave may_have_;
   std::string taken_;
   std::optional<Error> error_;
   bool malformed_ = false;

@@ -7,6 +7,7 @@ kvorum_process_test(import.etcd SCRIPT etcd_test.py ARGUMENTS Basics LABELS impo
   IN_CI_WITH address)
 kvorum_process_test(import.files SCRIPT files_test.py SECONDS 8 LABELS import IN_CI_WITH address)
 if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(import.memory SCRIPT memory_test.py SECONDS 15 LABELS import)
   kvorum_process_test(import.redis_cluster SCRIPT redis_cluster_test.py SECONDS 8 LABELS import)
   kvorum_process_test(import.redis8 SCRIPT redis8_test.py LABELS import release)
   kvorum_process_test(import.etcd_live SCRIPT etcd_test.py ARGUMENTS Live SECONDS 28 LOAD 2

@@ -9,6 +9,7 @@
 #include "cli/import/etcd/source.h"
 #include "cli/import/file/loader.h"
 #include "cli/import/file/source.h"
+#include "cli/import/memory.h"
 #include "cli/import/redis/source.h"
 
 namespace kvorum::import {
@@ -119,6 +120,19 @@ Status check_no_redis_import(Target& target) {
               *source);
 }
 
+Status run_step(const ImportOptions& options, FunctionRef<Status()> step) {
+  return within_memory(step, [&] { return options.source.location + " cannot be imported"; });
+}
+
+Status copy_and_verify(Source& source, Target& target, const ImportOptions& options,
+                       Report& report) {
+  Progress progress;
+  Status status = source.transfer(target, progress, report);
+  if (status && !options.no_verify) status = source.verify(target, progress, report);
+  if (status) status = source.finish(target, progress, report);
+  return status;
+}
+
 Status import_into(Target& target, const ImportOptions& options, Report& report) {
   const std::string& location = options.source.location;
   const auto opened = is_redis_url(location) ? open_redis_source(options.source, options.redis)
@@ -135,11 +149,10 @@ Status import_into(Target& target, const ImportOptions& options, Report& report)
     if (!Loader::has_only_copied_keys(target.other_position())) return claimed;
     return fail("{}. DEL {} gives it up and keeps the data", claimed.error().message, kStateKey);
   }
-  Progress progress;
-  Status status = source.transfer(target, progress, report);
-  if (status && !options.no_verify) status = source.verify(target, progress, report);
-  if (status) status = source.finish(target, progress, report);
+  Status status =
+      run_step(options, [&] { return copy_and_verify(source, target, options, report); });
   if (status) return target.release();
+  target.disconnect();
   // An import that has written nothing must not claim data that clients write later.
   if (!source.is_resumable(target)) {
     cli::report("the import is unfinished; with --replace, it empties the target and starts again");
@@ -167,7 +180,7 @@ int run_import(const cli::Arguments& arguments) {
 
   Target target(std::move(*client), options.target.db, options.source.timeout);
   Report report;
-  const Status imported = import_into(target, options, report);
+  const Status imported = run_step(options, [&] { return import_into(target, options, report); });
   cli::report(imported ? "finished: " + report.summary() : imported.error().message);
   return imported && report.clean() ? 0 : 1;
 }

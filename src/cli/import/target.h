@@ -55,6 +55,8 @@ class Target {
   Result<std::string> unfinished_source(uint64_t db);
   // Removes the state key.
   Status release();
+  // Discards an exchange that has broken off halfway. The next call connects again.
+  void disconnect() { client_.disconnect(); }
 
   // What the last write() stored, in this process or an earlier one. Empty in a new import.
   const std::string& position() const { return position_; }

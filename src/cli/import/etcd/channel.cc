@@ -6,6 +6,7 @@
 #include <nghttp2/nghttp2.h>
 #include <openssl/ssl.h>
 
+#include <new>
 #include <utility>
 #include <vector>
 
@@ -71,7 +72,12 @@ struct Channel::Callbacks {
     if (call == nullptr) return 0;
     call->unacknowledged_bytes += size;
     if (call->input.size() > kResponseBytesMax) return NGHTTP2_ERR_CALLBACK_FAILURE;
-    call->input += as_text(data, size);
+    try {
+      call->input += as_text(data, size);
+    } catch (const std::bad_alloc&) {
+      static_cast<Channel*>(channel)->out_of_memory_ = true;
+      return NGHTTP2_ERR_CALLBACK_FAILURE;
+    }
     return 0;
   }
 
@@ -182,6 +188,7 @@ Result<bool> Channel::exchange(cli::Deadline deadline) {
   if (!input) return tl::unexpected(input.error());
   const ssize_t used = nghttp2_session_mem_recv(
       session_, reinterpret_cast<const uint8_t*>(input->data()), input->size());
+  if (out_of_memory_) throw std::bad_alloc();  // for within_memory()
   if (used < 0) return http2_failure(used);
   return !input->empty();
 }

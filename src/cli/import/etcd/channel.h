@@ -61,6 +61,7 @@ class Channel {
   std::string authority_;
   std::string token_;
   std::map<CallId, Call> calls_;
+  bool out_of_memory_ = false;  // an exception must not pass through nghttp2
 };
 
 }  // namespace kvorum::import::etcd

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include <istream>
+#include <new>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -38,6 +39,10 @@ class ConsulExport final : public std::streambuf, public nlohmann::json::json_sa
       : input_(input), visit_(visit) {}
 
   const Status& status() const { return status_; }
+  // Reads on without the parser, to find out whether the current string exceeds the limit.
+  void skip_string() {
+    for (int_type byte = 0; byte != '"' && byte != traits_type::eof();) byte = sbumpc();
+  }
 
   bool null() override { return expect(depth_ >= 2); }
   bool boolean(bool) override { return other_value(); }
@@ -49,8 +54,8 @@ class ConsulExport final : public std::streambuf, public nlohmann::json::json_sa
     return other_value();
   }
   bool string(string_t& text) override {
-    if (is_in("key")) entry_.key = text;
-    if (is_in("value")) encoded_ = text;
+    if (is_in("key")) entry_.key.swap(text);
+    if (is_in("value")) encoded_.swap(text);
     return expect(depth_ >= 2);
   }
   bool key(string_t& text) override {
@@ -98,7 +103,8 @@ class ConsulExport final : public std::streambuf, public nlohmann::json::json_sa
     if (!expect(!entry_.key.empty())) return false;
     std::optional<std::string> value = decode_base64(std::exchange(encoded_, {}));
     if (!value) {
-      return stop(fail("is damaged: the value of {} is not in base64", cli::printable(entry_.key)));
+      return stop(fail("is damaged: the value of {} is not in base64",
+                       cli::printable(entry_.key.substr(0, 200))));
     }
     entry_.value = std::move(*value);
     entry_at_ = input_.offset();
@@ -122,7 +128,14 @@ class ConsulExport final : public std::streambuf, public nlohmann::json::json_sa
 Status read_consul_export(Input& input, const std::function<Status(ConsulKey)>& visit) {
   ConsulExport reader(input, visit);
   std::istream stream(&reader);
-  nlohmann::json::sax_parse(stream, static_cast<nlohmann::json::json_sax_t*>(&reader));
+  try {
+    nlohmann::json::sax_parse(stream, static_cast<nlohmann::json::json_sax_t*>(&reader));
+  } catch (const std::bad_alloc&) {
+    // The parser holds several copies of a string, so memory can run out before the limit is
+    // reached. More memory would not help with such an entry.
+    reader.skip_string();
+    if (reader.status()) throw;
+  }
   return reader.status();
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <memory>
 
 #include "net/fd.h"
@@ -14,6 +15,7 @@ namespace kvorum::import {
 namespace {
 
 constexpr size_t kInputChunkBytes = 256 << 10;
+constexpr uint64_t kScoutedBytesMin = 16 << 20;
 
 }  // namespace
 
@@ -31,7 +33,28 @@ Result<Input> Input::open(const std::string& path) {
     return static_cast<size_t>(got);
   });
   input.packed_ = gzdirect(opened) == 0;
+  input.path_ = path;
   return input;
+}
+
+bool Input::may_have(uint64_t bytes) {
+  if (bytes <= end_ - next_ || path_.empty()) return true;
+  const auto reaches = [&](uint64_t end) { return end >= offset() && end - offset() >= bytes; };
+  if (!packed_) {
+    std::error_code error;
+    const uint64_t size = std::filesystem::file_size(path_, error);
+    return error || reaches(size);
+  }
+  if (bytes < kScoutedBytesMin) return true;
+  if (scout_ == nullptr) {
+    Result<Input> opened = open(path_);
+    if (!opened) return true;
+    scout_ = std::make_unique<Input>(std::move(*opened));
+  }
+  while (!reaches(scout_->offset())) {
+    if (scout_->read(kInputChunkBytes).value_or("").empty()) return false;
+  }
+  return true;
 }
 
 uint64_t Input::crc64() const {

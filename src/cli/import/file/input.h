@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -28,6 +29,11 @@ class Input {
   // Without its line feed. Nothing at the end.
   Result<std::optional<std::string_view>> line(size_t bytes_max);
 
+  // False if fewer than `bytes` are left. Lets a reader refuse a damaged length before it collects
+  // the rest of the file. A gzipped file is unpacked a second time for that, so it is only checked
+  // for long lengths.
+  bool may_have(uint64_t bytes);
+
   // Of everything that was taken.
   uint64_t offset() const { return offset_ + next_; }
   uint64_t crc64() const;
@@ -39,6 +45,8 @@ class Input {
   std::string_view unread() const { return std::string_view(buffer_).substr(next_, end_ - next_); }
 
   Fill fill_;
+  std::string path_;              // empty if there is no file
+  std::unique_ptr<Input> scout_;  // reads ahead in a gzipped file
   std::string buffer_;
   size_t next_ = 0;
   size_t end_ = 0;

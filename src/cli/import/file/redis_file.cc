@@ -23,7 +23,8 @@ constexpr uint64_t kCommandBytesMax = uint64_t{1} << 30;
 constexpr uint64_t kManifestBytesMax = 1 << 20;
 
 Result<bool> read_items(Input& input, const RedisVisitor& visit) {
-  rdb::FileReader reader([&input](size_t bytes_max) { return input.read(bytes_max); });
+  rdb::FileReader reader([&input](size_t bytes_max) { return input.read(bytes_max); },
+                         [&input](uint64_t bytes) { return input.may_have(bytes); });
   while (true) {
     Result<rdb::FileItem> item = reader.next();
     if (!item) {
@@ -50,6 +51,7 @@ Status read_word(Input& input, uint64_t& bytes_left, std::string& word) {
   const std::optional<uint64_t> size = number_after('$', head->value_or(""));
   if (!size) return fail("a command is incomplete");
   if (*size > bytes_left) return fail("a command is longer than {} bytes", kCommandBytesMax);
+  if (!input.may_have(*size)) return fail("a command is incomplete");
   bytes_left -= *size;
   while (word.size() < *size) {
     const Result<std::string_view> bytes = input.read(*size - word.size());

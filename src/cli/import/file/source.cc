@@ -11,6 +11,7 @@
 #include "cli/import/etcd/source.h"
 #include "cli/import/file/files.h"
 #include "cli/import/file/loader.h"
+#include "cli/import/memory.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
 #include "frontend/dns/zone_file.h"
@@ -88,16 +89,23 @@ class FileSource final : public Source {
     for (const OpenFile& part : files_.parts) {
       Result<Input> input = Input::open(part.reopened_path());
       if (!input) return tl::unexpected(input.error());
-      const Status status = files_.format == Format::kRedis ? read_redis(*input)
-                            : files_.format == Format::kConsul
-                                ? read_consul(*input)
-                                : read_zone(*input, options_.origin, 0);
+      const auto place = [&] {
+        return fmt::format("{}cannot be imported at byte {}",
+                           files_.format == Format::kZone ? " " : "", input->offset());
+      };
+      const Status status = within_memory([&] { return read_part(*input); }, place);
       if (!stopped_) return stopped_;
       if (status) continue;
       return fail("{}{}{}{}", part.name, files_.format == Format::kZone ? ":" : " ",
                   status.error().message, loader_ == nullptr ? "; nothing was changed" : "");
     }
     return ok();
+  }
+
+  Status read_part(Input& input) {
+    if (files_.format == Format::kRedis) return read_redis(input);
+    if (files_.format == Format::kConsul) return read_consul(input);
+    return read_zone(input, options_.origin, 0);
   }
 
   // Keeps the failures that are not the file's.
@@ -119,8 +127,8 @@ class FileSource final : public Source {
       const bool is_damaged = loader_ == nullptr && decodes_ &&
                               each.kind == rdb::FileItem::Kind::kKey &&
                               !rdb::unsupported_type(each.body) && !rdb::decode_body(each.body);
-      if (is_damaged) return Status(fail("is damaged at the key {}", cli::printable(each.name)));
-      return count_entry();
+      if (!is_damaged) return count_entry();
+      return Status(fail("is damaged at the key {}", cli::printable(each.name.substr(0, 200))));
     };
     const auto command = [this](Request each) -> Status {
       has_commands_ = true;

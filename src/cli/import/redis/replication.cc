@@ -126,7 +126,9 @@ Status Replication::copy(const std::string& replication_id, uint64_t offset) {
     if (!cleared) return cleared;
   }
   position_ = {.replication_id = replication_id, .offset = offset};
-  if (Status copied = copy_keys(); !copied) return copied;
+  const auto size =
+      header->starts_with('$') ? parse_number<uint64_t>(header->substr(1)) : std::nullopt;
+  if (Status copied = copy_keys(size.value_or(UINT64_MAX)); !copied) return copied;
   const std::string mark = header->starts_with("$EOF:") ? header->substr(5) : "";
   for (const char expected : mark) {
     const auto byte = spool_->read(1, cli::kNever);
@@ -137,14 +139,20 @@ Status Replication::copy(const std::string& replication_id, uint64_t offset) {
   return context_.writer.flush();
 }
 
-Status Replication::copy_keys() {
+Status Replication::copy_keys(uint64_t file_bytes_max) {
   Writer& writer = context_.writer;
-  rdb::FileReader file([this](size_t bytes_max) { return spool_->read(bytes_max, cli::kNever); });
+  uint64_t bytes_left = file_bytes_max;
+  const auto read = [&](size_t bytes_max) {
+    auto bytes = spool_->read(bytes_max, cli::kNever);
+    if (bytes) bytes_left -= std::min<uint64_t>(bytes_left, bytes->size());
+    return bytes;
+  };
+  rdb::FileReader file(read, [&](uint64_t bytes) { return bytes <= bytes_left; });
   for (uint64_t keys = 0; writer.status();) {
     context_.progress.copying(keys);
     auto item = file.next();
     if (!item && file.malformed()) {
-      return fail("cannot read the source's RDB file: {}; add --scan",
+      return fail("cannot read the RDB file of {}: {}; add --scan", context_.options.location,
                   cli::printable(item.error().message));
     }
     if (!item) return tl::unexpected(item.error());

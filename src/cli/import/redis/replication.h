@@ -32,7 +32,7 @@ class Replication {
   Status synchronize();
   Result<std::string> read_line();
   Status copy(const std::string& replication_id, uint64_t offset);
-  Status copy_keys();
+  Status copy_keys(uint64_t file_bytes_max);
   Status follow();
   Status measure_lag();
   Status apply_commands(resp::ReplyParser& parser, uint64_t received);

@@ -1,6 +1,7 @@
 #include "cli/import/redis/spool.h"
 
 #include <algorithm>
+#include <new>
 
 #include "cli/import/redis/server.h"
 #include "resp/request_writer.h"
@@ -27,7 +28,11 @@ Result<net::TemporaryFile> Spool::create_file(const std::string& folder) {
 Spool::Spool(client::Transport transport, net::TemporaryFile file, cli::Millis timeout)
     : transport_(std::move(transport)), file_(std::move(file)), timeout_(timeout) {
   thread_ = std::thread([this] {
-    outcome_ = drain();
+    try {
+      outcome_ = drain();
+    } catch (const std::bad_alloc&) {
+      out_of_memory_ = true;
+    }
     ended_ = true;
   });
 }
@@ -81,6 +86,7 @@ Result<std::string_view> Spool::read(size_t bytes_max, cli::Deadline deadline) {
 Status Spool::refill(cli::Deadline deadline) {
   while (written_ == loaded_) {
     if (ended_ && written_ == loaded_) {
+      if (out_of_memory_) throw std::bad_alloc();  // for within_memory() on this thread
       lost_ = !disk_failed_;
       return outcome_;
     }

@@ -42,9 +42,10 @@ class Spool {
   std::atomic<uint64_t> written_ = 0;
   std::atomic<int64_t> acknowledged_ = -1;
   std::atomic<bool> stopping_ = false;
-  std::atomic<bool> ended_ = false;  // publishes the next two fields
+  std::atomic<bool> ended_ = false;  // publishes the next three fields
   Status outcome_;
   bool disk_failed_ = false;
+  bool out_of_memory_ = false;
 
   uint64_t loaded_ = 0;
   std::string buffer_;
