@@ -213,6 +213,7 @@ void Instance::end(int state, std::string_view reason) {
   lock.unlock();
   links_.detach(why_not_running());
   watches_.end(why_not_running());
+  compartment_.logger().flush();
   lock.lock();
   finished_ = true;
   changed_.notify_all();

@@ -1,13 +1,23 @@
 #include "node/logger_setup.h"
 
+#include <poll.h>
+#include <spdlog/details/null_mutex.h>
 #include <spdlog/pattern_formatter.h>
-#include <spdlog/sinks/dist_sink.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/rotating_file_sink.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+#include <stdio_ext.h>
+#include <unistd.h>
 
+#include <cerrno>
+#include <exception>
 #include <memory>
 #include <string>
+#include <system_error>
+
+#include "base/last_words.h"
+#include "base/queued_sink.h"
+#include "net/library_messages.h"
 
 namespace kvorum {
 
@@ -43,41 +53,95 @@ std::unique_ptr<spdlog::formatter> make_formatter(LogFormat format) {
   return formatter;
 }
 
+// spdlog's own sink ignores errors, and holds two locks of the whole process while it blocks.
+class StandardErrorSink final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    for (size_t done = 0; done < line.size();) {
+      const ssize_t written = ::write(STDERR_FILENO, line.data() + done, line.size() - done);
+      if (written >= 0) {
+        done += static_cast<size_t>(written);
+      } else if (errno == EAGAIN) {
+        pollfd output{STDERR_FILENO, POLLOUT, 0};
+        poll(&output, 1, -1);
+      } else if (errno != EINTR) {
+        spdlog::throw_spdlog_ex("cannot write to standard error", errno);
+      }
+    }
+  }
+  void flush_() override {}
+};
+
+spdlog::sink_ptr open_logger_file(const Config::Log& options) {
+  spdlog::file_event_handlers handlers;
+  // exit() locks and flushes every stream, and must not wait for this one.
+  handlers.after_open = [](const spdlog::filename_t&, std::FILE* file) {
+    (void)std::setvbuf(file, nullptr, _IONBF, 0);
+    __fsetlocking(file, FSETLOCKING_BYCALLER);
+  };
+  const size_t bytes = options.rotate_bytes == 0 ? SIZE_MAX : options.rotate_bytes;
+  return std::make_shared<spdlog::sinks::rotating_file_sink_st>(
+      options.file, bytes, options.rotate_files, false, handlers);
+}
+
+spdlog::sink_ptr open_logger_output(const Config::Log& options) {
+  spdlog::sink_ptr output =
+      options.file.empty() ? std::make_shared<StandardErrorSink>() : open_logger_file(options);
+  output->set_formatter(make_formatter(options.format));
+  return output;
+}
+
+// The runtime describes an uncaught exception on standard error.
+void bound_terminate_handler() {
+  static const std::terminate_handler describe = std::get_terminate();
+  std::set_terminate([] {
+    begin_last_words(FatalEnd::kAbort);
+    describe();
+  });
+}
+
 }  // namespace
 
 Result<std::shared_ptr<spdlog::logger>> make_logger(const Config::Log& options) {
-  std::shared_ptr<spdlog::sinks::sink> sink;
+  spdlog::sink_ptr sink;
   try {
-    if (options.file.empty()) {
-      sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
-    } else {
-      size_t bytes = options.rotate_bytes == 0 ? SIZE_MAX : options.rotate_bytes;
-      sink = std::make_shared<spdlog::sinks::rotating_file_sink_mt>(options.file, bytes,
-                                                                    options.rotate_files);
-    }
+    sink = std::make_shared<QueuedSink>([options] { return open_logger_output(options); });
   } catch (const spdlog::spdlog_ex& error) {
     return fail("log.file: {}", error.what());
+  } catch (const std::system_error& error) {
+    return fail("cannot start the logger's thread: {}", error.what());
   }
   auto logger = std::make_shared<spdlog::logger>("kvorum", std::move(sink));
-  logger->set_formatter(make_formatter(options.format));
-  logger->flush_on(spdlog::level::info);
+  // If a line finds no memory, spdlog would say so directly on standard error.
+  logger->set_error_handler([](const std::string&) {});
+  logger->flush_on(spdlog::level::critical);
   set_log_level(*logger, options.level);
   return logger;
 }
 
 Status set_up_logger(const Config::Log& options) {
   return make_logger(options).map([](const std::shared_ptr<spdlog::logger>& logger) {
-    // Unlike those of a logger, the sinks of this sink can be replaced while threads write.
-    logger->sinks() = {std::make_shared<spdlog::sinks::dist_sink_mt>(logger->sinks())};
     spdlog::set_default_logger(logger);
+    net::log_library_messages();
+    bound_terminate_handler();
   });
 }
 
-Status reopen_log_file(const Config::Log& options) {
-  return make_logger(options).map([](const std::shared_ptr<spdlog::logger>& reopened) {
-    auto& sink = static_cast<spdlog::sinks::dist_sink_mt&>(*spdlog::default_logger()->sinks()[0]);
-    sink.set_sinks(reopened->sinks());
-  });
+void print_start_messages(std::string_view text) {
+  if (text.empty()) return;
+  const auto output = std::make_shared<StandardErrorSink>();
+  output->set_formatter(
+      std::make_unique<spdlog::pattern_formatter>("%v", spdlog::pattern_time_type::local, ""));
+  try {
+    QueuedSink([output] { return spdlog::sink_ptr(output); }).log({"", spdlog::level::warn, text});
+  } catch (const std::system_error&) {
+    (void)std::fwrite(text.data(), 1, text.size(), stderr);  // no thread can start
+  }
+}
+
+void reopen_log_file() {
+  static_cast<QueuedSink&>(*spdlog::default_logger()->sinks()[0]).reopen();
 }
 
 }  // namespace kvorum

@@ -45,6 +45,7 @@ void hold_signals() {
 SignalThread::SignalThread(Config::Log log) : log_(std::move(log)), thread_([this] { run(); }) {}
 
 SignalThread::~SignalThread() {
+  note_stop_signals();  // the other handler uses the logger, which exit() destroys
   stopping_.store(true);
   pthread_kill(thread_.native_handle(), SIGHUP);
   thread_.join();
@@ -67,9 +68,7 @@ void SignalThread::run() const {
 }
 
 void SignalThread::reload() const {
-  if (const Status reopened = log_.file.empty() ? ok() : reopen_log_file(log_); !reopened) {
-    log_error("the log stays in its old file: {}", reopened.error().message);
-  }
+  if (!log_.file.empty()) reopen_log_file();
   log_info("received SIGHUP, reloading the log file and certificates, if any");
   reload_request_count.fetch_add(1);
 }
@@ -80,7 +79,10 @@ uint64_t reload_requests() {
 
 // Without a handler, a container's first process would ignore them.
 void exit_on_stop_signals() {
-  handle_stop_signals([](int) { _exit(0); });
+  handle_stop_signals([](int) {
+    flush_logger();  // takes no lock after set_up_logger()
+    _exit(0);
+  });
 }
 
 void note_stop_signals() {

@@ -5,7 +5,7 @@ import contextlib
 import sys
 import unittest
 
-from hostile import MEMORY_BYTES, running, unharmed
+from hostile import MEMORY_BYTES, harness, running, unharmed
 
 MIB = 1 << 20
 CLIENTS = 20
@@ -21,7 +21,7 @@ class HalfCommands(unittest.TestCase):
                 for _ in range(CLIENTS):
                     with contextlib.suppress(ConnectionError):
                         start(stack.enter_context(server.client()))
-                self.assertIn("server.max_pending_bytes", server.log())
+                harness.wait_until(lambda: "server.max_pending_bytes" in server.log(), "it says so")
                 stats = client.call("INFO", "stats").decode()
                 closed = int(stats.partition("evicted_clients:")[2].split()[0])
                 self.assertGreater(closed, CLIENTS // 2)

@@ -126,7 +126,7 @@ class Memory(WithPassword):
         for _ in range(100):
             self.connect(self.dns, b"\xff\xff" + bytes(65_000))
         self.wait_evicted(20)
-        self.assertIn("DNS client 127.0.0.1:", self.server.log())
+        wait_until(lambda: "DNS client 127.0.0.1:" in self.server.log(), "the client is logged")
 
     def test_unfinished_tls_handshakes_count(self):
         for _ in range(60):

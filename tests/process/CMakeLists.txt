@@ -3,6 +3,8 @@ if(NOT TARGET kvorum)
   return()
 endif()
 kvorum_process_test(process.signals SCRIPT signals_test.py LABELS process IN_CI_WITH thread)
+kvorum_process_test(process.log_output SCRIPT log_output_test.py SECONDS 10 LABELS process
+  IN_CI_WITH thread)
 # Sanitizers map terabytes, and have nothing to find in scripts.
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(process.limits SCRIPT limits_test.py LABELS process)

@@ -47,7 +47,7 @@ constexpr int kRemovedStatus = 3;
 
 int run_until_stopped(NodeCall call) {
   if (Status set_up = set_up_logger(call.startup.config.log); !set_up) {
-    fmt::print(stderr, "kvorum: {}\n", set_up.error().message);
+    print_start_messages(fmt::format("kvorum: {}\n", set_up.error().message));
     return 1;
   }
   const server::SignalThread signals(call.startup.config.log);
@@ -188,7 +188,7 @@ int carry_out(const NodeCommand& command, NodeCommandLine line) {
   if (command.takes_yes) call.yes = std::erase_if(arguments, is_yes) > 0;
   call.startup = config::start_up(static_cast<int>(arguments.size()), arguments.data(),
                                   KVORUM_VERSION, line.more_help);
-  fmt::print(stderr, "{}", call.startup.errors);
+  print_start_messages(call.startup.errors);
   if (call.startup.check && !could_start(call.startup.config, arguments)) return 1;
   fmt::print("{}", call.startup.output);
   if (!call.startup.run) return call.startup.exit_code;

@@ -1,0 +1,13 @@
+// The last words of a process that ends on a fatal error. Any thread.
+#pragma once
+
+namespace kvorum {
+
+enum class FatalEnd : bool { kStatusOne, kAbort };
+
+// Flushes the logger. The caller then writes to standard error and ends the process. If that write
+// blocks, the process ends as `end` says, two seconds after this call. Needs no new thread, so it
+// also works when memory has run out.
+void begin_last_words(FatalEnd end);
+
+}  // namespace kvorum
