@@ -7,7 +7,7 @@ import unittest
 from nodes import SMALL, STEADY, WAIT_SECONDS, Cluster, harness
 from transfers import begin_transfer, fill
 
-OPTIONS = [*STEADY, "--storage.wal-segment-bytes", "1MiB"]
+OPTIONS = [*STEADY, "--storage.wal-segment-bytes", "1MiB", "--raft.max-catch-up-bytes", "1"]
 # Reads until the key `done` exists, which it can only see in a new view.
 READING = """
 while redis.call('exists', 'done') == 0 do assert(#redis.call('lrange', 'jobs', 0, -1) == 10000) end
