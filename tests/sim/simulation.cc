@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/feature_level.h"
+#include "base/logger.h"
 #include "tests/sim/cluster/connections.h"
 #include "tests/sim/cluster/mutated_commands.h"
 
@@ -48,6 +49,7 @@ void SimulationReport::add(const SimulationReport& other) {
 
 Simulation::Simulation(const SimulationOptions& options)
     : options_(options), world_(options.seed, options.trace), judge_(world_) {
+  set_log_level(options.trace ? LogLevel::kInfo : LogLevel::kOff);
   add_commands(table_, options.mutation);
   choose_options();
   network_ = std::make_unique<Network>(*this);
