@@ -42,6 +42,16 @@ void Core::Impl::snapshot_sent(NodeId id, EntryId last, bool delivered) {
   lead_.peers_stale = true;
 }
 
+void Core::Impl::snapshot_impossible(NodeId id) {
+  Progress* peer = role_ == Role::kLeader ? find_peer(id) : nullptr;
+  if (peer == nullptr || peer->state != ReplicationState::kSnapshot) return;
+  // The first configuration is in no entry.
+  if (peer->next <= std::max(peer->gone_from_files, Index(1))) return snapshot_sent(id, {}, false);
+  peer->probe_from(peer->next);
+  peer->needed_from = peer->next;
+  lead_.peers_stale = true;
+}
+
 // Committed entries are the same in every term, so a late answer is as good as any.
 void Core::Impl::log_read(NodeId id, EntryId after, std::vector<EntryPtr> entries) {
   Progress* peer = role_ == Role::kLeader ? find_peer(id) : nullptr;
@@ -50,9 +60,10 @@ void Core::Impl::log_read(NodeId id, EntryId after, std::vector<EntryPtr> entrie
   if (peer->state == ReplicationState::kSnapshot || peer->next != after.index.next()) return;
   if (entries.empty()) {
     peer->needed_from = Index{};
+    peer->gone_from_files = peer->next;
     return;
   }
-  // The logs agree from the snapshot on, so there is nothing to probe for.
+  // The logs nearly always agree here, so a probe would only take time.
   peer->state = ReplicationState::kReplicate;
   peer->probe_sent = false;
   for (auto begin = entries.begin(); begin != entries.end();) {

@@ -357,6 +357,9 @@ Status Core::transfer_leadership(NodeId target) {
 void Core::snapshot_sent(NodeId peer, EntryId last, bool delivered) {
   impl_->snapshot_sent(peer, last, delivered);
 }
+void Core::snapshot_impossible(NodeId peer) {
+  impl_->snapshot_impossible(peer);
+}
 void Core::log_read(NodeId peer, EntryId after, std::vector<EntryPtr> entries) {
   impl_->log_read(peer, after, std::move(entries));
 }

@@ -82,7 +82,7 @@ struct ReadGrant {
   Index index;
 };
 
-// A peer that catches up after a snapshot needs entries that are only in the log's files: some of
+// A peer that catches up needs entries that are only in the log's files: some of
 // those after `after`, and none beyond `last`. They are committed.
 struct LogRead {
   NodeId peer;
@@ -181,6 +181,9 @@ class Core {
   Status transfer_leadership(NodeId target);
   // A snapshot was sent to `peer`, successfully if `delivered`. Replication continues after it.
   void snapshot_sent(NodeId peer, EntryId last, bool delivered);
+  // Instead of snapshot_sent(): this node has no state to give. The peer gets what the log's files
+  // have, because nobody else may have these entries.
+  void snapshot_impossible(NodeId peer);
   // The answer to a LogRead: its entry `after`, and some that follow. None: the files lack them.
   void log_read(NodeId peer, EntryId after, std::vector<EntryPtr> entries);
   // Announces that a snapshot up to `last` arrived from the leader and is about to replace this

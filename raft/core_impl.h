@@ -34,6 +34,7 @@ class Core::Impl {
   void read_index(uint64_t context, bool lease);
   Status transfer_leadership(NodeId target);
   void snapshot_sent(NodeId peer, EntryId last, bool delivered);
+  void snapshot_impossible(NodeId peer);
   void log_read(NodeId peer, EntryId after, std::vector<EntryPtr> entries);
   bool begin_restore(EntryId last);
   bool reaches(EntryId last) const { return last.index <= log_.committed() || log_.contains(last); }

@@ -58,6 +58,7 @@ struct Progress {
   // this index on. Otherwise 0.
   Index needed_from;
   bool awaits_files = false;  // a LogRead has no answer yet
+  Index gone_from_files;      // they lack this entry
   EntryId last_from_files;    // the last entry of its snapshot, or that was sent from the files
 
   void probe_from(Index from);

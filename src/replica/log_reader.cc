@@ -42,8 +42,7 @@ void LogReader::read(const raft::LogRead& request) {
   if (after.term == raft::Term()) entries.clear();
   if (entries.empty()) {
     log_warning("node {} can't catch up from the log: {}", request.peer,
-                found ? "more was written since its snapshot than raft.max_catch_up_bytes and the "
-                        "disk allow to keep"
+                found ? "its next entry is gone. See raft.max_catch_up_bytes and the free disk"
                       : found.error().message);
   }
   raft_.post(RaftStage::EntriesRead{request.peer, after, std::move(entries)});

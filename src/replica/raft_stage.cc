@@ -344,8 +344,7 @@ void RaftStage::perform(raft::Ready ready) {
 
 void RaftStage::send_snapshot(raft::NodeId peer) {
   const raft::Member* member = raft::find_member(core_.configuration().members, peer);
-  if (member == nullptr || divergence_.has_wrong_state())
-    return core_.snapshot_sent(peer, {}, false);
+  if (member == nullptr || divergence_.has_wrong_state()) return core_.snapshot_impossible(peer);
   peers_.send_snapshot(*member, core_.first_index().prev());
 }
 

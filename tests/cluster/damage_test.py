@@ -111,6 +111,8 @@ class Damage(unittest.TestCase):
             leader = cluster.wait_leader()
             node, behind = (each for each in cluster.nodes if each is not leader)
             behind.stop()
+            for _ in range(20):  # more than a leader keeps in memory
+                leader.call("SET", "ballast", bytes(50_000))
             leader.call("SET", "acknowledged", 1)
             leader.kill()
             node.kill()

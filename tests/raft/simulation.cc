@@ -234,6 +234,7 @@ void Simulation::take_checkpoint(Node& node) {
 }
 
 void Simulation::send_snapshot(Node& leader, NodeId to) {
+  if (chance(25)) return leader.core->snapshot_impossible(to);
   ++report_.snapshots;
   take_checkpoint(leader);
   SnapshotMeta meta = leader.disk.checkpoint;
