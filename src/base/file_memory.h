@@ -1,0 +1,18 @@
+// Memory that is backed by a file without a name. The kernel can write its pages out and drop them,
+// and `ulimit -d` does not count it. The file vanishes with its last mapping. Any thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace kvorum {
+
+// Maps `bytes` zeros from a new file in `folder`; release them with munmap. Null if that fails, or
+// would leave less than `spare_bytes` free on the disk. Does not allocate.
+char* map_file_memory(const char* folder, size_t bytes, uint64_t spare_bytes);
+
+// On some file systems, such a file has a name for a moment. Removes what a crash has left then.
+void remove_file_memory_leftovers(const std::string& folder);
+
+}  // namespace kvorum
