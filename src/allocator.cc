@@ -1,9 +1,13 @@
 // How jemalloc is set up: memory that is free goes back to the system within a second, so that what
 // a node holds stays near what it was given. Most of it lies in large pages: finding a key in the
 // engine's trees is a walk through all of memory, and with small pages nearly every step would also
-// have to look its address up.
+// have to look its address up. Near the limit of the process, memory comes from files instead
+// (base/overflow.h).
 
 #include <jemalloc/jemalloc.h>
+#include <pthread.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include <new>
 #include <optional>
@@ -11,6 +15,7 @@
 
 #include "base/lasting_memory.h"
 #include "base/machine_memory.h"
+#include "base/overflow.h"
 
 #define KVORUM_MALLOC_CONF \
   "narenas:2,background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,thp:always"
@@ -21,16 +26,39 @@ const char* malloc_conf = KVORUM_MALLOC_CONF;
 
 namespace {
 
+namespace overflow = kvorum::overflow;
+
+// Blocks from this size on have an arena of their own.
+constexpr size_t kHugeBytes = 8 << 20;
+// With more memory, only huge blocks overflow, because no entry needs so much in smaller ones.
+constexpr uint64_t kAmpleMemoryBytes = uint64_t{8} << 30;
+
+// A limit for mappings counts whole stacks, and a node has more than 20 threads. The deepest
+// recursion that a script is allowed takes about half of this.
+void shorten_stacks() {
+  constexpr size_t kStackBytes = 4 << 20;
+  pthread_attr_t attributes;
+  if (pthread_getattr_default_np(&attributes) != 0) return;
+  size_t bytes = 0;
+  if (pthread_attr_getstacksize(&attributes, &bytes) == 0 && bytes > kStackBytes &&
+      pthread_attr_setstacksize(&attributes, kStackBytes) == 0) {
+    pthread_setattr_default_np(&attributes);
+  }
+  pthread_attr_destroy(&attributes);
+}
+
 // jemalloc maps ahead and never unmaps. Under a limit, nothing would be left for scripts and
 // stacks.
-void unmap_under_limits(int, char**, char**) {
-  if (kvorum::mapped_bytes_limit() != UINT64_MAX) malloc_conf = KVORUM_MALLOC_CONF ",retain:false";
+void adapt_to_limits(int, char**, char**) {
+  if (kvorum::mapped_bytes_limit() == UINT64_MAX) return;
+  malloc_conf = KVORUM_MALLOC_CONF ",retain:false";
+  shorten_stacks();
 }
 
 // Runs before the constructors of shared libraries, which already allocate.
 [[gnu::used,
   gnu::section(".preinit_array")]] void (*const kBeforeAllocations)(int, char**,
-                                                                    char**) = unmap_under_limits;
+                                                                    char**) = adapt_to_limits;
 
 std::optional<unsigned> create(const char* control) {
   unsigned number = 0;
@@ -39,11 +67,130 @@ std::optional<unsigned> create(const char* control) {
   return number;
 }
 
+std::optional<unsigned> lasting_arena() {
+  static const std::optional<unsigned> arena = create("arenas.create");
+  return arena;
+}
+
+// It is made with the first huge block.
+std::optional<unsigned> huge_arena() {
+  void* block = mallocx(kHugeBytes, 0);
+  if (block == nullptr) return std::nullopt;
+  unsigned arena = 0;
+  size_t bytes = sizeof(arena);
+  const bool found = mallctl("arenas.lookup", &arena, &bytes, &block, sizeof(block)) == 0;
+  dallocx(block, 0);
+  return found ? std::optional(arena) : std::nullopt;
+}
+
+template <class Value>
+void set_for_arena(std::optional<unsigned> arena, const char* name, Value value) {
+  if (!arena) return;
+  const std::string control = "arena." + std::to_string(*arena) + "." + name;
+  mallctl(control.c_str(), nullptr, nullptr, &value, sizeof(Value));
+}
+
 // A thread's usual cache would mix the arenas.
 int flags_for_lasting() {
-  static const std::optional<unsigned> arena = create("arenas.create");
+  const std::optional<unsigned> arena = lasting_arena();
   const std::optional<unsigned> cache = arena ? create("tcache.create") : std::nullopt;
   return arena && cache ? MALLOCX_ARENA(*arena) | MALLOCX_TCACHE(*cache) : 0;
+}
+
+// Extent hooks; see jemalloc(3). Those that return a bool return false for success. Under a limit
+// for mappings, jemalloc maps and unmaps each extent. Otherwise it retains addresses, and commits
+// and decommits parts of them. An extent that is not committed never has overflow.
+struct UsualExtents {
+  extent_hooks_t* hooks = nullptr;
+  bool retained = false;
+  bool overcommitted = false;  // then an extent stays accessible while it is not committed
+} usual;
+
+void* map_extent(extent_hooks_t*, void* address, size_t bytes, size_t alignment, bool* zero,
+                 bool* commit, unsigned arena) {
+  const auto ordinary = [&] {
+    return usual.hooks->alloc(usual.hooks, address, bytes, alignment, zero, commit, arena);
+  };
+  if (!*commit) {
+    void* const ahead = ordinary();
+    *commit = false;
+    return ahead;
+  }
+  const auto from_file = [&] {
+    const bool anywhere = address == nullptr && alignment <= static_cast<size_t>(getpagesize());
+    return anywhere ? overflow::map(nullptr, bytes) : nullptr;
+  };
+  if (overflow::is_needed_for(bytes)) {
+    // A block that cannot grow in place is moved.
+    if (void* const memory = from_file(); memory != nullptr || address != nullptr) return memory;
+  }
+  void* const memory = ordinary();
+  if (memory == nullptr) return from_file();
+  overflow::count_ordinary(static_cast<int64_t>(bytes));
+  return memory;
+}
+
+// Returns whether any of it was overflow.
+bool count_returned(void* address, size_t bytes) {
+  const size_t in_files = overflow::forget(address, bytes);
+  overflow::count_ordinary(-static_cast<int64_t>(bytes - in_files));
+  return in_files > 0;
+}
+
+bool unmap_extent(extent_hooks_t*, void* address, size_t bytes, bool committed, unsigned arena) {
+  if (usual.retained) return true;
+  if (committed) count_returned(address, bytes);
+  return usual.hooks->dalloc(usual.hooks, address, bytes, committed, arena);
+}
+
+bool commit_extent(extent_hooks_t*, void* extent, size_t size, size_t offset, size_t bytes,
+                   unsigned arena) {
+  char* const address = static_cast<char*>(extent) + offset;
+  if (overflow::is_needed_for(bytes) && overflow::map(address, bytes) != nullptr) return false;
+  if (!usual.overcommitted && usual.hooks->commit(usual.hooks, extent, size, offset, bytes, arena))
+    return overflow::map(address, bytes) == nullptr;
+  overflow::count_ordinary(static_cast<int64_t>(bytes));
+  return false;
+}
+
+bool decommit_extent(extent_hooks_t*, void* extent, size_t size, size_t offset, size_t bytes,
+                     unsigned arena) {
+  char* const address = static_cast<char*>(extent) + offset;
+  const bool had_overflow = count_returned(address, bytes);
+  if (!usual.overcommitted)
+    return usual.hooks->decommit(usual.hooks, extent, size, offset, bytes, arena);
+  if (!had_overflow) return madvise(address, bytes, MADV_DONTNEED) != 0;
+  constexpr int kReplacing = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED;
+  if (mmap(address, bytes, PROT_READ | PROT_WRITE, kReplacing, -1, 0) != address) return true;
+  madvise(address, bytes, MADV_HUGEPAGE);
+  return false;
+}
+
+bool install_extent_hooks() {
+  size_t pointer_bytes = sizeof(void*);
+  size_t flag_bytes = sizeof(bool);
+  if (mallctl("arena.0.extent_hooks", &usual.hooks, &pointer_bytes, nullptr, 0) != 0 ||
+      mallctl("opt.retain", &usual.retained, &flag_bytes, nullptr, 0) != 0) {
+    return false;
+  }
+  // jemalloc refuses to commit a page if it relies on overcommit.
+  const auto page_bytes = static_cast<size_t>(getpagesize());
+  void* const page = mmap(nullptr, page_bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (page == MAP_FAILED) return false;
+  usual.overcommitted = usual.hooks->commit(usual.hooks, page, page_bytes, 0, page_bytes, 0);
+  munmap(page, page_bytes);
+
+  static extent_hooks_t hooks = *usual.hooks;
+  hooks.alloc = map_extent;
+  hooks.dalloc = unmap_extent;
+  hooks.commit = commit_extent;
+  hooks.decommit = decommit_extent;
+  hooks.purge_forced = nullptr;  // jemalloc would expect zeros, but a file keeps its content
+  set_for_arena(huge_arena(), "extent_hooks", &hooks);
+  if (kvorum::machine_memory_bytes() > kAmpleMemoryBytes) return true;
+  for (const unsigned arena : {0U, 1U}) set_for_arena(arena, "extent_hooks", &hooks);
+  set_for_arena(lasting_arena(), "extent_hooks", &hooks);
+  return true;
 }
 
 }  // namespace
@@ -52,24 +199,20 @@ int flags_for_lasting() {
 // nothing short-lived leaves holes.
 void* kvorum::allocate_lasting(size_t bytes) {
   thread_local const int flags = flags_for_lasting();
-  void* const memory = mallocx(bytes, flags);
+  void* const memory = bytes < kHugeBytes ? mallocx(bytes, flags) : nullptr;
   return memory != nullptr ? memory : ::operator new(bytes);
 }
 
-// Blocks from 8 MiB on have an arena of their own, which is made with the first of them. It gives
-// them back at once, so the kernel would have to clear new pages for each long reply.
+// Their arena gives them back at once, so the kernel would have to clear new pages for each long
+// reply.
 void kvorum::let_huge_blocks_last() {
-  constexpr size_t kHugeBytes = 8 << 20;
-  void* block = mallocx(kHugeBytes, 0);
-  if (block == nullptr) return;
-  unsigned arena = 0;
-  size_t arena_bytes = sizeof(arena);
   ssize_t decay_ms = 0;
-  size_t decay_bytes = sizeof(decay_ms);
-  const bool found = mallctl("arenas.lookup", &arena, &arena_bytes, &block, sizeof(block)) == 0 &&
-                     mallctl("opt.dirty_decay_ms", &decay_ms, &decay_bytes, nullptr, 0) == 0;
-  dallocx(block, 0);
-  if (!found) return;
-  const std::string control = "arena." + std::to_string(arena) + ".dirty_decay_ms";
-  mallctl(control.c_str(), nullptr, nullptr, &decay_ms, sizeof(decay_ms));
+  size_t bytes = sizeof(decay_ms);
+  if (mallctl("opt.dirty_decay_ms", &decay_ms, &bytes, nullptr, 0) != 0) return;
+  set_for_arena(huge_arena(), "dirty_decay_ms", decay_ms);
+}
+
+void kvorum::let_memory_overflow_into(const std::string& folder) {
+  static const bool installed = install_extent_hooks();
+  if (installed) overflow::enable(folder);
 }

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "base/check.h"
+#include "base/overflow.h"
 
 namespace kvorum {
 namespace {
@@ -50,6 +51,7 @@ GrowingArea::GrowingArea(size_t bytes_max) : bytes_max_(bytes_max) {
 }
 
 GrowingArea::~GrowingArea() {
+  overflow::forget(base_, bytes_);
   munmap(base_, reserved_ ? bytes_max_ : bytes_);
 }
 
@@ -82,10 +84,22 @@ bool GrowingArea::settle_far_away() {
   return false;
 }
 
+size_t GrowingArea::missing_for(size_t bytes) const {
+  return (bytes - bytes_ + kStepBytes - 1) / kStepBytes * kStepBytes;
+}
+
+// Without a reservation, the file could replace another mapping.
+bool GrowingArea::overflow_by(size_t more) {
+  if (!reserved_ || overflow::map(base_ + bytes_, more) == nullptr) return false;
+  bytes_ += more;
+  return true;
+}
+
 bool GrowingArea::try_grow(size_t bytes) {
   if (bytes <= bytes_) return true;
   CHECK(bytes <= bytes_max_);
-  const size_t more = (bytes - bytes_ + kStepBytes - 1) / kStepBytes * kStepBytes;
+  const size_t more = missing_for(bytes);
+  if (overflow::is_needed_for(more) && overflow_by(more)) return true;
   const bool grown = reserved_ ? mprotect(base_ + bytes_, more, PROT_READ | PROT_WRITE) == 0
                                : map_exactly_at(base_ + bytes_, more);
   if (grown) bytes_ += more;
@@ -93,12 +107,14 @@ bool GrowingArea::try_grow(size_t bytes) {
 }
 
 void GrowingArea::grow(size_t bytes) {
-  insist_on_memory(bytes, [this, bytes] { return try_grow(bytes); });
+  insist_on_memory(bytes,
+                   [this, bytes] { return try_grow(bytes) || overflow_by(missing_for(bytes)); });
 }
 
 void GrowingArea::shrink(size_t bytes) {
   if (bytes >= bytes_) return;
   char* const end = base_ + bytes;
+  overflow::forget(end, bytes_ - bytes);
   // Unlike mprotect, a new mapping also releases the pages and their share of the commit limit.
   const bool shrunk =
       reserved_ ? mmap(end, bytes_ - bytes, PROT_NONE, kAnonymous | MAP_FIXED, -1, 0) == end

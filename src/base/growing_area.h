@@ -1,5 +1,6 @@
 // GrowingArea: memory at an address that never changes and is a multiple of 4 GiB. Only the part
-// that was asked for counts against `ulimit -d`, `ulimit -v` and strict overcommit. One thread.
+// that was asked for counts against `ulimit -d`, `ulimit -v` and strict overcommit. Near the limit,
+// it continues in files (overflow.h). One thread.
 #pragma once
 
 #include <cstddef>
@@ -29,6 +30,8 @@ class GrowingArea {
  private:
   bool reserve();
   bool settle_far_away();
+  size_t missing_for(size_t bytes) const;
+  bool overflow_by(size_t more);
 
   const size_t bytes_max_;
   char* base_ = nullptr;

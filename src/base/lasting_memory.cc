@@ -10,4 +10,6 @@ namespace kvorum {
 
 [[gnu::weak]] void let_huge_blocks_last() {}
 
+[[gnu::weak]] void let_memory_overflow_into(const std::string&) {}
+
 }  // namespace kvorum

@@ -1,8 +1,9 @@
-// What the allocator is told about the lifetime of memory. Only the server's makes use of that
+// What the allocator is told about the use of memory. Only the server's makes use of that
 // (allocator.cc).
 #pragma once
 
 #include <cstddef>
+#include <string>
 
 namespace kvorum {
 
@@ -12,5 +13,8 @@ void* allocate_lasting(size_t bytes);
 
 // From now on, huge blocks that are freed stay for a second like others, and may be used again.
 void let_huge_blocks_last();
+
+// From now on, memory near the limit of the process comes from files in this folder (overflow.h).
+void let_memory_overflow_into(const std::string& folder);
 
 }  // namespace kvorum

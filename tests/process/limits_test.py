@@ -25,6 +25,16 @@ if KEYS[1] then redis.call('SET', KEYS[1], text) end
 return text
 """
 LARGE = "local long = 'x' for i = 1, 24 do long = long .. long end return #long"
+# Each level has a buffer on the stack. At the bottom, the libraries recurse as deep as they may.
+DEEPEST = """
+local function dive()
+  pcall(string.find, string.rep('a', 990), string.rep('a?', 990))
+  pcall(function() cjson.encode(cjson.decode(string.rep('[', 999) .. string.rep(']', 999))) end)
+  pcall(cmsgpack.unpack, string.rep('\\145', 999) .. '\\1')
+  return (string.gsub('a', 'a', dive))
+end
+return dive()
+"""
 
 
 class Limited(harness.Server):
@@ -62,6 +72,11 @@ class Limits(unittest.TestCase):
                 self.assertEqual(results(clients), expected * LOOPS)
                 self.assertEqual(clients[0].call("EVAL", LARGE, 0), 1 << 24)
                 self.assertIn(b"store_cache_max_bytes:268435456\r", clients[0].call("INFO", "all"))
+
+    def test_the_shorter_stacks_hold_the_deepest_script(self):
+        with clients_of_all_loops("-d 262144") as (_, clients):
+            with self.assertRaisesRegex(harness.ReplyError, "stack overflow"):
+                clients[0].call("EVAL", DEEPEST, 0)
 
     def test_a_reading_script_gets_an_error_when_memory_runs_out(self):
         with clients_of_all_loops("-d 1048576") as (server, clients):

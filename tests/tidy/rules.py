@@ -94,6 +94,7 @@ MUTEX_HOLDERS = {  # path: why it may
     "storage/store/frozen_files.cc": "the engine calls it from its own threads",
     "src/base/mailbox.h": "all hand-over between threads goes through it",
     "src/base/queued_sink.cc": "any thread logs, drops the oldest lines, and waits for its own",
+    "src/base/overflow.cc": "the allocator calls it on every thread",
     "config/runtime_settings.h": "any thread may change a setting; readers copy one pointer",
     "config/runtime_settings.cc": "any thread may change a setting; readers copy one pointer",
     "src/node/peers/addresses.h": "a change of members must not wait behind a question",

@@ -18,6 +18,8 @@
 #include "base/checked_lines.h"
 #include "base/crc32c.h"
 #include "base/damage.h"
+#include "base/file_memory.h"
+#include "base/lasting_memory.h"
 #include "base/parse_number.h"
 #include "base/replace_file.h"
 #include "node/folder/cluster_id.h"
@@ -167,7 +169,10 @@ Result<DataFolder> DataFolder::lock(const std::string& path) {
   if (Status made = storage::make_folder(path); !made) return tl::unexpected(made.error());
   Result<net::Fd> lock = take_lock(path + "/LOCK");
   if (!lock) return tl::unexpected(lock.error());
-  return DataFolder(path, std::move(*lock));
+  DataFolder folder(path, std::move(*lock));
+  for (const std::string& each : {path, folder.store_path()}) remove_file_memory_leftovers(each);
+  let_memory_overflow_into(path);
+  return folder;
 }
 
 Status DataFolder::check(const std::string& path) {

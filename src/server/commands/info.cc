@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/overflow.h"
 #include "server/peer_services.h"
 #include "server/process_memory.h"
 #include "server/session/authentication.h"
@@ -100,6 +101,8 @@ void memory_section(Report& report) {
       fmt::format("{:.2f}",
                   used == 0 ? 0.0 : static_cast<double>(resident) / static_cast<double>(used)));
   report.field("mem_allocator", has_jemalloc() ? "jemalloc" : "libc");
+  report.field("overflow_memory_bytes", overflow::bytes());
+  report.field("overflow_memory_peak_bytes", overflow::peak_bytes());
   report.field("store_cache_max_bytes", cache_bytes_of(report.config));
   report.field("store_cache_used_bytes", store.cache_bytes_used);
   report.field("store_cache_dirty_bytes", store.cache_bytes_dirty);

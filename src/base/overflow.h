@@ -1,0 +1,30 @@
+// Overflow: file memory (file_memory.h) that stands in for ordinary memory near the limit of the
+// process. A member must execute every entry, also one that a larger member has accepted, so it
+// can neither refuse nor fail an allocation. Any thread. The allocator calls these functions, so
+// they do not allocate, and their state is global. Sizes and addresses are multiples of a page.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace kvorum::overflow {
+
+// Until this is called, nothing overflows. A later call only changes the folder. It allocates.
+void enable(const std::string& folder);
+
+// Whether so many more bytes should overflow. Large blocks do so first, which keeps ordinary memory
+// for small ones, for stacks and for the allocator itself.
+bool is_needed_for(size_t bytes);
+// Ordinary memory was taken or, if negative, returned. The kernel only counts it once it is used.
+void count_ordinary(int64_t bytes);
+
+// Maps zeros anywhere, or in place of the mapping at `address`. Null if the disk has no room.
+void* map(void* address, size_t bytes);
+// Call this before any memory is unmapped or replaced. Returns how much of it was overflow.
+size_t forget(const void* address, size_t bytes);
+
+uint64_t bytes();
+uint64_t peak_bytes();
+
+}  // namespace kvorum::overflow
