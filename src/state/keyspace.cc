@@ -154,7 +154,7 @@ void Keyspace::put(std::string_view key, const Old& old, std::string_view value,
   const bool is_string = put.type == storage::ValueType::kString;
   if (put.type == storage::kChunkedString ||
       (is_string && value.size() > kWholeRowBytesMax && feature_level() >= kAnySize)) {
-    put_long_string(key, header, value, id, put.event);
+    put_long_string(key, header, value, id, put);
   } else {
     keys_.put(key, header, value);
     weigh(recorded(key).size() + value.size());

@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/event_id.h"
+#include "base/function_ref.h"
 #include "state/event.h"
 #include "state/history_recorder.h"
 #include "state/key_store.h"
@@ -108,10 +109,15 @@ class Keyspace {
     EventKind event;
     bool announce_deadline = false;  // an `expire` event follows
     bool announce_new = true;        // a `new` notice precedes it if the key did not exist
+    bool new_chunks = false;         // the head was neither moved nor copied; see put_in_parts()
   };
   // `value` must not point into a record of this keyspace: copy it first. With the type
   // kChunkedString, it is a head that was moved or copied.
   void put(std::string_view key, const Old& old, std::string_view value, const Put& put);
+  // Like put() of a string with `size` bytes, which it only holds whole if its event carries it.
+  // `fill` gets consecutive parts that hold zeros. It still sees the key's old value.
+  using FillPart = FunctionRef<void(uint64_t offset, std::span<char> part)>;
+  void put_in_parts(std::string_view key, const Old& old, uint64_t size, FillPart fill, Put how);
   // Changes parts of a string, which `old` has from open_stored(). The key keeps its deadline.
   struct Patches {
     std::span<const StringPatch> list;
@@ -227,7 +233,7 @@ class Keyspace {
   std::string_view store_in_chunks(std::string_view value);
   std::string_view adopt_chunks(std::string_view stored, EventId id);
   void put_long_string(std::string_view key, storage::KeyHeader header, std::string_view value,
-                       EventId id, const EventKind& event);
+                       EventId id, const Put& put);
   StringHead head_for_patches(const StringValue& old);
   void patch_long_string(std::string_view key, const StringValue& old, const Patches& patches);
   void count_delta(StringHead& head, EventId id);

@@ -24,10 +24,11 @@ constexpr uint64_t kChunksRemovedAtOnceMax = 256;
 constexpr uint64_t kEventStringBytesMax = 8 << 20;
 constexpr uint64_t kRedisStringBytesMax = 512 << 20;
 
-void put_chunks(Keyspace& keys, const StringHead& head, std::string_view value) {
+void put_chunks(Keyspace& keys, const StringHead& head, std::string_view value,
+                uint64_t offset = 0) {
   for (uint64_t at = 0; at < value.size(); at += head.chunk_bytes()) {
     const std::string_view chunk = value.substr(at, head.chunk_bytes());
-    if (!is_all_zeros(chunk)) keys.put_element(head.row(at), chunk);
+    if (!is_all_zeros(chunk)) keys.put_element(head.row(offset + at), chunk);
   }
 }
 
@@ -93,9 +94,11 @@ std::string_view Keyspace::adopt_chunks(std::string_view stored, EventId id) {
 }
 
 void Keyspace::put_long_string(std::string_view key, storage::KeyHeader header,
-                               std::string_view value, EventId id, const EventKind& event) {
+                               std::string_view value, EventId id, const Put& put) {
+  const EventKind& event = put.event;
   const bool adopted = header.type == storage::kChunkedString;
-  const std::string_view stored = adopted ? adopt_chunks(value, id) : store_in_chunks(value);
+  std::string_view stored = value;
+  if (!put.new_chunks) stored = adopted ? adopt_chunks(value, id) : store_in_chunks(value);
   header.type = storage::kChunkedString;
   keys_.put(key, header, stored);
   weigh(key.size() + stored.size());
@@ -105,6 +108,30 @@ void Keyspace::put_long_string(std::string_view key, storage::KeyHeader header,
   weigh(string.size());
   std::string buffer;
   emit(id, event, key, wants_events() ? string.whole(buffer) : "");
+}
+
+void Keyspace::put_in_parts(std::string_view key, const Old& old, uint64_t size, FillPart fill,
+                            Put how) {
+  constexpr uint64_t kPartBytes = uint64_t{16} << kWholeChunkBits;
+  static_assert(kEventStringBytesMax >= kWholeRowBytesMax);
+  std::string bytes;
+  if (events_carry(size) || feature_level() < kAnySize) {
+    bytes.resize(size);
+    for (uint64_t at = 0; at < size; at += kPartBytes) {
+      fill(at, std::span(bytes).subspan(at, std::min(kPartBytes, size - at)));
+    }
+    return put(key, old, bytes, how);
+  }
+  const StringHead head{.body = new_body(), .size = size, .chunk_bits = kWholeChunkBits};
+  for (uint64_t at = 0; at < size; at += kPartBytes) {
+    bytes.assign(std::min(kPartBytes, size - at), '\0');
+    fill(at, bytes);
+    put_chunks(*this, head, bytes, at);
+  }
+  head.encode(bytes);
+  how.type = storage::kChunkedString;
+  how.new_chunks = true;
+  put(key, old, bytes, how);
 }
 
 std::string Keyspace::copy_chunks(std::string_view stored) {
