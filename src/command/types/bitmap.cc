@@ -4,6 +4,7 @@
 #include <array>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "command/families.h"
 #include "command/strings/string_access.h"
@@ -258,77 +259,101 @@ void combine_piece(char* result, std::string_view piece, BitOperation operation)
   }
 }
 
-// The shorter string is extended with zeros.
-void combine_strings(std::string& result, const StringValue& source, BitOperation operation) {
-  if (result.size() < source.size()) result.resize(source.size());
-  source.for_each_piece(0, source.size(), [&](uint64_t offset, std::string_view piece) {
-    combine_piece(result.data() + offset, piece, operation);
-    return true;
-  });
-  if (operation != BitOperation::kAnd) return;
-  std::fill(result.begin() + static_cast<std::ptrdiff_t>(source.size()), result.end(), '\0');
-}
-
 // Keeps the bits in `once` that exactly one source has had, and those in `seen` that any has had.
-void combine_unique_bits(std::string& once, std::string& seen, const StringValue& source) {
-  if (once.size() < source.size()) once.resize(source.size());
-  seen.resize(once.size());
+void combine_unique_bits(char* once, char* seen, std::string_view piece) {
   // So short that all passes over it stay in the processor's first cache.
   std::array<char, 4096> unseen;
-  source.for_each_piece(0, source.size(), [&](uint64_t offset, std::string_view piece) {
-    for (size_t at = 0; at < piece.size(); at += unseen.size()) {
-      const std::string_view part = piece.substr(at, unseen.size());
-      part.copy(unseen.data(), part.size());
-      combine_piece(unseen.data(), {&seen[offset + at], part.size()}, BitOperation::kDiff);
-      combine_piece(&once[offset + at], part, BitOperation::kDiff);
-      combine_piece(&once[offset + at], {unseen.data(), part.size()}, BitOperation::kOr);
-      combine_piece(&seen[offset + at], part, BitOperation::kOr);
-    }
-    return true;
-  });
+  for (size_t at = 0; at < piece.size(); at += unseen.size()) {
+    const std::string_view part = piece.substr(at, unseen.size());
+    part.copy(unseen.data(), part.size());
+    combine_piece(unseen.data(), {seen + at, part.size()}, BitOperation::kDiff);
+    combine_piece(once + at, part, BitOperation::kDiff);
+    combine_piece(once + at, {unseen.data(), part.size()}, BitOperation::kOr);
+    combine_piece(seen + at, part, BitOperation::kOr);
+  }
 }
 
-// nullopt: an error reply was written.
-std::optional<std::string> combine_values(Keyspace& keys, Args names, BitOperation operation,
-                                          ReplyWriter& reply) {
-  std::string result;
-  std::string united;  // the union of all sources for ONE, otherwise of those after the first
-  if (operation == BitOperation::kOne && names.size() <= 2) operation = BitOperation::kXor;
-  ReadAllowance allowance(keys);
-  for (size_t i = 0; i < names.size(); ++i) {
-    const std::optional<StringValue> value = find_string(keys, names[i], reply);
-    if (!value || !allowance.take(value->size(), reply)) return std::nullopt;
-    if (operation == BitOperation::kOne) {
-      combine_unique_bits(result, united, *value);
-    } else if (i == 0 && operation != BitOperation::kNot) {
-      value->append_to(result);
-    } else if (singles_out_first(operation)) {
-      combine_strings(united, *value, BitOperation::kOr);
+// Computes the result of BITOP part by part. Shorter sources are extended with zeros.
+class BitCombiner {
+ public:
+  BitCombiner(Keyspace& keys, BitOperation operation) : keys_(keys), operation_(operation) {}
+
+  // False: an error reply was written.
+  [[nodiscard]] bool find_sources(Args names, ReplyWriter& reply) {
+    if (operation_ == BitOperation::kOne && names.size() <= 2) operation_ = BitOperation::kXor;
+    ReadAllowance allowance(keys_);
+    for (const std::string_view name : names) {
+      const std::optional<StringValue> value = find_string(keys_, name, reply);
+      if (!value || !allowance.take(value->size(), reply)) return false;
+      sources_.push_back({name, value->size(), sources_.empty()});
+      longest_ = std::max(longest_, value->size());
+      shortest_ = std::min(shortest_, value->size());
+    }
+    return true;
+  }
+  uint64_t size() const { return longest_; }
+
+  // See Keyspace::FillPart.
+  void fill(uint64_t offset, std::span<char> part) {
+    if (operation_ == BitOperation::kAnd) {
+      if (offset >= shortest_) return;
+      part = part.first(std::min<uint64_t>(part.size(), shortest_ - offset));
+    }
+    std::erase_if(sources_, [offset](const Source& source) { return source.size <= offset; });
+    const bool unites = operation_ == BitOperation::kOne || singles_out_first(operation_);
+    if (unites) united_.assign(part.size(), '\0');
+    for (const Source& source : sources_) {
+      // A record only lasts until the next lookup. Scripts do not pay for this one.
+      const StringValue value(keys_.view(), keys_.keys().stored(source.name));
+      const uint64_t end = std::min(value.size(), offset + part.size());
+      value.for_each_piece(offset, end, [&](uint64_t at, std::string_view piece) {
+        add(source, part, at - offset, piece);
+        return true;
+      });
+    }
+    if (singles_out_first(operation_)) combine_piece(part.data(), united_, operation_);
+  }
+
+ private:
+  struct Source {
+    std::string_view name;
+    uint64_t size = 0;
+    bool first = false;
+  };
+
+  void add(const Source& source, std::span<char> part, size_t at, std::string_view piece) {
+    if (operation_ == BitOperation::kOne) {
+      combine_unique_bits(&part[at], &united_[at], piece);
+    } else if (source.first && operation_ != BitOperation::kNot) {
+      piece.copy(&part[at], piece.size());
+    } else if (singles_out_first(operation_)) {
+      combine_piece(&united_[at], piece, BitOperation::kOr);
     } else {
-      combine_strings(result, *value, operation);
+      combine_piece(&part[at], piece, operation_);
     }
   }
-  if (singles_out_first(operation)) {
-    result.resize(std::max(result.size(), united.size()));
-    united.resize(result.size());
-    combine_piece(result.data(), united, operation);
-  }
-  return result;
-}
+
+  Keyspace& keys_;
+  BitOperation operation_;
+  std::vector<Source> sources_;  // those that reach the current part
+  uint64_t longest_ = 0;
+  uint64_t shortest_ = kNoLimit;
+  std::string united_;  // the union of all sources for ONE, otherwise of those after the first
+};
 
 void bitop(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<BitOperation> operation = parse_bitop(args, keys.feature_level(), reply);
   if (!operation) return;
-  const std::optional<std::string> result =
-      combine_values(keys, args.subspan(3), *operation, reply);
-  if (!result) return;
+  BitCombiner result(keys, *operation);
+  if (!result.find_sources(args.subspan(3), reply)) return;
   const Keyspace::Old old = keys.open_header(args[2]);
-  if (!result->empty()) {
-    keys.put(args[2], old, *result, {.event = events::kSet});
+  if (result.size() > 0) {
+    const auto fill = [&result](uint64_t at, std::span<char> part) { result.fill(at, part); };
+    keys.put_in_parts(args[2], old, result.size(), fill, {.event = events::kSet});
   } else if (old) {
     keys.remove(args[2], *old, events::kDel);
   }
-  reply.integer(static_cast<int64_t>(result->size()));
+  reply.integer(static_cast<int64_t>(result.size()));
 }
 
 std::optional<HandledValue> handled_by_bitop(Args args) {
