@@ -133,6 +133,14 @@ void ReplyWriter::bulk(std::string_view bytes) {
   out_.append("\r\n", 2);
 }
 
+bool ReplyWriter::begin_bulk(size_t size) {
+  if (!has_room(size)) return false;
+  ++strings_;
+  out_.reserve(out_.size() + kHeaderBytesMax + size + 2);
+  header('$', static_cast<int64_t>(size));
+  return true;
+}
+
 void ReplyWriter::null() {
   if (protocol_ == Protocol::kResp3) {
     out_.append("_\r\n", 3);

@@ -44,6 +44,10 @@ class ReplyWriter {
   void error(std::string_view text);
   void integer(int64_t value);
   void bulk(std::string_view bytes);
+  // A bulk string in pieces: append exactly `size` bytes to buffer(), then call end_bulk(). False:
+  // it is omitted, so do neither.
+  [[nodiscard]] bool begin_bulk(size_t size);
+  void end_bulk() { out_.append("\r\n", 2); }
   void null();
   // RESP2 distinguishes a null array (`*-1`) from a null bulk string; RESP3 does not.
   void null_array();

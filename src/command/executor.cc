@@ -74,7 +74,9 @@ constexpr uint64_t kReturnedLaterMax = 1 << 20;
 void replace_reply(std::string& bytes, size_t begin, resp::Protocol protocol) {
   bytes.resize(begin);
   resp::ReplyWriter(bytes, protocol)
-      .error("UNCERTAIN it was executed, but its reply takes too much and is left out");
+      .error(
+          "UNCERTAIN it was executed, but its reply takes too much of server.max_pending_bytes and "
+          "is left out");
 }
 
 std::string too_heavy(const Keyspace& keys) {

@@ -37,6 +37,7 @@ struct HandledValue {
   uint64_t padded_to = 0;      // like bytes_min, but only while strings have no chunks
   bool selected = false;       // only a range is, which is taken to be short since kAnySize
   uint32_t level = 0;          // below this feature level, nothing is handled
+  bool returned = false;       // the reply is this string
 };
 
 // For a read that can wait until one of its keys has something for it (XREAD).

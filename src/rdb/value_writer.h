@@ -33,6 +33,8 @@ class ValueWriter {
   void count(uint64_t count);
   // Of kList and kSet, or all of kString.
   void element(std::string_view element);
+  // Of kString, after the count of its bytes.
+  void piece(std::string_view bytes) { out_.append(bytes); }
   // Of kSortedSet.
   void scored(std::string_view member, double score);
 

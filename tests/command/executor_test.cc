@@ -60,7 +60,8 @@ TEST_P(Transactions, SetThatChangesNothingVisibleStillTouches) {
 }
 
 constexpr std::string_view kLeftOut =
-    "UNCERTAIN it was executed, but its reply takes too much and is left out";
+    "UNCERTAIN it was executed, but its reply takes too much of server.max_pending_bytes and is "
+    "left out";
 
 // Values may have grown since EXEC was checked. The state must not depend on whether a client waits
 // for the replies.

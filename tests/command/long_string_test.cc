@@ -48,7 +48,8 @@ class LongStrings : public CommandTest {
         {"BITOP", "AND", key, other, "k0"}, {"BITOP", "XOR", key, other, "k0"}, {"TYPE", key},
         {"BITOP", "NOT", key, other}, {"MGET", key, other}, {"FETCHALL", "k*"}, {"DUMP", key},
         {"SCAN", "0", "TYPE", "string"}, {"OBJECT", "ENCODING", key}, {"LPOP", key},
-        {"GETDEL", key}, {"INCR", key}};
+        {"GETDEL", key}, {"INCR", key}, {"GETSET", key, "v"}, {"SET", key, "v", "NX", "GET"},
+        {"FETCH", key, other}, {"FETCHALL", "k*", "MAXBYTES", "3000"}, {"LCS", key, "none"}};
     // clang-format on
     return below(5) == 0 ? rarely[below(rarely.size())] : often[below(often.size())];
   }
@@ -101,6 +102,52 @@ TEST_P(LongStrings, BehaveLikeStringsInOneRow) {
   run("FLUSHALL");
   for (int i = 0; i < 10; ++i) run.expire_due(1000);
   EXPECT_EQ(element_rows(), 0U);
+}
+
+char combined_byte(std::string_view operation, int first, int second, int third) {
+  const int others = second | third;
+  if (operation == "AND") return static_cast<char>(first & second & third);
+  if (operation == "OR") return static_cast<char>(first | others);
+  if (operation == "XOR") return static_cast<char>(first ^ second ^ third);
+  if (operation == "DIFF") return static_cast<char>(first & ~others);
+  if (operation == "DIFF1") return static_cast<char>(~first & others);
+  if (operation == "ANDOR") return static_cast<char>(first & others);
+  if (operation == "NOT") return static_cast<char>(~first);
+  return static_cast<char>((first ^ second ^ third) & ~(first & second & third));
+}
+
+// Released versions put the whole result at once, as SET does.
+TEST_P(LongStrings, BitopInPartsWritesTheRowsAndEventsOfSet) {
+  MemoryStore other_store;
+  CommandRunner whole(other_store);
+  const std::string patched = text(400'001);
+  const std::string plain = text(300'003);
+  const std::string tail = text(20'000);
+  const size_t tail_at = (8 << 20) + 77;
+  const std::string sparse = plain.substr(9) + std::string(tail_at + 9 - plain.size(), '\0') + tail;
+  const auto at = [](const std::string& bytes, size_t i) {
+    return i < bytes.size() ? static_cast<uint8_t>(bytes[i]) : 0;
+  };
+  for (const std::string operation : {"AND", "OR", "XOR", "DIFF", "DIFF1", "ANDOR", "ONE", "NOT"}) {
+    for (CommandRunner* runner : {&run, &whole}) {
+      runner->limits.value_bytes_max = 512 << 20;
+      runner->keep_history(1 << 20);
+      runner->run({"DEL", "patched"});
+      runner->run({"APPEND", "patched", patched});
+      runner->run({"MSET", "plain", plain, "sparse", sparse});
+    }
+    std::string expected(sparse.size(), combined_byte(operation, 0, 0, 0));
+    for (size_t i = 0; i < sparse.size(); i = i == patched.size() ? tail_at : i + 1) {
+      expected[i] = combined_byte(operation, at(sparse, i), at(patched, i), at(plain, i));
+    }
+    Words bitop = {"BITOP", operation, "patched", "sparse", "patched", "plain"};
+    if (operation == "NOT") bitop.resize(4);
+    EXPECT_EQ(run.run(bitop), std::to_string(sparse.size()));
+    whole.run({"SET", "patched", expected});
+    EXPECT_TRUE(run.events() == whole.events()) << operation;
+    EXPECT_TRUE(run.history_bytes() == whole.history_bytes()) << operation;
+    EXPECT_TRUE(run.contents() == whole.contents()) << operation;
+  }
 }
 
 TEST_P(LongStrings, StayInOneRowBelowTheirLevel) {

@@ -8,6 +8,7 @@
 #include "command/families.h"
 #include "command/keys/dump.h"
 #include "command/keys/dumped_stream.h"
+#include "command/strings/string_access.h"
 #include "state/collection/hash.h"
 #include "state/collection/list.h"
 #include "state/collection/sorted_set.h"
@@ -117,6 +118,16 @@ std::string store_stream(Keyspace& keys, rdb::Value value) {
   return new_stream(keys, std::get<rdb::Stream>(value));
 }
 
+std::optional<std::string> dump_chunks(Keyspace& keys, const storage::Record& stored,
+                                       resp::ReplyWriter& reply) {
+  const StringValue value(keys.view(), stored);
+  pay_for_chunks(keys, value);
+  if (!DumpAllowance(keys, reply).take(value.size()) || reply.incomplete()) return std::nullopt;
+  rdb::Value whole = rdb::String();
+  value.append_to(std::get<rdb::String>(whole));
+  return encode_dump(whole, keys.feature_level());
+}
+
 // In the order of the alternatives of rdb::Value.
 constexpr DumpedType kDumpedTypes[] = {
     {ValueType::kString, load_string, store_string},
@@ -153,6 +164,7 @@ const DumpedType& dumped_type(const rdb::Value& value) {
 
 std::optional<std::string> dump(Keyspace& keys, const storage::Record& record,
                                 resp::ReplyWriter& reply) {
+  if (record.header.type == storage::kChunkedString) return dump_chunks(keys, record, reply);
   const auto* const type = std::ranges::find(kDumpedTypes, record.header.type, &DumpedType::type);
   CHECK(type != std::end(kDumpedTypes), "a type that cannot be dumped");
   DumpAllowance allowance(keys, reply);

@@ -44,8 +44,8 @@ struct DumpedType {
 const DumpedType& dumped_type(const rdb::Value& value);
 
 // The payload for a value. nullopt if nothing is left of it, or if it is too much for the reply
-// that it will be part of, which is then left out. The record's value is no longer valid
-// afterwards.
+// that it will be part of, which is then left out. The record may be as stored. Its value is no
+// longer valid afterwards.
 std::optional<std::string> dump(Keyspace& keys, const storage::Record& record,
                                 resp::ReplyWriter& reply);
 

@@ -16,6 +16,7 @@ class KeyExport {
       : keys_(keys), name_(name), header_(record.header), stored_(record.value), file_(file) {}
 
   void write() {
+    if (header_.type == storage::kChunkedString) return write_chunks();
     switch (header_.type) {
       case storage::ValueType::kString:
         return begin(rdb::Type::kString).element(stored_);
@@ -42,6 +43,15 @@ class KeyExport {
   bool write_element(std::string_view element) {
     file_.value().element(element);
     return file_.spill();
+  }
+
+  void write_chunks() {
+    const StringValue value(keys_.view(), storage::Record{header_, stored_});
+    begin(rdb::Type::kString).count(value.size());
+    value.for_each_piece(0, value.size(), [this](uint64_t, std::string_view piece) {
+      file_.value().piece(piece);
+      return file_.spill();
+    });
   }
 
   void write_list() {
@@ -109,7 +119,7 @@ void export_keys(Keyspace& keys, rdb::FileWriter& file) {
     if (keys.keys().counts(database).keys == 0) continue;
     file.database(database);
     keys.keys().for_each(database, {}, [&](std::string_view name, const storage::Record& record) {
-      if (!keys.due(record.header)) KeyExport(keys, name, keys.keys().whole(record), file).write();
+      if (!keys.due(record.header)) KeyExport(keys, name, record, file).write();
       return file.spill();
     });
   }

@@ -78,16 +78,18 @@ class FetchedKeys {
     constexpr uint64_t kValueBytesMin = 32;
     constexpr uint64_t kIdBytesMax = 38;
     const uint64_t bytes = bytes_.size() + (page_.created ? kIdBytesMax : 0);
-    return std::max<uint64_t>(bytes, values_ * kValueBytesMin) > page_.bytes_max;
+    return oversized_ || std::max<uint64_t>(bytes, values_ * kValueBytesMin) > page_.bytes_max;
   }
 
   void write_value(const storage::Record& record) {
     const ValueType type = record.header.type;
     if (type == ValueType::kHash) return write_fields(Hash(keys_, record.value));
     if (type == ValueType::kSet) return write_members(Elements(keys_, record.value));
-    if (type != ValueType::kString && type != storage::kChunkedString) return entries_.null();
-    if (StringValue(keys_.view(), record).size() > page_.value_bytes_max) return entries_.null();
-    entries_.bulk(keys_.keys().whole(record).value);
+    if (!holds_string(record)) return entries_.null();
+    const StringValue value(keys_.view(), record);
+    if (value.size() > page_.value_bytes_max) return entries_.null();
+    oversized_ = value.size() > page_.bytes_max;
+    if (!oversized_) write_whole_string(value, entries_);
   }
 
   void write_element(std::string_view text) {
@@ -128,12 +130,14 @@ class FetchedKeys {
   ReplyWriter entries_;
   uint64_t count_ = 0;
   uint64_t values_ = 0;
+  bool oversized_ = false;  // the last string is longer than a page, so it was not read
 };
 
 void fetch(Keyspace& keys, Args args, ReplyWriter& reply) {
   FetchedKeys fetched(keys, reply);
   for (std::string_view key : args.subspan(1)) {
-    const std::optional<storage::Record> record = keys.find(key);
+    const std::optional<storage::Record> record = keys.find_stored(key);
+    pay_for_chunks(keys, StringValue(keys.view(), record));
     if (record && !fetched.add(shown_key(key), *record)) break;
   }
   fetched.finish();

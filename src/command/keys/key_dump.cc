@@ -55,7 +55,7 @@ std::optional<RestoreOptions> parse_restore_options(Args args, ReplyWriter& repl
 }
 
 void dump_key(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(args[1]);
+  const std::optional<Record> record = keys.find_stored(args[1]);
   if (!record) return reply.null();
   const std::optional<std::string> payload = dump(keys, *record, reply);
   if (reply.incomplete()) return;

@@ -41,15 +41,46 @@ uint64_t real_digits_max(std::string_view text) {
   return plain ? text.size() : kNumberBytesMax;
 }
 
-std::string_view read_whole_string(Keyspace& keys, const StringValue& value, std::string& buffer) {
+bool holds_string(const storage::Record& stored) {
+  return stored.header.type == ValueType::kString || stored.header.type == storage::kChunkedString;
+}
+
+void pay_for_chunks(Keyspace& keys, const StringValue& value) {
   if (value.head()) keys.script().reads.row_bytes += value.size();
+}
+
+void write_string_range(const StringValue& value, uint64_t begin, uint64_t end,
+                        ReplyWriter& reply) {
+  if (!value.head() || end - begin <= value.head()->chunk_bytes()) {
+    std::string buffer;
+    return reply.bulk(value.range(begin, end, buffer));
+  }
+  if (!reply.begin_bulk(end - begin)) return;
+  value.for_each_piece(begin, end, [&reply](uint64_t, std::string_view piece) {
+    reply.buffer().append(piece);
+    return true;
+  });
+  reply.end_bulk();
+}
+
+void write_whole_string(const StringValue& value, ReplyWriter& reply) {
+  value.exists() ? write_string_range(value, 0, value.size(), reply) : reply.null();
+}
+
+std::string_view read_whole_string(Keyspace& keys, const StringValue& value, std::string& buffer) {
+  pay_for_chunks(keys, value);
   return value.whole(buffer);
 }
 
 bool string_equals(Keyspace& keys, const StringValue& value, std::string_view bytes) {
   if (!value.exists() || value.size() != bytes.size()) return false;
-  std::string buffer;
-  return read_whole_string(keys, value, buffer) == bytes;
+  pay_for_chunks(keys, value);
+  bool equal = true;
+  value.for_each_piece(0, value.size(), [&](uint64_t offset, std::string_view piece) {
+    equal = bytes.substr(offset, piece.size()) == piece;
+    return equal;
+  });
+  return equal;
 }
 
 std::optional<bool> meets_condition(Keyspace& keys, const StringValue& value,

@@ -27,6 +27,16 @@ std::optional<storage::Record> open_number(Keyspace& keys, std::string_view key)
 // With an exponent, a short number can have thousands of digits.
 uint64_t real_digits_max(std::string_view text);
 
+// Whether a record, as it is stored, is that of a string.
+bool holds_string(const storage::Record& stored);
+// Charges a script for all chunks. Charges are part of the log's format, so a command that refers
+// to a whole string pays even if it turns out not to need the bytes.
+void pay_for_chunks(Keyspace& keys, const StringValue& value);
+// Replies with the bytes [begin, end), which are only read if the reply has room for them.
+void write_string_range(const StringValue& value, uint64_t begin, uint64_t end,
+                        resp::ReplyWriter& reply);
+// The same for all bytes. A missing string is null.
+void write_whole_string(const StringValue& value, resp::ReplyWriter& reply);
 // Like StringValue::whole(), but a script pays for the chunks.
 std::string_view read_whole_string(Keyspace& keys, const StringValue& value, std::string& buffer);
 // Whether the string exists and has these bytes. One of another size is not read.

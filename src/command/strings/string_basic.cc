@@ -15,7 +15,7 @@ void write_value(const std::optional<Record>& record, ReplyWriter& reply) {
   record ? reply.bulk(record->value) : reply.null();
 }
 
-// A string is only assembled if the read has the time for it, and the reply has the room.
+// A string is only read if the read has the time for it, and the reply has the room.
 void write_chunked(Keyspace& keys, const Record& stored, ReplyWriter& reply) {
   constexpr uint64_t kBytesPerStep = 16;
   const StringValue value(keys.view(), stored);
@@ -23,16 +23,19 @@ void write_chunked(Keyspace& keys, const Record& stored, ReplyWriter& reply) {
       reply.buffer().size() + value.size() > reply.buffer_bytes_max()) {
     return reply.leave_out();
   }
-  std::string buffer;
-  reply.bulk(read_whole_string(keys, value, buffer));
+  pay_for_chunks(keys, value);
+  write_whole_string(value, reply);
+}
+
+// For a write that returns the string. nullopt: an error reply was written.
+std::optional<StringValue> open_returned(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
+  std::optional<StringValue> value = open_string(keys, key, reply, Keyspace::Miss::kTold);
+  if (value) pay_for_chunks(keys, *value);
+  return value;
 }
 
 bool has_chunks(const std::optional<Record>& stored) {
   return stored && stored->header.type == storage::kChunkedString;
-}
-
-Keyspace::Old header_of(const std::optional<Record>& record) {
-  return record ? Keyspace::Old(record->header) : std::nullopt;
 }
 
 void put_string(Keyspace& keys, std::string_view key, const Keyspace::Old& old,
@@ -40,10 +43,10 @@ void put_string(Keyspace& keys, std::string_view key, const Keyspace::Old& old,
   keys.put(key, old, value, {.event = events::kSet});
 }
 
-// The record without its value, for callers that only need the header.
-std::optional<Record> open_unread(Keyspace& keys, std::string_view key) {
-  const std::optional<KeyHeader> header = keys.open_header(key);
-  return header ? std::optional<Record>({*header, {}}) : std::nullopt;
+// Whether SET's condition compares all bytes of the string, and so pays for them.
+bool compares_all_bytes(const SetOptions& options, const StringValue& value) {
+  return compares_value(options.condition) && !compares_digest(options.condition) &&
+         value.size() == options.compare.size();
 }
 
 // Older members take the conditions of Redis 8 for syntax errors.
@@ -104,35 +107,32 @@ void set(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<UnixMillis> deadline = deadline_in(*options, keys.now(), "set", reply);
   if (!deadline) return;
   // The old value is only read, and its type only checked, if an option refers to it.
-  std::optional<Record> old;
+  Keyspace::Old old;
   std::optional<bool> allowed;
-  if (options->get) {
-    old = keys.open(args[1], Keyspace::Miss::kTold);
-    if (!check_type(old, ValueType::kString, reply)) return;
-    const StringValue value(keys.view(), old);
-    allowed = meets_condition(keys, value, options->condition, options->compare, reply);
-  } else if (compares_value(options->condition)) {
-    const std::optional<StringValue> value = open_string(keys, args[1], reply);
+  if (options->get || compares_value(options->condition)) {
+    const auto miss = options->get ? Keyspace::Miss::kTold : Keyspace::Miss::kQuiet;
+    const std::optional<StringValue> value = open_string(keys, args[1], reply, miss);
     if (!value) return;
-    if (value->exists()) old = Record{*value->header(), {}};
+    old = value->header();
+    if (options->get && !compares_all_bytes(*options, *value)) pay_for_chunks(keys, *value);
     allowed = meets_condition(keys, *value, options->condition, options->compare, reply);
+    if (!allowed) return;
+    if (options->get) write_whole_string(*value, reply);
   } else {
-    old = open_unread(keys, args[1]);
+    old = keys.open_header(args[1]);
     allowed = existence_allows(options->condition, old.has_value());
   }
-  if (!allowed) return;
-  if (options->get) write_value(old, reply);
   if (*allowed) {
-    if (options->keep_deadline && old) deadline = old->header.deadline;
+    if (options->keep_deadline && old) deadline = old->deadline;
     keys.put(
-        args[1], header_of(old), args[2],
+        args[1], old, args[2],
         {.deadline = *deadline, .event = events::kSet, .announce_deadline = options->has_time});
   }
   if (!options->get) (*allowed) ? reply.ok() : reply.null();
 }
 
 std::optional<HandledValue> handled_whole_string(Args args) {
-  return HandledValue{.key = args[1], .all_chunks = true};
+  return HandledValue{.key = args[1], .all_chunks = true, .returned = true};
 }
 
 // SET reads the old value to return it, or for its digest.
@@ -171,24 +171,21 @@ bool check_psetex(Args args, ReplyWriter& reply) {
 
 uint64_t returned_string(Keyspace& keys, Args args) {
   const std::optional<Record> stored = keys.keys().stored(args[1]);
-  if (!stored) return 0;
-  const ValueType type = stored->header.type;
-  const bool string = type == ValueType::kString || type == storage::kChunkedString;
-  return string ? StringValue(keys.view(), stored).size() : 0;
+  return stored && holds_string(*stored) ? StringValue(keys.view(), stored).size() : 0;
 }
 
 void getset(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> old = keys.open(args[1], Keyspace::Miss::kTold);
-  if (!check_type(old, ValueType::kString, reply)) return;
-  write_value(old, reply);
-  put_string(keys, args[1], header_of(old), args[2]);
+  const std::optional<StringValue> old = open_returned(keys, args[1], reply);
+  if (!old) return;
+  write_whole_string(*old, reply);
+  put_string(keys, args[1], old->header(), args[2]);
 }
 
 void getdel(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Record> old = keys.open(args[1], Keyspace::Miss::kTold);
-  if (!check_type(old, ValueType::kString, reply)) return;
-  write_value(old, reply);
-  if (old) keys.remove(args[1], old->header, events::kDel);
+  const std::optional<StringValue> old = open_returned(keys, args[1], reply);
+  if (!old) return;
+  write_whole_string(*old, reply);
+  if (old->exists()) keys.remove(args[1], *old->header(), events::kDel);
 }
 
 // Only checks the syntax: if the key does not exist, Redis ignores an invalid time.
@@ -201,9 +198,9 @@ bool check_getex(Args args, ReplyWriter& reply) {
 void getex(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<SetOptions> options = parse_set_options(args, 2, SetDialect::kGetEx);
   if (!options) return reply.error(errors::kSyntax);
-  const std::optional<Record> record = keys.open(args[1], Keyspace::Miss::kTold);
-  if (!check_type(record, ValueType::kString, reply)) return;
-  if (!record) return reply.null();
+  const std::optional<StringValue> value = open_returned(keys, args[1], reply);
+  if (!value) return;
+  if (!value->exists()) return reply.null();
   UnixMillis deadline = 0;
   if (options->has_time) {
     const auto time =
@@ -211,8 +208,8 @@ void getex(Keyspace& keys, Args args, ReplyWriter& reply) {
     if (!time) return;
     deadline = *time;
   }
-  const KeyHeader old = record->header;
-  reply.bulk(record->value);
+  const KeyHeader old = *value->header();
+  write_whole_string(*value, reply);
   if (options->has_time && deadline <= keys.now()) {
     keys.remove(args[1], old, events::kDel);
   } else if (options->has_time) {

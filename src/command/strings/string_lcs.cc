@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "command/families.h"
+#include "command/strings/string_access.h"
 
 namespace kvorum::command {
 
@@ -157,31 +158,41 @@ std::string subsequence(std::string_view a, const std::vector<Match>& matches) {
   return text;
 }
 
-// False: an error reply was written.
-bool read_string(Keyspace& keys, std::string_view key, std::string& value, ReplyWriter& reply) {
-  const std::optional<Record> record = keys.find(key);
-  if (!record) return true;
-  if (record->header.type != storage::ValueType::kString) {
+// nullopt: an error reply was written.
+std::optional<uint64_t> compared_size(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
+  const std::optional<Record> stored = keys.find_stored(key);
+  if (stored && !holds_string(*stored)) {
     reply.error("ERR The specified keys must contain string values");
-    return false;
+    return std::nullopt;
   }
-  value.assign(record->value);
-  return true;
+  const StringValue value(keys.view(), stored);
+  pay_for_chunks(keys, value);
+  return value.size();
+}
+
+// If the view is lost, the key may have another size by now.
+std::string compared_bytes(Keyspace& keys, std::string_view key, uint64_t size) {
+  std::string bytes(size, '\0');
+  StringValue(keys.view(), keys.keys().stored(key)).read(0, bytes);
+  return bytes;
 }
 
 void lcs(Keyspace& keys, Args args, ReplyWriter& reply) {
-  std::string a;
-  std::string b;
-  if (!read_string(keys, args[1], a, reply) || !read_string(keys, args[2], b, reply)) return;
+  const std::optional<uint64_t> a_size = compared_size(keys, args[1], reply);
+  if (!a_size) return;
+  const std::optional<uint64_t> b_size = compared_size(keys, args[2], reply);
+  if (!b_size) return;
   const std::optional<LcsOptions> options = parse_lcs_options(args, reply);
   if (!options) return;
   const bool early = keys.feature_level() < kAnySize;
-  if (uint64_t{a.size() + 1} > (early ? kLcsCellsMaxEarly : kLcsCellsMax) / (b.size() + 1)) {
+  if (*a_size + 1 > (early ? kLcsCellsMaxEarly : kLcsCellsMax) / (*b_size + 1)) {
     return reply.error(
         "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
   }
-  const uint64_t cells = a.size() * b.size();
-  if (!keys.spend(early ? cells : cells / 16 + a.size() + b.size())) return reply.leave_out();
+  const uint64_t cells = *a_size * *b_size;
+  if (!keys.spend(early ? cells : cells / 16 + *a_size + *b_size)) return reply.leave_out();
+  const std::string a = compared_bytes(keys, args[1], cells > 0 ? *a_size : 0);
+  const std::string b = compared_bytes(keys, args[2], cells > 0 ? *b_size : 0);
   const LcsTable table(a, b);
   const uint32_t length = table.at(a.size(), b.size());
   if (options->length) return reply.integer(length);

@@ -44,8 +44,7 @@ void getrange(Keyspace& keys, Args args, ReplyWriter& reply) {
   const int64_t first = std::max<int64_t>(*from < 0 ? size + *from : *from, 0);
   const int64_t last = std::min(std::max<int64_t>(*to < 0 ? size + *to : *to, 0), size - 1);
   if (first > last) return reply.bulk({});
-  std::string buffer;
-  reply.bulk(value->range(static_cast<uint64_t>(first), static_cast<uint64_t>(last + 1), buffer));
+  write_string_range(*value, static_cast<uint64_t>(first), static_cast<uint64_t>(last + 1), reply);
 }
 
 bool check_setrange(Args args, ReplyWriter& reply) {

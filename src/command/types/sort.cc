@@ -6,6 +6,7 @@
 #include <functional>
 #include <limits>
 
+#include "command/strings/string_access.h"
 #include "command/types/sort_options.h"
 #include "state/collection/bulk_change.h"
 #include "state/collection/elements.h"
@@ -47,6 +48,16 @@ SortSection sort_section(const SortOptions& options, uint64_t elements) {
   const uint64_t offset = within(options.offset, elements);
   const uint64_t left = elements - offset;
   return {offset, options.limit < 0 ? left : within(options.limit, left)};
+}
+
+std::string text_before_zero(const StringValue& value) {
+  std::string text;
+  value.for_each_piece(0, value.size(), [&text](uint64_t, std::string_view piece) {
+    const size_t zero = piece.find('\0');
+    text.append(piece.substr(0, zero));
+    return zero == std::string_view::npos;
+  });
+  return text;
 }
 
 class Sorter {
@@ -149,13 +160,17 @@ class Sorter {
   bool weigh() {
     bool are_numbers = true;
     std::string number;
+    std::string buffer;
     for (SortItem& item : items_) {
       if (options_.by) {
-        std::optional<std::string> weight = options_.by->find(keys_, element(item));
-        if (!may_read_(weight ? weight->size() : 0)) return false;
-        if (!weight) continue;
-        if (options_.alphabetic) item.weight = weights_.add(*weight);
-        number = *std::move(weight);
+        const StringValue weight = options_.by->find(keys_, element(item), buffer);
+        if (!may_read_(weight.size())) return false;
+        if (!weight.exists()) continue;
+        if (options_.alphabetic) {
+          item.weight = weights_.add(weight.whole(buffer));
+        } else {
+          number = text_before_zero(weight);
+        }
       } else if (!options_.alphabetic) {
         number = element(item);
       }
@@ -218,12 +233,13 @@ void sort_ro(Keyspace& keys, Args args, ReplyWriter& reply) {
   const size_t values = items->size() * std::max<size_t>(options->get.size(), 1);
   if (values > reply.buffer_bytes_max() / kNullBytes) return reply.leave_out();
   reply.array(values);
+  std::string buffer;
   for (const SortItem& item : *items) {
     if (options->get.empty()) reply.bulk(sorter.element(item));
     for (const SortPattern& pattern : options->get) {
-      const std::optional<std::string> value = pattern.find(keys, sorter.element(item));
-      if (!spend_elements(keys, 1 + (value ? value->size() : 0) / kBytesPerRead, reply)) return;
-      value ? reply.bulk(*value) : reply.null();
+      const StringValue value = pattern.find(keys, sorter.element(item), buffer);
+      if (!spend_elements(keys, 1 + value.size() / kBytesPerRead, reply)) return;
+      write_whole_string(value, reply);
     }
     if (reply.incomplete()) return;
   }
@@ -244,8 +260,9 @@ bool collect_sorted(Keyspace& keys, const SortOptions& options, std::string_view
     result.add(element);
     return change.count(element);
   }
+  std::string buffer;
   for (const SortPattern& pattern : options.get) {
-    const std::string value = pattern.find(keys, element).value_or("");
+    const std::string_view value = pattern.find(keys, element, buffer).whole(buffer);
     if (!change.read(1 + value.size() / kBytesPerRead) || !change.count(value)) return false;
     result.add(value);
   }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "command/strings/string_access.h"
 #include "state/collection/hash.h"
 #include "state/database.h"
 
@@ -22,18 +23,22 @@ SortPattern::SortPattern(std::string_view text) : is_element_(text == "#") {
   after_ = after_.substr(0, arrow);
 }
 
-std::optional<std::string> SortPattern::find(Keyspace& keys, std::string_view element) const {
-  if (is_element_) return std::string(element);
-  if (!is_variable_) return std::nullopt;
+StringValue SortPattern::find(Keyspace& keys, std::string_view element, std::string& buffer) const {
+  storage::View& view = keys.view();
+  if (is_element_) return {view, Record{{}, element}};
+  if (!is_variable_) return {view, std::nullopt};
   const std::string name = fmt::format("{}{}{}", before_, element, after_);
-  const std::string key = qualify(keys.database(), name);
-  const std::optional<Record> record = field_.empty() ? keys.find(key) : keys.find_stored(key);
-  const ValueType expected = field_.empty() ? ValueType::kString : ValueType::kHash;
-  if (!record || record->header.type != expected) return std::nullopt;
-  if (field_.empty()) return std::string(record->value);
+  const std::optional<Record> record = keys.find_stored(qualify(keys.database(), name));
+  if (field_.empty()) {
+    StringValue value(view, record && holds_string(*record) ? record : std::nullopt);
+    pay_for_chunks(keys, value);
+    return value;
+  }
+  if (!record || record->header.type != ValueType::kHash) return {view, std::nullopt};
   Hash hash(keys, record->value);
   const std::optional<HashField> field = hash.find(field_);
-  return field ? std::optional(std::string(field->value)) : std::nullopt;
+  if (!field) return {view, std::nullopt};
+  return {view, Record{{}, buffer.assign(field->value)}};
 }
 
 std::optional<SortOptions> parse_sort(Args args, bool may_store, ReplyWriter& reply) {

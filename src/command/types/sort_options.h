@@ -20,7 +20,8 @@ class SortPattern {
   // What "#" stands for.
   // The string at the key that the pattern becomes when the element replaces its first `*`, or a
   // field of the hash there ("user:*->name").
-  std::optional<std::string> find(Keyspace& keys, std::string_view element) const;
+  // It is valid until the next use of `keys` or `buffer`.
+  StringValue find(Keyspace& keys, std::string_view element, std::string& buffer) const;
 
  private:
   bool is_element_ = false;

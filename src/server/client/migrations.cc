@@ -75,7 +75,8 @@ Migrations::Copies Migrations::read(const MigrationRequest& request, command::Ke
   resp::ReplyWriter writer(copies.requests.bytes, resp::Protocol::kResp2, bytes_max);
   for (const std::string& name : request.keys) {
     const std::string key = command::qualify(request.database, name);
-    const std::optional<storage::Record> record = keys.find(key, command::Keyspace::Miss::kQuiet);
+    const std::optional<storage::Record> record =
+        keys.find_stored(key, command::Keyspace::Miss::kQuiet);
     if (!record) continue;
     const storage::KeyHeader header = record->header;
     const std::optional<std::string> payload = command::dump(keys, *record, writer);

@@ -24,8 +24,11 @@ WriteLoad write_load(const command::CommandSpec& spec, command::Args args,
                      command::Keyspace& keys) {
   if (!has_load(spec, args, keys.feature_level())) return {};
   const auto& write = std::get<command::Write>(spec.handler);
-  return {.handled = command::handled_bytes(write, keys, args),
-          .returned = write.returns != nullptr ? write.returns(keys, args) : 0};
+  const uint64_t handled = command::handled_bytes(write, keys, args);
+  if (write.returns != nullptr) return {.handled = handled, .returned = write.returns(keys, args)};
+  // This size is no estimate, so it may take all of server.max_pending_bytes instead of half.
+  const bool exact = write.handles(args).value_or(command::HandledValue{}).returned;
+  return {.handled = handled, .returned = exact ? handled / 2 : 0};
 }
 
 WriteLoad write_load(const command::CommandSpec& spec, command::Args args, LocalReader& reader,
