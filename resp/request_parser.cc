@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstring>
 #include <optional>
+#include <utility>
 
 #include "base/check.h"
 #include "resp/decimal.h"
@@ -162,6 +163,8 @@ ParseResult RequestParser::next(std::string_view input, std::vector<std::string_
     return {ParseStatus::kError, 0, error_};
   CHECK(input.size() >= position_ + scanned_, "input went back: {} bytes after {}", input.size(),
         position_ + scanned_);
+  if (drops_) [[unlikely]]
+    return skip_dropped(input);
   if (position_ + scanned_ == 0 && authenticated_) {
     if (const size_t bytes = parse_usual(input, args); bytes > 0) {
       wanted_ = 0;
@@ -184,6 +187,39 @@ ParseResult RequestParser::next(std::string_view input, std::vector<std::string_
     if (!args.empty()) return {ParseStatus::kRequest, consumed, {}};
   }
   return {ParseStatus::kIncomplete, consumed, {}};
+}
+
+void RequestParser::drop() {
+  CHECK(announced_bytes() > 0);
+  drops_ = true;
+  inline_storage_.clear();
+  if (!arguments_.empty()) unread_name_ = arguments_.front();
+  skip_announced();
+}
+
+void RequestParser::skip_announced() {
+  skipped_bytes_left_ = announced_bytes();
+  if (bulk_announced_) --arguments_left_;
+  bulk_announced_ = false;
+  restart();
+}
+
+ParseResult RequestParser::skip_dropped(std::string_view input) {
+  if (const Span name = std::exchange(unread_name_, {}); name.size > 0) {
+    inline_storage_ = input.substr(name.offset, std::min(name.size, kInlineBytesKept));
+  }
+  size_t consumed = 0;
+  while (true) {
+    const size_t skipped = std::min(skipped_bytes_left_, input.size() - consumed);
+    consumed += skipped;
+    skipped_bytes_left_ -= skipped;
+    if (skipped_bytes_left_ > 0) return {ParseStatus::kIncomplete, consumed, {}};
+    if (arguments_left_ == 0) return {ParseStatus::kDropped, consumed, {}};
+    const Step step = parse_bulk_header(input.substr(consumed));
+    if (step == Step::kIncomplete) return {ParseStatus::kIncomplete, consumed, {}};
+    if (step == Step::kError) return {ParseStatus::kError, consumed, error_};
+    skip_announced();
+  }
 }
 
 // Most requests arrive whole and are far from any limit.

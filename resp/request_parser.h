@@ -25,12 +25,12 @@ struct RequestLimits {
   std::string_view request_limit_name = {};
 };
 
-enum class ParseStatus : uint8_t { kIncomplete, kRequest, kError };
+enum class ParseStatus : uint8_t { kIncomplete, kRequest, kDropped, kError };
 
 struct ParseResult {
   ParseStatus status = ParseStatus::kIncomplete;
   // The caller must drop this many bytes from the front of its input, whatever the status. With
-  // kIncomplete and kError they are empty requests, which have no reply.
+  // kIncomplete and kError they are empty requests, which have no reply, or parts of a dropped one.
   size_t consumed = 0;
   // With kError: "ERR Protocol error: …" without line breaks. Valid as long as the parser.
   std::string_view error{};
@@ -54,6 +54,17 @@ class RequestParser {
   // The memory for the arguments of a request that is still arriving.
   size_t held_bytes() const { return arguments_.size() * sizeof(Span); }
 
+  // The size of the request that is still arriving, as far as its headers have announced it. 0 if
+  // there is none, or if it is an inline request.
+  size_t announced_bytes() const { return position_ + (bulk_announced_ ? bulk_bytes_ + 2 : 0); }
+  // Gives up that request, which must have announced bytes. From now on, next() consumes it as it
+  // arrives. At its end, next() returns kDropped until end_drop() is called.
+  void drop();
+  bool drops() const { return drops_; }
+  // With kDropped: the start of the first argument, if that had arrived before drop().
+  std::string_view dropped_name() const { return inline_storage_; }
+  void end_drop() { drops_ = false; }
+
   // Takes effect with the next header.
   void set_limits(const RequestLimits& limits);
   // As in Redis, a client may send at most 10 arguments of 16 KiB before it has authenticated.
@@ -68,6 +79,7 @@ class RequestParser {
 
   // Returns the size of the request, or 0 if the general way must decide about it.
   size_t parse_usual(std::string_view request, std::vector<std::string_view>& args) const;
+  ParseResult skip_dropped(std::string_view input);
   Step parse_multibulk(std::string_view request, std::vector<std::string_view>& args);
   Step parse_inline(std::string_view request, std::vector<std::string_view>& args);
   Step parse_count(std::string_view request);
@@ -76,6 +88,7 @@ class RequestParser {
   Step find_line(std::string_view request, const char* too_big);
   Step incomplete(size_t wanted);
   Step protocol_error(std::string_view what);
+  void skip_announced();
   void restart();
 
   RequestLimits limits_;
@@ -91,8 +104,11 @@ class RequestParser {
   bool bulk_announced_ = false;
   size_t bulk_bytes_ = 0;
   size_t wanted_ = 0;
+  bool drops_ = false;
+  Span unread_name_{};
+  size_t skipped_bytes_left_ = 0;  // before the next header of a dropped request
   std::vector<Span> arguments_;
-  // Unquoted arguments of the last inline request.
+  // Unquoted arguments of the last inline request, or the name of a dropped one.
   std::string inline_storage_;
   std::string error_;
 };

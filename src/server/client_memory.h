@@ -1,7 +1,7 @@
 // ClientMemory: limits what the clients of all ports have pending to server.max_pending_bytes:
 // input that is not consumed, commands queued by MULTI, and unsent replies. Each thread that serves
 // clients reports its share. The one that finds the total over the limit asks the others how much
-// each client holds, and those that choose_holders returns are closed.
+// each client holds, and those that choose_holders returns lose their request or are closed.
 #pragma once
 
 #include <atomic>
@@ -39,6 +39,9 @@ inline size_t reply_bytes_max(const Config& config) {
 }
 inline constexpr std::string_view kReplyTooLong =
     "ERR the reply would take more than half of server.max_pending_bytes: read less at once";
+inline constexpr std::string_view kRequestDropped =
+    "ERR the request does not fit into server.max_pending_bytes, which all clients share, so "
+    "nothing was done: send less at once, or raise the limit";
 
 class ClientMemory {
  public:

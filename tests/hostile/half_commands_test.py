@@ -13,23 +13,25 @@ CLIENTS = 20
 
 class HalfCommands(unittest.TestCase):
     def attack(self, start, *options):
-        """`start(client)` sends something large. Returns how many clients are still connected at
-        the end."""
+        """`start(client)` sends something large. Most clients lose it, but not their connection."""
         limit = ("--server.max-pending-bytes", "40mb")
         with running(*limit, *options) as server, server.client() as client:
             with unharmed(server), contextlib.ExitStack() as stack:
                 for _ in range(CLIENTS):
                     with contextlib.suppress(ConnectionError):
                         start(stack.enter_context(server.client()))
-                harness.wait_until(lambda: "server.max_pending_bytes" in server.log(), "it says so")
-                stats = client.call("INFO", "stats").decode()
-                closed = int(stats.partition("evicted_clients:")[2].split()[0])
-                self.assertGreater(closed, CLIENTS // 2)
-                self.assertLess(closed, CLIENTS)
+
+                def dropped():
+                    return (server.folder / "output").read_text().count("loses its request")
+
+                harness.wait_until(lambda: dropped() > CLIENTS // 2, "most requests are dropped")
+                self.assertIn("server.max_pending_bytes", server.log())
+                self.assertLess(dropped(), CLIENTS)
+                self.assertIn(b"evicted_clients:0\r", client.call("INFO", "stats"))
 
     def test_half_of_a_command(self):
         def start(client):
-            client.send_raw(b"*2\r\n$4\r\nECHO\r\n$62914560\r\n" + b"x" * (10 * MIB))
+            client.send_raw(b"*2\r\n$4\r\nECHO\r\n$20971520\r\n" + b"x" * (10 * MIB))
 
         self.attack(start)
         self.attack(start, "--io-threads", "3")

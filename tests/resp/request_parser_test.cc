@@ -37,6 +37,28 @@ void expect_cases(const std::vector<Case>& cases, RequestLimits limits = {},
   }
 }
 
+TEST(DroppedRequest, IsConsumedAsItArrivesWhereverItIsGivenUp) {
+  const std::string dropped = "*4\r\n$3\r\nSET\r\n$0\r\n\r\n$10\r\n*1\r\n$1\r\nab\r\n$2\r\nNX\r\n";
+  for (size_t arrived = 4; arrived < dropped.size(); ++arrived) {
+    RequestParser parser;
+    std::vector<std::string_view> args;
+    std::string input = dropped.substr(0, arrived);
+    ParseResult result = parser.next(input, args);
+    parser.drop();
+    for (const char byte : dropped.substr(arrived)) {
+      ASSERT_EQ(result.status, ParseStatus::kIncomplete);
+      result = parser.next(input += byte, args);
+      ASSERT_LE(input.erase(0, result.consumed).size(), 4U);
+    }
+    EXPECT_EQ(result.status, ParseStatus::kDropped);
+    EXPECT_EQ(parser.dropped_name(), arrived >= 13 ? "SET" : "");
+    EXPECT_EQ(parser.next(input += "PING\r\n", args).status, ParseStatus::kDropped);
+    parser.end_drop();
+    EXPECT_EQ(parser.next(input, args).consumed, input.size());
+    EXPECT_THAT(args, ElementsAre("PING"));
+  }
+}
+
 TEST(RequestParser, ReadsMultibulkRequests) {
   expect_cases({
       {"*1\r\n$4\r\nPING\r\n", {{"PING"}}},

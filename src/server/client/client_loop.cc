@@ -26,6 +26,7 @@ namespace {
 constexpr int kCommandsEach = 2000;
 // The memory for more arguments than this is freed after their command.
 constexpr size_t kArgumentsKept = 1 << 16;
+constexpr size_t kLargeInputBytes = 1 << 20;
 
 constexpr std::chrono::milliseconds kHousekeepingPeriod{100};
 // Each session is looked after once in this many periods: to look at ten thousand takes
@@ -196,6 +197,7 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
     } else {
       write_commands_.done(*session, target, reply);
     }
+    memory_.note_write_reply(*session, reply.bytes.size());
     session->waited_until = now();
     output_limits_.check(*session);
     if (session->writes_in_flight > 0) return;
@@ -248,6 +250,7 @@ void ClientLoop::handle(DeferredReply& message) {
     transaction_replies_.deferred_done(*session, message.reply);
   } else if (!session->deferred_silent) {
     session->connection->out().append(message.reply);
+    memory_.note_write_reply(*session, message.reply.size());
     answers_.measure_deferred_reply(*session, message.reply.size());
   }
   // The command may have written, as BLMOVE does, and invalidations wait for its reply.
@@ -353,7 +356,8 @@ size_t ClientLoop::on_input(Session& session, std::string_view input) {
   memory_.count_queued(
       session, session.transaction.bytes + session.watched.bytes() + session.parser.held_bytes());
   if (args_.capacity() > kArgumentsKept) args_ = std::vector<std::string_view>();
-  memory_.check();
+  // Consumed input still counts here, besides what became of it. The end of the turn checks too.
+  if (consumed < kLargeInputBytes) memory_.check();
   if (session.input_ended && !session.owes_reply() && !session.resting) {
     session.close_when_flushed();
   }
@@ -408,9 +412,16 @@ size_t ClientLoop::run_commands(Session& session, std::string_view input) {
     resp::ParseResult parsed = session.parser.next(rest, args_);
     if (parsed.status == resp::ParseStatus::kIncomplete) {
       consume(parsed.consumed);
+      if (memory_.drop_if_hopeless(session)) continue;
       size_t wanted = session.parser.wanted();
       if (wanted > 1) session.connection->want_input(rest.size() - parsed.consumed + wanted);
       break;
+    }
+    if (parsed.status == resp::ParseStatus::kDropped) {
+      consume(parsed.consumed);
+      if (dispatcher_.refuse_dropped(session) == Verdict::kWait) break;
+      session.parser.end_drop();
+      continue;
     }
     if (parsed.status == resp::ParseStatus::kError) {
       if (session.writes_in_flight > 0) break;

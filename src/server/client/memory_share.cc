@@ -1,5 +1,6 @@
 #include "server/client/memory_share.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -13,9 +14,18 @@ namespace kvorum::server {
 
 namespace {
 
+// A shorter request may be the EXEC that ends a dropped transaction.
+constexpr size_t kDroppedBytesMin = 1024;
+
 Holder::Kind kind_of(const Session& session) {
   if (must_authenticate(session) || session.port->always_stranger) return Holder::Kind::kStranger;
   return session.no_evict ? Holder::Kind::kProtected : Holder::Kind::kClient;
+}
+
+// Whether the session's input reaches its parser now.
+bool parses_input(const Session& session) {
+  return !session.deferred && !session.closing && !session.resting &&
+         session.awaited_report == Session::Report::kNone;
 }
 
 }  // namespace
@@ -25,15 +35,62 @@ void MemoryShare::count_queued(Session& session, size_t queued) {
 }
 
 void MemoryShare::check() {
-  const size_t held = loop_.events.connections().held_bytes() + queued_bytes_;
+  size_t held = loop_.events.connections().held_bytes() + queued_bytes_;
+  if (exempt_bytes_ > 0) {
+    const Session* session = loop_.sessions.find(exempt_);
+    const size_t unsent = session != nullptr ? session->connection->output_bytes() : 0;
+    exempt_bytes_ = std::min(exempt_bytes_, unsent);
+    held -= std::min(held, exempt_bytes_);
+  }
   loop_.node.client_memory.report(*this, held, pending_bytes_max_of(loop_.config()));
+}
+
+void MemoryShare::exempt(const Session& session, size_t bytes) {
+  if (bytes <= reply_bytes_max(loop_.config())) return;
+  exempt_ = session.reference();
+  exempt_bytes_ = bytes;
+}
+
+bool MemoryShare::drop_if_hopeless(Session& session) {
+  const size_t bytes = session.parser.announced_bytes();
+  if (bytes == 0 || bytes <= pending_bytes_max_of(loop_.config())) return false;
+  session.parser.drop();
+  return true;
+}
+
+// False if that would not free most of the session's memory.
+bool MemoryShare::drop_request(Session& session) {
+  net::Connection& connection = *session.connection;
+  const bool arriving =
+      session.parser.announced_bytes() >= kDroppedBytesMin && parses_input(session);
+  const size_t input = arriving ? connection.input_bytes() + session.parser.held_bytes() : 0;
+  QueuedTransaction& transaction = session.transaction;
+  const size_t held = connection.held_bytes() + session.queued_counted;
+  if (input + transaction.bytes <= held / 2) return false;
+  if (transaction.open) {
+    transaction = {};
+    transaction.open = transaction.broken = transaction.dropped = true;
+  }
+  if (arriving) {
+    session.parser.drop();
+    connection.process_again();
+  }
+  count_queued(session, session.watched.bytes());
+  log_warning(
+      "client {} {} loses its request: it has {} bytes pending, and all clients together more "
+      "than server.max_pending_bytes",
+      session.id, session.address, held);
+  return true;
 }
 
 std::vector<Holder> MemoryShare::holders() const {
   std::vector<Holder> holders;
   loop_.sessions.for_each([&](const Session& session) {
     const net::Connection& connection = *session.connection;
-    const size_t bytes = connection.held_bytes() + session.queued_counted;
+    size_t bytes = connection.held_bytes() + session.queued_counted;
+    // This input is about to be consumed.
+    if (session.parser.drops() && parses_input(session)) bytes -= connection.input_bytes();
+    if (session.id == exempt_.session_id) bytes -= std::min(bytes, exempt_bytes_);
     if (bytes == 0 || connection.closed()) return;
     holders.push_back({session.id, session.slot, kind_of(session), bytes});
   });
@@ -47,6 +104,10 @@ void MemoryShare::post(std::function<void()> task) {
 void MemoryShare::close(const Holder& holder) {
   Session* session = loop_.sessions.find(holder.slot, holder.session_id);
   if (session == nullptr || session->connection->closed()) return;
+  if (holder.kind != Holder::Kind::kStranger && drop_request(*session)) return;
+  // Another thread has chosen it, and it has since got rid of its request.
+  const size_t held = session->connection->held_bytes() + session->queued_counted;
+  if (held < holder.bytes / 2) return;
   note_closed(fmt::format("client {} {}", session->id, session->address), holder.bytes);
   session->close_now();
 }

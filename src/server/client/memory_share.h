@@ -1,5 +1,7 @@
 // MemoryShare: one client loop's part in server.max_pending_bytes. Reports to ClientMemory what the
-// loop's clients have pending, and closes those that it chooses. Used by the loop's thread only.
+// loop's clients have pending, and relieves those that it chooses. A client whose memory is mostly
+// a request loses that request and gets an error; others are closed. Used by the loop's thread
+// only.
 #pragma once
 
 #include <cstddef>
@@ -18,16 +20,30 @@ class MemoryShare final : private ClientMemory::Share {
   void count_queued(Session& session, size_t queued);
   // Reports the share if it has changed much, and relieves the memory if there is too much.
   void check();
+  // The session's request is incomplete. Drops it, and returns true, if it can never fit.
+  bool drop_if_hopeless(Session& session);
+  // The session has just got the reply to a write, which may be all that is left of a value. The
+  // loop's latest reply that is longer than a read's does not count, so that it arrives.
+  void note_write_reply(const Session& session, size_t bytes) {
+    if (bytes >= kExemptBytesMin) [[unlikely]]
+      exempt(session, bytes);
+  }
   // Logs and counts that a client of any port was closed for its memory.
   void note_closed(std::string_view client, size_t bytes);
 
  private:
+  static constexpr size_t kExemptBytesMin = 1 << 20;
+
   void post(std::function<void()> task) override;
   std::vector<Holder> holders() const override;
   void close(const Holder& holder) override;
+  bool drop_request(Session& session);
+  void exempt(const Session& session, size_t bytes);
 
   LoopContext& loop_;
   size_t queued_bytes_ = 0;  // by MULTI
+  SessionReference exempt_;
+  size_t exempt_bytes_ = 0;  // what is unsent of its reply
 };
 
 }  // namespace kvorum::server

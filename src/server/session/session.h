@@ -53,7 +53,8 @@ struct HandledByTransaction {
 // MULTI … EXEC.
 struct QueuedTransaction {
   bool open = false;
-  bool broken = false;  // a command was refused when it was queued, so EXEC aborts
+  bool broken = false;   // a command was refused when it was queued, so EXEC aborts
+  bool dropped = false;  // it took too much memory (MemoryShare), so it is broken and keeps nothing
   bool logs_in = false;
   std::vector<QueuedCommand> commands;
   // Selected within the transaction, which comes into effect when it runs.

@@ -15,6 +15,7 @@
 #include "server/client/hello.h"
 #include "server/client/text.h"
 #include "server/client/transaction_reads.h"
+#include "server/client_memory.h"
 #include "server/session/authentication.h"
 #include "server/watch/watch_channel.h"
 
@@ -149,6 +150,12 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   Verdict verdict = route(session, call);
   if (verdict == Verdict::kDone) after_command(session, call);
   return verdict;
+}
+
+Verdict Dispatcher::refuse_dropped(Session& session) {
+  const Call call{node_.table.find_name(session.parser.dropped_name()), {}};
+  session.watch_refused |= call.spec == watch_;
+  return answers_.refuse_in_turn(session, call, kRequestDropped);
 }
 
 // Checks

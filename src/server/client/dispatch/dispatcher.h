@@ -23,6 +23,8 @@ class Dispatcher {
 
   // Runs the command at the current position of Session::input.
   Verdict run(Session& session, command::Args args);
+  // Answers the request that the parser has dropped (MemoryShare).
+  Verdict refuse_dropped(Session& session);
 
  private:
   // Why the session's current state forbids the command; empty if it may run.

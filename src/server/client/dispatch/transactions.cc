@@ -96,6 +96,7 @@ std::string Transactions::watch_refusal(const Session& session, command::Args ke
       return command::key_too_long(limits());
     if (!session.watched.contains(key)) bytes += WatchedKeys::bytes_of(key);
   }
+  if (bytes > pending_bytes_max_of(context_.config())) return std::string(kRequestDropped);
   if (bytes <= context_.config().server.max_command_bytes) return {};
   return "ERR the watched keys are larger than server.max_command_bytes";
 }
@@ -111,6 +112,8 @@ void Transactions::queue(Session& session, const Call& call, bool logs_in) {
 // Returns why the command cannot be queued; empty if it was.
 std::string Transactions::add_to_queue(Session& session, const Call& call, bool logs_in) {
   QueuedTransaction& transaction = session.transaction;
+  // EXEC has the error. One for each command could exceed the limit again.
+  if (transaction.dropped) return {};
   std::string excess;
   if (resp::ReplyWriter error(excess, resp::Protocol::kResp2);
       !command::within_limits(*call.spec, call.args, limits(), error)) {
@@ -186,6 +189,9 @@ std::string Transactions::send_refusal(const Session& session) const {
 void Transactions::execute(ClientContext& client) {
   Session& session = client.session();
   if (!session.transaction.open) return client.reply().error("ERR EXEC without MULTI");
+  if (session.transaction.dropped) {
+    return client.reply().error(abort_transaction(session, kRequestDropped));
+  }
   if (will_abort(session)) {
     session.end_transaction();
     return client.reply().error("EXECABORT Transaction discarded because of previous errors.");
