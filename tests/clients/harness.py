@@ -290,8 +290,11 @@ class Server:
     def client(self):
         return Client(self.port)
 
+    def whole_log(self):
+        return (self.folder / "output").read_text(errors="replace")
+
     def log(self):
-        return (self.folder / "output").read_text(errors="replace")[-4000:]
+        return self.whole_log()[-4000:]
 
     def show_log(self):
         print(f"--- log of the server\n{self.log()}--- end of the log", flush=True)

@@ -38,7 +38,7 @@ def own_values(node):
 
 
 def wait_logged(node, words):
-    harness.wait_until(lambda: words in node.log(), f"node {node.name} says: {words}", 60)
+    harness.wait_until(lambda: words in node.whole_log(), f"node {node.name} says: {words}", 60)
 
 
 def wait_serves(node):
@@ -144,7 +144,7 @@ class Damage(unittest.TestCase):
             for node in cluster.nodes:
                 wait_logged(node, "is damaged")
             harness.wait_until(
-                lambda: any(each.log().count("It is rebuilt as") >= 9 for each in cluster.nodes),
+                lambda: any(each.whole_log().count("rebuilt as") >= 9 for each in cluster.nodes),
                 "more scrubs",
             )
             self.assertTrue(any(own_values(node) == VALUES for node in cluster.nodes))

@@ -89,14 +89,14 @@ class DiskFaults(unittest.TestCase):
         self.assertEqual(self.cluster.undisturbed(attempt), [])
 
     def test_a_leader_with_a_slow_disk_hands_over_without_a_refusal(self):
-        said = len(self.leader.log())
+        said = len(self.leader.whole_log())
         with Load(self.cluster) as load:
             self.leader.disk.slow(LEADER_SYNC_SECONDS)
             self.cluster.wait_leader(other_than=self.leader)
             self.leader.disk.well()
             load.go_on()
         self.assertEqual(load.refusals(), [])
-        self.assertIn("much longer than the others': handing over", self.leader.log()[said:])
+        self.assertIn("much longer than the others': handing over", self.leader.whole_log()[said:])
 
     def test_a_committed_write_is_answered_although_the_disk_hangs_on_the_next(self):
         others = [each for each in self.cluster.nodes if each is not self.leader]
@@ -165,9 +165,9 @@ class DiskFaults(unittest.TestCase):
         self.leader.disk.well()
         self.assertEqual(self.leader.call("SET", "hang", "z"), "OK")
         for words in ("the disk stalls", "stalls: handing over", "is the leader in term"):
-            self.assertIn(words, self.leader.log())
+            self.assertIn(words, self.leader.whole_log())
         for words in ("was elected leader", "the cluster has changed"):
-            self.assertIn(words, "".join(each.log() for each in others))
+            self.assertIn(words, "".join(each.whole_log() for each in others))
 
     def test_clients_of_the_others_go_on_while_a_disk_hangs(self):
         for node in (self.leader, self.cluster.follower()):

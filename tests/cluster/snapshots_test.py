@@ -85,7 +85,7 @@ class WritesDuringASlowSnapshot(unittest.TestCase):
             self.assertLess((leader.folder / "data/store/keys.wt").stat().st_size, 16 << 20)
             cluster.heal()
             self.assertEqual(cluster.differences(), [])
-            self.assertEqual(leader.log().count("needs a snapshot"), 1)
+            self.assertEqual(leader.whole_log().count("needs a snapshot"), 1)
             harness.wait_until(
                 lambda: len(list(leader.folder.glob("data/wal/*"))) < 5, "the log is shortened"
             )

@@ -22,7 +22,7 @@ class HalfCommands(unittest.TestCase):
                         start(stack.enter_context(server.client()))
 
                 def dropped():
-                    return (server.folder / "output").read_text().count("loses its request")
+                    return server.whole_log().count("loses its request")
 
                 harness.wait_until(lambda: dropped() > CLIENTS // 2, "most requests are dropped")
                 self.assertIn("server.max_pending_bytes", server.log())
