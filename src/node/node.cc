@@ -134,17 +134,26 @@ Node::~Node() = default;
 
 Status Node::open_storage() {
   disk_.begin();
-  const auto disk_full = [this] {
+  opens_storage_ = true;
+  const bool listens = !listeners_.empty();
+  const auto disk_full = [this, opener = std::this_thread::get_id()] {
+    // Nobody would answer clients, so they should try another node.
+    if (std::this_thread::get_id() == opener && opens_storage_) listeners_.clear();
     disk_.wait_for_room();
     return true;
   };
   const auto damaged = [this](std::string_view what) {
     static_cast<void>(note_damage(folder_, what));
   };
-  Result<StoredState> stored = open_stored_state(
-      folder_, config_,
-      {disk_full, &state_.disk_tight, {damaged, &state_.store_steps}, rebuilds()});
+  Result<StoredState> stored = open_stored_state(folder_, config_,
+                                                 {disk_full,
+                                                  &state_.disk_tight,
+                                                  &state_.additions_stop,
+                                                  {damaged, &state_.store_steps},
+                                                  rebuilds()});
+  opens_storage_ = false;
   if (!stored) return tl::unexpected(stored.error());
+  if (Status s = listens && listeners_.empty() ? open_listeners() : ok(); !s) return s;
   files_ = std::move(stored->files);
   store_ = std::move(stored->store);
   wal_ = std::move(stored->wal);

@@ -117,6 +117,7 @@ class Node {
   const Config config_;  // as it was at the start
   RuntimeSettings settings_;
   DataFolder folder_;
+  bool opens_storage_ = false;
   bool damaged_ = false;  // at the start, so that the store has to be rebuilt
   Certificates certificates_;
   SystemClock clock_;

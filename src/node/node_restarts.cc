@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logger.h"
+#include "config/log_memory.h"
 #include "node/folder/damage_note.h"
 #include "node/node.h"
 #include "storage/store/store_swap.h"
@@ -16,6 +17,7 @@ void Node::begin_again(Again why) {
 
 void Node::begin_rebuild(raft::Index applied) {
   state_.rebuild_from.store(std::max<uint64_t>(1, applied.value()));
+  state_.rebuild_log_bytes.store(log_memory_of(config_).replayed_bytes);
   state_.scrub.damaged.store(damaged_);
   log_error(
       "this node's data {}, so it serves no clients until the leader has sent it the cluster's. "

@@ -145,16 +145,18 @@ void Applier::apply(std::vector<CommittedEntry>& entries) {
 }
 
 // A wrong state must not be changed any further. After a snapshot has replaced it, these entries
-// are executed from the log.
+// are executed from the log. Once they are no longer reported, the core soon takes no more.
 void Applier::skip(std::vector<CommittedEntry>& entries) {
-  if (!entries.empty()) raft_->post(RaftStage::Applied{entries.back().entry->id, {}, {}});
+  if (!entries.empty() && state_.wal_appended_bytes.load() < state_.rebuild_log_bytes.load()) {
+    raft_->post(RaftStage::Applied{entries.back().entry->id, {}, {}});
+  }
   entries.clear();
 }
 
 // If this member does not take part, it is asked again. Nobody waits for more than one check at a
 // time, but a member that catches up finds many, and each would hold a session of the store.
 void Applier::begin_check(const raft::Entry& entry) {
-  if (snapshotter_->busy() || checks_.load() > 0) return;
+  if (snapshotter_->busy() || checks_.load() > 0 || state_.scrub.damaged.load()) return;
   const command::BatchCheck check = *command::check_of(entry.data);
   std::unique_ptr<storage::Reader> reader = store_.new_long_reader();
   storage::View& view = reader->begin();

@@ -59,6 +59,8 @@ struct NodeState {
   // Set by the node at its start. If it is not 0, this node's state is damaged or wrong. It
   // serves no clients until a snapshot that reaches this index has replaced that state.
   std::atomic<uint64_t> rebuild_from{0};
+  // About so much is logged meanwhile. The next start has to hold all of it in memory.
+  std::atomic<uint64_t> rebuild_log_bytes{std::numeric_limits<uint64_t>::max()};
   // The id of a node that is joining; otherwise 0. Until the applied configuration lists it, its
   // keys and users are not the cluster's. Set by the node at its start, and cleared by the applier.
   std::atomic<uint64_t> joining_id{0};
@@ -126,6 +128,8 @@ struct NodeState {
   // Written by DiskWatch: the disk has less room than DiskMargin asks for.
   std::atomic<bool> disk_low{false};
   bool refuses_writes() const { return disk_low.load() || log_blocked.load(); }
+  // Written by the raft stage: no leader with room goes on accepting data without this node.
+  std::atomic<bool> additions_stop{false};
   // Written by DiskMargin: the pages that a burst of small commands changes could fill the disk.
   std::atomic<bool> disk_tight{false};
   bool short_of_disk() const { return disk_tight.load() || disk_low.load(); }

@@ -173,7 +173,11 @@ void RaftStage::handle(Linked& message) {
 void RaftStage::handle(Change& message) {
   const auto patience = is_question(message.request) ? kQuestionTimeout : options_.change_timeout;
   if (std::holds_alternative<CompareStates>(message.request)) {
-    message.done = store_checks_.begin(ticks_.after(patience), std::move(message.done));
+    auto compare = [this, patience, done = std::move(message.done)](bool intact, std::string why) {
+      if (!intact) return done(false, std::move(why));
+      administration_.begin(CompareStates{}, true, ticks_.after(patience), done);
+    };
+    return store_checks_.begin(ticks_.after(patience), std::move(compare));
   }
   administration_.begin(std::move(message.request), true, ticks_.after(patience),
                         std::move(message.done));
@@ -306,6 +310,7 @@ void RaftStage::handle(Tick&) {
   reads_.tick();
   upkeep_.propose();
   disk_handover_.advance(clock_.monotonic());
+  state_.additions_stop.store(disk_handover_.additions_stop(), std::memory_order_relaxed);
   administration_.measured_disk({state_.disk_used_bytes.load(), state_.disk_free_bytes.load()},
                                 ticks_.now());
   writes_.tick();

@@ -52,10 +52,11 @@ bool Scrubber::drain() {
   inbox_.clear();
   if (is_requested()) {
     const uint64_t request = state_.scrub.requested.load();
+    const auto may_read = [this, used = state_.disk_used_bytes.load()](uint64_t) {
+      return !stopping_.load() && !state_.exhausts_disk(used);
+    };
     // The kernel's cache may still have a page that is damaged on the disk.
-    const storage::ScrubResult result =
-        store_.scrub({.bypasses_cache = state_.scrub.damaged.load(),
-                      .may_read = [this](uint64_t) { return !stopping_.load(); }});
+    const storage::ScrubResult result = store_.scrub({state_.scrub.damaged.load(), may_read});
     report(result);
     state_.scrub.inconclusive.store(result.verdict == ScrubVerdict::kUnknown);
     state_.scrub.answered.store(request);

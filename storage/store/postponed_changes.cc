@@ -20,12 +20,12 @@ constexpr uint64_t kPageFillingBytes = 4 << 10;
 // Measures the pages that the engine has changed, apart from the rows that were put into them.
 class RewrittenPages {
  public:
-  RewrittenPages(WtConnection& connection, uint64_t free_bytes)
-      : session_(connection), bytes_max_(std::max<uint64_t>(free_bytes / 4, 2 << 20)) {
-    restart();
+  RewrittenPages(WtConnection& connection, uint64_t free_bytes) : session_(connection) {
+    restart(free_bytes);
   }
 
-  void restart() {
+  void restart(uint64_t free_bytes) {
+    bytes_max_ = std::max<uint64_t>(free_bytes / 4, 2 << 20);
     WtWalk statistics(session_, "statistics:");
     excused_ = statistic_of(statistics.get(), WT_STAT_CONN_BLOCK_BYTE_WRITE);
     rows_unmeasured_ = 0;
@@ -49,7 +49,7 @@ class RewrittenPages {
 
  private:
   WtSession session_;
-  const uint64_t bytes_max_;
+  uint64_t bytes_max_ = 0;
   uint64_t excused_ = 0;
   uint64_t rows_unmeasured_ = 0;
 };
@@ -135,11 +135,11 @@ class PostponedSteps {
 
 class SparingWriter final : public BackingWriter {
  public:
-  SparingWriter(StoreEngine& engine, uint64_t free_bytes)
+  SparingWriter(StoreEngine& engine, const FreeBytes& free_bytes)
       : engine_(engine),
         free_bytes_(free_bytes),
         direct_(new_wt_writer(engine)),
-        pages_(engine.connection(), free_bytes) {}
+        pages_(engine.connection(), free_bytes()) {}
 
   void begin(const AppliedState& state) override { direct_->begin(state); }
   void erase_all() override { direct_->erase_all(); }
@@ -180,7 +180,7 @@ class SparingWriter final : public BackingWriter {
   }
 
   StoreEngine& engine_;
-  const uint64_t free_bytes_;
+  const FreeBytes free_bytes_;
   const std::unique_ptr<BackingWriter> direct_;
   RewrittenPages pages_;
   bool postpones_ = false;
@@ -190,7 +190,8 @@ class SparingWriter final : public BackingWriter {
 
 }  // namespace
 
-std::unique_ptr<BackingWriter> new_sparing_writer(StoreEngine& engine, uint64_t free_bytes) {
+std::unique_ptr<BackingWriter> new_sparing_writer(StoreEngine& engine,
+                                                  const FreeBytes& free_bytes) {
   return std::make_unique<SparingWriter>(engine, free_bytes);
 }
 
@@ -198,9 +199,10 @@ bool has_postponed_changes(WtConnection& connection) {
   return (PostponedSteps(connection).format() & kFormatPostponed) != 0;
 }
 
-void write_postponed_changes(StoreEngine& engine, const AppliedState& state, uint64_t free_bytes) {
+void write_postponed_changes(StoreEngine& engine, const AppliedState& state,
+                             const FreeBytes& free_bytes) {
   PostponedSteps steps(engine.connection());
-  RewrittenPages pages(engine.connection(), free_bytes);
+  RewrittenPages pages(engine.connection(), free_bytes());
   const std::unique_ptr<BackingWriter> writer = new_wt_writer(engine);
   writer->begin(state);
   std::vector<BackingChange> rows;
@@ -214,7 +216,7 @@ void write_postponed_changes(StoreEngine& engine, const AppliedState& state, uin
     steps.remove_current();
     if (!pages.are_too_many_after(rows.size())) continue;
     steps.checkpoint();
-    pages.restart();
+    pages.restart(free_bytes());
   }
   steps.set_format(steps.format() & ~kFormatPostponed);
   steps.checkpoint();

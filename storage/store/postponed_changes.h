@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 #include "base/function_ref.h"
@@ -15,14 +16,17 @@
 
 namespace kvorum::storage {
 
+using FreeBytes = std::function<uint64_t()>;
+
 // Like new_wt_writer(), but it rewrites at most a part of `free_bytes` between two checkpoints.
 // When it has finished, the last checkpoint has no postponed changes.
-std::unique_ptr<BackingWriter> new_sparing_writer(StoreEngine& engine, uint64_t free_bytes);
+std::unique_ptr<BackingWriter> new_sparing_writer(StoreEngine& engine, const FreeBytes& free_bytes);
 
 // Whether a crash has interrupted such a write-back.
 bool has_postponed_changes(WtConnection& connection);
 // Completes it. `state` is that of the store.
-void write_postponed_changes(StoreEngine& engine, const AppliedState& state, uint64_t free_bytes);
+void write_postponed_changes(StoreEngine& engine, const AppliedState& state,
+                             const FreeBytes& free_bytes);
 // In the order in which they have to be made.
 void for_each_postponed_change(WtConnection& connection,
                                const FunctionRef<void(const RowChange&)>& visit);

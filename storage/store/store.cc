@@ -66,7 +66,7 @@ class WtStore final : public Store {
         set_(working_set_options(), state),
         written_(state) {
     if (has_postponed_changes(engine_.connection())) {
-      write_postponed_changes(engine_, state, free_store_bytes(folder_));
+      write_postponed_changes(engine_, state, free_bytes_);
     }
     fit_cache(folder_bytes(folder_));
     thread_.start("write-back", [this] { return maintain(); });
@@ -99,8 +99,8 @@ class WtStore final : public Store {
   WorkingSetOptions working_set_options();
   bool maintain();
   bool is_held() const { return copies_.load() + scrubs_.load() > 0; }
-  Result<std::unique_ptr<StoreBackup>> hold_checkpoint(std::atomic<int>& holders);
   // The caller must hold `disk_` for the following.
+  Result<std::unique_ptr<StoreBackup>> hold_checkpoint(std::atomic<int>& holders);
   Status write_back_now();
   Result<AppliedState> checkpoint_now();
   Status checkpoint_engine();
@@ -111,6 +111,7 @@ class WtStore final : public Store {
 
   const StoreOptions options_;
   const std::string& folder_ = options_.folder;
+  const FreeBytes free_bytes_ = [this] { return free_store_bytes(folder_); };
   // Serializes write-backs, replacements, the start of backups, and everything that makes the
   // engine take a checkpoint. So no checkpoint contains half of a write-back.
   std::mutex disk_;
@@ -176,12 +177,11 @@ Status WtStore::write_back_now() {
   while (!written) {
     const Unwritten judged = set_.unwritten();
     Status fits = room_.check_for(judged);
-    set_.suspend_pauses(!fits);
+    set_.suspend_pauses(!fits && (options_.additions_stop == nullptr || *options_.additions_stop));
     if (!fits) return fits;
     // If a large transaction commits meanwhile, the room is judged again.
-    const uint64_t free = free_store_bytes(folder_);
-    written = set_.write_back(*new_sparing_writer(engine_, free),
-                              judged.put_bytes() + std::max<uint64_t>(free / 16, 1 << 20));
+    written = set_.write_back(*new_sparing_writer(engine_, free_bytes_),
+                              judged.put_bytes() + std::max<uint64_t>(free_bytes_() / 16, 1 << 20));
   }
   written_ = std::move(*written);
   thread_.note_write_back();
@@ -247,7 +247,6 @@ bool WtStore::compact(std::chrono::seconds time_max) {
 }
 
 Result<std::unique_ptr<StoreBackup>> WtStore::hold_checkpoint(std::atomic<int>& holders) {
-  const std::lock_guard alone(disk_);
   const bool by_others = is_held();
   auto held = StoreBackup::open(engine_.connection(), options_, holders);
   if (held && by_others && (*held)->checkpoints() > kHeldCheckpointsMax) {
@@ -257,11 +256,17 @@ Result<std::unique_ptr<StoreBackup>> WtStore::hold_checkpoint(std::atomic<int>& 
 }
 
 Result<std::unique_ptr<BackupSource>> WtStore::open_backup() {
-  return hold_checkpoint(copies_);
+  const std::lock_guard alone(disk_);
+  auto held = hold_checkpoint(copies_);
+  const Status read = held ? (*held)->read_state(engine_.connection()) : ok();
+  if (!read) return tl::unexpected(read.error());
+  return held;
 }
 
 ScrubResult WtStore::scrub(const ScrubOptions& options) {
-  const auto held = hold_checkpoint(scrubs_);
+  std::unique_lock alone(disk_);
+  auto held = hold_checkpoint(scrubs_);
+  alone.unlock();
   const auto may_read = [&](uint64_t bytes) {
     return !scrub_must_end_.load() && (!options.may_read || options.may_read(bytes));
   };
@@ -271,6 +276,12 @@ ScrubResult WtStore::scrub(const ScrubOptions& options) {
   if (result.verdict != ScrubResult::Verdict::kUnknown) {
     damaged_.store(result.verdict == ScrubResult::Verdict::kDamaged);
   }
+  if (result.verdict != ScrubResult::Verdict::kDamaged) return result;
+  // A rebuild needs the applied state, which the engine's cache probably still has.
+  if (held) held->reset();
+  alone.lock();
+  rewrite_state(engine_.connection());
+  static_cast<void>(checkpoint_engine());
   return result;
 }
 

@@ -358,6 +358,9 @@ struct StoreOptions {
   DiskFull disk_full = {};          // empty: as if it always returned false
   std::string engine_options = {};  // added to WiredTiger's configuration; for tests and tuning
   EngineWatch watch = {};
+  // If the disk has no room for a write-back, transactions only go on beyond the memory budget
+  // while this is true, or null.
+  const std::atomic<bool>* additions_stop = nullptr;
 };
 
 struct StoreStats {

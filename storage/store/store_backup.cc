@@ -37,10 +37,13 @@ Result<std::unique_ptr<StoreBackup>> StoreBackup::open(WtConnection& connection,
     const Status held = backup->hold_checkpoints(connection, file.name);
     if (!held) return tl::unexpected(held.error());
   }
-  auto state = read_checkpointed_state(connection, options.folder);
-  if (!state) return tl::unexpected(state.error());
-  backup->state_ = std::move(*state);
   return backup;
+}
+
+Status StoreBackup::read_state(WtConnection& connection) {
+  return read_checkpointed_state(connection, options_.folder).map([this](AppliedState state) {
+    state_ = std::move(state);
+  });
 }
 
 Status StoreBackup::open_files(WtConnection& connection) {

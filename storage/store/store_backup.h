@@ -22,6 +22,9 @@ class StoreBackup final : public BackupSource {
                                                    const StoreOptions& options,
                                                    std::atomic<int>& holders);
 
+  // For applied_state(), before the next checkpoint. Damage in `meta` makes the engine fail.
+  Status read_state(WtConnection& connection);
+
   const AppliedState& applied_state() override { return state_; }
   const std::vector<File>& files() override { return files_.files(); }
   Result<size_t> read(size_t file, uint64_t offset, std::span<char> into) override {

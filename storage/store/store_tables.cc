@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/damage.h"
 #include "base/feature_level.h"
 #include "storage/store/store_folder.h"
 #include "storage/store/store_format.h"
@@ -184,7 +185,8 @@ Result<AppliedState> read_state(WT_CURSOR* meta, const std::string& folder) {
   };
   AppliedState state;
   if (find(kMetaApplied) != 0 || !decode_applied(value_of(meta), state)) {
-    return fail("the store in {} is damaged: it does not say what was applied", folder);
+    return fail("the store in {} is damaged: it does not say what was applied. {}", folder,
+                kDamageAdvice);
   }
   if (state.configuration_changes == 0) return state;
   const bool found = find(kMetaConfiguration) == 0;
@@ -198,7 +200,8 @@ Result<AppliedState> read_state(WT_CURSOR* meta, const std::string& folder) {
   }
   raft::Configuration configuration;
   if (!found || !raft::decode(value_of(meta), configuration)) {
-    return fail("the store in {} is damaged: it does not say who the members are", folder);
+    return fail("the store in {} is damaged: it does not say who the members are. {}", folder,
+                kDamageAdvice);
   }
   state.configuration = SharedValue(std::move(configuration));
   if (find(kMetaSerialOffset) == 0) state.serial_offset = decode_serial_offset(value_of(meta));
@@ -264,6 +267,19 @@ Result<std::unique_ptr<WtConnection>> open_tables(const StoreOptions& options, P
     return tl::unexpected(ready.error());
   }
   return connection;
+}
+
+void rewrite_state(WtConnection& connection) {
+  WtSession session(connection);
+  WtWalk meta(session, kMetaUri);
+  set_key(meta.get(), kMetaApplied);
+  int code = meta.get()->search(meta.get());
+  if (code == 0) {
+    const std::string state(value_of(meta.get()));
+    set_value(meta.get(), state);
+    code = meta.get()->update(meta.get());
+  }
+  if (!wt_retryable(code)) wt_check(code, "write the applied state again");
 }
 
 Result<AppliedState> read_checkpointed_state(WtConnection& connection, const std::string& folder) {

@@ -30,6 +30,8 @@ void create_elements_table(WtConnection& connection);
 // Nobody else may use the store.
 Status take_checkpoint(WtSession& session, const std::string& folder);
 
+// Has the next checkpoint write the page with the applied state to a new place.
+void rewrite_state(WtConnection& connection);
 // The state in the last checkpoint.
 Result<AppliedState> read_checkpointed_state(WtConnection& connection, const std::string& folder);
 

@@ -320,6 +320,7 @@ int WtFiles::install(WT_CONNECTION* connection) {
 
 int WtFiles::unreadable(WT_SESSION* session, int error, std::string_view operation,
                         const char* path) {
+  were_unreadable_.store(true);
   if (watch_.damaged) watch_.damaged(fmt::format("could not {} {}", operation, path));
   return failed(session, error, operation, path);
 }

@@ -53,6 +53,7 @@ class WtFiles : public WT_FILE_SYSTEM {
   }
   // Whether a full disk was reported to the engine.
   bool were_full() const { return were_full_.load(); }
+  bool were_unreadable() const { return were_unreadable_.load(); }
   // Reports the failure to the engine's log, and returns `error`.
   int failed(WT_SESSION* session, int error, std::string_view operation, const char* path);
   // The same for a read, which is also reported as damage.
@@ -63,6 +64,7 @@ class WtFiles : public WT_FILE_SYSTEM {
   const EngineWatch& watch_;
   WT_EXTENSION_API* engine_ = nullptr;
   std::atomic<bool> were_full_{false};
+  std::atomic<bool> were_unreadable_{false};
 };
 
 }  // namespace kvorum::storage

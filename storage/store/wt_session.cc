@@ -69,6 +69,7 @@ Result<std::unique_ptr<WtConnection>> WtConnection::open(const std::string& fold
 Error WtConnection::opening_failed(int code, const std::string& folder) {
   // After a full disk, the engine reports its consequences with other codes.
   if (files_.were_full()) code = ENOSPC;
+  if (code == EIO && files_.were_unreadable()) code = WT_ERROR;
   std::string reason = events_.take_first_error();
   if (reason.empty()) reason = wt_error(code);
   switch (code) {

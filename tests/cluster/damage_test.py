@@ -4,9 +4,11 @@ own id. A copy that nobody can replace stays where it is."""
 
 import os
 import random
+import re
 import unittest
 
 from nodes import STEADY, Cluster, harness
+from transfers import fill
 
 OPTIONS = [*STEADY, "--raft.max-tail-bytes", "64KiB", "--raft.check-interval-s", "0"]
 VALUES = {f"key:{number}.": random.Random(number).randbytes(1000) for number in range(600)}
@@ -74,7 +76,10 @@ class Damage(unittest.TestCase):
     def test_raft_check_names_the_member(self):
         with self.cluster() as cluster:
             node = cluster.follower()
+            node.stop()
             flip(node)
+            node.start()  # so the page is not in memory
+            cluster.wait_caught_up()
             with self.assertRaisesRegex(harness.ReplyError, f"node {node.id} is damaged"):
                 cluster.wait_leader().call("RAFT", "CHECK")
             self.wait_rebuilt(cluster, node)
@@ -134,6 +139,29 @@ class Damage(unittest.TestCase):
             self.assertIsNone(own_values(node.restart()))
             node.process.wait(30)
             self.assertEqual(node.start().call("GET", "key:599."), VALUES["key:599."])
+
+    def test_a_damaged_applied_state_is_written_again(self):
+        with self.cluster(1) as cluster:
+            node = cluster.nodes[0]
+            flip(node, "meta.wt", b"onfiguration")
+            self.assertRaisesRegex(harness.ReplyError, "is damaged", node.call, "RAFT", "CHECK")
+            wait_serves(node.restart())
+
+    def test_a_slow_rebuild_under_writes_leaves_a_short_replay(self):
+        options = [*OPTIONS, "--storage.cache-bytes", "32MiB", "--watch.history.max-bytes", "0"]
+        options += ["--raft.snapshot-bytes-per-second", "2MiB"]
+        with Cluster(3, options, proxied=False) as cluster:
+            node, client = cluster.follower(), self.enterContext(cluster.wait_leader().client())
+            fill(client, "key")
+            node.stop()
+            (node.folder / "data/damaged").touch()
+            node.launch()
+            wait_logged(node, "serves no clients")
+            for _ in range(25):
+                fill(client, "key")
+            cluster.wait_equal()
+            replays = re.findall(r"(\d+) entries to replay", node.whole_log())
+            self.assertLess(max(map(int, replays)), 400)
 
     def test_if_all_are_damaged_one_goes_on(self):
         with self.cluster() as cluster:

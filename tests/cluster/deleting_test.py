@@ -4,11 +4,12 @@ continue without an operator. Runs in a mount namespace of its own, with a small
 
 import contextlib
 import os
+import re
 import time
 import unittest
 
 from disk_full_test import ARGUMENTS, SmallDisk, run_with_own_mounts
-from nodes import Cluster, Node, harness
+from nodes import STEADY, Cluster, Node, harness
 
 NO_HISTORY = ["--watch.history.max-bytes", "0"]
 UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end"
@@ -141,17 +142,38 @@ class Deleting(unittest.TestCase):
             self.assertEqual(node.call("FLUSHALL"), "OK")
             wait_writable(node)
 
-    def test_a_write_that_is_larger_than_the_disk_can_be_removed(self):
-        with small_cluster(1, *NO_HISTORY) as cluster:
-            node = cluster.nodes[0]
-            node.call("HSET", "hash", *(word for i in range(200) for word in (i, VALUE)))
-            node.call("EVAL", "for i = 1, 50 do redis.call('COPY', 'hash', i) end", 0)
-            self.assertRaisesRegex(harness.ReplyError, "no checkpoint", node.call, "SAVE")
-            self.assertEqual(node.restart().call("HLEN", 50), 200)
-            self.assertEqual(node.call("DEL", *range(2, 51)), 49)
-            wait_writable(node)
-            self.assertEqual(node.call("SAVE"), "OK")
-            self.assertEqual(node.restart().call("HLEN", 1), 200)
+    def test_a_write_that_is_larger_than_the_disks_can_be_removed(self):
+        for size in (1, 3):
+            with small_cluster(size, *NO_HISTORY) as cluster:
+                node = cluster.nodes[0]
+                node.call("HSET", "hash", *(word for i in range(200) for word in (i, VALUE)))
+                node.call("EVAL", "for i = 1, 50 do redis.call('COPY', 'hash', i) end", 0)
+                self.assertRaisesRegex(harness.ReplyError, "no checkpoint", node.call, "SAVE")
+                for each in cluster.nodes:
+                    each.kill()
+                cluster.restart_dead()
+                cluster.wait_caught_up()
+                self.assertEqual(node.call("DEL", *range(2, 51)), 49)
+                for each in cluster.nodes:
+                    wait_writable(each)
+                    self.assertEqual(each.call("SAVE"), "OK")
+                    self.assertEqual(each.call("HLEN", 1), 200)
+
+    def test_a_follower_without_room_falls_behind_instead_of_filling_its_memory(self):
+        options = [*ARGUMENTS, *NO_HISTORY, *STEADY]
+        with SmallDisk() as disk, Cluster(1, options, proxied=False) as cluster:
+            leader = cluster.nodes[0]
+            cluster.nodes.append(Node(2, disk, leader, options, False, False, False))
+            follower = cluster.nodes[1].start()
+            cluster.wait_members(2, learners=1)
+            leader.call("HSET", "hash", *(word for i in range(200) for word in (i, VALUE)))
+            for number in range(120):
+                leader.call("COPY", "hash", number)
+            harness.wait_until(lambda: "is full" in follower.whole_log(), "its disk is full")
+            with self.assertRaisesRegex(harness.ReplyError, "^(TRYAGAIN|CLUSTERDOWN)"):
+                follower.call("EXISTS", 119)
+            used = re.search(rb"store_cache_dirty_bytes:(\d+)", follower.call("INFO", "memory"))
+            self.assertLess(int(used[1]), 64 << 20)
 
     def test_the_history_gives_way_if_it_is_what_fills_the_disk(self):
         with small_cluster(1, "--watch.history.max-bytes", "1GiB") as cluster:

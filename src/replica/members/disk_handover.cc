@@ -13,10 +13,13 @@ constexpr std::string_view kAboutDisk = "disk";
 constexpr std::string_view kAboutSyncs = "disk-sync";
 constexpr std::string_view kFree = "free";
 constexpr std::string_view kFull = "full";
+constexpr std::string_view kRefuses = "refuses";
 // A note may be lost, so it is repeated, and stays valid a little longer than that.
 constexpr std::chrono::seconds kTellRoomEvery{1};
 constexpr std::chrono::seconds kBelievedFor{3};
 constexpr std::chrono::seconds kTryEvery{1};
+// Longer than an election takes, unless the voters wait for their disks.
+constexpr std::chrono::seconds kLeaderlessFor{5};
 
 // A disk is slow if its syncs take this many times as long, and this much more, in so many periods.
 constexpr int kSlowFactor = 4;
@@ -38,6 +41,7 @@ bool DiskHandover::heard(raft::NodeId from, const std::vector<std::string>& note
     return true;
   }
   if (note[0] != kAboutDisk) return false;
+  if (note[1] == kRefuses && from == core_.leader()) leader_refuses_until_ = now + kBelievedFor;
   if (note[1] == kFree) {
     good_[from].reported_at = now;
   } else {
@@ -47,6 +51,7 @@ bool DiskHandover::heard(raft::NodeId from, const std::vector<std::string>& note
 }
 
 void DiskHandover::advance(Monotonic now) {
+  judge_additions(now);
   const bool measured = measure(now);
   std::erase_if(good_,
                 [now](const auto& disk) { return now - disk.second.reported_at > kBelievedFor; });
@@ -55,10 +60,26 @@ void DiskHandover::advance(Monotonic now) {
     if (core_.leader() != raft::kNoNode) tell_leader(now);
   } else if (state_.refuses_writes()) {
     hand_over(now, "the disk of this leader is full", false);
+    if (core_.transfer_target() == raft::kNoNode) tell_followers(now);
   } else if (state_.scrub.damaged.load()) {
     hand_over(now, "the store of this leader is damaged", false);
   } else if (measured && stall_time_.count() > 0) {
     judge_speed(now);
+  }
+}
+
+void DiskHandover::judge_additions(Monotonic now) {
+  if (core_.leader() != raft::kNoNode || leader_seen_at_.count() == 0) leader_seen_at_ = now;
+  additions_stop_ = core_.role() == raft::Role::kLeader || !state_.has_peers.load() ||
+                    now < leader_refuses_until_ || now - leader_seen_at_ >= kLeaderlessFor;
+}
+
+void DiskHandover::tell_followers(Monotonic now) {
+  if (now - told_at_ < kTellRoomEvery) return;
+  told_ = core_.leader();
+  told_at_ = now;
+  for (const raft::NodeId member : raft::others(core_.configuration(), core_.leader())) {
+    tell_(member, {0, {std::string(kAboutDisk), std::string(kRefuses)}});
   }
 }
 
@@ -122,6 +143,8 @@ bool DiskHandover::hand_over(Monotonic now, const std::string& reason, bool to_f
   for (const raft::PeerStatus& peer : status.progress) {
     if (!good_.contains(peer.id) || !peer.recently_active) continue;
     if (!raft::contains(status.configuration.voters, peer.id)) continue;
+    // Writes wait during a handover, and this voter would not catch up in time.
+    if (peer.match.next() < status.first) continue;
     if (to_faster && !is_much_faster(peer.id)) continue;
     if (best == nullptr || peer.match > best->match) best = &peer;
   }

@@ -20,7 +20,7 @@ namespace kvorum::replica {
 
 class DiskHandover {
  public:
-  using Tell = std::function<void(raft::NodeId leader, peer::Request note)>;
+  using Tell = std::function<void(raft::NodeId member, peer::Request note)>;
   DiskHandover(raft::Core& core, const NodeState& state, Tell tell)
       : core_(core), state_(state), tell_(std::move(tell)) {}
 
@@ -29,9 +29,12 @@ class DiskHandover {
   // Returns false if the note is about something else.
   //   note = "disk" ("free" | "full")     "full" also stands for a damaged or wrong store
   //        | "disk-sync" microseconds     how long its recent syncs took
+  //        | "disk" "refuses"             from a leader whose disk is full
   bool heard(raft::NodeId from, const std::vector<std::string>& note, Monotonic now);
   // Called often: tells the leader, or hands over.
   void advance(Monotonic now);
+  // See NodeState::additions_stop.
+  bool additions_stop() const { return additions_stop_; }
 
  private:
   struct GoodDisk {
@@ -43,6 +46,8 @@ class DiskHandover {
   // True if a period with syncs has ended.
   bool measure(Monotonic now);
   void tell_leader(Monotonic now);
+  void tell_followers(Monotonic now);
+  void judge_additions(Monotonic now);
   bool is_much_faster(raft::NodeId member) const;
   void judge_speed(Monotonic now);
   bool hand_over(Monotonic now, const std::string& reason, bool to_faster);
@@ -57,6 +62,10 @@ class DiskHandover {
   bool told_unfit_ = false;
   Monotonic told_at_{0};
   Monotonic tried_at_{0};  // when a handover was last attempted
+
+  bool additions_stop_ = false;
+  Monotonic leader_refuses_until_{0};
+  Monotonic leader_seen_at_{0};  // or the first look
 
   // At the end of the last period.
   Monotonic measured_at_{0};

@@ -11,20 +11,17 @@ namespace {
 
 // Notes may be lost, and members may restart.
 constexpr std::chrono::milliseconds kAskForScrubEvery{500};
+constexpr std::chrono::milliseconds kUnheardFor{1000};
 constexpr std::chrono::milliseconds kScrubSilenceMax{10'000};
 
 }  // namespace
 
-AdminDone StoreChecks::begin(uint64_t deadline_tick, AdminDone done) {
-  if (!scrub_.available.load()) return done;
-  checks_[++last_check_] = {deadline_tick, std::move(done)};
+void StoreChecks::begin(uint64_t deadline_tick, AdminDone done) {
+  if (!scrub_.available.load()) return done(true, {});
+  Check& check = checks_[++last_check_];
+  check = {deadline_tick, std::move(done), ticks_.after(kUnheardFor)};
+  for (const raft::Member& member : core_.configuration().members) check.unheard.insert(member.id);
   ask();
-  return [this, number = last_check_](bool equal, std::string text) {
-    const auto check = checks_.find(number);
-    if (check == checks_.end()) return;
-    if (!equal) return end(check->second, false, std::move(text));
-    check->second.comparison = std::move(text);
-  };
 }
 
 void StoreChecks::ask() {
@@ -68,6 +65,7 @@ void StoreChecks::answer(raft::NodeId member, Asker& asker) {
 void StoreChecks::answered(raft::NodeId member, uint64_t newest, std::string_view result) {
   for (auto& [number, check] : checks_) {
     if (number > newest) return;
+    check.unheard.erase(member);
     if (result == "running") {
       check.awaited[member] = ticks_.after(kScrubSilenceMax);
     } else if (result == "intact") {
@@ -93,13 +91,13 @@ void StoreChecks::tick() {
     if (!asker.answered && scrub_.answered.load() >= asker.request) answer(member, asker);
   }
   for (auto& [number, check] : checks_) {
-    if (!check.comparison) continue;  // which has the same deadline
-    if (check.awaited.empty()) end(check, true, *check.comparison);
+    if (ticks_.now() >= check.unheard_until_tick) check.unheard.clear();
+    if (check.awaited.empty() && check.unheard.empty()) end(check, true, {});
     for (const auto& [member, gone_tick] : check.awaited) {
       if (ticks_.now() < std::min(gone_tick, check.deadline_tick)) continue;
       end(check, false,
-          fmt::format("TRYAGAIN the members are equal, but node {} has not finished "
-                      "scrubbing its store: see INFO persistence there",
+          fmt::format("TRYAGAIN node {} has not finished scrubbing its store: "
+                      "INFO persistence there will show the result",
                       member));
     }
   }

@@ -5,7 +5,7 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,9 +29,9 @@ class StoreChecks {
         self_(core.status().id),
         last_check_(incarnation) {}
 
-  // Returns what has to be called with the result of the comparison. `done` gets that result once
-  // the stores are known to be intact.
-  AdminDone begin(uint64_t deadline_tick, AdminDone done);
+  // Calls `done` once the stores are known to be intact, or with an error. Only then may they be
+  // compared, because reading a damaged page would end a member.
+  void begin(uint64_t deadline_tick, AdminDone done);
   // Returns false if the note is about something else. An answer also counts for earlier checks.
   //   note = "scrub" check | "scrubbed" check ("running" | "intact" | "damaged" | "unknown")
   bool heard(raft::NodeId from, const std::vector<std::string>& note);
@@ -41,7 +41,8 @@ class StoreChecks {
   struct Check {
     uint64_t deadline_tick = 0;
     AdminDone done;
-    std::optional<std::string> comparison = {};
+    uint64_t unheard_until_tick = 0;
+    std::set<raft::NodeId> unheard = {};
     std::map<raft::NodeId, uint64_t> awaited = {};  // members, and when they count as gone
   };
   // The newest check of a member that has asked this one.

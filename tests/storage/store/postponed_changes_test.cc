@@ -43,7 +43,7 @@ class PostponedChanges : public testing::Test {
     transaction.put_element(name(50), std::string(50'000, 'n'));
     transaction.set_applied(entry(2), 2, 2);
     ASSERT_TRUE(transaction.commit());
-    set.write_back(*new_sparing_writer(engine, 0));
+    set.write_back(*new_sparing_writer(engine, [] { return uint64_t{0}; }));
   }
 
   static void expect_whole(View& view) {
