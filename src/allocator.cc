@@ -18,7 +18,7 @@
 #include "base/overflow.h"
 
 #define KVORUM_MALLOC_CONF \
-  "narenas:2,background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,thp:always"
+  "narenas:2,background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,thp:always,dss:disabled"
 
 // jemalloc looks for this name.
 extern "C" const char* malloc_conf;
@@ -166,6 +166,12 @@ bool decommit_extent(extent_hooks_t*, void* extent, size_t size, size_t offset, 
   return false;
 }
 
+// The usual hook sets up the cache of a thread that has only freed so far. That needs a lock which
+// jemalloc holds during the call.
+bool merge_extents(extent_hooks_t*, void*, size_t, void*, size_t, bool, unsigned) {
+  return false;
+}
+
 bool install_extent_hooks() {
   size_t pointer_bytes = sizeof(void*);
   size_t flag_bytes = sizeof(bool);
@@ -185,6 +191,7 @@ bool install_extent_hooks() {
   hooks.dalloc = unmap_extent;
   hooks.commit = commit_extent;
   hooks.decommit = decommit_extent;
+  hooks.merge = merge_extents;
   hooks.purge_forced = nullptr;  // jemalloc would expect zeros, but a file keeps its content
   set_for_arena(huge_arena(), "extent_hooks", &hooks);
   if (kvorum::machine_memory_bytes() > kAmpleMemoryBytes) return true;
