@@ -54,8 +54,8 @@ if(KVORUM_SANITIZE)
 endif()
 
 # Loaded before a server's own libraries, to inject faults into its disk and its clock.
-foreach(source disk_faults.cc clock_faults.cc)
-  string(REPLACE .cc "" library ${source})
+foreach(source disk_faults.cc clock_faults.cc largest/plain_files.cc)
+  get_filename_component(library ${source} NAME_WE)
   add_library(${library} SHARED ${source})
   target_link_libraries(${library} PRIVATE kvorum_options ${CMAKE_DL_LIBS})
   set_target_properties(${library} PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
@@ -93,6 +93,12 @@ kvorum_process_test(cluster.forming SCRIPT forming_test.py SECONDS 45 LABELS clu
 kvorum_process_test(cluster.journeys SCRIPT journeys_test.py SECONDS 20 LABELS cluster long)
 kvorum_process_test(cluster.large_collections SCRIPT large_collections_test.py SECONDS 22 LOAD 2
   LABELS cluster long)
+kvorum_process_test(cluster.largest_values SCRIPT largest/largest_values_test.py SECONDS 40 LOAD 3
+  LABELS cluster long)
+kvorum_process_test(cluster.largest_values_all SCRIPT largest/largest_values_test.py SECONDS 500
+  TIMEOUT 2400 LOAD 3 LABELS cluster release ENVIRONMENT KVORUM_ALL_CASES=1)
+kvorum_process_test(cluster.largest_requests SCRIPT largest/largest_requests_test.py SECONDS 20
+  LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.loading SCRIPT loading_test.py SECONDS 15 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.membership SCRIPT membership_test.py SECONDS 70 LOAD 2
   LABELS cluster long)

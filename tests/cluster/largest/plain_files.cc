@@ -1,0 +1,19 @@
+// Preloaded into a server: its file system has neither O_TMPFILE nor fallocate, like NFS 3.
+
+#include <dlfcn.h>
+#include <linux/fcntl.h>
+#include <sys/types.h>
+
+#include <cerrno>
+
+extern "C" int open(const char* path, int flags, mode_t mode) {
+  static const auto next = reinterpret_cast<decltype(&open)>(dlsym(RTLD_NEXT, "open"));
+  if ((flags & O_TMPFILE) != O_TMPFILE) return next(path, flags, mode);
+  errno = EOPNOTSUPP;
+  return -1;
+}
+
+extern "C" int fallocate(int, int, off_t, off_t) {
+  errno = EOPNOTSUPP;
+  return -1;
+}
