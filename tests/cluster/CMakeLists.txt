@@ -109,3 +109,16 @@ kvorum_process_test(cluster.redo SCRIPT redo_test.py SECONDS 20 LOAD 3 LABELS cl
 kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 100 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.tracking SCRIPT tracking_test.py SECONDS 14 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.watchers SCRIPT watchers_test.py SECONDS 30 LOAD 3 LABELS cluster long)
+
+add_library(crossing_faults SHARED crossing/calls.cc crossing/journal.cc crossing/rules.cc)
+target_link_libraries(crossing_faults PRIVATE kvorum_options ${CMAKE_DL_LIBS})
+# Fortified headers define some of the functions that the library replaces.
+set_source_files_properties(crossing/calls.cc PROPERTIES COMPILE_OPTIONS -U_FORTIFY_SOURCE)
+set_target_properties(crossing_faults PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+set(crossing_library KVORUM_CROSSING_LIBRARY=$<TARGET_FILE:crossing_faults>)
+kvorum_process_test(cluster.crossing_machine SCRIPT crossing/machine_test.py SECONDS 2
+  LABELS cluster ENVIRONMENT ${crossing_library})
+kvorum_process_test(cluster.crossing SCRIPT crossing/crossing_test.py SECONDS 100 LOAD 4
+  LABELS cluster long ENVIRONMENT ${crossing_library})
+kvorum_process_test(cluster.crossing_all SCRIPT crossing/crossing_test.py ARGUMENTS --all
+  SECONDS 600 LOAD 4 TIMEOUT 3600 LABELS cluster release ENVIRONMENT ${crossing_library})
