@@ -254,20 +254,30 @@ class Compaction(Activity):
     points = [Point("compact")]
     needs = {APPLIER, COPY, *CHECKPOINT}
     occupies = CHECKPOINT
-    was_low = False
+    low_at = None
+    again_seconds = 20
+
+    def make_low(self):
+        def notices():
+            return whole_log(self.subject).count("is full")
+
+        setting, before = ("CONFIG", "SET", "storage.min_free_bytes"), notices()
+        self.low_at = None
+        self.scene.insist(self.subject, "BGSAVE")  # only a checkpoint measures the gaps
+        self.scene.insist(self.subject, *setting, 1 << 40)
+        self.scene.wait(lambda: notices() > before, "the disk counts as low")
+        self.scene.insist(self.subject, *setting, 1 << 20)
+        self.low_at = time.monotonic()
 
     def attempt(self):
-        scene = self.scene
-        if not self.was_low:
-            if failed(scene.ask(self.subject, "CONFIG", "SET", "storage.min_free_bytes", 1 << 40)):
-                return False
-            scene.wait(lambda: "is full" in whole_log(self.subject), "the disk counts as low")
-            scene.insist(self.subject, "CONFIG", "SET", "storage.min_free_bytes", 1 << 20)
-            self.was_low = True
-        return scene.try_write(scene.others[0], new_values("compacted", 1, 100))
+        if self.low_at is None:
+            self.make_low()
+        elif not self.rule.reached() and time.monotonic() > self.low_at + self.again_seconds:
+            self.make_low()
+        return self.scene.try_write(self.scene.others[0], new_values("compacted", 1, 100))
 
     def confirm(self):
-        self.scene.wait(lambda: self.was_low, "the disk has room again")
+        self.scene.wait(lambda: self.low_at, "the disk has room again")
 
 
 class Backup(Activity):
@@ -468,7 +478,7 @@ class RaiseLevel(Activity):
     entry."""
 
     name = "raise-level"
-    points = [Point("sync", "*/wal/*.wal")]
+    points = [Point("sync", "*/wal/*.wal*")]  # a new segment if the level comes in a snapshot
     needs = occupies = {APPLIER}
     old_level = True
 
