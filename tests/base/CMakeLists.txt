@@ -5,3 +5,10 @@ kvorum_test(base_test
   SOURCES ${tests}
   DEPENDS kvorum_base
 )
+# A program of its own, because it replaces the allocator. Sanitizers bring theirs.
+if(NOT KVORUM_SANITIZE)
+  kvorum_test(allocator_test
+    SOURCES allocator/allocator_test.cc ${PROJECT_SOURCE_DIR}/src/allocator.cc
+    DEPENDS kvorum_base PkgConfig::JEMALLOC
+  )
+endif()

@@ -1,0 +1,66 @@
+// The server's allocator as in a container: jemalloc retains addresses, and no mapping fails.
+// tests/cluster/largest covers `ulimit -d`.
+
+#include <gtest/gtest.h>
+#include <sys/resource.h>
+
+#include <cstdlib>
+#include <cstring>
+#include <thread>
+#include <vector>
+
+#include "base/lasting_memory.h"
+#include "base/overflow.h"
+#include "tests/base/temp_folder.h"
+
+namespace kvorum {
+namespace {
+
+constexpr size_t kLimitBytes = 64 << 20;
+
+class Allocator : public ::testing::Test {
+ protected:
+  // The limit is only read once.
+  void SetUp() override {
+    rlimit before{};
+    ASSERT_EQ(getrlimit(RLIMIT_DATA, &before), 0);
+    const rlimit low{kLimitBytes, before.rlim_max};
+    ASSERT_EQ(setrlimit(RLIMIT_DATA, &low), 0);
+    overflow::enable(folder_.path());
+    const rlimit roomy{64 * kLimitBytes, before.rlim_max};
+    ASSERT_EQ(setrlimit(RLIMIT_DATA, &roomy), 0);
+    let_memory_overflow_into(folder_.path());
+  }
+
+  TempFolder folder_;
+};
+
+TEST_F(Allocator, PutsAHugeBlockIntoAFileUntilItIsFreed) {
+  for (int round = 0; round < 2; ++round) {
+    char* const block = static_cast<char*>(std::calloc(kLimitBytes, 1));
+    EXPECT_EQ(std::string_view(block, kLimitBytes).find_first_not_of('\0'), std::string::npos);
+    std::memset(block, 'x', kLimitBytes);
+    const uint64_t with_block = overflow::bytes();
+    std::free(block);
+    EXPECT_LE(overflow::bytes() + kLimitBytes, with_block);
+  }
+}
+
+TEST_F(Allocator, LetsAThreadFreeBeforeItHasAllocated) {
+  std::vector<void*> blocks(64);
+  for (void*& block : blocks) block = std::malloc(100'000);
+  for (void* block : blocks) std::thread([block] { std::free(block); }).join();
+}
+
+TEST_F(Allocator, PutsSmallBlocksBeyondTheLimitIntoFiles) {
+  constexpr size_t kBytes = 1000;
+  std::vector<std::string> blocks(2 * kLimitBytes / kBytes);
+  for (size_t i = 0; i < blocks.size(); ++i) blocks[i].assign(kBytes, static_cast<char>(i));
+  EXPECT_GE(overflow::bytes(), kLimitBytes);
+  for (size_t i = 0; i < blocks.size(); ++i) {
+    ASSERT_EQ(blocks[i], std::string(kBytes, static_cast<char>(i)));
+  }
+}
+
+}  // namespace
+}  // namespace kvorum
