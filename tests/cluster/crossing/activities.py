@@ -11,7 +11,7 @@ from checks import check_copy, keys_in, run_tool
 from machine import Machine, Point
 from nodes import harness, with_faults
 from prepared import configure, data_of, equip, new_values
-from scene import Disturbed, failed, whole_log
+from scene import Disturbed, failed
 
 # The parts of a node that one activity at a time can use.
 APPLIER = "applier"
@@ -126,9 +126,9 @@ class SendSnapshot(Activity):
     def confirm(self):
         self.joiner.id = self.scene.wait(self.joiner.status, "the new node answers")["node"]
         sending = f"{self.joiner.address} needs a snapshot"
-        if any(sending in whole_log(node) for node in self.scene.others):
+        if any(sending in node.whole_log() for node in self.scene.others):
             raise Disturbed
-        assert sending in whole_log(self.subject), "the subject sends no snapshot"
+        assert sending in self.subject.whole_log(), "the subject sends no snapshot"
 
     def verify(self):
         self.scene.catch_up(self.joiner)
@@ -166,7 +166,7 @@ class CatchUp(SendSnapshot):
 
     def confirm(self):
         sent = "has the snapshot"
-        self.scene.wait(lambda: self.has_missed and sent in whole_log(self.subject), sent)
+        self.scene.wait(lambda: self.has_missed and sent in self.subject.whole_log(), sent)
         super().confirm()
 
 
@@ -198,7 +198,7 @@ class InstallSnapshot(Activity):
         scene.allow(self.has_arrived, 5)
 
     def has_arrived(self):
-        return "installing a snapshot" in whole_log(self.subject)
+        return "installing a snapshot" in self.subject.whole_log()
 
     def confirm(self):
         self.scene.wait(self.has_arrived, "the subject installs a snapshot")
@@ -259,7 +259,7 @@ class Compaction(Activity):
 
     def make_low(self):
         def notices():
-            return whole_log(self.subject).count("is full")
+            return self.subject.whole_log().count("is full")
 
         setting, before = ("CONFIG", "SET", "storage.min_free_bytes"), notices()
         self.low_at = None

@@ -5,7 +5,7 @@ import subprocess
 
 from nodes import WAIT_SECONDS, harness
 from prepared import data_of
-from scene import failed, whole_log
+from scene import failed
 
 KEY = r"k[0-9a-f]{12}:[a-z0-9]+"
 
@@ -54,7 +54,7 @@ def check_cluster(scene):
         check_own_copy(scene, node)
     scene.wait(lambda: members_agree(scene), "RAFT CHECK compares all members")
     for node in scene.cluster.nodes:  # a rebuild would hide it
-        assert "It is rebuilt" not in whole_log(node), f"node {node.name} has found damage"
+        assert "It is rebuilt" not in node.whole_log(), f"node {node.name} has found damage"
 
 
 def check_files(scene):

@@ -85,7 +85,7 @@ def serve_despite(scene, fault):
 
 def full_disk(scene, activity):
     def is_noticed():
-        log = whole_log(scene.subject)
+        log = scene.subject.whole_log()
         return log.rfind("is full: reads go on") > log.rfind("has room again")
 
     full = scene.subject.disk.fill()

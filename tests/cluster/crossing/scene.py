@@ -27,10 +27,6 @@ def failed(reply):
     return isinstance(reply, harness.ReplyError)
 
 
-def whole_log(node):
-    return (node.folder / "output").read_text(errors="replace")
-
-
 class Scene:
     def __init__(self, parent, choices, old_level):
         self.choices = choices  # the seeded random numbers, for the main thread only
