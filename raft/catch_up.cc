@@ -36,7 +36,7 @@ void Core::Impl::snapshot_sent(NodeId id, EntryId last, bool delivered) {
   // After a failure, wait until the next heartbeat is answered.
   peer->probe_sent = !delivered;
   if (delivered) {
-    peer->last_from_files = last;
+    peer->last_sent = last;
     send_heartbeat(*peer);
   }
   lead_.peers_stale = true;
@@ -73,7 +73,7 @@ void Core::Impl::log_read(NodeId id, EntryId after, std::vector<EntryPtr> entrie
       if (bytes > options_.append_bytes_max) break;
     }
     peer->next = send_entries(*peer, after, {begin, end}).next();
-    after = peer->last_from_files = (*(end - 1))->id;
+    after = peer->last_sent;
     begin = end;
   }
 }

@@ -59,7 +59,8 @@ struct Progress {
   Index needed_from;
   bool awaits_files = false;  // a LogRead has no answer yet
   Index gone_from_files;      // they lack this entry
-  EntryId last_from_files;    // the last entry of its snapshot, or that was sent from the files
+  // The end of the latest append or snapshot. Heartbeats name it, also after it has left memory.
+  EntryId last_sent;
 
   void probe_from(Index from);
   void replicate();

@@ -95,7 +95,7 @@ std::optional<uint64_t> Core::Impl::tick_of_round(uint64_t round) const {
 void Core::Impl::send_heartbeat(Progress& peer) {
   EntryId previous;
   std::optional<Term> term = log_.term_at(peer.next.prev());
-  if (!term && peer.last_from_files.index == peer.next.prev()) term = peer.last_from_files.term;
+  if (!term && peer.last_sent.index == peer.next.prev()) term = peer.last_sent.term;
   if (peer.state != ReplicationState::kSnapshot && term) previous = {*term, peer.next.prev()};
   peer.sent = std::max(peer.sent, previous.index);
   if (peer.state == ReplicationState::kReplicate) peer.commit_sent = log_.committed();
@@ -180,7 +180,8 @@ Index Core::Impl::send_entries(Progress& peer, EntryId previous, std::vector<Ent
                         .round = lead_.round};
   size_t bytes = 0;
   for (const EntryPtr& entry : request.entries) bytes += entry->bytes();
-  Index last = request.entries.back()->id.index;
+  peer.last_sent = request.entries.back()->id;
+  const Index last = peer.last_sent.index;
   if (peer.state == ReplicationState::kReplicate) peer.inflight.add(last, bytes);
   peer.sent = std::max(peer.sent, last);
   peer.commit_sent = request.commit;

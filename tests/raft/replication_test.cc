@@ -300,7 +300,7 @@ TEST(Replication, CommittedEntriesComeInBoundedPortions) {
 }
 
 // Node 3 installs the snapshot that leader 1 was asked for, and both are told.
-void install_snapshot(Cluster& cluster, const SnapshotMeta& meta) {
+void restore_snapshot(Cluster& cluster, const SnapshotMeta& meta) {
   ASSERT_TRUE(cluster.core(3).begin_restore(meta.last));
   cluster.node(3).disk.install(meta);
   cluster.node(3).applied_last = meta.last;
@@ -308,6 +308,10 @@ void install_snapshot(Cluster& cluster, const SnapshotMeta& meta) {
   cluster.run(3);
   cluster.core(1).snapshot_sent(NodeId(3), meta.last, true);
   cluster.run(1);
+}
+
+void install_snapshot(Cluster& cluster, const SnapshotMeta& meta) {
+  ASSERT_NO_FATAL_FAILURE(restore_snapshot(cluster, meta));
   cluster.deliver_all();
 }
 
@@ -399,6 +403,34 @@ TEST_F(CatchingUp, ReadsLostEntriesAgain) {
   read_files(5);
   cluster_.heal();
   expect_caught_up_from_files();
+}
+
+TEST(Replication, CatchingUpSurvivesTheLossOfAFullWindowThatHasLeftMemory) {
+  Cluster cluster({1, 2, 3});
+  TestNode& leader = cluster.node(1);
+  leader.options.tail_bytes_max = 10 * sizeof(Entry);
+  leader.options.inflight_appends_max = 1;
+  leader.options.append_bytes_max = 1;
+  cluster.restart(1);
+  cluster.elect(1);
+  const auto write = [&](int count) {
+    for (int i = 0; i < count; ++i) cluster.propose(1, "a"), cluster.deliver_all();
+  };
+  cluster.isolate(3);
+  write(50);
+  cluster.heal();
+  cluster.tick_all(4);
+  const SnapshotMeta meta{leader.applied_last, 0, make_configuration({1, 2, 3})};
+  write(5);
+  ASSERT_NO_FATAL_FAILURE(restore_snapshot(cluster, meta));
+  while (cluster.status(1).progress[1].match <= meta.last.index) {
+    ASSERT_TRUE(cluster.deliver_one([](const Envelope&) { return true; }));
+  }
+  cluster.isolate(3);
+  write(50);
+  cluster.heal();
+  cluster.tick_all(4);
+  EXPECT_EQ(leader.log_reads.size(), 1U);
 }
 
 TEST_F(CatchingUp, NeedsAnotherSnapshotIfTheFilesAreGone) {
