@@ -283,6 +283,7 @@ void add_storage(Rows& rows) {
                   bytes(FIELD(storage.archive_log_bytes), 0, kTiB),
                   "Size up to which the write-ahead log keeps entries that an archive (kvorum "
                   "backup --archive) lacks. They are dropped earlier if the disk is nearly full."});
+  add_scrub(rows);
   rows.push_back({"expiry.max_batch", "expiry.max_batch", "", kAtRunTime,
                   number(FIELD(expiry.max_batch), 1, 1'000'000),
                   "Maximum number of expired keys that one log entry removes."});
@@ -425,7 +426,6 @@ Rows make_rows() {
   add_log_memory(rows);
   add_reads(rows);
   add_storage(rows);
-  add_scrub(rows);
   add_scripts(rows);
   add_watch(rows);
   add_tracking(rows);

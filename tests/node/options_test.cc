@@ -278,8 +278,18 @@ void unsent_replies(Running& node, std::string_view name, std::string_view value
 void pending_bytes(Running& node) {
   node.set("maxmemory-clients", "1mb");
   TestClient sender(node.harness);
-  sender.send_bytes("*2\r\n$4\r\nECHO\r\n$9000000\r\n" + std::string(2 << 20, 'x'));
-  EXPECT_TRUE(sender.closed_by_server());
+  sender.send_bytes("*2\r\n$4\r\nECHO\r\n$2097152\r\n" + std::string(2 << 20, 'x') + "\r\n");
+  EXPECT_THAT(sender.receive().text, HasSubstr("does not fit into server.max_pending_bytes"));
+}
+
+// At one byte a second, the scrub would not end.
+void scrub(Running& node) {
+  node.set("storage.scrub_bytes_per_second", "1");
+  node.set("storage.scrub_interval_s", "1");
+  ASSERT_TRUE(eventually([&] { return node.number("uptime_in_seconds") >= 3; }));
+  EXPECT_EQ(node.number("store_last_scrub_time"), 0U);
+  node.set("storage.scrub_bytes_per_second", "0");
+  EXPECT_TRUE(eventually([&] { return node.number("store_last_scrub_time") > 0; }));
 }
 
 void unsent_messages(Running& node) {
@@ -518,6 +528,8 @@ const std::map<std::string, Show>& effects() {
       {"storage.checkpoint_interval_s", checkpoint_interval},
       {"storage.checkpoint_log_bytes", checkpoint_log},
       {"storage.min_free_bytes", min_free},
+      {"storage.scrub_interval_s", scrub},
+      {"storage.scrub_bytes_per_second", scrub},
       {"storage.max_bulk_rows", bulk_rows},
       {"scripts.max_steps",
        [](Running& node) { script_limit(node, "scripts.max_steps", "10000"); }},
