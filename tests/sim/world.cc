@@ -1,5 +1,6 @@
 #include "tests/sim/world.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -37,18 +38,23 @@ void World::run_until(Time time) {
 }
 
 void World::let_pass(Time duration) {
-  if (depth_ >= kDepthMax) return;
-  struct Depth {
-    explicit Depth(int& value) : value_(value) { ++value_; }
-    ~Depth() { --value_; }
-    int& value_;
-  } depth(depth_);
+  if (wait_ends_.size() >= kDepthMax) return;
+  struct Wait {
+    ~Wait() { ends.pop_back(); }
+    std::vector<Time>& ends;
+  } wait{wait_ends_};
+  wait_ends_.push_back(now_ + duration);
   run_until(now_ + duration);
+}
+
+Time World::within_waits(Time duration) const {
+  for (const Time end : wait_ends_) duration = std::min(duration, std::max(end, now_) - now_);
+  return duration;
 }
 
 void World::print(const std::string& line) const {
   fmt::print(stderr, "{:>10.3f} {}{}\n", static_cast<double>(now_) / kMillisecond,
-             std::string(static_cast<size_t>(depth_) * 2, ' '), line);
+             std::string(wait_ends_.size() * 2, ' '), line);
 }
 
 void World::fail(const std::string& what) const {

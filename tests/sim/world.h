@@ -52,6 +52,8 @@ class World {
   void run_until(Time time);
   // The same from inside an event. Does nothing if events are already nested too deeply.
   void let_pass(Time duration);
+  // As much of `duration` as can pass without prolonging a wait that this one is nested in.
+  Time within_waits(Time duration) const;
 
   template <class... Args>
   void trace(fmt::format_string<Args...> format, Args&&... args) {
@@ -63,7 +65,7 @@ class World {
   }
 
  private:
-  static constexpr int kDepthMax = 5;
+  static constexpr size_t kDepthMax = 5;
 
   struct Event {
     Time time;
@@ -83,7 +85,7 @@ class World {
   Time now_ = 0;
   uint64_t sequence_ = 0;
   uint64_t events_run_ = 0;
-  int depth_ = 0;
+  std::vector<Time> wait_ends_;  // of the nested calls of let_pass
   std::priority_queue<Event, std::vector<Event>, std::greater<>> events_;
 };
 

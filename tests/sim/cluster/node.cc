@@ -377,7 +377,9 @@ bool Node::busy() const {
 }
 
 void Node::take_time(Time max) {
-  world_.let_pass(world_.random(max));
+  // Nested waits can hold up the outer stage for seconds, which is a fault.
+  const Time wanted = world_.random(max);
+  world_.let_pass(simulation_.faulty() ? wanted : world_.within_waits(wanted));
   while (paused() && !crash_pending_) world_.let_pass(paused_until_ - world_.now());
   if (crash_pending_) throw PowerCut();
   if (simulation_.faulty() && world_.one_in(400)) throw PowerCut();
