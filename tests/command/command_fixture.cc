@@ -94,10 +94,15 @@ std::string CommandRunner::raw(const Words& args) {
   limits.feature_level = applied().configuration->level;
   if (!admissible(*spec, views, limits, reply)) return out;
   if (const auto* read = std::get_if<Read>(&spec->handler)) {
-    Keyspace keys(reader_->begin(), now, random);
-    run_read(*read, keys, views, reply);
-    reader_->end();
-    return out;
+    // As in a server, a read whose view is lost to a write-back begins again.
+    for (bool again = false;; again = true, out.clear()) {
+      Keyspace keys(reader_->begin(), now, random);
+      resp::ReplyWriter attempt(out, protocol);
+      run_read(*read, keys, views, attempt);
+      const bool whole = reader_->consistent();
+      reader_->end();
+      if (whole || again) return out;
+    }
   }
   BatchBuilder batch(limits.value_bytes_max);
   batch.set_work_limits(work_limits);
