@@ -87,6 +87,7 @@ template <class Value>
 void set_for_arena(std::optional<unsigned> arena, const char* name, Value value) {
   if (!arena) return;
   const std::string control = "arena." + std::to_string(*arena) + "." + name;
+  // NOLINTNEXTLINE(bugprone-sizeof-expression): the hooks are passed as a pointer
   mallctl(control.c_str(), nullptr, nullptr, &value, sizeof(Value));
 }
 

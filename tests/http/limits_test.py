@@ -87,11 +87,12 @@ class Memory(WithPassword):
         self.assertEqual(self.redis.call("STRLEN", "big"), MIB)
 
     def test_ports_that_fit_alone_do_not_fit_together(self):
-        echo = harness.encode("AUTH", "word") + b"*2\r\n$4\r\nECHO\r\n$9000000\r\n"
+        echo = harness.encode("AUTH", "word") + b"*2\r\n$4\r\nECHO\r\n$3000000\r\n"
         self.connect(self.server.port, echo + bytes(5 * MIB // 2))
         for _ in range(3):
             self.raw(UPLOAD % HEADERS + bytes(MIB * 3 // 4))
-        self.wait_evicted(1)
+        wait_until(lambda: "loses its request" in self.server.log(), "ECHO is dropped", SECONDS)
+        self.assert_probes_answer()
 
     def test_headers_count(self):
         fields = b"".join(b"%x:\r\n" % number for number in range(3000))

@@ -180,7 +180,7 @@ TEST_F(Snapshots, FailWhenTheirFilesCantBeRead) {
   source->broken = true;
   Ending ending;
   sender.send(raft::NodeId(2), wire.address(), std::move(source), test_meta(), ending.done());
-  EXPECT_EQ(ending.error(), "the disk can't be read");
+  EXPECT_EQ(ending.error(), "the snapshot is damaged: the disk can't be read");
 }
 
 TEST_F(Snapshots, FailWhenNobodyListens) {

@@ -9,7 +9,6 @@ from activities import ACTIVITIES, APPLIER, CHECKPOINT, CLIENTS, STORE, Activity
 from ledger import Write
 from machine import Point
 from prepared import data_of, new_values
-from scene import whole_log
 
 # For a released activity to run into the fault, or a second one into the first.
 MEETING_SECONDS = 1

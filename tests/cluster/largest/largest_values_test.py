@@ -151,13 +151,15 @@ class LargestValues(unittest.TestCase):
                     self.fail(f"{what}: {error}")
                 with self.subTest(what):
                     self.assertTrue(not errors or re.search(allowed, errors[0]), errors)
+                if value in (cases.SPARSE, cases.DENSE):
+                    self.assert_no_string_was_held_whole(what)
 
     def some(self, kinds):
         return kinds if ALL_CASES else [self.chance.choice(kinds)]
 
-    def assert_no_string_was_held_whole(self):
+    def assert_no_string_was_held_whole(self, what):
         peak = capped.info(self.capped[0], "overflow_memory_peak_bytes")
-        self.assertLess(peak, capped.LONGEST // 2)
+        self.assertLess(peak, capped.LONGEST // 2, what)
 
     def test_every_row_has_a_case(self):
         named = {name_of(call, self.rows) for call in cases.SPARSE.calls}
@@ -165,12 +167,10 @@ class LargestValues(unittest.TestCase):
 
     def test_a_sparse_string(self):
         self.take(cases.SPARSE, sample=len(cases.SPARSE.calls))
-        self.assert_no_string_was_held_whole()
         capped.replay_and_compare(self.cluster)
 
     def test_a_dense_string(self):
         self.take(cases.DENSE, sample=3)
-        self.assert_no_string_was_held_whole()
         capped.replay_and_compare(self.cluster)
 
     def test_huge_elements(self):
