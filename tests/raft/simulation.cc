@@ -41,13 +41,12 @@ SimulationReport Simulation::run() {
   schedule_faults();
   const Time faults_end = options_.fault_ticks * kTick;
   const Time end = faults_end + 400 * kTick;
-  bool healed = false;
   while (!events_.empty() && now_ < end) {
     Event event = events_.top();
     events_.pop();
     now_ = event.time;
-    if (!healed && now_ >= faults_end) {
-      healed = true;
+    if (!healed_ && now_ >= faults_end) {
+      healed_ = true;
       heal();
     }
     event.act();
@@ -234,7 +233,7 @@ void Simulation::take_checkpoint(Node& node) {
 }
 
 void Simulation::send_snapshot(Node& leader, NodeId to) {
-  if (chance(25)) return leader.core->snapshot_impossible(to);
+  if (!healed_ && chance(25)) return leader.core->snapshot_impossible(to);
   ++report_.snapshots;
   take_checkpoint(leader);
   SnapshotMeta meta = leader.disk.checkpoint;
@@ -258,7 +257,7 @@ void Simulation::read_log(Node& leader, const LogRead& read) {
   const Index last = std::min(read.last.index, read.after + random(60));
   for (Index at = read.after.next(); at <= last; ++at) entries.push_back(log_files_.at(at));
   const EntryId after = log_files_.at(read.after)->id;
-  at_node(now_ + 1 + random(chance(5) ? 20 * kTick : kTick), leader,
+  at_node(now_ + 1 + random(!healed_ && chance(5) ? 20 * kTick : leader.disk_delay_max), leader,
           [&leader, read, after, entries] { leader.core->log_read(read.peer, after, entries); });
 }
 

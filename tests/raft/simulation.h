@@ -133,6 +133,7 @@ class Simulation {
   SimulationReport report_;
   uint64_t random_state_;
   Time now_ = 0;
+  bool healed_ = false;
   uint64_t sequence_ = 0;
   std::priority_queue<Event, std::vector<Event>, std::greater<>> events_;
   std::vector<Node> nodes_;
