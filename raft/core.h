@@ -203,7 +203,7 @@ class Core {
   Ready take_ready();
   CoreStatus status() const;
   // What this node promises with every append it accepts. Must be persisted for
-  // Recovered::defends_ms.
+  // Recovered::defends_ms, but may only replace a longer promise once that has ended.
   uint64_t defends_ms() const;
   // Checks the whole state; for tests and simulations.
   void check_invariants() const;

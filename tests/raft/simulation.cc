@@ -91,7 +91,10 @@ void Simulation::boot(Node& node) {
   options.lease_ticks = options.election_timeout_ticks * 8 / 10;
   if (chance(50)) options.disk_stall_ticks = 10;
   node.core.emplace(options, node.disk.recover());
-  node.disk.defends_ms = node.core->defends_ms();
+  // As in a real node, a longer promise stays on the disk until it has ended.
+  node.disk.defends_ms = std::max(node.disk.defends_ms, node.core->defends_ms());
+  at_node(now_ + (node.disk.defends_ms / options.tick_ms + 1) * node.tick_length, node,
+          [&node] { node.disk.defends_ms = node.core->defends_ms(); });
   node.log.clear();
   for (const EntryPtr& entry : node.disk.entries) node.log[entry->id.index] = entry->id;
   node.applied = node.disk.checkpoint.last;
