@@ -201,7 +201,7 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
     session->waited_until = now();
     output_limits_.check(*session);
     if (session->writes_in_flight > 0) return;
-    if (session->connection->input_bytes() > 0 || session->input_ended) {
+    if (session->connection->input_bytes() > 0 || session->input_ended || session->parser.drops()) {
       session->connection->process_again();
     }
   });

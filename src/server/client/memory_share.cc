@@ -36,19 +36,32 @@ void MemoryShare::count_queued(Session& session, size_t queued) {
 
 void MemoryShare::check() {
   size_t held = loop_.events.connections().held_bytes() + queued_bytes_;
-  if (exempt_bytes_ > 0) {
-    const Session* session = loop_.sessions.find(exempt_);
-    const size_t unsent = session != nullptr ? session->connection->output_bytes() : 0;
-    exempt_bytes_ = std::min(exempt_bytes_, unsent);
-    held -= std::min(held, exempt_bytes_);
-  }
+  if (!exemptions_.empty()) held -= std::min(held, update_exemptions());
   loop_.node.client_memory.report(*this, held, pending_bytes_max_of(loop_.config()));
 }
 
 void MemoryShare::exempt(const Session& session, size_t bytes) {
   if (bytes <= reply_bytes_max(loop_.config())) return;
-  exempt_ = session.reference();
-  exempt_bytes_ = bytes;
+  std::erase_if(exemptions_,
+                [&](const Exemption& old) { return old.session.session_id == session.id; });
+  exemptions_.push_back(
+      {session.reference(), bytes, session.connection->output_bytes(), loop_.now()});
+}
+
+// Returns their bytes.
+size_t MemoryShare::update_exemptions() {
+  const std::chrono::milliseconds patience(loop_.config().server.request_timeout_ms);
+  size_t sum = 0;
+  for (Exemption& each : exemptions_) {
+    const Session* session = loop_.sessions.find(each.session);
+    const size_t unsent = session != nullptr ? session->connection->output_bytes() : 0;
+    if (unsent < std::exchange(each.unsent, unsent)) each.read_at = loop_.now();
+    const bool ends = &each != &exemptions_.back() && loop_.now() - each.read_at > patience;
+    each.bytes = ends ? 0 : std::min(each.bytes, unsent);
+    sum += each.bytes;
+  }
+  std::erase_if(exemptions_, [](const Exemption& each) { return each.bytes == 0; });
+  return sum;
 }
 
 bool MemoryShare::drop_if_hopeless(Session& session) {
@@ -90,7 +103,9 @@ std::vector<Holder> MemoryShare::holders() const {
     size_t bytes = connection.held_bytes() + session.queued_counted;
     // This input is about to be consumed.
     if (session.parser.drops() && parses_input(session)) bytes -= connection.input_bytes();
-    if (session.id == exempt_.session_id) bytes -= std::min(bytes, exempt_bytes_);
+    for (const Exemption& each : exemptions_) {
+      if (each.session.session_id == session.id) bytes -= std::min(bytes, each.bytes);
+    }
     if (bytes == 0 || connection.closed()) return;
     holders.push_back({session.id, session.slot, kind_of(session), bytes});
   });

@@ -22,8 +22,9 @@ class MemoryShare final : private ClientMemory::Share {
   void check();
   // The session's request is incomplete. Drops it, and returns true, if it can never fit.
   bool drop_if_hopeless(Session& session);
-  // The session has just got the reply to a write, which may be all that is left of a value. The
-  // loop's latest reply that is longer than a read's does not count, so that it arrives.
+  // The session has just got the reply to a write, which may be all that is left of a value. If it
+  // is longer than a read's, it does not count, so that it arrives. Except for the loop's latest
+  // one, that ends if the client reads nothing for server.request_timeout_ms.
   void note_write_reply(const Session& session, size_t bytes) {
     if (bytes >= kExemptBytesMin) [[unlikely]]
       exempt(session, bytes);
@@ -33,17 +34,23 @@ class MemoryShare final : private ClientMemory::Share {
 
  private:
   static constexpr size_t kExemptBytesMin = 1 << 20;
+  struct Exemption {
+    SessionReference session;
+    size_t bytes = 0;   // of the reply, at most `unsent`
+    size_t unsent = 0;  // of all its output
+    Monotonic read_at;
+  };
 
   void post(std::function<void()> task) override;
   std::vector<Holder> holders() const override;
   void close(const Holder& holder) override;
   bool drop_request(Session& session);
   void exempt(const Session& session, size_t bytes);
+  size_t update_exemptions();
 
   LoopContext& loop_;
   size_t queued_bytes_ = 0;  // by MULTI
-  SessionReference exempt_;
-  size_t exempt_bytes_ = 0;  // what is unsent of its reply
+  std::vector<Exemption> exemptions_;
 };
 
 }  // namespace kvorum::server

@@ -39,6 +39,14 @@ class Refused(unittest.TestCase):
 
         self.on_each_cap(check)
 
+    def test_a_huge_argument_behind_a_write_that_takes_longer(self):
+        def check(_, client, room):
+            client.call("SETRANGE", "long", LONGEST // 2, "x")
+            slow, huge = ("BITOP", "NOT", "long", "long"), ("SET", "refused", bytes(room + MIB))
+            self.assertIn(LIMIT, str(client.pipeline([slow, huge])[1]))
+
+        self.on_each_cap(check)
+
     def test_millions_of_arguments(self):
         def check(_, client, _room):
             send_repeated(client, ("RPUSH", "refused"), "x", 16_000_000)
@@ -138,6 +146,19 @@ class Replies(unittest.TestCase):
                 for _ in range(90):
                     client.call("RPUSH", "k", element)
                 self.assertTrue(client.call(*pop, 1, "k", "LEFT", "COUNT", 90)[1] == [element] * 90)
+
+    def test_two_clients_pop_more_than_the_limit_at_once(self):
+        element = os.urandom(MIB)
+        with capped.alone(capped.SMALL) as node:
+            node.call("CONFIG", "SET", "maxmemory-clients", 8 * MIB)
+            for _ in range(60):
+                node.call("RPUSH", "k", element)
+            clients = [self.enterContext(capped.connect(node)) for _ in range(2)]
+            for client in clients:
+                client.send("LPOP", "k", 30)
+            harness.wait_until(lambda: node.call("LLEN", "k") == 0, "both have popped")
+            for client in clients:
+                self.assertTrue(client.reply() == [element] * 30)
 
     def test_a_write_that_would_return_too_much_changes_nothing(self):
         with capped.alone(capped.SMALL) as node:
