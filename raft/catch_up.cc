@@ -20,8 +20,7 @@ void Core::Impl::catch_up(Progress& peer) {
   if (peer.needed_from == Index{} || peer.next < peer.needed_from) {
     peer.await_snapshot(log_.first_index());
     snapshot_peers_.push_back(peer.id);
-  } else if (!peer.awaits_files &&
-             !peer.inflight.full(options_.inflight_appends_max, options_.inflight_bytes_max)) {
+  } else if (!peer.awaits_files && has_window(peer)) {
     peer.awaits_files = true;
     lead_.log_reads.push_back({peer.id, peer.next.prev(), log_.base()});
   }
@@ -52,6 +51,15 @@ void Core::Impl::snapshot_impossible(NodeId id) {
   lead_.peers_stale = true;
 }
 
+void Core::Impl::keep_files_for(NodeId id) {
+  Progress* peer = role_ == Role::kLeader ? find_peer(id) : nullptr;
+  if (peer == nullptr) return;
+  peer->needs_files_until_tick = now_ + kSilentTimeoutsMax * options_.election_timeout_ticks;
+  if (peer->needed_from == Index{} && peer->match > peer->gone_from_files) {
+    peer->needed_from = peer->match.next();
+  }
+}
+
 // Committed entries are the same in every term, so a late answer is as good as any.
 void Core::Impl::log_read(NodeId id, EntryId after, std::vector<EntryPtr> entries) {
   Progress* peer = role_ == Role::kLeader ? find_peer(id) : nullptr;
@@ -73,6 +81,7 @@ void Core::Impl::log_read(NodeId id, EntryId after, std::vector<EntryPtr> entrie
       if (bytes > options_.append_bytes_max) break;
     }
     peer->next = send_entries(*peer, after, {begin, end}).next();
+    if (peer->is_stalled()) return;
     after = peer->last_sent;
     begin = end;
   }

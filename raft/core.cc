@@ -360,6 +360,9 @@ void Core::snapshot_sent(NodeId peer, EntryId last, bool delivered) {
 void Core::snapshot_impossible(NodeId peer) {
   impl_->snapshot_impossible(peer);
 }
+void Core::keep_files_for(NodeId peer) {
+  impl_->keep_files_for(peer);
+}
 void Core::log_read(NodeId peer, EntryId after, std::vector<EntryPtr> entries) {
   impl_->log_read(peer, after, std::move(entries));
 }

@@ -184,6 +184,9 @@ class Core {
   // Instead of snapshot_sent(): this node has no state to give. The peer gets what the log's files
   // have, because nobody else may have these entries.
   void snapshot_impossible(NodeId peer);
+  // The peer gets a snapshot that the core has not asked for. Should it fall behind in the near
+  // future, it continues from the log's files.
+  void keep_files_for(NodeId peer);
   // The answer to a LogRead: its entry `after`, and some that follow. None: the files lack them.
   void log_read(NodeId peer, EntryId after, std::vector<EntryPtr> entries);
   // Announces that a snapshot up to `last` arrived from the leader and is about to replace this

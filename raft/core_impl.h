@@ -35,6 +35,7 @@ class Core::Impl {
   Status transfer_leadership(NodeId target);
   void snapshot_sent(NodeId peer, EntryId last, bool delivered);
   void snapshot_impossible(NodeId peer);
+  void keep_files_for(NodeId peer);
   void log_read(NodeId peer, EntryId after, std::vector<EntryPtr> entries);
   bool begin_restore(EntryId last);
   bool reaches(EntryId last) const { return last.index <= log_.committed() || log_.contains(last); }
@@ -157,6 +158,7 @@ class Core::Impl {
   void feed(Progress& peer);
   Index send_entries(Progress& peer);
   Index send_entries(Progress& peer, EntryId previous, std::vector<EntryPtr> entries);
+  bool has_window(const Progress& peer) const;
   bool is_paced(const Progress& peer) const;
   UnixMillis lacks_since(const Progress& peer) const;
   void look_at_peers();

@@ -47,6 +47,7 @@ void Progress::await_snapshot(Index first) {
 bool Progress::acknowledge(Index index) {
   if (index <= match) return false;
   match = index;
+  setbacks = 0;
   next = std::max(next, match.next());
   if (needed_from != Index{}) needed_from = std::max(needed_from, match.next());
   inflight.acknowledge(match);

@@ -61,6 +61,11 @@ struct Progress {
   Index gone_from_files;      // they lack this entry
   // The end of the latest append or snapshot. Heartbeats name it, also after it has left memory.
   EntryId last_sent;
+  uint64_t needs_files_until_tick = 0;  // also while it is not behind
+  // Refusals of pipelined appends since `match` last advanced. A peer that cannot apply its backlog
+  // discards them again and again, so it only gets one at a time.
+  uint32_t setbacks = 0;
+  bool is_stalled() const { return setbacks > 1; }
 
   void probe_from(Index from);
   void replicate();

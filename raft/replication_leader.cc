@@ -127,15 +127,20 @@ void Core::Impl::feed(Progress& peer) {
     }
     return;
   }
-  while (peer.next <= log_.last_index() &&
-         !peer.inflight.full(options_.inflight_appends_max, options_.inflight_bytes_max)) {
+  while (peer.next <= log_.last_index() && has_window(peer)) {
     if (is_paced(peer)) break;
     peer.next = send_entries(peer).next();
     if (peer.next > log_.last_index()) peer.fed_tick = now_;
   }
-  if (peer.next > log_.last_index() && peer.match >= log_.base().index) peer.needed_from = Index{};
+  const bool caught_up = peer.next > log_.last_index() && peer.match >= log_.base().index;
+  if (caught_up && now_ >= peer.needs_files_until_tick) peer.needed_from = Index{};
   peer.waits_for_tick = is_paced(peer);
   if (peer.commit_sent < log_.committed() && !peer.waits_for_tick) send_heartbeat(peer);
+}
+
+bool Core::Impl::has_window(const Progress& peer) const {
+  return !peer.inflight.full(peer.is_stalled() ? 1 : options_.inflight_appends_max,
+                             options_.inflight_bytes_max);
 }
 
 // Small appends would use up the window to a distant peer in a fraction of a round trip, and later
@@ -240,6 +245,7 @@ void Core::Impl::on_rejected(Progress& peer, const AppendReply& reply) {
   bool current = peer.state == ReplicationState::kProbe ? reply.rejected == peer.next.prev()
                                                         : reply.rejected < peer.next;
   if (!current) return;
+  if (peer.state == ReplicationState::kReplicate) ++peer.setbacks;
   Index from = std::min(reply.conflict.index, reply.rejected);
   if (reply.conflict.term > Term{}) {
     // The logs differ after this index: all later terms here are newer than any term there.

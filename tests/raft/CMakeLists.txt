@@ -7,6 +7,7 @@ endif()
 
 kvorum_test(raft_test
   SOURCES
+    catch_up_test.cc
     configuration_test.cc
     election_test.cc
     forgery_test.cc

@@ -307,6 +307,7 @@ void Simulation::schedule_clients() {
 
 void Simulation::propose(Node& node) {
   if (now_ < quiet_until_) return;
+  if (!healed_ && chance(1)) node.core->keep_files_for(NodeId(any_node().id));
   std::string data = fmt::format("{}/{}/{}", node.id, sequence_, std::string(random(300), 'x'));
   UnixMillis stamp = 1000 + now_ / 100 + random(50) - 25;
   if (auto id = node.core->propose(std::move(data), stamp)) proposed_.insert({node.id, *id});
