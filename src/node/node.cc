@@ -171,8 +171,9 @@ Status Node::open_storage() {
   if (raft::find_member(state.configuration->members, folder_.node()) == nullptr) {
     state_.joining_id.store(folder_.node().value());
   }
-  if (rebuilds()) begin_rebuild(state.applied.index);
   raft::Recovered recovered = recovered_from(std::move(recovery), state);
+  state_.scrub.damaged.store(damaged_ || is_damage_known(folder_));
+  if (rebuilds()) begin_rebuild(recovered);
   log_info("node {} of cluster {}: {} keys at index {}, {} entries to replay", folder_.node(),
            folder_.cluster(), state.key_count, state.applied.index, recovered.entries.size());
   const storage::Proposer* own = state.find_proposer(folder_.node());
@@ -282,7 +283,9 @@ void Node::make_stages(raft::Recovered recovered, replica::Incarnation incarnati
   backup_writer_ = std::make_unique<replica::BackupWriter>(
       *store_, clock_, state_, folder_.cluster(), backup_thread_.waker());
   backup_thread_.host(*backup_writer_);
-  scrubber_ = std::make_unique<replica::Scrubber>(*store_, clock_, state_, scrub_thread_.waker());
+  scrubber_ = std::make_unique<replica::Scrubber>(
+      *store_, clock_, state_, scrub_thread_.waker(),
+      [this](bool damaged) { static_cast<void>(set_damage_known(folder_, damaged)); });
   scrub_thread_.host(*scrubber_);
 }
 

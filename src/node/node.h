@@ -80,7 +80,7 @@ class Node {
   void on_tick(std::function<void()> observer) { on_tick_ = std::move(observer); }
 
  private:
-  enum class Again : uint8_t { kNo, kDiverged, kRebuilt, kRecovered, kTakeover };
+  enum class Again : uint8_t { kNo, kDiverged, kRebuilt, kRecovered, kUnaided, kTakeover };
 
   Node(Config config, std::string config_file, DataFolder folder);
 
@@ -108,7 +108,7 @@ class Node {
   void end_for_good(const std::string& message);
   void begin_again(Again why);
   bool rebuilds() const { return damaged_ || !folder_.divergence().empty(); }
-  void begin_rebuild(raft::Index applied);
+  void begin_rebuild(const raft::Recovered& recovered);
   void look_for_recovery();
   void note_restart();
   Status note_rebuild();

@@ -10,15 +10,26 @@
 
 namespace kvorum::server {
 
+namespace {
+
+// Enough to take part in elections.
+constexpr uint64_t kRebuildLogBytesMin = 1 << 20;
+
+}  // namespace
+
 void Node::begin_again(Again why) {
   Again no = Again::kNo;
   if (again_.compare_exchange_strong(no, why)) control_.stop();
 }
 
-void Node::begin_rebuild(raft::Index applied) {
-  state_.rebuild_from.store(std::max<uint64_t>(1, applied.value()));
-  state_.rebuild_log_bytes.store(log_memory_of(config_).replayed_bytes);
-  state_.scrub.damaged.store(damaged_);
+void Node::begin_rebuild(const raft::Recovered& recovered) {
+  state_.rebuild_from.store(std::max<uint64_t>(1, recovered.snapshot.last.index.value()));
+  // A start may find one such amount in any case. More is left from earlier attempts.
+  const uint64_t usual = log_memory_of(config_).replayed_bytes;
+  uint64_t logged = 0;
+  for (const raft::EntryPtr& entry : recovered.entries) logged += entry->bytes();
+  state_.rebuild_log_bytes.store(
+      std::max(2 * usual - std::clamp(logged, usual, 2 * usual), kRebuildLogBytesMin));
   log_error(
       "this node's data {}, so it serves no clients until the leader has sent it the cluster's. "
       "Should the other members be lost, remove {} and start it again to use its data as they are",
@@ -26,9 +37,11 @@ void Node::begin_rebuild(raft::Index applied) {
       damaged_ ? damage_note_path(folder_) : folder_.divergence_path());
 }
 
-// Read errors that pass may have hit all members at once, so that none can rebuild the others.
+// Damage, or read errors that pass, may have hit all members at once, so that none can rebuild the
+// others.
 void Node::look_for_recovery() {
   if (damaged_ && !state_.scrub.damaged.load()) begin_again(Again::kRecovered);
+  if (damaged_ && state_.nobody_rebuilds.load()) begin_again(Again::kUnaided);
 }
 
 // Stores the reason on disk, for the next start.
@@ -44,7 +57,7 @@ void Node::note_restart() {
 Status Node::note_rebuild() {
   switch (again_.load()) {
     case Again::kDiverged:
-      if (divergence_ == replica::kAccusedOfDamage) return note_damage(folder_, "found by a scrub");
+      if (divergence_ == replica::kOwnDamage) return note_damage(folder_, "found by a scrub");
       log_error("this node's data differ from the majority's: {}", divergence_);
       return folder_.set_divergence(divergence_);
     case Again::kRebuilt:
@@ -53,9 +66,12 @@ Status Node::note_rebuild() {
         log_warning("its former store is kept in {}: remove that once you have checked the disk",
                     storage::set_aside_folder(folder_.store_path()));
       }
-      return folder_.set_divergence("").and_then([this] { return remove_damage_note(folder_); });
+      return folder_.set_divergence("").and_then([this] { return forget_damage(folder_); });
     case Again::kRecovered:
-      return remove_damage_note(folder_);
+      return forget_damage(folder_);
+    case Again::kUnaided:
+      log_error("no intact voter leads, so this node serves what it can until one does");
+      return postpone_rebuild(folder_);
     case Again::kNo:
     case Again::kTakeover:
       break;

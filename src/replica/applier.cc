@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/feature_level.h"
+#include "base/logger.h"
 #include "command/brief.h"
 #include "command/plain_keys.h"
 #include "raft/configuration.h"
@@ -149,6 +150,8 @@ void Applier::apply(std::vector<CommittedEntry>& entries) {
 void Applier::skip(std::vector<CommittedEntry>& entries) {
   if (!entries.empty() && state_.wal_appended_bytes.load() < state_.rebuild_log_bytes.load()) {
     raft_->post(RaftStage::Applied{entries.back().entry->id, {}, {}});
+  } else if (!entries.empty() && !std::exchange(skipped_enough_, true)) {
+    log_warning("this node logs no more until it is rebuilt, so writes need a majority without it");
   }
   entries.clear();
 }

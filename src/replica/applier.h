@@ -136,8 +136,9 @@ class Applier final : public Stage {
   std::vector<Message> inbox_;
   std::atomic<int> lengthy_{0};  // messages that are not brief, from before they are posted
   std::vector<CommittedEntry> entries_;
-  std::atomic<int> checks_{0};  // checks whose view is still open
-  Published executed_;          // the state after the current transaction
+  std::atomic<int> checks_{0};   // checks whose view is still open
+  bool skipped_enough_ = false;  // see NodeState::rebuild_log_bytes
+  Published executed_;           // the state after the current transaction
   // Results of the current entries. They are kept only if the transaction commits.
   std::vector<std::pair<const BatchOrigin*, BatchOutcome>> outcomes_;
   BatchOutcome begun_;          // of the current entry, parts of which may already be committed

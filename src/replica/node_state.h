@@ -31,6 +31,7 @@ struct ScrubState {
   std::atomic<bool> available{false};  // there is a Scrubber
   std::atomic<uint64_t> requested{0};
   std::atomic<uint64_t> answered{0};
+  std::atomic<uint64_t> pages_read{0};    // on request
   std::atomic<bool> inconclusive{false};  // of the last answer
   std::atomic<bool> damaged{false};
   std::atomic<uint64_t> intact_unix_s{0};  // when the store was last found intact; 0: not yet
@@ -61,6 +62,8 @@ struct NodeState {
   std::atomic<uint64_t> rebuild_from{0};
   // About so much is logged meanwhile. The next start has to hold all of it in memory.
   std::atomic<uint64_t> rebuild_log_bytes{std::numeric_limits<uint64_t>::max()};
+  // Written by the raft stage: for a while, no leader has had a state to give.
+  std::atomic<bool> nobody_rebuilds{false};
   // The id of a node that is joining; otherwise 0. Until the applied configuration lists it, its
   // keys and users are not the cluster's. Set by the node at its start, and cleared by the applier.
   std::atomic<uint64_t> joining_id{0};

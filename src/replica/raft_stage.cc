@@ -177,7 +177,7 @@ void RaftStage::handle(Change& message) {
       if (!intact) return done(false, std::move(why));
       administration_.begin(CompareStates{}, true, ticks_.after(patience), done);
     };
-    return store_checks_.begin(ticks_.after(patience), std::move(compare));
+    return store_checks_.begin(std::move(compare));
   }
   administration_.begin(std::move(message.request), true, ticks_.after(patience),
                         std::move(message.done));
@@ -316,6 +316,7 @@ void RaftStage::handle(Tick&) {
   writes_.tick();
   store_checks_.tick();
   divergence_.tick();
+  state_.nobody_rebuilds.store(divergence_.waits_in_vain(), std::memory_order_relaxed);
   if (state_.log_blocked.load(std::memory_order_relaxed)) log_writer_->post_retry();
 }
 

@@ -14,18 +14,21 @@ using ScrubVerdict = storage::ScrubResult::Verdict;
 // After the start, so that a node that often restarts is scrubbed too, and after a scrub that
 // failed.
 constexpr std::chrono::minutes kScrubSoon{10};
-// A node that has waited this long to be rebuilt looks whether its disk has recovered.
-constexpr std::chrono::seconds kScrubWhileRebuilt{10};
+// A node that has started with damage looks after this time whether its disk has recovered.
+constexpr std::chrono::seconds kScrubAfterDamage{10};
 constexpr std::chrono::milliseconds kScrubNap{10};
 
 }  // namespace
 
-Scrubber::Scrubber(storage::Store& store, const Clock& clock, NodeState& state, Waker& waker)
+Scrubber::Scrubber(storage::Store& store, const Clock& clock, NodeState& state, Waker& waker,
+                   std::function<void(bool damaged)> remember)
     : store_(store),
       clock_(clock),
       state_(state),
+      remember_(std::move(remember)),
       mailbox_(kUnboundedMailbox, waker),
-      rested_since_(clock.monotonic()) {
+      rested_since_(clock.monotonic()),
+      looks_for_recovery_(state.scrub.damaged.load()) {
   state_.scrub.available.store(true);
 }
 
@@ -35,7 +38,7 @@ void Scrubber::set_options(const Config::Storage& options) {
 }
 
 Monotonic Scrubber::pause() const {
-  if (state_.rebuild_from.load() != 0 && regular_scrubs_ == 0) return kScrubWhileRebuilt;
+  if (looks_for_recovery_) return kScrubAfterDamage;
   if (interval_.count() == 0 || state_.refuses_writes()) return Monotonic::max();
   const bool is_well = was_intact_ && !state_.scrub.damaged.load();
   return is_well ? interval_ : std::min<Monotonic>(interval_, kScrubSoon);
@@ -53,6 +56,7 @@ bool Scrubber::drain() {
   if (is_requested()) {
     const uint64_t request = state_.scrub.requested.load();
     const auto may_read = [this, used = state_.disk_used_bytes.load()](uint64_t) {
+      state_.scrub.pages_read.fetch_add(1, std::memory_order_relaxed);
       return !stopping_.load() && !state_.exhausts_disk(used);
     };
     // The kernel's cache may still have a page that is damaged on the disk.
@@ -63,7 +67,7 @@ bool Scrubber::drain() {
   } else {
     const storage::ScrubResult result = scrub_slowly();
     report(result);
-    ++regular_scrubs_;
+    looks_for_recovery_ = false;
     was_intact_ = result.verdict == ScrubVerdict::kIntact;
     rested_since_ = clock_.monotonic();
   }
@@ -95,9 +99,13 @@ storage::ScrubResult Scrubber::scrub_slowly() {
 }
 
 void Scrubber::report(const storage::ScrubResult& result) {
+  const bool damaged = result.verdict == ScrubVerdict::kDamaged;
+  if (result.verdict != ScrubVerdict::kUnknown && damaged != state_.scrub.damaged.load()) {
+    remember_(damaged);
+  }
   if (result.verdict == ScrubVerdict::kUnknown) {
     if (!stopping_.load()) log_info("the scrub of the store did not finish: {}", result.reason);
-  } else if (result.verdict == ScrubVerdict::kDamaged) {
+  } else if (damaged) {
     log_error(
         "{}. It is rebuilt as soon as an intact voter leads. If there is none, save the keys "
         "that can still be read, or restore a backup into another folder",

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "base/clock.h"
@@ -17,7 +18,9 @@ namespace kvorum::replica {
 
 class Scrubber final : public Stage {
  public:
-  Scrubber(storage::Store& store, const Clock& clock, NodeState& state, Waker& waker);
+  // `remember` is called when ScrubState::damaged is about to change.
+  Scrubber(storage::Store& store, const Clock& clock, NodeState& state, Waker& waker,
+           std::function<void(bool damaged)> remember);
 
   // These two are for the control loop. look() is cheap, and begins a scrub if one is due.
   void set_options(const Config::Storage& options);
@@ -38,6 +41,7 @@ class Scrubber final : public Stage {
   storage::Store& store_;
   const Clock& clock_;
   NodeState& state_;
+  const std::function<void(bool damaged)> remember_;
   Mailbox<Scrub> mailbox_;
   std::vector<Scrub> inbox_;
   Monotonic interval_{0};
@@ -46,7 +50,7 @@ class Scrubber final : public Stage {
   // The rest belongs to the stage while this is true, and otherwise to the control loop.
   std::atomic<bool> running_{false};
   Monotonic rested_since_;
-  int regular_scrubs_ = 0;
+  bool looks_for_recovery_;  // with its first regular scrub
   bool was_intact_ = false;  // at the last regular scrub
 };
 

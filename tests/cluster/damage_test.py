@@ -62,7 +62,7 @@ class Damage(unittest.TestCase):
         wait_serves(node)
         self.assertEqual(node.status()["node"], node.id)
         self.assertTrue(table(node, "meta.wt", "store.damaged").exists())
-        self.assertFalse((node.folder / "data/damaged").exists())
+        self.assertEqual(list(node.folder.glob("data/damage*")), [])
         cluster.wait_equal()
         self.assertIn(str(node.id).encode(), node.call("RAFT", "CHECK"))
 
@@ -139,6 +139,7 @@ class Damage(unittest.TestCase):
             self.assertIsNone(own_values(node.restart()))
             node.process.wait(30)
             self.assertEqual(node.start().call("GET", "key:599."), VALUES["key:599."])
+            self.assertIn(b"store_damaged:1", node.call("INFO"))
 
     def test_a_damaged_applied_state_is_written_again(self):
         with self.cluster(1) as cluster:
@@ -153,15 +154,18 @@ class Damage(unittest.TestCase):
         with Cluster(3, options, proxied=False) as cluster:
             node, client = cluster.follower(), self.enterContext(cluster.wait_leader().client())
             fill(client, "key")
+            cluster.wait_equal()
             node.stop()
+            installed = node.whole_log().count("installing a snapshot")
             (node.folder / "data/damaged").touch()
             node.launch()
-            wait_logged(node, "serves no clients")
+            harness.wait_until(lambda: list(node.folder.glob("data/store?*/*")), "a transfer")
             for _ in range(25):
                 fill(client, "key")
             cluster.wait_equal()
             replays = re.findall(r"(\d+) entries to replay", node.whole_log())
             self.assertLess(max(map(int, replays)), 400)
+            self.assertEqual(node.whole_log().count("installing a snapshot"), installed + 1)
 
     def test_if_all_are_damaged_one_goes_on(self):
         with self.cluster() as cluster:
@@ -177,6 +181,36 @@ class Damage(unittest.TestCase):
             )
             self.assertTrue(any(own_values(node) == VALUES for node in cluster.nodes))
             self.assertEqual(list(cluster.folder.glob("*/data/store.damaged")), [])
+
+    def test_damage_is_remembered_through_a_restart(self):
+        with self.cluster() as cluster:
+            node = cluster.follower()
+            flip(node)
+            self.assertRaisesRegex(harness.ReplyError, "is damaged", node.call, "RAFT", "CHECK")
+            node.kill()
+            node.launch()
+            self.wait_rebuilt(cluster, node)
+
+    def test_members_serve_what_they_can_until_an_intact_one_is_back(self):
+        with self.cluster() as cluster:
+            *damaged, intact = cluster.nodes
+            for node in cluster.nodes:
+                node.kill()
+            for node in damaged:
+                flip(node)
+                (node.folder / "data/damaged").touch()
+                node.launch()
+            for node in damaged:
+                harness.wait_until(node.ready, "it serves", 90)
+            cluster.wait_leader()
+            for node in damaged:
+                self.assertEqual(node.call("GET", "key:599."), VALUES["key:599."])
+                self.assertIn(b"store_damaged:1", node.call("INFO"))
+                self.assertLess(node.status()["term"], 100)
+            intact.start()
+            for node in damaged:
+                wait_logged(node, "data were replaced")
+                wait_serves(node)
 
     def test_members_come_back_after_read_errors_that_have_passed(self):
         with self.cluster() as cluster:

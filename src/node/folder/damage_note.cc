@@ -29,28 +29,56 @@ bool can_be_rebuilt(const DataFolder& folder) {
   return std::ranges::any_of(newest.voters, [&](raft::NodeId id) { return id != folder.node(); });
 }
 
-}  // namespace
-
-std::string damage_note_path(const DataFolder& folder) {
-  return folder.path() + "/damaged";
+std::string known_damage_path(const DataFolder& folder) {
+  return folder.path() + "/damage-known";
 }
 
 // Only the file's existence counts, so this works on a full disk and on several threads at once. If
 // a power cut takes it, the damage is found again.
-Status note_damage(const DataFolder& folder, std::string_view what) {
-  const Result<net::Fd> file =
-      open_plain_file(damage_note_path(folder), O_WRONLY | O_CREAT | O_TRUNC);
+Status write_mark(const std::string& path, std::string_view what) {
+  const Result<net::Fd> file = open_plain_file(path, O_WRONLY | O_CREAT | O_TRUNC);
   if (!file) return tl::unexpected(file.error());
   const std::string line = fmt::format("{}\n", what);
   static_cast<void>(!::write(file->get(), line.data(), line.size()));
   return ok();
 }
 
-Status remove_damage_note(const DataFolder& folder) {
+Status remove_mark(const std::string& path) {
   std::error_code error;
-  std::filesystem::remove(damage_note_path(folder), error);
-  if (error) return fail("can't remove {}: {}", damage_note_path(folder), error.message());
+  std::filesystem::remove(path, error);
+  if (error) return fail("can't remove {}: {}", path, error.message());
   return ok();
+}
+
+}  // namespace
+
+std::string damage_note_path(const DataFolder& folder) {
+  return folder.path() + "/damaged";
+}
+
+Status note_damage(const DataFolder& folder, std::string_view what) {
+  return write_mark(damage_note_path(folder), what);
+}
+
+bool is_damage_known(const DataFolder& folder) {
+  std::error_code error;
+  return std::filesystem::exists(known_damage_path(folder), error);
+}
+
+Status set_damage_known(const DataFolder& folder, bool known) {
+  const std::string path = known_damage_path(folder);
+  return known ? write_mark(path, "see the node's log") : remove_mark(path);
+}
+
+Status postpone_rebuild(const DataFolder& folder) {
+  static_cast<void>(set_damage_known(folder, true));
+  return remove_mark(damage_note_path(folder));
+}
+
+Status forget_damage(const DataFolder& folder) {
+  return set_damage_known(folder, false).and_then([&] {
+    return remove_mark(damage_note_path(folder));
+  });
 }
 
 bool has_damage_note(const DataFolder& folder) {
@@ -62,7 +90,7 @@ bool heeds_damage_note(const DataFolder& folder) {
   if (can_be_rebuilt(folder)) return true;
   log_error("the store was found damaged, and can't be rebuilt from another voter. {}",
             kDamageAdvice);
-  static_cast<void>(remove_damage_note(folder));
+  static_cast<void>(postpone_rebuild(folder));
   return false;
 }
 

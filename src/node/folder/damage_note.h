@@ -1,5 +1,6 @@
-// The file <data>/damaged tells the next start that the store has to be rebuilt. It only counts if
-// there is another voter to get the data from. Otherwise the node uses its store as far as it can.
+// Two files tell the next start that the store is damaged. With <data>/damaged, the damage note,
+// the node leaves the store alone and waits to be rebuilt. With <data>/damage-known, it uses the
+// store as far as it can, until a leader can rebuild it.
 #pragma once
 
 #include <string>
@@ -14,10 +15,15 @@ std::string damage_note_path(const DataFolder& folder);
 bool has_damage_note(const DataFolder& folder);
 // Any thread.
 Status note_damage(const DataFolder& folder, std::string_view what);
-Status remove_damage_note(const DataFolder& folder);
+bool is_damage_known(const DataFolder& folder);
+Status set_damage_known(const DataFolder& folder, bool known);
+// The note goes, but the damage stays known.
+Status postpone_rebuild(const DataFolder& folder);
+// Removes both files.
+Status forget_damage(const DataFolder& folder);
 
 // These two are for a store that is not open.
-// Whether the note counts. If not, it is removed.
+// Whether there is another voter to get the data from. If not, the rebuild is postponed.
 bool heeds_damage_note(const DataFolder& folder);
 // Writes the note if the store cannot be opened because of damage, but can be rebuilt.
 bool notes_damage_at_start(const DataFolder& folder);

@@ -25,9 +25,8 @@ namespace kvorum::server {
 //   <data>/run        checked lines: the number of the node's incarnation
 //   <data>/session    the same number in the format of older versions, to make a downgrade possible
 //   <data>/diverged   text, only while the state must be replaced: how it differs from the others'
-//   <data>/damaged    text, from when the store is found damaged until it is replaced:
-//   damage_note.h <data>/stopped    text, only if the node founded a second cluster by mistake, or
-//   its cluster
+//   <data>/damaged, <data>/damage-known   text, only while the store is damaged: damage_note.h
+//   <data>/stopped    text, only if the node founded a second cluster by mistake, or its cluster
 //                     was given up: why it must not run
 //   <data>/promise    checked lines: for how long a run may have promised to defend a leader
 //   <data>/lag        checked lines, if any: by how much the cluster time was behind the clock

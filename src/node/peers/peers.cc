@@ -199,14 +199,17 @@ void Peers::send_snapshot(const raft::Member& member, raft::Index at_least) {
   const Members links = addresses_->links();
   const raft::Member* link = raft::find_member(links, member.id);
   const raft::Member peer = link != nullptr ? *link : member;
+  // The end of the running transfer answers this request too.
+  if (snapshot_receiver_.load() == peer.id) return;
   auto may_go_on = snapshot_turns_.begin(member.replica);
   if (!may_go_on) return raft_->post(replica::RaftStage::SnapshotSent{peer.id, {}, false});
+  snapshot_receiver_.store(peer.id);
   log_info("node {} at {} needs a snapshot", peer.id, peer.peer_address);
   snapshotter_->post_stream(at_least, [this, peer, may_go_on = std::move(*may_go_on)](
                                           Result<replica::SnapshotSource> source) {
     if (!source) {
       log_warning("no snapshot for node {}: {}", peer.id, source.error().message);
-      snapshot_turns_.end();
+      end_snapshot();
       const bool damaged = reports_damage(source.error().message);
       return raft_->post(replica::RaftStage::SnapshotSent{peer.id, {}, false, damaged});
     }
@@ -216,12 +219,17 @@ void Peers::send_snapshot(const raft::Member& member, raft::Index at_least) {
         [this, id = peer.id, last](Status sent) {
           if (sent) log_info("node {} has the snapshot at index {}", id, last.index);
           if (!sent) log_warning("snapshot for node {}: {}", id, sent.error().message);
-          snapshot_turns_.end();
+          end_snapshot();
           const bool damaged = !sent && sent.error().message.starts_with(peer::kSnapshotDamaged);
           raft_->post(replica::RaftStage::SnapshotSent{id, last, sent.has_value(), damaged});
         },
         may_go_on);
   });
+}
+
+void Peers::end_snapshot() {
+  snapshot_receiver_.store(raft::kNoNode);
+  snapshot_turns_.end();
 }
 
 Status Peers::install(replica::Snapshot snapshot) {

@@ -110,6 +110,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
 
   // Runs on the receiver's thread, and blocks until the snapshot is installed.
   Status install(replica::Snapshot snapshot);
+  void end_snapshot();
 
   std::string identification() const;
   void explain_closed_port() const;
@@ -149,6 +150,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   std::atomic<bool> ended_{false};
   const SystemClock clock_{};
   SnapshotTurns snapshot_turns_{clock_, state_};
+  std::atomic<raft::NodeId> snapshot_receiver_{raft::kNoNode};
 };
 
 }  // namespace kvorum::server

@@ -18,8 +18,16 @@ constexpr std::chrono::milliseconds kStepEvery{1000};
 // A damaged node gives no wrong answers. So there is time to answer the command that found the
 // damage, and for its clients to follow a new leader.
 constexpr std::chrono::milliseconds kServesDamagedFor{5000};
+constexpr std::chrono::milliseconds kUnableFor{2500};
+constexpr std::chrono::milliseconds kInVainAfter{10'000};
 
 }  // namespace
+
+Divergence::Divergence(raft::Core& core, const Ticks& ticks, const NodeState& state,
+                       PeerGateway& peers)
+    : core_(core), ticks_(ticks), state_(state), peers_(peers), self_(core.status().id) {
+  judge_leader();
+}
 
 bool Divergence::has_wrong_state() const {
   return !difference_.empty() || state_.scrub.damaged.load() ||
@@ -35,25 +43,51 @@ void Divergence::accuse(raft::NodeId member, std::string how) {
 }
 
 void Divergence::heard(raft::NodeId from, const std::vector<std::string>& note) {
-  if (note.size() != 2 || state_.rebuild_from.load() != 0) return;
-  if (note[0] == "diverged" && from == core_.leader()) difference_ = note[1];
-  if (has_wrong_state() || core_.role() != raft::Role::kLeader) return;
-  // So if all members are damaged, the last one goes on serving what it can.
-  if (note[0] == "damaged") return accuse(from, std::string(kAccusedOfDamage));
+  if (note.size() != 2) return;
+  if (from == core_.leader()) {
+    if (note[0] == "diverged" && state_.rebuild_from.load() == 0) difference_ = note[1];
+    if (note[0] == "unable") unable_until_tick_ = ticks_.after(kUnableFor);
+  }
+  if (core_.role() != raft::Role::kLeader || (note[0] != "damaged" && note[0] != "rebuild")) return;
+  if (has_wrong_state()) {
+    peers_.send(from, peer::Request{0, {"unable", "store"}});
+    return;
+  }
+  core_.keep_files_for(from);
   if (note[0] != "rebuild") return;
   const raft::Member* member = raft::find_member(core_.configuration().members, from);
   const std::optional<uint64_t> index = parse_number<uint64_t>(note[1]);
   if (member != nullptr && index) peers_.send_snapshot(*member, raft::Index(*index));
 }
 
+void Divergence::leader_changed() {
+  if (handovers_ < core_.configuration().voters.size()) next_step_tick_ = 0;
+}
+
+void Divergence::judge_leader() {
+  if (core_.role() == raft::Role::kLeader && has_wrong_state()) {
+    unable_until_tick_ = ticks_.after(kUnableFor);
+  }
+  const bool unable = ticks_.now() < unable_until_tick_;
+  if (!unable) {
+    in_vain_from_tick_ = ticks_.after(kInVainAfter);
+    handovers_ = 0;
+  }
+  if (unable || core_.leader() == raft::kNoNode || !state_.scrub.damaged.load()) {
+    serves_until_tick_ = ticks_.after(kServesDamagedFor);
+  }
+}
+
 void Divergence::tick() {
-  if (!state_.scrub.damaged.load()) serves_until_tick_ = ticks_.after(kServesDamagedFor);
+  judge_leader();
   if (!has_wrong_state() || ticks_.now() < next_step_tick_) return;
   if (core_.leader() == raft::kNoNode) return;
   const bool leads = core_.role() == raft::Role::kLeader;
   const bool is_rebuilt = state_.rebuild_from.load() != 0;
-  // For a leader with mere damage, DiskHandover looks for a voter that has none.
-  if (!is_rebuilt && difference_.empty() && (leads || ticks_.now() < serves_until_tick_)) return;
+  if (!is_rebuilt && difference_.empty()) {
+    if (leads) return;  // DiskHandover looks for a voter without damage
+    if (ticks_.now() >= serves_until_tick_) difference_ = kOwnDamage;
+  }
   // This is refused until another voter has answered this leader, and tried again at the next tick.
   if (leads && !hand_over()) return;
   next_step_tick_ = ticks_.after(kStepEvery);
@@ -78,6 +112,7 @@ bool Divergence::hand_over() {
   });
   if (next == voters.end() || !core_.transfer_leadership(next->id)) return false;
   last_target_ = next->id;
+  ++handovers_;
   log_warning("the data of this leader must be rebuilt: handing over to node {}", next->id);
   return true;
 }

@@ -13,13 +13,14 @@ namespace {
 constexpr std::chrono::milliseconds kAskForScrubEvery{500};
 constexpr std::chrono::milliseconds kUnheardFor{1000};
 constexpr std::chrono::milliseconds kScrubSilenceMax{10'000};
+constexpr std::chrono::milliseconds kScrubStallMax{60'000};
 
 }  // namespace
 
-void StoreChecks::begin(uint64_t deadline_tick, AdminDone done) {
+void StoreChecks::begin(AdminDone done) {
   if (!scrub_.available.load()) return done(true, {});
   Check& check = checks_[++last_check_];
-  check = {deadline_tick, std::move(done), ticks_.after(kUnheardFor)};
+  check = {std::move(done), ticks_.after(kUnheardFor)};
   for (const raft::Member& member : core_.configuration().members) check.unheard.insert(member.id);
   ask();
 }
@@ -48,7 +49,8 @@ bool StoreChecks::heard(raft::NodeId from, const std::vector<std::string>& note)
     answered(from, *check, note[2]);
   } else if (scrub_.available.load()) {
     Asker& asker = askers_[from];
-    if (asker.check != *check) asker = {*check, scrub_.request()};
+    if (asker.check != *check)
+      asker = {*check, scrub_.request(), false, ticks_.after(kScrubStallMax)};
     answer(from, asker);
   }
   return true;
@@ -57,7 +59,7 @@ bool StoreChecks::heard(raft::NodeId from, const std::vector<std::string>& note)
 void StoreChecks::answer(raft::NodeId member, Asker& asker) {
   asker.answered = scrub_.answered.load() >= asker.request;
   const char* result = scrub_.inconclusive.load() ? "unknown" : "intact";
-  if (!asker.answered) result = "running";
+  if (!asker.answered) result = ticks_.now() < asker.stalls_at_tick ? "running" : "unknown";
   if (scrub_.damaged.load()) result = "damaged";
   send(member, {"scrubbed", std::to_string(asker.check), result});
 }
@@ -87,14 +89,16 @@ void StoreChecks::end(Check& check, bool ok, std::string text) {
 }
 
 void StoreChecks::tick() {
+  const uint64_t pages_before = std::exchange(pages_read_, scrub_.pages_read.load());
   for (auto& [member, asker] : askers_) {
+    if (pages_read_ != pages_before) asker.stalls_at_tick = ticks_.after(kScrubStallMax);
     if (!asker.answered && scrub_.answered.load() >= asker.request) answer(member, asker);
   }
   for (auto& [number, check] : checks_) {
     if (ticks_.now() >= check.unheard_until_tick) check.unheard.clear();
     if (check.awaited.empty() && check.unheard.empty()) end(check, true, {});
     for (const auto& [member, gone_tick] : check.awaited) {
-      if (ticks_.now() < std::min(gone_tick, check.deadline_tick)) continue;
+      if (ticks_.now() < gone_tick) continue;
       end(check, false,
           fmt::format("TRYAGAIN node {} has not finished scrubbing its store: "
                       "INFO persistence there will show the result",

@@ -30,8 +30,8 @@ class StoreChecks {
         last_check_(incarnation) {}
 
   // Calls `done` once the stores are known to be intact, or with an error. Only then may they be
-  // compared, because reading a damaged page would end a member.
-  void begin(uint64_t deadline_tick, AdminDone done);
+  // compared, because reading a damaged page would end a member. It waits as long as they read.
+  void begin(AdminDone done);
   // Returns false if the note is about something else. An answer also counts for earlier checks.
   //   note = "scrub" check | "scrubbed" check ("running" | "intact" | "damaged" | "unknown")
   bool heard(raft::NodeId from, const std::vector<std::string>& note);
@@ -39,7 +39,6 @@ class StoreChecks {
 
  private:
   struct Check {
-    uint64_t deadline_tick = 0;
     AdminDone done;
     uint64_t unheard_until_tick = 0;
     std::set<raft::NodeId> unheard = {};
@@ -50,6 +49,7 @@ class StoreChecks {
     uint64_t check = 0;
     uint64_t request = 0;  // of ScrubState
     bool answered = false;
+    uint64_t stalls_at_tick = 0;  // unless the scrub reads on
   };
 
   void ask();
@@ -64,6 +64,7 @@ class StoreChecks {
   PeerGateway& peers_;
   const raft::NodeId self_;
   uint64_t last_check_;
+  uint64_t pages_read_ = 0;
   uint64_t next_question_tick_ = 0;
   std::map<uint64_t, Check> checks_;
   std::map<raft::NodeId, Asker> askers_;
