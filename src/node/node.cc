@@ -77,6 +77,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (has_damage_note(node->folder_)) {
     warm_up.join();
     node->damaged_ = heeds_damage_note(node->folder_);
+    node->may_go_unaided_ = node->damaged_ && !damage_prevents_start(node->folder_);
   }
   if (Status s = node->rebuilds() ? ok() : node->open_listeners(); !s)
     return tl::unexpected(s.error());
@@ -143,7 +144,7 @@ Status Node::open_storage() {
     return true;
   };
   const auto damaged = [this](std::string_view what) {
-    static_cast<void>(note_damage(folder_, what));
+    static_cast<void>(note_damage(folder_, what, !ready_.load() || rebuilds()));
   };
   Result<StoredState> stored = open_stored_state(folder_, config_,
                                                  {disk_full,

@@ -118,7 +118,8 @@ class Node {
   RuntimeSettings settings_;
   DataFolder folder_;
   bool opens_storage_ = false;
-  bool damaged_ = false;  // at the start, so that the store has to be rebuilt
+  bool damaged_ = false;         // at the start, so that the store has to be rebuilt
+  bool may_go_unaided_ = false;  // with its damaged store, if nobody rebuilds it
   Certificates certificates_;
   SystemClock clock_;
   replica::NodeState state_;

@@ -19,7 +19,9 @@ constexpr uint64_t kRebuildLogBytesMin = 1 << 20;
 
 void Node::begin_again(Again why) {
   Again no = Again::kNo;
-  if (again_.compare_exchange_strong(no, why)) control_.stop();
+  if (again_.compare_exchange_strong(no, why)) return control_.stop();
+  // The snapshot was installed while the node gave up waiting for it.
+  if (no == Again::kUnaided && why == Again::kRebuilt) again_.compare_exchange_strong(no, why);
 }
 
 void Node::begin_rebuild(const raft::Recovered& recovered) {
@@ -41,7 +43,7 @@ void Node::begin_rebuild(const raft::Recovered& recovered) {
 // others.
 void Node::look_for_recovery() {
   if (damaged_ && !state_.scrub.damaged.load()) begin_again(Again::kRecovered);
-  if (damaged_ && state_.nobody_rebuilds.load()) begin_again(Again::kUnaided);
+  if (may_go_unaided_ && state_.nobody_rebuilds.load()) begin_again(Again::kUnaided);
 }
 
 // Stores the reason on disk, for the next start.
@@ -57,7 +59,8 @@ void Node::note_restart() {
 Status Node::note_rebuild() {
   switch (again_.load()) {
     case Again::kDiverged:
-      if (divergence_ == replica::kOwnDamage) return note_damage(folder_, "found by a scrub");
+      if (divergence_ == replica::kOwnDamage)
+        return note_damage(folder_, "found by a scrub", false);
       log_error("this node's data differ from the majority's: {}", divergence_);
       return folder_.set_divergence(divergence_);
     case Again::kRebuilt:

@@ -38,8 +38,9 @@ void Scrubber::set_options(const Config::Storage& options) {
 }
 
 Monotonic Scrubber::pause() const {
+  if (state_.refuses_writes()) return Monotonic::max();
   if (looks_for_recovery_) return kScrubAfterDamage;
-  if (interval_.count() == 0 || state_.refuses_writes()) return Monotonic::max();
+  if (interval_.count() == 0) return Monotonic::max();
   const bool is_well = was_intact_ && !state_.scrub.damaged.load();
   return is_well ? interval_ : std::min<Monotonic>(interval_, kScrubSoon);
 }
@@ -67,7 +68,7 @@ bool Scrubber::drain() {
   } else {
     const storage::ScrubResult result = scrub_slowly();
     report(result);
-    looks_for_recovery_ = false;
+    looks_for_recovery_ &= result.verdict == ScrubVerdict::kUnknown;
     was_intact_ = result.verdict == ScrubVerdict::kIntact;
     rested_since_ = clock_.monotonic();
   }

@@ -50,7 +50,7 @@ class Scrubber final : public Stage {
   // The rest belongs to the stage while this is true, and otherwise to the control loop.
   std::atomic<bool> running_{false};
   Monotonic rested_since_;
-  bool looks_for_recovery_;  // with its first regular scrub
+  bool looks_for_recovery_;  // until a regular scrub has finished
   bool was_intact_ = false;  // at the last regular scrub
 };
 

@@ -84,7 +84,7 @@ kvorum_process_test(cluster.users SCRIPT users_test.py SECONDS 8 LABELS cluster)
 kvorum_process_test(cluster.any_size SCRIPT any_size_test.py SECONDS 90 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.corruption SCRIPT corruption_test.py SECONDS 35 LOAD 2
   LABELS cluster long)
-kvorum_process_test(cluster.damage SCRIPT damage_test.py SECONDS 60 LABELS cluster long
+kvorum_process_test(cluster.damage SCRIPT damage_test.py SECONDS 150 LABELS cluster long
   IN_CI_WITH address)
 kvorum_process_test(cluster.deleting SCRIPT deleting_test.py SECONDS 45 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.divergence SCRIPT divergence_test.py SECONDS 15 LABELS cluster long

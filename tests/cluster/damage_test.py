@@ -212,6 +212,38 @@ class Damage(unittest.TestCase):
                 wait_logged(node, "data were replaced")
                 wait_serves(node)
 
+    def test_a_member_that_cannot_start_keeps_voting_for_one_that_can(self):
+        with self.cluster() as cluster:
+            usable, unusable, _ = cluster.nodes
+            for node in cluster.nodes:
+                node.kill()
+            flip(usable)
+            (usable.folder / "data/damaged").touch()
+            table(unusable).unlink()
+            usable.launch()
+            unusable.launch()
+            harness.wait_until(usable.ready, "it serves", 90)
+            harness.wait_until(lambda: usable.status()["role"] == "leader", "it leads", 60)
+            self.assertEqual(usable.call("GET", "key:599."), VALUES["key:599."])
+            self.assertEqual(unusable.whole_log().count("serves no clients"), 1)
+
+    def test_a_takeover_does_not_choose_a_damaged_member(self):
+        with self.cluster(1) as cluster:
+            replicas = [cluster.join(arguments=[*OPTIONS, "--replica"]) for _ in range(2)]
+            cluster.wait_equal()
+            cluster.nodes[0].kill()
+            intact, damaged = sorted(replicas, key=lambda node: node.id)  # the higher id wins a tie
+            for node in replicas:
+                wait_logged(node, "nothing was heard from the leader")
+            damaged.call("SAVE")
+            flip(damaged)
+            damaged.call("CONFIG", "SET", "storage.scrub_interval_s", 1)
+            harness.wait_until(lambda: b"store_damaged:1" in damaged.call("INFO"), "a scrub")
+            intact.call("RAFT", "TAKEOVER", "YES")
+            wait_logged(damaged, "data were replaced")
+            for node in replicas:
+                wait_serves(node)
+
     def test_members_come_back_after_read_errors_that_have_passed(self):
         with self.cluster() as cluster:
             for node in cluster.nodes:

@@ -15,6 +15,8 @@
 namespace kvorum::server {
 namespace {
 
+constexpr std::string_view kPreventsStart = "the node cannot start with this store";
+
 // The node needs its log and its applied state, so that it keeps its vote and what it has
 // acknowledged.
 bool can_be_rebuilt(const DataFolder& folder) {
@@ -33,8 +35,8 @@ std::string known_damage_path(const DataFolder& folder) {
   return folder.path() + "/damage-known";
 }
 
-// Only the file's existence counts, so this works on a full disk and on several threads at once. If
-// a power cut takes it, the damage is found again.
+// The file counts even if it is empty, so this works on a full disk and on several threads at once.
+// If a power cut takes it, the damage is found again.
 Status write_mark(const std::string& path, std::string_view what) {
   const Result<net::Fd> file = open_plain_file(path, O_WRONLY | O_CREAT | O_TRUNC);
   if (!file) return tl::unexpected(file.error());
@@ -56,8 +58,16 @@ std::string damage_note_path(const DataFolder& folder) {
   return folder.path() + "/damaged";
 }
 
-Status note_damage(const DataFolder& folder, std::string_view what) {
-  return write_mark(damage_note_path(folder), what);
+Status note_damage(const DataFolder& folder, std::string_view what, bool prevents_start) {
+  return write_mark(damage_note_path(folder), prevents_start
+                                                  ? fmt::format("{}\n{}", kPreventsStart, what)
+                                                  : std::string(what));
+}
+
+bool damage_prevents_start(const DataFolder& folder) {
+  const Result<net::Fd> file = open_plain_file(damage_note_path(folder), O_RDONLY);
+  std::string start(kPreventsStart.size(), ' ');
+  return file && ::read(file->get(), start.data(), start.size()) > 0 && start == kPreventsStart;
 }
 
 bool is_damage_known(const DataFolder& folder) {
@@ -99,7 +109,7 @@ bool notes_damage_at_start(const DataFolder& folder) {
   if (state || !reports_damage(state.error().message) || !can_be_rebuilt(folder)) return false;
   const std::string_view what = without_advice(state.error().message);
   log_error("{}", what);
-  return note_damage(folder, what).has_value();
+  return note_damage(folder, what, true).has_value();
 }
 
 }  // namespace kvorum::server

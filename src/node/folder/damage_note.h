@@ -14,7 +14,9 @@ namespace kvorum::server {
 std::string damage_note_path(const DataFolder& folder);
 bool has_damage_note(const DataFolder& folder);
 // Any thread.
-Status note_damage(const DataFolder& folder, std::string_view what);
+Status note_damage(const DataFolder& folder, std::string_view what, bool prevents_start);
+// Whether the note says that the store cannot be opened, or the log not be replayed on it.
+bool damage_prevents_start(const DataFolder& folder);
 bool is_damage_known(const DataFolder& folder);
 Status set_damage_known(const DataFolder& folder, bool known);
 // The note goes, but the damage stays known.

@@ -131,7 +131,7 @@ void TakeoverAnswers::own_standing(std::function<void(const Standing&)> done) co
           .applied = status.applied,
           .applied_id = std::max(in_history, EventId{state.revision.load(), 0}),
           .hears_leader = context_.hears_leader(),
-          .has_wrong_state = state.rebuild_from.load() != 0,
+          .has_wrong_state = state.rebuild_from.load() != 0 || state.scrub.damaged.load(),
           .restarts = restarts_.load(),
           .configuration = status.configuration});
   };

@@ -111,6 +111,11 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
   }
   if (Status one = require_one_cluster(standings); !one) return tl::unexpected(one.error());
   const Standing* best = most_advanced(standings, site);
+  if (best == nullptr && std::ranges::any_of(standings, &Standing::has_wrong_state)) {
+    return fail(
+        "ERR no member that answers has data that are intact: restore a backup, or save what can "
+        "be read with kvorum force-new-cluster");
+  }
   if (best == nullptr) return fail("ERR no member that answers has data: restore a backup");
   const raft::Configuration& configuration = best->configuration;
   if (configuration.level < kSites) {
