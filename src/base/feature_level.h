@@ -17,6 +17,7 @@ namespace kvorum {
 //   7  writes of any size; long strings are stored in chunks
 //   8  commands of Redis 8 and Valkey 9; subscriptions and options that all members share
 //   9  read replicas and sites; ranges of keys
+//  10  messages and waiting clients have one order; writes may follow a pop that could block
 inline constexpr uint32_t kReadsCarryTime = 3;
 inline constexpr uint32_t kDataTypes = 4;
 inline constexpr uint32_t kWorkLimits = 5;
@@ -30,8 +31,10 @@ inline constexpr uint32_t kRedis8 = 8;
 inline constexpr uint32_t kOneServer = 8;
 inline constexpr uint32_t kSites = 9;
 inline constexpr uint32_t kKeyRanges = 9;
+inline constexpr uint32_t kOneOrder = 10;
+inline constexpr uint32_t kChains = 10;  // see command/batch.h
 
 // The highest level that this version supports.
-inline constexpr uint32_t kFeatureLevelMax = 9;
+inline constexpr uint32_t kFeatureLevelMax = 10;
 
 }  // namespace kvorum

@@ -141,6 +141,24 @@ enum Flag : uint32_t {
   kFlagChangesShared = 1 << 25,  // client loops keep copies of what it changes, such as the users
   kFlagSelectsKeys = 1 << 26,    // a write that finds its keys when it runs
   kFlagForLeader = 1 << 27,      // a local command that is passed on to the leader
+  // A local command that replies at once, and neither depends on the earlier commands of its
+  // connection having run, nor changes how they are answered.
+  kFlagIndependent = 1 << 28,
+  // A node serves it before it has the cluster's keys and users. It must not show a key, a user, an
+  // option or another client, or change anything but its own connection.
+  kFlagWhileJoining = 1 << 29,
+};
+
+// For the few commands that the server's dispatch has rules of their own for.
+enum class Role : uint8_t {
+  kNone,
+  kExec,
+  kWatch,
+  kSelect,
+  kAuth,
+  kHello,
+  kListing,   // returns the keys that the user may read, and a watch may continue it
+  kTakeover,  // is made for a cluster without a leader
 };
 
 // The positions of the keys among the arguments, as COMMAND reports them. last < 0 counts from the
@@ -195,6 +213,7 @@ struct CommandSpec {
   uint32_t (*level_for)(Args args) = nullptr;
   // By how much an argument may exceed the maximum size of a value.
   uint32_t value_frame_bytes = 0;
+  Role role = Role::kNone;
 };
 
 // Whether the row has any of these flags.
