@@ -19,6 +19,7 @@ constexpr uint8_t kKindHistoryPolicy = 4;
 constexpr uint8_t kKindCheck = 5;
 constexpr uint8_t kWorkMark = 6;
 constexpr uint8_t kPermissionsMark = 7;
+constexpr uint8_t kChainMark = 8;
 
 constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max, &WorkLimits::script_steps_max,
                                     &WorkLimits::script_bytes_max, &WorkLimits::key_bytes_max};
@@ -78,6 +79,12 @@ void BatchBuilder::restrict_scripts(std::string_view permissions) {
   ByteWriter writer(body_);
   writer.u8(kPermissionsMark);
   writer.string(permissions);
+}
+
+void BatchBuilder::chain(uint64_t number) {
+  ByteWriter writer(body_);
+  writer.u8(kChainMark);
+  writer.varint(number);
 }
 
 void BatchBuilder::add(Args args) {
@@ -187,7 +194,9 @@ bool BatchReader::next(BatchItem& item) {
   --left_;
   const uint8_t first = reader_.u8();
   permissions_ = first == kPermissionsMark ? reader_.string() : std::string_view();
-  switch (first == kPermissionsMark ? reader_.u8() : first) {
+  const uint8_t second = first == kPermissionsMark ? reader_.u8() : first;
+  chain_ = second == kChainMark ? reader_.varint() : 0;
+  switch (second == kChainMark ? reader_.u8() : second) {
     case kKindCommand: {
       auto* command = std::get_if<BatchCommand>(&item);
       if (command == nullptr) command = &item.emplace<BatchCommand>();

@@ -27,8 +27,9 @@ namespace kvorum::command {
 //                                             since feature level 5; its presence also says
 //                                             that keys are qualified (plain_keys.h)
 //   identity    = node:u64 incarnation:u64 sequence:u64, little-endian
-//   item        = (7:u8 permissions:bytes)? kind:u8 body
-//                                of its user (acl/user.h); since feature level 5
+//   item        = (7:u8 permissions:bytes)? (8:u8 chain:varint)? kind:u8 body
+//                                the permissions of its user (acl/user.h), since feature level 5;
+//                                its chain, which is not 0, since feature level 10
 //   kind 0      command:         argc:varint (length:varint bytes)*
 //   kind 1      transaction:     watches:varint (key revision:varint change:varint)*
 //                                commands:varint command*
@@ -44,6 +45,9 @@ namespace kvorum::command {
 //
 // value_bytes_max is the size up to which a value may grow (APPEND, SETRANGE). It is part of the
 // entry because a node's own configuration must not decide what a command does.
+//
+// A chain is a blocking write, such as BLPOP, and the items of its connection that follow it in the
+// batch. Once a blocking write of a chain finds nothing, the rest of the chain is skipped.
 
 // A key watched by a transaction, which only runs if the key's last change is still `modified`
 // ({0,0}: the key does not exist). A due key counts as nonexistent.
@@ -86,6 +90,8 @@ class BatchBuilder {
   void omit_key_form() { tells_key_form_ = false; }
   // For the next item. Empty: everything is allowed.
   void restrict_scripts(std::string_view permissions);
+  // For the next item, after restrict_scripts().
+  void chain(uint64_t number);
   void add(Args args);
   void add_transaction(std::span<const Watched> watches,
                        std::span<const std::vector<std::string>> commands);
@@ -148,6 +154,7 @@ class BatchReader {
   bool next(BatchItem& item);
   // Those of the last item.
   std::string_view permissions() const { return permissions_; }
+  uint64_t chain() const { return chain_; }  // 0: none
   bool ok() const { return ok_; }
   size_t bytes_left() const { return reader_.rest().size(); }
 
@@ -161,6 +168,7 @@ class BatchReader {
   uint64_t value_bytes_max_ = 0;
   WorkLimits work_limits_;
   std::string_view permissions_;
+  uint64_t chain_ = 0;
   bool identified_ = false;
   bool has_work_ = false;
   uint64_t items_ = 0;

@@ -21,6 +21,17 @@ inline constexpr std::string_view kViewLost =
 // `reply` is incomplete(), it gets exactly one whole reply: kViewLost if the view was lost.
 void run_read(const Read& read, Keyspace& keys, Args args, resp::ReplyWriter& reply);
 
+// Whether a write outside of transactions makes its client wait if there is nothing for it.
+inline bool is_blocking(const CommandSpec& spec, Args args) {
+  const auto* write = std::get_if<Write>(&spec.handler);
+  if (write == nullptr || write->blocking == nullptr) return false;
+  return write->blocking->waits == nullptr || write->blocking->waits(args);
+}
+// The reply of a command that waits, if there is nothing for it.
+inline bool is_null_reply(std::string_view reply) {
+  return reply == "*-1\r\n" || reply == "$-1\r\n" || reply == "_\r\n";
+}
+
 bool is_executable(const CommandTable& table, std::string_view data);
 
 // The handler of a read, or of a script that is tried on a view.

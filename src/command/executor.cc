@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
 #include "base/check.h"
 #include "base/feature_level.h"
 #include "command/acl/user.h"
@@ -143,6 +145,7 @@ void ReplyBuffer::clear() {
   element_changes.clear();
   reached.clear();
   scripts.clear();
+  ridden.cut(0);
 }
 
 std::string_view ReplyBuffer::reply(size_t item) const {
@@ -162,6 +165,7 @@ void ReplyBuffer::cut(const Mark& mark) {
   element_ends.resize(mark.elements);
   element_changes.resize(mark.elements);
   reached.resize(mark.reached);
+  ridden.cut(mark.riders);
   std::erase_if(scripts, [&mark](const auto& script) { return script.first >= mark.items; });
 }
 
@@ -221,9 +225,14 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   while (item < items_done && reader.next(item_)) ++item;
   const bool plain_keys = has_plain_keys(reader, keys.feature_level());
   bool part = false;
+  // The applied state does not say which chains are broken, so no part ends after one has begun.
+  bool has_chains = false;
+  std::set<uint64_t> broken_chains;
   for (; reader.next(item_); ++item) {
-    part = keys.weight() + keys.snapshot_bytes() >= part_weight_max_ || scripts_end_part(keys);
+    part = !has_chains &&
+           (keys.weight() + keys.snapshot_bytes() >= part_weight_max_ || scripts_end_part(keys));
     if (part) break;
+    run_riders(item, keys, revision, replies);
     if (plain_keys) qualify_keys(table_, item_, qualified_keys_);
     if (item % Lookahead::kItems == 0) look_ahead(reader, keys);
     if (replies == nullptr) out.clear();
@@ -231,8 +240,14 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
                             item < protocols.size() ? protocols[item] : resp::Protocol::kResp2);
     keys.begin(revision + 1, std::holds_alternative<BatchTransaction>(item_));
     keys.script().user = user_with(reader.permissions());
-    if (!run_item({entry.id.index, item}, keys, reply, replies)) return Executed::kFailed;
+    const uint64_t chain = reader.chain();
+    const bool skipped = chain != 0 && broken_chains.contains(chain);
+    if (!skipped && !run_item({entry.id.index, item}, keys, reply, replies)) {
+      return Executed::kFailed;
+    }
     out.ends.push_back(out.bytes.size());
+    has_chains |= chain != 0;
+    if (chain != 0 && has_blocked(out.reply(out.items() - 1))) broken_chains.insert(chain);
     if (keys.changed()) {
       ++revision;
       history_.end_revision(keys.last_change());
@@ -243,6 +258,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
     die("log entry {} holds a batch this version can't read; was it written by a newer one?",
         entry.id.index);
   }
+  if (!part) run_riders(item, keys, revision, replies);
   history_.end();
   keys.finish();
   if (part) {
@@ -254,6 +270,20 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   weight_ = keys.weight();
   if (transaction.failed()) return Executed::kFailed;
   return part ? Executed::kPart : Executed::kDone;
+}
+
+void Executor::run_riders(size_t item, const Keyspace& keys, uint64_t revision,
+                          ReplyBuffer* replies) {
+  if (replies == nullptr || replies->riders == nullptr) return;
+  rider_runner_.run(*replies->riders, item, keys, revision, replies->script_arguments,
+                    replies->ridden);
+}
+
+// A null is written even if nobody wants the replies, so this is the same on every node.
+bool Executor::has_blocked(std::string_view reply) const {
+  const auto* command = std::get_if<BatchCommand>(&item_);
+  return command != nullptr && is_null_reply(reply) &&
+         is_blocking(row_of(command->args), command->args);
 }
 
 void Executor::look_ahead(const BatchReader& reader, Keyspace& keys) {

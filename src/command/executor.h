@@ -16,6 +16,7 @@
 
 #include "command/batch.h"
 #include "command/lookahead.h"
+#include "command/riders.h"
 #include "command/table.h"
 #include "raft/types.h"
 #include "resp/protocol.h"
@@ -46,9 +47,9 @@ enum class Executed : uint8_t {
 using CommandProtocols = std::map<size_t, std::vector<resp::Protocol>>;
 
 // The replies of one entry. The reply to item i is the part of `bytes` from ends[i - 1] to ends[i];
-// an expire-due item has an empty one. The reply to a transaction is an array. element_ends has the
-// end of each of its elements, for all transactions in order. A transaction that did not run has no
-// elements.
+// an expire-due item and a skipped one have an empty one. The reply to a transaction is an array.
+// element_ends has the end of each of its elements, for all transactions in order. A transaction
+// that did not run has no elements.
 struct ReplyBuffer {
   // False: the batch was executed before, or is not the next one of its proposer. It changed
   // nothing, and there are no replies.
@@ -59,11 +60,13 @@ struct ReplyBuffer {
   std::vector<uint64_t> element_changes;  // changes of its transaction, up to each element
   std::vector<ReachedRevision> reached;   // one per item, if events are collected too
   std::vector<std::pair<size_t, ScriptTrace>> scripts;  // by item, for those that ran any
+  RiderReplies ridden;
 
   // Set by the caller; clear() keeps it. By item: the protocol of each command's reply, for
   // transactions in which HELLO changes the protocol.
   CommandProtocols command_protocols;
-  bool script_arguments = false;  // the same; see ScriptTrace::with_arguments
+  std::shared_ptr<const Riders> riders;  // the same; may be null
+  bool script_arguments = false;         // the same; see ScriptTrace::with_arguments
   // The same: how much the node can hold for all its clients. It keeps far less in flight.
   size_t bytes_max = resp::ReplyWriter::kUnbounded;
 
@@ -74,8 +77,11 @@ struct ReplyBuffer {
     size_t items = 0;
     size_t elements = 0;
     size_t reached = 0;
+    size_t riders = 0;
   };
-  Mark mark() const { return {bytes.size(), ends.size(), element_ends.size(), reached.size()}; }
+  Mark mark() const {
+    return {bytes.size(), ends.size(), element_ends.size(), reached.size(), ridden.replies.size()};
+  }
   void cut(const Mark& mark);
   size_t items() const { return ends.size(); }
   std::string_view reply(size_t item) const;
@@ -128,6 +134,8 @@ class Executor {
                      EventBatch* events, std::span<const resp::Protocol> protocols,
                      ReplyBuffer* replies);
   void look_ahead(const BatchReader& reader, Keyspace& keys);
+  void run_riders(size_t item, const Keyspace& keys, uint64_t revision, ReplyBuffer* replies);
+  bool has_blocked(std::string_view reply) const;
   bool run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply, ReplyBuffer* replies);
   bool run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
                     ReplyBuffer* replies);
@@ -146,6 +154,7 @@ class Executor {
   const uint64_t part_weight_max_;
   HistoryRecorder history_;
   Lookahead lookahead_;
+  RiderRunner rider_runner_;
   uint64_t expired_ = 0;  // since the last commit
   uint64_t weight_ = 0;
   // Items that exceeded a limit halfway and are not committed yet, with their errors. They are

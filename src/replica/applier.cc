@@ -284,7 +284,8 @@ std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBa
     weight_ += executor_.weight();
     done.part = executed == Executed::kPart;
     if (done.part) break;
-    bytes += committed.entry->bytes() + executor_.weight() + begun_.replies.bytes.size();
+    bytes += committed.entry->bytes() + executor_.weight() + begun_.replies.bytes.size() +
+             begun_.replies.ridden.bytes.size();
     finish(committed);
     ++done.entries;
     // A check is about the state directly after its entry.
@@ -340,6 +341,7 @@ command::Executed Applier::execute(const CommittedEntry& committed,
   begun_.batch = committed.origin->batch;
   begun_.replies.command_protocols = committed.origin->command_protocols;
   begun_.replies.script_arguments = committed.origin->script_arguments;
+  begun_.replies.riders = committed.origin->riders;
   begun_.replies.bytes_max = committed.origin->reply_bytes_max;
   return executor_.execute(entry, transaction, events, committed.origin->protocols,
                            &begun_.replies);

@@ -36,6 +36,7 @@ struct BatchOrigin {
   bool script_arguments = false;                           // see ScriptTrace::with_arguments
   size_t reply_bytes_max = resp::ReplyWriter::kUnbounded;  // see ReplyBuffer::bytes_max
   bool brief = false;  // it is known to take little time, so a client loop may execute it
+  std::shared_ptr<const command::Riders> riders = {};  // null if it has none
   // Set when it is handed to the applier. From then on two stages may answer it, and the first
   // counts.
   std::shared_ptr<std::atomic<bool>> answered = {};
@@ -56,6 +57,9 @@ struct BatchOutcome {
   std::string error;     // a complete error text; empty: `replies` holds one reply for each item
   Monotonic elapsed{0};  // how long it took to execute
   std::vector<SlowWrite> slow = {};
+  // With an error: a state in which this node's newest batch has at most this index
+  // (storage::Proposer) contains neither this batch nor a later one.
+  raft::Index unexecuted_at = {};
 };
 
 // Notices, and the changes of revisions after `after`, up to `through`, to keys that anyone listens

@@ -1,5 +1,7 @@
 // EVAL, EVALSHA and SCRIPT.
 
+#include <algorithm>
+
 #include "script/catalog.h"
 #include "script/commands.h"
 #include "script/digest.h"
@@ -183,6 +185,23 @@ constexpr command::CommandSpec kScriptCommandRows[] = {
 };
 
 }  // namespace
+
+bool may_publish(Keyspace& keys, const command::CommandSpec& spec, Args args) {
+  const auto mentions = [](std::string_view text) {
+    const auto lower = [](char letter) { return static_cast<char>(letter | 0x20); };
+    return !std::ranges::search(text, std::string_view("publish"), {}, lower).empty();
+  };
+  if (std::ranges::any_of(args, mentions)) return true;
+  if (spec.syntax == kEvalSyntax) return false;
+  Catalog catalog(keys);
+  if (spec.syntax == kEvalShaSyntax) {
+    const std::optional<std::string_view> source = catalog.script(lower_case(args[1]));
+    return !source || mentions(*source);
+  }
+  const std::optional<std::string> name = catalog.library_of(args[1]);
+  const auto library = name ? catalog.library(*name) : std::nullopt;
+  return !library || mentions(library->source);
+}
 
 void add_script_commands(command::CommandTable& table) {
   table.add(kScriptCommandRows);

@@ -42,6 +42,8 @@ class HistoryRecorder {
   void leave_gap();
   // `last` is the id of the revision's last change.
   void end_revision(EventId last);
+  // That of the newest revision that has ended.
+  EventId last() const { return state_.last; }
   void set_policy(uint64_t max_bytes, uint64_t max_age_ms);
   // Lets end() remove up to `rows` more rows.
   void trim_more(uint64_t rows);

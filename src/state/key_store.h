@@ -19,6 +19,9 @@ class KeyStore {
  public:
   explicit KeyStore(const DataView& view);
   explicit KeyStore(storage::View& view);
+  // For reads. `databases` must outlive it.
+  KeyStore(storage::View& view, const Databases& databases)
+      : view_(view), transaction_(nullptr), databases_(&databases) {}
   // `databases`, if given, are those of the transaction, and spare reading them.
   explicit KeyStore(storage::Transaction& transaction, const Databases* databases = nullptr);
 

@@ -67,6 +67,18 @@ Keyspace::Keyspace(storage::Transaction& transaction, UnixMillis now, uint64_t r
       events_(events),
       history_(&history) {}
 
+Keyspace::Keyspace(const Keyspace& applier, uint64_t revision, uint64_t random)
+    : view_(applier.view_),
+      transaction_(nullptr),
+      keys_(applier.view_, applier.keys_.databases()),
+      now_(applier.now_),
+      random_(random),
+      value_bytes_max_(0),
+      events_(applier.events_),
+      history_(nullptr),
+      newest_change_(applier.history_->last()),
+      revision_(revision + 1) {}
+
 uint64_t Keyspace::next_random() {
   return splitmix64(write_random_ ? *write_random_ : random_);
 }

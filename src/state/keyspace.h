@@ -41,6 +41,8 @@ class Keyspace {
   Keyspace(storage::Transaction& transaction, UnixMillis now, uint64_t random,
            uint64_t value_bytes_max, EventBatch* events, HistoryRecorder& history,
            const Databases* databases = nullptr);
+  // For a read between two revisions of the applier's keyspace, of which it changes nothing.
+  Keyspace(const Keyspace& applier, uint64_t revision, uint64_t random);
   Keyspace(const Keyspace&) = delete;
   Keyspace& operator=(const Keyspace&) = delete;
 
@@ -55,6 +57,8 @@ class Keyspace {
   uint32_t feature_level() const { return view_.applied_state().configuration->level; }
   SizeLimits size_limits() const { return command::size_limits(feature_level(), value_bytes_max_); }
   uint64_t next_random();
+  // The newest change that a read sees. In the log, the newest one before the current part.
+  EventId newest_change() { return newest_change_.value_or(view_.applied_state().history.last); }
   // For element rows and the applied state. Keys have other names there: use keys().
   storage::View& view() { return view_; }
   // For iterating over keys. Includes due keys: see due().
@@ -254,7 +258,8 @@ class Keyspace {
   WorkLimits work_limits_;
   ScriptContext script_;
   EventBatch* const events_;
-  HistoryRecorder* const history_;  // null for reads
+  HistoryRecorder* const history_;        // null for reads
+  std::optional<EventId> newest_change_;  // if the applied state does not have it yet
   uint64_t revision_ = 0;
   uint64_t changes_ = 0;
   uint32_t bodies_ = 0;  // created by this revision

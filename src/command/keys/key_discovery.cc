@@ -67,7 +67,7 @@ class FetchedKeys {
   void finish() {
     if (entries_.incomplete() || keys_.out_of_steps()) return reply_.leave_out();
     reply_.array(2);
-    reply_.bulk(keys_.view().applied_state().history.last.to_string());
+    reply_.bulk(keys_.newest_change().to_string());
     reply_.array(count_);
     reply_.raw(bytes_);
   }
@@ -251,7 +251,8 @@ constexpr CommandSpec kKeyDiscoveryRows[] = {
                "[WITHCREATED]",
      .handler = Read{fetchall},
      .level = kScripts,
-     .level_for = level_of_fetchall},
+     .level_for = level_of_fetchall,
+     .role = Role::kListing},
     {.name = "fetch",
      .arity = -2,
      .flags = kFlagReadOnly,

@@ -170,8 +170,12 @@ void Writes::tick() {
 }
 
 void Writes::refuse(const BatchOrigin& origin, std::string_view error) {
-  if (origin.claim_answer())
-    clients_.batch_done(origin.loop, {origin.batch, {}, std::string(error)});
+  if (!origin.claim_answer()) return;
+  BatchOutcome outcome{origin.batch, {}, std::string(error)};
+  // A batch that `order_` knows to be executed is no longer pending.
+  const storage::Proposer* own = storage::find_proposer(order_.executed(), pending_batches_.node());
+  if (own != nullptr) outcome.unexecuted_at = own->index;
+  clients_.batch_done(origin.loop, std::move(outcome));
 }
 
 }  // namespace kvorum::replica
