@@ -12,7 +12,7 @@ void Deferred::complete(std::string reply) const {
 }
 
 std::string& ClientContext::output() {
-  return session_.running ? session_.running->reply : session_.connection->out();
+  return session_.running ? session_.running->reply : session_.output();
 }
 
 Deferred ClientContext::defer() {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "command/executable.h"
 #include "command/spec.h"
 #include "server/node_services.h"
 #include "server/session/session.h"
@@ -23,14 +24,11 @@ inline constexpr std::chrono::milliseconds kTimeoutMax = std::chrono::hours(24 *
 enum class Unblock : uint8_t { kTimeout, kError };
 inline constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 
-// The reply of a command that waits, if there is nothing for it.
-inline bool is_null_reply(std::string_view reply) {
-  return reply == "*-1\r\n" || reply == "$-1\r\n" || reply == "_\r\n";
-}
+using command::is_null_reply;
 
 // The right to reply to a command later, from any thread. The connection runs nothing else until
-// then. Copies share this right: only the first reply counts. If the client has disconnected, the
-// reply is dropped.
+// then, except behind PUBLISH. Copies share this right: only the first reply counts. If the client
+// has disconnected, the reply is dropped.
 class Deferred {
  public:
   Deferred(ClientLoop& loop, const Session& session)

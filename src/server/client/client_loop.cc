@@ -7,13 +7,12 @@
 #include <utility>
 
 #include "base/compartment.h"
-#include "base/feature_level.h"
 #include "base/logger.h"
-#include "command/lookahead.h"
 #include "config/log_memory.h"
 #include "net/connection_set.h"
 #include "replica/raft_stage.h"
 #include "server/client/cluster/cluster_share.h"
+#include "server/client/dispatch/dispatch.h"
 #include "server/client/loop_group.h"
 #include "server/client/slow_notes.h"
 #include "server/session/authentication.h"
@@ -21,12 +20,6 @@
 namespace kvorum::server {
 
 namespace {
-
-// Of one connection in one turn.
-constexpr int kCommandsEach = 2000;
-// The memory for more arguments than this is freed after their command.
-constexpr size_t kArgumentsKept = 1 << 16;
-constexpr size_t kLargeInputBytes = 1 << 20;
 
 constexpr std::chrono::milliseconds kHousekeepingPeriod{100};
 // Each session is looked after once in this many periods: to look at ten thousand takes
@@ -39,18 +32,6 @@ constexpr std::string_view kProtected =
     "other machines set a password (requirepass), or switch protected-mode off with CONFIG SET "
     "protected-mode no from a connection on this machine, or in the configuration file.\r\n";
 
-resp::RequestLimits request_limits(const Config& config, const Session& session) {
-  resp::RequestLimits limits;
-  limits.bulk_bytes_max = config.server.max_bulk_bytes;
-  limits.request_bytes_max = config.server.max_command_bytes;
-  if (session.port->request_bytes_max) {
-    limits.bulk_bytes_max = limits.request_bytes_max = *session.port->request_bytes_max;
-  } else {
-    limits.request_limit_name = "server.max_command_bytes";
-  }
-  return limits;
-}
-
 }  // namespace
 
 // Passes the calls of a session's connection on to the loop.
@@ -59,7 +40,7 @@ class ClientLoop::Client final : public SessionHandler {
   explicit Client(ClientLoop& loop) : loop_(loop) {}
 
   size_t on_input(net::Connection&, std::string_view input) override {
-    return loop_.on_input(session, input);
+    return loop_.dispatch_->on_input(session, input);
   }
   bool on_input_end(net::Connection&) override { return loop_.on_input_end(session); }
   void on_drained(net::Connection&) override { loop_.on_drained(session); }
@@ -97,17 +78,6 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
       reader_(node.store, node.state),
       writes_(number, node.raft, replica::kEntryBytesMax, log_memory_of(config()).inflight_bytes,
               write_limits_of(config(), context_.feature_level()).value_bytes),
-      answers_(*this, context_),
-      holds_(node, waits_, answers_),
-      short_reads_(context_, reader_, answers_),
-      read_commands_(*this, context_, answers_, holds_, short_reads_),
-      write_commands_(*this, context_, reader_, writes_, answers_, holds_),
-      script_commands_(*this, node, answers_, holds_, short_reads_, read_commands_,
-                       write_commands_),
-      transaction_replies_(*this, node, answers_, write_commands_),
-      transactions_(*this, context_, answers_, short_reads_, transaction_replies_),
-      dispatcher_(*this, context_, answers_, holds_, read_commands_, write_commands_,
-                  script_commands_, transactions_),
       users_(*this),
       cluster_(std::make_unique<ClusterShare>(*this, context_)),
       changes_(context_, output_limits_, subscribers_, tracking_, streams_, blocked_reads_,
@@ -120,6 +90,7 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
       migrations_(context_, reader_, writes_),
       replica_waits_(context_.events, node.state),
       wind_down_(context_, blocked_writes_),
+      dispatch_(std::make_unique<Dispatch>(*this, context_, pacing_)),
       housekeeping_(context_.events, [this] { housekeeping(); }),
       queued_events_max_(config().watch.event_queue_size),
       queued_event_bytes_max_(log_memory_of(config()).event_bytes) {
@@ -141,6 +112,10 @@ void ClientLoop::stop() {
   if (!thread_.joinable()) return;
   events().stop();
   thread_.join();
+}
+
+Transactions& ClientLoop::transactions() {
+  return dispatch_->transactions();
 }
 
 // Messages
@@ -191,19 +166,7 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
       return handle(deferred);
     }
     Session* session = sessions().find(target.slot, target.session_id);
-    if (session == nullptr) return;
-    if (target.transaction) {
-      transaction_replies_.write_done(*session, target, reply);
-    } else {
-      write_commands_.done(*session, target, reply);
-    }
-    memory_.note_write_reply(*session, reply.bytes.size());
-    session->waited_until = now();
-    output_limits_.check(*session);
-    if (session->writes_in_flight > 0) return;
-    if (session->connection->input_bytes() > 0 || session->input_ended || session->parser.drops()) {
-      session->connection->process_again();
-    }
+    if (session != nullptr) dispatch_->outcome(*session, target, reply);
   });
   if (writes_.congested()) return;
   waits_.resume_writes();
@@ -243,40 +206,12 @@ void ClientLoop::handle(Task& task) {
 
 void ClientLoop::handle(DeferredReply& message) {
   Session* session = sessions().find(message.session);
-  const bool waits = session != nullptr && session->deferred && session->deferral == message.number;
-  if (!waits) return;
-  session->deferred = session->blocked = false;
-  if (session->running) {
-    transaction_replies_.deferred_done(*session, message.reply);
-  } else if (!session->deferred_silent) {
-    session->connection->out().append(message.reply);
-    memory_.note_write_reply(*session, message.reply.size());
-    answers_.measure_deferred_reply(*session, message.reply.size());
-  }
-  // The command may have written, as BLMOVE does, and invalidations wait for its reply.
-  if (session->tracking && !session->running) tracking_.note_answered(*session, writes_.answered());
-  session->resume(now());
+  if (session != nullptr)
+    dispatch_->deferred_done(*session, message.number, std::move(message.reply));
 }
 
 void ClientLoop::handle(std::unique_ptr<LongRead>& read) {
-  Session* session = sessions().find(read->session);
-  if (session == nullptr) return;
-  begin_commands();
-  session->deferred = false;
-  session->long_read.reset();
-  if (read->is_transaction) {
-    transaction_replies_.long_read_done(*session, *read);
-  } else {
-    const QueuedCommand& command = read->commands.commands.front();
-    const std::vector<std::string_view> args(command.args.begin(), command.args.end());
-    if (read->commands.scripts.wants_to_write) {
-      script_commands_.send_long(*session, {command.spec, args}, read->commands.scripts);
-    } else {
-      read_commands_.long_read_done(*session, {command.spec, args}, *read);
-    }
-  }
-  output_limits_.check(*session);
-  session->resume(now());
+  if (Session* session = sessions().find(read->session)) dispatch_->long_read_done(*session, *read);
 }
 
 void ClientLoop::handle(Accepted& message) {
@@ -301,7 +236,6 @@ Session& ClientLoop::add_session(std::unique_ptr<Client> client, net::Connection
   sessions().add(std::move(client), session_id);
   session.connection = &connection;
   session.port = &port;
-  session.parser = resp::RequestParser(request_limits(config(), session));
   session.address = connection.peer();
   session.local_address = connection.local();
   session.connected_at = now();
@@ -348,110 +282,6 @@ bool ClientLoop::unblock(uint64_t session_id, Unblock how) {
          blocked_reads_.unblock(session_id, how) || blocked_writes_.unblock(session_id, how);
 }
 
-size_t ClientLoop::on_input(Session& session, std::string_view input) {
-  context_.stats.input_bytes_max = std::max<uint64_t>(context_.stats.input_bytes_max, input.size());
-  size_t consumed = run_commands(session, input);
-  pacing_.limit_input(session, input.size() - consumed);
-  output_limits_.check(session);
-  memory_.count_queued(
-      session, session.transaction.bytes + session.watched.bytes() + session.parser.held_bytes());
-  if (args_.capacity() > kArgumentsKept) args_ = std::vector<std::string_view>();
-  // Consumed input still counts here, besides what became of it. The end of the turn checks too.
-  if (consumed < kLargeInputBytes) memory_.check();
-  if (session.input_ended && !session.owes_reply() && !session.resting) {
-    session.close_when_flushed();
-  }
-  return consumed;
-}
-
-// Options may have changed since the connection was made.
-void ClientLoop::apply_settings(Session& session) {
-  users_.confirm(session);
-  session.parser.set_limits(request_limits(config(), session));
-  session.parser.set_authenticated(!must_authenticate(session));
-}
-
-// Before commands that arrived together.
-void ClientLoop::begin_commands() {
-  answers_.forget_lap();
-  writes_.set_reply_bytes_max(pending_bytes_max_of(config()));
-  const uint32_t level = context_.feature_level();
-  writes_.set_value_bytes_max(write_limits_of(config(), level).value_bytes);
-  if (level >= kWorkLimits) writes_.set_work_limits(work_limits_of(config(), level));
-}
-
-// The command in `args_` has read the store, and `input` follows it.
-void ClientLoop::look_ahead(const Session& session, std::string_view input) {
-  const command::CommandSpec* const spec = node().table.find(args_);
-  if (spec == nullptr || session.deferred || session.closing) return;
-  static_cast<void>(reader_.look([&](const command::DataView& view) {
-    command::Keyspace keys(view, 0, 0);
-    keys.select(session.database);
-    command::expect_similar_reads(keys, *spec, args_, input);
-  }));
-}
-
-size_t ClientLoop::run_commands(Session& session, std::string_view input) {
-  if (wind_down_.begun() || session.dismissed) return input.size();
-  if (session.awaited_report == Session::Report::kInFlight) return 0;
-  size_t consumed = 0;
-  auto consume = [&](size_t bytes) {
-    consumed += bytes;
-    session.input.next += bytes;
-  };
-  session.input.received = session.input.next + input.size();
-  apply_settings(session);
-  begin_commands();
-  pacing_.begin(session, input.size());
-  const size_t unsent_before = session.connection->output_bytes();
-  size_t until_check = pacing_.output_until_check(session, unsent_before);
-  int ran = 0;
-  int look_ahead_at = 0;
-  while (!session.deferred && !session.closing && !session.resting) {
-    std::string_view rest = input.substr(consumed);
-    resp::ParseResult parsed = session.parser.next(rest, args_);
-    if (parsed.status == resp::ParseStatus::kIncomplete) {
-      consume(parsed.consumed);
-      if (memory_.drop_if_hopeless(session)) continue;
-      size_t wanted = session.parser.wanted();
-      if (wanted > 1) session.connection->want_input(rest.size() - parsed.consumed + wanted);
-      break;
-    }
-    if (parsed.status == resp::ParseStatus::kDropped) {
-      consume(parsed.consumed);
-      if (dispatcher_.refuse_dropped(session) == Verdict::kWait) break;
-      session.parser.end_drop();
-      continue;
-    }
-    if (parsed.status == resp::ParseStatus::kError) {
-      if (session.writes_in_flight > 0) break;
-      resp::ReplyWriter(session.connection->out(), session.protocol).error(parsed.error);
-      session.close_when_flushed();
-      return input.size();
-    }
-    session.input.command_end = session.input.next + parsed.consumed;
-    const uint64_t uses = reader_.uses();
-    if (dispatcher_.run(session, args_) == Verdict::kWait) break;
-    consume(parsed.consumed);
-    if (++ran >= look_ahead_at && reader_.uses() != uses && consumed < input.size()) {
-      look_ahead(session, input.substr(consumed));
-      look_ahead_at = ran + static_cast<int>(command::Lookahead::kItems);
-    }
-    if (session.connection->output_bytes() > until_check) {
-      if (!pacing_.may_continue(session, unsent_before)) ran = kCommandsEach;
-      until_check = pacing_.output_until_check(session, unsent_before);
-    }
-    const bool rests = short_reads_.has_read_enough() && consumed < input.size();
-    if (ran >= kCommandsEach || rests) pacing_.rest(session, input.size() - consumed);
-  }
-  // A command that asked for the end (CLIENT KILL of oneself) may still be answered later.
-  if (session.closing && !session.deferred) {
-    session.close_when_flushed();
-    return input.size();
-  }
-  return consumed;
-}
-
 // The client sends no more, as `printf … | nc` does, or has left: what it asked for is still
 // answered, but it waits for nothing that may never happen, nor for what it sent behind that.
 bool ClientLoop::on_input_end(Session& session) {
@@ -461,7 +291,7 @@ bool ClientLoop::on_input_end(Session& session) {
   replica_waits_.unblock(session.id, Unblock::kTimeout);
   blocked_reads_.unblock(session.id, Unblock::kTimeout);
   blocked_writes_.unblock(session.id, Unblock::kTimeout);
-  if (session.writes_in_flight > 0) writes_.withdraw_pops(session.id);
+  if (session.requests.in_batch() > 0) writes_.withdraw_pops(session.id);
   // A blocking command that has not begun yet may end now (Holds::times_out).
   if (session.connection->input_bytes() > 0) session.connection->process_again();
   if (!session.owes_reply() && !session.resting) session.close_when_flushed();
@@ -479,7 +309,7 @@ void ClientLoop::on_closed(Session& session) {
   replica_waits_.drop(session);
   blocked_reads_.drop(session);
   blocked_writes_.drop(session);
-  if (session.writes_in_flight > 0) writes_.withdraw_pops(session.id);
+  if (session.requests.in_batch() > 0) writes_.withdraw_pops(session.id);
   tracking_.stop(session);
   subscribers_.unsubscribe_all(session);
   monitors_.set(session, false);
@@ -502,7 +332,7 @@ void ClientLoop::finish_turn() {
   cluster_->finish_turn();
   if (!writes_.finish_turn()) events().look_again();
   pending_reads_.finish_turn();
-  short_reads_.finish_turn();
+  dispatch_->finish_turn();
   reader_.finish_turn();
 }
 

@@ -15,17 +15,18 @@
 #include <vector>
 
 #include "base/mailbox.h"
+#include "net/connection.h"
 #include "net/fd.h"
 #include "net/timer.h"
 #include "replica/stage_messages.h"
 #include "server/client/delivery/change_delivery.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/delivery/subscribers.h"
-#include "server/client/dispatch/dispatcher.h"
 #include "server/client/long_reads.h"
 #include "server/client/memory_share.h"
 #include "server/client/migrations.h"
 #include "server/client/monitors.h"
+#include "server/client/read_rules.h"
 #include "server/client/users.h"
 #include "server/client/waiting/blocked_reads.h"
 #include "server/client/waiting/blocked_writes.h"
@@ -34,6 +35,7 @@
 #include "server/client/waiting/stream_reads.h"
 #include "server/client/waiting/waits.h"
 #include "server/client/wind_down.h"
+#include "server/command_limits.h"
 #include "server/node_services.h"
 #include "server/session/input_pacing.h"
 #include "server/session/loop_context.h"
@@ -42,6 +44,8 @@
 namespace kvorum::server {
 
 class ClusterShare;
+class Dispatch;
+class Transactions;
 
 class ClientLoop final : public Stage {
  public:
@@ -100,7 +104,7 @@ class ClientLoop final : public Stage {
   SessionTable& sessions() { return context_.sessions; }
   LocalReader& reader() { return reader_; }
   WriteBatcher& writes() { return writes_; }
-  Transactions& transactions() { return transactions_; }
+  Transactions& transactions();
   OutputLimits& output_limits() { return output_limits_; }
   MemoryShare& memory() { return memory_; }
   Users& users() { return users_; }
@@ -156,14 +160,9 @@ class ClientLoop final : public Stage {
 
   Session& add_session(std::unique_ptr<Client> client, net::Connection& connection,
                        uint64_t session_id, const PortPolicy& port);
-  size_t on_input(Session& session, std::string_view input);
   bool on_input_end(Session& session);
   void on_drained(Session& session);
   void on_closed(Session& session);
-  void apply_settings(Session& session);
-  void begin_commands();
-  void look_ahead(const Session& session, std::string_view input);
-  size_t run_commands(Session& session, std::string_view input);
   bool is_protected(const Session& session) const;
 
   void finish_turn();
@@ -184,15 +183,6 @@ class ClientLoop final : public Stage {
   Waits waits_;
   LocalReader reader_;
   WriteBatcher writes_;
-  Answers answers_;
-  Holds holds_;
-  ShortReads short_reads_;
-  ReadCommands read_commands_;
-  WriteCommands write_commands_;
-  ScriptCommands script_commands_;
-  TransactionReplies transaction_replies_;
-  Transactions transactions_;
-  Dispatcher dispatcher_;
   Users users_;
   std::unique_ptr<ClusterShare> cluster_;
   ChangeDelivery changes_;
@@ -204,10 +194,9 @@ class ClientLoop final : public Stage {
   Migrations migrations_;
   ReplicaWaits replica_waits_;
   WindDown wind_down_;
+  std::unique_ptr<Dispatch> dispatch_;
   net::Timer housekeeping_;
   std::thread thread_;
-
-  std::vector<std::string_view> args_;  // of the command that runs
 
   // Events in the mailbox. Those beyond the limit are dropped and read from the history later.
   std::atomic<size_t> queued_events_{0};

@@ -87,7 +87,9 @@ EventId last_change(command::Keyspace& keys, std::string_view key) {
 
 std::vector<resp::Protocol> data_protocols(const Session& session, const Users& users,
                                            const std::vector<QueuedCommand>& commands) {
-  auto is_hello = [](const QueuedCommand& queued) { return queued.spec->name == "hello"; };
+  auto is_hello = [](const QueuedCommand& queued) {
+    return queued.spec->role == command::Role::kHello;
+  };
   if (std::ranges::none_of(commands, is_hello)) return {};
   std::vector<resp::Protocol> protocols;
   resp::Protocol protocol = session.protocol;

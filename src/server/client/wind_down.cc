@@ -39,7 +39,7 @@ void WindDown::begin() {
 
 // Reads, and commands that wait for something, can be repeated on another node.
 bool WindDown::is_answered(const Session& session) const {
-  if (session.writes_in_flight > 0 || blocked_writes_.is_trying(session)) return false;
+  if (!session.requests.empty() || blocked_writes_.is_trying(session)) return false;
   return !session.deferred || session.blocked || session.long_read;
 }
 

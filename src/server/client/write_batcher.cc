@@ -17,6 +17,40 @@ constexpr int kKeptTurnsMax = 8;
 // With the values that it handles, a batch of this size takes a few milliseconds at most.
 constexpr uint64_t kBriefBytesMax = 256 << 10;
 
+// A chain ends with its batch, and its connection then waits. So such a batch may be larger.
+constexpr size_t kChainedBatchFactor = 8;
+
+// Cuts the replies of a batch, to its items or to its riders, into those of each.
+template <class Replies>
+class ReplyCursor {
+ public:
+  explicit ReplyCursor(const Replies& replies) : replies_(replies) {}
+
+  // Fills in the next reply, which ends at `end`. Returns the number of its first element.
+  size_t next(size_t end, WriteReply& reply) {
+    reply.bytes = std::string_view(replies_.bytes).substr(begin_, end - begin_);
+    const bool has_scripts =
+        script_ < replies_.scripts.size() && replies_.scripts[script_].first == number_;
+    reply.scripts = has_scripts ? &replies_.scripts[script_++].second : nullptr;
+    const size_t first_element = element_;
+    const std::vector<size_t>& ends = replies_.element_ends;
+    reply.element_ends.clear();
+    for (; element_ < ends.size() && ends[element_] <= end; ++element_) {
+      reply.element_ends.push_back(ends[element_] - begin_);
+    }
+    begin_ = end;
+    ++number_;
+    return first_element;
+  }
+
+ private:
+  const Replies& replies_;
+  size_t number_ = 0;
+  size_t begin_ = 0;
+  size_t element_ = 0;
+  size_t script_ = 0;
+};
+
 bool waits_for_pop(const WriteTarget& target) {
   if (target.silent || target.blocked != 0) return false;
   return target.pops || (target.spec != nullptr && is_pop(*target.spec));
@@ -55,6 +89,7 @@ std::string WriteBatcher::take_batch() {
 
 void WriteBatcher::add(const WriteTarget& target, resp::Protocol protocol, command::Args args,
                        uint64_t handled_bytes) {
+  if (target.chained) building_.chain(target.session_id);
   building_.add(args);
   note(target, protocol, handled_bytes);
 }
@@ -63,9 +98,24 @@ void WriteBatcher::add_transaction(const WriteTarget& target, resp::Protocol pro
                                    std::span<const command::Watched> watches,
                                    std::span<const std::vector<std::string>> commands,
                                    std::vector<resp::Protocol> protocols, uint64_t handled_bytes) {
+  if (target.chained) building_.chain(target.session_id);
   building_.add_transaction(watches, commands);
   if (!protocols.empty()) command_protocols_.emplace(targets_.size(), std::move(protocols));
   note(target, protocol, handled_bytes);
+}
+
+command::Riders& WriteBatcher::add_rider(const WriteTarget& target, command::Rider rider) {
+  if (riders_ == nullptr) {
+    riders_ = std::make_shared<command::Riders>();
+    riders_->work_limits = work_limits_;
+    riders_->reply_bytes_max = reply_bytes_max_ / 2;
+    rider_targets_.reserve(targets_.capacity());
+  }
+  rider.before_item = targets_.size();
+  riders_->add(std::move(rider));
+  rider_targets_.push_back(target);
+  riding_building_ += target.riding_bytes;
+  return *riders_;
 }
 
 void WriteBatcher::note(const WriteTarget& target, resp::Protocol protocol,
@@ -74,8 +124,10 @@ void WriteBatcher::note(const WriteTarget& target, resp::Protocol protocol,
   protocols_.push_back(protocol);
   any_resp3_ |= protocol == resp::Protocol::kResp3;
   handled_building_ += handled_bytes;
-  const bool full =
-      building_.bytes() >= entry_bytes_max_ || targets_.size() >= replica::kEntryWritesMax;
+  has_chain_ |= target.chained;
+  const size_t factor = has_chain_ ? kChainedBatchFactor : 1;
+  const bool full = building_.bytes() >= factor * entry_bytes_max_ ||
+                    targets_.size() >= factor * replica::kEntryWritesMax;
   if (full || handled_building_ >= kHandledBytesMax) flush();
 }
 
@@ -90,20 +142,25 @@ bool WriteBatcher::finish_turn() {
 }
 
 void WriteBatcher::flush() {
-  if (building_.empty()) return;
+  if (building_.empty() && riders_ == nullptr) return;
   replica::BatchOrigin origin{
       loop_, first_sent_ + sent_.size(), {}, std::exchange(command_protocols_, {})};
   origin.script_arguments = std::exchange(script_arguments_, false);
   origin.reply_bytes_max = reply_bytes_max_;
   if (any_resp3_) origin.protocols = protocols_;
   std::string data = take_batch();
-  origin.brief = data.size() + handled_building_ <= kBriefBytesMax &&
+  origin.brief = data.size() + handled_building_ + riding_building_ <= kBriefBytesMax &&
                  std::ranges::all_of(targets_, &WriteTarget::brief);
   in_flight_bytes_ += data.size();
   handled_in_flight_ += handled_building_;
   sent_.push_back(
       {std::exchange(targets_, {}), data.size(), std::exchange(handled_building_, 0), false, {}});
   targets_.reserve(sent_.back().targets.size());
+  sent_.back().riders = origin.riders = std::exchange(riders_, nullptr);
+  sent_.back().rider_targets = std::exchange(rider_targets_, {});
+  riding_in_flight_ += riding_building_;
+  sent_.back().riding_bytes = std::exchange(riding_building_, 0);
+  has_chain_ = false;
   protocols_.clear();
   any_resp3_ = false;
   raft_.post(replica::RaftStage::Propose{std::move(origin), std::move(data)});
@@ -142,52 +199,61 @@ void WriteBatcher::complete(replica::BatchOutcome outcome, const Deliver& delive
   batch.answered = true;
   batch.outcome = std::move(outcome);
   while (!sent_.empty() && sent_.front().answered) {
-    SentBatch done = std::move(sent_.front());
+    const auto done = std::make_shared<SentBatch>(std::move(sent_.front()));
     sent_.pop_front();
     ++first_sent_;
-    in_flight_bytes_ -= done.bytes;
-    handled_in_flight_ -= done.handled_bytes;
-    last_failed_ = !done.outcome.error.empty();
+    in_flight_bytes_ -= done->bytes;
+    handled_in_flight_ -= done->handled_bytes;
+    riding_in_flight_ -= done->riding_bytes;
+    last_failed_ = !done->outcome.error.empty();
     deliver_all(done, deliver);
   }
 }
 
-void WriteBatcher::deliver_all(const SentBatch& batch, const Deliver& deliver) {
-  const replica::BatchOutcome& outcome = batch.outcome;
-  if (!outcome.error.empty()) {
-    std::string text = "-" + outcome.error + "\r\n";
-    for (size_t i = 0; i < batch.targets.size(); ++i) {
-      WriteReply reply;
-      reply.bytes = text;
-      reply.failed = true;
-      reply.write = {outcome.batch, i};
-      deliver(batch.targets[i], reply);
-    }
-    return;
-  }
+void WriteBatcher::deliver_all(const std::shared_ptr<SentBatch>& batch, const Deliver& deliver) {
+  replica::BatchOutcome& outcome = batch->outcome;
   const command::ReplyBuffer& replies = outcome.replies;
-  CHECK(replies.ends.size() == batch.targets.size(), "{} replies for {} writes",
-        replies.ends.size(), batch.targets.size());
-  Monotonic share = outcome.elapsed / std::max<size_t>(batch.targets.size(), 1);
-  size_t begin = 0;
-  size_t element = 0;
-  auto script = replies.scripts.begin();
-  for (size_t i = 0; i < batch.targets.size(); ++i) {
-    size_t end = replies.ends[i];
-    WriteReply reply;
-    reply.bytes = std::string_view(replies.bytes).substr(begin, end - begin);
-    if (reply.bytes.empty()) reply.bytes = kWithdrawnReply;
-    reply.elapsed = share;
-    reply.write = {outcome.batch, i};
-    if (!replies.reached.empty()) reply.reached = replies.reached[i];
-    if (script != replies.scripts.end() && script->first == i) reply.scripts = &script++->second;
-    for (; element < replies.element_ends.size() && replies.element_ends[element] <= end;
-         ++element) {
-      reply.element_ends.push_back(replies.element_ends[element] - begin);
-      reply.element_changes.push_back(replies.element_changes[element]);
+  const size_t items = batch->targets.size();
+  const size_t riders = batch->rider_targets.size();
+  WriteReply write;
+  write.owner = batch;
+  write.failed = !outcome.error.empty();
+  write.elapsed = outcome.elapsed / std::max<size_t>(items + riders, 1);
+  if (write.failed) {
+    outcome.error = "-" + outcome.error + "\r\n";
+    write.bytes = outcome.error;
+  }
+  CHECK(write.failed || (replies.items() == items && replies.ridden.replies.size() == riders),
+        "the replies do not match {} writes and {} riders", items, riders);
+  WriteReply read = write;
+  read.riders = batch->riders.get();
+  read.unexecuted_at = outcome.unexecuted_at;
+
+  ReplyCursor of_items(replies);
+  ReplyCursor of_riders(replies.ridden);
+  for (size_t item = 0; item <= items; ++item) {
+    for (; read.rider < riders && (*read.riders)[read.rider].before_item == item; ++read.rider) {
+      if (!read.failed) {
+        const command::RiderReplies::Reply& ridden = replies.ridden.replies[read.rider];
+        of_riders.next(ridden.end, read);
+        read.element_changes.assign(read.element_ends.size(), 0);
+        read.reached = {ridden.revision};
+        read.hits = ridden.hits;
+        read.misses = ridden.misses;
+      }
+      deliver(batch->rider_targets[read.rider], read);
     }
-    deliver(batch.targets[i], reply);
-    begin = end;
+    if (item == items) break;
+    write.write = {outcome.batch, item};
+    if (!write.failed) {
+      const size_t first = of_items.next(replies.ends[item], write);
+      const auto changes =
+          std::span(replies.element_changes).subspan(first, write.element_ends.size());
+      write.element_changes.assign(changes.begin(), changes.end());
+      if (write.bytes.empty()) write.bytes = kWithdrawnReply;
+      if (!replies.reached.empty()) write.reached = replies.reached[item];
+    }
+    deliver(batch->targets[item], write);
   }
 }
 

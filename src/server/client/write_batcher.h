@@ -1,11 +1,13 @@
 // WriteBatcher: collects the writes that a client loop reads from all its connections in one turn.
-// They travel as one batch and become one log entry. It remembers which connection waits for which
-// reply, and delivers outcomes in the order in which the batches were sent.
+// They travel as one batch and become one log entry. Reads may ride between them. It remembers
+// which connection waits for which reply, and delivers outcomes in the order in which the batches
+// were sent.
 #pragma once
 
 #include <deque>
 #include <functional>
 #include <limits>
+#include <memory>
 #include <span>
 #include <string>
 #include <vector>
@@ -37,37 +39,6 @@ std::string_view length_refusal(size_t bytes, const Config& config, uint32_t lev
 inline constexpr std::string_view kWithdrawnReply =
     "-TRYAGAIN the connection ended before there was a leader; nothing was written\r\n";
 
-// The session that waits for one item of a batch. Its id shows whether it still exists.
-struct WriteTarget {
-  uint32_t slot = 0;
-  uint64_t session_id = 0;
-  bool silent = false;       // CLIENT REPLY OFF or SKIP: the reply is dropped
-  bool transaction = false;  // an EXEC
-  const command::CommandSpec* spec = nullptr;
-  uint64_t blocked = 0;    // not 0: a try of a write that waits (BlockedWrites)
-  uint64_t migration = 0;  // not 0: the removal of a key by MIGRATE (Migrations)
-  uint64_t script = 0;     // not 0: the script that it runs (WritingScripts)
-  uint64_t deferral = 0;   // not 0: it answers a deferred command (Users)
-  bool own = false;        // no client has sent it (OwnWrites)
-  bool pops = false;       // a transaction that contains a pop
-  bool brief = false;      // see command::is_brief()
-};
-
-struct WriteReply {
-  std::string_view bytes;
-  // True if `bytes` is an error for the whole batch: nothing was executed, or the outcome is
-  // unknown.
-  bool failed = false;
-  // For a transaction: where each command's reply ends, counted from the start of `bytes`.
-  std::vector<size_t> element_ends;
-  // For a transaction: how many changes it had made after each command.
-  std::vector<uint64_t> element_changes;
-  Monotonic elapsed{0};  // this item's share of the time that the batch took to execute
-  WriteReference write;
-  command::ReachedRevision reached;               // revision 0 if unknown
-  const command::ScriptTrace* scripts = nullptr;  // null if it ran none
-};
-
 class WriteBatcher {
  public:
   // `value_bytes_max` becomes part of the entries, so that every node applies the same limit. A
@@ -84,7 +55,7 @@ class WriteBatcher {
     const uint64_t sum = handled_in_flight_ + handled_building_;
     return handled_bytes == 0 || sum == 0 || sum + handled_bytes <= kHandledBytesMax;
   }
-  bool idle() const { return sent_.empty() && building_.empty(); }
+  bool idle() const { return sent_.empty() && building_.empty() && riders_ == nullptr; }
   // Whether a write that was answered with an error may still be executed.
   bool has_open_outcome() const { return last_failed_; }
 
@@ -103,6 +74,10 @@ class WriteBatcher {
                        std::span<const command::Watched> watches,
                        std::span<const std::vector<std::string>> commands,
                        std::vector<resp::Protocol> protocols, uint64_t handled_bytes = 0);
+  // Adds a read behind the writes so far. The caller adds its commands to the result.
+  command::Riders& add_rider(const WriteTarget& target, command::Rider rider);
+  // The weight of all riders in flight.
+  uint64_t riding_bytes() const { return riding_in_flight_ + riding_building_; }
   // Call this at the end of every turn. Sends the batch, unless it is still growing: requests come
   // in bursts, because replies leave in bursts, so the next look at the sockets may find more
   // writes to share the log entry and its sync. Returns false if the caller has to look again.
@@ -129,7 +104,8 @@ class WriteBatcher {
   // If a connection has no writes in flight, all its writes are at or before this one.
   WriteReference answered() const { return {first_sent_ - 1, std::numeric_limits<size_t>::max()}; }
 
-  // Takes an outcome, and calls `deliver` for every item of every batch whose turn has come.
+  // Takes an outcome, and calls `deliver` for every item and rider of every batch whose turn has
+  // come.
   using Deliver = std::function<void(const WriteTarget&, const WriteReply&)>;
   void complete(replica::BatchOutcome outcome, const Deliver& deliver);
 
@@ -141,13 +117,16 @@ class WriteBatcher {
     bool answered = false;
     replica::BatchOutcome outcome;
     Monotonic sent_at = SystemClock().monotonic();
+    std::shared_ptr<const command::Riders> riders = {};
+    std::vector<WriteTarget> rider_targets = {};
+    uint64_t riding_bytes = 0;
   };
 
   static constexpr uint64_t kHandledBytesMax = 8 << 20;
 
   void note(const WriteTarget& target, resp::Protocol protocol, uint64_t handled_bytes);
   std::string take_batch();
-  static void deliver_all(const SentBatch& batch, const Deliver& deliver);
+  static void deliver_all(const std::shared_ptr<SentBatch>& batch, const Deliver& deliver);
 
   const uint32_t loop_;
   replica::RaftStage& raft_;
@@ -164,6 +143,10 @@ class WriteBatcher {
   bool script_arguments_ = false;
   size_t reply_bytes_max_ = resp::ReplyWriter::kUnbounded;
   uint64_t handled_building_ = 0;
+  bool has_chain_ = false;
+  std::shared_ptr<command::Riders> riders_;  // null if there are none
+  std::vector<WriteTarget> rider_targets_;
+  uint64_t riding_building_ = 0;
   // The size of the batch when finish_turn() last kept it, and for how many turns it has done so.
   size_t kept_writes_ = 0;
   int kept_turns_ = 0;
@@ -172,6 +155,7 @@ class WriteBatcher {
   uint64_t first_sent_ = 1;  // the number of sent_.front()
   size_t in_flight_bytes_ = 0;
   uint64_t handled_in_flight_ = 0;
+  uint64_t riding_in_flight_ = 0;
   bool last_failed_ = false;  // the batch that was answered last
 };
 

@@ -8,6 +8,7 @@
 #include "command/parse.h"
 #include "config/read_file.h"
 #include "server/client/client_loop.h"
+#include "server/client/dispatch/dispatcher.h"
 #include "server/client/text.h"
 #include "server/commands/ask_diagnostics.h"
 #include "server/commands/command_rows.h"

@@ -47,12 +47,19 @@ struct LocalFamily {
   std::string_view categories;
   uint32_t flags = 0;
   command::KeyRange keys = {};
+  command::Role role = command::Role::kNone;
 
   constexpr LocalFamily with(uint32_t more_flags) const {
-    return {group, categories, flags | more_flags, keys};
+    return {group, categories, flags | more_flags, keys, role};
+  }
+  constexpr LocalFamily as(command::Role own) const {
+    return {group, categories, flags, keys, own};
   }
 };
 
+inline constexpr uint32_t kIndependent = command::kFlagIndependent;
+// docs/operations/clusters.md lists these commands.
+inline constexpr uint32_t kWhileJoining = command::kFlagWhileJoining;
 inline constexpr uint32_t kLoadingStale = command::kFlagLoading | command::kFlagStale;
 
 // Families that more than one file uses.
@@ -83,7 +90,8 @@ constexpr command::CommandSpec local_row(const LocalFamily& family, std::string_
           .summary = summary,
           .syntax = syntax,
           .tips = tips,
-          .handler = command::Local{run}};
+          .handler = command::Local{run},
+          .role = family.role};
 }
 
 // A name with subcommands only.

@@ -260,9 +260,9 @@ constexpr LocalFamily kLeaderAdmin = kServerAdmin.with(command::kFlagForLeader);
 
 constexpr CommandSpec kRaftRows[] = {
     container_row(kServerAdmin, "raft", "7.0.0", "A container for commands on the cluster"),
-    local_row(kServerAdmin.with(kLoadingStale), "raft|status", 2, "7.0.0", "O(1)",
+    local_row(kServerAdmin.with(kLoadingStale | kWhileJoining), "raft|status", 2, "7.0.0", "O(1)",
               "This node's role, term, leader, indexes, log and snapshot", "", status),
-    local_row(kServerAdmin.with(kLoadingStale), "raft|members", 2, "7.0.0",
+    local_row(kServerAdmin.with(kLoadingStale | kWhileJoining), "raft|members", 2, "7.0.0",
               "O(N) where N is the number of members", "The members of the cluster", "", members),
     local_row(kLeaderAdmin, "raft|add", 3, "7.0.0", "O(1), and as long as the change takes",
               "Add a node as a learner", "peer-address", add),
@@ -277,9 +277,9 @@ constexpr CommandSpec kRaftRows[] = {
     at_level(kSites, local_row(kLeaderAdmin, "raft|move", 3, "7.0.0",
                                "O(1), and until the site has caught up",
                                "Move the voters and the leader to a site", "site", move_voters)),
-    local_row(kServerAdmin.with(kLoadingStale), "raft|takeover", -2, "7.0.0",
-              "O(N) where N is the number of members", "Go on without voters that are lost",
-              "[YES]", take_over),
+    local_row(kServerAdmin.with(kLoadingStale).as(command::Role::kTakeover), "raft|takeover", -2,
+              "7.0.0", "O(N) where N is the number of members",
+              "Go on without voters that are lost", "[YES]", take_over),
     local_row(kLeaderAdmin, "raft|transfer", -2, "7.0.0", "O(1), and as long as it takes",
               "Hand leadership over", "[id]", change<replica::TransferLeadership>),
     at_level(

@@ -218,11 +218,12 @@ constexpr LocalFamily kFastAdmin{"server", "@admin @fast @dangerous",
                                  kLoadingStale | command::kFlagFast};
 
 constexpr CommandSpec kServerRows[] = {
-    local_row({"server", "@slow @dangerous", kLoadingStale}, "info", -1, "1.0.0", "O(1)",
-              "Get information and statistics about the server", "[section [section ...]]", info),
-    local_row({"server", "@fast", kLoadingStale | command::kFlagFast}, "time", 1, "2.6.0", "O(1)",
-              "Return the current server time", "", time),
-    local_row(kFastAdmin.with(command::kFlagNoScript), "role", 1, "2.8.12", "O(1)",
+    local_row({"server", "@slow @dangerous", kLoadingStale | kWhileJoining}, "info", -1, "1.0.0",
+              "O(1)", "Get information and statistics about the server", "[section [section ...]]",
+              info),
+    local_row({"server", "@fast", kLoadingStale | command::kFlagFast | kIndependent}, "time", 1,
+              "2.6.0", "O(1)", "Return the current server time", "", time),
+    local_row(kFastAdmin.with(command::kFlagNoScript | kWhileJoining), "role", 1, "2.8.12", "O(1)",
               "Return the role of the instance in the context of replication", "", role),
     local_row(
         {"generic", "@slow @connection", command::kFlagNoScript}, "wait", 3, "3.0.0", "O(1)",

@@ -262,7 +262,7 @@ constexpr CommandSpec kTrackingRows[] = {
               "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] "
               "[OPTOUT] [NOLOOP]",
               tracking),
-    local_row(kConnectionSetting, "client|caching", 3, "6.0.0", "O(1)",
+    local_row(kConnectionSetting.with(kIndependent), "client|caching", 3, "6.0.0", "O(1)",
               "Choose whether the keys of the next command are tracked", "<YES | NO>", caching),
     local_row(kConnectionPlain, "client|getredir", 2, "6.0.0", "O(1)",
               "Get the ID of the client that invalidations are redirected to", "", getredir),

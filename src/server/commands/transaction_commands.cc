@@ -2,6 +2,7 @@
 
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
+#include "server/client/dispatch/transactions.h"
 #include "server/commands/command_rows.h"
 
 namespace kvorum::server {
@@ -53,17 +54,20 @@ constexpr LocalFamily kWatch{
     kTransaction.group, kTransaction.categories, kTransaction.flags, {1, -1, 1}};
 
 constexpr CommandSpec kTransactionRows[] = {
-    local_row(kTransaction, "multi", 1, "1.2.0", "O(1)", "Mark the start of a transaction block",
-              "", multi),
-    local_row(kExec, "exec", 1, "1.2.0", "Depends on commands in the transaction",
-              "Execute all commands issued after MULTI", "", exec),
-    local_row(kTransaction, "discard", 1, "2.0.0", "O(N), when N is the number of queued commands",
+    // If a joining node refused MULTI, the commands after it could run one by one.
+    local_row(kTransaction.with(kIndependent | kWhileJoining), "multi", 1, "1.2.0", "O(1)",
+              "Mark the start of a transaction block", "", multi),
+    local_row(kExec.as(command::Role::kExec), "exec", 1, "1.2.0",
+              "Depends on commands in the transaction", "Execute all commands issued after MULTI",
+              "", exec),
+    local_row(kTransaction.with(kIndependent | kWhileJoining), "discard", 1, "2.0.0",
+              "O(N), when N is the number of queued commands",
               "Discard all commands issued after MULTI", "", discard),
-    local_row(kWatch, "watch", -2, "2.2.0", "O(1) for every key.",
+    local_row(kWatch.as(command::Role::kWatch), "watch", -2, "2.2.0", "O(1) for every key.",
               "Watch the given keys to determine execution of the MULTI/EXEC block",
               "key [key ...]", watch),
-    local_row(kUnwatch, "unwatch", 1, "2.2.0", "O(1)", "Forget about all watched keys", "",
-              unwatch),
+    local_row(kUnwatch.with(kIndependent | kWhileJoining), "unwatch", 1, "2.2.0", "O(1)",
+              "Forget about all watched keys", "", unwatch),
 };
 
 }  // namespace

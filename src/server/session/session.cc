@@ -5,6 +5,18 @@
 
 namespace kvorum::server {
 
+std::string& Session::output() {
+  return requests.empty() ? connection->out() : requests.back().after;
+}
+
+OpenRequest& Session::enqueue(OpenRequest::State state) {
+  OpenRequest& request = requests.push(state);
+  request.reply_mode = reply_mode;
+  request.caching = tracking != nullptr && tracking->caching;
+  request.received = input.received;
+  return request;
+}
+
 void Session::defer() {
   CHECK(!deferred, "a command is deferred twice");
   deferred = true;

@@ -18,8 +18,8 @@
 #include "resp/protocol.h"
 #include "resp/request_parser.h"
 #include "server/session/account.h"
-#include "server/session/held_replies.h"
 #include "server/session/port_policy.h"
+#include "server/session/request_queue.h"
 #include "server/session/subscription.h"
 #include "server/session/tracking_state.h"
 #include "server/session/watched_keys.h"
@@ -31,59 +31,47 @@ class Connection;
 
 namespace kvorum::server {
 
-// CLIENT REPLY. kSkipNext becomes kSkip for one command.
-enum class ReplyMode : uint8_t { kOn, kOff, kSkipNext, kSkip };
-
 // When a login may be answered.
 enum class LoginTurn : uint8_t { kNow, kLater, kNever };
-
-struct QueuedCommand {
-  const command::CommandSpec* spec = nullptr;
-  std::vector<std::string> args;
-};
-
-// The values that a transaction handles besides those in its arguments. Only for transactions that
-// write.
-struct HandledByTransaction {
-  uint64_t bytes = 0;
-  bool too_much = false;  // only below kAnySize
-  uint64_t returned = 0;  // the part of `bytes` that is only returned
-};
-
-// MULTI … EXEC.
-struct QueuedTransaction {
-  bool open = false;
-  bool broken = false;   // a command was refused when it was queued, so EXEC aborts
-  bool dropped = false;  // it took too much memory (MemoryShare), so it is broken and keeps nothing
-  bool logs_in = false;
-  std::vector<QueuedCommand> commands;
-  // Selected within the transaction, which comes into effect when it runs.
-  std::optional<uint32_t> database = std::nullopt;
-  size_t bytes = 0;
-  // Determined when EXEC arrives, which may then have to wait.
-  std::optional<HandledByTransaction> handled;
-};
-
-// An EXEC whose commands on data are done or in flight. Its local commands run one after the other.
-// All of them write to the same reply.
-struct RunningTransaction {
-  std::vector<QueuedCommand> commands;
-  size_t next = 0;
-  std::vector<std::string> data_replies;  // of the commands on data, in order
-  bool cut = false;                       // some of them are errors, because they were too long
-  size_t next_data_reply = 0;
-  std::vector<EventId> data_seen;  // the last change that each of them saw
-  std::string reply;
-  WriteReference write;  // the transaction's own write; 0 if it only reads
-  command::ScriptTrace scripts;
-  command::ReachedRevision reached;
-};
 
 // Positions in a connection's input, in bytes since it was opened.
 struct InputPositions {
   uint64_t next = 0;         // start of the next command
   uint64_t command_end = 0;  // end of the current command
   uint64_t received = 0;     // end of what has arrived
+  uint64_t kept = 0;         // start of what the connection still holds; see PopChain
+  // What has arrived behind the current command. Only valid while that is dispatched.
+  std::string_view following;
+};
+
+// What Pipelining knows about a connection.
+struct PipelineState {
+  // The input was searched up to this position. What ends there is a write, or a command that
+  // waits for all before it, or neither.
+  uint64_t searched_to = 0;
+  enum class Found : uint8_t { kNothing, kWrite, kBarrier };
+  Found found = Found::kNothing;
+  uint64_t writer_until = 0;  // the connection counts as a writer up to this many commands
+  uint64_t alone_at = 0;      // the command that ends here must wait for all before it
+  uint64_t riding_bytes = 0;  // the weight of its riders in flight
+  // How large a value its writes in flight may have made, and the request that made it.
+  uint64_t growth_bytes = 0;
+  uint64_t growth_request = 0;
+};
+
+// The blocking writes that were sent together with what follows them (command/batch.h). If one
+// finds nothing, the session goes back to it. So its input is kept until the batch is answered.
+struct PopChain {
+  struct Pop {
+    uint64_t request = 0;
+    uint64_t begin = 0;  // in the input
+    uint64_t end = 0;
+    uint32_t database = 0;  // of the session then
+  };
+  uint64_t batch = 0;
+  std::vector<Pop> pops;  // empty: there is no chain
+
+  bool is_open() const { return !pops.empty(); }
 };
 
 // Up to where in its input a connection may read (see PendingReads).
@@ -165,11 +153,15 @@ struct Session {
   // respond to that.
   Monotonic waited_until{0};
 
-  // Writes that were sent for replication and not answered yet. Most other commands wait for them
-  // (Dispatcher::may_follow_writes).
-  uint32_t writes_in_flight = 0;
-  HeldReplies held_replies;
-  // A command was accepted that will be answered later (Deferred). Nothing else runs until then.
+  RequestQueue requests;
+  PipelineState pipeline;
+  PopChain chain;
+  // Where a reply that is known now belongs.
+  std::string& output();
+  // Adds the current command to `requests`.
+  OpenRequest& enqueue(OpenRequest::State state);
+  // A command was accepted that will be answered later (Deferred). Nothing else runs until then,
+  // and `requests` is empty.
   bool deferred = false;
   uint64_t deferral = 0;  // the number of the latest such command
   bool deferred_silent = false;
@@ -186,7 +178,7 @@ struct Session {
   // Whether the client is still to be answered. One that left during a CLIENT PAUSE is not kept
   // until the pause ends, as in Redis.
   bool owes_reply() const {
-    return writes_in_flight > 0 || deferred || read_point.request != 0 ||
+    return !requests.empty() || deferred || read_point.request != 0 ||
            awaited_report != Report::kNone || awaits_messages ||
            (waits && !(paused && input_ended));
   }

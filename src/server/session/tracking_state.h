@@ -49,17 +49,6 @@ struct HeldInvalidation {
   std::string keys;
 };
 
-// What a transaction that is not answered yet has changed itself.
-struct OwnChange {
-  std::vector<EventId> changes;  // ascending
-  EventId told;  // the newest change for which the connection gets an invalidation anyway
-};
-struct OwnChanges {
-  uint64_t revision = 0;
-  EventId flush;
-  std::unordered_map<std::string, OwnChange, StringHash, std::equal_to<>> keys;
-};
-
 struct TrackingState {
   TrackingOptions options;
   // Ordered as in CLIENT TRACKINGINFO. Only for broadcasts.
@@ -72,8 +61,7 @@ struct TrackingState {
   // answered.
   WriteReference changed;
   WriteReference answered;
-  std::deque<HeldInvalidation> held;
-  std::optional<OwnChanges> own;
+  std::deque<HeldInvalidation> held;  // in the order of their replies
 };
 
 }  // namespace kvorum::server

@@ -50,6 +50,11 @@ uint64_t counter_in(storage::View& view, size_t counter) {
   return field ? number_in(field->value) : 0;
 }
 
+Words read_of_counter(size_t counter) {
+  if (counter < kStringCounters) return {"GET", counter_name(counter)};
+  return {"HGET", kHashOfCounters, counter_name(counter)};
+}
+
 uint64_t number_in(std::string_view text) {
   uint64_t number = 0;
   std::from_chars(text.data(), text.data() + text.size(), number);

@@ -30,6 +30,7 @@ class Simulation;
 inline constexpr size_t kCounters = 6;
 inline constexpr const char* kHashOfCounters = "counters";
 uint64_t counter_in(storage::View& view, size_t counter);
+Words read_of_counter(size_t counter);
 // 0 if there is none.
 uint64_t number_in(std::string_view text);
 uint64_t number_at(storage::View& view, std::string_view key);

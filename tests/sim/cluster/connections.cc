@@ -142,12 +142,11 @@ void Connections::run_commands(Connection& connection) {
   }
 }
 
-// False if it must wait. Replies must keep the order of requests, so only writes may follow pending
-// writes.
+// False if it must wait.
 bool Connections::run(Connection& connection, Request& request) {
   if (request.write) return run_write(connection, request);
   Session& session = connection.session;
-  if (session.writes_in_flight > 0) return false;
+  if (!connection.writes.empty()) return ride(connection, request);
   begin(request);
   if (!may_read(session)) {
     if (session.input.command_end > session.read_point.refused_to) {
@@ -162,6 +161,38 @@ bool Connections::run(Connection& connection, Request& request) {
   return true;
 }
 
+bool Connections::ride(Connection& connection, Request& request) {
+  const bool write_follows = connection.input.size() > 1 && connection.input[1].write;
+  if (!write_follows || node_.state().refuses_writes() || writes_.congested() ||
+      node_.state().feature_level.load() < kAnySize) {
+    return false;
+  }
+  begin(request);
+  connection.writes.push_back(request);
+  const Words words = read_of_counter(request.read.counter);
+  const std::vector<std::string_view> args(words.begin(), words.end());
+  writes_.add_rider({connection.session.slot, connection.session.id}, {})
+      .add_command(*simulation_.table().find(args), args);
+  return true;
+}
+
+// A rider sees all that was acknowledged and the earlier increments of its connection, and none of
+// the later ones.
+void Connections::check_order(Connection& connection, const Request& request,
+                              std::string_view reply) const {
+  if (request.write && request.write->kind != Write::Kind::kCount) return;
+  uint64_t& last =
+      connection.counters[request.write ? request.write->number : request.read.counter];
+  reply.remove_prefix(request.write ? 1 : reply.find('\n') + 1);
+  const uint64_t value = number_in(reply.substr(0, reply.find('\r')));
+  const uint64_t floor = request.write ? last + 1 : std::max(last, request.read.counter_floor);
+  if (value < floor) {
+    world_.violated("a pipeline at n{} has a counter at {}, not {} or more", node_.id(), value,
+                    floor);
+  }
+  last = value;
+}
+
 void Connections::begin(Request& request) const {
   if (request.begun) return;
   request.begun = world_.now();
@@ -171,14 +202,14 @@ void Connections::begin(Request& request) const {
 bool Connections::run_write(Connection& connection, Request& request) {
   Session& session = connection.session;
   if (node_.state().refuses_writes()) {
-    if (session.writes_in_flight > 0) return false;
+    if (!connection.writes.empty()) return false;
     simulation_.writes().answered(node_, *request.write, "-NOSPACE the disk is full\r\n");
     return true;
   }
   if (writes_.congested()) return false;
   const std::vector<Words> commands = simulation_.writes().commands_of(*request.write);
   if (is_too_early(commands)) {
-    if (session.writes_in_flight > 0) return false;
+    if (!connection.writes.empty()) return false;
     simulation_.writes().too_early(*request.write);
     return true;
   }
@@ -188,7 +219,6 @@ bool Connections::run_write(Connection& connection, Request& request) {
   }
   const server::WriteTarget target{session.slot, session.id, false, commands.size() > 1, nullptr};
   connection.writes.push_back(request);
-  ++session.writes_in_flight;
   if (request.write->task && simulation_.mutation() != Mutation::kUnrestrictedScripts) {
     writes_.restrict_scripts(request.write->task->permissions);
   }
@@ -242,8 +272,12 @@ void Connections::deliver(const server::WriteTarget& target, const server::Write
   Connection& connection = *connections_[target.slot];
   const Request request = std::move(connection.writes.front());
   connection.writes.pop_front();
-  --connection.session.writes_in_flight;
-  simulation_.writes().answered(node_, *request.write, reply.bytes);
+  if (request.write) {
+    simulation_.writes().answered(node_, *request.write, reply.bytes);
+  } else if (reply.failed) {
+    simulation_.reads().refused(node_, request.read, reply.bytes);
+  }
+  if (!reply.bytes.starts_with('-')) check_order(connection, request, reply.bytes);
   check_time(request);
   resume(connection.session);
 }

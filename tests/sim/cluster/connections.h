@@ -68,7 +68,8 @@ class Connections final : public server::PendingReadsHost {
   struct Connection {
     server::Session session;
     std::deque<Request> input;
-    std::deque<Request> writes;  // pending
+    std::deque<Request> writes;                  // pending, with the reads that ride between them
+    std::array<uint64_t, kCounters> counters{};  // as these have last returned them
     bool attend = false;
   };
 
@@ -84,6 +85,8 @@ class Connections final : public server::PendingReadsHost {
   void run_commands(Connection& connection);
   bool run(Connection& connection, Request& request);
   bool run_write(Connection& connection, Request& request);
+  bool ride(Connection& connection, Request& request);
+  void check_order(Connection& connection, const Request& request, std::string_view reply) const;
   bool is_too_early(const std::vector<Words>& commands) const;
   void begin(Request& request) const;
   bool may_read(const server::Session& session) const;

@@ -89,10 +89,7 @@ void ClientTracking::note_keys(Session& session, const std::vector<std::string_v
   const TrackingState& state = *session.tracking;
   const TrackingOptions& options = state.options;
   if ((options.opt_in && !state.caching) || (options.opt_out && state.caching)) return;
-  // While the session's own changes await their reply, broadcasts are held back until after this
-  // reply. So they also cover this read.
-  const bool waits = state.changed > state.answered;
-  if (options.broadcast && (seen >= passed_ || waits)) return;
+  if (options.broadcast && seen >= passed_) return;
   for (std::string_view key : keys) {
     const News news = news_of(session, key, seen);
     if (news == News::kUntold) tell(session, array_of_key(key));
@@ -101,24 +98,45 @@ void ClientTracking::note_keys(Session& session, const std::vector<std::string_v
   evict();
 }
 
-// Whether `key` has changed after `seen`, among the changes that have passed. These are not stored,
-// except those of the session's own transaction until it is answered. For all others, the key's
-// header shows the last change. A key that does not exist may have been removed since. For kUntold,
-// the caller must send the invalidation.
+void ClientTracking::expect_reads(RunningTransaction& running) {
+  for (const QueuedCommand& queued : running.commands) {
+    if (!has_flag(*queued.spec, command::kFlagReadOnly | command::kFlagScript)) continue;
+    const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+    for (const std::string_view key : command::keys_of(*queued.spec, args)) {
+      running.expected_reads.push_back(expected_.expect(key, passed_));
+    }
+  }
+}
+
+// As in Redis, the first change after a read invalidates the key for everybody who read it before,
+// once. The invalidation for an own change follows the reply to its write.
+ClientTracking::News ClientTracking::news_of_expected(Session& session, std::string_view key,
+                                                      ExpectedReads::Key& expected, EventId seen) {
+  using Change = ExpectedReads::Change;
+  TrackingState& state = *session.tracking;
+  const auto is_own = [&session](const Change& change) { return change.writer == session.id; };
+  if (flushed_.id > seen) return is_own(flushed_) ? News::kTold : News::kUntold;
+  const auto first = std::ranges::upper_bound(expected.changes, seen, {}, &Change::id);
+  if (first == expected.changes.end()) return News::kNone;
+  // A broadcast after an own change is held until that is answered.
+  if (!is_own(*first)) return News::kUntold;
+  if (state.options.broadcast || state.options.no_loop || std::exchange(first->told, true)) {
+    return News::kTold;
+  }
+  const auto place =
+      std::ranges::upper_bound(state.held, first->write, {}, &HeldInvalidation::reply);
+  state.held.insert(place, {first->write, array_of_key(key)});
+  return News::kTold;
+}
+
+// Whether `key` has changed after `seen`, among the changes that have passed. These are only stored
+// for expected reads. For all others, the key's header shows the last change. A key that does not
+// exist may have been removed since. For kUntold, the caller must send the invalidation.
 ClientTracking::News ClientTracking::news_of(Session& session, std::string_view key, EventId seen) {
   if (seen >= passed_) return News::kNone;
-  if (auto& own = session.tracking->own) {
-    if (own->flush > seen) return News::kTold;
-    const auto change = own->keys.find(std::string(key));
-    if (change != own->keys.end() && !change->second.changes.empty() &&
-        change->second.changes.back() > seen) {
-      // As in Redis, the first change after a read invalidates the key for everybody who read it
-      // before, once.
-      const EventId first = *std::ranges::upper_bound(change->second.changes, seen);
-      const EventId told = std::exchange(change->second.told, std::max(change->second.told, first));
-      return session.tracking->options.no_loop || told >= first ? News::kTold : News::kUntold;
-    }
-    if (passed_.revision <= own->revision) return News::kNone;
+  ExpectedReads::Key* expected = expected_.find(key);
+  if (expected != nullptr && expected->since <= seen) {
+    return news_of_expected(session, key, *expected, seen);
   }
   bool unchanged = false;
   const bool whole = reader_.look([&](const command::DataView& view) {
@@ -156,41 +174,30 @@ Session* ClientTracking::writer_of(uint64_t revision) {
   return session;
 }
 
-void ClientTracking::note_own_change(Session& writer, const command::HistoryEvent& event) {
-  auto& own = writer.tracking->own;
-  if (!own) own.emplace();
-  own->revision = event.id.revision;
-  if (is_flush(event)) {
-    own->flush = event.id;
-  } else {
-    own->keys[std::string(event.key)].changes.push_back(event.id);
-  }
-}
-
 void ClientTracking::passed(const command::HistoryEvent& event) {
   if (!active()) return;
   passed_ = std::max(passed_, event.id);
   Session* writer = writer_of(event.id.revision);
-  if (writer != nullptr && writer->running) note_own_change(*writer, event);
+  ExpectedReads::Change change{event.id, 0, {}};
+  if (writer != nullptr) change = {event.id, writer->id, writer->tracking->changed};
   if (is_flush(event)) {
-    const bool first = std::exchange(flushed_, event.id.revision) != event.id.revision;
+    const bool first = std::exchange(flushed_, change).id.revision != event.id.revision;
     return first ? everything_changed() : void();
   }
   std::string keys;
-  table_.changed(event.key, event.id, writer != nullptr ? writer->id : 0, [&](Session& reader) {
+  table_.changed(event.key, event.id, change.writer, [&](Session& reader) {
     if (keys.empty()) keys = array_of_key(event.key);
-    if (&reader == writer && writer->tracking->own) {
-      writer->tracking->own->keys[std::string(event.key)].told = event.id;
-    }
+    change.told |= &reader == writer;
     tell(reader, keys);
   });
+  expected_.changed(event.key, change);
 }
 
 void ClientTracking::lost() {
   if (!active()) return;
   own_.clear();
   passed_ = std::max(passed_, last_change_of(loop_.node.state.revision.load()));
-  table_.for_each([](Session& tracker) { tracker.tracking->own.reset(); });
+  expected_.lost(passed_);
   everything_changed();
 }
 
@@ -231,13 +238,7 @@ void ClientTracking::deliver(Session& tracker, const std::string& keys) {
 }
 
 void ClientTracking::note_answered(Session& session, WriteReference write) {
-  session.tracking->answered = write;
-  release(session);
-}
-
-void ClientTracking::note_transaction_answered(Session& session, WriteReference write) {
   session.tracking->answered = std::max(session.tracking->answered, write);
-  session.tracking->own.reset();
   release(session);
 }
 

@@ -15,6 +15,7 @@
 
 #include "command/executor.h"
 #include "command/spec.h"
+#include "server/client/delivery/expected_reads.h"
 #include "server/session/session.h"
 #include "server/watch/tracking.h"
 #include "state/history.h"
@@ -50,9 +51,10 @@ class ClientTracking {
                  EventId seen);
   // The same for keys that count as read.
   void note_keys(Session& session, const std::vector<std::string_view>& keys, EventId seen);
+  // These commands are about to be added to a batch, and note_read() follows with their reply.
+  void expect_reads(RunningTransaction& running);
   // The reply to a write, or to a whole transaction, is in the output.
   void note_answered(Session& session, WriteReference write);
-  void note_transaction_answered(Session& session, WriteReference write);
 
   // A batch of this loop was executed. Must be called before its changes pass and before its
   // replies are delivered.
@@ -80,9 +82,10 @@ class ClientTracking {
   enum class News : uint8_t { kNone, kTold, kUntold };
 
   Session* writer_of(uint64_t revision);
-  static void note_own_change(Session& writer, const command::HistoryEvent& event);
   void everything_changed();
   News news_of(Session& session, std::string_view key, EventId seen);
+  News news_of_expected(Session& session, std::string_view key, ExpectedReads::Key& expected,
+                        EventId seen);
   void evict();
 
   // `keys` is a RESP array of keys; empty for all keys.
@@ -102,8 +105,9 @@ class ClientTracking {
   std::atomic<bool> wants_writers_{false};
   // All changes up to this one have passed, or were made before anybody used tracking.
   EventId passed_;
-  // The revision of the last FLUSHALL. All its keys cause a single invalidation.
-  uint64_t flushed_ = 0;
+  // The last change of the last FLUSHALL. All its keys cause a single invalidation.
+  ExpectedReads::Change flushed_;
+  ExpectedReads expected_;
   std::deque<OwnRevision> own_;  // ascending; their changes have not passed yet
   uint64_t random_;
 };

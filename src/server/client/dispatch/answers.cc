@@ -4,9 +4,11 @@
 #include <vector>
 
 #include "base/logger.h"
-#include "server/client/client_loop.h"
+#include "server/client/delivery/client_tracking.h"
+#include "server/client/monitors.h"
 #include "server/client/slow_notes.h"
 #include "server/client/transaction_reads.h"
+#include "server/client/users.h"
 
 namespace kvorum::server {
 
@@ -52,7 +54,7 @@ void Answers::account(Session& session, const Call& call, std::string_view reply
     stats_.note_error(reply);
   }
   // TransactionReplies measures the reply to EXEC.
-  if (call.spec->name != "exec") measure_reply(session, call, reply.size());
+  if (!call.is(command::Role::kExec)) measure_reply(session, call, reply.size());
   if (elapsed.count() >= node_.state.slow_command_ns.load(std::memory_order_relaxed)) {
     note_slow_command(context_, session, *call.spec, call.args, elapsed);
   }
@@ -82,7 +84,7 @@ void Answers::account_scripts(Session& session, const command::ScriptTrace& trac
                               const command::ReachedRevision& reached) {
   for (const command::ScriptTrace::LogLine& line : trace.log) log_script_line(line);
   for (const command::acl::Denial& denial : trace.denials) {
-    loop_.users().note_denial(session, session.account->user.name, denial, "lua");
+    users_.note_denial(session, session.account->user.name, denial, "lua");
   }
   for (const command::ScriptTrace::Call& call : trace.calls) {
     // Scripts have rows of their own for local commands.
@@ -95,13 +97,12 @@ void Answers::account_scripts(Session& session, const command::ScriptTrace& trac
     if (call.args.empty()) continue;
     const std::vector<std::string_view> args(call.args.begin(), call.args.end());
     if (node_.monitors.load(std::memory_order_relaxed) > 0) {
-      loop_.monitors().show(call.database, "lua", *call.spec, args);
+      monitors_.show(call.database, "lua", *call.spec, args);
     }
     if (session.tracking != nullptr) {
       const EventId seen = seen_after(reached, call.changes);
-      loop_.tracking().note_read(session, *call.spec, args, seen);
-      loop_.tracking().note_keys(session, {call.declared_keys.begin(), call.declared_keys.end()},
-                                 seen);
+      tracking_.note_read(session, *call.spec, args, seen);
+      tracking_.note_keys(session, {call.declared_keys.begin(), call.declared_keys.end()}, seen);
     }
   }
 }
@@ -109,8 +110,6 @@ void Answers::account_scripts(Session& session, const command::ScriptTrace& trac
 void end_caching(Session& session, const command::CommandSpec* spec) {
   if (session.transaction.open || session.running || session.long_read) return;
   if (spec != nullptr && spec->name.starts_with("client|")) return;
-  // A script in the log reports its reads later.
-  if (spec != nullptr && runs_script(*spec) && session.writes_in_flight > 0) return;
   session.tracking->caching = false;
 }
 

@@ -13,10 +13,19 @@
 
 namespace kvorum::server {
 
+class ClientTracking;
+class Monitors;
+class Users;
+
 class Answers {
  public:
-  Answers(ClientLoop& loop, LoopContext& context)
-      : loop_(loop), context_(context), node_(context.node), stats_(context.stats) {}
+  Answers(LoopContext& context, Users& users, Monitors& monitors, ClientTracking& tracking)
+      : users_(users),
+        monitors_(monitors),
+        tracking_(tracking),
+        context_(context),
+        node_(context.node),
+        stats_(context.stats) {}
 
   // Where the reply is written. If CLIENT REPLY suppresses it, this is an empty buffer that the
   // next call clears.
@@ -25,14 +34,13 @@ class Answers {
       dropped_.clear();
       return dropped_;
     }
-    return session.writes_in_flight == 0 ? session.connection->out()
-                                         : session.held_replies.behind(session.writes_in_flight);
+    return session.output();
   }
   // Answers with an error, which also breaks an open transaction. Always kDone.
   Verdict refuse(Session& session, const Call& call, std::string_view error);
-  // The same, but only after the replies to the session's writes: replies keep their order.
+  // The same, for a reason that the session's requests in flight may remove.
   Verdict refuse_in_turn(Session& session, const Call& call, std::string_view error) {
-    return session.writes_in_flight > 0 ? Verdict::kWait : refuse(session, call, error);
+    return session.requests.empty() ? refuse(session, call, error) : Verdict::kWait;
   }
 
   // When the current command began. Call this before it runs.
@@ -41,6 +49,7 @@ class Answers {
     return lap_;
   }
   // Time has passed since the previous command.
+  void set_lap(Monotonic began) { lap_ = began; }
   void forget_lap() { lap_ = Monotonic(0); }
   // Counts a command that has run since lap(), or for `elapsed`.
   void account(Session& session, const Call& call, std::string_view reply);
@@ -59,7 +68,9 @@ class Answers {
                        const command::ReachedRevision& reached);
 
  private:
-  ClientLoop& loop_;
+  Users& users_;
+  Monitors& monitors_;
+  ClientTracking& tracking_;
   const LoopContext& context_;
   NodeServices& node_;
   LoopStats& stats_;

@@ -11,6 +11,8 @@ namespace kvorum::server {
 struct Call {
   const command::CommandSpec* spec = nullptr;  // null for an unknown command
   command::Args args;
+
+  bool is(command::Role role) const { return spec != nullptr && spec->role == role; }
 };
 
 // kWait: nothing happened. The command stays in the input and is tried again when the session is

@@ -7,14 +7,14 @@
 #include "base/feature_level.h"
 #include "base/logger.h"
 #include "replica/members/feature_levels.h"
-#include "server/client/client_loop.h"
-#include "server/client/cluster/earlier_messages.h"
 #include "server/client/cluster/shared_options.h"
 #include "server/client/disk_admission.h"
-#include "server/client/dispatch/joining_commands.h"
 #include "server/client/hello.h"
+#include "server/client/monitors.h"
 #include "server/client/text.h"
 #include "server/client/transaction_reads.h"
+#include "server/client/users.h"
+#include "server/client/waiting/move_chains.h"
 #include "server/client_memory.h"
 #include "server/session/authentication.h"
 #include "server/watch/watch_channel.h"
@@ -24,6 +24,7 @@ namespace kvorum::server {
 namespace {
 
 using command::CommandSpec;
+using command::Role;
 
 // Whether a local command reads the store, and so depends on the session's consistency level.
 bool reads_store(const CommandSpec& spec) {
@@ -69,6 +70,30 @@ bool queues(const Session& session, const Call& call) {
   return session.transaction.open && !has_flag(*call.spec, command::kFlagNeverQueued);
 }
 
+bool logs_in(const Call& call) {
+  return call.is(Role::kAuth) || (call.is(Role::kHello) && call.args.size() > 2);
+}
+
+// Whether the command only begins once all earlier requests of its connection are answered. For
+// reads, writes and EXEC, their routes decide.
+bool needs_empty_queue(const Session& session, const Call& call) {
+  if (queues(session, call)) return logs_in(call);
+  return is_local(*call.spec) && !is_pipelined(*call.spec) && !call.is(Role::kExec);
+}
+
+bool needs_read_point(const Session& session, const Call& call) {
+  if (call.is(Role::kExec)) return session.transaction.open && !will_abort(session);
+  return call.is(Role::kWatch) || reads_store(*call.spec);
+}
+
+// Most joins take milliseconds. But commands that are made to work without a leader never wait for
+// one.
+bool waits_while_joining(const CommandSpec& spec, Consistency consistency) {
+  const bool is_eventual_read =
+      consistency == Consistency::kEventual && has_flag(spec, command::kFlagReadOnly);
+  return !is_eventual_read && spec.role != Role::kTakeover;
+}
+
 }  // namespace
 
 // XREAD and others read a stream, or the history of changes if its name begins with `__watch__:`.
@@ -85,25 +110,6 @@ const CommandSpec* find_row(const NodeServices& node, command::Args args) {
   return reads_history ? of_history : spec;
 }
 
-Dispatcher::Dispatcher(ClientLoop& loop, LoopContext& context, Answers& answers, Holds& holds,
-                       ReadCommands& reads, WriteCommands& writes, ScriptCommands& scripts,
-                       Transactions& transactions)
-    : loop_(loop),
-      node_(context.node),
-      stats_(context.stats),
-      answers_(answers),
-      holds_(holds),
-      reads_(reads),
-      writes_(writes),
-      scripts_(scripts),
-      transactions_(transactions),
-      exec_(node_.table.find_name("exec")),
-      multi_(node_.table.find_name("multi")),
-      select_(node_.table.find_name("select")),
-      watch_(node_.table.find_name("watch")),
-      auth_(node_.table.find_name("auth")),
-      hello_(node_.table.find_name("hello")) {}
-
 Verdict Dispatcher::run(Session& session, command::Args args) {
   const bool serves_data = session.port->serves_data();
   Call call{serves_data ? find_row(node_, args) : session.port->own_commands->find(args), args};
@@ -114,34 +120,32 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
     return Verdict::kDone;
   }
   std::string error = refusal(session, call);
-  if (session.writes_in_flight > 0 && (!error.empty() || !may_follow_writes(session, call))) {
-    return Verdict::kWait;
-  }
   if (!error.empty()) {
-    if (call.spec == exec_) error = abort_transaction(session, error);
+    if (call.is(Role::kExec)) error = abort_transaction(session, error);
     return answers_.refuse(session, call, error);
   }
+  if (!session.requests.empty() && needs_empty_queue(session, call)) return Verdict::kWait;
   if (serves_data && must_wait_until_joined(session, call)) return wait_until_joined(session, call);
-  if (const auto denial = loop_.users().check(session, *call.spec, args))
+  if (const auto denial = users_.check(session, *call.spec, args))
     return deny(session, call, *denial);
   if (serves_data && needs_current_users(session, call)) {
-    return session.writes_in_flight > 0 ? Verdict::kWait : holds_.until_read_point(session, call);
+    return session.requests.empty() ? holds_.until_read_point(session, call) : Verdict::kWait;
   }
   call.args = qualified_.set(*call.spec, args, database_of(session));
   if (serves_data && paused(*call.spec, session)) {
-    loop_.waits().wait_for_unpause(session);
+    waits_.wait_for_unpause(session);
     return Verdict::kWait;
   }
   if (logs_in(call)) {
-    const LoginTurn turn = loop_.waits().logins().ask(session, loop_.users(), args);
+    const LoginTurn turn = waits_.logins().ask(session, users_, args);
     if (turn == LoginTurn::kLater) return Verdict::kWait;
     if (turn == LoginTurn::kNever) return answers_.refuse(session, call, kTooManyLogins);
   }
-  if (is_write(*call.spec) && !is_blocking(call)) {
-    loop_.blocked_writes().chains().note_write(session, *call.spec, call.args);
+  if (is_write(*call.spec) && !is_blocking(*call.spec, args)) {
+    moves_.note_write(session, *call.spec, call.args);
   }
   if (queues(session, call)) {
-    transactions_.queue(session, call, logs_in(call));
+    to_.transactions.queue(session, call, logs_in(call));
     after_command(session, call);
     return Verdict::kDone;
   }
@@ -154,7 +158,7 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
 
 Verdict Dispatcher::refuse_dropped(Session& session) {
   const Call call{node_.table.find_name(session.parser.dropped_name()), {}};
-  session.watch_refused |= call.spec == watch_;
+  session.watch_refused |= call.is(Role::kWatch);
   return answers_.refuse_in_turn(session, call, kRequestDropped);
 }
 
@@ -192,56 +196,30 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   return {};
 }
 
-// Whether the command neither reads what these writes change, nor changes how they are answered.
-bool Dispatcher::may_follow_writes(const Session& session, const Call& call) const {
-  if (session.running) return false;
-  if (is_write(*call.spec) && !session.transaction.open) {
-    return !is_blocking(call) && !(session.tracking != nullptr && session.tracking->caching);
-  }
-  if (session.tracking != nullptr || session.held_replies.is_full()) return false;
-  if (call.spec == exec_) return is_only_logged(session);
-  return queues(session, call) ? !is_local(*call.spec)
-                               : call.spec == multi_ || call.spec == select_;
-}
-
-// Whether the session's EXEC is executed entirely from the log, as a single write is.
-bool Dispatcher::is_only_logged(const Session& session) const {
-  const std::vector<QueuedCommand>& commands = session.transaction.commands;
-  return session.transaction.open && !will_abort(session) &&
-         node_.state.feature_level.load(std::memory_order_relaxed) >= kAnySize &&
-         std::ranges::all_of(commands, on_data) && std::ranges::any_of(commands, changes_data);
-}
-
 Verdict Dispatcher::deny(Session& session, const Call& call, const command::acl::Denial& denial) {
-  if (session.writes_in_flight > 0) return Verdict::kWait;
   const std::string& user = session.account->user.name;
-  loop_.users().note_denial(session, user, denial);
+  users_.note_denial(session, user, denial);
   const bool of_option = denial.reason == command::acl::Denial::Reason::kSortOption;
   const std::string error = (of_option ? "ERR " : "NOPERM ") + denial.text(user);
-  session.watch_refused |= call.spec == watch_;
+  session.watch_refused |= call.is(Role::kWatch);
   return answers_.refuse(session, call,
-                         call.spec == exec_ ? abort_transaction(session, error) : error);
-}
-
-bool Dispatcher::needs_read_point(const Session& session, const Call& call) const {
-  if (call.spec == exec_) return session.transaction.open && !will_abort(session);
-  return call.spec == watch_ || reads_store(*call.spec);
+                         call.is(Role::kExec) ? abort_transaction(session, error) : error);
 }
 
 // A read point also shows that the node has the cluster's state.
 bool Dispatcher::must_wait_until_joined(const Session& session, const Call& call) const {
-  const Users& users = loop_.users();
-  if (!users.are_preliminary() || session.input.command_end <= session.read_point.granted_to) {
+  if (!users_.are_preliminary() || session.input.command_end <= session.read_point.granted_to) {
     return false;
   }
   // Unless the node's own options have a password, there is nothing to compare a login with.
   const bool has_password =
-      call.spec == auth_ || (call.spec == hello_ && hello_credentials(call.args));
-  return !is_served_while_joining(*call.spec) || (has_password && !users.are_protected(session));
+      call.is(Role::kAuth) || (call.is(Role::kHello) && hello_credentials(call.args));
+  return !has_flag(*call.spec, command::kFlagWhileJoining) ||
+         (has_password && !users_.are_protected(session));
 }
 
 Verdict Dispatcher::wait_until_joined(Session& session, const Call& call) {
-  if (session.writes_in_flight > 0) return Verdict::kWait;
+  if (!session.requests.empty()) return Verdict::kWait;
   if (!waits_while_joining(*call.spec, session.consistency)) {
     const std::string stale = staleness(session, node_.state, node_.clock);
     return answers_.refuse(session, call, stale.empty() ? replica::kStillJoining : stale);
@@ -252,7 +230,7 @@ Verdict Dispatcher::wait_until_joined(Session& session, const Call& call) {
   }
   const Verdict verdict = holds_.until_read_point(session, call);
   // Clients that ignore a failed SELECT would go on in the wrong database.
-  session.closing |= verdict == Verdict::kDone && call.spec == select_;
+  session.closing |= verdict == Verdict::kDone && call.is(Role::kSelect);
   return verdict;
 }
 
@@ -263,21 +241,17 @@ bool Dispatcher::needs_current_users(const Session& session, const Call& call) c
   if (session.input.command_end <= session.read_point.granted_to) return false;
   if (!logs_in(call)) {
     if (!session.provisional || queues(session, call)) return false;
-    return call.spec == exec_ || is_write(*call.spec) || call.spec->level >= kUsers ||
+    return call.is(Role::kExec) || is_write(*call.spec) || call.spec->level >= kUsers ||
            has_flag(*call.spec, command::kFlagForLeader) ||
            (node_.state.feature_level.load() >= kOneServer &&
             sets_shared_option(*call.spec, call.args));
   }
-  const size_t name_at = call.spec == auth_ ? 1 : 3;
+  const size_t name_at = call.is(Role::kAuth) ? 1 : 3;
   const bool can_ask = node_.state.leader_id.load() != 0 && !node_.state.loading.active() &&
                        session.input.command_end > session.read_point.refused_to;
   return can_ask && call.args.size() > name_at + 1 &&
          !lease_covers_view(node_.state, node_.clock) &&
-         !loop_.users().is_right(session, call.args[name_at], call.args[name_at + 1]);
-}
-
-bool Dispatcher::logs_in(const Call& call) const {
-  return call.spec == auth_ || (call.spec == hello_ && call.args.size() > 2);
+         !users_.is_right(session, call.args[name_at], call.args[name_at + 1]);
 }
 
 bool Dispatcher::paused(const CommandSpec& spec, const Session& session) const {
@@ -287,7 +261,7 @@ bool Dispatcher::paused(const CommandSpec& spec, const Session& session) const {
     return !has_flag(spec, command::kFlagAdmin) || is_write(spec);
   }
   if (waits_for_writes(spec)) return true;
-  return &spec == exec_ &&
+  return spec.role == Role::kExec &&
          std::ranges::any_of(session.transaction.commands, [](const QueuedCommand& command) {
            return waits_for_writes(*command.spec);
          });
@@ -296,53 +270,59 @@ bool Dispatcher::paused(const CommandSpec& spec, const Session& session) const {
 // Routing
 
 Verdict Dispatcher::route(Session& session, const Call& call) {
-  if (runs_script(*call.spec)) return scripts_.run(session, call);
-  if (is_write(*call.spec)) return writes_.run(session, call);
+  if (runs_script(*call.spec)) return to_.scripts.run(session, call);
+  if (is_write(*call.spec)) return to_.writes.run(session, call);
   if (is_local(*call.spec)) return run_local(session, call);
   if (session.woke_moves && session.consistency != Consistency::kEventual) {
-    loop_.blocked_writes().chains().wait(session);
+    if (session.requests.empty()) moves_.wait(session);
     return Verdict::kWait;
   }
-  return reads_.run(session, call);
+  return to_.reads.run(session, call);
 }
 
 // MONITOR shows a command after it ran, and the commands of a transaction before its EXEC.
 Verdict Dispatcher::route_shown(Session& session, const Call& call) {
   std::vector<QueuedCommand> queued;
-  if (call.spec == exec_ && !session.transaction.broken) queued = session.transaction.commands;
+  if (call.is(Role::kExec) && !session.transaction.broken) queued = session.transaction.commands;
   Verdict verdict = route(session, call);
   if (verdict == Verdict::kWait) return verdict;
   for (const QueuedCommand& command : queued) {
     std::vector<std::string_view> args(command.args.begin(), command.args.end());
-    loop_.monitors().show(session, *command.spec, args);
+    monitors_.show(session, *command.spec, args);
   }
-  loop_.monitors().show(session, *call.spec, call.args);
+  monitors_.show(session, *call.spec, call.args);
   after_command(session, call);
   return verdict;
+}
+
+// An EXEC that will run its commands.
+Verdict Dispatcher::run_transaction(Session& session, const Call& call) {
+  if (!to_.transactions.is_sent_at_once(session)) {
+    if (to_.transactions.ride(session, call)) return Verdict::kDone;
+    if (!session.requests.empty()) return Verdict::kWait;
+    if (!may_read(session, node_.state, node_.clock)) return holds_.until_read_point(session, call);
+  }
+  if (!to_.transactions.has_room(session)) {
+    waits_.wait_for_writes(session);
+    return Verdict::kWait;
+  }
+  to_.locals.run(session, call);
+  return Verdict::kDone;
 }
 
 Verdict Dispatcher::run_local(Session& session, const Call& call) {
   if (reads_store(*call.spec)) {
     if (const std::optional<Verdict> held = holds_.before_read(session, call)) return *held;
-  } else if (needs_read_point(session, call) && !(call.spec == exec_ && is_only_logged(session)) &&
-             !may_read(session, node_.state, node_.clock)) {
-    return holds_.until_read_point(session, call);
+  } else if (needs_read_point(session, call)) {
+    if (call.is(Role::kExec)) return run_transaction(session, call);
+    if (!may_read(session, node_.state, node_.clock)) return holds_.until_read_point(session, call);
   }
-  if (waits_for_earlier_messages(loop_, session, *call.spec, call.args)) return Verdict::kWait;
-  if (call.spec == exec_ && !transactions_.has_room(session)) {
-    loop_.waits().wait_for_writes(session);
-    return Verdict::kWait;
+  if (to_.locals.awaits_messages(session, call)) return Verdict::kWait;
+  if (has_flag(*call.spec, command::kFlagPublishes)) {
+    to_.locals.publish(session, call);
+  } else {
+    to_.locals.run(session, call);
   }
-  answers_.lap();
-  std::string& out = answers_.output(session);
-  size_t before = out.size();
-  resp::ReplyWriter reply(out, session.protocol);
-  ClientContext client(session, loop_, loop_.node(), reply);
-  std::get<command::Local>(call.spec->handler).run(client, call.args);
-  if (session.long_read) return Verdict::kDone;
-  // The buffer may be shorter than before, because output shared with other connections is moved
-  // out of it.
-  answers_.account(session, call, std::string_view(out).substr(std::min(before, out.size())));
   return Verdict::kDone;
 }
 
@@ -350,11 +330,11 @@ void Dispatcher::after_command(Session& session, const Call& call) {
   ++stats_.commands;
   ++session.commands;
   session.last_command = call.spec->name;
-  if (call.spec->name == "fetchall" && session.listing == Session::Listing::kNone) {
+  if (call.is(Role::kListing) && session.listing == Session::Listing::kNone) {
     session.listing = Session::Listing::kCurrent;
   }
   answers_.measure_request(session, call);
-  scripts_.after_command(session);
+  to_.scripts.after_command(session);
   // While an EXEC or a long read is running, its reply is still to come.
   if (!session.running && !session.long_read) session.end_skipping();
   if (session.tracking != nullptr) end_caching(session, call.spec);

@@ -15,11 +15,29 @@ namespace kvorum::server {
 // The row among the node's commands. Null if clients cannot send such a command.
 const command::CommandSpec* find_row(const NodeServices& node, command::Args args);
 
+class MoveChains;
+
 class Dispatcher {
  public:
-  Dispatcher(ClientLoop& loop, LoopContext& context, Answers& answers, Holds& holds,
-             ReadCommands& reads, WriteCommands& writes, ScriptCommands& scripts,
-             Transactions& transactions);
+  // Where commands go.
+  struct Routes {
+    ReadCommands& reads;
+    WriteCommands& writes;
+    ScriptCommands& scripts;
+    Transactions& transactions;
+    LocalCommands& locals;
+  };
+  Dispatcher(LoopContext& context, Answers& answers, Holds& holds, Waits& waits, Users& users,
+             Monitors& monitors, MoveChains& moves, const Routes& routes)
+      : node_(context.node),
+        stats_(context.stats),
+        answers_(answers),
+        holds_(holds),
+        waits_(waits),
+        users_(users),
+        monitors_(monitors),
+        moves_(moves),
+        to_(routes) {}
 
   // Runs the command at the current position of Session::input.
   Verdict run(Session& session, command::Args args);
@@ -29,37 +47,28 @@ class Dispatcher {
  private:
   // Why the session's current state forbids the command; empty if it may run.
   std::string refusal(const Session& session, const Call& call) const;
-  bool may_follow_writes(const Session& session, const Call& call) const;
-  bool is_only_logged(const Session& session) const;
   Verdict deny(Session& session, const Call& call, const command::acl::Denial& denial);
-  bool needs_read_point(const Session& session, const Call& call) const;
   bool must_wait_until_joined(const Session& session, const Call& call) const;
   Verdict wait_until_joined(Session& session, const Call& call);
   bool needs_current_users(const Session& session, const Call& call) const;
-  bool logs_in(const Call& call) const;
   bool paused(const command::CommandSpec& spec, const Session& session) const;
 
   Verdict route(Session& session, const Call& call);
   Verdict route_shown(Session& session, const Call& call);
+  Verdict run_transaction(Session& session, const Call& call);
   Verdict run_local(Session& session, const Call& call);
   void after_command(Session& session, const Call& call);
 
-  ClientLoop& loop_;
   NodeServices& node_;
   LoopStats& stats_;
   Answers& answers_;
   Holds& holds_;
-  ReadCommands& reads_;
-  WriteCommands& writes_;
-  ScriptCommands& scripts_;
-  Transactions& transactions_;
+  Waits& waits_;
+  Users& users_;
+  Monitors& monitors_;
+  MoveChains& moves_;
+  const Routes to_;
   command::QualifiedCommand qualified_;
-  const command::CommandSpec* const exec_;
-  const command::CommandSpec* const multi_;
-  const command::CommandSpec* const select_;
-  const command::CommandSpec* const watch_;
-  const command::CommandSpec* const auth_;
-  const command::CommandSpec* const hello_;
 };
 
 }  // namespace kvorum::server

@@ -23,7 +23,7 @@ class DryRuns {
   // For a write that was checked. False: it must be logged.
   bool answer(Session& session, const Call& call) {
     ++writes_;
-    if (session.writes_in_flight > 0) return false;
+    if (!session.requests.empty()) return false;
     if (skips_left_ == 0) return attempt(session, call);
     --skips_left_;
     return false;

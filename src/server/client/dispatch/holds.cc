@@ -8,13 +8,6 @@
 
 namespace kvorum::server {
 
-Holds::Holds(const NodeServices& node, Waits& waits, Answers& answers)
-    : node_(node),
-      waits_(waits),
-      answers_(answers),
-      exec_(node.table.find_name("exec")),
-      watch_(node.table.find_name("watch")) {}
-
 std::optional<Verdict> Holds::before_read(Session& session, const Call& call) {
   if (!may_read(session, node_.state, node_.clock)) return until_read_point(session, call);
   // The lease is a read point for all that has arrived, so a pipeline needs one look at the clock.
@@ -36,8 +29,8 @@ Verdict Holds::until_read_point(Session& session, const Call& call) {
     return Verdict::kWait;
   }
   // Whatever EXEC replies, the transaction is over.
-  if (call.spec == exec_) session.end_transaction();
-  session.watch_refused |= call.spec == watch_;
+  if (call.is(command::Role::kExec)) session.end_transaction();
+  session.watch_refused |= call.is(command::Role::kWatch);
   return answers_.refuse(session, call, session.read_point.refusal);
 }
 
@@ -53,9 +46,9 @@ bool Holds::times_out(Session& session, const Call& call) {
   const auto timeout = timeout_of(*call.spec, call.args);
   const bool leaderless = node_.state.leader_id.load() == 0;
   if (!timeout || session.transaction.open) {
-    if (!leaderless || !session.input_ended || session.writes_in_flight > 0) return false;
+    if (!leaderless || !session.input_ended || !session.requests.empty()) return false;
     const auto pops = [](const QueuedCommand& queued) { return is_pop(*queued.spec); };
-    const bool is_exec = call.spec == exec_;
+    const bool is_exec = call.is(command::Role::kExec);
     const bool withdrawn =
         is_exec ? std::ranges::any_of(session.transaction.commands, pops) : is_pop(*call.spec);
     if (!withdrawn || session.silent()) return false;

@@ -13,7 +13,8 @@ namespace kvorum::server {
 
 class Holds {
  public:
-  Holds(const NodeServices& node, Waits& waits, Answers& answers);
+  Holds(const NodeServices& node, Waits& waits, Answers& answers)
+      : node_(node), waits_(waits), answers_(answers) {}
 
   // nullopt if the session's consistency level lets the command read the store now.
   std::optional<Verdict> before_read(Session& session, const Call& call);
@@ -26,8 +27,6 @@ class Holds {
   const NodeServices& node_;
   Waits& waits_;
   Answers& answers_;
-  const command::CommandSpec* const exec_;
-  const command::CommandSpec* const watch_;
 };
 
 }  // namespace kvorum::server

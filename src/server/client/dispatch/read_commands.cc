@@ -5,14 +5,34 @@
 #include <utility>
 
 #include "command/executable.h"
-#include "server/client/client_loop.h"
+#include "server/client/delivery/client_tracking.h"
+#include "server/client/waiting/blocked_reads.h"
+#include "server/client/waiting/blocked_writes.h"
 
 namespace kvorum::server {
 
 Verdict ReadCommands::run(Session& session, const Call& call) {
+  const auto may_block = [&call] { return timeout_of(*call.spec, call.args).has_value(); };
+  if (pipelining_.wants_to_ride(session) && !may_block() &&
+      pipelining_.ride(session, call, {&call, 1})) {
+    return Verdict::kDone;
+  }
+  if (!session.requests.empty() && (is_behind_requests(session) || may_block())) {
+    return wait_unless_malformed(session, call);
+  }
   if (const std::optional<Verdict> held = holds_.before_read(session, call)) return *held;
   Attempt tried = attempt(session, call, nullptr);
   return finish(session, call, tried);
+}
+
+Verdict ReadCommands::wait_unless_malformed(Session& session, const Call& call) {
+  std::string error;
+  resp::ReplyWriter reply(error, session.protocol);
+  const CommandLimits& limits = context_.limits(context_.feature_level());
+  if (command::admissible(*call.spec, call.args, limits.arguments(), reply)) return Verdict::kWait;
+  answers_.output(session).append(error);
+  answers_.account(session, call, error, Monotonic(0));
+  return Verdict::kDone;
 }
 
 ReadCommands::Attempt ReadCommands::attempt(Session& session, const Call& call,
@@ -57,8 +77,7 @@ Verdict ReadCommands::finish(Session& session, const Call& call, Attempt& tried)
   if (is_null_reply(std::string_view(out).substr(at))) wait_for_more(session, call, at);
   answers_.account(session, call, std::string_view(out).substr(std::min(at, out.size())));
   if (session.tracking != nullptr) {
-    loop_.tracking().note_read(session, *call.spec, call.args,
-                               last_change_of(loop_.reader().revision()));
+    tracking_.note_read(session, *call.spec, call.args, last_change_of(short_reads_.revision()));
   }
   return Verdict::kDone;
 }
@@ -73,21 +92,20 @@ bool ReadCommands::wait_for_more(Session& session, const Call& call, size_t repl
   std::string& out = answers_.output(session);
   out.resize(std::min(reply_at, out.size()));
   std::vector<std::string> args;
-  const bool whole = loop_.reader().look([&](const command::DataView& view) {
-    command::Keyspace keys(view, loop_.reader().now(answers_.lap()), 0);
-    args = waiting->resumed(keys, call.args);
-  });
+  const bool whole = short_reads_.inspect(
+      [&](command::Keyspace& keys) { args = waiting->resumed(keys, call.args); });
   resp::ReplyWriter reply(out, session.protocol);
   if (!whole) {
     reply.error(kViewLost);
     return true;
   }
-  ClientContext client(session, loop_, loop_.node(), reply);
-  loop_.blocked_reads().start(client, *call.spec, std::move(args), *timeout_ms);
+  ClientContext client = locals_.client(session, reply);
+  blocked_.start(client, *call.spec, std::move(args), *timeout_ms);
   return true;
 }
 
 Verdict ReadCommands::run_long(Session& session, const Call& call) {
+  if (!session.requests.empty()) return Verdict::kWait;
   auto read = std::make_unique<LongRead>();
   read->commands.commands.push_back({call.spec, {call.args.begin(), call.args.end()}});
   read->commands.scripts.with_arguments = answers_.wants_script_arguments(session);
@@ -110,7 +128,7 @@ void ReadCommands::long_read_done(Session& session, const Call& call, LongRead& 
   if (!waits && !session.silent()) session.connection->send(std::move(text));
   answers_.account_scripts(session, read.commands.scripts, {read.revision});
   if (session.tracking != nullptr) {
-    loop_.tracking().note_read(session, *call.spec, call.args, last_change_of(read.revision));
+    tracking_.note_read(session, *call.spec, call.args, last_change_of(read.revision));
     end_caching(session, call.spec);
   }
   session.end_skipping();

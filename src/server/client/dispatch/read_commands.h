@@ -1,15 +1,18 @@
-// ReadCommands: runs a command that only reads, outside of transactions, and answers it: now, after
-// LongReads has run it, or when there is something for it (XREAD BLOCK). Used by the loop's thread
-// only.
+// ReadCommands: runs a command that only reads, outside of transactions, and answers it: now, with
+// a batch, after LongReads has run it, or when there is something for it (XREAD BLOCK). Used by the
+// loop's thread only.
 #pragma once
 
 #include <cstdint>
 
 #include "resp/reply_writer.h"
 #include "server/client/dispatch/holds.h"
-#include "server/client/dispatch/short_reads.h"
+#include "server/client/dispatch/local_commands.h"
+#include "server/client/dispatch/pipelining.h"
 
 namespace kvorum::server {
+
+class BlockedReads;
 
 class ReadCommands {
  public:
@@ -25,13 +28,17 @@ class ReadCommands {
     bool is_whole() const { return looked == ShortReads::Looked::kWhole && !reply.incomplete(); }
   };
 
-  ReadCommands(ClientLoop& loop, LoopContext& context, Answers& answers, Holds& holds,
-               ShortReads& short_reads)
-      : loop_(loop),
-        context_(context),
+  ReadCommands(LoopContext& context, Answers& answers, Holds& holds, ShortReads& short_reads,
+               Pipelining& pipelining, LocalCommands& locals, ClientTracking& tracking,
+               BlockedReads& blocked)
+      : context_(context),
         answers_(answers),
         holds_(holds),
-        short_reads_(short_reads) {}
+        short_reads_(short_reads),
+        pipelining_(pipelining),
+        locals_(locals),
+        tracking_(tracking),
+        blocked_(blocked) {}
 
   Verdict run(Session& session, const Call& call);
 
@@ -44,14 +51,18 @@ class ReadCommands {
   void long_read_done(Session& session, const Call& call, LongRead& read);
 
  private:
+  Verdict wait_unless_malformed(Session& session, const Call& call);
   Verdict run_long(Session& session, const Call& call);
   bool wait_for_more(Session& session, const Call& call, size_t reply_at);
 
-  ClientLoop& loop_;
   LoopContext& context_;
   Answers& answers_;
   Holds& holds_;
   ShortReads& short_reads_;
+  Pipelining& pipelining_;
+  LocalCommands& locals_;
+  ClientTracking& tracking_;
+  BlockedReads& blocked_;
 };
 
 }  // namespace kvorum::server

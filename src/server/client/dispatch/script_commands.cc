@@ -3,7 +3,6 @@
 #include <string>
 
 #include "command/executable.h"
-#include "server/client/client_loop.h"
 #include "server/client/disk_admission.h"
 
 namespace kvorum::server {
@@ -11,16 +10,30 @@ namespace kvorum::server {
 // A read has to wait for the writes before it, and perhaps for a read point. A script that has
 // written before is spared both if it can be. Nor should stale data make it decide not to write.
 Verdict ScriptCommands::run(Session& session, const Call& call) {
-  const bool pipelined = session.writes_in_flight > 0;
+  if (is_write(*call.spec)) {
+    if (pipelining_.overtakes_message(session, call)) return Verdict::kWait;
+  } else if (pipelining_.wants_to_ride(session) && pipelining_.ride(session, call, {&call, 1})) {
+    return Verdict::kDone;
+  }
+  const bool pipelined = is_behind_requests(session);
   const bool eventual = session.consistency == Consistency::kEventual;
-  const WritingScripts& recent = writes_.recent_scripts();
-  if (is_write(*call.spec) && recent.contains(call.args) && !node_.state.refuses_writes()) {
+  if (is_write(*call.spec) && recent_.contains(call.args) && !node_.state.refuses_writes()) {
     const bool sends =
-        pipelined || eventual || recent.keeps_writing(call.args) ||
+        pipelined || eventual || recent_.keeps_writing(call.args) ||
         (!may_read(session, node_.state, node_.clock) && wants_to_write(session, call));
     if (sends) return writes_.run(session, call);
   }
-  return pipelined ? Verdict::kWait : try_as_read(session, call);
+  return pipelined ? run_behind_requests(session, call) : try_as_read(session, call);
+}
+
+// Whether the script writes may depend on the writes before it, so it cannot ride. It is logged
+// instead, if that spares a later write the wait, and if it is short.
+Verdict ScriptCommands::run_behind_requests(Session& session, const Call& call) {
+  if (!is_write(*call.spec) || !pipelining_.wants_to_ride(session)) return Verdict::kWait;
+  const std::optional<uint64_t> weight = pipelining_.weigh(session, {&call, 1});
+  const command::ScriptTrace& tried = pipelining_.trace();
+  if (tried.wants_to_write) return writes_.run(session, call);
+  return weight ? writes_.run(session, call, weight) : Verdict::kWait;
 }
 
 // Tries the script on this node's data, however old they are. Its reply is dropped.
@@ -70,20 +83,16 @@ ScriptCommands::Need ScriptCommands::need_of(const Session& session, const Call&
 Verdict ScriptCommands::store(Session& session, const Call& call) {
   const bool waits = session.consistency != Consistency::kEventual;
   const uint64_t handled = call.args[1].size();
-  WriteBatcher& batcher = loop_.writes();
-  const bool has_room = !batcher.congested() && batcher.has_room_for(handled);
-  if (waits && !has_room) {
-    loop_.waits().wait_for_writes(session);
-    return Verdict::kWait;
-  }
+  const bool has_room = !batcher_.congested() && batcher_.has_room_for(handled);
+  if (waits && !has_room) return holds_.until_room(session, call);
   session.script_stored_at = session.input.command_end;
   const std::string_view args[] = {"script", "cache", call.args[1]};
-  const WriteTarget target{session.slot, waits ? session.id : 0, true, false,
-                           node_.table.find(args)};
-  if (has_room) batcher.add(target, session.protocol, args, handled);
-  if (!waits) return try_as_read(session, call);
-  ++session.writes_in_flight;
-  return Verdict::kWait;
+  const Call cache{node_.table.find(args), args};
+  WriteTarget target =
+      waits ? pipelining_.enqueue(session, cache) : WriteTarget{.spec = cache.spec};
+  target.silent = true;
+  if (has_room) batcher_.add(target, session.protocol, args, handled);
+  return waits ? Verdict::kWait : try_as_read(session, call);
 }
 
 // The command has left the input, so it cannot wait for room. Long reads end one at a time.
@@ -92,17 +101,18 @@ void ScriptCommands::send_long(Session& session, const Call& call,
   size_t bytes = 0;
   for (std::string_view arg : call.args) bytes += arg.size() + sizeof(uint32_t);
   const std::string_view too_long =
-      length_refusal(bytes, loop_.config(), node_.state.feature_level.load());
+      length_refusal(bytes, context_.config(), node_.state.feature_level.load());
   if (!too_long.empty() || !disk_admits(node_.state, tried)) {
     answers_.refuse(session, call, too_long.empty() ? kNoSpace : too_long);
     return;
   }
   writes_.send_now(session, call);
   session.end_skipping();
+  if (session.tracking != nullptr) end_caching(session, call.spec);
 }
 
 void ScriptCommands::account_trace(Session& session) {
-  answers_.account_scripts(session, trace_, {loop_.reader().revision()});
+  answers_.account_scripts(session, trace_, {short_reads_.revision()});
   trace_.begin(false);
 }
 

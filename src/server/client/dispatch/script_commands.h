@@ -12,15 +12,19 @@ namespace kvorum::server {
 
 class ScriptCommands {
  public:
-  ScriptCommands(ClientLoop& loop, const NodeServices& node, Answers& answers, Holds& holds,
-                 ShortReads& short_reads, ReadCommands& reads, WriteCommands& writes)
-      : loop_(loop),
-        node_(node),
+  ScriptCommands(const LoopContext& context, Answers& answers, Holds& holds,
+                 ShortReads& short_reads, WriteBatcher& batcher, Pipelining& pipelining,
+                 ReadCommands& reads, WriteCommands& writes, const WritingScripts& recent)
+      : context_(context),
+        node_(context.node),
         answers_(answers),
         holds_(holds),
         short_reads_(short_reads),
+        batcher_(batcher),
+        pipelining_(pipelining),
         reads_(reads),
-        writes_(writes) {}
+        writes_(writes),
+        recent_(recent) {}
 
   Verdict run(Session& session, const Call& call);
   // Call this after every command: it may have run a script on the loop's view.
@@ -35,18 +39,22 @@ class ScriptCommands {
   enum class Need : uint8_t { kNothing, kStore, kSend };
 
   bool wants_to_write(const Session& session, const Call& call);
+  Verdict run_behind_requests(Session& session, const Call& call);
   Verdict try_as_read(Session& session, const Call& call);
   Need need_of(const Session& session, const Call& call) const;
   Verdict store(Session& session, const Call& call);
   void account_trace(Session& session);
 
-  ClientLoop& loop_;
+  const LoopContext& context_;
   const NodeServices& node_;
   Answers& answers_;
   Holds& holds_;
   ShortReads& short_reads_;
+  WriteBatcher& batcher_;
+  Pipelining& pipelining_;
   ReadCommands& reads_;
   WriteCommands& writes_;
+  const WritingScripts& recent_;
   command::ScriptTrace trace_;  // of the script that ran last on the loop's view
 };
 

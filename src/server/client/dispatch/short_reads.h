@@ -42,6 +42,8 @@ class ShortReads {
     return too_long ? Looked::kTooLong : whole ? Looked::kWhole : Looked::kViewLost;
   }
   MissNotices& misses() { return misses_; }
+  // The last read saw everything up to this revision.
+  uint64_t revision() const { return reader_.revision(); }
   // The same for the server's own needs: without a budget, and without noting misses. False if the
   // view was lost.
   template <class Read>

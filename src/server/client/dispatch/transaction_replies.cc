@@ -1,24 +1,17 @@
 #include "server/client/dispatch/transaction_replies.h"
 
 #include <utility>
-#include <variant>
 #include <vector>
 
-#include "base/check.h"
-#include "server/client/client_loop.h"
+#include "server/client/delivery/client_tracking.h"
 #include "server/client/dispatch/short_reads.h"
 #include "server/client/transaction_reads.h"
 
 namespace kvorum::server {
 
-TransactionReplies::TransactionReplies(ClientLoop& loop, const NodeServices& node, Answers& answers,
-                                       WriteCommands& writes)
-    : loop_(loop), answers_(answers), writes_(writes), exec_(node.table.find_name("exec")) {}
-
 bool TransactionReplies::read_done(Session& session, RunningTransaction running,
                                    uint64_t revision) {
-  running.data_seen.assign(running.data_replies.size(), last_change_of(revision));
-  running.reached = {revision};
+  running.note_read_at(revision);
   session.running = std::move(running);
   return assemble(session);
 }
@@ -42,27 +35,20 @@ void TransactionReplies::long_read_done(Session& session, LongRead& read) {
   session.end_skipping();
 }
 
-void TransactionReplies::write_done(Session& session, const WriteTarget& target,
-                                    const WriteReply& reply) {
-  const bool ran = !reply.failed && !reply.element_ends.empty();
-  if (session.running && !ran) {
-    session.running.reset();
-    session.end_skipping();
-  }
-  if (!session.running) return writes_.done(session, target, reply);
-  CHECK(session.writes_in_flight > 0, "a reply for a session that waits for none");
-  --session.writes_in_flight;
-  session.running->write = reply.write;
-  session.running->reached = reply.reached;
-  if (reply.scripts != nullptr) session.running->scripts = *reply.scripts;
+void TransactionReplies::finish(Session& session, RunningTransaction running,
+                                const WriteReply& reply) {
+  running.write = reply.write;
+  if (!reply.bytes.empty()) running.reached = reply.reached;
+  if (reply.scripts != nullptr) running.scripts = *reply.scripts;
   size_t begin = reply.bytes.find('\n') + 1;
-  for (size_t end : reply.element_ends) {
-    session.running->data_replies.emplace_back(reply.bytes.substr(begin, end - begin));
+  for (const size_t end : reply.element_ends) {
+    running.data_replies.emplace_back(reply.bytes.substr(begin, end - begin));
     begin = end;
   }
-  for (uint64_t changes : reply.element_changes) {
-    session.running->data_seen.push_back(seen_after(reply.reached, changes));
+  for (const uint64_t changes : reply.element_changes) {
+    running.data_seen.push_back(seen_after(reply.reached, changes));
   }
+  session.running = std::move(running);
   if (assemble(session)) session.end_skipping();
 }
 
@@ -90,16 +76,13 @@ bool TransactionReplies::assemble(Session& session) {
       if (session.tracking != nullptr) note_read(session, queued, running.data_seen[number]);
       continue;
     }
-    std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
     std::string dropped;
-    resp::ReplyWriter reply(session.silent() ? dropped : running.reply, session.protocol);
-    // The user may have changed since the command was queued.
-    if (const auto denial = loop_.users().check(session, *queued.spec, args)) {
-      reply.error("NOPERM " + denial->text(session.account->user.name));
-      continue;
+    std::string& out = session.silent() ? dropped : running.reply;
+    if (running.local_replies.empty()) {
+      locals_.run_queued(session, queued, out);
+    } else {
+      out.append(running.local_replies[running.next_local_reply++]);
     }
-    ClientContext client(session, loop_, loop_.node(), reply);
-    std::get<command::Local>(queued.spec->handler).run(client, args);
     if (session.deferred) return false;
   }
   answers_.measure_reply(session, {exec_, {}}, running.reply.size());
@@ -108,14 +91,14 @@ bool TransactionReplies::assemble(Session& session) {
   const WriteReference write = running.write;
   session.running.reset();
   if (session.tracking == nullptr) return true;
-  loop_.tracking().note_transaction_answered(session, write);
+  tracking_.note_answered(session, write);
   end_caching(session, exec_);
   return true;
 }
 
 void TransactionReplies::note_read(Session& session, const QueuedCommand& queued, EventId seen) {
   std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-  loop_.tracking().note_read(session, *queued.spec, args, seen);
+  tracking_.note_read(session, *queued.spec, args, seen);
 }
 
 }  // namespace kvorum::server

@@ -6,21 +6,26 @@
 #include <cstdint>
 #include <string_view>
 
-#include "server/client/dispatch/write_commands.h"
+#include "server/client/dispatch/local_commands.h"
 #include "server/client/long_reads.h"
 
 namespace kvorum::server {
 
 class TransactionReplies {
  public:
-  TransactionReplies(ClientLoop& loop, const NodeServices& node, Answers& answers,
-                     WriteCommands& writes);
+  TransactionReplies(const NodeServices& node, Answers& answers, LocalCommands& locals,
+                     ClientTracking& tracking)
+      : answers_(answers),
+        locals_(locals),
+        tracking_(tracking),
+        exec_(node.table.find_name("exec")) {}
 
   // `running` has the replies to its commands on data, which were read at `revision`. False if the
   // rest of the reply is still to come.
   bool read_done(Session& session, RunningTransaction running, uint64_t revision);
   void long_read_done(Session& session, LongRead& read);
-  void write_done(Session& session, const WriteTarget& target, const WriteReply& reply);
+  // `reply` has those replies, from a batch. If it is empty, `running` has them.
+  void finish(Session& session, RunningTransaction running, const WriteReply& reply);
   // The reply to a local command of the running transaction has arrived.
   void deferred_done(Session& session, std::string_view reply);
 
@@ -28,9 +33,9 @@ class TransactionReplies {
   bool assemble(Session& session);
   void note_read(Session& session, const QueuedCommand& queued, EventId seen);
 
-  ClientLoop& loop_;
   Answers& answers_;
-  WriteCommands& writes_;
+  LocalCommands& locals_;
+  ClientTracking& tracking_;
   const command::CommandSpec* const exec_;
 };
 

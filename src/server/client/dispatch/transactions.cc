@@ -1,6 +1,7 @@
 #include "server/client/dispatch/transactions.h"
 
 #include <algorithm>
+#include <deque>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -9,10 +10,11 @@
 #include "command/brief.h"
 #include "command/executable.h"
 #include "command/parse.h"
-#include "server/client/client_loop.h"
+#include "server/client/delivery/client_tracking.h"
 #include "server/client/disk_admission.h"
 #include "server/client/select.h"
 #include "server/client/transaction_reads.h"
+#include "server/client/users.h"
 #include "server/client_memory.h"
 #include "state/database.h"
 
@@ -36,11 +38,15 @@ std::vector<std::vector<std::string>> data_commands(std::vector<QueuedCommand>& 
   return chosen;
 }
 
-bool are_brief(const std::vector<QueuedCommand>& commands) {
-  std::vector<std::string_view> args;
-  return std::ranges::all_of(commands, [&args](const QueuedCommand& queued) {
-    args.assign(queued.args.begin(), queued.args.end());
-    return !on_data(queued) || command::is_brief(*queued.spec, args);
+// Tracking needs them to note which keys were read.
+bool needs_commands(const Session& session, const RunningTransaction& running) {
+  return session.tracking != nullptr || !std::ranges::all_of(running.commands, on_data);
+}
+
+// Whether later commands of the connection have to wait until the transaction is answered.
+bool is_barrier(const std::vector<QueuedCommand>& commands) {
+  return std::ranges::any_of(commands, [](const QueuedCommand& queued) {
+    return !on_data(queued) && (!is_pipelined(*queued.spec) || changes_connection(*queued.spec));
   });
 }
 
@@ -51,15 +57,6 @@ std::string abort_transaction(Session& session, std::string_view why) {
   if (why.starts_with("ERR ")) why.remove_prefix(4);
   return fmt::format("EXECABORT Transaction discarded because of: {}", why);
 }
-
-Transactions::Transactions(ClientLoop& loop, LoopContext& context, Answers& answers,
-                           ShortReads& short_reads, TransactionReplies& replies)
-    : loop_(loop),
-      context_(context),
-      answers_(answers),
-      short_reads_(short_reads),
-      replies_(replies),
-      exec_(context.node.table.find_name("exec")) {}
 
 // WATCH notes the last change of each key. It is compared when EXEC's log entry is applied, so the
 // check holds no matter how long the client takes and which node it is connected to.
@@ -128,10 +125,10 @@ std::string Transactions::add_to_queue(Session& session, const Call& call, bool 
     return "ERR transaction is larger than server.max_command_bytes";
   }
   // Failed logins could not be delayed there.
-  if (logs_in && std::exchange(transaction.logs_in, true) && loop_.users().are_protected(session)) {
+  if (logs_in && std::exchange(transaction.logs_in, true) && users_.are_protected(session)) {
     return "ERR a transaction can log in only once";
   }
-  if (call.spec->name == "select") {
+  if (call.is(command::Role::kSelect)) {
     const std::optional<int64_t> selected = command::parse_integer(call.args[1]);
     std::string refusal =
         select_refusal(context_.config(), context_.node.state, selected.value_or(-1));
@@ -148,7 +145,7 @@ std::string Transactions::add_to_queue(Session& session, const Call& call, bool 
 }
 
 bool Transactions::has_room(Session& session) {
-  if (loop_.writes().congested()) return false;
+  if (batcher_.congested()) return false;
   QueuedTransaction& transaction = session.transaction;
   if (!transaction.open || will_abort(session) ||
       std::ranges::none_of(transaction.commands, changes_data)) {
@@ -162,7 +159,7 @@ bool Transactions::has_room(Session& session) {
     // The executor enforces the limits as well.
     if (!whole) transaction.handled = HandledByTransaction{};
   }
-  return transaction.handled->too_much || loop_.writes().has_room_for(transaction.handled->bytes);
+  return transaction.handled->too_much || batcher_.has_room_for(transaction.handled->bytes);
 }
 
 // Why a transaction that writes cannot be sent; empty if it can.
@@ -200,44 +197,96 @@ void Transactions::execute(ClientContext& client) {
   if (std::string why = writes ? send_refusal(session) : ""; !why.empty()) {
     return client.reply().error(abort_transaction(session, why));
   }
-  QueuedTransaction transaction = std::exchange(session.transaction, {});
+  if (!writes) return read(client, begin(session));
+  const uint64_t handled_bytes = session.transaction.handled->bytes;
+  send(session, begin(session), handled_bytes);
+}
+
+RunningTransaction Transactions::begin(Session& session) {
   RunningTransaction running;
-  running.commands = std::move(transaction.commands);
+  running.commands = std::exchange(session.transaction, {}).commands;
   running.scripts.with_arguments = answers_.wants_script_arguments(session);
   for (const QueuedCommand& queued : running.commands) {
     ++context_.stats.by_command[queued.spec].calls;  // EXEC's duration includes theirs
   }
-  if (writes) return send(session, std::move(running), transaction.handled->bytes);
-  read(client, std::move(running));
+  return running;
+}
+
+// Leaves the commands with the newest request, which is their EXEC, if its reply needs them.
+void Transactions::keep(Session& session, RunningTransaction running) {
+  if (!needs_commands(session, running)) return;
+  OpenRequest& request = session.requests.back();
+  if (session.tracking != nullptr) tracking_.expect_reads(running);
+  request.barrier = is_barrier(running.commands);
+  for (QueuedCommand& queued : running.commands) {
+    if (request.barrier || on_data(queued)) continue;
+    ++request.parts;
+    LocalCommands::enqueue(
+        session, {.command = {queued.spec, std::move(queued.args)}, .in_transaction = true});
+  }
+  request.commands = std::make_unique<RunningTransaction>(std::move(running));
+}
+
+bool Transactions::is_sent_at_once(const Session& session) {
+  const std::vector<QueuedCommand>& commands = session.transaction.commands;
+  const auto overtakes = [&](const QueuedCommand& queued) {
+    if (!runs_script(*queued.spec)) return false;
+    const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+    return pipelining_.overtakes_message(session, {queued.spec, args});
+  };
+  return context_.feature_level() >= kAnySize && std::ranges::any_of(commands, changes_data) &&
+         !is_barrier(commands) && std::ranges::none_of(commands, overtakes);
 }
 
 void Transactions::send(Session& session, RunningTransaction running, uint64_t handled_bytes) {
-  ++session.writes_in_flight;
-  if (running.scripts.with_arguments) loop_.writes().want_script_arguments();
-  if (std::ranges::any_of(running.commands, [](const auto& queued) {
-        return checks_permissions_late(*queued.spec);
-      })) {
-    loop_.writes().restrict_scripts(session.account->permissions);
+  WriteTarget target = pipelining_.enqueue(session, {exec_, {}});
+  target.brief = true;
+  bool checks_late = false;
+  uint64_t bytes = handled_bytes;
+  std::vector<std::string_view> args;
+  for (const QueuedCommand& queued : running.commands) {
+    if (!on_data(queued)) continue;
+    args.assign(queued.args.begin(), queued.args.end());
+    for (const std::string_view arg : args) bytes += arg.size();
+    pipelining_.note_write(session, {queued.spec, args}, bytes);
+    checks_late |= checks_permissions_late(*queued.spec);
+    target.pops |= is_pop(*queued.spec);
+    target.brief &= command::is_brief(*queued.spec, args);
   }
-  WriteTarget target{session.slot, session.id, session.silent(), true, exec_};
-  target.pops = std::ranges::any_of(running.commands,
-                                    [](const auto& queued) { return is_pop(*queued.spec); });
-  target.brief = are_brief(running.commands);
-  // Tracking needs the commands once the reply has arrived, to note which keys were read.
-  const bool goes_on =
-      !std::ranges::all_of(running.commands, on_data) || session.tracking != nullptr;
-  std::vector<resp::Protocol> protocols = data_protocols(session, loop_.users(), running.commands);
-  loop_.writes().add_transaction(target, session.protocol, session.watched.take(),
-                                 data_commands(running.commands, goes_on), std::move(protocols),
-                                 handled_bytes);
+  if (running.scripts.with_arguments) batcher_.want_script_arguments();
+  if (checks_late) batcher_.restrict_scripts(session.account->permissions);
+  std::vector<resp::Protocol> protocols = data_protocols(session, users_, running.commands);
+  batcher_.add_transaction(target, session.protocol, session.watched.take(),
+                           data_commands(running.commands, needs_commands(session, running)),
+                           std::move(protocols), handled_bytes);
   session.unwatch();
-  if (goes_on) session.running = std::move(running);
+  keep(session, std::move(running));
+}
+
+bool Transactions::ride(Session& session, const Call& call) {
+  const std::vector<QueuedCommand>& commands = session.transaction.commands;
+  if (!session.watched.empty() || std::ranges::any_of(commands, changes_data) ||
+      is_barrier(commands) || !pipelining_.wants_to_ride(session)) {
+    return false;
+  }
+  std::deque<std::vector<std::string_view>> args;
+  std::vector<Call> reads;
+  for (const QueuedCommand& queued : commands) {
+    if (!on_data(queued)) continue;
+    reads.push_back({queued.spec, args.emplace_back(queued.args.begin(), queued.args.end())});
+  }
+  const Monotonic began = answers_.lap();
+  if (!pipelining_.ride(session, call, reads)) return false;
+  keep(session, begin(session));
+  answers_.set_lap(began);
+  answers_.account(session, call, {});
+  return true;
 }
 
 // Reads for an EXEC that changes nothing.
 void Transactions::read(ClientContext& client, RunningTransaction running) {
   Session& session = client.session();
-  std::vector<resp::Protocol> protocols = data_protocols(session, loop_.users(), running.commands);
+  std::vector<resp::Protocol> protocols = data_protocols(session, users_, running.commands);
   std::vector<command::Watched> watched = session.watched.take();
   session.unwatch();
   bool unchanged = false;
@@ -262,7 +311,15 @@ void Transactions::read(ClientContext& client, RunningTransaction running) {
   short_reads_.misses().tell();
   if (looked == Looked::kViewLost) return client.reply().error(kViewLost);
   if (!unchanged) return client.reply().null_array();
-  replies_.read_done(session, std::move(running), revision);
+  if (is_barrier(running.commands) || std::ranges::all_of(running.commands, on_data)) {
+    replies_.read_done(session, std::move(running), revision);
+    return;
+  }
+  // Its messages do not wait for each other.
+  running.note_read_at(revision);
+  session.enqueue(OpenRequest::State::kInBatch);
+  keep(session, std::move(running));
+  queued_.read_done(session);
 }
 
 }  // namespace kvorum::server

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/client/dispatch/short_reads.h"
-#include "server/client/dispatch/transaction_replies.h"
+#include "server/client/dispatch/pipelining.h"
+#include "server/client/dispatch/queued_replies.h"
 
 namespace kvorum::server {
 
@@ -21,8 +21,19 @@ std::string abort_transaction(Session& session, std::string_view why);
 
 class Transactions {
  public:
-  Transactions(ClientLoop& loop, LoopContext& context, Answers& answers, ShortReads& short_reads,
-               TransactionReplies& replies);
+  Transactions(LoopContext& context, Answers& answers, ShortReads& short_reads,
+               WriteBatcher& batcher, Pipelining& pipelining, TransactionReplies& replies,
+               QueuedReplies& queued, const Users& users, ClientTracking& tracking)
+      : context_(context),
+        answers_(answers),
+        short_reads_(short_reads),
+        batcher_(batcher),
+        pipelining_(pipelining),
+        replies_(replies),
+        queued_(queued),
+        users_(users),
+        tracking_(tracking),
+        exec_(context.node.table.find_name("exec")) {}
 
   // These write the reply.
   void watch(ClientContext& client, command::Args keys);
@@ -32,22 +43,32 @@ class Transactions {
 
   // False if EXEC has to wait until it may be sent for replication.
   bool has_room(Session& session);
+  // Whether EXEC is sent like a single write: behind other requests, and without a read point.
+  bool is_sent_at_once(const Session& session);
+  // Instead of execute(), if the transaction only reads and rides with a batch. False: it does not.
+  bool ride(Session& session, const Call& call);
 
  private:
   std::string watch_refusal(const Session& session, command::Args keys) const;
   std::string add_to_queue(Session& session, const Call& call, bool logs_in);
   std::string send_refusal(const Session& session) const;
+  RunningTransaction begin(Session& session);
+  void keep(Session& session, RunningTransaction running);
   void send(Session& session, RunningTransaction running, uint64_t handled_bytes);
   void read(ClientContext& client, RunningTransaction running);
   command::ArgumentLimits limits() const {
     return context_.limits(context_.feature_level()).arguments();
   }
 
-  ClientLoop& loop_;
   LoopContext& context_;
   Answers& answers_;
   ShortReads& short_reads_;
+  WriteBatcher& batcher_;
+  Pipelining& pipelining_;
   TransactionReplies& replies_;
+  QueuedReplies& queued_;
+  const Users& users_;
+  ClientTracking& tracking_;
   const command::CommandSpec* const exec_;
 };
 

@@ -76,6 +76,7 @@ class BlockedWrites {
   // Whether the client's write is in flight, so that it may have taken something.
   bool is_trying(const Session& session) const;
 
+  bool is_awaited(std::string_view key) const { return keys_.contains(std::string(key)); }
   size_t blocked() const { return by_session_.size(); }
   MoveChains& chains() { return chains_; }
 

@@ -1,0 +1,245 @@
+#include "server/client/dispatch/dispatch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/feature_level.h"
+#include "command/lookahead.h"
+#include "server/client/client_loop.h"
+#include "server/session/authentication.h"
+
+namespace kvorum::server {
+
+namespace {
+
+// Of one connection in one turn.
+constexpr int kCommandsEach = 2000;
+// The memory for more arguments than this is freed after their command.
+constexpr size_t kArgumentsKept = 1 << 16;
+constexpr size_t kLargeInputBytes = 1 << 20;
+
+resp::RequestLimits request_limits(const Config& config, const Session& session) {
+  resp::RequestLimits limits;
+  limits.bulk_bytes_max = config.server.max_bulk_bytes;
+  limits.request_bytes_max = config.server.max_command_bytes;
+  if (session.port->request_bytes_max) {
+    limits.bulk_bytes_max = limits.request_bytes_max = *session.port->request_bytes_max;
+  } else {
+    limits.request_limit_name = "server.max_command_bytes";
+  }
+  return limits;
+}
+
+}  // namespace
+
+Dispatch::Dispatch(ClientLoop& loop, LoopContext& context, InputPacing& pacing)
+    : context_(context),
+      pacing_(pacing),
+      output_limits_(loop.output_limits()),
+      memory_(loop.memory()),
+      wind_down_(loop.wind_down()),
+      users_(loop.users()),
+      tracking_(loop.tracking()),
+      reader_(loop.reader()),
+      writes_(loop.writes()),
+      answers_(context, users_, loop.monitors(), tracking_),
+      holds_(context.node, loop.waits(), answers_),
+      short_reads_(context, reader_, answers_),
+      locals_(loop, context.node, users_, answers_),
+      pipelining_(context, answers_, short_reads_, writes_, tracking_, loop.blocked_writes(),
+                  writing_scripts_),
+      read_commands_(context, answers_, holds_, short_reads_, pipelining_, locals_, tracking_,
+                     loop.blocked_reads()),
+      write_commands_(context, reader_, writes_, answers_, holds_, pipelining_, locals_,
+                      loop.blocked_writes(), writing_scripts_),
+      script_commands_(context, answers_, holds_, short_reads_, writes_, pipelining_,
+                       read_commands_, write_commands_, writing_scripts_),
+      rider_answers_(context, answers_, short_reads_, users_, tracking_),
+      transaction_replies_(context.node, answers_, locals_, tracking_),
+      queued_replies_(context, answers_, locals_, rider_answers_, transaction_replies_, tracking_,
+                      writing_scripts_),
+      transactions_(context, answers_, short_reads_, writes_, pipelining_, transaction_replies_,
+                    queued_replies_, users_, tracking_),
+      dispatcher_(context, answers_, holds_, loop.waits(), users_, loop.monitors(),
+                  loop.blocked_writes().chains(),
+                  {read_commands_, write_commands_, script_commands_, transactions_, locals_}) {}
+
+// Input
+
+size_t Dispatch::on_input(Session& session, std::string_view input) {
+  context_.stats.input_bytes_max = std::max<uint64_t>(context_.stats.input_bytes_max, input.size());
+  const size_t consumed = consume(session, input);
+  pacing_.limit_input(session, input.size() - consumed);
+  output_limits_.check(session);
+  count_memory(session);
+  if (args_.capacity() > kArgumentsKept) args_ = std::vector<std::string_view>();
+  // Consumed input still counts here, besides what became of it. The end of the turn checks too.
+  if (consumed < kLargeInputBytes) memory_.check();
+  if (session.input_ended && !session.owes_reply() && !session.resting) {
+    session.close_when_flushed();
+  }
+  return consumed;
+}
+
+// Options may have changed since the connection was made.
+void Dispatch::apply_settings(Session& session) {
+  users_.confirm(session);
+  session.parser.set_limits(request_limits(context_.config(), session));
+  session.parser.set_authenticated(!must_authenticate(session));
+}
+
+// Before commands that arrived together.
+void Dispatch::begin_commands() {
+  answers_.forget_lap();
+  writes_.set_reply_bytes_max(pending_bytes_max_of(context_.config()));
+  const uint32_t level = context_.feature_level();
+  writes_.set_value_bytes_max(write_limits_of(context_.config(), level).value_bytes);
+  if (level >= kWorkLimits) writes_.set_work_limits(work_limits_of(context_.config(), level));
+}
+
+// The command in `args_` has read the store, and `input` follows it.
+void Dispatch::look_ahead(const Session& session, std::string_view input) {
+  const command::CommandSpec* const spec = context_.node.table.find(args_);
+  if (spec == nullptr || session.deferred || session.closing) return;
+  static_cast<void>(reader_.look([&](const command::DataView& view) {
+    command::Keyspace keys(view, 0, 0);
+    keys.select(session.database);
+    command::expect_similar_reads(keys, *spec, args_, input);
+  }));
+}
+
+size_t Dispatch::consume(Session& session, std::string_view input) {
+  if (wind_down_.begun() || session.dismissed) return input.size();
+  if (session.awaited_report == Session::Report::kInFlight) return 0;
+  InputPositions& at = session.input;
+  if (!session.closing) {
+    at.received = at.kept + input.size();
+    run_commands(session, input);
+    at.following = {};
+  }
+  // A command that asked for the end (CLIENT KILL of oneself) may still be answered later.
+  if (session.closing && !session.deferred) {
+    session.close_when_flushed();
+    return input.size();
+  }
+  const uint64_t needed = session.chain.is_open() ? session.chain.pops.front().begin : at.next;
+  return needed - std::exchange(at.kept, needed);
+}
+
+bool Dispatch::takes_commands(const Session& session) const {
+  return !session.deferred && !session.closing && !session.resting &&
+         !session.requests.is_closed() && !pipelining_.awaits_chain(session);
+}
+
+void Dispatch::run_commands(Session& session, std::string_view input) {
+  InputPositions& at = session.input;
+  apply_settings(session);
+  begin_commands();
+  pacing_.begin(session, input.size());
+  const size_t unsent_before = session.connection->output_bytes();
+  size_t until_check = pacing_.output_until_check(session, unsent_before);
+  int ran = 0;
+  int look_ahead_at = 0;
+  while (takes_commands(session)) {
+    const std::string_view rest = input.substr(at.next - at.kept);
+    const resp::ParseResult parsed = session.parser.next(rest, args_);
+    at.following = rest.substr(parsed.consumed);
+    if (parsed.status == resp::ParseStatus::kIncomplete) {
+      at.next += parsed.consumed;
+      if (memory_.drop_if_hopeless(session)) continue;
+      const size_t wanted = session.parser.wanted();
+      if (wanted > 1) session.connection->want_input(at.following.size() + wanted);
+      return;
+    }
+    if (parsed.status == resp::ParseStatus::kDropped) {
+      at.next += parsed.consumed;
+      if (dispatcher_.refuse_dropped(session) == Verdict::kWait) return;
+      session.parser.end_drop();
+      continue;
+    }
+    if (parsed.status == resp::ParseStatus::kError) {
+      if (!session.requests.empty()) return;
+      resp::ReplyWriter(session.connection->out(), session.protocol).error(parsed.error);
+      return session.close_when_flushed();
+    }
+
+    at.command_end = at.next + parsed.consumed;
+    const uint64_t uses = reader_.uses();
+    if (dispatcher_.run(session, args_) == Verdict::kWait) return;
+    at.next = at.command_end;
+    if (++ran >= look_ahead_at && reader_.uses() != uses && !at.following.empty()) {
+      look_ahead(session, at.following);
+      look_ahead_at = ran + static_cast<int>(command::Lookahead::kItems);
+    }
+    if (session.connection->output_bytes() > until_check) {
+      if (!pacing_.may_continue(session, unsent_before)) ran = kCommandsEach;
+      until_check = pacing_.output_until_check(session, unsent_before);
+    }
+    const bool rests = short_reads_.has_read_enough() && !at.following.empty();
+    if (ran >= kCommandsEach || rests) pacing_.rest(session, at.following.size());
+  }
+}
+
+void Dispatch::count_memory(Session& session) {
+  memory_.count_queued(session, session.transaction.bytes + session.watched.bytes() +
+                                    session.parser.held_bytes() + session.requests.held_bytes());
+}
+
+// Replies
+
+void Dispatch::outcome(Session& session, const WriteTarget& target, const WriteReply& reply) {
+  queued_replies_.outcome(session, target, reply);
+  memory_.note_write_reply(session, reply.bytes.size());
+  after_reply(session);
+}
+
+void Dispatch::after_reply(Session& session) {
+  session.waited_until = context_.now();
+  output_limits_.check(session);
+  if (session.requests.in_batch() > 0) return;
+  count_memory(session);
+  if (session.connection->input_bytes() > 0 || session.input_ended || session.closing ||
+      session.parser.drops()) {
+    session.connection->process_again();
+  }
+}
+
+void Dispatch::deferred_done(Session& session, uint64_t deferral, std::string reply) {
+  if (!session.deferred) {
+    queued_replies_.promised(session, deferral, std::move(reply));
+    return after_reply(session);
+  }
+  if (session.deferral != deferral) return;
+  session.deferred = session.blocked = false;
+  if (session.running) {
+    transaction_replies_.deferred_done(session, reply);
+  } else if (!session.deferred_silent) {
+    session.connection->out().append(reply);
+    memory_.note_write_reply(session, reply.size());
+    answers_.measure_deferred_reply(session, reply.size());
+  }
+  // The command may have written, as BLMOVE does, and invalidations wait for its reply.
+  if (session.tracking && !session.running) tracking_.note_answered(session, writes_.answered());
+  session.resume(context_.now());
+}
+
+void Dispatch::long_read_done(Session& session, LongRead& read) {
+  begin_commands();
+  session.deferred = false;
+  session.long_read.reset();
+  if (read.is_transaction) {
+    transaction_replies_.long_read_done(session, read);
+  } else {
+    const QueuedCommand& command = read.commands.commands.front();
+    const std::vector<std::string_view> args(command.args.begin(), command.args.end());
+    if (read.commands.scripts.wants_to_write) {
+      script_commands_.send_long(session, {command.spec, args}, read.commands.scripts);
+    } else {
+      read_commands_.long_read_done(session, {command.spec, args}, read);
+    }
+  }
+  output_limits_.check(session);
+  session.resume(context_.now());
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,74 @@
+// Dispatch: a client loop's way from the input of a connection to its replies. It owns the other
+// parts of this folder, parses the input, and lets a connection go on when a reply has arrived.
+// Used by the loop's thread only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/client/dispatch/dispatcher.h"
+
+namespace kvorum::server {
+
+class InputPacing;
+class MemoryShare;
+class OutputLimits;
+class WindDown;
+
+class Dispatch {
+ public:
+  // The loop's other parts must exist.
+  Dispatch(ClientLoop& loop, LoopContext& context, InputPacing& pacing);
+
+  // Runs the commands that can run. Returns how many bytes the connection may drop.
+  size_t on_input(Session& session, std::string_view input);
+
+  // Replies that come later.
+  void outcome(Session& session, const WriteTarget& target, const WriteReply& reply);
+  void deferred_done(Session& session, uint64_t deferral, std::string reply);
+  void long_read_done(Session& session, LongRead& read);
+
+  void finish_turn() { short_reads_.finish_turn(); }
+  Transactions& transactions() { return transactions_; }
+
+ private:
+  void apply_settings(Session& session);
+  void begin_commands();
+  void look_ahead(const Session& session, std::string_view input);
+  bool takes_commands(const Session& session) const;
+  void run_commands(Session& session, std::string_view input);
+  size_t consume(Session& session, std::string_view input);
+  void count_memory(Session& session);
+  void after_reply(Session& session);
+
+  LoopContext& context_;
+  InputPacing& pacing_;
+  OutputLimits& output_limits_;
+  MemoryShare& memory_;
+  const WindDown& wind_down_;
+  Users& users_;
+  ClientTracking& tracking_;
+  LocalReader& reader_;
+  WriteBatcher& writes_;
+
+  // In this order because later parts use earlier ones.
+  WritingScripts writing_scripts_;
+  Answers answers_;
+  Holds holds_;
+  ShortReads short_reads_;
+  LocalCommands locals_;
+  Pipelining pipelining_;
+  ReadCommands read_commands_;
+  WriteCommands write_commands_;
+  ScriptCommands script_commands_;
+  RiderAnswers rider_answers_;
+  TransactionReplies transaction_replies_;
+  QueuedReplies queued_replies_;
+  Transactions transactions_;
+  Dispatcher dispatcher_;
+  std::vector<std::string_view> args_;  // of the command that runs
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,81 @@
+#include "server/client/dispatch/local_commands.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "server/client/cluster/earlier_messages.h"
+#include "server/client/users.h"
+
+namespace kvorum::server {
+
+namespace {
+
+// The handler has deferred its reply. The request waits for that instead of the whole session.
+void promise_reply(Session& session, OpenRequest& request) {
+  session.deferred = false;
+  request.state = OpenRequest::State::kPromised;
+  request.local->deferral = session.deferral;
+}
+
+}  // namespace
+
+bool LocalCommands::awaits_messages(Session& session, const Call& call) {
+  return waits_for_earlier_messages(loop_, session, *call.spec, call.args);
+}
+
+void LocalCommands::run(Session& session, const Call& call) {
+  const Monotonic began = answers_.lap();
+  std::string& out = answers_.output(session);
+  const size_t before = out.size();
+  resp::ReplyWriter reply(out, session.protocol);
+  ClientContext context = client(session, reply);
+  std::get<command::Local>(call.spec->handler).run(context, call.args);
+  if (session.long_read) return;
+  answers_.set_lap(began);
+  // The buffer may be shorter than before, because output shared with other connections is moved
+  // out of it.
+  answers_.account(session, call, std::string_view(out).substr(std::min(before, out.size())));
+}
+
+void LocalCommands::publish(Session& session, const Call& call) {
+  if (session.requests.in_batch() > 0) {
+    return enqueue(session, {{call.spec, {call.args.begin(), call.args.end()}}});
+  }
+  run(session, call);
+  if (!session.deferred) return;
+  enqueue(session, {});
+  // The node holds the message until then.
+  session.requests.count(session.requests.back(), call.args.back().size());
+  promise_reply(session, session.requests.back());
+}
+
+void LocalCommands::run_queued(Session& session, const QueuedCommand& queued, std::string& out) {
+  args_.assign(queued.args.begin(), queued.args.end());
+  resp::ReplyWriter reply(out, session.protocol);
+  // The user may have changed since the command was queued.
+  if (const auto denial = users_.check(session, *queued.spec, args_)) {
+    return reply.error("NOPERM " + denial->text(session.account->user.name));
+  }
+  ClientContext context = client(session, reply);
+  std::get<command::Local>(queued.spec->handler).run(context, args_);
+}
+
+void LocalCommands::enqueue(Session& session, OpenRequest::Local local) {
+  size_t bytes = sizeof(OpenRequest) + sizeof(local);
+  for (const std::string& arg : local.command.args) bytes += sizeof(std::string) + arg.size();
+  OpenRequest& request = session.enqueue(OpenRequest::State::kDue);
+  request.local = std::make_unique<OpenRequest::Local>(std::move(local));
+  session.requests.count(request, bytes);
+}
+
+void LocalCommands::run_due(Session& session, OpenRequest& request) {
+  OpenRequest::Local& local = *request.local;
+  answers_.set_lap(node_.clock.monotonic());
+  run_queued(session, local.command, local.reply);
+  if (!local.in_transaction) answers_.account(session, {local.command.spec, args_}, local.reply);
+  if (session.deferred) return promise_reply(session, request);
+  session.requests.set_answered(request);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,53 @@
+// QueuedReplies: moves the requests of a connection through their states (RequestQueue), and sends
+// each reply when its request is the first. Outcomes arrive in the order of the requests; promised
+// replies arrive in any order. Used by the loop's thread only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "server/client/dispatch/rider_answers.h"
+#include "server/client/dispatch/transaction_replies.h"
+#include "server/client/dispatch/writing_scripts.h"
+#include "server/client/write_batcher.h"
+
+namespace kvorum::server {
+
+class QueuedReplies {
+ public:
+  QueuedReplies(LoopContext& context, Answers& answers, LocalCommands& locals, RiderAnswers& riders,
+                TransactionReplies& transactions, ClientTracking& tracking, WritingScripts& scripts)
+      : context_(context),
+        answers_(answers),
+        locals_(locals),
+        riders_(riders),
+        transactions_(transactions),
+        tracking_(tracking),
+        scripts_(scripts) {}
+
+  // For a request that is kInBatch.
+  void outcome(Session& session, const WriteTarget& target, const WriteReply& reply);
+  // For one that is kPromised. Does nothing if there is none with this number.
+  void promised(Session& session, uint64_t deferral, std::string reply);
+  // For the only request, an EXEC that has read on the loop's view, and its parts.
+  void read_done(Session& session);
+
+ private:
+  void take(Session& session, const WriteTarget& target, const WriteReply& reply);
+  static void go_back(Session& session, uint64_t pop);
+  void run_due(Session& session, uint64_t from);
+  void send_answered(Session& session);
+  void send(Session& session, OpenRequest& request, const WriteTarget& target,
+            const WriteReply& reply);
+  void send_plain(Session& session, const WriteTarget& target, const WriteReply& reply);
+
+  LoopContext& context_;
+  Answers& answers_;
+  LocalCommands& locals_;
+  RiderAnswers& riders_;
+  TransactionReplies& transactions_;
+  ClientTracking& tracking_;
+  WritingScripts& scripts_;
+};
+
+}  // namespace kvorum::server
