@@ -40,3 +40,8 @@ kvorum_benchmark(delay_line SOURCES load/delay_line.cc DEPENDS kvorum_base)
 # The host program of `embedded`. Like most programs, it uses the allocator of the C library.
 add_executable(embedded_load load/embedded_load.cc)
 target_link_libraries(embedded_load PRIVATE kvorum_embedded)
+
+# The slow disk of `mixed`, which is loaded into kvorum and its peers.
+add_library(slow_sync SHARED load/slow_sync.cc)
+target_link_libraries(slow_sync PRIVATE kvorum_options ${CMAKE_DL_LIBS})
+set_target_properties(slow_sync PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/benchmarks)

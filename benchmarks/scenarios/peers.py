@@ -30,8 +30,8 @@ SETTLE_SECONDS_MAX = 120
 class PeerServer(harness.Server):  # type: ignore[misc]
     """Has its own process group, so that signals also reach the child that rewrites its log."""
 
-    def __init__(self, program: str) -> None:
-        super().__init__("redis", parent=common.folder())
+    def __init__(self, program: str, arguments: Sequence[str] = ()) -> None:
+        super().__init__("redis", arguments, common.folder())
         self.program = program
 
     def command(self) -> list[str]:
@@ -83,7 +83,7 @@ class System:
             self.servers = list(self.cluster.nodes)
         else:
             if self.program:
-                self.server = PeerServer(self.program)
+                self.server = PeerServer(self.program, self.arguments)
             else:
                 self.server = harness.Server(KVORUM, self.arguments, parent)
             self.servers = [self.server]

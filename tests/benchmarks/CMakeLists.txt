@@ -1,8 +1,10 @@
-# The sweep of benchmarks/scenarios keeps up with the commands. Nothing here is timed.
+# The scenarios run, and the sweep keeps up with the commands. Nothing here is timed.
 if(TARGET kvorum AND NOT KVORUM_SANITIZE)
   kvorum_process_test(benchmarks.coverage SCRIPT sweep_test.py ARGUMENTS Coverage SECONDS 1)
   if(KVORUM_BENCHMARKS)
     kvorum_process_test(benchmarks.cells SCRIPT sweep_test.py ARGUMENTS Cells SECONDS 15 LOAD 2
+      LABELS long ENVIRONMENT KVORUM_COMMAND_LOAD=${CMAKE_BINARY_DIR}/benchmarks/command_load)
+    kvorum_process_test(benchmarks.mixed SCRIPT mixed_test.py SECONDS 6 LOAD 2
       LABELS long ENVIRONMENT KVORUM_COMMAND_LOAD=${CMAKE_BINARY_DIR}/benchmarks/command_load)
   endif()
 endif()

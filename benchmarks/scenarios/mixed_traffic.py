@@ -1,0 +1,103 @@
+"""The mixes of the scenario `mixed`, in the notation of steps.py."""
+
+import dataclasses
+
+from steps import VALUE, Fill
+from sweep_keys import script, sha
+
+KEYS = 10_000
+RESULTS = 1000
+PAGES = 50
+
+
+@dataclasses.dataclass(frozen=True)
+class Mix:
+    name: str
+    about: str
+    step: str  # or with `ioredis`, a workload of benchmarks/load/ioredis_load.js
+    connections: int
+    in_flight: int  # on each connection
+    fills: list[Fill]
+    keys: int = KEYS
+    ioredis: bool = False
+
+
+def strings(value: str, count: int = KEYS) -> list[Fill]:
+    return [Fill("MSET", f"key:<i> {value}", count)]
+
+
+def synthetic() -> list[Mix]:
+    keys = strings(VALUE)
+    put, get = f"SET key:<u> {VALUE} => +OK;", f"GET key:<u> => ${len(VALUE)};"
+    publish = f"PUBLISH news {VALUE} => :0"
+    touch = f"GET key:<r> => ${len(VALUE)}; EXPIRE key:<r> 3600 => :1"
+    queue = f"LPUSH jobs {VALUE}; BRPOP jobs 10 => *2"
+    watch = (
+        f"WATCH key:<c> => +OK; GET key:<c> => ${len(VALUE)};"
+        f"MULTI => +OK; SET key:<c> {VALUE} => +QUEUED; EXEC => *1"
+    )
+    return [
+        Mix("set-get", "SET and GET in turn", put + get, 1, 200, keys),
+        Mix("mostly-get", "90% GET, 10% SET", put + 9 * get, 1, 200, keys),
+        Mix("set-publish", "SET and PUBLISH", put + publish, 1, 200, keys),
+        Mix("get-expire", "GET and EXPIRE", touch, 4, 50, keys),
+        Mix("many-set-get", "SET and GET in turn", put + get, 50, 16, keys),
+        Mix("push-pop", "LPUSH and BRPOP", queue, 20, 2, []),
+        Mix("watch", "WATCH GET MULTI SET EXEC", watch, 50, 5, keys),
+        Mix("ioredis-requests", "80% GET, 20% SET", "requests", 1, 200, keys, ioredis=True),
+        Mix("ioredis-pipeline", "INCR and TTL", "pipeline", 1, 5000, [], ioredis=True),
+    ]
+
+
+# The following mixes have the commands that MONITOR shows for the named libraries. The sizes of
+# values, the shares of commands and the concurrency are our choice, and the scripts are our own.
+
+
+def sessions() -> Mix:
+    """A web request passes rate-limiter-flexible, and connect-redis loads and saves its session."""
+    value = "s" * 512
+    limit = (
+        "redis.call('SET', KEYS[1], '0', 'EX', '3600', 'NX') "
+        "return {redis.call('INCRBY', KEYS[1], '1'), redis.call('PTTL', KEYS[1])}"
+    )
+    step = (
+        f"EVALSHA {sha(limit)} 1 limit:<r> => *2;"
+        f"GET key:<r> => ${len(value)}; SET key:<r> {value} EX 86400 => +OK"
+    )
+    fills = [*strings(value), Fill(f"SCRIPT LOAD {script(limit)}")]
+    return Mix("sessions", "rate limit and session, 512 B", step, 2, 60, fills)
+
+
+def jobs() -> Mix:
+    """bee-queue adds, takes and completes a job. Each connection has its own queue."""
+    value = "j" * 256
+    add = (
+        "redis.call('INCR', KEYS[1]) redis.call('HEXISTS', KEYS[2], ARGV[1]) "
+        "redis.call('HSET', KEYS[2], ARGV[1], ARGV[2]) return redis.call('LPUSH', KEYS[3], ARGV[1])"
+    )
+    step = (
+        f"EVALSHA {sha(add)} 3 id:<c> jobs:<c> waiting:<c> <r:6> {value} => :1;"
+        f"BRPOPLPUSH waiting:<c> active:<c> 10 => $6; HGET jobs:<c> <r:6> => ${len(value)};"
+        "SREM stalling:<c> <r:6> => :0; MULTI; LREM active:<c> 0 <r:6>; SREM stalling:<c> <r:6>;"
+        f"HSET jobs:<c> <r:6> {value}; SADD done:<c> <r:6>; PUBLISH events {VALUE}; EXEC => *5"
+    )
+    return Mix("jobs", "job queue, 256 B", step, 4, 55, [Fill(f"SCRIPT LOAD {script(add)}")])
+
+
+def results() -> Mix:
+    """Celery's result backend stores and announces a result, and a client fetches it."""
+    value = "r" * 4096
+    get = f"GET key:<r> => ${len(value)};"
+    step = f"{get} MULTI; SETEX key:<r> 86400 {value}; PUBLISH key:<r> {value}; EXEC => *2; {get}"
+    return Mix("results", "task results, 4 KB", step, 16, 6, strings(value, RESULTS), RESULTS)
+
+
+def pages() -> Mix:
+    """BentoCache reads pages, replaces one in ten, and announces that to the other processes."""
+    value = "p" * 100_000
+    step = 9 * f"GET key:<u> => ${len(value)};"
+    step += f"SET key:<u> {value} PX 1800000 => +OK; PUBLISH replaced {VALUE} => :0"
+    return Mix("pages", "page cache, 100 KB", step, 2, 22, strings(value, PAGES), PAGES)
+
+
+MIXES = {mix.name: mix for mix in (*synthetic(), sessions(), jobs(), results(), pages())}

@@ -1,0 +1,62 @@
+#!/usr/bin/env python3
+"""The scenario `mixed` runs every mix, reports its ratios, and fails on a wrong reply."""
+
+import dataclasses
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "benchmarks/scenarios"))
+import cells  # noqa: E402
+import mixed_systems  # noqa: E402
+import peers  # noqa: E402
+import steps  # noqa: E402
+from common import harness  # noqa: E402
+from mixed_traffic import MIXES, strings  # noqa: E402
+
+LOAD = os.environ.get("KVORUM_COMMAND_LOAD", ROOT / "build/release/benchmarks/command_load")
+SECONDS = 0.01
+KEYS_MAX = 50
+
+
+class Mixed(unittest.TestCase):
+    def setUp(self):
+        os.environ["KVORUM_BENCH_DIR"] = self.enterContext(tempfile.TemporaryDirectory())
+
+    def error_of(self, mix, **changes):
+        if mix.ioredis:
+            harness.require_program("node")
+            if not (mixed_systems.NODE_MODULES / "ioredis").is_dir():
+                harness.missing("ioredis")
+        mix = dataclasses.replace(mix, keys=min(mix.keys, KEYS_MAX), **changes)
+        data = cells.DataSet(mix.keys, mix.fills, {}, {})
+        generator = steps.Generator(pathlib.Path(LOAD))
+        with peers.System(peers.KVORUM) as system:
+            subject = cells.Subject(system, data, generator, harness.REPLY_SECONDS)
+            return mixed_systems.measure(mix, SECONDS, subject, 0).get("error", "")
+
+    def test_every_mix_gets_its_answers(self):
+        for name, mix in MIXES.items():
+            with self.subTest(name):
+                self.assertEqual(self.error_of(mix), "")
+
+    def test_a_wrong_reply_fails_the_mix(self):
+        for name, error in {"get-expire": "answered with $4", "ioredis-pipeline": "INCR"}.items():
+            self.assertIn(error, self.error_of(MIXES[name], fills=strings("text", KEYS_MAX)))
+
+    def test_a_follower_on_a_slow_disk_is_compared_with_a_peer(self):
+        harness.require_program("redis-server")
+        command = [sys.executable, "-B", ROOT / "benchmarks/scenarios/mixed", "--load", LOAD]
+        command += ["--peer", "redis-server", "--mixes", "push-pop", "--set-ups", "follower"]
+        command += ["--rounds", "1", "--seconds", str(SECONDS)]
+        done = subprocess.run(command, capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"(?s)(geometric mean\*\*[ |]+\d.*){3}")
+
+
+if __name__ == "__main__":
+    unittest.main()
