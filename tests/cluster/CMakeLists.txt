@@ -1,7 +1,7 @@
 # The tests of the checkers and of the proxy need no server, so sanitizer builds do not repeat them.
 if(NOT KVORUM_SANITIZE)
-  foreach(script elements_test.py events_test.py history_test.py lifetimes_test.py queues_test.py
-      sequential_test.py stream_groups_test.py waiters_test.py)
+  foreach(script connection_order_test.py elements_test.py events_test.py history_test.py
+      lifetimes_test.py queues_test.py sequential_test.py stream_groups_test.py waiters_test.py)
     string(REPLACE _test.py "" name ${script})
     kvorum_process_test(cluster.${name} SCRIPT checkers/${script} SECONDS 1 LABELS cluster)
   endforeach()
@@ -78,6 +78,7 @@ kvorum_process_test(cluster.data_types SCRIPT data_types_test.py SECONDS 10 LOAD
 kvorum_process_test(cluster.disk_fault SCRIPT disk_fault_test.py SECONDS 40 LOAD 2 LABELS cluster
   ENVIRONMENT ${fault_libraries})
 kvorum_process_test(cluster.one_server SCRIPT one_server_test.py SECONDS 30 LOAD 2 LABELS cluster)
+kvorum_process_test(cluster.pipelines SCRIPT pipelines_test.py SECONDS 12 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.replies SCRIPT replies_test.py SECONDS 8 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.scripts SCRIPT scripts_test.py SECONDS 14 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.tls SCRIPT tls_test.py SECONDS 10 LABELS cluster)
