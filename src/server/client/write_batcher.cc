@@ -17,8 +17,14 @@ constexpr int kKeptTurnsMax = 8;
 // With the values that it handles, a batch of this size takes a few milliseconds at most.
 constexpr uint64_t kBriefBytesMax = 256 << 10;
 
-// A chain ends with its batch, and its connection then waits. So such a batch may be larger.
-constexpr size_t kChainedBatchFactor = 8;
+// How many times the usual size a batch with this write may have. A chain ends with its batch, and
+// its connection then waits. In a deep pipeline, earlier batches keep the disk busy meanwhile.
+size_t size_factor_of(const WriteTarget& target) {
+  constexpr size_t kOfChain = 8;
+  constexpr size_t kOfPipelineMax = 4;
+  if (target.chained) return kOfChain;
+  return std::clamp<size_t>(target.depth / replica::kEntryWritesMax, 1, kOfPipelineMax);
+}
 
 // Cuts the replies of a batch, to its items or to its riders, into those of each.
 template <class Replies>
@@ -124,10 +130,9 @@ void WriteBatcher::note(const WriteTarget& target, resp::Protocol protocol,
   protocols_.push_back(protocol);
   any_resp3_ |= protocol == resp::Protocol::kResp3;
   handled_building_ += handled_bytes;
-  has_chain_ |= target.chained;
-  const size_t factor = has_chain_ ? kChainedBatchFactor : 1;
-  const bool full = building_.bytes() >= factor * entry_bytes_max_ ||
-                    targets_.size() >= factor * replica::kEntryWritesMax;
+  size_factor_ = std::max(size_factor_, size_factor_of(target));
+  const bool full = building_.bytes() >= size_factor_ * entry_bytes_max_ ||
+                    targets_.size() >= size_factor_ * replica::kEntryWritesMax;
   if (full || handled_building_ >= kHandledBytesMax) flush();
 }
 
@@ -160,7 +165,7 @@ void WriteBatcher::flush() {
   sent_.back().rider_targets = std::exchange(rider_targets_, {});
   riding_in_flight_ += riding_building_;
   sent_.back().riding_bytes = std::exchange(riding_building_, 0);
-  has_chain_ = false;
+  size_factor_ = 1;
   protocols_.clear();
   any_resp3_ = false;
   raft_.post(replica::RaftStage::Propose{std::move(origin), std::move(data)});

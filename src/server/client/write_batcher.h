@@ -143,7 +143,7 @@ class WriteBatcher {
   bool script_arguments_ = false;
   size_t reply_bytes_max_ = resp::ReplyWriter::kUnbounded;
   uint64_t handled_building_ = 0;
-  bool has_chain_ = false;
+  size_t size_factor_ = 1;
   std::shared_ptr<command::Riders> riders_;  // null if there are none
   std::vector<WriteTarget> rider_targets_;
   uint64_t riding_building_ = 0;

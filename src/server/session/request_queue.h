@@ -42,6 +42,7 @@ struct OpenRequest {
   ReplyMode reply_mode = ReplyMode::kOn;
   bool caching = false;
   uint64_t received = 0;
+  bool transaction = false;  // an EXEC in a batch
   // An EXEC whose local commands may change the session. Nothing follows it in the queue.
   bool barrier = false;
   // For another EXEC: so many of the next requests are its local commands.
@@ -82,6 +83,9 @@ class RequestQueue {
   bool is_closed() const {
     return !empty() && (requests_.back().barrier || held_bytes() > kHeldBytesMax);
   }
+
+  // Replies from before the first request that are sent together with its own.
+  std::string leading;
 
   // Not with kAnswered.
   OpenRequest& push(OpenRequest::State state) {

@@ -27,6 +27,7 @@ struct WriteTarget {
   bool pops = false;          // a transaction that contains a pop
   bool brief = false;         // see command::is_brief()
   uint64_t request = 0;       // not 0: its number in the session's RequestQueue
+  size_t depth = 0;           // how many requests of the session are in batches before it
   bool chained = false;       // it belongs to the session's PopChain
   bool may_block = false;     // and is one of its pops
   uint64_t riding_bytes = 0;  // not 0: it is a rider of this weight (Pipelining)

@@ -114,7 +114,9 @@ size_t Dispatch::consume(Session& session, std::string_view input) {
   InputPositions& at = session.input;
   if (!session.closing) {
     at.received = at.kept + input.size();
+    const bool was_idle = session.requests.empty() && session.connection->output_bytes() == 0;
     run_commands(session, input);
+    if (was_idle && session.requests.in_batch() > 0) keep_leading_replies(session);
     at.following = {};
   }
   // A command that asked for the end (CLIENT KILL of oneself) may still be answered later.
@@ -124,6 +126,21 @@ size_t Dispatch::consume(Session& session, std::string_view input) {
   }
   const uint64_t needed = session.chain.is_open() ? session.chain.pops.front().begin : at.next;
   return needed - std::exchange(at.kept, needed);
+}
+
+// A client that has sent a whole transaction gets one packet instead of two. Not if the replies
+// could be needed without a leader, or if a push could overtake them.
+void Dispatch::keep_leading_replies(Session& session) const {
+  constexpr size_t kBytesMax = 4096;
+  const size_t bytes = session.connection->output_bytes();
+  if (!session.requests.front().transaction || bytes == 0 || bytes > kBytesMax ||
+      session.consistency == Consistency::kEventual || session.tracking != nullptr ||
+      session.subscribed() || context_.node.state.leader_id.load() == 0) {
+    return;
+  }
+  std::string& out = session.connection->out();
+  session.requests.leading = out;
+  out.clear();
 }
 
 bool Dispatch::takes_commands(const Session& session) const {

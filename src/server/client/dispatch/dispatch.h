@@ -37,6 +37,7 @@ class Dispatch {
   void apply_settings(Session& session);
   void begin_commands();
   void look_ahead(const Session& session, std::string_view input);
+  void keep_leading_replies(Session& session) const;
   bool takes_commands(const Session& session) const;
   void run_commands(Session& session, std::string_view input);
   size_t consume(Session& session, std::string_view input);

@@ -42,9 +42,11 @@ WriteTarget Pipelining::enqueue(Session& session, const Call& call) {
   WriteTarget target{session.slot, session.id, session.silent(), call.is(command::Role::kExec),
                      call.spec};
   target.request = session.requests.end();
+  target.depth = session.requests.in_batch();
   target.chained = session.chain.is_open();
   target.may_block = target.chained && session.chain.pops.back().request == target.request;
   OpenRequest& request = session.enqueue(OpenRequest::State::kInBatch);
+  request.transaction = target.transaction;
   if (session.tracking != nullptr &&
       has_flag(*call.spec, command::kFlagReadOnly | command::kFlagScript)) {
     request.commands = std::make_unique<RunningTransaction>();
@@ -153,11 +155,12 @@ std::optional<uint64_t> Pipelining::weigh(Session& session, std::span<const Call
     weight -= keys.steps_left();
   });
   short_reads_.misses().forget();
-  weight += std::max<uint64_t>(tried_reply_.size(), growth_of(session));
+  weight += tried_reply_.size();
+  const uint64_t expected = std::max(weight, growth_of(session));
   const uint64_t loop_max = std::min<uint64_t>(kLoopRidingBytesMax, limits.reply_bytes() / 2);
   if (looked == ShortReads::Looked::kWhole && !reply.incomplete() &&
-      session.pipeline.riding_bytes + weight <= kSessionRidingBytesMax &&
-      batcher_.riding_bytes() + weight <= loop_max) {
+      session.pipeline.riding_bytes + expected <= kSessionRidingBytesMax &&
+      batcher_.riding_bytes() + expected <= loop_max) {
     return weight;
   }
   session.pipeline.alone_at = session.input.command_end;
@@ -169,8 +172,8 @@ bool Pipelining::ride(Session& session, const Call& call, std::span<const Call> 
   // A rider cannot store its script, and one that was not found was not weighed.
   if (!weight || trace_.not_stored || trace_.not_found) return false;
   WriteTarget target = enqueue(session, call);
-  target.riding_bytes = *weight;
-  session.pipeline.riding_bytes += *weight;
+  target.riding_bytes = std::max(*weight, growth_of(session));
+  session.pipeline.riding_bytes += target.riding_bytes;
   command::Rider rider{.protocol = session.protocol, .transaction = target.transaction};
   if (const command::acl::User* user = session.account->restricted()) {
     rider.user = {session.account, user};

@@ -28,6 +28,7 @@ void cancel_request(RequestQueue& queue, OpenRequest& request) {
 
 void QueuedReplies::outcome(Session& session, const WriteTarget& target, const WriteReply& reply) {
   RequestQueue& queue = session.requests;
+  if (!queue.leading.empty()) session.connection->out().append(std::exchange(queue.leading, {}));
   session.pipeline.riding_bytes -= target.riding_bytes;
   // It was skipped with its chain.
   if (target.request < queue.first() || queue.at(target.request).state != RequestState::kInBatch) {

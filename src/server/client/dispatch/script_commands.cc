@@ -95,7 +95,7 @@ Verdict ScriptCommands::store(Session& session, const Call& call) {
   return waits ? Verdict::kWait : try_as_read(session, call);
 }
 
-// The command has left the input, so it cannot wait for room. Long reads end one at a time.
+// The command has left the input, so it cannot wait for room. Few long reads end at a time.
 void ScriptCommands::send_long(Session& session, const Call& call,
                                const command::ScriptTrace& tried) {
   size_t bytes = 0;
