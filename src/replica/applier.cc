@@ -30,6 +30,8 @@ constexpr uint64_t kAwaitedBytes = 16 << 10;
 constexpr uint64_t kLiveBytesMax = 64 << 20;
 constexpr int64_t kQuickEntryNs = 10'000'000;
 constexpr int64_t kPaceFading = 8;
+// From this feature level on, no write needs rows of a later one.
+constexpr uint32_t kAllRows = kSites;
 
 void publish_history(NodeState& state, const storage::HistoryState& history) {
   state.history_max_bytes.store(history.max_bytes, std::memory_order_relaxed);
@@ -306,7 +308,7 @@ bool Applier::needs_own_transaction(const CommittedEntry& committed) const {
 
 // It takes little time, and is never rolled back. At earlier levels, any write may be.
 bool Applier::is_briefly_executed(const CommittedEntry& committed) const {
-  return state_.feature_level.load(std::memory_order_relaxed) == kFeatureLevelMax &&
+  return state_.feature_level.load(std::memory_order_relaxed) >= kAllRows &&
          committed.entry->kind == raft::EntryKind::kCommands &&
          (committed.origin ? committed.origin->brief
                            : command::is_brief_batch(table_, committed.entry->data));
