@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/file_text.h"
+#include "base/machine_cores.h"
 #include "base/machine_memory.h"
 #include "config/text.h"
 
@@ -26,6 +27,24 @@ uint64_t machine_bytes() {
 std::string backup_folder_of(const Config& config) {
   if (!config.node.backup_dir.empty()) return config::whole_path(config.node.backup_dir);
   return config::whole_path(config.node.data_dir).string() + "-backups";
+}
+
+uint32_t io_threads_of(const Config& config, uint32_t cores) {
+  constexpr uint64_t kThreadsMax = 8;
+  if (config.server.io_threads != 0) return config.server.io_threads;
+  if (config.embedded) return 1;
+  const uint64_t wanted =
+      std::min<uint64_t>((cores - 1) / 2, cache_bytes_of(config) / kCacheBytesMin);
+  return static_cast<uint32_t>(std::clamp<uint64_t>(wanted, 1, kThreadsMax));
+}
+
+uint32_t io_threads_of(const Config& config) {
+  static const uint32_t cores = machine_cores();
+  return io_threads_of(config, cores);
+}
+
+uint32_t long_read_threads_of(const Config& config) {
+  return std::min(io_threads_of(config), 4U);
 }
 
 uint64_t cache_bytes_of(const Config& config) {

@@ -43,7 +43,7 @@ struct Config {
     std::string requirepass;
     std::string pid_file;
     DebugCommand enable_debug_command = DebugCommand::kNo;
-    uint32_t io_threads = 1;
+    uint32_t io_threads = 0;  // 0: see io_threads_of()
     uint32_t max_clients = 10'000;
     uint32_t databases = 16;
     uint32_t tcp_backlog = 511;
@@ -238,6 +238,12 @@ struct Config {
 // Where RAFT BACKUP writes: node.backup_dir, or a folder next to node.data_dir. Absolute.
 std::string backup_folder_of(const Config& config);
 
+// server.io_threads. By default, half of the cores besides the applier's, at most 8, and at most
+// one for each 256 MiB of the memory budget. An embedded node has one.
+uint32_t io_threads_of(const Config& config);
+uint32_t io_threads_of(const Config& config, uint32_t cores);
+// One for each of those, at most 4.
+uint32_t long_read_threads_of(const Config& config);
 // storage.cache_bytes, the node's memory budget. By default half of the machine's memory beyond the
 // first GiB (at most 1 GiB in an embedded node), and at least 256 MiB or half of the memory.
 uint64_t cache_bytes_of(const Config& config);

@@ -42,8 +42,8 @@ server:
   # machine) or yes (everybody).
   #enable_debug_command: no
 
-  # Number of threads that serve client connections.
-  #io_threads: 1
+  # Number of threads that serve client connections. With 0, it follows the available cores.
+  #io_threads: 0
 
   # Maximum number of simultaneous connections. Further ones are refused with an error.
   # CONFIG SET maxclients

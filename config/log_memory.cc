@@ -12,7 +12,7 @@ LogMemory log_memory_of(const Config& config) {
   const auto option_or = [](uint64_t option, uint64_t otherwise) {
     return option != 0 ? option : otherwise;
   };
-  const uint64_t loops = config.server.io_threads;
+  const uint64_t loops = io_threads_of(config);
   return {
       .inflight_bytes = option_or(config.server.max_inflight_bytes, share(16 * loops, 1, 64)),
       .uncommitted_bytes = option_or(config.raft.max_uncommitted_bytes, share(8, 4, 64)),

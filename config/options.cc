@@ -67,9 +67,11 @@ void add_listening(Rows& rows) {
 }
 
 void add_clients(Rows& rows) {
-  rows.push_back({"server.io_threads", "io-threads", "io-threads", kAtStart,
-                  number(FIELD(server.io_threads), 1, 64),
-                  "Number of threads that serve client connections."});
+  Value threads = number(FIELD(server.io_threads), 0, 64);
+  threads.config_text = [](const Config& config) { return std::to_string(io_threads_of(config)); };
+  rows.push_back(
+      {"server.io_threads", "io-threads", "io-threads", kAtStart, std::move(threads),
+       "Number of threads that serve client connections. With 0, it follows the available cores."});
   rows.push_back(
       {"server.max_clients", "maxclients", "max-clients", kAtRunTime,
        number(FIELD(server.max_clients), 1, 1'000'000),

@@ -292,8 +292,7 @@ void Node::make_stages(raft::Recovered recovered, replica::Incarnation incarnati
 
 void Node::make_loops() {
   long_reads_ = std::make_unique<LongReads>(*store_, state_, clock_, settings_, loops_,
-                                            long_reads_thread_.waker());
-  long_reads_thread_.host(*long_reads_);
+                                            long_read_threads_of(config_));
   services_ = std::unique_ptr<NodeServices>(
       new NodeServices{clock_, state_, table_, history_table_, settings_, *store_, *raft_,
                        *snapshotter_, *peers_, loops_, *long_reads_, identity_,
@@ -304,7 +303,7 @@ void Node::make_loops() {
     sentinel_->announce(before, now, loops_);
   };
   topology_ = std::make_unique<TopologyTracker>(*services_, sentinel_ ? announce : nullptr);
-  for (uint32_t number = 0; number < config_.server.io_threads; ++number) {
+  for (uint32_t number = 0; number < io_threads_of(config_); ++number) {
     loops_.add(std::make_unique<ClientLoop>(number, *services_));
   }
   peers_->on_survey_note([this](raft::NodeId from, std::vector<std::string> note) {
@@ -312,7 +311,7 @@ void Node::make_loops() {
   });
   // With a single loop, all writes come from it. While the disk is fast, it also runs the stages of
   // the write path itself.
-  if (config_.server.io_threads == 1) {
+  if (loops_.size() == 1) {
     ClientLoop& loop = loops_.loop(0);
     loop.events().host(write_host_.helper(
         {loop.events().waker(),
@@ -344,7 +343,7 @@ Status Node::run(bool handle_signals) {
   running_since_ = clock_.monotonic();
   write_host_.start();
   snapshotter_thread_.start();
-  long_reads_thread_.start();
+  long_reads_->start();
   archive_thread_.start();
   backup_thread_.start();
   scrub_thread_.start();
@@ -521,7 +520,6 @@ void Node::shut_down() {
   archive_thread_.stop();
   archive_feed_->close();
   long_reads_->stop();
-  long_reads_thread_.stop();
   peers_->stop();
   // The next start replays the rest.
   replay_reader_.reset();

@@ -141,7 +141,6 @@ class Node {
   InlineWaker raft_waker_;
   SharedHost write_host_{"log-writer"};
   StageThread snapshotter_thread_{"snapshotter", Pace::kPolite};
-  StageThread long_reads_thread_{"long-reads"};
   StageThread archive_thread_{"archive-feed"};
   StageThread backup_thread_{"backup", Pace::kPolite};
   StageThread scrub_thread_{"scrub", Pace::kPolite};

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <limits>
 
+#include "base/machine_cores.h"
 #include "temp_folder.h"
 
 namespace kvorum {
@@ -24,6 +25,18 @@ class ControlGroups : public ::testing::Test {
 
   TempFolder root_;
 };
+
+TEST_F(ControlGroups, LimitTheCoresInBothVersions) {
+  limit("a", "cpu.max", "250000 100000\n");
+  limit("a/b", "cpu.max", "max 100000\n");
+  limit("cpu", "cpu.cfs_quota_us", "-1\n");
+  limit("cpu", "cpu.cfs_period_us", "100000\n");
+  limit("cpu/c", "cpu.cfs_quota_us", "50000\n");
+  limit("cpu/c", "cpu.cfs_period_us", "100000\n");
+  EXPECT_EQ(control_group_cores("0::/a/b\n", root_.path()), 3U);
+  EXPECT_EQ(control_group_cores("4:cpu,cpuacct:/c\n", root_.path()), 1U);
+  EXPECT_EQ(control_group_cores("4:cpu,cpuacct:/\n3:cpuset:/c\n", root_.path()), UINT32_MAX);
+}
 
 TEST_F(ControlGroups, OfVersion2BoundTheirChildren) {
   limit("a", "memory.max", "1000\n");

@@ -17,6 +17,19 @@ Startup start(std::vector<const char*> arguments) {
   return start_up(static_cast<int>(arguments.size()), arguments.data(), "1.2.3");
 }
 
+TEST(IoThreads, FollowTheCoresAndTheMemoryUnlessTheyAreSet) {
+  Config config;
+  config.storage.cache_bytes = uint64_t{4} << 30;
+  EXPECT_EQ(io_threads_of(config, 1), 1U);
+  EXPECT_EQ(io_threads_of(config, 4), 1U);
+  EXPECT_EQ(io_threads_of(config, 8), 3U);
+  EXPECT_EQ(io_threads_of(config, 64), 8U);
+  config.storage.cache_bytes = 512 << 20;
+  EXPECT_EQ(io_threads_of(config, 64), 2U);
+  config.server.io_threads = 5;
+  EXPECT_EQ(io_threads_of(config, 1), 5U);
+}
+
 TEST(Flags, AreNotNeeded) {
   Startup startup = start({});
   EXPECT_TRUE(startup.run);
@@ -102,7 +115,7 @@ TEST(Flags, ReportErrorsOfFileAndFlagsTogether) {
   EXPECT_THAT(startup.errors, HasSubstr(file + ":2: unknown option 'server.prot'"));
   EXPECT_THAT(startup.errors,
               HasSubstr("--server.port must be a whole number from 0 to 65535, but is 'x'"));
-  EXPECT_THAT(startup.errors, HasSubstr("--server.io-threads must be a whole number from 1 to 64"));
+  EXPECT_THAT(startup.errors, HasSubstr("--server.io-threads must be a whole number from 0 to 64"));
 }
 
 TEST(CheckConfig, SaysOkOrWhatIsWrong) {

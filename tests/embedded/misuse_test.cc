@@ -20,7 +20,7 @@ TEST(Misuse, BadOptionsAndAFolderInUseAreRefused) {
   for (const Options::value_type& wrong :
        std::initializer_list<Options::value_type>{{"", ""},
                                                   {"server.port", "-1"},
-                                                  {"server.io_threads", "0"},
+                                                  {"server.io_threads", "65"},
                                                   {"config", folder.path()},
                                                   {"config", "/dev/null/file"},
                                                   {"log.file", "/dev/null/file"},

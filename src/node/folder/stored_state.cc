@@ -78,7 +78,8 @@ storage::StoreOptions store_options(const DataFolder& folder, const Config& conf
   storage::StoreOptions options;
   options.folder = folder.store_path();
   options.cache_bytes = store_bytes_of(config);
-  options.readers_max = config.server.io_threads + config.embedded.readers + 5;
+  options.readers_max =
+      io_threads_of(config) + long_read_threads_of(config) + config.embedded.readers + 4;
   options.log = in_this_compartment(log_store);
   return options;
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/splitmix64.h"
+#include "base/stage_thread.h"
 #include "server/client/loop_group.h"
 #include "server/client/transaction_reads.h"
 #include "server/client_memory.h"
@@ -28,42 +29,95 @@ size_t bytes_of(const LongRead& read) {
 
 }  // namespace
 
-LongReads::LongReads(storage::Store& store, const replica::NodeState& state, const Clock& clock,
-                     const RuntimeSettings& settings, LoopGroup& loops, Waker& waker)
-    : loops_(loops),
-      clock_(clock),
-      settings_(settings),
-      reader_(store.new_long_reader(), state),
-      misses_(state, loops),
-      random_(clock.wall_us()),
-      mailbox_(kWaitingBytesMax, waker) {}
+class LongReads::Worker final : public Stage {
+ public:
+  Worker(LongReads& pool, storage::Store& store, const replica::NodeState& state,
+         const Clock& clock, const RuntimeSettings& settings, LoopGroup& loops)
+      : pool_(pool),
+        loops_(loops),
+        clock_(clock),
+        settings_(settings),
+        reader_(store.new_long_reader(), state),
+        misses_(state, loops),
+        random_(clock.wall_us() + pool.workers_.size()) {
+    thread_.host(*this);
+  }
 
-bool LongReads::post(std::unique_ptr<LongRead>&& read) {
-  const size_t bytes = bytes_of(*read);
-  return mailbox_.try_post(std::move(read), bytes);
+  StageThread& thread() { return thread_; }
+  void interrupt() { reader_.interrupt(); }
+  bool drain() override;
+
+ private:
+  void run(LongRead& read);
+
+  LongReads& pool_;
+  LoopGroup& loops_;
+  const Clock& clock_;
+  SettingsView settings_;
+  LocalReader reader_;
+  MissNotices misses_;
+  uint64_t random_;
+  StageThread thread_{"long-reads"};
+};
+
+LongReads::LongReads(storage::Store& store, const replica::NodeState& state, const Clock& clock,
+                     const RuntimeSettings& settings, LoopGroup& loops, uint32_t threads) {
+  while (workers_.size() < threads) {
+    workers_.push_back(std::make_unique<Worker>(*this, store, state, clock, settings, loops));
+  }
+}
+
+LongReads::~LongReads() {
+  for (const auto& worker : workers_) worker->thread().stop();
+}
+
+void LongReads::start() {
+  for (const auto& worker : workers_) worker->thread().start();
 }
 
 void LongReads::stop() {
-  stopping_.store(true);
-  reader_.interrupt();
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  for (const auto& worker : workers_) worker->interrupt();
+  for (const auto& worker : workers_) worker->thread().stop();
 }
 
-bool LongReads::drain() {
-  if (!mailbox_.drain(inbox_)) return false;
-  for (std::unique_ptr<LongRead>& read : inbox_) {
-    if (stopping_.load()) break;
-    if (read->client.expired()) continue;
-    run(*read);
-    // Before the reply, so that they precede those of the client's next command.
-    misses_.tell();
-    ClientLoop& loop = loops_.loop(read->loop);
-    loop.post(std::move(read));
+bool LongReads::post(std::unique_ptr<LongRead>&& read) {
+  const size_t bytes = bytes_of(*read);
+  {
+    const std::lock_guard lock(mutex_);
+    if (!waiting_.empty() && waiting_bytes_ + bytes > kWaitingBytesMax) return false;
+    waiting_.emplace_back(std::move(read), bytes);
+    waiting_bytes_ += bytes;
   }
-  inbox_.clear();
+  for (const auto& worker : workers_) worker->thread().waker().wake();
   return true;
 }
 
-void LongReads::run(LongRead& read) {
+std::unique_ptr<LongRead> LongReads::take() {
+  const std::lock_guard lock(mutex_);
+  if (stopping_ || waiting_.empty()) return nullptr;
+  std::unique_ptr<LongRead> read = std::move(waiting_.front().first);
+  waiting_bytes_ -= waiting_.front().second;
+  waiting_.pop_front();
+  return read;
+}
+
+bool LongReads::Worker::drain() {
+  std::unique_ptr<LongRead> read = pool_.take();
+  if (read == nullptr) return false;
+  if (read->client.expired()) return true;
+  run(*read);
+  // Before the reply, so that they precede those of the client's next command.
+  misses_.tell();
+  ClientLoop& loop = loops_.loop(read->loop);
+  loop.post(std::move(read));
+  return true;
+}
+
+void LongReads::Worker::run(LongRead& read) {
   const Config& config = settings_.get();
   const Monotonic began = clock_.monotonic();
   if (began - read.since > std::chrono::milliseconds(config.server.request_timeout_ms)) {

@@ -1,14 +1,15 @@
 // LongReads: runs the reads that would keep a client loop busy for too long. Such a read visits
-// very many elements or keys. The loop that notices this (ReadBudget) passes the read to this
-// stage, which has a thread and a view of its own, and gets it back with the replies. A connection
-// waits for its read, so it has at most one here, and all are run in the order in which they
-// arrived.
+// very many elements or keys. The loop that notices this (ReadBudget) passes the read to this pool
+// of threads, each with a view of its own, and gets it back with the replies. A connection waits
+// for its read, so it has at most one here, and all begin in the order in which they arrived.
 #pragma once
 
 #include <algorithm>
-#include <atomic>
 #include <cstdint>
+#include <deque>
 #include <memory>
+#include <mutex>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -77,31 +78,31 @@ class ReadBudget {
   uint64_t allowed_ = 0;
 };
 
-class LongReads final : public Stage {
+class LongReads {
  public:
-  // `waker` must be that of a thread which nothing else waits for.
   LongReads(storage::Store& store, const replica::NodeState& state, const Clock& clock,
-            const RuntimeSettings& settings, LoopGroup& loops, Waker& waker);
+            const RuntimeSettings& settings, LoopGroup& loops, uint32_t threads);
+  ~LongReads();
+  LongReads(const LongReads&) = delete;
+  LongReads& operator=(const LongReads&) = delete;
 
+  void start();
+  // Gives up the current reads and all that wait, and joins the threads.
+  void stop();
   // Any thread. False: too many reads are waiting, and `read` is untouched.
   [[nodiscard]] bool post(std::unique_ptr<LongRead>&& read);
-  // Gives up the current read and all that wait. Call it before the stage's thread is stopped.
-  void stop();
-
-  bool drain() override;
 
  private:
-  void run(LongRead& read);
+  class Worker;
 
-  LoopGroup& loops_;
-  const Clock& clock_;
-  SettingsView settings_;
-  LocalReader reader_;
-  MissNotices misses_;
-  uint64_t random_;
-  std::atomic<bool> stopping_{false};
-  Mailbox<std::unique_ptr<LongRead>> mailbox_;
-  std::vector<std::unique_ptr<LongRead>> inbox_;
+  // Null if none waits.
+  std::unique_ptr<LongRead> take();
+
+  std::mutex mutex_;                                                  // for the next three
+  std::deque<std::pair<std::unique_ptr<LongRead>, size_t>> waiting_;  // with their bytes
+  size_t waiting_bytes_ = 0;
+  bool stopping_ = false;
+  std::vector<std::unique_ptr<Worker>> workers_;
 };
 
 }  // namespace kvorum::server

@@ -63,7 +63,7 @@ void server_section(Report& report) {
   report.field("server_time_usec", report.node.clock.wall_us());
   report.field("uptime_in_seconds", uptime_s);
   report.field("uptime_in_days", uptime_s / 86400);
-  report.field("io_threads_active", report.config.server.io_threads > 1 ? 1 : 0);
+  report.field("io_threads_active", io_threads_of(report.config) > 1 ? 1 : 0);
 }
 
 void clients_section(Report& report) {
