@@ -54,6 +54,11 @@ bool edits_string(const CommandSpec& spec) {
   return is_one_of(spec, kEditsOfStrings);
 }
 
+bool moves_values(const CommandSpec& spec) {
+  constexpr std::array<std::string_view, 4> kMoves{"rename", "renamenx", "move", "swapdb"};
+  return is_one_of(spec, kMoves);
+}
+
 bool is_brief(const CommandSpec& spec, Args args) {
   if (spec.group == "stream") {
     return spec.name == "xadd" ? !may_trim_much(args) : spec.name == "xack";

@@ -225,11 +225,10 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   while (item < items_done && reader.next(item_)) ++item;
   const bool plain_keys = has_plain_keys(reader, keys.feature_level());
   bool part = false;
-  // The applied state does not say which chains are broken, so no part ends after one has begun.
-  bool has_chains = false;
+  // The applied state does not say which chains are broken, so no part ends once one is.
   std::set<uint64_t> broken_chains;
   for (; reader.next(item_); ++item) {
-    part = !has_chains &&
+    part = broken_chains.empty() &&
            (keys.weight() + keys.snapshot_bytes() >= part_weight_max_ || scripts_end_part(keys));
     if (part) break;
     run_riders(item, keys, revision, replies);
@@ -246,7 +245,6 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
       return Executed::kFailed;
     }
     out.ends.push_back(out.bytes.size());
-    has_chains |= chain != 0;
     if (chain != 0 && has_blocked(out.reply(out.items() - 1))) broken_chains.insert(chain);
     if (keys.changed()) {
       ++revision;
@@ -304,7 +302,11 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
     const uint64_t weight_before = keys.weight();
     if (!run_commands(id, keys, reply, replies)) return false;
     clean_up_after(keys, keys.weight() - weight_before);
-    if (replies != nullptr && trace_.steps > 0) replies->scripts.emplace_back(id.second, trace_);
+    if (replies != nullptr && trace_.steps > 0) {
+      // The client's node judges the script's next call by this.
+      trace_.steps = std::max(trace_.steps, keys.weight() - weight_before);
+      replies->scripts.emplace_back(id.second, trace_);
+    }
   } else if (auto* due = std::get_if<BatchExpireDue>(&item_)) {
     expire_due(keys, due->most, part_weight_max_);
     history_.trim_more(due->most);

@@ -55,7 +55,8 @@ void RiderRunner::run(const Riders& riders, size_t item, const Keyspace& applier
 void RiderRunner::run_commands(const Riders& riders, const Rider& rider, Keyspace& keys,
                                RiderReplies& out) {
   constexpr size_t kAlwaysRoomBytes = 1024;
-  const size_t bytes_max = std::max(riders.reply_bytes_max, out.bytes.size() + kAlwaysRoomBytes);
+  const size_t bytes_max =
+      std::max(riders.reply_bytes_max, out.bytes.size() + rider.expected_bytes + kAlwaysRoomBytes);
   resp::ReplyWriter reply(out.bytes, rider.protocol, bytes_max);
   if (rider.transaction) reply.array(rider.end - rider.first);
   for (size_t number = rider.first; number < rider.end && !reply.incomplete(); ++number) {

@@ -4,6 +4,8 @@
 import os
 import pathlib
 import random
+import socket
+import struct
 import sys
 import unittest
 
@@ -208,9 +210,28 @@ class Pipelines(unittest.TestCase):
                 replies = client.pipeline([("RENAME", "old", "new"), read, ("DEL", "new")])
                 self.assertTrue(replies[1] == value)
                 # Nothing shows beforehand that this read is large.
-                client.pipeline([("SELECT", 1), fill, ("RENAME", "old", "new"), ("SELECT", 0)])
-                replies = client.pipeline([("SWAPDB", 0, 1), read, ("DEL", "new")])
+                client.call(*fill)
+                rename = ("EVAL", "redis.call('RENAME', 'old', 'new')", 0)
+                replies = client.pipeline([rename, read, ("DEL", "new")])
                 self.assertTrue(replies[1] == value)
+
+    def test_many_reads_of_a_value_that_has_just_grown_are_paced(self):
+        size = 1_000_000
+        with harness.running("kvorum", "--server.max-pending-bytes", "32MiB") as server:
+            client = self.enterContext(server.client())
+            pad = ("SETRANGE", "k", size - 1, "x")
+            script = ("EVAL", f"redis.call('SET', 'k', string.rep('x', {size}))", 0)
+            client.pipeline([("SELECT", 1), pad, ("SELECT", 0)])
+            for grow in ("SWAPDB", 0, 1), pad, script, script:
+                replies = client.pipeline([grow, *[("GET", "k")] * 40, ("DEL", "k")])
+                self.assertEqual({len(plain(reply)) for reply in replies[1:-1]}, {size}, grow)
+
+    def test_what_follows_pops_that_block_is_not_run_again_and_again(self):
+        before = info(self.alone, "total_commands_processed")
+        with self.alone.client() as client:
+            replies = client.pipeline([("INCR", "n"), ("BLPOP", "empty", 0.001)] * 100)
+        self.assertEqual(replies[::2], list(range(1, 101)))
+        self.assertLess(info(self.alone, "total_commands_processed") - before, 1000)
 
     def test_fetch_between_writes_names_the_change_before_it(self):
         client = self.enterContext(self.alone.client())
@@ -246,6 +267,29 @@ class WithoutMajority(unittest.TestCase):
                 self.assertLessEqual({first, last}, {"-UNCERTAIN", "-CLUSTERDOWN"})
                 self.assertIn(read, reads)
                 self.assertEqual(ping, node.call("PING"))
+
+    def test_a_client_that_leaves_has_no_gaps_in_its_pipeline(self):
+        with Cluster(3, [*STEADY, "--server.request-timeout-ms", "30000"]) as cluster:
+            node = cluster.follower()
+            node.call("RPUSH", "jobs", "a")
+            listener, client = (self.enterContext(node.client()) for _ in range(2))
+            listener.call("SUBSCRIBE", "news")
+            cluster.wait_equal()
+            cluster.isolate(node, mode="cut")
+            move = ("BLMOVE", "jobs", "taken", "LEFT", "LEFT", 0)
+            first = [("INCR", "a"), ("PUBLISH", "news", "a"), ("INCR", "a")]
+            send(client, [("PING",), *first, move, ("PUBLISH", "news", "b"), ("INCR", "b")])
+            client.reply()
+            client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            client.close()
+            harness.wait_until(lambda: info(node, "connected_clients") == 2, "the client has left")
+            cluster.heal()
+            self.assertEqual(node.call("INCR", "a"), 3)
+            moved = node.call("LLEN", "taken")
+            self.assertEqual(node.call("EXISTS", "b"), moved)
+            node.call("PUBLISH", "news", "end")
+            messages = list(iter(lambda: listener.message()[2], b"end"))
+            self.assertEqual(messages, [b"a", b"b"][: 1 + moved])
 
 
 if __name__ == "__main__":

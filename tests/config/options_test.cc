@@ -48,9 +48,10 @@ TEST(Options, AreFoundByPathAndByConfigName) {
 
 // Every value can parse what it writes, and setting one option does not change another.
 TEST(Options, ReadBackTheirOwnTexts) {
-  const Config defaults;
+  Config defaults;
+  defaults.server.io_threads = io_threads_of(defaults);  // CONFIG GET shows the actual number
   for (const Option& option : options()) {
-    Config config;
+    Config config = defaults;
     EXPECT_FALSE(option.value.parse(config, option.value.config_text(defaults)))
         << option.config_name;
     for (const Option& other : options()) {

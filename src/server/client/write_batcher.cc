@@ -57,7 +57,9 @@ class ReplyCursor {
   size_t script_ = 0;
 };
 
+// Or it depends on one.
 bool waits_for_pop(const WriteTarget& target) {
+  if (target.chained) return true;
   if (target.silent || target.blocked != 0) return false;
   return target.pops || (target.spec != nullptr && is_pop(*target.spec));
 }
@@ -155,7 +157,8 @@ void WriteBatcher::flush() {
   if (any_resp3_) origin.protocols = protocols_;
   std::string data = take_batch();
   origin.brief = data.size() + handled_building_ + riding_building_ <= kBriefBytesMax &&
-                 std::ranges::all_of(targets_, &WriteTarget::brief);
+                 std::ranges::all_of(targets_, &WriteTarget::brief) &&
+                 std::ranges::all_of(rider_targets_, &WriteTarget::brief);
   in_flight_bytes_ += data.size();
   handled_in_flight_ += handled_building_;
   sent_.push_back(

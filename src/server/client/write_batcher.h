@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "command/batch.h"
+#include "command/executable.h"
 #include "raft/limits.h"
 #include "replica/stage_messages.h"
 #include "server/session/session.h"
@@ -38,6 +39,16 @@ std::string_view length_refusal(size_t bytes, const Config& config, uint32_t lev
 
 inline constexpr std::string_view kWithdrawnReply =
     "-TRYAGAIN the connection ended before there was a leader; nothing was written\r\n";
+
+// For the reply to a transaction.
+inline bool has_run(const WriteReply& reply) {
+  return !reply.bytes.starts_with('-') && !command::is_null_reply(reply.bytes);
+}
+// Whether the rest of the target's chain was not executed, although its batch was.
+inline bool breaks_chain(const WriteTarget& target, const WriteReply& reply) {
+  return target.may_block &&
+         (command::is_null_reply(reply.bytes) || reply.bytes == kWithdrawnReply);
+}
 
 class WriteBatcher {
  public:

@@ -3,6 +3,7 @@
 // input, and is tried again when what it waits for has happened.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -70,8 +71,15 @@ struct PopChain {
   };
   uint64_t batch = 0;
   std::vector<Pop> pops;  // empty: there is no chain
+  // In requests. What is skipped is logged again, so chains stay short while they keep breaking.
+  static constexpr uint64_t kLengthMax = 4096;
+  uint64_t length_max = kLengthMax;
 
   bool is_open() const { return !pops.empty(); }
+  void close() {
+    pops.clear();
+    length_max = std::min(4 * length_max + 1, kLengthMax);
+  }
 };
 
 // Up to where in its input a connection may read (see PendingReads).

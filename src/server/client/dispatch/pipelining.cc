@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/feature_level.h"
+#include "command/brief.h"
 #include "script/commands.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/read_rules.h"
@@ -25,11 +26,6 @@ constexpr size_t kRiderReplyBytesMax = 1 << 20;
 // For the riders in flight of one connection, and of the loop.
 constexpr uint64_t kSessionRidingBytesMax = 4 << 20;
 constexpr uint64_t kLoopRidingBytesMax = 32 << 20;
-
-// Such as RENAME: it gives a key any value, however short the command is.
-bool moves_value(const command::CommandSpec& spec) {
-  return spec.keys.last == 2 && spec.group == "generic";
-}
 
 uint64_t growth_of(const Session& session) {
   const PipelineState& pipeline = session.pipeline;
@@ -60,12 +56,20 @@ WriteTarget Pipelining::enqueue(Session& session, const Call& call) {
 void Pipelining::note_write(Session& session, const Call& call, uint64_t bytes) {
   PipelineState& pipeline = session.pipeline;
   pipeline.writer_until = session.commands + kWriterCommands;
-  if (moves_value(*call.spec) && !session.input.following.empty()) {
-    bytes += stored_bytes(call.args[1]);
-  }
+  bytes += hidden_growth(call);
   if (bytes < growth_of(session)) return;
   pipeline.growth_bytes = bytes;
   pipeline.growth_request = session.requests.end() - 1;
+}
+
+// For writes that give a key a large value, although they are short and take little time.
+uint64_t Pipelining::hidden_growth(const Call& call) {
+  const auto* write = std::get_if<command::Write>(&call.spec->handler);
+  if (command::moves_values(*call.spec)) {
+    return call.spec->keys.first == 0 ? kSessionRidingBytesMax + 1 : stored_bytes(call.args[1]);
+  }
+  if (write == nullptr || write->handles == nullptr || !command::edits_string(*call.spec)) return 0;
+  return write->handles(call.args).value_or(command::HandledValue{}).padded_to;
 }
 
 // About the size of a value; 0 if the key does not exist.
@@ -79,7 +83,7 @@ uint64_t Pipelining::stored_bytes(std::string_view key) {
     const bool has_rows =
         type == storage::kChunkedString || type == storage::ValueType::kStream ||
         (type != storage::ValueType::kString && command::read_large(record->value));
-    bytes = has_rows ? kSessionRidingBytesMax : record->value.size() + 1;
+    bytes = has_rows ? kSessionRidingBytesMax + 1 : record->value.size() + 1;
   }));
   return bytes;
 }
@@ -172,9 +176,12 @@ bool Pipelining::ride(Session& session, const Call& call, std::span<const Call> 
   // A rider cannot store its script, and one that was not found was not weighed.
   if (!weight || trace_.not_stored || trace_.not_found) return false;
   WriteTarget target = enqueue(session, call);
+  target.brief = trace_.steps == 0;
   target.riding_bytes = std::max(*weight, growth_of(session));
   session.pipeline.riding_bytes += target.riding_bytes;
-  command::Rider rider{.protocol = session.protocol, .transaction = target.transaction};
+  command::Rider rider{.protocol = session.protocol,
+                       .transaction = target.transaction,
+                       .expected_bytes = target.riding_bytes};
   if (const command::acl::User* user = session.account->restricted()) {
     rider.user = {session.account, user};
   }

@@ -65,9 +65,13 @@ class Pipelining {
 
   // Whether a blocking write is sent like any other. If so, it is part of the session's chain.
   bool chains(Session& session, const Call& call);
-  // Whether the session's chain has left with its batch, so that nothing can follow it yet.
+  // Whether the session's chain is full or has left with its batch, so that nothing can follow it
+  // yet.
   bool awaits_chain(const Session& session) const {
-    return session.chain.is_open() && session.chain.batch != batcher_.next().batch;
+    const PopChain& chain = session.chain;
+    return chain.is_open() &&
+           (chain.batch != batcher_.next().batch ||
+            session.requests.end() >= chain.pops.front().request + chain.length_max);
   }
   // Whether a script would publish before an earlier PUBLISH of its connection.
   bool overtakes_message(const Session& session, const Call& call);
@@ -77,6 +81,7 @@ class Pipelining {
   bool batches_work(const Session& session) const;
   bool write_follows(Session& session);
   PipelineState::Found kind_of(command::Args args) const;
+  uint64_t hidden_growth(const Call& call);
   uint64_t stored_bytes(std::string_view key);
 
   const LoopContext& context_;

@@ -12,11 +12,6 @@ namespace {
 
 using RequestState = OpenRequest::State;
 
-// Of a transaction.
-bool has_run(const WriteReply& reply) {
-  return !reply.bytes.starts_with('-') && !is_null_reply(reply.bytes);
-}
-
 // It will neither run nor have a reply.
 void cancel_request(RequestQueue& queue, OpenRequest& request) {
   queue.set_answered(request);
@@ -39,7 +34,7 @@ void QueuedReplies::outcome(Session& session, const WriteTarget& target, const W
     uint64_t& granted_to = session.read_point.granted_to;
     granted_to = std::max(granted_to, queue.at(target.request).received);
   }
-  if (target.may_block && is_null_reply(reply.bytes)) {
+  if (breaks_chain(target, reply)) {
     go_back(session, target.request);
     // It is answered later, but invalidations may wait for this try.
     WriteTarget unanswered = target;
@@ -80,6 +75,7 @@ void QueuedReplies::go_back(Session& session, uint64_t pop) {
   }
   const PopChain::Pop& before =
       *std::ranges::find(session.chain.pops, pop, &PopChain::Pop::request);
+  session.chain.length_max = (pop - session.chain.pops.front().request) / 2;
   session.input.next = before.begin;
   session.parser = resp::RequestParser();
   session.pipeline.alone_at = before.end;
@@ -136,7 +132,7 @@ void QueuedReplies::send_answered(Session& session) {
     if (request.local != nullptr && !request.silent()) out.append(request.local->reply);
     out.append(request.after);
   }
-  if (queue.empty()) session.chain.pops.clear();
+  if (queue.empty() && session.chain.is_open()) session.chain.close();
 }
 
 // While a reply is sent, the session is as it was when the command was read.
