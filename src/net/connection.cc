@@ -224,7 +224,12 @@ void Connection::want_drained() {
 }
 
 void Connection::release_output() {
-  hold_bytes_max_ = 0;
+  hold_bytes_max_ = released_bytes_ = 0;
+  flush();
+}
+
+void Connection::release_output(size_t bytes) {
+  released_bytes_ += std::min(bytes, withheld_bytes());
   flush();
 }
 
@@ -255,34 +260,50 @@ bool Connection::flush_borrowed() {
   return true;
 }
 
+// The first pieces of the output that may be sent.
+std::span<iovec> Connection::gather_output(std::span<iovec> pieces) {
+  pieces = pieces.first(output_.gather(pieces));
+  if (hold_bytes_max_ == 0) return pieces;
+  size_t count = 0;
+  for (size_t left = released_bytes_; count < pieces.size() && left > 0; ++count) {
+    pieces[count].iov_len = std::min(pieces[count].iov_len, left);
+    left -= pieces[count].iov_len;
+  }
+  return pieces.first(count);
+}
+
+void Connection::consume_output(size_t bytes) {
+  output_.consume(bytes);
+  released_bytes_ -= std::min(bytes, released_bytes_);
+}
+
 Connection::Sent Connection::send_output() {
-  if (output_.size() < hold_bytes_max_) return Sent::kLater;
-  hold_bytes_max_ = 0;
+  if (output_.size() >= hold_bytes_max_) hold_bytes_max_ = released_bytes_ = 0;
   if (local_peer_) return pass_output();
-  while (output_bytes() > 0) {
+  while (output_bytes() > withheld_bytes()) {
     if (socket_.handshaking() && socket_.unsent_bytes() == 0) return Sent::kLater;
     std::array<iovec, kPiecesMax> pieces;
-    const Socket::Moved sent = socket_.send(std::span(pieces).first(output_.gather(pieces)));
+    const Socket::Moved sent = socket_.send(gather_output(pieces));
     if (sent.bytes > 0) active_at_ = loop().now();
     ConnectionSet::count(set_.bytes_written_, sent.bytes);
-    output_.consume(sent.bytes);
+    consume_output(sent.bytes);
     error_ = sent.error;
     if (error_ != 0) return Sent::kFailed;
     if (!sent.more) return Sent::kSome;
   }
-  return Sent::kAll;
+  return hold_bytes_max_ == 0 ? Sent::kAll : Sent::kLater;
 }
 
 Connection::Sent Connection::pass_output() {
-  while (!output_.empty()) {
+  while (output_.size() > withheld_bytes()) {
     if (!local_peer_->has_room()) return Sent::kLater;
     std::array<iovec, 1> piece;
-    output_.gather(piece);
+    gather_output(piece);
     local_peer_->receive({static_cast<const char*>(piece[0].iov_base), piece[0].iov_len});
-    output_.consume(piece[0].iov_len);
+    consume_output(piece[0].iov_len);
     active_at_ = loop().now();
   }
-  return Sent::kAll;
+  return hold_bytes_max_ == 0 ? Sent::kAll : Sent::kLater;
 }
 
 void Connection::wait_writable() {

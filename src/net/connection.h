@@ -78,6 +78,11 @@ class Connection {
   // Nothing is sent until release_output(), which sends immediately, or until `bytes_max` wait.
   void hold_output(size_t bytes_max) { hold_bytes_max_ = bytes_max; }
   void release_output();
+  // Sends the first `bytes` of the withheld output, and goes on holding the rest.
+  void release_output(size_t bytes);
+  size_t withheld_bytes() const {
+    return hold_bytes_max_ == 0 || closed_ ? 0 : output_.size() - released_bytes_;
+  }
 
   // Input. Bytes received and not consumed yet.
   size_t input_bytes() const { return input_.size(); }
@@ -141,6 +146,8 @@ class Connection {
   bool flush_borrowed();
   Sent send_output();
   Sent pass_output();
+  std::span<iovec> gather_output(std::span<iovec> pieces);
+  void consume_output(size_t bytes);
   void wait_writable();
   void output_sent();
   void fail(int error);
@@ -166,6 +173,7 @@ class Connection {
   std::unique_ptr<const Endpoints> relayed_;
   size_t wanted_ = 0;
   size_t hold_bytes_max_ = 0;  // 0: the output is not held
+  size_t released_bytes_ = 0;  // at the front of held output
   size_t held_ = 0;            // as last reported to the set
   Monotonic created_at_;
   Monotonic active_at_;

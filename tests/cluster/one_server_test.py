@@ -104,6 +104,31 @@ class ThreeNodes(unittest.TestCase):
             self.assertEqual(subscriber.call("UNSUBSCRIBE"), [b"message", b"news", b"counted"])
             self.assertEqual(subscriber.read()[0], b"unsubscribe")
 
+    def test_a_subscription_holds_while_earlier_changes_wait(self):
+        subscriber = self.connect(self.first, "SUBSCRIBE", "old")
+        publisher = self.connect(self.first)
+        self.second.pause()  # so that confirmations take long
+        changes = [[b"subscribe", b"own"], [b"unsubscribe", b"old"], [b"subscribe", b"group"]]
+        for change in changes:
+            subscriber.send(*change)
+            publisher.call("PING")
+        self.assertEqual(publisher.call("PUBLISH", "group", "welcome"), 1)
+        for expected in [*changes, [b"message", b"group"]]:
+            self.assertEqual(subscriber.read()[:2], expected)
+
+    def test_overlapping_subscriptions_count_once_they_are_confirmed(self):
+        subscriber, asker = self.connect(self.first), self.connect(self.first)
+        publisher = self.connect(self.second)
+        for number in range(30):
+            channels = [b"a%d" % number, b"b%d" % number]
+            for channel in channels:
+                subscriber.send("SUBSCRIBE", channel)
+                asker.call("PING")
+            for channel in channels:
+                while subscriber.read()[:2] != [b"subscribe", channel]:
+                    pass
+                self.assertEqual(publisher.call("PUBLISH", channel, ""), 1)
+
     def test_short_and_long_messages_keep_their_order(self):
         subscriber = self.connect(self.second, "SUBSCRIBE", "news")
         subscriber.call("SSUBSCRIBE", "news")

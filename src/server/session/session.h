@@ -226,8 +226,7 @@ struct Session {
   Subscriptions shard_channels;
   size_t subscription_bytes = 0;  // of all subscriptions, approximately
   size_t compared_patterns = 0;   // see PatternIndex
-  // Its output is held until a report has counted its subscriptions (SubscriberReports). While that
-  // report is in flight, its commands wait too.
+  // Its output is held until a report has counted its subscriptions (SubscriberReports).
   enum class Report : uint8_t { kNone, kNext, kInFlight };
   Report awaited_report = Report::kNone;
   // What other nodes had published when the input arrived up to here has been delivered.

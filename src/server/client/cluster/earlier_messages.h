@@ -1,6 +1,6 @@
-// PUBLISH does not wait for other nodes, so a change of subscriptions waits for the messages that
-// are on their way. Otherwise a subscriber could miss one for which it was counted, or get one from
-// before its time. Call this on the loop's thread.
+// Messages may be on their way when PUBLISH is answered, so unsubscribing waits for them. Otherwise
+// a subscriber could miss a message for which it was counted. A subscription never waits, and ends
+// the wait of the commands before it. Call this on the loop's thread.
 #pragma once
 
 #include "command/spec.h"

@@ -58,7 +58,10 @@ void SubscriberReports::count(const Subscription& subscription, bool added,
   }
   loop_.events.look_again();
   Session& session = *subscription.session;
-  if (session.awaited_report != Session::Report::kNone || !can_write() || overdue()) return;
+  if (session.awaited_report == Session::Report::kNext || !can_write() || overdue()) return;
+  if (session.awaited_report == Session::Report::kInFlight) {
+    covered_bytes_[session.id] = session.connection->withheld_bytes();
+  }
   session.awaited_report = Session::Report::kNext;
   session.connection->hold_output(held_bytes_max(limit));
   waiting_.push_back(session.reference());
@@ -136,7 +139,12 @@ void SubscriberReports::end_report() {
 void SubscriberReports::release(std::vector<SessionReference>& sessions) {
   for (const SessionReference& reference : std::exchange(sessions, {})) {
     Session* session = loop_.sessions.find(reference);
+    const auto covered = covered_bytes_.extract(reference.session_id);
     if (session == nullptr) continue;
+    if (covered) {
+      session->connection->release_output(covered.mapped());
+      continue;
+    }
     session->awaited_report = Session::Report::kNone;
     session->connection->release_output();
     session->resume(loop_.now());

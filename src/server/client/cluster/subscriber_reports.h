@@ -52,6 +52,8 @@ class SubscriberReports {
   size_t unanswered_writes_ = 0;
   Monotonic began_{0};                      // on the patient clock
   std::vector<SessionReference> reported_;  // they wait for the report in flight
+  // For those that also wait for the next report, by id: the output before their later change.
+  std::map<uint64_t, size_t> covered_bytes_;
 };
 
 }  // namespace kvorum::server

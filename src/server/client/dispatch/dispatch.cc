@@ -110,7 +110,6 @@ void Dispatch::look_ahead(const Session& session, std::string_view input) {
 
 size_t Dispatch::consume(Session& session, std::string_view input) {
   if (wind_down_.begun() || session.dismissed) return input.size();
-  if (session.awaited_report == Session::Report::kInFlight) return 0;
   InputPositions& at = session.input;
   if (!session.closing) {
     at.received = at.kept + input.size();
