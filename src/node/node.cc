@@ -309,6 +309,9 @@ void Node::make_loops() {
   peers_->on_survey_note([this](raft::NodeId from, std::vector<std::string> note) {
     pass_survey_note(*services_, loops_started_.load(), from, std::move(note));
   });
+  peers_->on_published([this](raft::NodeId from, peer::PublishedMessage message) {
+    if (loops_started_.load()) loops_.published_by(from, std::move(message));
+  });
   // With a single loop, all writes come from it. While the disk is fast, it also runs the stages of
   // the write path itself.
   if (loops_.size() == 1) {

@@ -25,7 +25,6 @@ RaftStage::RaftStage(raft::Core core, Incarnation incarnation, RaftStageOptions 
       options_(options),
       clock_(clock),
       state_(state),
-      clients_(clients),
       peers_(peers),
       // Client loops limit what they have in flight, and the core refuses proposals beyond a limit.
       mailbox_(kUnboundedMailbox, waker),
@@ -269,10 +268,6 @@ void RaftStage::from_peer(raft::NodeId from, peer::ForwardedBatch& batch) {
 
 void RaftStage::from_peer(raft::NodeId from, peer::BatchRefused& refused) {
   writes_.refused_by(from, refused);
-}
-
-void RaftStage::from_peer(raft::NodeId, peer::PublishedMessage& message) {
-  clients_.published(std::move(message.channel), std::move(message.message), message.shard);
 }
 
 void RaftStage::from_peer(raft::NodeId from, peer::Request& request) {

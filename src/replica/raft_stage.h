@@ -170,7 +170,8 @@ class RaftStage final : public Stage {
   void from_peer(raft::NodeId from, raft::Envelope& envelope);
   void from_peer(raft::NodeId from, peer::ForwardedBatch& batch);
   void from_peer(raft::NodeId from, peer::BatchRefused& refused);
-  void from_peer(raft::NodeId from, peer::PublishedMessage& message);
+  // These go from the network to the client loops.
+  static void from_peer(raft::NodeId /*from*/, peer::PublishedMessage& /*message*/) {}
   void from_peer(raft::NodeId from, peer::Request& request);
   void from_peer(raft::NodeId from, peer::Answer& answer);
   void heard_note(raft::NodeId from, const std::vector<std::string>& note);
@@ -187,7 +188,6 @@ class RaftStage final : public Stage {
   RaftStageOptions options_;
   const Clock& clock_;
   NodeState& state_;
-  ClientGateway& clients_;
   PeerGateway& peers_;
   LogWriter* log_writer_ = nullptr;
   LogReader* log_reader_ = nullptr;

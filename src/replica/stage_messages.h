@@ -98,7 +98,7 @@ class ClientGateway {
   virtual void read_granted(uint32_t loop, uint64_t context, bool granted, raft::Index index) = 0;
   // Some changes will not arrive as events, for example because a snapshot contained them.
   virtual void events_skipped() = 0;
-  // PUBLISH was called on another node, or by a script.
+  // A script has called PUBLISH. Called before applied_moved() reports its entry.
   virtual void published(std::string channel, std::string message, bool shard) = 0;
   // applied_index has moved, so loops check whether granted reads can now run.
   virtual void applied_moved(raft::Index index) = 0;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,6 +31,7 @@ class PeerServices {
  public:
   virtual ~PeerServices() = default;
 
+  virtual std::shared_ptr<const std::vector<raft::Member>> members() const = 0;
   // Whether the link from this node to a member is up.
   virtual bool reaches(raft::NodeId member) const = 0;
   // The other members to which it is.

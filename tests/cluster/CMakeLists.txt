@@ -77,6 +77,7 @@ kvorum_process_test(cluster.cluster SCRIPT cluster_test.py SECONDS 50 LOAD 3 LAB
 kvorum_process_test(cluster.data_types SCRIPT data_types_test.py SECONDS 10 LOAD 3 LABELS cluster)
 kvorum_process_test(cluster.disk_fault SCRIPT disk_fault_test.py SECONDS 40 LOAD 2 LABELS cluster
   ENVIRONMENT ${fault_libraries})
+kvorum_process_test(cluster.messages SCRIPT messages_test.py SECONDS 15 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.one_server SCRIPT one_server_test.py SECONDS 30 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.pipelines SCRIPT pipelines_test.py SECONDS 12 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.replies SCRIPT replies_test.py SECONDS 8 LOAD 2 LABELS cluster)

@@ -282,6 +282,9 @@ void Peers::peer_message(raft::NodeId from, peer::Message message) {
     return book.heard_from_stranger(from);
   };
   if (raft::find_member(*members(), from) == nullptr && addresses_->with_book(is_news)) post_look();
+  if (auto* published = std::get_if<peer::PublishedMessage>(&message)) {
+    return on_published_(from, std::move(*published));
+  }
   auto* request = std::get_if<peer::Request>(&message);
   if (request != nullptr && is_survey_note(*request)) {
     if (raft::find_member(*members(), from) == nullptr) return;

@@ -62,12 +62,18 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   // Sets who gets the notes of server::Surveys, on the network's thread. Call this before start().
   using SurveyNote = std::function<void(raft::NodeId from, std::vector<std::string> note)>;
   void on_survey_note(SurveyNote heard) { on_survey_note_ = std::move(heard); }
+  // The same for published messages.
+  using MessageHeard = std::function<void(raft::NodeId from, peer::PublishedMessage message)>;
+  void on_published(MessageHeard heard) { on_published_ = std::move(heard); }
   void start();
   // No more messages arrive after it returns. Call this before the raft stage ends.
   void stop();
   // Call this regularly. See Joiner.
   void post_look() { joiner_->post_look(); }
 
+  std::shared_ptr<const std::vector<raft::Member>> members() const override {
+    return members_.load();
+  }
   bool reaches(raft::NodeId member) const override;
   std::vector<raft::NodeId> reached_members(Audience audience) const override;
   void set_users_required(bool required) override;
@@ -119,7 +125,6 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   bool bypasses_users() const { return users_required_.load() && trusts_strangers(); }
   void leave(const std::string& why);
   void end(std::string message);
-  std::shared_ptr<const Members> members() const { return members_.load(); }
 
   const DataFolder& folder_;
   const std::vector<std::string> listed_;
@@ -131,6 +136,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   std::function<void()> on_rebuilt_;
   std::function<void(std::optional<Invitation>)> on_takeover_;
   SurveyNote on_survey_note_;
+  MessageHeard on_published_;
   raft::Member self_;
   Asker asker_;
   SecondClusterGuard guard_;

@@ -4,8 +4,8 @@
 #include <chrono>
 
 #include "base/logger.h"
-#include "server/client/cluster/message_bundles.h"
 #include "server/client/cluster/surveys.h"
+#include "server/client/messages/message_exchange.h"
 
 namespace kvorum::server {
 
@@ -21,6 +21,18 @@ constexpr std::chrono::milliseconds kWindDownSending{1000};
 
 }  // namespace
 
+LoopGroup::LoopGroup() = default;
+LoopGroup::~LoopGroup() = default;
+
+void LoopGroup::add(std::unique_ptr<ClientLoop> loop) {
+  if (loops_.empty()) {
+    messages_ = std::make_unique<MessageExchange>(loop->node(), *this, loop->events().waker(),
+                                                  loop->subscribers());
+    loop->events().host(*messages_);
+  }
+  loops_.push_back(std::move(loop));
+}
+
 void LoopGroup::start() {
   for (auto& loop : loops_) loop->start();
 }
@@ -32,11 +44,19 @@ bool LoopGroup::wind_down(Monotonic now, std::chrono::milliseconds timeout) {
     post_all([](ClientLoop& loop) { loop.wind_down().begin(); });
   }
   if (std::ranges::all_of(loops_, [](const auto& loop) { return loop->wind_down().done(); })) {
-    return true;
+    return messages_are_out() || now >= *wind_down_until_;
   }
   if (now < *wind_down_until_) return false;
   log_warning("stopping although some clients have not received their replies");
   return true;
+}
+
+bool LoopGroup::messages_are_out() {
+  if (!messages_->orders()) return true;
+  if (!std::exchange(flushes_messages_, true)) {
+    messages_->post_flush(0, true, [this] { messages_flushed_.store(true); });
+  }
+  return messages_flushed_.load();
 }
 
 void LoopGroup::stop() {
@@ -95,6 +115,7 @@ void LoopGroup::read_granted(uint32_t loop, uint64_t context, bool granted, raft
 }
 
 void LoopGroup::applied_moved(raft::Index index) {
+  messages_->post_applied(index);
   for (auto& loop : loops_) loop->post_applied(index);
 }
 
@@ -103,11 +124,27 @@ void LoopGroup::events_skipped() {
 }
 
 void LoopGroup::published(std::string channel, std::string message, bool shard) {
-  post_all([channel = std::move(channel), message = std::move(message), shard](ClientLoop& loop) {
-    if (channel == kBundleChannel) return deliver_bundle(loop.subscribers(), message);
-    if (channel == kFlushedChannel) return note_flushed(loop, message);
-    loop.subscribers().publish(channel, message, shard);
+  messages_->post_from_script({channel, message, shard});
+}
+
+void LoopGroup::published_by(raft::NodeId from, peer::PublishedMessage message) {
+  if (message.channel != kFlushedChannel)
+    return messages_->post_from_peer(from, std::move(message));
+  post_all([text = std::move(message.message)](ClientLoop& loop) { note_flushed(loop, text); });
+}
+
+void LoopGroup::post_to_subscribers(std::function<void(Subscribers&)> task) {
+  post_all([task = std::move(task)](ClientLoop& loop) { task(loop.subscribers()); });
+}
+
+void LoopGroup::post_in_order(uint32_t loop, std::function<void()> task) {
+  post_all([loop, task = std::move(task)](ClientLoop& each) {
+    if (each.number() == loop) task();
   });
+}
+
+void LoopGroup::post_to(uint32_t loop, std::function<void()> task) {
+  loops_[loop]->post_task([task = std::move(task)](ClientLoop&) { task(); });
 }
 
 void LoopGroup::announce(std::string channel, std::string message) {

@@ -12,23 +12,31 @@
 #include "base/mailbox.h"
 #include "base/waker.h"
 #include "net/fd.h"
+#include "peer/messages.h"
 #include "replica/stage_messages.h"
 #include "server/client/client_loop.h"
+#include "server/client/messages/message_loops.h"
 
 namespace kvorum::server {
 
-class LoopGroup final : public replica::ClientGateway {
+class MessageExchange;
+
+class LoopGroup final : public replica::ClientGateway, public MessageLoops {
  public:
+  LoopGroup();
+  ~LoopGroup() override;
+
   // Loops are added after construction, because the stages that they post to need the LoopGroup
   // first.
-  void add(std::unique_ptr<ClientLoop> loop) { loops_.push_back(std::move(loop)); }
+  void add(std::unique_ptr<ClientLoop> loop);
   void start();
   // A planned stop: call this regularly, on one thread, until it returns true, and then stop().
-  // True once the commands that had begun are answered (WindDown), or that has taken too long.
+  // True once the commands that had begun are answered (WindDown) and the other members have their
+  // messages, or that has taken too long.
   bool wind_down(Monotonic now, std::chrono::milliseconds timeout);
   void stop();
 
-  size_t size() const { return loops_.size(); }
+  size_t size() const override { return loops_.size(); }
   ClientLoop& loop(size_t number) { return *loops_[number]; }
 
   // The loop of the connection with this CLIENT ID, if there is such a connection.
@@ -54,6 +62,13 @@ class LoopGroup final : public replica::ClientGateway {
   // order.
   void post_all(ClientLoop::Task task) { everywhere_.post(std::move(task)); }
 
+  void post_to_subscribers(std::function<void(Subscribers&)> task) override;
+  void post_in_order(uint32_t loop, std::function<void()> task) override;
+  void post_to(uint32_t loop, std::function<void()> task) override;
+
+  MessageExchange& messages() { return *messages_; }
+  // For the network's thread.
+  void published_by(raft::NodeId from, peer::PublishedMessage message);
   // Sends a message to the subscribers with PortPolicy::hears_announcements. Any thread.
   void announce(std::string channel, std::string message);
 
@@ -89,9 +104,14 @@ class LoopGroup final : public replica::ClientGateway {
     std::vector<ClientLoop::Task> inbox_;
   };
 
+  bool messages_are_out();
+
+  std::unique_ptr<MessageExchange> messages_;
   std::vector<std::unique_ptr<ClientLoop>> loops_;
   Everywhere everywhere_{loops_};
   std::optional<Monotonic> wind_down_until_;
+  bool flushes_messages_ = false;
+  std::atomic<bool> messages_flushed_{false};
   std::atomic<uint64_t> clients_{0};
   std::atomic<uint64_t> turned_away_{0};
   std::atomic<uint64_t> next_session_id_{1};

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <numeric>
 #include <set>
 #include <string>
 #include <vector>
@@ -12,7 +11,6 @@
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/selections.h"
 #include "server/watch/watch_channel.h"
@@ -203,24 +201,9 @@ void publish(ClientContext& client, Args args) {
   if (client.node().state.has_peers.load(std::memory_order_relaxed)) {
     // First, so that whoever is counted had subscribed before the message arrives.
     elsewhere = client.loop().cluster().receivers_elsewhere(args[1], kShard);
-    client.loop().cluster().bundles().add(args[1], args[2], kShard);
   }
-  LoopGroup& loops = client.node().loops;
-  if (loops.size() == 1) {
-    size_t receivers = client.loop().subscribers().publish(args[1], args[2], kShard);
-    return client.reply().integer(static_cast<int64_t>(receivers + elsewhere));
-  }
-  auto deliver = [channel = std::string(args[1]),
-                  message = std::string(args[2])](ClientLoop& loop) {
-    return loop.subscribers().publish(channel, message, kShard);
-  };
-  Deferred deferred = client.defer();
-  loops.gather<size_t>(
-      client.loop(), deliver, [deferred, elsewhere](std::vector<size_t> receivers) {
-        size_t all = std::accumulate(receivers.begin(), receivers.end(), elsewhere);
-        deferred.reply(
-            [all](resp::ReplyWriter& reply) { reply.integer(static_cast<int64_t>(all)); });
-      });
+  client.loop().cluster().publisher().publish(client, client.loop().subscribers(),
+                                              {args[1], args[2], kShard}, elsewhere);
 }
 
 template <bool kShard>

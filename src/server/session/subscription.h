@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/clock.h"
 #include "base/event_id.h"
 
 namespace kvorum::server {
@@ -26,7 +27,8 @@ struct Subscription {
   SubscriptionKind kind = SubscriptionKind::kChannel;
   std::string name;  // as the client gave it
 
-  EventId after;  // it gets the changes after this one, as a watch or as notifications
+  EventId after;       // it gets the changes after this one, as a watch or as notifications
+  Monotonic since{0};  // it gets no message that is known to have been published earlier
 
   // A watch gets changes of keys, not messages.
   bool watch = false;

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "server/client/client_loop.h"
+#include "server/client/loop_group.h"
+#include "server/client/messages/message_exchange.h"
 #include "server/peer_services.h"
 #include "state/keyspace.h"
 
@@ -17,7 +19,7 @@ ClusterShare::ClusterShare(ClientLoop& loop, LoopContext& context)
       options_(loop),
       reports_(context, writes_, surveys_),
       dead_reporters_(context, writes_, surveys_),
-      bundles_(context) {}
+      publisher_(context) {}
 
 void ClusterShare::refresh() {
   const uint64_t version = loop_.node().state.shared_version.load();
@@ -63,7 +65,8 @@ uint64_t ClusterShare::receivers_elsewhere(std::string_view channel, bool shard)
 }
 
 void ClusterShare::finish_turn() {
-  bundles_.send();
+  if (loop_.number() == 0) loop_.node().loops.messages().finish_turn();
+  publisher_.send();
   refresh();
   reports_.finish_turn(reporters_);
 }
@@ -75,7 +78,9 @@ void ClusterShare::look_after() {
   receivers_.clear();  // links come and go
   surveys_.look_after();
   applied_waits_.look();
-  if (loop_.number() == 0) dead_reporters_.look(reporters_);
+  if (loop_.number() != 0) return;
+  dead_reporters_.look(reporters_);
+  loop_.node().loops.messages().look_after();
 }
 
 }  // namespace kvorum::server

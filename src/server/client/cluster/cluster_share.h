@@ -13,11 +13,11 @@
 #include "base/string_hash.h"
 #include "server/client/cluster/applied_waits.h"
 #include "server/client/cluster/dead_reporters.h"
-#include "server/client/cluster/message_bundles.h"
 #include "server/client/cluster/own_writes.h"
 #include "server/client/cluster/shared_options.h"
 #include "server/client/cluster/subscriber_reports.h"
 #include "server/client/cluster/surveys.h"
+#include "server/client/messages/publisher.h"
 
 namespace kvorum::server {
 
@@ -30,7 +30,7 @@ class ClusterShare {
   AppliedWaits& applied_waits() { return applied_waits_; }
   SharedOptions& options() { return options_; }
   SubscriberReports& reports() { return reports_; }
-  MessageBundles& bundles() { return bundles_; }
+  Publisher& publisher() { return publisher_; }
 
   // How many subscriptions on other nodes a message on this channel reaches. Never waits.
   uint64_t receivers_elsewhere(std::string_view channel, bool shard);
@@ -50,7 +50,7 @@ class ClusterShare {
   SharedOptions options_;
   SubscriberReports reports_;
   DeadReporters dead_reporters_;
-  MessageBundles bundles_;
+  Publisher publisher_;
 
   std::optional<uint64_t> version_;  // see NodeState::shared_version
   std::vector<command::Reporter> reporters_;

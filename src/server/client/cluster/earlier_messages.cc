@@ -5,6 +5,8 @@
 
 #include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
+#include "server/client/loop_group.h"
+#include "server/client/messages/message_exchange.h"
 #include "server/client/text.h"
 #include "server/watch/watch_channel.h"
 
@@ -49,15 +51,19 @@ bool waits_for_earlier_messages(ClientLoop& loop, Session& session,
     return false;
   }
   if (std::exchange(session.awaits_messages, true)) return true;
-  const auto arrived = [&loop, reference = session.reference(),
-                        received = session.input.received](const SurveyWords&) {
+  const auto arrived = [&loop, reference = session.reference(), received = session.input.received] {
     Session* waiting = loop.sessions().find(reference);
     if (waiting == nullptr) return;
     waiting->awaits_messages = false;
     waiting->messages_arrived_to = std::max(waiting->messages_arrived_to, received);
     waiting->resume(loop.now());
   };
-  loop.cluster().surveys().ask_others({survey::kFlush}, arrived);
+  if (MessageExchange& exchange = loop.node().loops.messages(); exchange.orders()) {
+    exchange.post_flush(loop.number(), false, arrived);
+  } else {
+    loop.cluster().surveys().ask_others({survey::kFlush},
+                                        [arrived](const SurveyWords&) { arrived(); });
+  }
   return session.awaits_messages;
 }
 

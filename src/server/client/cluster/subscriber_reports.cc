@@ -6,6 +6,8 @@
 
 #include "base/feature_level.h"
 #include "net/connection.h"
+#include "server/client/loop_group.h"
+#include "server/client/messages/message_exchange.h"
 
 namespace kvorum::server {
 
@@ -46,10 +48,9 @@ void SubscriberReports::count(const Subscription& subscription, bool added,
                               const OutputBufferLimit& limit) {
   if (subscription.name.size() > kReportedNameBytesMax) return;
   std::string topic = topic_of(subscription);
-  if (added) {
-    ++counts_[topic];
-  } else if (--counts_[topic] == 0) {
-    counts_.erase(topic);
+  if (added ? ++counts_[topic] == 1 : --counts_[topic] == 0) {
+    if (!added) counts_.erase(topic);
+    loop_.node.loops.messages().post_topic(topic, added);
   }
   if (registered_) changed_.insert(std::move(topic));
   if (changed_.size() > counts_.size() + kSpareChangesMax) {
@@ -105,6 +106,12 @@ void SubscriberReports::begin_report() {
                  [this](std::string_view reply) { logged(reply.starts_with('+')); });
   }
   while (!changed_.empty()) send_counts();
+  open_parts_ = 1;
+  // After a flush, the other members know a replica's topics, and no clock can hide a message.
+  if (MessageExchange& exchange = loop_.node.loops.messages(); exchange.orders()) {
+    ++open_parts_;
+    exchange.post_flush(loop_.number, false, [this] { end_part(); });
+  }
 }
 
 void SubscriberReports::send_counts() {
@@ -125,13 +132,14 @@ void SubscriberReports::logged(bool accepted) {
   if (failed_) {
     registered_ = false;
     changed_.clear();
-    return end_report();
+    return end_part();
   }
   surveys_.ask_others({survey::kApplied, std::to_string(loop_.node.state.applied_index.load())},
-                      [this](const SurveyWords&) { end_report(); });
+                      [this](const SurveyWords&) { end_part(); });
 }
 
-void SubscriberReports::end_report() {
+void SubscriberReports::end_part() {
+  if (--open_parts_ > 0) return;
   in_flight_ = false;
   release(reported_);
 }

@@ -32,7 +32,7 @@ class SubscriberReports {
   void begin_report();
   void send_counts();
   void logged(bool accepted);
-  void end_report();
+  void end_part();
   void release(std::vector<SessionReference>& sessions);
 
   LoopContext& loop_;
@@ -48,7 +48,8 @@ class SubscriberReports {
   std::vector<SessionReference> waiting_;  // for the next report
 
   bool in_flight_ = false;
-  bool failed_ = false;  // the last report
+  bool failed_ = false;    // the last report
+  size_t open_parts_ = 0;  // its writes with their survey, and its flush
   size_t unanswered_writes_ = 0;
   Monotonic began_{0};                      // on the patient clock
   std::vector<SessionReference> reported_;  // they wait for the report in flight

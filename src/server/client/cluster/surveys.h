@@ -30,8 +30,8 @@ bool is_survey_note(const peer::Request& request);
 void pass_survey_note(NodeServices& node, bool serves_clients, raft::NodeId from,
                       std::vector<std::string> note);
 
-// The answer to survey::kFlush must not overtake published messages, so it is one. No client can
-// publish on this channel. Its text is `words`: member, loop and number.
+// Below kOneOrder, the answer to survey::kFlush must not overtake published messages, so it is one.
+// No client can publish on this channel. Its text is `words`: member, loop and number.
 inline constexpr std::string_view kFlushedChannel = "__watch__:flushed";
 void note_flushed(ClientLoop& loop, std::string_view text);
 

@@ -25,6 +25,7 @@ void Subscribers::subscribe(Subscription& subscription) {
     // First, so that whatever is not in the view comes live, or leaves a gap that is noticed.
     feed_.watch(subscription);
   } else {
+    subscription.since = loop_.node.clock.monotonic();
     pubsub().subscribe(subscription);
     reports_.count(subscription, true, output_.of(session));
   }
@@ -101,12 +102,19 @@ void Subscribers::catch_up() {
   if (feed_.lags()) loop_.events.look_again();
 }
 
-size_t Subscribers::publish(std::string_view channel, std::string_view message, bool shard) {
+size_t Subscribers::publish(std::string_view channel, std::string_view message, bool shard,
+                            Monotonic published_by) {
+  size_t receivers = 0;
   auto deliver = [&](Subscription& subscription) {
-    ++loop_.stats.messages_sent;
+    if (published_by < subscription.since) return;
+    ++receivers;
     send(subscription, channel, message);
   };
-  return shard ? pubsub().publish_shard(channel, deliver) : pubsub().publish(channel, deliver);
+  // By reference, so that the std::function needs no allocation.
+  const PubSub::Deliver visit = std::cref(deliver);
+  shard ? pubsub().publish_shard(channel, visit) : pubsub().publish(channel, visit);
+  loop_.stats.messages_sent += receivers;
+  return receivers;
 }
 
 void Subscribers::announce(std::string_view channel, std::string_view message) {

@@ -43,8 +43,10 @@ class Subscribers {
   void unsubscribe(Subscription& subscription);
   void unsubscribe_all(Session& session);
 
-  // Sends to this loop's subscribers of the channel. Returns their number.
-  size_t publish(std::string_view channel, std::string_view message, bool shard);
+  // Sends to this loop's subscribers of the channel, except those that came later. Returns their
+  // number.
+  size_t publish(std::string_view channel, std::string_view message, bool shard,
+                 Monotonic published_by = Monotonic::max());
   // Sends to the subscribers with PortPolicy::hears_announcements. publish() never reaches them.
   void announce(std::string_view channel, std::string_view message);
   void send(const Subscription& subscription, std::string_view channel, std::string_view message);

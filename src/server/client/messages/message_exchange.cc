@@ -1,0 +1,244 @@
+#include "server/client/messages/message_exchange.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/feature_level.h"
+#include "server/client/delivery/subscribers.h"
+#include "server/node_services.h"
+#include "server/peer_services.h"
+
+namespace kvorum::server {
+
+namespace {
+
+// Packets, and bundles below kOneOrder, travel on channels on which no client can publish.
+constexpr std::string_view kPacketChannel = "__watch__:packet";
+constexpr std::string_view kBundleChannel = "__watch__:bundle";
+// Further packets are dropped, and sent again.
+constexpr size_t kQueuedPacketBytesMax = 64 << 20;
+
+}  // namespace
+
+MessageExchange::MessageExchange(NodeServices& node, MessageLoops& loops, Waker& waker,
+                                 Subscribers& subscribers)
+    : node_(node),
+      loops_(loops),
+      subscribers_(subscribers),
+      mailbox_(kQueuedPacketBytesMax, waker),
+      applied_index_(node.state.applied_index.load()),
+      mesh_(node.identity.run) {}
+
+// Any thread
+
+bool MessageExchange::orders() const {
+  return node_.state.has_peers.load(std::memory_order_relaxed) &&
+         node_.state.feature_level.load(std::memory_order_relaxed) >= kOneOrder;
+}
+
+void MessageExchange::post_bundle(std::string messages, std::shared_ptr<Publication> publication,
+                                  bool ordered) {
+  publication->missing.store(loops_.size() + (ordered ? 1 : 0));
+  if (ordered) return mailbox_.post(OwnBundle{std::move(messages), std::move(publication)});
+  if (node_.state.has_peers.load()) broadcast(messages);
+  post_delivery({{}, std::move(messages)}, std::move(publication));
+}
+
+void MessageExchange::post_flush(uint32_t loop, bool everyone, std::function<void()> done) {
+  mailbox_.post(Flush{loop, everyone, std::move(done)});
+}
+
+void MessageExchange::post_topic(std::string topic, bool added) {
+  mailbox_.post(Topic{std::move(topic), added});
+}
+
+void MessageExchange::post_from_peer(raft::NodeId from, peer::PublishedMessage message) {
+  const Monotonic now = node_.clock.monotonic();
+  if (message.channel == kPacketChannel) {
+    const size_t bytes = sizeof(Input) + message.message.size();
+    static_cast<void>(mailbox_.try_post(Packet{from, std::move(message.message), now}, bytes));
+  } else if (message.channel == kBundleChannel) {
+    post_delivery({{}, std::move(message.message), now}, nullptr);
+  } else {
+    const auto shared = std::make_shared<const peer::PublishedMessage>(std::move(message));
+    loops_.post_to_subscribers([shared, now](Subscribers& subscribers) {
+      subscribers.publish(shared->channel, shared->message, shared->shard, now);
+    });
+  }
+}
+
+// In a cluster, an entry with a script is the first of its transaction, so all members give its
+// messages the same number.
+void MessageExchange::post_from_script(const ChannelMessage& message) {
+  Bundle bundle{{kLogSource, applied_index_.load() + 1},
+                {},
+                node_.clock.monotonic(),
+                node_.state.applied_index.load()};
+  append_message(bundle.messages, message);
+  if (!(orders() && meshed_.load()) && script_messages_.load() == 0) {
+    return post_delivery(std::move(bundle), nullptr);
+  }
+  script_messages_.fetch_add(1);
+  mailbox_.post(std::move(bundle));
+}
+
+void MessageExchange::post_applied(raft::Index index) {
+  applied_index_.store(index.value());
+  if (awaits_applier_.load() && awaits_applier_.exchange(false)) mailbox_.post(Applied{});
+}
+
+void MessageExchange::broadcast(std::string messages) {
+  if (node_.state.feature_level.load() >= kOneServer) {
+    return node_.peers.broadcast(
+        peer::PublishedMessage{std::string(kBundleChannel), std::move(messages)});
+  }
+  for_each_message(messages, [this](const ChannelMessage& each) {
+    node_.peers.broadcast(
+        peer::PublishedMessage{std::string(each.channel), std::string(each.text), each.shard});
+  });
+}
+
+void MessageExchange::post_delivery(Bundle bundle, std::shared_ptr<Publication> publication) {
+  loops_.post_to_subscribers([this, shared = std::make_shared<const Bundle>(std::move(bundle)),
+                              publication = std::move(publication)](Subscribers& subscribers) {
+    deliver(subscribers, *shared, publication.get());
+  });
+}
+
+void MessageExchange::deliver(Subscribers& subscribers, const Bundle& bundle,
+                              Publication* publication) {
+  size_t number = 0;
+  for_each_message(bundle.messages, [&](const ChannelMessage& each) {
+    const size_t receivers =
+        subscribers.publish(each.channel, each.text, each.shard, bundle.published_by);
+    if (publication != nullptr && receivers > 0) publication->receivers[number] += receivers;
+    ++number;
+  });
+  if (publication != nullptr) count_down(*publication);
+}
+
+void MessageExchange::count_down(Publication& publication) {
+  if (publication.missing.fetch_sub(1) == 1) loops_.post_to(publication.loop, publication.done);
+}
+
+// Loop 0
+
+bool MessageExchange::try_forward(const ChannelMessage& message, bool ordered) {
+  if (forwarded_.size() + broadcast_.size() >= kFullBundleBytes) finish_turn();
+  if (!ordered) {
+    if (node_.state.has_peers.load(std::memory_order_relaxed)) append_message(broadcast_, message);
+    return true;
+  }
+  const bool may_overtake_script =
+      applied_index_.load() < node_.state.commit_index.load() || script_messages_.load() > 0;
+  if (!clear_ || may_overtake_script) return false;
+  append_message(forwarded_, message);
+  return true;
+}
+
+void MessageExchange::finish_turn() {
+  if (!broadcast_.empty()) broadcast(std::exchange(broadcast_, {}));
+  if (!forwarded_.empty()) step(false);
+}
+
+void MessageExchange::look_after() {
+  if (meshed_.load() || orders()) step(true);
+}
+
+bool MessageExchange::drain() {
+  if (mailbox_.empty()) return false;
+  step(false);
+  return true;
+}
+
+void MessageExchange::step(bool with_members) {
+  // First, so that the inbox has the messages of these entries.
+  const uint64_t applied_index = applied_index_.load();
+  mailbox_.drain(inbox_);
+  observe(applied_index);
+  if (!forwarded_.empty()) mesh_.forward(std::exchange(forwarded_, {}));
+  if (with_members || (!meshed_.load() && orders())) update_members();
+  for (Input& input : inbox_) std::visit([this](auto& each) { this->handle(each); }, input);
+  inbox_.clear();
+  mesh_.advance(output_);
+  clear_ = meshed_.load() && mesh_.is_clear();
+  carry_out();
+  awaits_applier_.store(mesh_.holds());
+  if (mesh_.holds() && applied_index_.load() != applied_index) mailbox_.post(Applied{});
+}
+
+void MessageExchange::observe(uint64_t applied_index) {
+  const replica::NodeState& state = node_.state;
+  // First, because a leader that steps down publishes its role before its new term.
+  const uint64_t term = state.term.load();
+  const bool knows_leader = state.leader_id.load() != 0;
+  mesh_.observe({.now = node_.clock.monotonic(),
+                 .leads_term = state.leader.load() ? term : 0,
+                 .commit_index = state.commit_index.load(),
+                 .applied_index = applied_index,
+                 .knows_leader = knows_leader,
+                 .confirms = knows_leader && !state.refuses_writes() && orders()});
+}
+
+void MessageExchange::update_members() {
+  std::vector<MessageMesh::Member> others;
+  bool is_replica = false;
+  const auto members = node_.peers.members();
+  for (const raft::Member& member : *members) {
+    if (member.id == node_.identity.node) {
+      is_replica = member.replica;
+    } else {
+      others.push_back({member.id, member.replica, node_.peers.reaches(member.id)});
+    }
+  }
+  mesh_.set_members(others, is_replica);
+  meshed_.store(true);
+}
+
+void MessageExchange::handle(OwnBundle& bundle) {
+  undelivered_.push_back(bundle.publication);
+  unspread_.push_back(std::move(bundle.publication));
+  mesh_.publish(std::move(bundle.messages));
+}
+
+void MessageExchange::handle(Packet& packet) {
+  if (!mesh_.reaches(packet.from)) update_members();
+  mesh_.receive(packet.from, packet.bytes, packet.arrived_at);
+}
+
+void MessageExchange::handle(Flush& flush) {
+  update_members();
+  mesh_.flush(flush.everyone);
+  flushes_.push_back(std::move(flush));
+}
+
+void MessageExchange::carry_out() {
+  for (auto& [to, packet] : output_.packets) {
+    node_.peers.send(to, peer::PublishedMessage{std::string(kPacketChannel), std::move(packet)});
+  }
+  for (Bundle& bundle : output_.bundles) {
+    const uint64_t source = bundle.id.source;
+    std::shared_ptr<Publication> publication;
+    if (source == node_.identity.run) {
+      publication = std::move(undelivered_.front());
+      undelivered_.pop_front();
+    }
+    if (loops_.size() == 1) {
+      deliver(subscribers_, bundle, publication.get());
+    } else {
+      post_delivery(std::move(bundle), std::move(publication));
+    }
+    if (source == kLogSource) script_messages_.fetch_sub(1);
+  }
+  output_.bundles.clear();
+  for (; output_.spread > 0; --output_.spread) {
+    count_down(*unspread_.front());
+    unspread_.pop_front();
+  }
+  for (; output_.flushed > 0; --output_.flushed) {
+    loops_.post_in_order(flushes_.front().loop, std::move(flushes_.front().done));
+    flushes_.pop_front();
+  }
+}
+
+}  // namespace kvorum::server
