@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,7 +31,7 @@ class Publisher {
 
  private:
   struct Waiting {
-    Deferred deferred;
+    std::optional<Deferred> deferred;  // nothing: it has its reply
     uint64_t elsewhere = 0;
   };
   struct Sent {
