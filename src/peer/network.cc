@@ -314,6 +314,11 @@ void Network::post_send(raft::NodeId to, Message message) {
   impl_->try_post(std::move(order), bytes);
 }
 
+void Network::post_send_later(raft::NodeId to, Message message) {
+  const size_t bytes = wire_bytes(message);
+  impl_->try_post(Impl::Send{to, std::move(message)}, bytes);
+}
+
 void Network::post_send_all(Message message) {
   const size_t bytes = wire_bytes(message);
   impl_->try_post(Impl::SendAll{std::move(message)}, bytes);

@@ -41,6 +41,8 @@ class PeerServices {
   // Called after that, once the users are those of the cluster.
   virtual void note_users_known() = 0;
   virtual void send(raft::NodeId to, peer::Message message) = 0;
+  // In the same order, but always on the network's thread.
+  virtual void send_later(raft::NodeId to, peer::Message message) = 0;
   // Sends to all other members.
   virtual void broadcast(peer::Message message) = 0;
   // RAFT ADD: asks the node at this peer address for its identity, then has it added as a learner.

@@ -78,6 +78,9 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   std::vector<raft::NodeId> reached_members(Audience audience) const override;
   void set_users_required(bool required) override;
   void note_users_known() override { users_known_.store(true); }
+  void send_later(raft::NodeId to, peer::Message message) override {
+    network_->post_send_later(to, std::move(message));
+  }
   void broadcast(peer::Message message) override { network_->post_send_all(std::move(message)); }
   void post_add(std::string address, replica::AdminDone done) override {
     joiner_->post_add(std::move(address), std::move(done));

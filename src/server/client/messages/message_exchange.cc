@@ -159,9 +159,12 @@ void MessageExchange::step(bool with_members) {
   if (!forwarded_.empty()) mesh_.forward(std::exchange(forwarded_, {}));
   if (with_members || (!meshed_.load() && orders())) update_members();
   for (Input& input : inbox_) std::visit([this](auto& each) { this->handle(each); }, input);
+  const bool is_only_own = std::ranges::all_of(
+      inbox_, [](const Input& input) { return std::holds_alternative<OwnBundle>(input); });
   inbox_.clear();
   mesh_.advance(output_);
   clear_ = meshed_.load() && mesh_.is_clear();
+  send_packets(!clear_ || !is_only_own);
   carry_out();
   awaits_applier_.store(mesh_.holds());
   if (mesh_.holds() && applied_index_.load() != applied_index) mailbox_.post(Applied{});
@@ -212,10 +215,19 @@ void MessageExchange::handle(Flush& flush) {
   flushes_.push_back(std::move(flush));
 }
 
-void MessageExchange::carry_out() {
+// Packets that nobody awaits must not delay the replies of this turn.
+void MessageExchange::send_packets(bool awaited) {
   for (auto& [to, packet] : output_.packets) {
-    node_.peers.send(to, peer::PublishedMessage{std::string(kPacketChannel), std::move(packet)});
+    peer::PublishedMessage message{std::string(kPacketChannel), std::move(packet)};
+    if (awaited) {
+      node_.peers.send(to, std::move(message));
+    } else {
+      node_.peers.send_later(to, std::move(message));
+    }
   }
+}
+
+void MessageExchange::carry_out() {
   for (Bundle& bundle : output_.bundles) {
     const uint64_t source = bundle.id.source;
     std::shared_ptr<Publication> publication;

@@ -85,6 +85,7 @@ class MessageExchange final : public Stage {
   void step(bool with_members);
   void observe(uint64_t applied_index);
   void update_members();
+  void send_packets(bool awaited);
   void carry_out();
   void broadcast(std::string messages);
   void post_delivery(Bundle bundle, std::shared_ptr<Publication> publication);
