@@ -80,10 +80,12 @@ kvorum_process_test(cluster.disk_fault SCRIPT disk_fault_test.py SECONDS 40 LOAD
 kvorum_process_test(cluster.messages SCRIPT messages_test.py SECONDS 15 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.one_server SCRIPT one_server_test.py SECONDS 30 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.pipelines SCRIPT pipelines_test.py SECONDS 12 LOAD 2 LABELS cluster)
+kvorum_process_test(cluster.redirect SCRIPT redirect_test.py SECONDS 10 LABELS cluster)
 kvorum_process_test(cluster.replies SCRIPT replies_test.py SECONDS 8 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.scripts SCRIPT scripts_test.py SECONDS 14 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.tls SCRIPT tls_test.py SECONDS 10 LABELS cluster)
 kvorum_process_test(cluster.users SCRIPT users_test.py SECONDS 8 LABELS cluster)
+kvorum_process_test(cluster.waiting_order SCRIPT waiting_order_test.py SECONDS 8 LABELS cluster)
 
 kvorum_process_test(cluster.any_size SCRIPT any_size_test.py SECONDS 90 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.corruption SCRIPT corruption_test.py SECONDS 35 LOAD 2

@@ -109,7 +109,7 @@ TEST_P(BlockedPops, WorkOnSortedSets) {
             "(error) WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
-// Each loop serves its own clients in order.
+// Clients of different loops that one push serves together may get its elements in any order.
 class BlockedPopsOfOneLoop : public BlockedPops {};
 INSTANTIATE_TEST_SUITE_P(Loops, BlockedPopsOfOneLoop, ::testing::Values(1U));
 

@@ -121,6 +121,7 @@ Transactions& ClientLoop::transactions() {
 // Messages
 
 void ClientLoop::post_applied(raft::Index index) {
+  if (blocked_writes_.awaits_applied()) return post(Applied{index});
   if (pending_reads_.awaits(index) || cluster_->applied_waits().any()) post(Applied{index});
 }
 
@@ -327,6 +328,7 @@ void ClientLoop::finish_turn() {
   subscribers_.catch_up();
   streams_.finish_turn();
   tracking_.finish_turn();
+  tracking_.redirects().finish_turn();
   blocked_reads_.finish_turn();
   blocked_writes_.finish_turn();
   cluster_->finish_turn();
@@ -345,7 +347,7 @@ void ClientLoop::housekeeping() {
   replica_waits_.look_after();
   waits_.look_after();
   wind_down_.notice_promotion();
-  blocked_writes_.chains().look_after();
+  blocked_writes_.look_after();
   queued_events_max_.store(config().watch.event_queue_size, std::memory_order_relaxed);
   changes_.mark_progress();
   if (blocked_reads_.blocked() + blocked_writes_.blocked() > 0) {

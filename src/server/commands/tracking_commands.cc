@@ -9,10 +9,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/feature_level.h"
+#include "base/parse_number.h"
 #include "command/parse.h"
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
+#include "server/client/cluster/cluster_share.h"
 #include "server/client/loop_group.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
@@ -146,15 +149,6 @@ void carry_out(ClientLoop& loop, Session& session, const Request& request,
   reply.ok();
 }
 
-// The loop's slot for the connection with this CLIENT ID; nullopt if there is none.
-std::optional<uint32_t> slot_of(ClientLoop& loop, uint64_t id) {
-  std::optional<uint32_t> slot;
-  loop.sessions().for_each([&](Session& session) {
-    if (session.id == id && session.port->serves_data()) slot = session.slot;
-  });
-  return slot;
-}
-
 Request redirected(Request request, uint64_t id, std::optional<uint32_t> slot) {
   if (slot) {
     request.options.redirect = id;
@@ -165,34 +159,60 @@ Request redirected(Request request, uint64_t id, std::optional<uint32_t> slot) {
   return request;
 }
 
-// The connection to redirect to would belong to another loop, so that loop must be asked.
-void carry_out_later(ClientContext& client, ClientLoop& there, uint64_t id,
-                     const Request& request) {
-  ClientLoop& here = client.loop();
-  const Session& session = client.session();
-  auto answer = [deferred = client.defer(), request, id, slot = session.slot,
-                 session_id = session.id](ClientLoop& loop, std::optional<uint32_t> found) {
-    Session* asker = loop.sessions().find(slot, session_id);
-    if (asker == nullptr) return;
-    deferred.reply([&](resp::ReplyWriter& reply) {
-      carry_out(loop, *asker, redirected(request, id, found), reply);
+// A request whose receiver is not on its own loop.
+struct ReceiverSearch {
+  Request request;
+  uint64_t id = 0;
+  SessionReference tracker;
+  Deferred deferred;
+  bool on_other_nodes = false;
+};
+
+void finish_search(ClientLoop& loop, const ReceiverSearch& search, std::optional<uint32_t> slot) {
+  Session* tracker = loop.sessions().find(search.tracker);
+  if (tracker == nullptr) return;
+  search.deferred.reply([&](resp::ReplyWriter& reply) {
+    carry_out(loop, *tracker, redirected(search.request, search.id, slot), reply);
+  });
+}
+
+void search_other_nodes(ClientLoop& loop, const ReceiverSearch& search) {
+  const uint64_t relay = loop.tracking().redirects().new_relay_id();
+  const SurveyWords question{survey::kRedirect, std::to_string(search.id), std::to_string(relay)};
+  loop.cluster().surveys().ask_others(question, [&loop, search, relay](const SurveyWords& found) {
+    const auto slot = found.size() == 2 ? parse_number<uint32_t>(found[1]) : std::nullopt;
+    finish_search(loop, search, slot);
+    if (!slot) return;
+    const raft::NodeId node(parse_number<uint64_t>(found[0]).value_or(0));
+    loop.tracking().redirects().open_relay(relay, search.tracker, node, {*slot, search.id});
+  });
+}
+
+void search_receiver(ClientLoop& here, const ReceiverSearch& search) {
+  here.node().loops.loop_of(search.id).post_task([&here, search](ClientLoop& there) {
+    const std::optional<uint32_t> slot = there.tracking().redirects().slot_of(search.id);
+    here.post_task([search, slot](ClientLoop& loop) {
+      if (slot || !search.on_other_nodes) return finish_search(loop, search, slot);
+      search_other_nodes(loop, search);
     });
-  };
-  there.post_task([&here, answer, id](ClientLoop& loop) {
-    here.post_task(
-        [answer, found = slot_of(loop, id)](ClientLoop& asking) { answer(asking, found); });
   });
 }
 
 void tracking(ClientContext& client, Args args) {
   Request request = parse(args);
+  Session& session = client.session();
   if (request.redirect) {
     const auto id = static_cast<uint64_t>(*request.redirect);
-    ClientLoop& there = client.node().loops.loop_of(id);
-    if (&there != &client.loop()) return carry_out_later(client, there, id, request);
-    request = redirected(std::move(request), id, slot_of(there, id));
+    const std::optional<uint32_t> slot = client.loop().tracking().redirects().slot_of(id);
+    if (!slot) {
+      const bool on_other_nodes =
+          may_reach_other_nodes(session) && client.node().state.feature_level.load() >= kOneOrder;
+      return search_receiver(client.loop(), {std::move(request), id, session.reference(),
+                                             client.defer(), on_other_nodes});
+    }
+    request = redirected(std::move(request), id, slot);
   }
-  carry_out(client.loop(), client.session(), request, client.reply());
+  carry_out(client.loop(), session, request, client.reply());
 }
 
 void caching(ClientContext& client, Args args) {

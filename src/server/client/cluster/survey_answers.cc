@@ -76,6 +76,15 @@ SurveyWords answer_unblock(ClientLoop& loop, Asked asked) {
   return {asked[0]};
 }
 
+SurveyWords answer_redirect(ClientLoop& loop, Asked asked) {
+  TrackingRedirects& redirects = loop.tracking().redirects();
+  const uint64_t id = parse_number<uint64_t>(asked[0]).value_or(0);
+  const std::optional<uint32_t> slot = redirects.slot_of(id);
+  if (!slot) return {};
+  redirects.accept_relay(parse_number<uint64_t>(asked[1]).value_or(0), {*slot, id});
+  return {std::to_string(loop.node().identity.node.value()), std::to_string(*slot)};
+}
+
 struct LoopQuestion {
   std::string_view name;
   size_t words_min;
@@ -86,7 +95,7 @@ constexpr LoopQuestion kLoopQuestions[] = {
     {survey::kChannels, 2, answer_channels},         {survey::kSubscribers, 1, answer_subscribers},
     {survey::kPatterns, 0, answer_patterns},         {survey::kClients, 1, answer_clients},
     {survey::kClientsById, 0, answer_clients_by_id}, {survey::kKill, 1, answer_kill},
-    {survey::kUnblock, 2, answer_unblock},
+    {survey::kUnblock, 2, answer_unblock},           {survey::kRedirect, 2, answer_redirect},
 };
 
 void answer_when_applied(ClientLoop& loop, const SurveyWords& question, SurveyDone done) {

@@ -23,6 +23,7 @@ inline constexpr const char* kClients = "clients";          // filter -> (id lin
 inline constexpr const char* kClientsById = "ids";          // id* -> (id line)*
 inline constexpr const char* kKill = "kill";                // filter -> id*
 inline constexpr const char* kUnblock = "unblock";          // id error -> id?
+inline constexpr const char* kRedirect = "redirect";        // id relay -> (node slot)?
 inline constexpr const char* kRun = "run";                  // -> NodeIdentity::run
 // -> nothing, behind all messages that the member has published (see kFlushedChannel)
 inline constexpr const char* kFlush = "flush";

@@ -10,6 +10,7 @@
 #include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/loop_group.h"
+#include "server/client/loop_notes.h"
 #include "server/peer_services.h"
 
 namespace kvorum::server {
@@ -38,12 +39,14 @@ SurveyWords unpack_words(std::string_view packed) {
 }  // namespace
 
 bool is_survey_note(const peer::Request& request) {
+  if (request.id == 0 && is_loop_note(request.words)) return true;
   return request.id == 0 && request.words.size() == 4 &&
          (request.words[0] == kSurveyNote || request.words[0] == kSurveyedNote);
 }
 
 void pass_survey_note(NodeServices& node, bool serves_clients, raft::NodeId from,
                       std::vector<std::string> note) {
+  if (is_loop_note(note)) return pass_loop_note(node, serves_clients, from, std::move(note));
   if (note[0] == kSurveyNote && note[3] == pack_words({survey::kFlush})) {
     const SurveyWords words{std::to_string(node.identity.node.value()), note[1], note[2]};
     return node.peers.send(from,

@@ -44,6 +44,7 @@ ClientTracking::ClientTracking(LoopContext& loop, LocalReader& reader, const Wri
       writes_(writes),
       output_(output),
       subscribers_(subscribers),
+      redirects_(loop, output, [this](Session& to, const std::string& keys) { write(to, keys); }),
       random_(loop.number) {}
 
 void ClientTracking::start(Session& session, const TrackingOptions& options,
@@ -230,7 +231,7 @@ void ClientTracking::tell(Session& tracker, const std::string& keys) {
 
 void ClientTracking::deliver(Session& tracker, const std::string& keys) {
   const uint64_t redirect = tracker.tracking->options.redirect;
-  if (redirect != 0 && redirect != tracker.id) return deliver_redirected(tracker, keys);
+  if (redirect != 0 && redirect != tracker.id) return redirects_.deliver(tracker, keys);
   // RESP2 cannot push messages between replies. A RESP2 client can subscribe and redirect to
   // itself.
   if (redirect == 0 && tracker.protocol != resp::Protocol::kResp3) return;
@@ -269,40 +270,6 @@ void ClientTracking::write(Session& receiver, const std::string& keys) {
     writer.raw(keys);
   }
   output_.check(receiver);
-}
-
-void ClientTracking::deliver_redirected(Session& tracker, const std::string& keys) {
-  const uint64_t id = tracker.tracking->options.redirect;
-  const uint32_t slot = tracker.tracking->options.redirect_slot;
-  LoopGroup& loops = loop_.node.loops;
-  ClientLoop& there = loops.loop_of(id);
-  if (there.number() == loop_.number) {
-    Session* receiver = loop_.sessions.find(slot, id);
-    return receiver != nullptr ? write(*receiver, keys) : redirect_broke(tracker, id);
-  }
-  auto tell_back = [this, id, tracker_slot = tracker.slot, tracker_id = tracker.id](ClientLoop&) {
-    Session* session = loop_.sessions.find(tracker_slot, tracker_id);
-    if (session != nullptr) redirect_broke(*session, id);
-  };
-  ClientLoop& here = loops.loop(loop_.number);
-  there.post_task([&here, slot, id, keys, tell_back](ClientLoop& loop) {
-    Session* receiver = loop.sessions().find(slot, id);
-    if (receiver != nullptr) return loop.tracking().write(*receiver, keys);
-    here.post_task(tell_back);
-  });
-}
-
-// The connection to which invalidations are redirected is gone. As in Redis, this is only noticed
-// when there is an invalidation to send, and reported each time.
-void ClientTracking::redirect_broke(Session& tracker, uint64_t redirect) {
-  if (tracker.tracking == nullptr || tracker.tracking->options.redirect != redirect) return;
-  tracker.tracking->redirect_broken = true;
-  if (tracker.protocol != resp::Protocol::kResp3 || tracker.closing) return;
-  resp::ReplyWriter writer(tracker.connection->out(), tracker.protocol);
-  writer.push(2);
-  writer.bulk("tracking-redir-broken");
-  writer.integer(static_cast<int64_t>(redirect));
-  output_.check(tracker);
 }
 
 void ClientTracking::count(LoopStats& stats) const {

@@ -16,6 +16,7 @@
 #include "command/executor.h"
 #include "command/spec.h"
 #include "server/client/delivery/expected_reads.h"
+#include "server/client/delivery/tracking_redirects.h"
 #include "server/session/session.h"
 #include "server/watch/tracking.h"
 #include "state/history.h"
@@ -67,6 +68,7 @@ class ClientTracking {
   void finish_turn();
 
   void count(LoopStats& stats) const;
+  TrackingRedirects& redirects() { return redirects_; }
 
  private:
   // A revision that was made by a connection with tracking.
@@ -91,8 +93,6 @@ class ClientTracking {
   // `keys` is a RESP array of keys; empty for all keys.
   void tell(Session& tracker, const std::string& keys);
   void deliver(Session& tracker, const std::string& keys);
-  void deliver_redirected(Session& tracker, const std::string& keys);
-  void redirect_broke(Session& tracker, uint64_t redirect);
   void write(Session& receiver, const std::string& keys);
   void release(Session& session);
 
@@ -101,6 +101,7 @@ class ClientTracking {
   const WriteBatcher& writes_;
   OutputLimits& output_;
   Subscribers& subscribers_;
+  TrackingRedirects redirects_;
   Tracking table_;
   std::atomic<bool> wants_writers_{false};
   // All changes up to this one have passed, or were made before anybody used tracking.

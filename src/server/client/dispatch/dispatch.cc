@@ -59,7 +59,7 @@ Dispatch::Dispatch(ClientLoop& loop, LoopContext& context, InputPacing& pacing)
       queued_replies_(context, answers_, locals_, rider_answers_, transaction_replies_, tracking_,
                       writing_scripts_),
       transactions_(context, answers_, short_reads_, writes_, pipelining_, transaction_replies_,
-                    queued_replies_, users_, tracking_),
+                    queued_replies_, users_, tracking_, loop.blocked_writes()),
       dispatcher_(context, answers_, holds_, loop.waits(), users_, loop.monitors(),
                   loop.blocked_writes().chains(),
                   {read_commands_, write_commands_, script_commands_, transactions_, locals_}) {}

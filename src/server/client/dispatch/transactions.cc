@@ -15,6 +15,7 @@
 #include "server/client/select.h"
 #include "server/client/transaction_reads.h"
 #include "server/client/users.h"
+#include "server/client/waiting/blocked_writes.h"
 #include "server/client_memory.h"
 #include "state/database.h"
 
@@ -249,6 +250,7 @@ void Transactions::send(Session& session, RunningTransaction running, uint64_t h
     args.assign(queued.args.begin(), queued.args.end());
     for (const std::string_view arg : args) bytes += arg.size();
     pipelining_.note_write(session, {queued.spec, args}, bytes);
+    blocked_.before_write(*queued.spec, args, target.chained || !session.watched.empty());
     checks_late |= checks_permissions_late(*queued.spec);
     target.pops |= is_pop(*queued.spec);
     target.brief &= command::is_brief(*queued.spec, args);
@@ -259,6 +261,7 @@ void Transactions::send(Session& session, RunningTransaction running, uint64_t h
   batcher_.add_transaction(target, session.protocol, session.watched.take(),
                            data_commands(running.commands, needs_commands(session, running)),
                            std::move(protocols), handled_bytes);
+  blocked_.after_write();
   session.unwatch();
   keep(session, std::move(running));
 }

@@ -23,7 +23,8 @@ class Transactions {
  public:
   Transactions(LoopContext& context, Answers& answers, ShortReads& short_reads,
                WriteBatcher& batcher, Pipelining& pipelining, TransactionReplies& replies,
-               QueuedReplies& queued, const Users& users, ClientTracking& tracking)
+               QueuedReplies& queued, const Users& users, ClientTracking& tracking,
+               BlockedWrites& blocked)
       : context_(context),
         answers_(answers),
         short_reads_(short_reads),
@@ -33,6 +34,7 @@ class Transactions {
         queued_(queued),
         users_(users),
         tracking_(tracking),
+        blocked_(blocked),
         exec_(context.node.table.find_name("exec")) {}
 
   // These write the reply.
@@ -69,6 +71,7 @@ class Transactions {
   QueuedReplies& queued_;
   const Users& users_;
   ClientTracking& tracking_;
+  BlockedWrites& blocked_;
   const command::CommandSpec* const exec_;
 };
 

@@ -53,7 +53,9 @@ void WriteCommands::send(Session& session, const Call& call, uint64_t handled) {
     target.script = WritingScripts::id_of(call.args);
     if (answers_.wants_script_arguments(session)) batcher_.want_script_arguments();
   }
+  blocked_.before_write(*call.spec, call.args, target.chained);
   batcher_.add(target, session.protocol, call.args, handled);
+  blocked_.after_write();
 }
 
 Verdict WriteCommands::run_blocking(Session& session, const Call& call, uint64_t handled) {

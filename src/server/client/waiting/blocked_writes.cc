@@ -10,6 +10,7 @@
 #include "command/parse.h"
 #include "command/table.h"
 #include "server/client/loop_group.h"
+#include "server/client/loop_notes.h"
 #include "server/client/read_rules.h"
 #include "server/client/write_load.h"
 
@@ -21,6 +22,7 @@ using command::Args;
 using command::Keyspace;
 
 constexpr std::chrono::milliseconds kBlockedPollPeriod{20};
+constexpr uint32_t kBlockingInUseTicks = 600;
 
 std::vector<std::string_view> views_of(const std::vector<std::string>& words) {
   return {words.begin(), words.end()};
@@ -41,6 +43,26 @@ std::string queue_of(const command::CommandSpec& spec, Args args) {
   if (blocking.polls_for != nullptr) name.append(blocking.polls_for(args));
   if (blocking.served_as != nullptr) name.append(" ").append(blocking.served_as(args));
   return name;
+}
+
+WaitingLines::Demand demand_of(const command::CommandSpec& spec, Args args) {
+  const auto& write = std::get<command::Write>(spec.handler);
+  if (write.blocking->only_first_key) {
+    return {{std::string(args[1])}, queue_of(spec, args), 1, args[1] == args[2]};
+  }
+  const std::vector<std::string_view> keys = command::keys_of(spec, args);
+  const auto handled = write.handles != nullptr ? write.handles(args) : std::nullopt;
+  const uint64_t takes = handled ? handled->elements_max : WaitingLines::kTakesAll;
+  return {{keys.begin(), keys.end()},
+          queue_of(spec, args),
+          std::clamp<uint64_t>(takes, 1, WaitingLines::kTakesAll)};
+}
+
+// An early try may fail because the write before it did. That must not end the wait, unless the try
+// may have taken something. An error that does concern the waiter recurs in a regular try.
+bool failed_without_effect(const WriteReply& reply) {
+  if (!reply.failed) return reply.bytes.starts_with("-WRONGTYPE");
+  return reply.bytes.find("nothing was written") != std::string_view::npos;
 }
 
 // The elements may have become too long for this try's log entry. Then nothing was removed.
@@ -92,16 +114,16 @@ void BlockedWrites::start(ClientContext& client, const command::CommandSpec& spe
   if (!refusal.empty()) return client.reply().error(refusal);
   Session& session = client.session();
   session.blocked = true;
-  const uint64_t number = ++last_number_;
+  in_use_ticks_ = kBlockingInUseTicks;
+  WaitingLines::Demand demand = demand_of(spec, args);
+  for (const std::string& key : demand.keys) serve_if_touched(key);
+  const uint64_t number = lines_.join(std::move(demand), loop_.node.clock.wall_us());
   Waiter& waiter = waiters_
                        .emplace(number, Waiter{.deferred = client.defer(),
                                                .session = session.reference(),
                                                .spec = &spec,
                                                .words = {args.begin(), args.end()},
-                                               .keys = {},
-                                               .queue = queue_of(spec, args),
                                                .deadline = {},
-                                               .tried_key = {},
                                                .ended = {}})
                        .first->second;
   waiter.args = views_of(waiter.words);
@@ -116,55 +138,90 @@ void BlockedWrites::start(ClientContext& client, const command::CommandSpec& spe
     polling_.insert(number);
   }
   // First, so that whatever is not in the view yet comes as a change.
-  wait_for_keys(number, waiter, args);
-  if (is_move(waiter)) loop_.node.awaited_moves.add(args[1]);
-  const bool first = is_first(number, waiter);
-  if (may_find_something(session, waiter, first)) {
-    send(number, waiter, waiter.args, handled_bytes);
-  } else if (!first) {
-    touch_keys(waiter);
+  for (const std::string& key : lines_.demand(number).keys) {
+    if (keys_[key].waiters++ == 0) subscribers_.await_key(key);
   }
+  if (is_move(waiter)) loop_.node.awaited_moves.add(args[1]);
+  try_newcomer(session, number, waiter, handled_bytes);
   // The client may have left, so it does not wait for what may never happen.
   if (session.input_ended) unblock(session.id, Unblock::kTimeout);
 }
 
-void BlockedWrites::wait_for_keys(uint64_t number, Waiter& waiter, Args args) {
-  std::vector<std::string_view> names = command::keys_of(*waiter.spec, args);
-  if (blocking(waiter).only_first_key) names.resize(1);
-  for (const std::string_view name : names) {
-    std::string key(name);
-    AwaitedKey& awaited = keys_[key];
-    if (awaited.queues.empty()) subscribers_.await_key(key);
-    const bool named_twice = !awaited.queues[waiter.queue].waiters.insert(number).second;
-    if (!named_twice) waiter.keys.push_back(std::move(key));
+// The other loops do not hear of a client that has its turn at once.
+void BlockedWrites::try_newcomer(const Session& session, uint64_t number, Waiter& waiter,
+                                 uint64_t handled_bytes) {
+  const Finding found = look_at_keys(number, waiter);
+  const bool must_run = found.unclear || blocking(waiter).needs_keys;
+  if (found.turn && !must_run) {
+    const std::string& key = lines_.demand(number).keys[found.key];
+    if (lines_.is_next(number)) {
+      lines_.begin_try(*found.turn, key);
+      return send(number, waiter, waiter.args, handled_bytes);
+    }
+    if (!try_key(key, *found.turn, Basis::kStored)) exchange_.announce(number);
+    return;
+  }
+  if (!found.turn) exchange_.announce(number);
+  // This node may lack something that was acknowledged before.
+  if (must_run ||
+      (lines_.is_alone(number) && !may_read(session, loop_.node.state, loop_.node.clock))) {
+    lines_.begin_probe(number);
+    send(number, waiter, waiter.args, handled_bytes);
   }
 }
 
-// False: somebody who began earlier waits for the same.
-bool BlockedWrites::is_first(uint64_t number, const Waiter& waiter) const {
-  return std::ranges::all_of(waiter.keys, [&](const std::string& key) {
-    return *keys_.at(key).queues.at(waiter.queue).waiters.begin() == number;
-  });
-}
-
-// Whether to try the write at once. Also true for a key of another type, because the client must be
-// told, and if this node may lack something that was acknowledged before.
-bool BlockedWrites::may_find_something(const Session& session, const Waiter& waiter, bool first) {
-  if (blocking(waiter).needs_keys) return true;
-  if (first && !may_read(session, loop_.node.state, loop_.node.clock)) return true;
-  bool found = false;
+BlockedWrites::Finding BlockedWrites::look_at_keys(uint64_t number, const Waiter& waiter) {
+  const std::vector<std::string>& names = lines_.demand(number).keys;
+  Finding found;
   const bool whole = reader_.look([&](const command::DataView& view) {
     Keyspace keys(view, reader_.now(loop_.now()), 0);
-    found = std::ranges::any_of(waiter.keys, [&](const std::string& key) {
-      return keys.find_header(key, Keyspace::Miss::kQuiet) &&
-             (first || blocking(waiter).serves(keys, waiter.args, key) == 0);
-    });
+    found = {};
+    for (size_t i = 0; i < names.size() && !found.turn && !found.unclear; ++i) {
+      const uint64_t stored = blocking(waiter).serves(keys, waiter.args, names[i]);
+      found = {lines_.turn_of_last(number, i, supply_of(names[i], waiter, stored)), i,
+               stored == 0 && keys.find_header(names[i], Keyspace::Miss::kQuiet)};
+    }
   });
-  return found || !whole;
+  found.unclear |= !whole;
+  return found;
+}
+
+void BlockedWrites::note_write(const command::CommandSpec& spec, Args args, bool conditional) {
+  const replica::NodeState& state = loop_.node.state;
+  if (!may_feed_waiters(spec, args) || state.leader_id.load() == 0) return;
+  const uint64_t elements = conditional ? 0 : elements_pushed(spec, args);
+  if (elements > 0) {
+    pushes_.add(args[1], spec.group, elements, writes_.next().batch, state.visible_index.load());
+  }
+  if (keys_.empty()) return;
+  for (const std::string_view key : command::keys_of(spec, args)) {
+    if (keys_.contains(key)) fed_.push_back({std::string(key), elements > 0});
+  }
+}
+
+// A write that may add nothing is followed only by the first of a line. If the second followed the
+// next such write, it could get the first element.
+void BlockedWrites::serve_fed() {
+  // First, or guesses could keep a waiter from the elements that its other keys have.
+  serve_touched();
+  for (const auto& [key, counted] : fed_) {
+    for (const uint64_t first : lines_.first_idle(key)) {
+      const Waiter& waiter = waiters_.at(first);
+      if (counted) {
+        serve(key, first, supply_of(key, waiter, 0));
+      } else if (!stopped_ && !lines_.turns(key, lines_.demand(first).queue, {0, 1}).empty()) {
+        try_key(key, {first, 0}, Basis::kGuess);
+      }
+      // Together with the stored elements, there may be enough.
+      if (!waiter.in_flight) short_.insert(key);
+    }
+  }
+  fed_.clear();
 }
 
 void BlockedWrites::send(uint64_t number, Waiter& waiter, Args args, uint64_t handled_bytes) {
   waiter.in_flight = true;
+  ++tries_;
   if (is_move(waiter)) {
     waiter.feeds_move = loop_.node.awaited_moves.may_have(args[2]);
     chains_.move_sent();
@@ -210,19 +267,16 @@ void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
   CHECK(found != waiters_.end() && found->second.in_flight, "nobody waits for write {}", number);
   Waiter& waiter = found->second;
   waiter.in_flight = false;
+  --tries_;
+  if (!reply.failed) stalled_ticks_ = 0;
   if (is_move(waiter)) {
     // After an error, the element is still there for the next in line.
     if (waiter.feeds_move || reply.bytes.starts_with('-')) loop_.node.awaited_moves.note_link();
     chains_.move_tried();
   }
-  if (!waiter.tried_key.empty()) {
-    if (takes_away(waiter)) --keys_.at(waiter.tried_key).queues.at(waiter.queue).in_flight;
-    waiter.tried_key.clear();
-  }
-  // There may be more for others, or something has arrived since.
-  touch_keys(waiter);
   if (waiter.gone) return remove(found);
-  if (reply.failed || !found_nothing(reply.bytes)) {
+  const bool in_vain = found_nothing(reply.bytes) || (waiter.early && failed_without_effect(reply));
+  if (!in_vain) {
     if (reply.bytes.starts_with('-')) loop_.stats.note_error(reply.bytes);
     // It no longer waits for anything but this reply, which a node that stops must deliver.
     if (Session* session = loop_.sessions.find(waiter.session)) session->blocked = false;
@@ -230,17 +284,15 @@ void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
     remove(found);
     return deferred.complete(std::string(reply.bytes));
   }
-  if (waiter.ended) answer(found, *waiter.ended);
+  if (waiter.ended) return answer(found, *waiter.ended);
+  lines_.end_try(number);
+  exchange_.announce(number);
 }
 
 void BlockedWrites::touch(const std::string& key) {
   const auto found = keys_.find(key);
   if (found == keys_.end() || std::exchange(found->second.touched, true)) return;
   touched_.push_back(key);
-}
-
-void BlockedWrites::touch_keys(const Waiter& waiter) {
-  for (const std::string& key : waiter.keys) touch(key);
 }
 
 void BlockedWrites::passed(const command::HistoryEvent& event) {
@@ -256,29 +308,55 @@ void BlockedWrites::resume() {
 }
 
 void BlockedWrites::finish_turn() {
-  if (stopped_) return;
-  for (const std::string& key : std::exchange(touched_, {})) {
-    const auto found = keys_.find(key);
-    if (found == keys_.end()) continue;
-    found->second.touched = false;
-    for (auto& [name, queue] : found->second.queues) serve(key, queue);
+  // Set before the index is read, so that no move of the index is missed.
+  const bool awaits = exchange_.is_behind() && !waiters_.empty();
+  if (awaits != awaits_applied_.load()) awaits_applied_.store(awaits);
+  const uint64_t applied = loop_.node.state.applied_index.load();
+  exchange_.catch_up(applied);
+  pushes_.answered(writes_.answered().batch);
+  for (const std::string& key : std::exchange(short_, {})) touch(key);
+  serve_touched();
+  const bool able = !stopped_ && stalled_ticks_ < WaiterExchange::kPatienceTicks;
+  for (std::string& note : exchange_.take_notes(applied, able)) {
+    broadcast_loop_note(loop_.node, loop_.number, LoopTopic::kWaiters, std::move(note));
   }
+  // After the notes, so that the next round of a chain knows who has left.
   chains_.finish_turn();
 }
 
-void BlockedWrites::serve(const std::string& key, Queue& queue) {
-  const uint64_t count = served_by(key, waiters_.at(*queue.waiters.begin()));
-  uint64_t available = count - std::min(count, queue.in_flight);
-  for (auto number = queue.waiters.begin(); available > 0 && number != queue.waiters.end();
-       ++number) {
-    Waiter& waiter = waiters_.at(*number);
-    if (waiter.in_flight) continue;
-    if (!try_key(key, *number, waiter)) return crowded_.push_back(key);
-    if (takes_away(waiter)) {
-      --available;
-      ++queue.in_flight;
-    }
+void BlockedWrites::look_after() {
+  stalled_ticks_ = tries_ > 0 || !crowded_.empty() ? stalled_ticks_ + 1 : 0;
+  if (waiters_.empty() && in_use_ticks_ > 0) --in_use_ticks_;
+  exchange_.tick(loop_.node.state.applied_index.load());
+  chains_.look_after();
+}
+
+void BlockedWrites::serve_touched() {
+  for (const std::string& key : std::exchange(touched_, {})) serve_if_touched(key);
+}
+
+void BlockedWrites::serve_if_touched(const std::string& key) {
+  const auto found = keys_.find(key);
+  if (found == keys_.end() || !std::exchange(found->second.touched, false)) return;
+  for (const uint64_t first : lines_.first_idle(key)) {
+    const Waiter& waiter = waiters_.at(first);
+    serve(key, first, supply_of(key, waiter, served_by(key, waiter)));
   }
+}
+
+// Serves the line in which the waiter `first` stands.
+void BlockedWrites::serve(const std::string& key, uint64_t first, WaitingLines::Supply supply) {
+  if (stopped_ || supply.expected == 0) return;
+  for (const Turn turn : lines_.turns(key, lines_.demand(first).queue, supply)) {
+    if (!try_key(key, turn, supply.stored > 0 ? Basis::kStored : Basis::kPush)) return;
+  }
+}
+
+WaitingLines::Supply BlockedWrites::supply_of(const std::string& key, const Waiter& waiter,
+                                              uint64_t stored) {
+  pushes_.answered(writes_.answered().batch);
+  const uint64_t visible = loop_.node.state.visible_index.load();
+  return {stored, pushes_.expected(key, waiter.spec->group, stored, visible)};
 }
 
 uint64_t BlockedWrites::served_by(const std::string& key, const Waiter& waiter) {
@@ -291,13 +369,18 @@ uint64_t BlockedWrites::served_by(const std::string& key, const Waiter& waiter) 
 }
 
 // False: there is no room for it now.
-bool BlockedWrites::try_key(const std::string& key, uint64_t number, Waiter& waiter) {
+bool BlockedWrites::try_key(const std::string& key, Turn turn, Basis basis) {
+  Waiter& waiter = waiters_.at(turn.number);
   const std::vector<std::string> words = blocking(waiter).with_key(waiter.args, key);
   const std::vector<std::string_view> args = views_of(words);
   const uint64_t handled = write_load(*waiter.spec, args, reader_, loop_.now()).bytes();
-  if (writes_.congested() || !writes_.has_room_for(handled)) return false;
-  waiter.tried_key = key;
-  send(number, waiter, args, handled);
+  if (writes_.congested() || !writes_.has_room_for(handled)) {
+    crowded_.push_back(key);
+    return false;
+  }
+  waiter.early = basis != Basis::kStored;
+  basis == Basis::kGuess ? lines_.begin_probe(turn.number) : lines_.begin_try(turn, key);
+  send(turn.number, waiter, args, handled);
   return true;
 }
 
@@ -333,15 +416,14 @@ void BlockedWrites::answer(Waiters::iterator waiter, Unblock how) {
 void BlockedWrites::remove(Waiters::iterator waiter) {
   const uint64_t number = waiter->first;
   if (is_move(waiter->second)) loop_.node.awaited_moves.remove(waiter->second.args[1]);
-  for (const std::string& key : waiter->second.keys) {
+  for (const std::string& key : lines_.demand(number).keys) {
     const auto awaited = keys_.find(key);
-    const auto queue = awaited->second.queues.find(waiter->second.queue);
-    queue->second.waiters.erase(number);
-    if (queue->second.waiters.empty()) awaited->second.queues.erase(queue);
-    if (!awaited->second.queues.empty()) continue;
+    if (--awaited->second.waiters > 0) continue;
     keys_.erase(awaited);
     subscribers_.release_key(key);
   }
+  exchange_.retract(number);
+  lines_.remove({number, lines_.loop()});
   if (waiter->second.deadline) deadlines_.erase({*waiter->second.deadline, number});
   if (!waiter->second.gone) by_session_.erase(waiter->second.session.session_id);
   if (polling_.erase(number) > 0 && polling_.empty()) poll_timer_.cancel();
@@ -360,7 +442,9 @@ void BlockedWrites::time_passed() {
 }
 
 void BlockedWrites::poll() {
-  for (const uint64_t number : polling_) touch_keys(waiters_.at(number));
+  for (const uint64_t number : polling_) {
+    for (const std::string& key : lines_.demand(number).keys) touch(key);
+  }
 }
 
 void BlockedWrites::set_timer() {
