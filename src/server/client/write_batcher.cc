@@ -12,17 +12,16 @@ namespace kvorum::server {
 
 namespace {
 
-// A batch that keeps growing is sent after this many turns.
-constexpr int kKeptTurnsMax = 8;
 // With the values that it handles, a batch of this size takes a few milliseconds at most.
 constexpr uint64_t kBriefBytesMax = 256 << 10;
 
 // How many times the usual size a batch with this write may have. A chain ends with its batch, and
 // its connection then waits. In a deep pipeline, earlier batches keep the disk busy meanwhile.
-size_t size_factor_of(const WriteTarget& target) {
+size_t size_factor_of(const WriteTarget& target, bool gathers) {
   constexpr size_t kOfChain = 8;
   constexpr size_t kOfPipelineMax = 4;
   if (target.chained) return kOfChain;
+  if (gathers) return kOfPipelineMax;
   return std::clamp<size_t>(target.depth / replica::kEntryWritesMax, 1, kOfPipelineMax);
 }
 
@@ -132,24 +131,24 @@ void WriteBatcher::note(const WriteTarget& target, resp::Protocol protocol,
   protocols_.push_back(protocol);
   any_resp3_ |= protocol == resp::Protocol::kResp3;
   handled_building_ += handled_bytes;
-  size_factor_ = std::max(size_factor_, size_factor_of(target));
+  size_factor_ = std::max(size_factor_, size_factor_of(target, timing_.gathers()));
   const bool full = building_.bytes() >= size_factor_ * entry_bytes_max_ ||
                     targets_.size() >= size_factor_ * replica::kEntryWritesMax;
   if (full || handled_building_ >= kHandledBytesMax) flush();
 }
 
 bool WriteBatcher::finish_turn() {
-  const size_t writes = targets_.size();
-  const bool grew = writes > std::exchange(kept_writes_, writes);
-  if (grew && ++kept_turns_ < kKeptTurnsMax) return false;
-  kept_writes_ = 0;
-  kept_turns_ = 0;
-  flush();
-  return true;
+  using enum BatchTiming::Next;
+  const BatchTiming::Next next =
+      targets_.empty() ? kSend
+                       : timing_.decide(targets_.size(), !sent_.empty(), SystemClock().monotonic());
+  if (next == kSend) flush();
+  return next != kLookAgain;
 }
 
 void WriteBatcher::flush() {
   if (building_.empty() && riders_ == nullptr) return;
+  timing_.sent();
   replica::BatchOrigin origin{
       loop_, first_sent_ + sent_.size(), {}, std::exchange(command_protocols_, {})};
   origin.script_arguments = std::exchange(script_arguments_, false);
@@ -215,6 +214,7 @@ void WriteBatcher::complete(replica::BatchOutcome outcome, const Deliver& delive
     riding_in_flight_ -= done->riding_bytes;
     last_failed_ = !done->outcome.error.empty();
     deliver_all(done, deliver);
+    timing_.answered(done->targets.size(), SystemClock().monotonic());
   }
 }
 

@@ -16,6 +16,7 @@
 #include "command/executable.h"
 #include "raft/limits.h"
 #include "replica/stage_messages.h"
+#include "server/client/batch_timing.h"
 #include "server/session/session.h"
 #include "server/session/tracking_state.h"
 
@@ -89,9 +90,9 @@ class WriteBatcher {
   command::Riders& add_rider(const WriteTarget& target, command::Rider rider);
   // The weight of all riders in flight.
   uint64_t riding_bytes() const { return riding_in_flight_ + riding_building_; }
-  // Call this at the end of every turn. Sends the batch, unless it is still growing: requests come
-  // in bursts, because replies leave in bursts, so the next look at the sockets may find more
-  // writes to share the log entry and its sync. Returns false if the caller has to look again.
+  BatchTiming& timing() { return timing_; }
+  // Call this at the end of every turn. Sends the batch if it is time (BatchTiming). Returns false
+  // if the caller has to look at its sockets again without waiting.
   [[nodiscard]] bool finish_turn();
   // Sends the batch immediately.
   void flush();
@@ -158,9 +159,7 @@ class WriteBatcher {
   std::shared_ptr<command::Riders> riders_;  // null if there are none
   std::vector<WriteTarget> rider_targets_;
   uint64_t riding_building_ = 0;
-  // The size of the batch when finish_turn() last kept it, and for how many turns it has done so.
-  size_t kept_writes_ = 0;
-  int kept_turns_ = 0;
+  BatchTiming timing_;
 
   std::deque<SentBatch> sent_;
   uint64_t first_sent_ = 1;  // the number of sent_.front()

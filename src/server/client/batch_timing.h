@@ -1,0 +1,68 @@
+// BatchTiming: decides when a client loop sends its batch. Requests come in bursts, because replies
+// leave in bursts, so the next look at the sockets may find more writes to share a sync.
+//
+// On a slow disk, clients that wait for their replies fall into two groups that take turns, and
+// each write waits for two syncs. So a loop that has the disk to itself gathers: it keeps the batch
+// until the previous one is answered, and briefly waits for those clients to write again.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+#include "base/clock.h"
+
+namespace kvorum::server {
+
+class BatchTiming {
+ public:
+  enum class Next : uint8_t { kSend, kLookAgain, kAwaitOutcome };
+
+  // Call this regularly, with the totals of the log. `sole`: all entries come from this loop.
+  void note_syncs(uint64_t count, Monotonic time, bool sole) {
+    const auto recent = static_cast<int64_t>(count - std::exchange(syncs_, count));
+    const Monotonic took = time - std::exchange(time_of_syncs_, time);
+    if (recent > 0) sync_ = std::min<Monotonic>(took / recent, kSyncMax);
+    if (!sole) sync_ = Monotonic(0);
+  }
+  bool gathers() const { return sync_ >= kSlowSync; }
+
+  // A batch with so many writes was answered.
+  void answered(size_t writes, Monotonic now) {
+    expected_ = std::max(expected_, writes_) + writes;
+    answered_at_ = grew_at_ = now;
+  }
+  // For the end of a turn in which the batch has `writes`, at least one.
+  Next decide(size_t writes, bool others_in_flight, Monotonic now) {
+    if (writes_ == 0) began_at_ = now;
+    const bool grew = writes > std::exchange(writes_, writes);
+    if (grew) grew_at_ = now;
+    if (gathers() && now - began_at_ < 4 * sync_) {
+      if (others_in_flight) return Next::kAwaitOutcome;
+      if (writes < expected_ && now - grew_at_ < sync_ / 8 && now - answered_at_ < sync_) {
+        return Next::kLookAgain;
+      }
+    }
+    return grew && ++turns_ < kGrowingTurnsMax ? Next::kLookAgain : Next::kSend;
+  }
+  void sent() { writes_ = expected_ = turns_ = 0; }
+
+ private:
+  static constexpr size_t kGrowingTurnsMax = 8;
+  static constexpr std::chrono::microseconds kSlowSync{800};
+  static constexpr std::chrono::milliseconds kSyncMax{4};  // limits the waits
+
+  uint64_t syncs_ = 0;
+  Monotonic time_of_syncs_{0};
+  Monotonic sync_{0};  // the recent average
+  size_t writes_ = 0;  // at the last decision
+  size_t expected_ = 0;
+  size_t turns_ = 0;
+  Monotonic began_at_{0};
+  Monotonic grew_at_{0};
+  Monotonic answered_at_{0};
+};
+
+}  // namespace kvorum::server
