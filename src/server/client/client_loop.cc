@@ -90,6 +90,7 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
       migrations_(context_, reader_, writes_),
       replica_waits_(context_.events, node.state),
       wind_down_(context_, blocked_writes_),
+      left_messages_(context_, cluster_->publisher(), subscribers_),
       dispatch_(std::make_unique<Dispatch>(*this, context_, pacing_)),
       housekeeping_(context_.events, [this] { housekeeping(); }),
       queued_events_max_(config().watch.event_queue_size),
@@ -167,7 +168,8 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
       return handle(deferred);
     }
     Session* session = sessions().find(target.slot, target.session_id);
-    if (session != nullptr) dispatch_->outcome(*session, target, reply);
+    if (session == nullptr) return left_messages_.outcome(target, reply);
+    dispatch_->outcome(*session, target, reply);
   });
   if (writes_.congested()) return;
   waits_.resume_writes();
@@ -314,6 +316,7 @@ void ClientLoop::on_closed(Session& session) {
   tracking_.stop(session);
   subscribers_.unsubscribe_all(session);
   monitors_.set(session, false);
+  left_messages_.adopt(session);
   memory_.count_queued(session, 0);
   if (!session.port->in_process) node().loops.clients().fetch_sub(1);
   sessions().remove(session);
@@ -340,6 +343,9 @@ void ClientLoop::finish_turn() {
 
 void ClientLoop::housekeeping() {
   measure_rate();
+  const replica::NodeState& state = node().state;
+  writes_.timing().note_syncs(state.wal_syncs.load(), Monotonic(state.sync_times.sum_ns()),
+                              state.alone.load() && node().loops.size() == 1);
   users_.look_after();
   cluster_->look_after();
   pending_reads_.look_after(context_.patient_now(),

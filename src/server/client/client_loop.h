@@ -24,6 +24,7 @@
 #include "server/client/delivery/subscribers.h"
 #include "server/client/long_reads.h"
 #include "server/client/memory_share.h"
+#include "server/client/messages/left_messages.h"
 #include "server/client/migrations.h"
 #include "server/client/monitors.h"
 #include "server/client/read_rules.h"
@@ -194,6 +195,7 @@ class ClientLoop final : public Stage {
   Migrations migrations_;
   ReplicaWaits replica_waits_;
   WindDown wind_down_;
+  LeftMessages left_messages_;
   std::unique_ptr<Dispatch> dispatch_;
   net::Timer housekeeping_;
   std::thread thread_;

@@ -189,20 +189,14 @@ void unsubscribe(ClientContext& client, Args args) {
 
 template <bool kShard>
 void publish(ClientContext& client, Args args) {
-  if (is_watch_channel(args[1])) {
-    return client.reply().error(
-        "ERR channels that begin with __watch__: or __watch__@ carry changes of keys alone");
-  }
-  // Patterns are compared with the whole name.
-  if (args[1].size() > client.loop().config().storage.max_key_bytes) {
-    return client.reply().error("ERR the channel's name is too long (storage.max_key_bytes)");
-  }
+  const std::string_view refused = channel_refusal(args[1], client.loop().config());
+  if (!refused.empty()) return client.reply().error(refused);
   size_t elsewhere = 0;
   if (client.node().state.has_peers.load(std::memory_order_relaxed)) {
     // First, so that whoever is counted had subscribed before the message arrives.
     elsewhere = client.loop().cluster().receivers_elsewhere(args[1], kShard);
   }
-  client.loop().cluster().publisher().publish(client, client.loop().subscribers(),
+  client.loop().cluster().publisher().publish(&client, client.loop().subscribers(),
                                               {args[1], args[2], kShard}, elsewhere);
 }
 

@@ -19,19 +19,22 @@ namespace kvorum::server {
 class Subscribers;
 struct Publication;
 
+// Why nothing can be published on a channel; empty if it can.
+std::string_view channel_refusal(std::string_view channel, const Config& config);
+
 class Publisher {
  public:
   explicit Publisher(const LoopContext& loop) : loop_(loop) {}
 
-  // `elsewhere` is the number of receivers on other nodes.
-  void publish(ClientContext& client, Subscribers& subscribers, const ChannelMessage& message,
+  // `elsewhere` is the number of receivers on other nodes. `client` is null if it has left.
+  void publish(ClientContext* client, Subscribers& subscribers, const ChannelMessage& message,
                uint64_t elsewhere);
   // Call this at the end of every turn.
   void send();
 
  private:
   struct Waiting {
-    std::optional<Deferred> deferred;  // nothing: it has its reply
+    std::optional<Deferred> deferred;  // nothing: the client has left
     uint64_t elsewhere = 0;
   };
   struct Sent {
