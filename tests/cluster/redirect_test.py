@@ -6,8 +6,8 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import STEADY, WAIT_SECONDS, Cluster
+import harness  # noqa: E402
+from nodes import STEADY, WAIT_SECONDS, Cluster  # noqa: E402
 
 
 class Redirect(unittest.TestCase):

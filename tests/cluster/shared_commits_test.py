@@ -178,8 +178,8 @@ class Pipelines(unittest.TestCase):
     def test_a_pop_that_blocks_holds_up_what_follows(self):
         for node in self.nodes.values():
             client = self.enterContext(node.client())
-            pop = ("BLPOP", "q", 0)
-            send(client, [("RPUSH", "q", "a"), pop, ("INCR", "n"), pop, ("INCR", "n"), ("GET", "n")])
+            pop, count = ("BLPOP", "q", 0), ("INCR", "n")
+            send(client, [("RPUSH", "q", "a"), pop, count, pop, count, ("GET", "n")])
             self.assertEqual([client.reply() for _ in range(3)], [1, [b"q", b"a"], 1])
             harness.wait_until(lambda node=node: info(node, "blocked_clients") == 1, "the pop")
             self.assertEqual(node.call("INCRBY", "n", 10), 11)
@@ -197,6 +197,15 @@ class Pipelines(unittest.TestCase):
             for number in range(1, 91):
                 self.assertEqual(int(listener.message()[2]), number)
                 self.assertGreaterEqual(int(reader.call("GET", "n")), number)
+
+    def test_transactions_of_messages_do_not_wait_for_each_other(self):
+        node = self.nodes["follower"]
+        listener, client = (self.enterContext(node.client()) for _ in range(2))
+        listener.call("SUBSCRIBE", "batched")
+        client.call("READONLY")
+        send(client, [MULTI, ("PUBLISH", "batched", "x"), EXEC] * 20)
+        client.close()
+        self.assertEqual([listener.message()[2] for _ in range(20)], [b"x"] * 20)
 
     def test_large_reads_between_writes_are_whole(self):
         text, items = b"x" * (6 << 20), [b"%d" % number for number in range(60_000)]

@@ -6,8 +6,8 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import STEADY, WAIT_SECONDS, Cluster
+import harness  # noqa: E402
+from nodes import STEADY, WAIT_SECONDS, Cluster  # noqa: E402
 
 # How a client waits, and what serves it. "{}" is the element.
 KINDS = (
@@ -50,6 +50,21 @@ class ThreeNodes(WaitingCase):
     @classmethod
     def setUpClass(cls):
         cls.start(3, loops=2)
+
+    def test_a_newcomer_behind_a_waiter_sees_acknowledged_writes(self):
+        self.block(self.followers[0], "BLPOP other 0")
+        writer, client = self.connect(self.leader), self.connect(self.followers[1])
+        writer.call("RPUSH", "low", *range(100))
+        for _ in range(100):
+            writer.call("RPUSH", "high", "job")
+            self.assertEqual(client.call("BLPOP", "high", "low", "other", 0), [b"high", b"job"])
+
+    def test_a_push_that_its_transaction_takes_back_costs_nobody_their_place(self):
+        clients = [self.block(self.leader, "BLPOP undone 0") for _ in range(6)]
+        undone = [("MULTI",), ("RPUSH", "undone", "gone"), ("LPOP", "undone"), ("EXEC",)]
+        for number, client in enumerate(clients):
+            self.connect(self.leader).pipeline([*undone, ("RPUSH", "undone", number)])
+            self.assertEqual(int(client.reply()[1]), number)
 
     def test_the_first_to_block_is_served_first(self):
         for wait, push in KINDS:

@@ -93,6 +93,7 @@ MUTEX_HOLDERS = {  # path: why it may
     "storage/store/frozen_files.h": "the engine calls it from its own threads",
     "storage/store/frozen_files.cc": "the engine calls it from its own threads",
     "src/base/mailbox.h": "all hand-over between threads goes through it",
+    "src/server/client/long_reads.": "a mailbox has one receiver, and these threads share a queue",
     "src/base/queued_sink.cc": "any thread logs, drops the oldest lines, and waits for its own",
     "src/base/overflow.cc": "the allocator calls it on every thread",
     "config/runtime_settings.h": "any thread may change a setting; readers copy one pointer",

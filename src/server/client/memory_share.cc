@@ -25,8 +25,7 @@ Holder::Kind kind_of(const Session& session) {
 // Whether the session's input reaches its parser now.
 bool parses_input(const Session& session) {
   return !session.deferred && !session.closing && !session.resting &&
-         !session.requests.is_closed() && !session.chain.is_open() &&
-         session.awaited_report == Session::Report::kNone;
+         !session.requests.is_closed() && !session.chain.is_open();
 }
 
 }  // namespace

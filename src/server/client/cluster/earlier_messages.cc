@@ -22,31 +22,38 @@ bool concerns_only_watches(const Session& session, command::Args names) {
          std::ranges::all_of(session.patterns, is_watch);
 }
 
-// Searches the bytes without parsing them, because a false match only ends a wait early.
-bool may_subscribe(std::string_view input) {
-  constexpr size_t kSearchedBytesMax = 64 << 10;
-  constexpr std::string_view kWord = "subscribe";
-  if (input.size() > kSearchedBytesMax) return true;
-  for (size_t at = 0; at + kWord.size() <= input.size(); ++at) {
-    if (!same_word(input.substr(at, kWord.size()), kWord)) continue;
-    if (at < 2 || !same_word(input.substr(at - 2, 2), "un")) return true;
+bool changes_subscriptions(const command::CommandSpec& spec) {
+  return has_flag(spec, command::kFlagPubSub) && has_flag(spec, command::kFlagWhileSubscribed);
+}
+
+// Of those commands, only these need no argument.
+bool unsubscribes(const command::CommandSpec& spec) {
+  return changes_subscriptions(spec) && spec.arity == -1;
+}
+
+bool may_subscribe(const command::CommandTable& table, std::string_view input) {
+  constexpr size_t kInputBytesMax = 64 << 10;
+  if (input.size() > kInputBytesMax) return true;
+  resp::RequestParser parser;
+  for (std::vector<std::string_view> args;;) {
+    const resp::ParseResult parsed = parser.next(input, args);
+    if (parsed.status != resp::ParseStatus::kRequest) return false;
+    const command::CommandSpec* spec = table.find(args);
+    if (spec != nullptr && changes_subscriptions(*spec) && !unsubscribes(*spec)) return true;
+    input.remove_prefix(parsed.consumed);
   }
-  return false;
 }
 
 }  // namespace
 
 bool waits_for_earlier_messages(ClientLoop& loop, Session& session,
                                 const command::CommandSpec& spec, command::Args args) {
-  // Of these commands, only those that unsubscribe need no argument.
-  const bool unsubscribes = has_flag(spec, command::kFlagPubSub) &&
-                            has_flag(spec, command::kFlagWhileSubscribed) && spec.arity == -1;
-  if (!unsubscribes || session.input.command_end <= session.messages_arrived_to ||
+  if (!unsubscribes(spec) || session.input.command_end <= session.messages_arrived_to ||
       !loop.node().state.has_peers.load() || !session.port->serves_data() ||
       concerns_only_watches(session, args.subspan(1))) {
     return false;
   }
-  if (may_subscribe(session.input.following)) {
+  if (may_subscribe(loop.node().table, session.input.following)) {
     session.messages_arrived_to = session.input.received;
     return false;
   }

@@ -299,7 +299,8 @@ Verdict Dispatcher::route_shown(Session& session, const Call& call) {
 Verdict Dispatcher::run_transaction(Session& session, const Call& call) {
   if (!to_.transactions.is_sent_at_once(session)) {
     if (to_.transactions.ride(session, call)) return Verdict::kDone;
-    if (!session.requests.empty()) return Verdict::kWait;
+    const bool follows_messages = session.requests.in_batch() == 0 && only_publishes(session);
+    if (!session.requests.empty() && !follows_messages) return Verdict::kWait;
     if (!may_read(session, node_.state, node_.clock)) return holds_.until_read_point(session, call);
   }
   if (!to_.transactions.has_room(session)) {

@@ -20,6 +20,7 @@ class LocalCommands {
     return {session, loop_, node_, reply};
   }
 
+  // See waits_for_earlier_messages().
   bool awaits_messages(Session& session, const Call& call);
   // Runs the session's current command.
   void run(Session& session, const Call& call);

@@ -106,12 +106,12 @@ void QueuedReplies::promised(Session& session, uint64_t deferral, std::string re
   }
 }
 
-void QueuedReplies::read_done(Session& session) {
-  OpenRequest& request = session.requests.front();
+void QueuedReplies::read_done(Session& session, uint64_t number) {
+  OpenRequest& request = session.requests.at(number);
   session.requests.set_answered(request);
   request.outcome = std::make_unique<OpenRequest::Outcome>();
   request.outcome->target.transaction = true;
-  run_due(session, session.requests.first() + 1);
+  run_due(session, number + 1);
   send_answered(session);
 }
 

@@ -29,8 +29,8 @@ class QueuedReplies {
   void outcome(Session& session, const WriteTarget& target, const WriteReply& reply);
   // For one that is kPromised. Does nothing if there is none with this number.
   void promised(Session& session, uint64_t deferral, std::string reply);
-  // For the only request, an EXEC that has read on the loop's view, and its parts.
-  void read_done(Session& session);
+  // For an EXEC that has read on the loop's view. Only its parts follow it.
+  void read_done(Session& session, uint64_t number);
 
  private:
   void take(Session& session, const WriteTarget& target, const WriteReply& reply);

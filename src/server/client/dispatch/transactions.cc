@@ -39,6 +39,12 @@ std::vector<std::vector<std::string>> data_commands(std::vector<QueuedCommand>& 
   return chosen;
 }
 
+bool may_remove(const QueuedCommand& queued) {
+  return changes_data(queued) &&
+         (!has_flag(*queued.spec, command::kFlagDenyOom) ||
+          has_flag(*queued.spec, command::kFlagPops | command::kFlagScript));
+}
+
 // Tracking needs them to note which keys were read.
 bool needs_commands(const Session& session, const RunningTransaction& running) {
   return session.tracking != nullptr || !std::ranges::all_of(running.commands, on_data);
@@ -52,6 +58,11 @@ bool is_barrier(const std::vector<QueuedCommand>& commands) {
 }
 
 }  // namespace
+
+bool only_publishes(const Session& session) {
+  const std::vector<QueuedCommand>& commands = session.transaction.commands;
+  return !commands.empty() && std::ranges::none_of(commands, on_data) && !is_barrier(commands);
+}
 
 std::string abort_transaction(Session& session, std::string_view why) {
   session.end_transaction();
@@ -242,6 +253,9 @@ bool Transactions::is_sent_at_once(const Session& session) {
 void Transactions::send(Session& session, RunningTransaction running, uint64_t handled_bytes) {
   WriteTarget target = pipelining_.enqueue(session, {exec_, {}});
   target.brief = true;
+  // Whether what it pushes may not be there afterwards.
+  const bool uncertain = target.chained || !session.watched.empty() ||
+                         std::ranges::any_of(running.commands, may_remove);
   bool checks_late = false;
   uint64_t bytes = handled_bytes;
   std::vector<std::string_view> args;
@@ -250,7 +264,7 @@ void Transactions::send(Session& session, RunningTransaction running, uint64_t h
     args.assign(queued.args.begin(), queued.args.end());
     for (const std::string_view arg : args) bytes += arg.size();
     pipelining_.note_write(session, {queued.spec, args}, bytes);
-    blocked_.before_write(*queued.spec, args, target.chained || !session.watched.empty());
+    blocked_.before_write(*queued.spec, args, uncertain);
     checks_late |= checks_permissions_late(*queued.spec);
     target.pops |= is_pop(*queued.spec);
     target.brief &= command::is_brief(*queued.spec, args);
@@ -320,9 +334,10 @@ void Transactions::read(ClientContext& client, RunningTransaction running) {
   }
   // Its messages do not wait for each other.
   running.note_read_at(revision);
+  const uint64_t number = session.requests.end();
   session.enqueue(OpenRequest::State::kInBatch);
   keep(session, std::move(running));
-  queued_.read_done(session);
+  queued_.read_done(session, number);
 }
 
 }  // namespace kvorum::server

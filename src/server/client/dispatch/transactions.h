@@ -16,6 +16,8 @@ inline bool will_abort(const Session& session) {
   return session.transaction.broken || session.watch_refused;
 }
 
+// Whether the transaction has nothing but messages, PING and the like.
+bool only_publishes(const Session& session);
 // Ends the transaction. Returns the error with the reason, in Redis' words.
 std::string abort_transaction(Session& session, std::string_view why);
 

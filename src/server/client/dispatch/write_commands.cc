@@ -1,5 +1,7 @@
 #include "server/client/dispatch/write_commands.h"
 
+#include <algorithm>
+
 #include "command/brief.h"
 #include "command/executable.h"
 #include "server/client/disk_admission.h"
@@ -58,12 +60,24 @@ void WriteCommands::send(Session& session, const Call& call, uint64_t handled) {
   blocked_.after_write();
 }
 
+// Behind other waiters, a blocking write is only tried for a key that has something on this node.
+// So the node must have what was acknowledged. If no leader answers, the client simply waits.
+bool WriteCommands::needs_read_point(const Session& session, const Call& call) const {
+  const NodeServices& node = context_.node;
+  const auto is_awaited = [this](std::string_view key) { return blocked_.is_awaited(key); };
+  return node.state.leader_id.load() != 0 &&
+         session.input.command_end > session.read_point.refused_to &&
+         !may_read(session, node.state, node.clock) &&
+         std::ranges::any_of(command::keys_of(*call.spec, call.args), is_awaited);
+}
+
 Verdict WriteCommands::run_blocking(Session& session, const Call& call, uint64_t handled) {
   if (pipelining_.chains(session, call)) {
     send(session, call, handled);
     return Verdict::kDone;
   }
   if (!session.requests.empty()) return Verdict::kWait;
+  if (needs_read_point(session, call)) return holds_.until_read_point(session, call);
   answers_.lap();
   std::string& out = answers_.output(session);
   const size_t before = out.size();

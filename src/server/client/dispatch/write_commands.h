@@ -39,6 +39,7 @@ class WriteCommands {
  private:
   WriteLoad load_of(const Call& call);
   void send(Session& session, const Call& call, uint64_t handled);
+  bool needs_read_point(const Session& session, const Call& call) const;
   Verdict run_blocking(Session& session, const Call& call, uint64_t handled);
 
   LoopContext& context_;

@@ -16,7 +16,8 @@ constexpr uint64_t kLinkWindowBytes = 4 << 20;
 constexpr size_t kLinkPacketBytes = 256 << 10;
 constexpr uint64_t kLinkKeptBytesMax = 128 << 20;
 constexpr uint64_t kStalledLinkKeptBytesMax = 16 << 20;
-constexpr std::chrono::seconds kLinkKeptFor{10};
+constexpr std::chrono::seconds kLinkKeptFor{60};
+constexpr std::chrono::seconds kSilentLinkKeptFor{10};
 constexpr std::chrono::milliseconds kBusyLinkPeriod{50};
 constexpr std::chrono::milliseconds kIdleLinkPeriod{250};
 
@@ -46,10 +47,10 @@ bool MessageLink::may_send_item() const {
 }
 
 // A packet without items also shows the receiver that earlier ones were lost.
-bool MessageLink::has_packet(Monotonic now, bool beats) const {
+bool MessageLink::has_packet(Monotonic now) const {
   if (urgent_ || may_send_item()) return true;
   if (owes_answer_ || acknowledged_ < end_) return now - written_at_ >= kBusyLinkPeriod;
-  return beats && now - written_at_ >= kIdleLinkPeriod;
+  return now - written_at_ >= kIdleLinkPeriod;
 }
 
 void MessageLink::write(std::string& packet, Monotonic now) {
@@ -74,9 +75,12 @@ void MessageLink::drop_oldest() {
 
 // The oldest item does not count, so that a single message may have any size.
 void MessageLink::trim(Monotonic now) {
-  const uint64_t bytes_max = stalled(now) ? kStalledLinkKeptBytesMax : kLinkKeptBytesMax;
+  // A large item on a narrow link stalls it too.
+  const bool gone = stalled(now) && silent(now);
+  const std::chrono::seconds age_max = gone ? kSilentLinkKeptFor : kLinkKeptFor;
+  const uint64_t bytes_max = gone ? kStalledLinkKeptBytesMax : kLinkKeptBytesMax;
   while (kept_.size() > 1 && end_ - kept_[1].begin > bytes_max) drop_oldest();
-  while (!kept_.empty() && now - kept_.front().added_at > kLinkKeptFor) drop_oldest();
+  while (!kept_.empty() && now - kept_.front().added_at > age_max) drop_oldest();
 }
 
 std::optional<MessageLink::Arrival> MessageLink::read(std::string_view packet,

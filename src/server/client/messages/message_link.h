@@ -38,11 +38,15 @@ class MessageLink {
   uint64_t acknowledged() const { return acknowledged_; }
   // The member has acknowledged nothing for too long, so nobody should wait for it.
   bool stalled(Monotonic now) const;
+  // No packet has come for so long that the member may have given up waiting for an echo.
+  bool silent(Monotonic now) const {
+    return now - sampled_at_ >= Monotonic(kMessagePatience) * 3 / 4;
+  }
   bool congested() const;
 
   void acknowledge_now() { urgent_ = true; }
-  // With `beats`, an idle link also sends packets.
-  bool has_packet(Monotonic now, bool beats) const;
+  // An idle link also sends packets.
+  bool has_packet(Monotonic now) const;
   void write(std::string& packet, Monotonic now);
   // Drops items that are too old or too many.
   void trim(Monotonic now);

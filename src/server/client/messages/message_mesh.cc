@@ -34,6 +34,7 @@ enum class MeshItem : char {
 constexpr size_t kToldTopicBytesMax = 8 << 20;
 constexpr size_t kToldTopicOverhead = 64;
 constexpr size_t kMeshItemHeadBytes = 32;
+constexpr std::chrono::milliseconds kClockSlack{250};
 
 MessageLink::Item mesh_item(MeshItem kind, std::initializer_list<uint64_t> numbers,
                             std::string_view rest = {}) {
@@ -90,6 +91,7 @@ bool MessageMesh::reaches(raft::NodeId member) const {
 void MessageMesh::note_term(uint64_t term) {
   if (term <= term_) return;
   term_ = term;
+  leader_ = {};
   leader_heard_at_ = now();
   if (!is_replica_) settling_ = begin_flush(false);
   for (auto& [id, peer] : peers_) peer.needs_summary = true;
@@ -97,6 +99,12 @@ void MessageMesh::note_term(uint64_t term) {
 
 bool MessageMesh::has_leader() const {
   return !is_replica_ && now() - leader_heard_at_ < kMessagePatience;
+}
+
+// A link may fail in one direction only.
+bool MessageMesh::reaches_leader() const {
+  const auto leader = peers_.find(leader_);
+  return has_leader() && (leader == peers_.end() || !leader->second.link.stalled(now()));
 }
 
 MessageOrder::Role MessageMesh::role() const {
@@ -126,7 +134,7 @@ void MessageMesh::publish(std::string messages) {
     if (awaited && !peer.member.replica) spreading.ends.emplace_back(member, peer.link.end());
   }
   spreading_.push_back(std::move(spreading));
-  order_.hold({id, std::move(messages), now(), commit_index_, has_leader()}, now());
+  order_.hold({id, std::move(messages), now(), commit_index_, reaches_leader()}, now());
 }
 
 void MessageMesh::forward(std::string_view messages) {
@@ -170,11 +178,12 @@ BundleId MessageMesh::send_bundle(std::string_view messages, bool awaited) {
   const auto item_of = [&](std::string_view sent) {
     return mesh_item(
         MeshItem::kBundle,
-        {last_bundle_, mesh_number(now()), mesh_number(has_leader()), mesh_number(awaited)}, sent);
+        {last_bundle_, mesh_number(now()), mesh_number(reaches_leader()), mesh_number(awaited)},
+        sent);
   };
   const MessageLink::Item whole = item_of(messages);
   for (auto& [id, peer] : peers_) {
-    if (!peer.member.replica || !peer.topics || !peer.confirms) {
+    if (!peer.member.replica || !peer.topics || !peer.confirms || peer.link.silent(now())) {
       peer.link.add(whole, now());
     } else if (const std::string wanted = peer.topics->select(messages); !wanted.empty()) {
       peer.link.add(wanted.size() == messages.size() ? whole : item_of(wanted), now());
@@ -225,7 +234,7 @@ void MessageMesh::write_packets(Output& output) {
   const bool changed = std::exchange(told_confirms_, situation_.confirms) != situation_.confirms;
   for (auto& [id, peer] : peers_) {
     if (changed) peer.link.acknowledge_now();
-    while (peer.link.has_packet(now(), !is_replica_ || !peer.member.replica)) {
+    while (peer.link.has_packet(now())) {
       std::string packet;
       packet.reserve(kUsualPacketBytes);
       for (const uint64_t field : {run_, term_, mesh_number(leads()),
@@ -257,7 +266,10 @@ void MessageMesh::receive(raft::NodeId from, std::string_view packet, Monotonic 
   peer.confirms = confirms;
   commit_index_ = std::max(commit_index_, commit_index);
   note_term(term);
-  if (is_leader && term == term_) leader_heard_at_ = now();
+  if (is_leader && term == term_) {
+    leader_heard_at_ = now();
+    leader_ = from;
+  }
   if (arrival->is_new || arrival->missed) peer.topics.reset();
   if (arrival->missed) peer.link.add(mesh_item(MeshItem::kMissed, {}), now());
   for (const std::string_view item : arrival->items) read_item(peer, item);
@@ -296,9 +308,11 @@ void MessageMesh::read_bundle(Peer& peer, ByteReader& reader) {
   Bundle bundle;
   bundle.id = {peer.run, reader.varint()};
   // A bundle behind an echo is later than the probe, whatever the clocks do. Without echoes, as
-  // from a replica to a voter, only the arrival is certain.
+  // from a replica to a voter, the estimate gets some slack.
   const Monotonic estimate = std::max(peer.link.latest(reader.varint()), peer.probed_at);
-  bundle.published_by = peer.member.replica && !is_replica_ ? now() : estimate;
+  bundle.published_by = peer.member.replica && !is_replica_
+                            ? std::min<Monotonic>(now(), estimate + kClockSlack)
+                            : estimate;
   bundle.ordered = reader.varint() != 0;
   if (reader.varint() != 0 && !is_replica_) peer.link.acknowledge_now();
   bundle.follows = commit_index_;

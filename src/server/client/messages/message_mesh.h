@@ -94,6 +94,7 @@ class MessageMesh {
   Monotonic now() const { return situation_.now; }
   bool leads() const { return term_ != 0 && situation_.leads_term == term_; }
   bool has_leader() const;
+  bool reaches_leader() const;
   MessageOrder::Role role() const;
   bool responds(const Peer& peer) const { return peer.member.linked && !peer.link.stalled(now()); }
   bool congested() const;
@@ -123,7 +124,8 @@ class MessageMesh {
   uint64_t links_made_ = 0;
   MessageOrder order_;
 
-  uint64_t term_ = 0;  // the latest that is known to have had a leader
+  uint64_t term_ = 0;    // the latest that is known to have had a leader
+  raft::NodeId leader_;  // of that term, if it is another member and was heard
   Monotonic leader_heard_at_ = -kMessagePatience;
   std::optional<Flush> settling_;  // begins with each term
   uint64_t commit_index_ = 0;      // the highest that any member has told

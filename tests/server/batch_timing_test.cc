@@ -1,0 +1,54 @@
+#include "server/client/batch_timing.h"
+
+#include <gtest/gtest.h>
+
+namespace kvorum::server {
+namespace {
+
+using namespace std::chrono_literals;
+using BatchNext = BatchTiming::Next;
+
+// The second look at a batch that has not grown.
+BatchNext when_quiet(BatchTiming& timing, size_t writes, bool in_flight, Monotonic now) {
+  timing.decide(writes, in_flight, now);
+  return timing.decide(writes, in_flight, now);
+}
+
+TEST(BatchTiming, NeverWaitsOnAFastOrSharedDisk) {
+  for (const bool sole : {true, false}) {
+    BatchTiming timing;
+    timing.note_syncs(10, sole ? 2ms : 20ms, sole);
+    timing.answered(50, 1s);
+    EXPECT_EQ(when_quiet(timing, 1, true, 1s), BatchNext::kSend);
+  }
+}
+
+TEST(BatchTiming, DoesNotDelayALoneWriter) {
+  BatchTiming timing;
+  timing.note_syncs(1, 2ms, true);
+  timing.answered(1, 1s);
+  EXPECT_EQ(when_quiet(timing, 1, false, 1s), BatchNext::kSend);
+}
+
+TEST(BatchTiming, JoinsTwoGroupsOfWritersOnASlowDisk) {
+  BatchTiming timing;
+  timing.note_syncs(1, 2ms, true);
+  EXPECT_EQ(when_quiet(timing, 10, true, 1s), BatchNext::kAwaitOutcome);
+  timing.answered(10, 1001ms);
+  EXPECT_EQ(when_quiet(timing, 19, false, 1001ms), BatchNext::kLookAgain);
+  EXPECT_EQ(when_quiet(timing, 20, false, 1001ms), BatchNext::kSend);
+}
+
+TEST(BatchTiming, GivesUpOnWritersThatStayAwayAndOnADiskThatHangs) {
+  BatchTiming timing;
+  timing.note_syncs(1, 10s, true);
+  timing.answered(10, 1s);
+  EXPECT_EQ(when_quiet(timing, 5, false, 1s), BatchNext::kLookAgain);
+  EXPECT_EQ(timing.decide(5, false, 1001ms), BatchNext::kSend);
+  timing.sent();
+  EXPECT_EQ(when_quiet(timing, 5, true, 2s), BatchNext::kAwaitOutcome);
+  EXPECT_EQ(timing.decide(5, true, 2020ms), BatchNext::kSend);
+}
+
+}  // namespace
+}  // namespace kvorum::server
