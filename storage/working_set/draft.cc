@@ -63,7 +63,7 @@ void Draft::put(Table table, std::string_view key, std::string_view front, std::
   const TreeEntry entry = tree.locate(key);
   const Row* const old = entry.marker ? nullptr : entry.row;
   CHECK(old == nullptr || !is_new, "a new row of table {} exists already", static_cast<int>(table));
-  if (old != nullptr && old->changed_since(heap_.version() - 1) && walk_ == nullptr &&
+  if (old != nullptr && may_overwrite(*old) && walk_ == nullptr &&
       old->value_bytes == front.size() + back.size()) {
     char* const value = const_cast<Row*>(old)->text() + key.size();
     // `back` may be a part of the old value.

@@ -3,6 +3,7 @@
 // version. Used by whoever has the turn.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -132,6 +133,11 @@ class Draft {
   void add_range(TableDraft& table, std::string_view first, std::string_view last);
   void note_erasure(const RowChange& erasure);
   void count(const Row& change, bool added);
+  // No view or rollback needs the row's value, and both the next write-back and the next ChangeSet
+  // will find the row.
+  bool may_overwrite(const Row& row) const {
+    return row.changed_since(std::max({heap_.shared(), heap_.cut(), frozen_}));
+  }
   bool is_fresh(const Row& row) const {
     return row.is(Piece::kFresh) && row.changed_since(frozen_);
   }

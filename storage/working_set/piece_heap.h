@@ -38,6 +38,7 @@ class PieceHeap {
   // Until the commit, nobody needs the versions after `shared`. So the pieces that were born in
   // them are taken over instead of copied, and freed at once. There can be no rollback.
   void take_over_after(uint64_t shared) { shared_ = shared; }
+  uint64_t shared() const { return shared_; }
 
   // The last version that belongs to a ChangeSet.
   uint64_t cut() const { return cut_; }

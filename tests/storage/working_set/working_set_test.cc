@@ -186,6 +186,40 @@ TEST_F(WorkingSetTest, KeepsWhatAViewHasThroughABriefTransaction) {
   reader_->end();
 }
 
+TEST_F(WorkingSetTest, OverwritesARowInPlaceOnlyIfNobodyNeedsItsValue) {
+  open(64 * kMiB);
+  set_->pass_changes_to([](std::unique_ptr<ChangeSet>) {});
+  write([](Transaction& t) { t.put_element("row", "0"); });
+  const auto stays_in_place = [this](Transaction& transaction, std::string_view value) {
+    const auto address = [&] {
+      return reinterpret_cast<uintptr_t>(transaction.element("row")->data());
+    };
+    const uintptr_t before = address();
+    transaction.put_element("row", value);
+    const bool stayed = address() == before;
+    EXPECT_EQ(transaction.element("row"), value);
+    EXPECT_TRUE(transaction.commit());
+    return stayed;
+  };
+  EXPECT_TRUE(stays_in_place(writer_->begin_brief(), "1"));
+  EXPECT_FALSE(stays_in_place(writer_->begin(), "2"));
+  View& view = reader_->begin();
+  EXPECT_FALSE(stays_in_place(writer_->begin_brief(), "3"));
+  EXPECT_TRUE(stays_in_place(writer_->begin_brief(), "4"));
+  EXPECT_EQ(view.element("row"), "2");
+  reader_->end();
+  set_->cut_changes();
+  EXPECT_FALSE(stays_in_place(writer_->begin_brief(), "5"));
+  set_->pass_changes_to({});
+  EXPECT_FALSE(stays_in_place(writer_->begin_brief(), "6"));
+  write_back_and_tidy();
+  EXPECT_FALSE(stays_in_place(writer_->begin_brief(), "7"));
+  EXPECT_TRUE(stays_in_place(writer_->begin_brief(), "8"));
+  write_back_and_tidy();
+  open(64 * kMiB);
+  write([](Transaction& t) { EXPECT_EQ(t.element("row"), "8"); });
+}
+
 TEST_F(WorkingSetTest, SpillsATransactionThatExceedsTheBudget) {
   open(kMiB, kMiB / 8);
   constexpr int kRows = 20'000;
