@@ -13,6 +13,7 @@
 #include "storage/store/disk_room.h"
 #include "storage/store/postponed_changes.h"
 #include "storage/store/redo_files.h"
+#include "storage/store/row_fetcher.h"
 #include "storage/store/store_backup.h"
 #include "storage/store/store_copy.h"
 #include "storage/store/store_engine.h"
@@ -118,6 +119,7 @@ class WtStore final : public Store {
   StoreEngine engine_;
   DiskRoom room_{engine_, options_};
   StoreThread thread_;
+  RowFetcher fetcher_{[this] { return new_wt_reader(engine_); }};
   WorkingSet set_;
   RedoFiles redo_{set_};
   AppliedState written_;        // of the last write-back
@@ -145,6 +147,7 @@ WorkingSetOptions WtStore::working_set_options() {
           .spill_folder = folder_,
           .spill_after_bytes = std::max(bytes / 8, kUnspilledBytes),
           .new_backing_reader = [this] { return new_wt_reader(engine_); },
+          .fetch = [this](auto keys) { fetcher_.fetch(keys); },
           .wake = [this] { thread_.wake(); },
           .pause = [this](std::chrono::microseconds time) { thread_.await_write_back(time); }};
 }

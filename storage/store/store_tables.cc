@@ -14,9 +14,9 @@
 namespace kvorum::storage {
 namespace {
 
-// Sessions in addition to the readers': for the writer, checkpoints, backups, and the engine's
-// threads.
-constexpr uint32_t kOwnSessions = 32;
+// Sessions in addition to the readers': for the writer, checkpoints, backups, the RowFetcher, and
+// the engine's threads.
+constexpr uint32_t kOwnSessions = 40;
 
 // Pages in memory are small so that a key is mostly found by binary search. What was added to a
 // page since it was read is a list, which gets slower to search as it grows. Values up to 64 MiB

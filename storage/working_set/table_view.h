@@ -1,7 +1,7 @@
 // TableView: a View in terms of the five tables (store_format.h), for readers and transactions.
 // `Rows` derives from it and has:
 //   find(table, key), walk(table, step, bound, each, prefix)    as Draft has them
-//   root(table), random_stored_key()
+//   root(table), expect(table, keys), random_stored_key()
 #pragma once
 
 #include <optional>
@@ -93,10 +93,10 @@ class TableView : public Interface {
   }
 
   void expect_keys(std::span<const std::string_view> keys) final {
-    prefetch_entries(self().root(Table::kKeys), keys);
+    self().expect(Table::kKeys, keys);
   }
   void expect_elements(std::span<const std::string_view> keys) final {
-    prefetch_entries(self().root(Table::kElements), keys);
+    self().expect(Table::kElements, keys);
   }
 
   std::optional<std::string_view> element(std::string_view key) final {

@@ -53,6 +53,9 @@ class WorkingReader final : public Reader, public TableView<View, WorkingReader>
 
   const TreeRoot& root(Table table) const { return version_->table(table).rows; }
   std::optional<std::string_view> find(Table table, std::string_view key);
+  void expect(Table table, std::span<const std::string_view> keys) const {
+    prefetch_entries(root(table), keys);
+  }
   TreeEntry find_element(std::string_view key);
   template <class Each>
   void walk(Table table, Direction direction, std::string_view bound, const Each& each,

@@ -29,6 +29,8 @@ struct WorkingSetOptions {
   std::string spill_folder = {};
   uint64_t spill_after_bytes = 0;
   std::function<std::unique_ptr<BackingReader>()> new_backing_reader = {};
+  // Gets keys whose rows a transaction is about to load from the backing. May be empty.
+  std::function<void(std::span<const std::string_view> keys)> fetch = {};
   // Called when write_back() or tidy() should be called soon. It must not call them itself.
   std::function<void()> wake = {};
   // Called before a transaction if write-backs are behind. It waits for about so long, or until a

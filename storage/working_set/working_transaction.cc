@@ -1,6 +1,7 @@
 #include "storage/working_set/working_transaction.h"
 
 #include <array>
+#include <utility>
 
 #include "base/check.h"
 
@@ -38,6 +39,20 @@ void WorkingTransaction::rollback() {
   active_ = false;
   state_ = set_.versions_.newest().state;
   set_.roll_back();
+}
+
+void WorkingTransaction::expect(Table table, std::span<const std::string_view> keys) {
+  prefetch_entries(root(table), keys);
+  // Elements may be so large that memory has no room for several of their pages.
+  if (table != Table::kKeys || !set_.options_.fetch) return;
+  // While everything is found in memory, the keys are not searched a second time.
+  if (std::exchange(loads_seen_, draft_.loads()) == draft_.loads()) return;
+  std::array<std::string_view, kExpectedMax> missing;
+  size_t count = 0;
+  for (const std::string_view key : keys) {
+    if (count < missing.size() && !find_entry(root(table), key).known) missing[count++] = key;
+  }
+  if (count > 0) set_.options_.fetch(std::span(missing).first(count));
 }
 
 void WorkingTransaction::put(std::string_view key, const KeyHeader& header,

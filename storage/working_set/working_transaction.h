@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -58,6 +59,7 @@ class WorkingTransaction final : public Writer, public TableView<Transaction, Wo
     draft_.walk(table, direction, bound, each, prefix);
   }
   std::optional<std::string> random_stored_key() { return draft_.random_stored_key(); }
+  void expect(Table table, std::span<const std::string_view> keys);
 
   void put_record(std::string_view key, const KeyHeader* old, const KeyHeader& header,
                   std::string_view value);
@@ -70,6 +72,7 @@ class WorkingTransaction final : public Writer, public TableView<Transaction, Wo
   Draft& draft_;
   bool active_ = false;
   bool brief_ = false;
+  uint64_t loads_seen_ = 0;  // Draft::loads() at the last expect()
   AppliedState state_;
   std::string index_key_;
 };

@@ -87,6 +87,8 @@ MUTEX = re.compile(
 MUTEX_HOLDERS = {  # path: why it may
     "src/embedded/": "the threads of the host program have no mailbox, and wait for results",
     "storage/store/store.cc": "checkpoints, backups and exchanges of the engine: one at a time",
+    "storage/store/row_fetcher.h": "a transaction waits for lookups that run in parallel",
+    "storage/store/row_fetcher.cc": "a transaction waits for lookups that run in parallel",
     "storage/store/store_thread.h": "a transaction waits for a write-back",
     "storage/store/store_thread.cc": "a transaction waits for a write-back",
     "storage/working_set/": "transactions, write-backs and loads take turns; readers register",

@@ -220,6 +220,24 @@ TEST_F(WorkingSetTest, OverwritesARowInPlaceOnlyIfNobodyNeedsItsValue) {
   write([](Transaction& t) { EXPECT_EQ(t.element("row"), "8"); });
 }
 
+TEST_F(WorkingSetTest, FetchesTheExpectedKeysThatAreMissingOnceItHasMissed) {
+  open(64 * kMiB);
+  write([](Transaction& t) {
+    for (int i = 0; i < 1000; ++i) t.put(numbered(i), made_at(1, 0, 0), "v");
+  });
+  write_back_and_tidy();
+  open(64 * kMiB);
+  const std::vector<std::string> rows{numbered(300), numbered(0), numbered(600)};
+  const std::vector<std::string_view> expected(rows.begin(), rows.end());
+  write([&](Transaction& t) {
+    t.expect_keys(expected);
+    EXPECT_TRUE(fetched_.empty());
+    EXPECT_TRUE(t.get(rows[1]));
+    t.expect_keys(expected);
+  });
+  EXPECT_EQ(fetched_, (std::vector{rows[0], rows[2]}));
+}
+
 TEST_F(WorkingSetTest, SpillsATransactionThatExceedsTheBudget) {
   open(kMiB, kMiB / 8);
   constexpr int kRows = 20'000;
