@@ -188,8 +188,7 @@ constexpr command::CommandSpec kScriptCommandRows[] = {
 
 bool may_publish(Keyspace& keys, const command::CommandSpec& spec, Args args) {
   const auto mentions = [](std::string_view text) {
-    const auto lower = [](char letter) { return static_cast<char>(letter | 0x20); };
-    return !std::ranges::search(text, std::string_view("publish"), {}, lower).empty();
+    return lower_case(text).find("publish") != std::string::npos;
   };
   if (std::ranges::any_of(args, mentions)) return true;
   if (spec.syntax == kEvalSyntax) return false;

@@ -198,6 +198,18 @@ class Pipelines(unittest.TestCase):
                 self.assertEqual(int(listener.message()[2]), number)
                 self.assertGreaterEqual(int(reader.call("GET", "n")), number)
 
+    def test_a_message_does_not_overtake_a_subscription_on_another_thread(self):
+        node = self.nodes["follower"]
+        listener, publisher = (self.enterContext(node.client()) for _ in range(2))
+        self.assertEqual((publisher.call("CLIENT", "ID") - listener.call("CLIENT", "ID")) % 2, 1)
+        for channel in range(100):
+            listener.send("SUBSCRIBE", channel)
+            publisher.call("PUBLISH", channel, "first")
+            listener.message()
+            publisher.call("PUBLISH", channel, "second")
+            self.assertEqual(listener.message()[2], b"first")
+            listener.message()
+
     def test_transactions_of_messages_do_not_wait_for_each_other(self):
         node = self.nodes["follower"]
         listener, client = (self.enterContext(node.client()) for _ in range(2))

@@ -328,6 +328,7 @@ void ClientLoop::finish_turn() {
   users_.refresh();
   pacing_.finish_turn();
   memory_.check();
+  subscribers_.run_held();
   subscribers_.catch_up();
   streams_.finish_turn();
   tracking_.finish_turn();

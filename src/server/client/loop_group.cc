@@ -133,13 +133,16 @@ void LoopGroup::published_by(raft::NodeId from, peer::PublishedMessage message) 
   post_all([text = std::move(message.message)](ClientLoop& loop) { note_flushed(loop, text); });
 }
 
-void LoopGroup::post_to_subscribers(std::function<void(Subscribers&)> task) {
-  post_all([task = std::move(task)](ClientLoop& loop) { task(loop.subscribers()); });
+void LoopGroup::post_to_subscribers(std::function<void(Subscribers&)> task, bool after_input) {
+  post_all([task = std::move(task), after_input](ClientLoop& loop) {
+    loop.subscribers().run_in_order(task, after_input);
+  });
 }
 
 void LoopGroup::post_in_order(uint32_t loop, std::function<void()> task) {
   post_all([loop, task = std::move(task)](ClientLoop& each) {
-    if (each.number() == loop) task();
+    if (each.number() == loop)
+      each.subscribers().run_in_order([task](Subscribers&) { task(); }, false);
   });
 }
 

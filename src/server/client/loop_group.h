@@ -62,7 +62,7 @@ class LoopGroup final : public replica::ClientGateway, public MessageLoops {
   // order.
   void post_all(ClientLoop::Task task) { everywhere_.post(std::move(task)); }
 
-  void post_to_subscribers(std::function<void(Subscribers&)> task) override;
+  void post_to_subscribers(std::function<void(Subscribers&)> task, bool after_input) override;
   void post_in_order(uint32_t loop, std::function<void()> task) override;
   void post_to(uint32_t loop, std::function<void()> task) override;
 

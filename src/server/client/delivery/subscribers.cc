@@ -117,6 +117,18 @@ size_t Subscribers::publish(std::string_view channel, std::string_view message, 
   return receivers;
 }
 
+void Subscribers::run_in_order(const Delivery& delivery, bool after_input) {
+  if (held_.empty() && !after_input) return delivery(*this);
+  held_.emplace_back(delivery, loop_.now());
+}
+
+void Subscribers::run_held() {
+  for (; !held_.empty() && held_.front().second != loop_.now(); held_.pop_front()) {
+    held_.front().first(*this);
+  }
+  if (!held_.empty()) loop_.events.look_again();
+}
+
 void Subscribers::announce(std::string_view channel, std::string_view message) {
   announcements_.publish(channel, [&](Subscription& each) { send(each, channel, message); });
 }

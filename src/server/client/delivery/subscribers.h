@@ -8,8 +8,11 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "server/client/local_reader.h"
 #include "server/session/loop_context.h"
@@ -51,6 +54,13 @@ class Subscribers {
   void announce(std::string_view channel, std::string_view message);
   void send(const Subscription& subscription, std::string_view channel, std::string_view message);
 
+  // Runs a delivery behind the earlier ones. With `after_input`, the loop first looks at its
+  // sockets again: a SUBSCRIBE may be there that arrived before another loop read the PUBLISH.
+  using Delivery = std::function<void(Subscribers&)>;
+  void run_in_order(const Delivery& delivery, bool after_input);
+  // Call this at the end of every turn.
+  void run_held();
+
   void need_changes(ChangeReader reader, bool needs);
   // The changes of one key, until it is released.
   void await_key(std::string_view key);
@@ -70,7 +80,8 @@ class Subscribers {
   SubscriberReports& reports_;
   WatchFeed feed_;
   PubSub announcements_;
-  std::array<bool, 2> needs_changes_{};  // by ChangeReader
+  std::deque<std::pair<Delivery, Monotonic>> held_;  // with the turn in which each came
+  std::array<bool, 2> needs_changes_{};              // by ChangeReader
   size_t awaited_keys_ = 0;
   bool listens_to_all_ = false;  // to the changes of all keys, not only of watched ones
   bool needs_all_values_ = false;

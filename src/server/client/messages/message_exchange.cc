@@ -61,9 +61,11 @@ void MessageExchange::post_from_peer(raft::NodeId from, peer::PublishedMessage m
     post_delivery({{}, std::move(message.message), now}, nullptr);
   } else {
     const auto shared = std::make_shared<const peer::PublishedMessage>(std::move(message));
-    loops_.post_to_subscribers([shared, now](Subscribers& subscribers) {
-      subscribers.publish(shared->channel, shared->message, shared->shard, now);
-    });
+    loops_.post_to_subscribers(
+        [shared, now](Subscribers& subscribers) {
+          subscribers.publish(shared->channel, shared->message, shared->shard, now);
+        },
+        false);
   }
 }
 
@@ -99,18 +101,22 @@ void MessageExchange::broadcast(std::string messages) {
 }
 
 void MessageExchange::post_delivery(Bundle bundle, std::shared_ptr<Publication> publication) {
-  loops_.post_to_subscribers([this, shared = std::make_shared<const Bundle>(std::move(bundle)),
-                              publication = std::move(publication)](Subscribers& subscribers) {
-    deliver(subscribers, *shared, publication.get());
-  });
+  const bool is_own = publication != nullptr;
+  loops_.post_to_subscribers(
+      [this, shared = std::make_shared<const Bundle>(std::move(bundle)),
+       publication = std::move(publication)](Subscribers& subscribers) {
+        deliver(subscribers, *shared, publication.get());
+      },
+      is_own);
 }
 
 void MessageExchange::deliver(Subscribers& subscribers, const Bundle& bundle,
                               Publication* publication) {
+  // A message of this node is not answered yet, so no subscription has come after it.
+  const Monotonic published_by = publication != nullptr ? Monotonic::max() : bundle.published_by;
   size_t number = 0;
   for_each_message(bundle.messages, [&](const ChannelMessage& each) {
-    const size_t receivers =
-        subscribers.publish(each.channel, each.text, each.shard, bundle.published_by);
+    const size_t receivers = subscribers.publish(each.channel, each.text, each.shard, published_by);
     if (publication != nullptr && receivers > 0) publication->receivers[number] += receivers;
     ++number;
   });

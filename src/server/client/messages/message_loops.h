@@ -14,7 +14,8 @@ class MessageLoops {
   virtual ~MessageLoops() = default;
   virtual size_t size() const = 0;
   // Runs `task` on every loop. All loops run the tasks of these two functions in the same order.
-  virtual void post_to_subscribers(std::function<void(Subscribers&)> task) = 0;
+  // See Subscribers::run_in_order about `after_input`.
+  virtual void post_to_subscribers(std::function<void(Subscribers&)> task, bool after_input) = 0;
   virtual void post_in_order(uint32_t loop, std::function<void()> task) = 0;
   // May overtake those tasks.
   virtual void post_to(uint32_t loop, std::function<void()> task) = 0;
