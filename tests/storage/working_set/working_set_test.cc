@@ -190,7 +190,7 @@ TEST_F(WorkingSetTest, OverwritesARowInPlaceOnlyIfNobodyNeedsItsValue) {
   open(64 * kMiB);
   set_->pass_changes_to([](std::unique_ptr<ChangeSet>) {});
   write([](Transaction& t) { t.put_element("row", "0"); });
-  const auto stays_in_place = [this](Transaction& transaction, std::string_view value) {
+  const auto stays_in_place = [](Transaction& transaction, std::string_view value) {
     const auto address = [&] {
       return reinterpret_cast<uintptr_t>(transaction.element("row")->data());
     };
