@@ -154,6 +154,11 @@ class Client:
         return self.pushes.popleft() if self.pushes else self.read()
 
 
+def syncs(client):
+    """How often the node has synced its log."""
+    return int(client.call("INFO", "persistence").split(b"wal_syncs:")[1].split()[0])
+
+
 def encode(*arguments):
     parts = [b"*%d\r\n" % len(arguments)]
     for argument in arguments:

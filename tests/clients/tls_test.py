@@ -96,6 +96,12 @@ class Connections(WithNode):
                 value = random.Random(size).randbytes(size)
                 self.assertTrue(client.pipeline([("SET", "k", value), ("GET", "k")])[1] == value)
 
+    def test_reads_between_writes_share_their_syncs(self):
+        before = harness.syncs(self.plain)
+        replies = self.client().pipeline([("INCR", "mixed"), ("GET", "mixed")] * 500)
+        self.assertEqual(list(map(int, replies[1::2])), list(range(1, 501)))
+        self.assertLessEqual(harness.syncs(self.plain) - before, 10)
+
     def test_replies_wait_for_a_late_reader_and_precede_the_close(self):
         client, value = self.client(), os.urandom(500_000)
         client.call("SET", "large", value)

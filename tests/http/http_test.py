@@ -219,6 +219,12 @@ class Routes(WithNode):
             self.wait_metric("watchers_behind", 1)
             self.assertEqual([next(changes(stream))["key"] for _ in keys], keys)
 
+    def test_reads_between_writes_share_their_syncs(self):
+        before = harness.syncs(self.redis)
+        replies = self.web.run(*[["APPEND", "mixed", "x"], ["STRLEN", "mixed"]] * 500)
+        self.assertEqual(replies[1::2], list(range(1, 501)))
+        self.assertLessEqual(harness.syncs(self.redis) - before, 10)
+
     def test_a_client_that_leaves_stops_blocking(self):
         headers = {"Content-Type": "application/json"}
         self.web.connection.request("POST", "/api/commands", '[["BLPOP","q",0]]', headers)
