@@ -148,9 +148,9 @@ class Pipelines(unittest.TestCase):
                 for name, between in BETWEEN_WRITES.items():
                     with self.subTest(name, place=place, tracking=tracking):
                         step = [("SET", "k", "v"), *between]
-                        before = info(node, "wal_syncs")
+                        before = harness.syncs(node)
                         client.pipeline(step * (1000 // len(step)))
-                        self.assertLessEqual(info(node, "wal_syncs") - before, 10)
+                        self.assertLessEqual(harness.syncs(node) - before, 10)
 
     def compare(self, redis, commands):
         with redis.client() as client:
@@ -209,6 +209,19 @@ class Pipelines(unittest.TestCase):
             publisher.call("PUBLISH", channel, "second")
             self.assertEqual(listener.message()[2], b"first")
             listener.message()
+
+    def test_a_scripts_message_precedes_an_unsubscribe_beside_other_publishers(self):
+        server = self.enterContext(harness.running("kvorum", "--server.io-threads", "2"))
+        listener, other = (self.enterContext(server.client()) for _ in range(2))
+        listener.call("HELLO", 3)
+        other.send("CLIENT", "REPLY", "OFF")
+        noise = harness.encode("PUBLISH", "other", "x") * 3000
+        script = f"redis.call('INCR', KEYS[1]) {PUBLISHES}"
+        steps = [("SUBSCRIBE", "news"), ("EVAL", script, 1, "n", "m")]
+        for _ in range(harness.sized(30, 1000)):
+            other.send_raw(noise)
+            got = everything(listener, [*steps, ("UNSUBSCRIBE", "news")])
+            self.assertIn([b"message", b"news", b"m"], got)
 
     def test_transactions_of_messages_do_not_wait_for_each_other(self):
         node = self.nodes["follower"]

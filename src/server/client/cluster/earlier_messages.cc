@@ -48,8 +48,9 @@ bool may_subscribe(const command::CommandTable& table, std::string_view input) {
 
 bool waits_for_earlier_messages(ClientLoop& loop, Session& session,
                                 const command::CommandSpec& spec, command::Args args) {
+  const bool has_peers = loop.node().state.has_peers.load();
   if (!unsubscribes(spec) || session.input.command_end <= session.messages_arrived_to ||
-      !loop.node().state.has_peers.load() || !session.port->serves_data() ||
+      (!has_peers && loop.node().loops.size() == 1) || !session.port->serves_data() ||
       concerns_only_watches(session, args.subspan(1))) {
     return false;
   }
@@ -65,7 +66,9 @@ bool waits_for_earlier_messages(ClientLoop& loop, Session& session,
     waiting->messages_arrived_to = std::max(waiting->messages_arrived_to, received);
     waiting->resume(loop.now());
   };
-  if (MessageExchange& exchange = loop.node().loops.messages(); exchange.orders()) {
+  if (!has_peers) {
+    loop.node().loops.post_in_order(loop.number(), arrived);
+  } else if (MessageExchange& exchange = loop.node().loops.messages(); exchange.orders()) {
     exchange.post_flush(loop.number(), false, arrived);
   } else {
     loop.cluster().surveys().ask_others({survey::kFlush},
