@@ -10,8 +10,6 @@
 namespace kvorum::command {
 namespace {
 
-constexpr std::array<std::string_view, 4> kEditsOfStrings{"append", "setrange", "setbit",
-                                                          "bitfield"};
 // Brief, although Redis does not call them fast. Removing a large value is left to due work.
 constexpr std::array<std::string_view, 6> kOtherBriefWrites{"set",  "setex",  "psetex",
                                                             "mset", "msetex", "del"};
@@ -49,15 +47,6 @@ bool may_handle_much(const CommandSpec& spec, Args args) {
 }
 
 }  // namespace
-
-bool edits_string(const CommandSpec& spec) {
-  return is_one_of(spec, kEditsOfStrings);
-}
-
-bool moves_values(const CommandSpec& spec) {
-  constexpr std::array<std::string_view, 4> kMoves{"rename", "renamenx", "move", "swapdb"};
-  return is_one_of(spec, kMoves);
-}
 
 bool is_brief(const CommandSpec& spec, Args args) {
   if (spec.group == "stream") {

@@ -9,11 +9,6 @@
 
 namespace kvorum::command {
 
-// Since kAnySize, it only touches the chunks of a string that it changes.
-bool edits_string(const CommandSpec& spec);
-// Whether it gives values other names: that of its first key, or all.
-bool moves_values(const CommandSpec& spec);
-
 // Whether its time only depends on its arguments, and on the values that it handles
 // (handled_value.h).
 bool is_brief(const CommandSpec& spec, Args args);

@@ -92,6 +92,8 @@ struct Write {
   // For a condition that names no key. Unless it holds before the first command of its transaction,
   // that is not executed, as if a watched key had changed.
   bool (*holds)(Keyspace& keys, Args args) = nullptr;
+  // For a push: how many elements blocked clients can count on in its first key afterwards.
+  uint64_t (*pushes)(Args args) = nullptr;
 };
 // Concerns the connection or this node; never logged. Replies through the context, now or later.
 struct Local {
@@ -147,6 +149,8 @@ enum Flag : uint32_t {
   // A node serves it before it has the cluster's keys and users. It must not show a key, a user, an
   // option or another client, or change anything but its own connection.
   kFlagWhileJoining = 1 << 29,
+  kFlagMovesValues = 1 << 30,   // gives values other names: that of its first key, or all
+  kFlagEditsString = 1U << 31,  // changes a part of a string, so only the chunks that it touches
 };
 
 // For the few commands that the server's dispatch has rules of their own for.
@@ -230,6 +234,10 @@ constexpr bool checks_permissions_late(const CommandSpec& spec) {
 constexpr bool is_pop(const CommandSpec& spec) {
   return has_flag(spec, kFlagPops);
 }
+constexpr bool edits_string(const CommandSpec& spec) {
+  return has_flag(spec, kFlagEditsString);
+}
+
 // Such a command must not be sent on a connection that several callers share.
 constexpr bool changes_connection(const CommandSpec& spec) {
   return has_flag(spec, kFlagNeedsConnection | kFlagSetsSession);

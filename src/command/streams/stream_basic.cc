@@ -336,7 +336,7 @@ constexpr CommandSpec kStreamBasicRows[] = {
                "[<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> "
                "field value [field value ...]",
      .tips = "nondeterministic_output",
-     .handler = Write{xadd},
+     .handler = Write{.run = xadd, .pushes = [](Args) -> uint64_t { return 1; }},
      .check = check_xadd,
      .level = kDataTypes},
     {.name = "xlen",

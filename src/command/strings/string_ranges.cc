@@ -77,7 +77,7 @@ std::optional<HandledValue> handled_by_setrange(Args args) {
 constexpr CommandSpec kStringRangesRows[] = {
     {.name = "append",
      .arity = 3,
-     .flags = kFlagWrite | kFlagDenyOom | kFlagFast,
+     .flags = kFlagWrite | kFlagDenyOom | kFlagFast | kFlagEditsString,
      .keys = kOneKey,
      .key_flags = "RW insert",
      .group = "string",
@@ -119,7 +119,7 @@ constexpr CommandSpec kStringRangesRows[] = {
      .handler = Read{getrange}},
     {.name = "setrange",
      .arity = 4,
-     .flags = kFlagWrite | kFlagDenyOom,
+     .flags = kFlagWrite | kFlagDenyOom | kFlagEditsString,
      .keys = kOneKey,
      .key_flags = "RW update",
      .group = "string",

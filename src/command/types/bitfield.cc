@@ -253,7 +253,7 @@ void bitfield_ro(Keyspace& keys, Args args, ReplyWriter& reply) {
 constexpr CommandSpec kBitfieldRows[] = {
     {.name = "bitfield",
      .arity = -2,
-     .flags = kFlagWrite | kFlagDenyOom,
+     .flags = kFlagWrite | kFlagDenyOom | kFlagEditsString,
      .keys = kOneKey,
      .key_flags = "RW access update variable_flags",
      .group = "bitmap",

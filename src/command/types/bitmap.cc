@@ -365,7 +365,7 @@ std::optional<HandledValue> handled_by_bitop(Args args) {
 constexpr CommandSpec kBitmapRows[] = {
     {.name = "setbit",
      .arity = 4,
-     .flags = kFlagWrite | kFlagDenyOom,
+     .flags = kFlagWrite | kFlagDenyOom | kFlagEditsString,
      .keys = kOneKey,
      .group = "bitmap",
      .since = "2.2.0",

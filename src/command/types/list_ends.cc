@@ -237,9 +237,13 @@ std::optional<HandledValue> handled_by_lmpop(Args args) {
 
 namespace {
 
+uint64_t pushed_to_list(Args args) {
+  return args.size() - 2;
+}
+
 constexpr CommandSpec push_row(std::string_view name, std::string_view since,
-                               std::string_view summary,
-                               void (*run)(Keyspace&, Args, ReplyWriter&)) {
+                               std::string_view summary, void (*run)(Keyspace&, Args, ReplyWriter&),
+                               uint64_t (*pushes)(Args) = nullptr) {
   return {.name = name,
           .arity = -3,
           .flags = kFlagWrite | kFlagDenyOom | kFlagFast,
@@ -250,7 +254,7 @@ constexpr CommandSpec push_row(std::string_view name, std::string_view since,
           .complexity = "O(N) where N is the number of elements",
           .summary = summary,
           .syntax = "key element [element ...]",
-          .handler = Write{run},
+          .handler = Write{.run = run, .pushes = pushes},
           .level = kDataTypes};
 }
 
@@ -272,8 +276,8 @@ constexpr CommandSpec pop_row(std::string_view name, std::string_view summary,
 }
 
 constexpr CommandSpec kListEndsRows[] = {
-    push_row("lpush", "1.0.0", "Adds elements at the left end of a list", lpush),
-    push_row("rpush", "1.0.0", "Adds elements at the right end of a list", rpush),
+    push_row("lpush", "1.0.0", "Adds elements at the left end of a list", lpush, pushed_to_list),
+    push_row("rpush", "1.0.0", "Adds elements at the right end of a list", rpush, pushed_to_list),
     push_row("lpushx", "2.2.0", "Adds elements at the left end of a list that exists", lpushx),
     push_row("rpushx", "2.2.0", "Adds elements at the right end of a list that exists", rpushx),
     pop_row("lpop", "Removes elements from the left end of a list and gives them", lpop,

@@ -178,6 +178,12 @@ void zscan(Keyspace& keys, Args args, ReplyWriter& reply) {
   found.write_array();
 }
 
+// Its members may be equal, so only the first one is certain.
+uint64_t pushed_by_zadd(Args args) {
+  const auto only_updates = [](std::string_view word) { return is_word(word, "xx"); };
+  return std::ranges::any_of(args.subspan(2), only_updates) ? 0 : 1;
+}
+
 constexpr CommandSpec kZsetBasicRows[] = {
     {.name = "zadd",
      .arity = -4,
@@ -189,7 +195,7 @@ constexpr CommandSpec kZsetBasicRows[] = {
      .complexity = "O(log(N)) for each element, where N is the number of elements in the set",
      .summary = "Adds members to a sorted set, or changes their scores",
      .syntax = "key [NX | XX] [GT | LT] [CH] [INCR] score:double member [score:double member ...]",
-     .handler = Write{zadd<false>},
+     .handler = Write{.run = zadd<false>, .pushes = pushed_by_zadd},
      .check = check_zadd<false>,
      .level = kDataTypes},
     {.name = "zincrby",
@@ -201,7 +207,7 @@ constexpr CommandSpec kZsetBasicRows[] = {
      .complexity = "O(log(N)) where N is the number of elements",
      .summary = "Adds to the score of a member, which is 0 before it exists",
      .syntax = "key increment member",
-     .handler = Write{zadd<true>},
+     .handler = Write{.run = zadd<true>, .pushes = [](Args) -> uint64_t { return 1; }},
      .check = check_zadd<true>,
      .level = kDataTypes},
     {.name = "zrem",

@@ -3,7 +3,6 @@
 #include <variant>
 
 #include "base/feature_level.h"
-#include "command/brief.h"
 #include "command/handled_value.h"
 #include "state/keyspace.h"
 

@@ -17,6 +17,10 @@ namespace kvorum::server {
 // CLIENT REPLY. kSkipNext becomes kSkip for one command.
 enum class ReplyMode : uint8_t { kOn, kOff, kSkipNext, kSkip };
 
+constexpr bool is_silent(ReplyMode mode) {
+  return mode == ReplyMode::kOff || mode == ReplyMode::kSkip;
+}
+
 struct OpenRequest {
   //   a write or a rider:  kInBatch → kAnswered
   //   a local command:     kDue → (kPromised →) kAnswered
@@ -54,7 +58,7 @@ struct OpenRequest {
   std::string after;   // the replies between this request's and the next one's
   size_t counted = 0;  // its share of RequestQueue::held_bytes()
 
-  bool silent() const { return reply_mode == ReplyMode::kOff || reply_mode == ReplyMode::kSkip; }
+  bool silent() const { return is_silent(reply_mode); }
 };
 
 class RequestQueue {

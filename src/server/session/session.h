@@ -242,7 +242,7 @@ struct Session {
     if (reply_mode == ReplyMode::kSkipNext) reply_mode = ReplyMode::kSkip;
   }
   // Whether replies are dropped.
-  bool silent() const { return reply_mode == ReplyMode::kOff || reply_mode == ReplyMode::kSkip; }
+  bool silent() const { return is_silent(reply_mode); }
   bool subscribed() const { return subscriptions() + shard_channels.size() > 0; }
 
   size_t queued_counted = 0;  // what the loop has counted besides the buffers (MemoryShare)

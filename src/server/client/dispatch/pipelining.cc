@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/feature_level.h"
-#include "command/brief.h"
 #include "script/commands.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/read_rules.h"
@@ -65,7 +64,7 @@ void Pipelining::note_write(Session& session, const Call& call, uint64_t bytes) 
 // For writes that give a key a large value, although they are short and take little time.
 uint64_t Pipelining::hidden_growth(const Call& call) {
   const auto* write = std::get_if<command::Write>(&call.spec->handler);
-  if (command::moves_values(*call.spec)) {
+  if (has_flag(*call.spec, command::kFlagMovesValues)) {
     return call.spec->keys.first == 0 ? kSessionRidingBytesMax + 1 : stored_bytes(call.args[1]);
   }
   if (write == nullptr || write->handles == nullptr || !command::edits_string(*call.spec)) return 0;
@@ -203,12 +202,11 @@ bool Pipelining::chains(Session& session, const Call& call) {
   const bool follows_writes = session.requests.in_batch() > 0;
   if (!(follows_writes || write_follows(session)) || !timeout_of(*call.spec, call.args))
     return false;
-  const std::vector<std::string_view> keys = command::keys_of(*call.spec, call.args);
-  // Those who wait already are served first.
-  const auto is_awaited = [this](std::string_view key) { return blocked_.is_awaited(key); };
+  if (blocked_.could_overtake(*call.spec, call.args)) return false;
   const auto exists = [this](std::string_view key) { return stored_bytes(key) > 0; };
-  if (std::ranges::any_of(keys, is_awaited)) return false;
-  if (!follows_writes && std::ranges::none_of(keys, exists)) return false;
+  if (!follows_writes && std::ranges::none_of(command::keys_of(*call.spec, call.args), exists)) {
+    return false;
+  }
   session.chain.batch = batcher_.next().batch;
   session.chain.pops.push_back(
       {session.requests.end(), session.input.next, session.input.command_end, session.database});

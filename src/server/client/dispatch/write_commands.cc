@@ -64,11 +64,10 @@ void WriteCommands::send(Session& session, const Call& call, uint64_t handled) {
 // So the node must have what was acknowledged. If no leader answers, the client simply waits.
 bool WriteCommands::needs_read_point(const Session& session, const Call& call) const {
   const NodeServices& node = context_.node;
-  const auto is_awaited = [this](std::string_view key) { return blocked_.is_awaited(key); };
   return node.state.leader_id.load() != 0 &&
          session.input.command_end > session.read_point.refused_to &&
          !may_read(session, node.state, node.clock) &&
-         std::ranges::any_of(command::keys_of(*call.spec, call.args), is_awaited);
+         blocked_.could_overtake(*call.spec, call.args);
 }
 
 Verdict WriteCommands::run_blocking(Session& session, const Call& call, uint64_t handled) {

@@ -186,6 +186,11 @@ BlockedWrites::Finding BlockedWrites::look_at_keys(uint64_t number, const Waiter
   return found;
 }
 
+bool BlockedWrites::could_overtake(const command::CommandSpec& spec, command::Args args) const {
+  return std::ranges::any_of(command::keys_of(spec, args),
+                             [this](std::string_view key) { return lines_.is_awaited(key); });
+}
+
 void BlockedWrites::note_write(const command::CommandSpec& spec, Args args, bool conditional) {
   const replica::NodeState& state = loop_.node.state;
   if (!may_feed_waiters(spec, args) || state.leader_id.load() == 0) return;

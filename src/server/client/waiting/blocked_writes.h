@@ -64,8 +64,8 @@ class BlockedWrites {
   // The outcome of a try (WriteTarget::blocked).
   void tried(uint64_t number, const WriteReply& reply);
 
-  // Whether a pop of this key could overtake a client that waits, on any loop or node.
-  bool is_awaited(std::string_view qualified_key) const { return lines_.is_awaited(qualified_key); }
+  // Whether a pop could overtake a client that waits, on any loop or node.
+  bool could_overtake(const command::CommandSpec& spec, command::Args args) const;
 
   // Call this for a write, or for each command of a transaction, just before it is added to the
   // batch. `conditional`: it may not be executed (WATCH, or a pop before it).
@@ -90,7 +90,7 @@ class BlockedWrites {
   void gap();
   // There may be room for more tries.
   void resume();
-  // Tries the writes whose keys have changed, and tells the other loops who waits.
+  // Tries the writes whose keys have changed, and reports its waiters to the other loops.
   void finish_turn();
 
   // False if the client does not wait here.

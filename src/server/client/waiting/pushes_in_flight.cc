@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/string_hash.h"
-#include "command/parse.h"
 
 namespace kvorum::server {
 
@@ -30,12 +29,8 @@ bool may_feed_waiters(const command::CommandSpec& spec, command::Args args) {
 }
 
 uint64_t elements_pushed(const command::CommandSpec& spec, command::Args args) {
-  if (spec.name == "lpush" || spec.name == "rpush") return args.size() - 2;
-  if (spec.name == "xadd" || spec.name == "zincrby") return 1;
-  if (spec.name != "zadd") return 0;
-  // Its members may be equal, so only the first one is certain.
-  const auto only_updates = [](std::string_view word) { return command::is_word(word, "xx"); };
-  return std::ranges::any_of(args.subspan(2), only_updates) ? 0 : 1;
+  const auto* write = std::get_if<command::Write>(&spec.handler);
+  return write != nullptr && write->pushes != nullptr ? write->pushes(args) : 0;
 }
 
 void PushesInFlight::add(std::string_view key, std::string_view group, uint64_t elements,

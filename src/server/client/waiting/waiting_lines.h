@@ -1,4 +1,4 @@
-// WaitingLines: who waits for which key in a blocking write, on this client loop and on all others
+// WaitingLines: the clients in blocking writes, by key, on this client loop and on all others
 // of the cluster, and whose turn it is. It does no I/O. Used by the loop's thread only.
 //
 // The tries of one loop reach the log in the order in which they are sent, but those of different
