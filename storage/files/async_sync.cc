@@ -4,8 +4,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <thread>
 #include <utility>
 
 #include "base/check.h"
@@ -30,7 +32,23 @@ bool AsyncSync::begin(int descriptor) {
   request.aio_lio_opcode = IOCB_CMD_FDSYNC;
   request.aio_fildes = static_cast<uint32_t>(descriptor);
   iocb* requests[] = {&request};
-  return ::syscall(SYS_io_submit, context_, 1, requests) == 1;
+  if (::syscall(SYS_io_submit, context_, 1, requests) != 1) return false;
+  let_worker_start();
+  return true;
+}
+
+// The kernel's worker is queued on this processor, and often does not start before this thread
+// waits. Then the disk would be idle while the caller works. But on a busy machine, yielding gives
+// a whole time slice to another program, so after a slow yield there is none for a while.
+void AsyncSync::let_worker_start() {
+  constexpr std::chrono::microseconds kSlowYield{500};
+  constexpr int kPauseFactor = 50;
+  const Monotonic began = SystemClock().monotonic();
+  if (began < yields_from_) return;
+  std::this_thread::yield();
+  const Monotonic took = SystemClock().monotonic() - began;
+  if (took > kSlowYield)
+    yields_from_ = began + std::min<Monotonic>(kPauseFactor * took, std::chrono::seconds(1));
 }
 
 bool AsyncSync::ends_within(std::chrono::milliseconds patience) {

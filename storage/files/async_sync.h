@@ -7,6 +7,8 @@
 #include <ctime>
 #include <optional>
 
+#include "base/clock.h"
+
 namespace kvorum::storage {
 
 class AsyncSync {
@@ -25,10 +27,12 @@ class AsyncSync {
   int finish();
 
  private:
+  void let_worker_start();
   bool wait(timespec* patience);
 
   uint64_t context_ = 0;        // an aio_context_t; 0: not supported by this system
   std::optional<int> outcome_;  // the sync's result, until finish() returns it
+  Monotonic yields_from_{0};
 };
 
 }  // namespace kvorum::storage

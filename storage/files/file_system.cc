@@ -101,7 +101,10 @@ class PosixFile final : public File {
     return {};
   }
 
-  void begin_sync_data() override { syncing_ = async_sync_.begin(descriptor_); }
+  bool begin_sync_data() override {
+    syncing_ = async_sync_.begin(descriptor_);
+    return syncing_;
+  }
 
   bool sync_ends_within(std::chrono::milliseconds patience) override {
     return !syncing_ || async_sync_.ends_within(patience);

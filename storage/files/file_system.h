@@ -40,8 +40,8 @@ class File {
   virtual IoStatus truncate(uint64_t bytes) = 0;
   virtual IoStatus sync_data() = 0;
   // sync_data() in two halves. Between them the caller may do other work, but must not use any file
-  // of this file system. Whatever can't run in the background is done in the second half.
-  virtual void begin_sync_data() {}
+  // of this file system. False: it can't run in the background, so the second half does it all.
+  virtual bool begin_sync_data() { return false; }
   // Called between the halves: waits for the disk, but no longer than this. Returns false if
   // finish_sync_data() would still have to wait.
   virtual bool sync_ends_within(std::chrono::milliseconds) { return true; }

@@ -73,9 +73,7 @@ class SegmentedWal final : public Wal {
     return outcome;
   }
 
-  void begin_sync() override {
-    if (unsynced_) newest_.file->begin_sync_data();
-  }
+  bool begin_sync() override { return unsynced_ && newest_.file->begin_sync_data(); }
 
   bool sync_ends_within(std::chrono::milliseconds patience) override {
     return !unsynced_ || newest_.file->sync_ends_within(patience);

@@ -67,9 +67,10 @@ class Wal {
   // they are durable. After an error, every further call fails with the same error.
   Result<AppendOutcome> append(std::span<const WalBatch> batches);
   // append() in parts: written batches are durable once sync() succeeds. The optional begin_sync()
-  // lets the disk work in the background. Nothing else may be called before sync().
+  // lets the disk work in the background, and returns whether it does. Nothing else may be called
+  // before sync().
   virtual Result<AppendOutcome> write(std::span<const WalBatch> batches) = 0;
-  virtual void begin_sync() = 0;
+  virtual bool begin_sync() = 0;
   // Called after begin_sync(): waits for the disk, but no longer than this. Returns false if sync()
   // would still have to wait.
   virtual bool sync_ends_within(std::chrono::milliseconds) { return true; }

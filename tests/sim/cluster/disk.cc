@@ -115,7 +115,7 @@ class MutatedWal final : public storage::Wal {
     }
     return outcome;
   }
-  void begin_sync() override { wal_->begin_sync(); }
+  bool begin_sync() override { return wal_->begin_sync(); }
   Status sync() override {
     Status synced = wal_->sync();
     for (const raft::EntryPtr& entry : std::exchange(logged_, {})) on_logged_(*entry);
