@@ -30,6 +30,7 @@ constexpr uint64_t kAwaitedBytes = 16 << 10;
 constexpr uint64_t kLiveBytesMax = 64 << 20;
 constexpr int64_t kQuickEntryNs = 10'000'000;
 constexpr int64_t kPaceFading = 8;
+constexpr uint64_t kEarlyPauseEntries = 16;
 // From this feature level on, no write needs rows of a later one.
 constexpr uint32_t kAllRows = kSites;
 
@@ -133,7 +134,7 @@ void Applier::handle_inbox() {
 // Empties `entries`.
 void Applier::apply(std::vector<CommittedEntry>& entries) {
   if (state_.rebuild_from.load(std::memory_order_relaxed) != 0) return skip(entries);
-  // Do not execute entries that a snapshot already contains.
+  // Do not execute entries that a snapshot contains, or that were executed early.
   const raft::Index applied(state_.applied_index.load(std::memory_order_relaxed));
   std::erase_if(entries, [applied](const CommittedEntry& committed) {
     return committed.entry->id.index <= applied;
@@ -145,6 +146,35 @@ void Applier::apply(std::vector<CommittedEntry>& entries) {
     rest = rest.subspan(count);
   }
   entries.clear();
+}
+
+// A brief transaction saves more than this would, but cannot be rolled back.
+bool Applier::may_execute_early(const CommittedEntry& logged) {
+  const raft::Index index = logged.entry->id.index;
+  const bool possible = idle() && index.value() == state_.applied_index.load() + 1 && quick() &&
+                        is_briefly_executed(logged) && state_.rebuild_from.load() == 0 &&
+                        !state_.loading.active();
+  return possible && index >= early_from_ && !writer_->prefers_brief() &&
+         !writer_->take_hindered_loads();
+}
+
+void Applier::execute_early(CommittedEntry logged, const AwaitSync& await_sync) {
+  const uint64_t listeners = state_.interest.version();
+  state_.executing.begin();
+  const size_t kept = apply_some({&logged, 1}, [&] {
+    await_sync();
+    // A client that began to listen during the sync may need events that were not collected.
+    return is_posted_next(logged.entry->id) && state_.interest.version() == listeners;
+  });
+  state_.executing.end();
+  if (kept == 0) early_from_ = raft::Index(logged.entry->id.index.value() + kEarlyPauseEntries);
+}
+
+// The messages stay in the inbox for the next drain().
+bool Applier::is_posted_next(raft::EntryId id) {
+  if (inbox_.empty() && !mailbox_.drain(inbox_)) return false;
+  const auto* entries = std::get_if<std::vector<CommittedEntry>>(&inbox_.front());
+  return entries != nullptr && entries->front().entry->id == id;
 }
 
 // A wrong state must not be changed any further. After a snapshot has replaced it, these entries
@@ -201,7 +231,7 @@ void Applier::install(Install& request) {
 
 // Executes the first entry, and as many of the next ones as fit into its transaction. Returns how
 // many.
-size_t Applier::apply_some(Chunk entries) {
+size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
   // Read this before anything is executed: a change proposed after a subscription was confirmed is
   // in a later entry.
   const uint64_t listeners = state_.interest.version();
@@ -219,10 +249,11 @@ size_t Applier::apply_some(Chunk entries) {
   for (bool part = true; part;) {
     if (state_.short_of_disk()) checkpoint_while_it_fits(store_);
     const Mark before = mark(live.events);
-    const auto attempted = attempt(entries.subspan(done), wanted ? &live.events : nullptr);
+    const auto attempted = attempt(entries.subspan(done), wanted ? &live.events : nullptr, confirm);
     if (!attempted) {
       executor_.rolled_back();
       take_back(before, live.events);
+      if (confirm) return 0;
       continue;
     }
     if (executor_.take_shared_changed()) state_.shared_version.fetch_add(1);
@@ -264,10 +295,11 @@ void Applier::take_back(const Mark& mark, command::EventBatch& events) {
   begun_.slow.clear();
 }
 
-std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBatch* events) {
+std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBatch* events,
+                                                 const Confirm& confirm) {
   using command::Executed;
-  const bool brief =
-      writer_->prefers_brief() && !state_.short_of_disk() && is_briefly_executed(entries.front());
+  const bool brief = !confirm && writer_->prefers_brief() && !state_.short_of_disk() &&
+                     is_briefly_executed(entries.front());
   storage::Transaction& transaction = brief ? writer_->begin_brief() : writer_->begin();
   Attempt done;
   uint64_t bytes_max = kTransactionBytes;
@@ -294,6 +326,10 @@ std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBa
     if (is_check(*committed.entry)) break;
   }
   executed_ = published_of(transaction.applied_state(), command::first_due(transaction));
+  if (confirm && (done.part || !confirm())) {
+    transaction.rollback();
+    return std::nullopt;
+  }
   show_up_to(done.part ? executed_.index.next() : executed_.index);
   if (!transaction.commit()) return std::nullopt;
   return done;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -27,11 +28,6 @@ class LogWriter;
 class RaftStage;
 class Snapshotter;
 
-struct CommittedEntry {
-  raft::EntryPtr entry;
-  std::optional<BatchOrigin> origin;  // set if a client loop of this node waits for it
-};
-
 class Applier final : public Stage {
  public:
   Applier(storage::Store& store, const command::CommandTable& table, const Clock& clock,
@@ -51,6 +47,14 @@ class Applier final : public Stage {
   // The same for a node whose log continues after the snapshot (see Divergence). The node then
   // restarts and executes the later entries.
   void post_rebuild(Snapshot snapshot, Completion done);
+
+  // Early execution, for the log writer while the disk syncs `logged`. The entry is executed in a
+  // transaction that nobody sees, and then `await_sync` is called. The transaction is kept only if
+  // the raft stage has meanwhile posted that entry as committed. Otherwise it is rolled back, and
+  // the entry is executed as usual when its turn comes.
+  using AwaitSync = std::function<void()>;
+  bool may_execute_early(const CommittedEntry& logged);
+  void execute_early(CommittedEntry logged, const AwaitSync& await_sync);
 
   // Whether no entry is waiting to be executed.
   bool idle() const { return mailbox_.empty() && inbox_.empty(); }
@@ -89,7 +93,10 @@ class Applier final : public Stage {
   void apply(std::vector<CommittedEntry>& entries);
   void skip(std::vector<CommittedEntry>& entries);
   void install(Install& request);
-  size_t apply_some(Chunk entries);
+  // For an early execution: whether its transaction may be committed.
+  using Confirm = std::function<bool()>;
+  size_t apply_some(Chunk entries, const Confirm& confirm = nullptr);
+  bool is_posted_next(raft::EntryId id);
   void begin_check(const raft::Entry& entry);
   // The sizes before an attempt, so that it can be undone.
   struct Mark {
@@ -101,12 +108,13 @@ class Applier final : public Stage {
   };
   Mark mark(const command::EventBatch& events) const;
   void take_back(const Mark& mark, command::EventBatch& events);
-  // What one transaction has executed. attempt() returns nothing if the engine wants a retry.
+  // What one transaction has executed. attempt() returns nothing if it was rolled back.
   struct Attempt {
     size_t entries = 0;  // executed completely
     bool part = false;   // part of the next entry was executed as well
   };
-  std::optional<Attempt> attempt(Chunk entries, command::EventBatch* events);
+  std::optional<Attempt> attempt(Chunk entries, command::EventBatch* events,
+                                 const Confirm& confirm);
   bool is_briefly_executed(const CommittedEntry& committed) const;
   bool needs_own_transaction(const CommittedEntry& committed) const;
   void show_up_to(raft::Index index);
@@ -138,6 +146,7 @@ class Applier final : public Stage {
   std::vector<CommittedEntry> entries_;
   std::atomic<int> checks_{0};   // checks whose view is still open
   bool skipped_enough_ = false;  // see NodeState::rebuild_log_bytes
+  raft::Index early_from_;       // after a rollback, early executions pause until this entry
   Published executed_;           // the state after the current transaction
   // Results of the current entries. They are kept only if the transaction commits.
   std::vector<std::pair<const BatchOrigin*, BatchOutcome>> outcomes_;

@@ -1,7 +1,8 @@
 // LogWriter: the stage that owns the write-ahead log. Everything in its mailbox becomes one frame
-// and one sync (group commit). While the disk syncs a frame, the applier executes earlier committed
-// entries on the same thread. A failed write or sync ends the process. A full disk holds writes
-// back, and the node refuses new ones until there is room.
+// and one sync (group commit). While the disk syncs a frame, the applier executes entries on the
+// same thread: earlier ones, or on a sole member the first of that frame. A failed write or sync
+// ends the process. A full disk holds writes back, and the node refuses new ones until there is
+// room.
 #pragma once
 
 #include <atomic>
@@ -29,9 +30,10 @@ class LogWriter final : public Stage {
   LogWriter(std::unique_ptr<storage::Wal> wal, raft::HardState hard_state, DiskWatch& disk,
             const Clock& clock, NodeState& state, ClientGateway& clients, Waker& waker);
 
-  void attach(RaftStage& raft, const Applier& applier);
+  void attach(RaftStage& raft, Applier& applier);
 
-  void post_persist(raft::PersistRequest request);
+  // `early` is the request's first entry, if it may be executed during the sync.
+  void post_persist(raft::PersistRequest request, std::optional<CommittedEntry> early = {});
   // Entries up to `index` are in a checkpoint. Those that an archive or a member
   // lacks stay while there is room (NodeState::compaction_postponed).
   void post_compact(raft::Index index);
@@ -48,6 +50,10 @@ class LogWriter final : public Stage {
   bool drain() override;
 
  private:
+  struct Persist {
+    raft::PersistRequest request;
+    std::optional<CommittedEntry> early;
+  };
   struct Compact {
     raft::Index index;
   };
@@ -56,7 +62,7 @@ class LogWriter final : public Stage {
   };
   struct Retry {};
   struct Finish {};  // the sync in progress
-  using Message = std::variant<raft::PersistRequest, Compact, Reset, Retry, Finish>;
+  using Message = std::variant<Persist, Compact, Reset, Retry, Finish>;
 
   // A write whose sync is in progress.
   struct UnderWay {
@@ -66,7 +72,9 @@ class LogWriter final : public Stage {
   };
 
   void write();
+  void sync_and_execute(CommittedEntry early);
   bool finish_soon();
+  bool finish_within_patience();
   void finish();
   void account(const UnderWay& written);
   void compact(raft::Index index);
@@ -80,11 +88,12 @@ class LogWriter final : public Stage {
   NodeState& state_;
   ClientGateway& clients_;
   RaftStage* raft_ = nullptr;
-  const Applier* applier_ = nullptr;
+  Applier* applier_ = nullptr;
   raft::HardState hard_state_;  // the newest one received
   Mailbox<Message> mailbox_;
   std::vector<Message> inbox_;
   std::vector<raft::PersistRequest> unwritten_;  // in order; empty unless the disk is full
+  std::optional<CommittedEntry> early_;          // of the first of them
   raft::Index compact_to_;
   std::vector<storage::WalBatch> batches_;
   std::optional<UnderWay> under_way_;

@@ -326,7 +326,12 @@ void RaftStage::handle(Act& message) {
 void RaftStage::perform(raft::Ready ready) {
   if (ready.persist) {
     large_.logging(*ready.persist);
-    log_writer_->post_persist(std::move(*ready.persist));
+    // Only a sole member knows that its own sync will commit an entry.
+    std::optional<CommittedEntry> early;
+    if (state_.alone.load() && !ready.persist->entries.empty()) {
+      early = writes_.for_early_execution(ready.persist->entries.front());
+    }
+    log_writer_->post_persist(std::move(*ready.persist), std::move(early));
   }
   for (raft::Envelope& envelope : ready.messages) {
     const raft::NodeId to = envelope.to;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -42,6 +43,11 @@ struct BatchOrigin {
   std::shared_ptr<std::atomic<bool>> answered = {};
 
   bool claim_answer() const { return !answered || !answered->exchange(true); }
+};
+
+struct CommittedEntry {
+  raft::EntryPtr entry;
+  std::optional<BatchOrigin> origin;  // set if a client loop of this node waits for it
 };
 
 // A slow command in a batch, and the item that it was or belonged to.

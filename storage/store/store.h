@@ -299,6 +299,8 @@ class Writer {
   virtual Transaction& begin_brief() { return begin(); }
   // Whether that pays, and probably nobody would wait.
   virtual bool prefers_brief() const { return false; }
+  // Whether an open transaction has kept readers from loading rows since the last call.
+  virtual bool take_hindered_loads() { return false; }
 };
 
 // A checkpoint held open, so that its files can be read while the store continues to work. A store

@@ -264,7 +264,10 @@ bool WorkingSet::redo(const AppliedState& state,
 }
 
 bool WorkingSet::try_load(std::span<const Miss> misses) {
-  if (!turn_.try_lock()) return false;
+  if (!turn_.try_lock()) {
+    hindered_loads_.store(true, std::memory_order_relaxed);
+    return false;
+  }
   // The caller may be a thread of an embedding program, which would go on after an exception.
   try {
     for (const Miss& miss : misses) load(miss);

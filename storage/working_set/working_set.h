@@ -151,6 +151,7 @@ class WorkingSet {
   std::atomic<uint64_t> unwritten_erasure_bytes_{0};
   std::atomic<uint64_t> unwritten_rows_{0};
   std::atomic<uint64_t> lone_commits_{0};                     // since the last short view or miss
+  std::atomic<bool> hindered_loads_{false};                   // try_load() did not get the turn
   alignas(kCacheLineBytes) std::atomic<bool> viewed_{false};  // since the last commit
 };
 

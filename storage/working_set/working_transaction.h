@@ -22,6 +22,7 @@ class WorkingTransaction final : public Writer, public TableView<Transaction, Wo
   Transaction& begin() override;
   Transaction& begin_brief() override;
   bool prefers_brief() const override { return set_.prefers_brief(); }
+  bool take_hindered_loads() override { return set_.hindered_loads_.exchange(false); }
   bool failed() const override { return false; }
   bool commit() override;
   void rollback() override;

@@ -234,5 +234,46 @@ class DiskFaults(unittest.TestCase):
         self.assertIn("Input/output error", node.log().splitlines()[-1])
 
 
+class SoleMember(unittest.TestCase):
+    """It executes a batch while the disk syncs it."""
+
+    BATCH = harness.encode("INCR", "n") * 100
+
+    def setUp(self):
+        self.node = self.enterContext(Cluster(1, faulty_disks=True)).nodes[0]
+        self.addCleanup(self.node.disk.well)
+        self.client = self.enterContext(self.node.client())
+        self.client.call("SET", "n", 0)
+
+    def test_nothing_is_shown_before_the_sync_ends(self):
+        before = self.node.status()["last_index"]
+        self.node.disk.hang()
+        self.client.send_raw(self.BATCH)
+        harness.wait_until(lambda: self.node.status()["last_index"] > before, "an entry")
+        for _ in range(50):
+            self.assertEqual(self.node.call("GET", "n"), b"0")
+        self.assertEqual(select.select([self.client.socket], [], [], 0)[0], [])
+        self.node.disk.well()
+        self.assertEqual([self.client.reply() for _ in range(100)], list(range(1, 101)))
+
+    def test_each_write_counts_once_however_long_its_sync_takes(self):
+        replies = []
+        for milliseconds in range(20):
+            self.node.disk.slow(milliseconds / 1000)
+            self.client.send_raw(self.BATCH)
+            replies += [self.client.reply() for _ in range(100)]
+        self.assertEqual(replies, list(range(1, 2001)))
+        self.node.kill()
+        self.node.disk.well()
+        self.node.start()
+        self.assertEqual(self.node.call("GET", "n"), b"2000")
+
+    def test_a_failed_sync_answers_nothing(self):
+        self.node.disk.fail()
+        self.client.send_raw(self.BATCH)
+        self.assertRaises(ConnectionError, self.client.reply)
+        harness.wait_until(lambda: not self.node.running(), "the node ends")
+
+
 if __name__ == "__main__":
     sys.exit(unittest.main(verbosity=2))

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/feature_level.h"
 #include "replica/log_writer.h"
 #include "replica/raft_stage.h"
 #include "replica/snapshotter.h"
@@ -263,6 +264,89 @@ TEST_F(ApplierTest, TellsOfEveryKeyWhileThereIsNoHistory) {
   add(batch, {"SET", "b", "1"});
   apply(batch);
   EXPECT_THAT(listener_.heard, ElementsAre("executed 2/1: 1", "1 events", "done 2/1"));
+}
+
+class EarlyExecution : public ApplierTest {
+ protected:
+  EarlyExecution() { state_.feature_level.store(kOneOrder); }
+
+  static CommittedEntry increment(uint64_t term, uint64_t index, std::string_view key) {
+    command::BatchBuilder batch;
+    add(batch, {"INCR", key});
+    auto entry = std::make_shared<raft::Entry>();
+    entry->id = {raft::Term(term), raft::Index(index)};
+    entry->kind = raft::EntryKind::kCommands;
+    entry->data = batch.take();
+    BatchOrigin origin{2, index, {}};
+    origin.brief = true;
+    origin.answered = std::make_shared<std::atomic<bool>>();
+    return {entry, origin};
+  }
+  void expect_nothing_shown() {
+    EXPECT_TRUE(listener_.heard.empty());
+    EXPECT_EQ(state_.visible_index.load(), 0u);
+    EXPECT_EQ(state_.applied_index.load(), 0u);
+    EXPECT_EQ(store_.get().new_reader()->begin().applied_state().key_count, 0u);
+  }
+  void commit(const CommittedEntry& entry) { applier_.post_apply({entry}); }
+  std::string run(std::string_view line) {
+    applier_.drain();
+    return command::testing::CommandRunner(store_.get())(line);
+  }
+
+  const CommittedEntry logged_ = increment(1, 1, "n");
+  const std::vector<std::string> one_reply_{":1\r\n"};
+};
+
+TEST_F(EarlyExecution, ShowsAnEntryOnlyAfterItsCommitAndExecutesItOnce) {
+  applier_.execute_early(logged_, [this] {
+    expect_nothing_shown();
+    applier_.post_apply({logged_, increment(1, 2, "n")});
+  });
+  EXPECT_EQ(listener_.replies, one_reply_);
+  EXPECT_EQ(run("INCR n"), "3");
+  EXPECT_EQ(listener_.replies.size(), 2u);
+}
+
+TEST_F(EarlyExecution, IsRepeatedIfTheCommitComesLate) {
+  applier_.execute_early(logged_, [] {});
+  expect_nothing_shown();
+  commit(logged_);
+  EXPECT_EQ(run("INCR n"), "2");
+  EXPECT_EQ(listener_.replies, one_reply_);
+  EXPECT_FALSE(applier_.may_execute_early(increment(1, 2, "n"))) << "the next may be late too";
+}
+
+TEST_F(EarlyExecution, LeavesNoTraceIfAnotherEntryTakesItsPlace) {
+  applier_.execute_early(logged_, [this] { commit(increment(2, 1, "other")); });
+  expect_nothing_shown();
+  EXPECT_EQ(run("EXISTS n"), "0");
+  EXPECT_EQ(run("EXISTS other"), "1");
+}
+
+TEST_F(EarlyExecution, GivesEventsToAClientThatBeganToListenDuringTheSync) {
+  applier_.execute_early(logged_, [this] {
+    state_.interest.add_all();
+    commit(logged_);
+  });
+  applier_.drain();
+  EXPECT_EQ(listener_.heard, (std::vector<std::string>{"executed 2/1: 1", "1 events", "done 2/1"}));
+}
+
+TEST_F(EarlyExecution, DoesNotAnswerABatchThatTimedOutDuringTheSync) {
+  applier_.execute_early(logged_, [this] {
+    EXPECT_TRUE(logged_.origin->claim_answer());
+    commit({logged_.entry, std::nullopt});
+  });
+  EXPECT_EQ(run("INCR n"), "2");
+  EXPECT_TRUE(listener_.replies.empty());
+}
+
+TEST_F(EarlyExecution, IsOnlyForTheNextEntryOfAnIdleApplier) {
+  EXPECT_TRUE(applier_.may_execute_early(logged_));
+  EXPECT_FALSE(applier_.may_execute_early(increment(1, 2, "n")));
+  commit(logged_);
+  EXPECT_FALSE(applier_.may_execute_early(logged_));
 }
 
 TEST_F(ApplierTest, RollsBackAScriptThatFollowsBriefEntries) {

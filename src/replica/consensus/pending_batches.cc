@@ -100,17 +100,24 @@ bool PendingBatches::withdraw(uint32_t loop, uint64_t number, const std::set<siz
   return false;
 }
 
+PendingBatches::Batch* PendingBatches::find(const command::BatchIdentity& identity) {
+  if (identity.node != node_ || identity.incarnation != incarnation_) return nullptr;
+  const auto batch = std::ranges::find(batches_, identity.sequence, &Batch::sequence);
+  return batch != batches_.end() ? &*batch : nullptr;
+}
+
+const BatchOrigin* PendingBatches::share_origin(const command::BatchIdentity& identity) {
+  Batch* const batch = find(identity);
+  if (batch == nullptr || batch->given_up) return nullptr;
+  if (!batch->origin.answered) batch->origin.answered = std::make_shared<std::atomic<bool>>();
+  return &batch->origin;
+}
+
 std::optional<BatchOrigin> PendingBatches::hand_over(const command::BatchIdentity& identity,
                                                      raft::Index index) {
-  if (identity.node != node_ || identity.incarnation != incarnation_) return std::nullopt;
-  for (Batch& batch : batches_) {
-    if (batch.sequence != identity.sequence) continue;
-    batch.handed_over = index;
-    if (batch.given_up) return std::nullopt;
-    if (!batch.origin.answered) batch.origin.answered = std::make_shared<std::atomic<bool>>();
-    return batch.origin;
-  }
-  return std::nullopt;
+  if (Batch* const batch = find(identity)) batch->handed_over = index;
+  const BatchOrigin* const origin = share_origin(identity);
+  return origin != nullptr ? std::optional(*origin) : std::nullopt;
 }
 
 void PendingBatches::executed(raft::Index applied, const storage::Proposer& own,

@@ -66,6 +66,8 @@ class PendingBatches {
   // shows which version was executed.
   bool withdraw(uint32_t loop, uint64_t number, const std::set<size_t>& items);
 
+  // The origin of a batch, ready to be copied to the applier. Null if no client waits for it.
+  const BatchOrigin* share_origin(const command::BatchIdentity& identity);
   // Called when a committed entry is about to be executed. Returns who gets its replies; nothing if
   // no client of this node waits for it.
   std::optional<BatchOrigin> hand_over(const command::BatchIdentity& identity, raft::Index index);
@@ -95,6 +97,8 @@ class PendingBatches {
 
     std::string copy();
   };
+
+  Batch* find(const command::BatchIdentity& identity);
 
   const raft::NodeId node_;
   const uint64_t incarnation_;

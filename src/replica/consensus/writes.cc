@@ -147,6 +147,14 @@ std::optional<BatchOrigin> Writes::origin_of(const raft::Entry& entry) {
   return pending_batches_.hand_over(*identity, entry.id.index);
 }
 
+std::optional<CommittedEntry> Writes::for_early_execution(const raft::EntryPtr& entry) {
+  if (entry->kind != raft::EntryKind::kCommands) return std::nullopt;
+  const std::optional<command::BatchIdentity> identity = command::identity_of(entry->data);
+  const BatchOrigin* origin = identity ? pending_batches_.share_origin(*identity) : nullptr;
+  if (origin == nullptr || !origin->brief) return std::nullopt;
+  return CommittedEntry{entry, *origin};
+}
+
 void Writes::executed(raft::EntryId last, std::vector<storage::Proposer> proposers) {
   applier_seen_tick_ = large_.patient_tick();
   if (!pending_batches_.empty()) {
