@@ -14,19 +14,26 @@ BatchNext when_quiet(BatchTiming& timing, size_t writes, bool in_flight, Monoton
   return timing.decide(writes, in_flight, now);
 }
 
+// The connections have the numbers from 0 on.
+void answer(BatchTiming& timing, uint64_t connections, Monotonic now) {
+  timing.answered(now);
+  for (uint64_t session = 0; session < connections; ++session) timing.expect(session);
+}
+
 TEST(BatchTiming, NeverWaitsOnAFastOrSharedDisk) {
   for (const bool sole : {true, false}) {
     BatchTiming timing;
     timing.note_syncs(10, sole ? 2ms : 20ms, sole);
-    timing.answered(50, 1s);
+    answer(timing, 50, 1s);
     EXPECT_EQ(when_quiet(timing, 1, true, 1s), BatchNext::kSend);
   }
 }
 
-TEST(BatchTiming, DoesNotDelayALoneWriter) {
+TEST(BatchTiming, DoesNotDelayALoneConnection) {
   BatchTiming timing;
   timing.note_syncs(1, 2ms, true);
-  timing.answered(1, 1s);
+  for (int write = 0; write < 40; ++write) answer(timing, 1, 1s);
+  timing.has_written(0);
   EXPECT_EQ(when_quiet(timing, 1, false, 1s), BatchNext::kSend);
 }
 
@@ -34,15 +41,17 @@ TEST(BatchTiming, JoinsTwoGroupsOfWritersOnASlowDisk) {
   BatchTiming timing;
   timing.note_syncs(1, 2ms, true);
   EXPECT_EQ(when_quiet(timing, 10, true, 1s), BatchNext::kAwaitOutcome);
-  timing.answered(10, 1001ms);
+  answer(timing, 10, 1001ms);
+  for (uint64_t session = 0; session < 9; ++session) timing.has_written(session);
   EXPECT_EQ(when_quiet(timing, 19, false, 1001ms), BatchNext::kLookAgain);
+  timing.has_written(9);
   EXPECT_EQ(when_quiet(timing, 20, false, 1001ms), BatchNext::kSend);
 }
 
 TEST(BatchTiming, GivesUpOnWritersThatStayAwayAndOnADiskThatHangs) {
   BatchTiming timing;
   timing.note_syncs(1, 10s, true);
-  timing.answered(10, 1s);
+  answer(timing, 10, 1s);
   EXPECT_EQ(when_quiet(timing, 5, false, 1s), BatchNext::kLookAgain);
   EXPECT_EQ(timing.decide(5, false, 1001ms), BatchNext::kSend);
   timing.sent();

@@ -3,13 +3,15 @@
 //
 // On a slow disk, clients that wait for their replies fall into two groups that take turns, and
 // each write waits for two syncs. So a loop that has the disk to itself gathers: it keeps the batch
-// until the previous one is answered, and briefly waits for those clients to write again.
+// until the previous one is answered, and briefly waits for those clients to write again. One write
+// of each is enough: a client that sends its requests one by one works while the disk syncs.
 #pragma once
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <unordered_set>
 #include <utility>
 
 #include "base/clock.h"
@@ -29,11 +31,14 @@ class BatchTiming {
   }
   bool gathers() const { return sync_ >= kSlowSync; }
 
-  // A batch with so many writes was answered.
-  void answered(size_t writes, Monotonic now) {
-    expected_ = std::max(expected_, writes_) + writes;
-    answered_at_ = grew_at_ = now;
+  // A batch was answered. Call expect() for the connections of its writes, and has_written() for
+  // those of the next batch, now and as they come.
+  void answered(Monotonic now) { answered_at_ = grew_at_ = now; }
+  void expect(uint64_t session) { expected_.insert(session); }
+  void has_written(uint64_t session) {
+    if (!expected_.empty()) expected_.erase(session);
   }
+
   // For the end of a turn in which the batch has `writes`, at least one.
   Next decide(size_t writes, bool others_in_flight, Monotonic now) {
     if (writes_ == 0) began_at_ = now;
@@ -41,13 +46,16 @@ class BatchTiming {
     if (grew) grew_at_ = now;
     if (gathers() && now - began_at_ < 4 * sync_) {
       if (others_in_flight) return Next::kAwaitOutcome;
-      if (writes < expected_ && now - grew_at_ < sync_ / 8 && now - answered_at_ < sync_) {
+      if (!expected_.empty() && now - grew_at_ < sync_ / 8 && now - answered_at_ < sync_) {
         return Next::kLookAgain;
       }
     }
     return grew && ++turns_ < kGrowingTurnsMax ? Next::kLookAgain : Next::kSend;
   }
-  void sent() { writes_ = expected_ = turns_ = 0; }
+  void sent() {
+    writes_ = turns_ = 0;
+    if (!expected_.empty()) expected_.clear();
+  }
 
  private:
   static constexpr size_t kGrowingTurnsMax = 8;
@@ -58,7 +66,7 @@ class BatchTiming {
   Monotonic time_of_syncs_{0};
   Monotonic sync_{0};  // the recent average
   size_t writes_ = 0;  // at the last decision
-  size_t expected_ = 0;
+  std::unordered_set<uint64_t> expected_;
   size_t turns_ = 0;
   Monotonic began_at_{0};
   Monotonic grew_at_{0};

@@ -128,6 +128,7 @@ command::Riders& WriteBatcher::add_rider(const WriteTarget& target, command::Rid
 void WriteBatcher::note(const WriteTarget& target, resp::Protocol protocol,
                         uint64_t handled_bytes) {
   targets_.push_back(target);
+  timing_.has_written(target.session_id);
   protocols_.push_back(protocol);
   any_resp3_ |= protocol == resp::Protocol::kResp3;
   handled_building_ += handled_bytes;
@@ -214,7 +215,10 @@ void WriteBatcher::complete(replica::BatchOutcome outcome, const Deliver& delive
     riding_in_flight_ -= done->riding_bytes;
     last_failed_ = !done->outcome.error.empty();
     deliver_all(done, deliver);
-    timing_.answered(done->targets.size(), SystemClock().monotonic());
+    if (!timing_.gathers()) continue;
+    timing_.answered(SystemClock().monotonic());
+    for (const WriteTarget& each : done->targets) timing_.expect(each.session_id);
+    for (const WriteTarget& each : targets_) timing_.has_written(each.session_id);
   }
 }
 
