@@ -4,7 +4,6 @@ disk in three does not slow down the writes of the others. A node whose disk fai
 immediately; the others continue, and nothing acknowledged is lost."""
 
 import pathlib
-import re
 import select
 import sys
 import time
@@ -106,15 +105,12 @@ class DiskFaults(unittest.TestCase):
             client.send("INCR", "committed")
             harness.wait_until(lambda: self.leader.status()["last_index"] > before, "an entry")
 
-        def syncs():
-            return re.search(rb"wal_syncs:\d+", self.leader.call("INFO", "persistence"))[0]
-
         with self.leader.client() as first, self.leader.client() as second:
             for node in others:
                 node.disk.hang()
-            before = syncs()
+            before = harness.syncs(self.leader)
             send(first)
-            harness.wait_until(lambda: syncs() != before, "the leader has logged it")
+            harness.wait_until(lambda: harness.syncs(self.leader) != before, "the leader's sync")
             self.leader.disk.hang()
             send(second)
             for node in others:
