@@ -75,7 +75,7 @@ void PubSub::unsubscribe(Subscription& subscription) {
 }
 
 size_t PubSub::deliver_exact(const Exact& table, std::string_view name, const Deliver& deliver) {
-  auto found = table.find(name);
+  auto found = table.empty() ? table.end() : table.find(name);
   if (found == table.end()) return 0;
   for (Subscription* subscription : found->second) deliver(*subscription);
   return found->second.size();

@@ -152,6 +152,7 @@ void MessageExchange::look_after() {
 }
 
 bool MessageExchange::drain() {
+  send_packets(false);
   if (mailbox_.empty()) return false;
   step(false);
   return true;
@@ -168,9 +169,11 @@ void MessageExchange::step(bool with_members) {
   const bool is_only_own = std::ranges::all_of(
       inbox_, [](const Input& input) { return std::holds_alternative<OwnBundle>(input); });
   inbox_.clear();
+  send_packets(false);
   mesh_.advance(output_);
   clear_ = meshed_.load() && mesh_.is_clear();
-  send_packets(!clear_ || !is_only_own);
+  // Packets that nobody awaits leave with the next drain(), behind the replies of this turn.
+  if (!clear_ || !is_only_own) send_packets(true);
   carry_out();
   awaits_applier_.store(mesh_.holds());
   if (mesh_.holds() && applied_index_.load() != applied_index) mailbox_.post(Applied{});
@@ -221,7 +224,6 @@ void MessageExchange::handle(Flush& flush) {
   flushes_.push_back(std::move(flush));
 }
 
-// Packets that nobody awaits must not delay the replies of this turn.
 void MessageExchange::send_packets(bool awaited) {
   for (auto& [to, packet] : output_.packets) {
     peer::PublishedMessage message{std::string(kPacketChannel), std::move(packet)};
@@ -231,6 +233,7 @@ void MessageExchange::send_packets(bool awaited) {
       node_.peers.send_later(to, std::move(message));
     }
   }
+  output_.packets.clear();
 }
 
 void MessageExchange::carry_out() {
