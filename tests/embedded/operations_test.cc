@@ -227,6 +227,28 @@ TEST(Operations, ResumeCoroutines) {
   EXPECT_EQ(seen.all(), (std::vector<std::string>{"0", "1", "2", "3"}));
 }
 
+TEST(Operations, ReadsBetweenWritesShareTheirSyncs) {
+  const TestNode node;
+  const auto syncs = [&node] {
+    const std::string_view field = "wal_syncs:";
+    const std::string info = node.execute({"INFO", "persistence"}).value().text;
+    return std::stoul(info.substr(info.find(field) + field.size()));
+  };
+  const uint64_t before = syncs();
+  // Lets the operations gather, as if they were sent at once.
+  ASSERT_EQ(node.execute({"CLIENT", "PAUSE", "2000"}).value().text, "OK");
+  std::vector<Future<>> writes;
+  std::vector<Future<std::optional<std::string>>> reads;
+  for (int i = 0; i < 500; ++i) {
+    writes.push_back(node.put("k", std::to_string(i)));
+    reads.push_back(node.get("k"));
+  }
+  for (const auto& write : writes) ASSERT_TRUE(write.wait().ok());
+  for (const auto& read : reads) ASSERT_TRUE(read.wait().ok());
+  EXPECT_EQ(node.get("k").value(), "499");
+  EXPECT_LE(syncs() - before, 10U);
+}
+
 TEST(Operations, CallbacksMayWaitForResults) {
   Collected<int64_t> seen;
   const TestNode node;

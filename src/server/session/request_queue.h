@@ -41,11 +41,14 @@ struct OpenRequest {
     bool in_transaction = false;
   };
 
-  State state = State::kInBatch;
+  explicit OpenRequest(State first_state) : state(first_state) {}
+
   // The session when the command was read.
+  uint64_t received = 0;
   ReplyMode reply_mode = ReplyMode::kOn;
   bool caching = false;
-  uint64_t received = 0;
+
+  State state;
   bool transaction = false;  // an EXEC in a batch
   // An EXEC whose local commands may change the session. Nothing follows it in the queue.
   bool barrier = false;
@@ -66,8 +69,10 @@ class RequestQueue {
   bool empty() const { return requests_.empty(); }
   // Requests are numbered from 1. References to them stay valid until they are popped.
   uint64_t first() const { return first_; }
-  uint64_t end() const { return first_ + requests_.size(); }
-  OpenRequest& at(uint64_t number) { return requests_[number - first_]; }
+  uint64_t end() const { return end_; }
+  OpenRequest& at(uint64_t number) {
+    return number == first_ ? front() : requests_[number - first_];
+  }
   OpenRequest& front() { return requests_.front(); }
   OpenRequest& back() { return requests_.back(); }
   // The first request that is not answered, or end().
@@ -79,6 +84,7 @@ class RequestQueue {
   }
 
   size_t in_batch() const { return in_batch_; }
+  bool has_answered() const { return open_ < end_ - first_; }
   // Whether a local command has yet to run or to reply.
   bool has_open_local() const { return open_ > in_batch_; }
   // The replies and arguments that it holds. WriteBatcher limits those of writes and riders.
@@ -96,8 +102,8 @@ class RequestQueue {
     if (!empty()) count(back(), back().after.size());
     ++open_;
     in_batch_ += state == OpenRequest::State::kInBatch ? 1 : 0;
-    requests_.emplace_back().state = state;
-    return back();
+    ++end_;
+    return requests_.emplace_back(state);
   }
   void count(OpenRequest& request, size_t bytes) {
     request.counted += bytes;
@@ -122,6 +128,7 @@ class RequestQueue {
 
   std::deque<OpenRequest> requests_;
   uint64_t first_ = 1;
+  uint64_t end_ = 1;
   uint64_t first_open_ = 1;  // may lag
   size_t open_ = 0;          // not answered
   size_t in_batch_ = 0;

@@ -88,6 +88,7 @@ void QueuedReplies::go_back(Session& session, uint64_t pop) {
 
 void QueuedReplies::run_due(Session& session, uint64_t from) {
   RequestQueue& queue = session.requests;
+  if (!queue.has_open_local()) return;
   for (uint64_t number = from; number < queue.end(); ++number) {
     OpenRequest& request = queue.at(number);
     if (request.state == RequestState::kInBatch) return;
@@ -117,7 +118,7 @@ void QueuedReplies::read_done(Session& session, uint64_t number) {
 
 void QueuedReplies::send_answered(Session& session) {
   RequestQueue& queue = session.requests;
-  while (!queue.empty() && queue.first_open() > queue.first() + queue.front().parts) {
+  while (queue.has_answered() && queue.first_open() > queue.first() + queue.front().parts) {
     OpenRequest request = queue.pop();
     for (size_t i = 0; i < request.parts; ++i) {
       OpenRequest part = queue.pop();
