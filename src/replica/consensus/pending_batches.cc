@@ -106,17 +106,23 @@ PendingBatches::Batch* PendingBatches::find(const command::BatchIdentity& identi
   return batch != batches_.end() ? &*batch : nullptr;
 }
 
+const BatchOrigin* PendingBatches::Batch::share_origin() {
+  if (given_up) return nullptr;
+  if (!origin.answered) origin.answered = std::make_shared<std::atomic<bool>>();
+  return &origin;
+}
+
 const BatchOrigin* PendingBatches::share_origin(const command::BatchIdentity& identity) {
   Batch* const batch = find(identity);
-  if (batch == nullptr || batch->given_up) return nullptr;
-  if (!batch->origin.answered) batch->origin.answered = std::make_shared<std::atomic<bool>>();
-  return &batch->origin;
+  return batch != nullptr ? batch->share_origin() : nullptr;
 }
 
 std::optional<BatchOrigin> PendingBatches::hand_over(const command::BatchIdentity& identity,
                                                      raft::Index index) {
-  if (Batch* const batch = find(identity)) batch->handed_over = index;
-  const BatchOrigin* const origin = share_origin(identity);
+  Batch* const batch = find(identity);
+  if (batch == nullptr) return std::nullopt;
+  batch->handed_over = index;
+  const BatchOrigin* const origin = batch->share_origin();
   return origin != nullptr ? std::optional(*origin) : std::nullopt;
 }
 

@@ -96,6 +96,7 @@ class PendingBatches {
     raft::Index handed_over;  // the entry whose execution answers it
 
     std::string copy();
+    const BatchOrigin* share_origin();
   };
 
   Batch* find(const command::BatchIdentity& identity);
