@@ -29,6 +29,16 @@ TEST(BatchTiming, NeverWaitsOnAFastOrSharedDisk) {
   }
 }
 
+TEST(BatchTiming, LooksForMoreWritesOnlyUnderALightLoad) {
+  BatchTiming timing;
+  timing.note_syncs(10, 2ms, true);
+  EXPECT_EQ(timing.decide(16, false, 1s), BatchNext::kLookAgain);
+  EXPECT_EQ(timing.decide(96, false, 1s), BatchNext::kSend);
+  timing.sent(96);
+  EXPECT_EQ(timing.decide(16, false, 1s), BatchNext::kLookAgain);
+  EXPECT_EQ(timing.decide(32, true, 1s), BatchNext::kSend);
+}
+
 TEST(BatchTiming, DoesNotDelayALoneConnection) {
   BatchTiming timing;
   timing.note_syncs(1, 2ms, true);
@@ -54,7 +64,7 @@ TEST(BatchTiming, GivesUpOnWritersThatStayAwayAndOnADiskThatHangs) {
   answer(timing, 10, 1s);
   EXPECT_EQ(when_quiet(timing, 5, false, 1s), BatchNext::kLookAgain);
   EXPECT_EQ(timing.decide(5, false, 1001ms), BatchNext::kSend);
-  timing.sent();
+  timing.sent(5);
   EXPECT_EQ(when_quiet(timing, 5, true, 2s), BatchNext::kAwaitOutcome);
   EXPECT_EQ(timing.decide(5, true, 2020ms), BatchNext::kSend);
 }

@@ -50,22 +50,30 @@ class BatchTiming {
         return Next::kLookAgain;
       }
     }
+    // Under such a load, it gains more to keep the log and the applier busy.
+    const size_t load = std::max(writes, others_in_flight ? sent_writes_ : 0);
+    if (has_own_quick_disk() && load >= kManyWrites) return Next::kSend;
     return grew && ++turns_ < kGrowingTurnsMax ? Next::kLookAgain : Next::kSend;
   }
-  void sent() {
+  void sent(size_t writes) {
+    sent_writes_ = writes;
     writes_ = turns_ = 0;
     if (!expected_.empty()) expected_.clear();
   }
 
  private:
   static constexpr size_t kGrowingTurnsMax = 8;
+  static constexpr size_t kManyWrites = 64;
   static constexpr std::chrono::microseconds kSlowSync{800};
   static constexpr std::chrono::milliseconds kSyncMax{4};  // limits the waits
 
+  bool has_own_quick_disk() const { return sync_ > Monotonic(0) && !gathers(); }
+
   uint64_t syncs_ = 0;
   Monotonic time_of_syncs_{0};
-  Monotonic sync_{0};  // the recent average
-  size_t writes_ = 0;  // at the last decision
+  Monotonic sync_{0};       // the recent average; 0 if the disk is shared
+  size_t writes_ = 0;       // at the last decision
+  size_t sent_writes_ = 0;  // of the previous batch
   std::unordered_set<uint64_t> expected_;
   size_t turns_ = 0;
   Monotonic began_at_{0};

@@ -149,7 +149,7 @@ bool WriteBatcher::finish_turn() {
 
 void WriteBatcher::flush() {
   if (building_.empty() && riders_ == nullptr) return;
-  timing_.sent();
+  timing_.sent(targets_.size());
   replica::BatchOrigin origin{
       loop_, first_sent_ + sent_.size(), {}, std::exchange(command_protocols_, {})};
   origin.script_arguments = std::exchange(script_arguments_, false);
