@@ -37,6 +37,12 @@ TEST(BatchTiming, LooksForMoreWritesOnlyUnderALightLoad) {
   timing.sent(96);
   EXPECT_EQ(timing.decide(16, false, 1s), BatchNext::kLookAgain);
   EXPECT_EQ(timing.decide(32, true, 1s), BatchNext::kSend);
+
+  for (const bool sole : {true, false}) {
+    BatchTiming slow_or_shared;
+    slow_or_shared.note_syncs(10, sole ? 20ms : 2ms, sole);
+    EXPECT_EQ(slow_or_shared.decide(96, false, 1s), BatchNext::kLookAgain);
+  }
 }
 
 TEST(BatchTiming, DoesNotDelayALoneConnection) {

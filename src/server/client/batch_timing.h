@@ -50,7 +50,7 @@ class BatchTiming {
         return Next::kLookAgain;
       }
     }
-    // Under such a load, it gains more to keep the log and the applier busy.
+    // With many writes, keeping the log and the applier busy gains more than a larger batch.
     const size_t load = std::max(writes, others_in_flight ? sent_writes_ : 0);
     if (has_own_quick_disk() && load >= kManyWrites) return Next::kSend;
     return grew && ++turns_ < kGrowingTurnsMax ? Next::kLookAgain : Next::kSend;
@@ -71,7 +71,7 @@ class BatchTiming {
 
   uint64_t syncs_ = 0;
   Monotonic time_of_syncs_{0};
-  Monotonic sync_{0};       // the recent average; 0 if the disk is shared
+  Monotonic sync_{0};       // the recent average; 0 if unknown, or if the loop is not `sole`
   size_t writes_ = 0;       // at the last decision
   size_t sent_writes_ = 0;  // of the previous batch
   std::unordered_set<uint64_t> expected_;

@@ -169,10 +169,11 @@ void MessageExchange::step(bool with_members) {
   const bool is_only_own = std::ranges::all_of(
       inbox_, [](const Input& input) { return std::holds_alternative<OwnBundle>(input); });
   inbox_.clear();
-  send_packets(false);
+  send_packets(false);  // advance() would discard those of the previous step
   mesh_.advance(output_);
   clear_ = meshed_.load() && mesh_.is_clear();
-  // Packets that nobody awaits leave with the next drain(), behind the replies of this turn.
+  // Packets that nobody awaits leave with the next drain(). After finish_turn(), that is
+  // behind the replies.
   if (!clear_ || !is_only_own) send_packets(true);
   carry_out();
   awaits_applier_.store(mesh_.holds());
