@@ -20,10 +20,10 @@ constexpr WriteLimits limits_in(const Config::Server& server, const Config::Stor
 
 }  // namespace
 
-WriteLimits write_limits_of(const Config& config, uint32_t feature_level) {
+WriteLimits write_limits_of(const Config& config, FeatureLevel feature_level) {
   WriteLimits limits = limits_in(config.server, config.storage, config.scripts);
   static const WriteLimits defaults = limits_in({}, {}, {});
-  if (feature_level >= kAnySize) {
+  if (feature_level.has_any_size()) {
     // Otherwise a runaway script would end a node in a small container, and again at each replay.
     if (!config.given.max_memory_bytes && limits.script_bytes == defaults.script_bytes) {
       limits.script_bytes = std::clamp(cache_bytes_of(config) / 4, kEarlierDefaults.script_bytes,

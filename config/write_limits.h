@@ -5,6 +5,7 @@
 
 #include <cstdint>
 
+#include "base/feature_level.h"
 #include "config/config.h"
 
 namespace kvorum {
@@ -20,6 +21,6 @@ struct WriteLimits {
   uint64_t script_bytes = 0;   // scripts.max_memory_bytes
 };
 
-WriteLimits write_limits_of(const Config& config, uint32_t feature_level);
+WriteLimits write_limits_of(const Config& config, FeatureLevel feature_level);
 
 }  // namespace kvorum

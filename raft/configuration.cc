@@ -117,7 +117,7 @@ Status check_configuration(const Configuration& configuration) {
     if (members[i].replica && contains(configuration.voters, id)) {
       return fail("node {} can't be both voter and replica", id);
     }
-    if (members[i].has_place() && configuration.level < kSites) {
+    if (members[i].has_place() && !configuration.level.has_sites()) {
       return fail("replicas and sites need feature level {}", kSites);
     }
   }

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/feature_level.h"
 #include "raft/configuration.h"
 #include "raft/core_impl.h"
 
@@ -19,7 +18,7 @@ constexpr UnixMillis kStampMax = std::numeric_limits<int64_t>::max() / 4000;
 bool is_fit(const Entry& entry) {
   if (entry.kind != EntryKind::kConfiguration) return true;
   Configuration configuration;
-  return decode(entry.data, configuration) && configuration.level <= kFeatureLevelMax &&
+  return decode(entry.data, configuration) && configuration.level.is_supported() &&
          check_configuration(normalised(std::move(configuration)));
 }
 

@@ -69,7 +69,7 @@ bool read_places(ByteReader& in, std::vector<Member>& members) {
 }
 
 uint8_t version_for(const Configuration& configuration) {
-  if (configuration.level == 0) return kVersionWithoutLevel;
+  if (!configuration.level.has_negotiation()) return kVersionWithoutLevel;
   const bool places = std::ranges::any_of(configuration.members, &Member::has_place);
   return places ? kVersionWithPlaces : kVersionWithLevel;
 }
@@ -81,7 +81,7 @@ std::string encode(const Configuration& configuration) {
   ByteWriter out(bytes);
   const uint8_t version = version_for(configuration);
   out.u8(version);
-  if (configuration.level != 0) out.varint(configuration.level);
+  if (configuration.level.has_negotiation()) out.varint(configuration.level.number());
   write_ids(out, configuration.voters);
   write_ids(out, configuration.outgoing);
   write_ids(out, configuration.learners);
@@ -108,7 +108,7 @@ bool decode(std::string_view bytes, Configuration& configuration) {
   if (version >= kVersionWithLevel) {
     const uint64_t level = in.varint();
     if (!in.ok() || level == 0 || level > std::numeric_limits<uint32_t>::max()) return false;
-    read.level = static_cast<uint32_t>(level);
+    read.level = FeatureLevel(static_cast<uint32_t>(level));
   }
   if (!read_ids(in, read.voters) || !read_ids(in, read.outgoing) || !read_ids(in, read.learners) ||
       !read_members(in, read.members)) {
@@ -121,13 +121,14 @@ bool decode(std::string_view bytes, Configuration& configuration) {
   return true;
 }
 
-uint32_t encoded_level(std::string_view bytes) {
+FeatureLevel encoded_level(std::string_view bytes) {
   ByteReader in(bytes);
   // A version that is never written indicates damage, not a newer level.
   const uint8_t version = in.u8();
-  if (version < kVersionWithLevel || version >= kVersionsMax) return 0;
+  if (version < kVersionWithLevel || version >= kVersionsMax) return {};
   const uint64_t level = in.varint();
-  return in.ok() ? static_cast<uint32_t>(std::min<uint64_t>(level, UINT32_MAX)) : 0;
+  if (!in.ok()) return {};
+  return FeatureLevel(static_cast<uint32_t>(std::min<uint64_t>(level, UINT32_MAX)));
 }
 
 }  // namespace kvorum::raft

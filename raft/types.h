@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/feature_level.h"
 #include "base/strong.h"
 
 namespace kvorum::raft {
@@ -76,7 +77,7 @@ struct Configuration {
   // the last kRemovedRemembered, oldest first. Maintained by the core.
   std::vector<NodeId> removed;
   // The feature level of the cluster (base/feature_level.h). It never falls.
-  uint32_t level = 0;
+  FeatureLevel level{};
   bool operator==(const Configuration&) const = default;
 };
 inline constexpr size_t kRemovedRemembered = 1000;
@@ -87,7 +88,7 @@ std::string encode(const Configuration& configuration);
 [[nodiscard]] bool decode(std::string_view bytes, Configuration& configuration);
 // The feature level of an encoded configuration. Also works for newer versions that can't be
 // decoded here.
-uint32_t encoded_level(std::string_view bytes);
+FeatureLevel encoded_level(std::string_view bytes);
 
 // Describes what a state machine's snapshot contains.
 struct SnapshotMeta {

@@ -1,40 +1,128 @@
 // Feature levels: what the replicated state of a cluster may depend on. The leader raises the level
 // once every member supports it. Until then the cluster does nothing that an older member could not
 // read or would execute differently, so an upgrade can be rolled back.
+// Code asks for a feature by name. Only the code that negotiates the level compares levels, and
+// only encoders use the number; tests/tidy checks both.
 #pragma once
 
+#include <fmt/format.h>
+
+#include <compare>
 #include <cstdint>
 
 namespace kvorum {
 
-//   0  everything before levels were introduced
-//   1  INCRBYFLOAT gives the same result on every processor
-//   2  members prove that they know the peer secret instead of sending it (src/peer/README.md)
-//   3  a granted read carries the leader's time
-//   4  all data types of Redis
-//   5  batches contain limits for the work of their writes; scripts and functions; users
-//   6  corrected results of writes; each has a constant below
-//   7  writes of any size; long strings are stored in chunks
-//   8  commands of Redis 8 and Valkey 9; subscriptions and options that all members share
-//   9  read replicas and sites; ranges of keys
-//  10  messages and waiting clients have one order; writes may follow a pop that could block
-inline constexpr uint32_t kReadsCarryTime = 3;
-inline constexpr uint32_t kDataTypes = 4;
-inline constexpr uint32_t kWorkLimits = 5;
-inline constexpr uint32_t kScripts = 5;
-inline constexpr uint32_t kUsers = 5;
-// Keys from below level 4 stay visible, whatever they begin with (docs/internals/databases.md).
-inline constexpr uint32_t kEarlyKeysKept = 6;
-inline constexpr uint32_t kShortCursors = 6;  // SCAN's cursors are exact in a double
-inline constexpr uint32_t kAnySize = 7;
-inline constexpr uint32_t kRedis8 = 8;
-inline constexpr uint32_t kOneServer = 8;
-inline constexpr uint32_t kSites = 9;
-inline constexpr uint32_t kKeyRanges = 9;
-inline constexpr uint32_t kOneOrder = 10;
-inline constexpr uint32_t kChains = 10;  // see command/batch.h
+class FeatureLevel {
+ public:
+  // Level 0 is everything before levels were introduced.
+  constexpr FeatureLevel() = default;
+  explicit constexpr FeatureLevel(uint32_t number) : number_(number) {}
+
+  constexpr uint32_t number() const { return number_; }
+  constexpr auto operator<=>(const FeatureLevel&) const = default;
+
+  // Whether this version can be a member of a cluster at this level.
+  constexpr bool is_supported() const;
+  // For a level that is data, such as the level in a command's row.
+  constexpr bool allows(FeatureLevel needed) const { return number_ >= needed.number_; }
+  // The level must not be 0.
+  constexpr FeatureLevel previous() const { return FeatureLevel(number_ - 1); }
+
+  // Every member knows about levels, and a node that joins names the level that it supports.
+  constexpr bool has_negotiation() const { return number_ >= 1; }
+  // INCRBYFLOAT gives the same result on every processor.
+  constexpr bool has_portable_floats() const { return number_ >= 1; }
+  // The log may contain checks that compare the members' states.
+  constexpr bool has_state_checks() const { return number_ >= 1; }
+  // Every voter reports its wall clock to the leader.
+  constexpr bool has_clock_reports() const { return number_ >= 1; }
+
+  // Members prove that they know the peer secret instead of sending it (src/peer/README.md).
+  constexpr bool has_secret_proofs() const { return number_ >= 2; }
+
+  // A granted read carries the leader's time.
+  constexpr bool has_time_in_reads() const { return number_ >= 3; }
+
+  // All data types of Redis, and its format for DUMP.
+  constexpr bool has_data_types() const { return number_ >= 4; }
+  // Databases other than 0.
+  constexpr bool has_databases() const { return number_ >= 4; }
+
+  // Batches contain limits for the work of their writes.
+  constexpr bool has_work_limits() const { return number_ >= 5; }
+  constexpr bool has_scripts() const { return number_ >= 5; }
+  constexpr bool has_users() const { return number_ >= 5; }
+
+  // Keys from below level 4 stay visible, whatever they begin with (docs/internals/databases.md).
+  constexpr bool has_early_keys_kept() const { return number_ >= 6; }
+  // SCAN's cursors are exact in a double.
+  constexpr bool has_short_cursors() const { return number_ >= 6; }
+
+  // Writes of any size.
+  constexpr bool has_any_size() const { return number_ >= 7; }
+  // Long strings are stored in chunks.
+  constexpr bool has_chunked_strings() const { return number_ >= 7; }
+  constexpr bool has_compressed_records() const { return number_ >= 7; }
+  // See replica/consensus/read_polls.h.
+  constexpr bool has_read_polls() const { return number_ >= 7; }
+  // A read between writes may ride with their batch.
+  constexpr bool has_riding_reads() const { return number_ >= 7; }
+
+  // Commands, options and results of Redis 8 and Valkey 9.
+  constexpr bool has_redis8() const { return number_ >= 8; }
+  // Subscriptions and options that all members share.
+  constexpr bool has_one_server() const { return number_ >= 8; }
+
+  // Read replicas and sites.
+  constexpr bool has_sites() const { return number_ >= 9; }
+  constexpr bool has_key_ranges() const { return number_ >= 9; }
+  // No write needs rows of a later level.
+  constexpr bool has_all_rows() const { return number_ >= 9; }
+
+  // Messages and waiting clients have one order.
+  constexpr bool has_one_order() const { return number_ >= 10; }
+  // Writes may follow a pop that could block (command/batch.h).
+  constexpr bool has_chains() const { return number_ >= 10; }
+  // The configuration names the clusters that were given up.
+  constexpr bool has_lineage() const { return number_ >= 10; }
+
+ private:
+  uint32_t number_ = 0;
+};
 
 // The highest level that this version supports.
-inline constexpr uint32_t kFeatureLevelMax = 10;
+inline constexpr FeatureLevel kFeatureLevelMax{10};
+
+constexpr bool FeatureLevel::is_supported() const {
+  return *this <= kFeatureLevelMax;
+}
+
+constexpr FeatureLevel first_level_with(bool (FeatureLevel::*has_feature)() const) {
+  uint32_t number = 0;
+  while (!(FeatureLevel(number).*has_feature)()) ++number;
+  return FeatureLevel(number);
+}
+
+// For rows, error messages and tests, which need the level itself.
+inline constexpr FeatureLevel kStateChecks = first_level_with(&FeatureLevel::has_state_checks);
+inline constexpr FeatureLevel kReadsCarryTime = first_level_with(&FeatureLevel::has_time_in_reads);
+inline constexpr FeatureLevel kDataTypes = first_level_with(&FeatureLevel::has_data_types);
+inline constexpr FeatureLevel kScripts = first_level_with(&FeatureLevel::has_scripts);
+inline constexpr FeatureLevel kUsers = first_level_with(&FeatureLevel::has_users);
+inline constexpr FeatureLevel kEarlyKeysKept = first_level_with(&FeatureLevel::has_early_keys_kept);
+inline constexpr FeatureLevel kAnySize = first_level_with(&FeatureLevel::has_any_size);
+inline constexpr FeatureLevel kRedis8 = first_level_with(&FeatureLevel::has_redis8);
+inline constexpr FeatureLevel kOneServer = first_level_with(&FeatureLevel::has_one_server);
+inline constexpr FeatureLevel kSites = first_level_with(&FeatureLevel::has_sites);
+inline constexpr FeatureLevel kKeyRanges = first_level_with(&FeatureLevel::has_key_ranges);
+inline constexpr FeatureLevel kOneOrder = first_level_with(&FeatureLevel::has_one_order);
 
 }  // namespace kvorum
+
+template <>
+struct fmt::formatter<kvorum::FeatureLevel> : fmt::formatter<uint32_t> {
+  template <class Context>
+  auto format(kvorum::FeatureLevel level, Context& context) const {
+    return fmt::formatter<uint32_t>::format(level.number(), context);
+  }
+};

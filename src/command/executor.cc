@@ -28,7 +28,7 @@ void expire_due(Keyspace& keys, uint64_t most, uint64_t part_weight_max) {
   });
   for (const std::string& key : due) {
     keys.expire_stored(key);
-    if (keys.snapshot_bytes() >= part_weight_max && keys.feature_level() >= kAnySize) break;
+    if (keys.snapshot_bytes() >= part_weight_max && keys.feature_level().has_any_size()) break;
   }
   do_due_work(keys, most);
 }
@@ -88,7 +88,7 @@ std::string too_heavy(const Keyspace& keys) {
       keys.size_limits().transaction_weight_max, kTransactionValuesMax);
 }
 
-std::string level_too_low(const CommandSpec& spec, uint32_t needed, const Keyspace& keys) {
+std::string level_too_low(const CommandSpec& spec, FeatureLevel needed, const Keyspace& keys) {
   return fmt::format(
       "ERR '{}' needs feature level {}, and the cluster is at {}: upgrade every member first",
       spec.name, needed, keys.feature_level());
@@ -98,14 +98,14 @@ std::string level_too_low(const CommandSpec& spec, uint32_t needed, const Keyspa
 // row says so, nor if it turns out to write rows of a later level.
 void run_write_at_level(const CommandSpec& spec, Keyspace& keys, Args args,
                         resp::ReplyWriter& reply) {
-  const uint32_t level = keys.feature_level();
-  const uint32_t declared = spec.level_for == nullptr ? spec.level : spec.level_for(args);
-  if (declared > level) return reply.error(level_too_low(spec, declared, keys));
+  const FeatureLevel level = keys.feature_level();
+  const FeatureLevel declared = level_of(spec, args);
+  if (!level.allows(declared)) return reply.error(level_too_low(spec, declared, keys));
   keys.begin_write();
   std::get<Write>(spec.handler).run(keys, args, reply);
   keys.end_write();
-  const uint32_t needed = keys.keys().needed_level();
-  if (needed > level) keys.script().stop_error = level_too_low(spec, needed, keys);
+  const FeatureLevel needed = keys.keys().needed_level();
+  if (!level.allows(needed)) keys.script().stop_error = level_too_low(spec, needed, keys);
 }
 
 // For the scripts of a transaction, and for those of a part of an entry.
@@ -121,15 +121,15 @@ constexpr uint32_t kAbandonedInPartMax = 3;
 // So scripts that took long are committed before the next item begins.
 bool scripts_end_part(Keyspace& keys) {
   constexpr uint64_t kStepsInPartMax = 10'000'000;
-  return keys.script().steps > kStepsInPartMax && keys.feature_level() >= kAnySize;
+  return keys.script().steps > kStepsInPartMax && keys.feature_level().has_any_size();
 }
 
 }  // namespace
 
 void apply_configuration(storage::Transaction& transaction,
                          const raft::Configuration& configuration) {
-  const uint32_t level = transaction.applied_state().configuration->level;
-  if (level < kEarlyKeysKept && configuration.level >= kEarlyKeysKept) {
+  const FeatureLevel level = transaction.applied_state().configuration->level;
+  if (!level.has_early_keys_kept() && configuration.level.has_early_keys_kept()) {
     KeyStore keys(transaction);
     keys.upgrade();
     keys.save();

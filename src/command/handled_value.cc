@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/feature_level.h"
 #include "command/batch.h"
 #include "command/executor.h"
 #include "state/collection/list.h"
@@ -52,7 +51,7 @@ uint64_t value_bytes(Keyspace& keys, std::string_view key, const HandledValue& h
   const auto large = read_large(record->value);
   if (!large) return record->value.size();
   if (handled.compared) return large->count * kComparedBytes;
-  const bool few = handled.selected && keys.feature_level() >= kAnySize;
+  const bool few = handled.selected && keys.feature_level().has_any_size();
   const uint64_t elements = std::min(large->count, few ? kSelectedElements : handled.elements_max);
   const bool pops =
       type == storage::ValueType::kZset && handled.elements_max <= kEarlySizeLimits.popped_max;
@@ -75,14 +74,14 @@ HandledValue handled_values(Args keys) {
 uint64_t handled_bytes(const Write& write, Keyspace& keys, Args args) {
   const std::optional<HandledValue> handled =
       write.handles != nullptr ? write.handles(args) : std::nullopt;
-  if (!handled || handled->level > keys.feature_level()) return 0;
+  if (!handled || !keys.feature_level().allows(handled->level)) return 0;
   uint64_t bytes = value_bytes(keys, handled->key, *handled);
   for (std::string_view key : handled->more_keys) {
     const uint64_t more = value_bytes(keys, key, *handled);
     bytes = handled->only_smallest ? std::min(bytes, more) : bytes + more;
   }
   bytes = std::max(bytes, handled->bytes_min);
-  if (keys.feature_level() < kAnySize) bytes = std::max(bytes, handled->padded_to);
+  if (!keys.feature_level().has_chunked_strings()) bytes = std::max(bytes, handled->padded_to);
   if (!handled->number) return bytes;
   return bytes > kNumberBytesMax ? 0 : bytes * bytes / kNumberShare;
 }

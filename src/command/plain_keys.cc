@@ -11,11 +11,11 @@
 
 namespace kvorum::command {
 
-std::string batch_for_level(const CommandTable& table, std::string data, uint32_t level) {
-  if (level >= kWorkLimits) return data;
+std::string batch_for_level(const CommandTable& table, std::string data, FeatureLevel level) {
+  if (level.has_work_limits()) return data;
   BatchReader reader(data);
   if (!reader.says_qualified()) return data;
-  const bool plain = level < kDataTypes;
+  const bool plain = !level.has_databases();
   const auto words_of = [&](const std::vector<std::string_view>& args) {
     const CommandSpec* spec = find_loggable(table, args);
     return plain && spec != nullptr ? shown_command(*spec, args) : args;
@@ -45,8 +45,8 @@ std::string batch_for_level(const CommandTable& table, std::string data, uint32_
 }
 
 // Versions that end at level 4 or 5 take all keys as qualified, and do not say so in their batches.
-bool has_plain_keys(const BatchReader& batch, uint32_t level) {
-  return !batch.says_qualified() && (level < kDataTypes || level >= kEarlyKeysKept);
+bool has_plain_keys(const BatchReader& batch, FeatureLevel level) {
+  return !batch.says_qualified() && (!level.has_databases() || level.has_early_keys_kept());
 }
 
 void qualify_keys(const CommandTable& table, BatchItem& item, std::deque<std::string>& keys) {

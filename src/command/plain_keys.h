@@ -7,6 +7,7 @@
 #include <deque>
 #include <string>
 
+#include "base/feature_level.h"
 #include "command/batch.h"
 #include "command/table.h"
 
@@ -14,11 +15,11 @@ namespace kvorum::command {
 
 // Returns a batch of commands and transactions in the form that all members at `level` understand.
 // It has no identity yet, and its keys are qualified.
-std::string batch_for_level(const CommandTable& table, std::string data, uint32_t level);
+std::string batch_for_level(const CommandTable& table, std::string data, FeatureLevel level);
 
 // Whether the keys of a batch are plain if it is executed at this level. It may have been built at
 // a lower one.
-bool has_plain_keys(const BatchReader& batch, uint32_t level);
+bool has_plain_keys(const BatchReader& batch, FeatureLevel level);
 
 // Qualifies the plain keys of an item. They then point into `keys`, which is emptied first.
 void qualify_keys(const CommandTable& table, BatchItem& item, std::deque<std::string>& keys);

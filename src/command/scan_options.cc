@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/feature_level.h"
 #include "base/parse_number.h"
 #include "command/parse.h"
 
@@ -14,7 +13,7 @@ bool omits_values(const Keyspace& keys, ScanOf what, std::string_view option) {
   if (what == ScanOf::kFields) return is_word(option, "novalues");
   // A script's reads must have the same result on older members.
   return what == ScanOf::kScoredMembers && is_word(option, "noscores") &&
-         keys.feature_level() >= kRedis8;
+         keys.feature_level().has_redis8();
 }
 
 }  // namespace

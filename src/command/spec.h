@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "resp/reply_writer.h"
 
 namespace kvorum::server {
@@ -36,7 +37,7 @@ struct HandledValue {
   bool all_chunks = false;     // a string with chunks is read completely, not only its head
   uint64_t padded_to = 0;      // like bytes_min, but only while strings have no chunks
   bool selected = false;       // only a range is, which is taken to be short since kAnySize
-  uint32_t level = 0;          // below this feature level, nothing is handled
+  FeatureLevel level{};        // below this feature level, nothing is handled
   bool returned = false;       // the reply is this string
 };
 
@@ -212,14 +213,18 @@ struct CommandSpec {
   // that calls without it are not logged.
   std::string_view reading_row = {};
   // The feature level that the cluster must have reached (base/feature_level.h).
-  uint32_t level = 0;
+  FeatureLevel level{};
   // For a command with options that need a higher level: the level for these arguments.
-  uint32_t (*level_for)(Args args) = nullptr;
+  FeatureLevel (*level_for)(Args args) = nullptr;
   // By how much an argument may exceed the maximum size of a value.
   uint32_t value_frame_bytes = 0;
   Role role = Role::kNone;
 };
 
+// The feature level that the cluster must have reached for this call.
+inline FeatureLevel level_of(const CommandSpec& spec, Args args) {
+  return spec.level_for == nullptr ? spec.level : spec.level_for(args);
+}
 // Whether the row has any of these flags.
 constexpr bool has_flag(const CommandSpec& spec, uint32_t flags) {
   return (spec.flags & flags) != 0;

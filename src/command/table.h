@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "command/spec.h"
 
 namespace kvorum::command {
@@ -58,7 +59,7 @@ std::vector<std::string_view> keys_of(const CommandSpec& spec, Args args);
 struct ArgumentLimits {
   uint64_t key_bytes_max = 64 << 10;
   uint64_t value_bytes_max = 8 << 20;
-  uint32_t feature_level = 0;  // of the cluster; see SizeLimits::arguments_max
+  FeatureLevel feature_level{};  // of the cluster; see SizeLimits::arguments_max
 };
 
 // The error message for a key that is too long.

@@ -16,7 +16,7 @@ replica::RaftStageOptions stage_options(const Config& config) {
   options.request_timeout = std::chrono::milliseconds(config.server.request_timeout_ms);
   options.expire_batch_max = config.expiry.max_batch;
   // These entries write no values, so the limit that every version takes will do.
-  options.value_bytes_max = write_limits_of(config, 0).value_bytes;
+  options.value_bytes_max = write_limits_of(config, FeatureLevel()).value_bytes;
   options.history_bytes_max = config.watch.history.max_bytes;
   options.history_age_max_ms = config.watch.history.max_age_s * 1000;
   options.hold_feature_level = config.raft.hold_feature_level;

@@ -97,7 +97,7 @@ Result<SnapshotOffer> decode_begin(const std::vector<std::string>& words) {
       !parse_number(words[6], count)) {
     return fail("received data that does not start a snapshot");
   }
-  if (const uint32_t level = raft::encoded_level(words[4]); level > kFeatureLevelMax) {
+  if (const FeatureLevel level = raft::encoded_level(words[4]); !level.is_supported()) {
     return fail("the snapshot is at feature level {}, and this node supports only {}: upgrade it",
                 level, kFeatureLevelMax);
   }

@@ -23,8 +23,8 @@ inline constexpr size_t kFrameBytesMax = 20;
 
 // Which payloads are accepted.
 enum class Versions : uint8_t { kUpToRedis7, kAll };
-constexpr Versions versions_at(uint32_t feature_level) {
-  return feature_level < kRedis8 ? Versions::kUpToRedis7 : Versions::kAll;
+constexpr Versions versions_at(FeatureLevel feature_level) {
+  return feature_level.has_redis8() ? Versions::kAll : Versions::kUpToRedis7;
 }
 
 // Whether the checksum matches and the version is known.

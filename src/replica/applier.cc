@@ -4,7 +4,6 @@
 #include <iterator>
 
 #include "base/check.h"
-#include "base/feature_level.h"
 #include "base/logger.h"
 #include "command/brief.h"
 #include "command/plain_keys.h"
@@ -31,8 +30,6 @@ constexpr uint64_t kLiveBytesMax = 64 << 20;
 constexpr int64_t kQuickEntryNs = 10'000'000;
 constexpr int64_t kPaceFading = 8;
 constexpr uint64_t kEarlyPauseEntries = 16;
-// From this feature level on, no write needs rows of a later one.
-constexpr uint32_t kAllRows = kSites;
 
 void publish_history(NodeState& state, const storage::HistoryState& history) {
   state.history_max_bytes.store(history.max_bytes, std::memory_order_relaxed);
@@ -344,7 +341,7 @@ bool Applier::needs_own_transaction(const CommittedEntry& committed) const {
 
 // It takes little time, and is never rolled back. At earlier levels, any write may be.
 bool Applier::is_briefly_executed(const CommittedEntry& committed) const {
-  return state_.feature_level.load(std::memory_order_relaxed) >= kAllRows &&
+  return state_.feature_level.load(std::memory_order_relaxed).has_all_rows() &&
          committed.entry->kind == raft::EntryKind::kCommands &&
          (committed.origin ? committed.origin->brief
                            : command::is_brief_batch(table_, committed.entry->data));

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/feature_level.h"
 #include "base/mailbox.h"
 #include "base/waker.h"
 #include "command/executable.h"
@@ -77,7 +78,7 @@ class Applier final : public Stage {
     UnixMillis first_deadline = 0;
     std::vector<storage::Proposer> proposers;
     storage::HistoryState history;
-    uint32_t feature_level = 0;
+    FeatureLevel feature_level;
   };
 
   struct Install {

@@ -1,7 +1,6 @@
 #include "replica/entry_execution.h"
 
 #include "base/check.h"
-#include "base/feature_level.h"
 #include "command/executable.h"
 #include "raft/configuration.h"
 
@@ -32,7 +31,7 @@ Status check_executable(const command::CommandTable& table,
       known = command::is_executable(table, entry->data);
     } else if (entry->kind == raft::EntryKind::kConfiguration) {
       raft::Configuration configuration;
-      known = raft::encoded_level(entry->data) <= kFeatureLevelMax &&
+      known = raft::encoded_level(entry->data).is_supported() &&
               raft::decode(entry->data, configuration);
     }
     if (!known) {

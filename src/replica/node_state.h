@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/duration_histogram.h"
+#include "base/feature_level.h"
 #include "base/working_thread.h"
 #include "replica/loading.h"
 #include "replica/published_time.h"
@@ -49,7 +50,7 @@ struct NodeState {
   std::atomic<uint64_t> expiring_count{0};  // keys with a deadline
   std::atomic<uint64_t> first_deadline{0};  // 0: no key has one
   std::atomic<uint64_t> expired_keys{0};
-  std::atomic<uint32_t> feature_level{0};
+  std::atomic<FeatureLevel> feature_level;
   // Grows whenever the users, the shared options or the reporters may have changed.
   std::atomic<uint64_t> shared_version{0};
   WorkingThread executing;  // while entries are executed

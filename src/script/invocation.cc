@@ -120,8 +120,8 @@ class CommandHost final : public Host {
   const CommandSpec* find_row(Args args) const {
     const CommandSpec* spec =
         command::is_qualified(args[0]) ? nullptr : callable_commands().find(args);
-    const bool too_new =
-        spec != nullptr && spec->level > kScripts && spec->level > keys_.feature_level();
+    const bool too_new = spec != nullptr && !kScripts.allows(spec->level) &&
+                         !keys_.feature_level().allows(spec->level);
     return too_new ? nullptr : spec;
   }
 

@@ -26,7 +26,7 @@ void call_publish(Keyspace& keys, Args args, ReplyWriter& reply) {
     return reply.error("ERR the channel's name is too long (storage.max_key_bytes)");
   }
   keys.publish({std::string(args[1]), std::string(args[2]), kShard});
-  if (keys.feature_level() < kOneServer) return reply.integer(0);
+  if (!keys.feature_level().has_one_server()) return reply.integer(0);
   reply.integer(static_cast<int64_t>(command::count_receivers(keys, args[1], kShard, kEveryNode)));
 }
 

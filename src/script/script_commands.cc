@@ -138,7 +138,7 @@ void script_help(Keyspace& keys, Args, ReplyWriter& reply) {
       "SHOW <sha1>",
       "    Return the source of a stored script."};
   // A script can store this reply, so it depends on the level.
-  const size_t newer_lines = keys.feature_level() < kRedis8 ? 2 : 0;
+  const size_t newer_lines = keys.feature_level().has_redis8() ? 0 : 2;
   reply.simple_lines(std::span<const std::string_view>(kLines, std::size(kLines) - newer_lines));
 }
 

@@ -57,9 +57,9 @@ inline constexpr Tariff kRedis8Tariff = [] {
   return tariff;
 }();
 
-inline const Tariff& tariff_at(uint32_t feature_level) {
-  if (feature_level >= kRedis8) return kRedis8Tariff;
-  return feature_level < kAnySize ? kFirstTariff : kAnySizeTariff;
+inline const Tariff& tariff_at(FeatureLevel feature_level) {
+  if (feature_level.has_redis8()) return kRedis8Tariff;
+  return feature_level.has_any_size() ? kAnySizeTariff : kFirstTariff;
 }
 
 }  // namespace kvorum::script

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/feature_level.h"
 #include "command/table.h"
 #include "config/config.h"
 #include "config/runtime_settings.h"
@@ -13,11 +14,11 @@
 
 namespace kvorum::server {
 
-inline command::ArgumentLimits argument_limits(const Config& config, uint32_t level) {
+inline command::ArgumentLimits argument_limits(const Config& config, FeatureLevel level) {
   return {config.storage.max_key_bytes, write_limits_of(config, level).value_bytes, level};
 }
 
-inline command::WorkLimits work_limits_of(const Config& config, uint32_t level) {
+inline command::WorkLimits work_limits_of(const Config& config, FeatureLevel level) {
   const WriteLimits limits = write_limits_of(config, level);
   return {.bulk_rows_max = limits.bulk_rows,
           .script_steps_max = limits.script_steps,
@@ -29,7 +30,7 @@ inline command::WorkLimits work_limits_of(const Config& config, uint32_t level) 
 class CommandLimits {
  public:
   // Call this before the others.
-  void update(SettingsView& settings, uint32_t level) {
+  void update(SettingsView& settings, FeatureLevel level) {
     const Config& config = settings.get();
     if (settings_version_ == settings.version() && arguments_.feature_level == level) return;
     settings_version_ = settings.version();

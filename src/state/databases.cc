@@ -5,7 +5,6 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/feature_level.h"
 #include "state/collection/due_work.h"
 
 namespace kvorum::command {
@@ -58,7 +57,7 @@ std::string Databases::row() {
 // Numbers are varints. recount_from is empty if no recount is in progress.
 Databases Databases::read(storage::View& view) {
   Databases databases;
-  databases.early_ = view.applied_state().configuration->level < kDataTypes;
+  databases.early_ = !view.applied_state().configuration->level.has_databases();
   const std::optional<std::string_view> encoded = view.element(row());
   if (!encoded) return databases;
   ByteReader reader(*encoded);

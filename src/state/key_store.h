@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/feature_level.h"
 #include "state/databases.h"
 #include "storage/store/store.h"
 
@@ -59,7 +60,7 @@ class KeyStore {
   void put_elements(std::span<const storage::ElementRow> ascending);
   // The feature level that the changes so far need. If the cluster has not reached it, they must
   // not be committed.
-  uint32_t needed_level() const { return needed_level_; }
+  FeatureLevel needed_level() const { return needed_level_; }
 
   const Databases& databases() const { return *databases_; }
   Databases::Counts counts(uint32_t database) const;
@@ -113,7 +114,7 @@ class KeyStore {
   std::optional<Databases> own_;
   const Databases* databases_;
   bool changed_ = false;
-  uint32_t needed_level_ = 0;
+  FeatureLevel needed_level_;
   bool met_chunks_ = false;
   std::string name_;
   std::string whole_;

@@ -5,7 +5,6 @@
 #include <limits>
 
 #include "base/check.h"
-#include "base/feature_level.h"
 #include "base/splitmix64.h"
 #include "state/collection/due_work.h"
 #include "state/collection/elements.h"
@@ -165,7 +164,7 @@ void Keyspace::put(std::string_view key, const Old& old, std::string_view value,
   header.deadline = put.deadline;
   const bool is_string = put.type == storage::ValueType::kString;
   if (put.type == storage::kChunkedString ||
-      (is_string && value.size() > kWholeRowBytesMax && feature_level() >= kAnySize)) {
+      (is_string && value.size() > kWholeRowBytesMax && feature_level().has_chunked_strings())) {
     put_long_string(key, header, value, id, put);
   } else {
     keys_.put(key, header, value);

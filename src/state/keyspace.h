@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/event_id.h"
+#include "base/feature_level.h"
 #include "base/function_ref.h"
 #include "state/event.h"
 #include "state/history_recorder.h"
@@ -54,7 +55,7 @@ class Keyspace {
   // For a script that is executed from the log. The message counts as weight.
   void publish(ScriptMessage message);
   // The feature level of the replicated state (base/feature_level.h).
-  uint32_t feature_level() const { return view_.applied_state().configuration->level; }
+  FeatureLevel feature_level() const { return view_.applied_state().configuration->level; }
   SizeLimits size_limits() const { return command::size_limits(feature_level(), value_bytes_max_); }
   uint64_t next_random();
   // The newest change that a read sees. In the log, the newest one before the current part.

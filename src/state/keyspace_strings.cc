@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/feature_level.h"
 #include "state/collection/due_work.h"
 #include "state/history_values.h"
 #include "state/keyspace.h"
@@ -115,7 +114,7 @@ void Keyspace::put_in_parts(std::string_view key, const Old& old, uint64_t size,
   constexpr uint64_t kPartBytes = uint64_t{16} << kWholeChunkBits;
   static_assert(kEventStringBytesMax >= kWholeRowBytesMax);
   std::string bytes;
-  if (events_carry(size) || feature_level() < kAnySize) {
+  if (events_carry(size) || !feature_level().has_chunked_strings()) {
     bytes.resize(size);
     for (uint64_t at = 0; at < size; at += kPartBytes) {
       fill(at, std::span(bytes).subspan(at, std::min(kPartBytes, size - at)));
@@ -152,7 +151,7 @@ std::string Keyspace::copy_chunks(std::string_view stored) {
 void Keyspace::patch(std::string_view key, const StringValue& old, const Patches& patches) {
   CHECK(transaction_ != nullptr);
   const uint64_t size = std::max(old.size(), patches.size_min);
-  if (old.head() || (size > kPatchedRowBytesMax && feature_level() >= kAnySize)) {
+  if (old.head() || (size > kPatchedRowBytesMax && feature_level().has_chunked_strings())) {
     return patch_long_string(key, old, patches);
   }
   chunk_.clear();

@@ -75,8 +75,9 @@ constexpr uint64_t bytes_of_values(uint64_t values, uint64_t value_bytes_max) {
   return values * std::max(value_bytes_max, kValueBytesMaxDefault);
 }
 
-constexpr SizeLimits size_limits(uint32_t level, uint64_t value_bytes_max = kValueBytesMaxDefault) {
-  if (level >= kAnySize) return {};
+constexpr SizeLimits size_limits(FeatureLevel level,
+                                 uint64_t value_bytes_max = kValueBytesMaxDefault) {
+  if (level.has_any_size()) return {};
   return {.arguments_max = 1 << 17,
           .popped_max = 5000,
           .popped_list_bytes_max = value_bytes_max,
@@ -106,6 +107,6 @@ constexpr SizeLimits size_limits(uint32_t level, uint64_t value_bytes_max = kVal
           .writes_remove_rows = false};
 }
 
-inline constexpr SizeLimits kEarlySizeLimits = size_limits(0);
+inline constexpr SizeLimits kEarlySizeLimits = size_limits(FeatureLevel());
 
 }  // namespace kvorum::command

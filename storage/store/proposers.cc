@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/feature_level.h"
 #include "storage/store/store.h"
 
 namespace kvorum::storage {
@@ -22,7 +21,7 @@ void AppliedState::set_proposer(const Proposer& proposer) {
     // A member that was forgotten could not write until it restarts.
     const auto rank = [this](const Proposer& each) {
       const bool member =
-          configuration->level >= kSites &&
+          configuration->level.has_sites() &&
           std::ranges::count(configuration->members, each.node, &raft::Member::id) > 0;
       return std::pair(member, each.index);
     };

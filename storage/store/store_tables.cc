@@ -190,8 +190,8 @@ Result<AppliedState> read_state(WT_CURSOR* meta, const std::string& folder) {
   }
   if (state.configuration_changes == 0) return state;
   const bool found = find(kMetaConfiguration) == 0;
-  if (const uint32_t level = found ? raft::encoded_level(value_of(meta)) : 0;
-      level > kFeatureLevelMax) {
+  if (const FeatureLevel level = found ? raft::encoded_level(value_of(meta)) : FeatureLevel();
+      !level.is_supported()) {
     return fail(
         "the store in {} is at feature level {}, and this version of kvorum supports only {}: "
         "start "

@@ -2,7 +2,6 @@
 #include <string>
 
 #include "base/compartment.h"
-#include "base/feature_level.h"
 #include "storage/store/record_compression.h"
 #include "storage/store/store_format.h"
 #include "storage/store/store_tables.h"
@@ -20,7 +19,7 @@ class WtWriter final : public BackingWriter {
   explicit WtWriter(StoreEngine& engine) : engine_(engine), session_(engine.connection()) {}
 
   void begin(const AppliedState& state) override {
-    compresses_ = state.configuration->level >= kAnySize;
+    compresses_ = state.configuration->level.has_compressed_records();
   }
   void erase_all() override;
   void write(Table table, std::span<const BackingChange> changes) override;

@@ -145,7 +145,7 @@ TEST_P(BitmapCommands, BitOpCombinesStringsOfAnyLength) {
 }
 
 TEST_P(BitmapCommands, BitOpLimitsWhatItReads) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   run.run({"SET", "k", std::string(8 << 20, 'k')});
   Words line{"BITOP", "OR", "d"};
   line.insert(line.end(), 8, "k");

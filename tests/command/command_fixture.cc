@@ -58,7 +58,7 @@ std::string worded(const HistoryEvent& event) {
   return text;
 }
 
-void set_feature_level(storage::Store& store, uint32_t level) {
+void set_feature_level(storage::Store& store, FeatureLevel level) {
   raft::Configuration configuration;
   configuration.level = level;
   auto writer = store.new_writer();
@@ -262,7 +262,7 @@ TestStore::TestStore(StoreKind kind) {
   set_feature_level(kFeatureLevelMax);
 }
 
-void TestStore::set_feature_level(uint32_t level) {
+void TestStore::set_feature_level(FeatureLevel level) {
   testing::set_feature_level(*store_, level);
 }
 

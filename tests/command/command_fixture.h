@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "command/executor.h"
 #include "command/table.h"
 #include "resp/protocol.h"
@@ -34,7 +35,7 @@ Words in_database(uint32_t database, const Words& args);
 // "set 3-0 k=v", "del 4-0 k".
 std::string worded(const HistoryEvent& event);
 
-void set_feature_level(storage::Store& store, uint32_t level);
+void set_feature_level(storage::Store& store, FeatureLevel level);
 
 class CommandRunner {
  public:
@@ -102,7 +103,7 @@ class TestStore {
   TestStore& operator=(const TestStore&) = delete;
   storage::Store& get() { return *store_; }
   // The highest one by default.
-  void set_feature_level(uint32_t level);
+  void set_feature_level(FeatureLevel level);
 
  private:
   std::string folder_;

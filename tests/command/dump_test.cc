@@ -105,7 +105,7 @@ TEST_P(DumpAndRestore, APayloadMayBeLongerThanItsElements) {
 }
 
 TEST_P(DumpAndRestore, CreatesALimitedNumberOfRowsAtEarlyLevels) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   rdb::Set set;
   for (uint64_t i = 0; i <= 1 << 20; ++i) set.members.push_back(std::to_string(i));
   const std::string payload = rdb::encode(set);
@@ -151,7 +151,7 @@ TEST_P(DumpAndRestore, ReadsStringsThatEarlierVersionsDumped) {
 TEST_P(DumpAndRestore, WritesWhatEarlierVersionsReadUntilTheLevelIsRaised) {
   run("SET k value");
   const std::string payload = run.dump("k");
-  store_.set_feature_level(kDataTypes - 1);
+  store_.set_feature_level(kDataTypes.previous());
   CommandRunner below(store_.get());
   const std::string old = below.dump("k");
   EXPECT_EQ(old.substr(0, 7), "\0value\1"s);

@@ -58,7 +58,7 @@ TEST_P(Parts, AreNotMadeOfWhatIsLight) {
 
 // The size of what is written counts, not the size of the command.
 TEST_P(Parts, AreMadeOfSmallCommandsThatWriteMuch) {
-  store_.set_feature_level(kAnySize - 1);  // since then, these change only chunks
+  store_.set_feature_level(kAnySize.previous());  // since then, these change only chunks
   run.run({"SET", "k", large_value()});
   for (const Words& command :
        {Words{"APPEND", "k", "y"}, Words{"SETRANGE", "k", "0", "x"}, Words{"EXPIRE", "k", "100"},
@@ -157,7 +157,7 @@ class HeavyTransaction : public CommandTest {
 KVORUM_COMMAND_TESTS(HeavyTransaction);
 
 TEST_P(HeavyTransaction, IsRefusedAndChangesNothing) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   BatchBuilder batch(1000);
   add(batch, {"SET", "before", "1"});
   batch.add_transaction({}, copies(5));
@@ -174,7 +174,7 @@ TEST_P(HeavyTransaction, IsRefusedAndChangesNothing) {
 // Refusing one transaction must not make the executor forget the other, since both are executed
 // again each time.
 TEST_P(HeavyTransaction, IsRefusedBesideAnother) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   BatchBuilder batch(1000);
   batch.add_transaction({}, copies(5));
   add(batch, {"SET", "between", "1"});

@@ -66,7 +66,7 @@ constexpr std::string_view kLeftOut =
 // Values may have grown since EXEC was checked. The state must not depend on whether a client waits
 // for the replies.
 TEST_P(Transactions, ChangeTheSameWhenThereIsNoRoomForTheirReplies) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   constexpr size_t kBytes = 4 << 20;
   run.run({"SET", "large", std::string(kBytes, 'v')});
   std::vector<Words> commands(20, {"GET", "large"});
@@ -108,7 +108,7 @@ TEST_P(Transactions, ReturnAllThatTheyConsume) {
 }
 
 TEST_P(Transactions, ReadNoLongerThanTheyMay) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   run.run({"SET", "a", std::string(3000, 'a')});
   run.run({"SET", "b", std::string(3000, 'b')});
   EXPECT_EQ(run.exec({{"LCS", "a", "b", "LEN"}, {"INCR", "n"}}),

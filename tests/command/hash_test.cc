@@ -59,7 +59,7 @@ TEST_P(HashCommands, BecomeLargeAndStayEqual) {
 }
 
 TEST_P(HashCommands, RowsOfARemovedHashGoInSteps) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   make_large("h");
   make_large("g");
   expect_replies(run, {{"DEL h", "1"}, {"SET g x", "OK"}, {"HLEN h", "0"}});

@@ -288,7 +288,7 @@ TEST_P(ListCommands, KnowHowLongTheirElementsAre) {
 
 // The reply is all that is left of popped elements, so it must never become too long to arrive.
 TEST_P(ListCommands, PopFewerElementsIfTheyAreLong) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   run.limits.value_bytes_max = 10'000;
   for (int i = 0; i < 5; ++i) run.run({"RPUSH", "l", std::string(4000, 'x')});
   run.raw({"LPOP", "l", "5"});
@@ -499,7 +499,7 @@ TEST_P(ListCommands, FindAnyIndexWhicheverLevelTheListWasMadeAt) {
     for (int i = first; i < end; ++i) line.push_back(element(i));
     run.run(line);
   };
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   push("early", 0, kElements / 2);
   store_.set_feature_level(kAnySize);
   push("early", kElements / 2, kElements);

@@ -89,7 +89,7 @@ KVORUM_COMMAND_TESTS(LongStrings);
 
 TEST_P(LongStrings, BehaveLikeStringsInOneRow) {
   MemoryStore old_store;
-  set_feature_level(old_store, kAnySize - 1);
+  set_feature_level(old_store, kAnySize.previous());
   CommandRunner old(old_store);
   run.keep_history(64 << 20);
   for (int step = 0; step < 2000; ++step) {
@@ -151,7 +151,7 @@ TEST_P(LongStrings, BitopInPartsWritesTheRowsAndEventsOfSet) {
 }
 
 TEST_P(LongStrings, StayInOneRowBelowTheirLevel) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   run.keep_history(64 << 20);
   run("SETRANGE k 2000000 a");
   run("APPEND k b");
@@ -330,7 +330,7 @@ TEST_P(LongStrings, AreRebuiltInAnyOrderWithAnyBudget) {
 
 TEST_P(LongStrings, HoldTheSameHyperLogLogsAsOneRow) {
   MemoryStore old_store;
-  set_feature_level(old_store, kAnySize - 1);
+  set_feature_level(old_store, kAnySize.previous());
   CommandRunner old(old_store);
   for (int step = 0; step < 400; ++step) {
     const std::string key = "k" + number_below(2);

@@ -80,7 +80,7 @@ TEST_P(SelectedKeys, AreTheConditionOfATransaction) {
 }
 
 TEST_P(SelectedKeys, NeedTheirFeatureLevel) {
-  store_.set_feature_level(kKeyRanges - 1);
+  store_.set_feature_level(kKeyRanges.previous());
   CommandRunner early(store_.get());
   early("MSET a 1 aa 1 c 1");
   EXPECT_TRUE(early("DELALL [a,b)").starts_with("(error) ERR 'delall' needs feature level 9"));

@@ -366,7 +366,7 @@ TEST_P(SetCommands, EncodingsAreThoseOfRedis) {
 
 // All writes wait for such a command on every node.
 TEST_P(SetsAtTheLimit, RefuseToChangeTooMuchAtOnce) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   constexpr std::string_view kTooMuch =
       "(error) ERR all other writes would wait too long for this one, so nothing was done: it may "
       "read 524288 elements, and change 131072 elements or 33554432 bytes. Change less at once, or "

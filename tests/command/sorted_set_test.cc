@@ -263,7 +263,7 @@ TEST_P(SortedSetCommands, EachChangedElementIsAnEvent) {
 }
 
 TEST_P(SortedSetCommands, BecomeLargeAndStayEqual) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   fill("z", 300);
   EXPECT_EQ(element_rows(), 603U) << "members, the order, and groups of ranks";
   expect_replies(run, {{"ZSCORE z m017", "\"17\""},
@@ -282,7 +282,7 @@ TEST_P(SortedSetCommands, BecomeLargeAndStayEqual) {
 }
 
 TEST_P(SortedSetCommands, RemoveEverythingAtOnce) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   fill("z", 300);
   EXPECT_EQ(run("ZREMRANGEBYSCORE z -inf +inf"), "300");
   EXPECT_EQ(run.events(), std::vector<std::string>({"zremrangebyscore 2-0 z", "del 2-1 z"}));
@@ -293,7 +293,7 @@ TEST_P(SortedSetCommands, RemoveEverythingAtOnce) {
 
 // Every node executes such a command while all other writes wait.
 TEST_P(SortedSetsAtTheLimit, LimitWhatOneCommandChanges) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   constexpr std::string_view kTooMuch =
       "(error) ERR all other writes would wait too long for this one, so nothing was done: it may "
       "read 524288 elements, and change 43690 elements or 33554432 bytes. Change less at once, or "

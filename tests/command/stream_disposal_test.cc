@@ -17,7 +17,7 @@ class StreamDisposal : public CommandTest {};
 KVORUM_COMMAND_TESTS(StreamDisposal);
 
 TEST_P(StreamDisposal, KeepsTheOldErrorsBelowItsLevel) {
-  store_.set_feature_level(kRedis8 - 1);
+  store_.set_feature_level(kRedis8.previous());
   add_three_pending_entries(run);
   const std::string invalid_id = run("XDEL s x");
   expect_replies(run, {{"XADD s ACKED * f v", invalid_id},

@@ -321,7 +321,7 @@ TEST_P(StringCommands, LongestCommonSubsequenceIsBounded) {
       "(error) ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len";
   EXPECT_EQ(run("LCS a a LEN"), "5000");
   EXPECT_EQ(run("LCS b b LEN"), refused);
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   EXPECT_EQ(run("LCS a a LEN"), refused);
 }
 

@@ -209,7 +209,7 @@ TEST(Table, NewCommandsNeedANewLevel) {
   const auto expect_level = [&](const CommandSpec& row) {
     const bool logged =
         std::holds_alternative<Read>(row.handler) || std::holds_alternative<Write>(row.handler);
-    EXPECT_TRUE(!logged || row.level >= kDataTypes || known.contains(row.name)) << row.name;
+    EXPECT_TRUE(!logged || row.level.has_data_types() || known.contains(row.name)) << row.name;
   };
   for (const CommandSpec* row : test_table().rows()) {
     expect_level(*row);
@@ -217,7 +217,7 @@ TEST(Table, NewCommandsNeedANewLevel) {
   }
   const std::vector<std::string_view> copy = {"copy", "a", "b", "DB", "1"};
   EXPECT_EQ(test_table().find(copy)->level_for(copy), kDataTypes);
-  EXPECT_EQ(test_table().find(copy)->level_for(Args(copy).first(3)), 0U);
+  EXPECT_EQ(test_table().find(copy)->level_for(Args(copy).first(3)), FeatureLevel(0));
 }
 
 TEST(Table, AWriteHasALimitedNumberOfArgumentsAtEarlyLevels) {

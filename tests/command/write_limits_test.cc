@@ -9,7 +9,7 @@ namespace {
 
 class WriteLimits : public CommandTest {
  protected:
-  WriteLimits() { store_.set_feature_level(kAnySize - 1); }
+  WriteLimits() { store_.set_feature_level(kAnySize.previous()); }
 
   // One log entry.
   std::vector<std::string> run_together(int times, const Words& command) {

@@ -171,14 +171,14 @@ TEST(Validate, AllowsEachSizeToBeLoweredAlone) {
   EXPECT_THAT(validate(config), ElementsAre());
 }
 
-std::vector<uint64_t> limits_at(const Config& config, uint32_t level) {
+std::vector<uint64_t> limits_at(const Config& config, FeatureLevel level) {
   const WriteLimits limits = write_limits_of(config, level);
   return {limits.command_bytes, limits.value_bytes, limits.bulk_rows, limits.script_steps,
           limits.script_bytes};
 }
 
 TEST(WriteLimits, AreThoseOfOlderVersionsUntilAllMembersAreUpgraded) {
-  EXPECT_THAT(limits_at({}, kAnySize - 1),
+  EXPECT_THAT(limits_at({}, kAnySize.previous()),
               ElementsAre(64U << 20, 8U << 20, 24'000U, 20'000'000U, 64U << 20));
   EXPECT_THAT(limits_at({}, kAnySize),
               ElementsAre(520U << 20, 512U << 20, 0U, 1'000'000'000U, 1U << 30));
@@ -193,7 +193,7 @@ TEST(WriteLimits, ThatWereSetApplyAsFarAsOlderVersionsAllow) {
                                    {"scripts.max_memory_bytes", "1mb"}}) {
     ASSERT_FALSE(find_config_name(name)->value.parse(config, text)) << name;
   }
-  EXPECT_THAT(limits_at(config, kAnySize - 1),
+  EXPECT_THAT(limits_at(config, kAnySize.previous()),
               ElementsAre(239U << 20, 512U << 20, 1U << 18, 1'000'000'000U, 1U << 20));
   EXPECT_THAT(limits_at(config, kAnySize),
               ElementsAre(1U << 30, 512U << 20, 1'000'000U, 1'000'000'000U, 1U << 20));

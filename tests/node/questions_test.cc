@@ -21,7 +21,8 @@ void expect_failure(const std::string& text, QuestionError::Kind kind, bool is_r
 TEST(Questions, RecognizeTheRefusalsOfThisVersion) {
   using Kind = QuestionError::Kind;
   expect_failure(replica::removed_before(raft::NodeId(UINT64_MAX)), Kind::kRemoved, true);
-  expect_failure(replica::too_old_to_join(raft::NodeId(7), 0, 2), Kind::kLevelNeeded, true);
+  expect_failure(replica::too_old_to_join(raft::NodeId(7), FeatureLevel(0), FeatureLevel(2)),
+                 Kind::kLevelNeeded, true);
   expect_failure("ERR node 7 has another address", Kind::kRefused, true);
 }
 

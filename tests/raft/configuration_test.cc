@@ -39,8 +39,8 @@ TEST(Configuration, ReadsTheFirstVersionOfItsEncoding) {
 TEST(Configuration, ALevelIsWrittenOnlyOnceItHasRisen) {
   Configuration configuration = make_configuration({1, 2}, {7});
   EXPECT_EQ(encode(configuration)[0], 2);
-  EXPECT_EQ(encoded_level(encode(configuration)), 0u);
-  configuration.level = 300;
+  EXPECT_EQ(encoded_level(encode(configuration)), FeatureLevel(0));
+  configuration.level = FeatureLevel(300);
   std::string bytes = encode(configuration);
   Configuration read;
   ASSERT_TRUE(decode(bytes, read));
@@ -48,18 +48,18 @@ TEST(Configuration, ALevelIsWrittenOnlyOnceItHasRisen) {
   // The encoding of a later version.
   bytes[0] = 4;
   EXPECT_FALSE(decode(bytes, read));
-  EXPECT_EQ(encoded_level(bytes), 300u);
+  EXPECT_EQ(encoded_level(bytes), FeatureLevel(300));
 }
 
 TEST(Configuration, TheLevelNeverFalls) {
   Configuration current = make_configuration({1, 2}, {7});
   Configuration target = current;
-  target.level = 1;
+  target.level = FeatureLevel(1);
   ASSERT_TRUE(first_step(current, target));
   EXPECT_THAT(refusal(target, current), HasSubstr("never falls"));
   target.voters = {NodeId(1), NodeId(2), NodeId(7)};
   target.learners.clear();
-  EXPECT_EQ(leave_joint(*first_step(current, target)).level, 1u);
+  EXPECT_EQ(leave_joint(*first_step(current, target)).level, FeatureLevel(1));
 }
 
 TEST(Configuration, EveryDamagedEncodingIsRefusedOrReadWithoutHarm) {

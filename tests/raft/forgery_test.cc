@@ -83,7 +83,7 @@ class Forger {
       if (below(3) == 0) configuration.voters.push_back(NodeId(below(6)));
       if (below(3) == 0) configuration.learners = {NodeId(below(6))};
       if (below(3) == 0) configuration.members.clear();
-      if (below(3) == 0) configuration.level = static_cast<uint32_t>(below(100));
+      if (below(3) == 0) configuration.level = FeatureLevel(static_cast<uint32_t>(below(100)));
       if (below(8) != 0) data = encode(configuration);
     }
     auto entry = std::make_shared<Entry>();
@@ -157,7 +157,7 @@ TEST(Forgery, ConfigurationsThatMakeNoSenseAreNotLogged) {
   nobody.members.clear();
   Configuration zero = make_configuration({0, 1, 2});
   Configuration future = make_configuration({1, 2, 3});
-  future.level = 1000;
+  future.level = FeatureLevel(1000);
   for (const Configuration& configuration : {nobody, zero, future}) {
     Victim victim;
     const AppendRequest append{

@@ -57,8 +57,8 @@ TEST(Rdb, RefusesDamagedPayloadsAndNewerVersions) {
   }
   const std::string body = "\0\x01x"s;
   EXPECT_TRUE(rdb::is_intact(sealed(body, 12)));
-  EXPECT_FALSE(rdb::is_intact(sealed(body, 13), rdb::versions_at(kRedis8 - 1)));
-  EXPECT_FALSE(rdb::is_intact(sealed(body, 80), rdb::versions_at(kRedis8 - 1)));
+  EXPECT_FALSE(rdb::is_intact(sealed(body, 13), rdb::versions_at(kRedis8.previous())));
+  EXPECT_FALSE(rdb::is_intact(sealed(body, 80), rdb::versions_at(kRedis8.previous())));
   EXPECT_TRUE(rdb::is_intact(sealed(body, 14)));
   EXPECT_FALSE(rdb::is_intact(sealed(body, 15)));
   EXPECT_TRUE(rdb::is_intact(sealed(body, 80)));

@@ -30,7 +30,7 @@ TEST(AdminRequest, IsTheSameAfterTheWay) {
 }
 
 TEST(AdminRequest, SaysWhichFeatureLevelANewMemberSupports) {
-  const AdminRequest request = AddMember{{raft::NodeId(2), "host:1", "host:2"}, 3};
+  const AdminRequest request = AddMember{{raft::NodeId(2), "host:1", "host:2"}, FeatureLevel(3)};
   EXPECT_THAT(encode(request), ElementsAre("add", "2", "host:1", "host:2", "3"));
 }
 

@@ -376,7 +376,7 @@ TEST_F(GrowingTest, TheFeatureLevelRisesOnceEveryMemberSupportsIt) {
   settle();
   add_learners(2, 2);
   pass(30);
-  EXPECT_EQ(core.configuration().level, 0u);
+  EXPECT_EQ(core.configuration().level, FeatureLevel(0));
   EXPECT_EQ(administration.level_held_back_by(), raft::NodeId(2));
   ASSERT_FALSE(notes.empty());
   administration.reported(raft::NodeId(2), {"level", notes.back()[1], "1000"});
@@ -386,7 +386,7 @@ TEST_F(GrowingTest, TheFeatureLevelRisesOnceEveryMemberSupportsIt) {
   // From now on, a node must support this level to join.
   answers.clear();
   begin({"add", "3", "host3:1", ""});
-  begin({"add", "4", "host4:1", "", std::to_string(kFeatureLevelMax)});
+  begin({"add", "4", "host4:1", "", fmt::to_string(kFeatureLevelMax)});
   pass(5);
   ASSERT_EQ(answers.size(), 2u);
   EXPECT_THAT(answers[0], HasSubstr("node 3 runs a version of kvorum that supports only 0"));
@@ -397,7 +397,7 @@ TEST_F(GrowingTest, AnOperatorHoldsTheFeatureLevel) {
   administration.hold_feature_level(true);
   settle();
   pass(30);
-  EXPECT_EQ(core.configuration().level, 0u);
+  EXPECT_EQ(core.configuration().level, FeatureLevel(0));
   administration.hold_feature_level(false);
   pass(30);
   EXPECT_EQ(core.configuration().level, kFeatureLevelMax);

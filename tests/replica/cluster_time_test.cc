@@ -146,7 +146,7 @@ TEST_F(ClusterTimeTest, AMemberThatNeverTellsItsClockCountsAsAgreeing) {
 // The other members' notes were lost, which says nothing about their clocks.
 TEST_F(ClusterTimeTest, ALeaderWithAWrongClockWaitsForTheOthers) {
   for (uint64_t id : cluster_.ids()) {
-    cluster_.node(id).disk.checkpoint.configuration.level = 1;
+    cluster_.node(id).disk.checkpoint.configuration.level = FeatureLevel(1);
     cluster_.restart(id);
   }
   start(1, kDay);

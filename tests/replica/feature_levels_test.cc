@@ -35,12 +35,12 @@ struct FeatureLevelsTest : testing::Test {
   FeatureLevels levels{kThisNode, [this](raft::NodeId to, FeatureLevels::Note note) {
                          notes.emplace_back(to, std::move(note));
                        }};
-  const std::string all = std::to_string(kFeatureLevelMax);
+  const std::string all = fmt::to_string(kFeatureLevelMax);
 };
 
 TEST_F(FeatureLevelsTest, AMemberThatSaysNothingSupportsNothing) {
   ask();
-  EXPECT_EQ(levels.common(configuration), 0u);
+  EXPECT_EQ(levels.common(configuration), FeatureLevel(0));
   EXPECT_EQ(levels.held_back_by(configuration), kOther);
 }
 
@@ -55,10 +55,10 @@ TEST_F(FeatureLevelsTest, AnAnswerFromBeforeAMemberWasLinkedAnewDoesNotCount) {
   const std::string question = ask();
   levels.linked(kOther);
   levels.hear(kOther, {"level", question, all}, configuration);
-  EXPECT_EQ(levels.common(configuration), 0u);
+  EXPECT_EQ(levels.common(configuration), FeatureLevel(0));
   const std::string next = ask();
   levels.hear(kOther, {"level", question, all}, configuration);
-  EXPECT_EQ(levels.common(configuration), 0u);
+  EXPECT_EQ(levels.common(configuration), FeatureLevel(0));
   levels.hear(kOther, {"level", next, all}, configuration);
   EXPECT_EQ(levels.common(configuration), kFeatureLevelMax);
 }
@@ -73,7 +73,8 @@ TEST_F(FeatureLevelsTest, AnswersWhatItSupportsUnlessItIsHeld) {
 }
 
 TEST_F(FeatureLevelsTest, ALevelThatThisVersionDoesNotKnowIsNotAnsweredAndEndsNothing) {
-  levels.hear(kOther, {"level?", "7", std::to_string(kFeatureLevelMax + 1)}, configuration);
+  levels.hear(kOther, {"level?", "7", std::to_string(kFeatureLevelMax.number() + 1)},
+              configuration);
   EXPECT_THAT(notes, IsEmpty());
 }
 
@@ -82,18 +83,18 @@ TEST(FeatureLevel, ACommandAboveTheLevelNamesTheMemberToUpgrade) {
   command::CommandSpec spec;
   spec.name = "future";
   EXPECT_THAT(too_early(spec, {}, state), IsEmpty());
-  spec.level = 1;
+  spec.level = FeatureLevel(1);
   state.level_held_back_by = 17;
   state.applied_index = 1;
   EXPECT_THAT(too_early(spec, {}, state), HasSubstr("upgrade node 17"));
-  state.feature_level = 1;
+  state.feature_level = FeatureLevel(1);
   EXPECT_THAT(too_early(spec, {}, state), IsEmpty());
 }
 
 TEST(FeatureLevel, ANodeThatHasJustJoinedLetsClientsRetry) {
   NodeState state;
   command::CommandSpec spec;
-  spec.level = 1;
+  spec.level = FeatureLevel(1);
   EXPECT_THAT(too_early(spec, {}, state), HasSubstr("TRYAGAIN"));
 }
 

@@ -104,7 +104,7 @@ TEST(Sites, OnlyAConfigurationWithPlacesNeedsTheNewFormat) {
   raft::Configuration read;
   ASSERT_TRUE(raft::decode(raft::encode(configuration), read));
   EXPECT_EQ(read, configuration);
-  configuration.level = kSites - 1;
+  configuration.level = kSites.previous();
   EXPECT_FALSE(raft::check_configuration(configuration).has_value());
   for (raft::Member& member : configuration.members) member = {member.id, "", ""};
   EXPECT_EQ(raft::encode(configuration)[0], 3);

@@ -38,7 +38,7 @@ raft::Core make_core(std::vector<raft::NodeId> ids) {
   raft::Recovered nothing;
   raft::Configuration& configuration = nothing.snapshot.configuration;
   configuration.voters = {kLeader};
-  configuration.level = 1;
+  configuration.level = FeatureLevel(1);
   for (raft::NodeId id : ids) {
     if (id != kLeader) configuration.learners.push_back(id);
     configuration.members.push_back({id, fmt::format("host{}:1", id), ""});

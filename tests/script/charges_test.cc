@@ -134,7 +134,7 @@ TEST_F(ScriptTest, TablesHaveTheOrderAndLengthThatLuaGivesThem) {
   limits_.script_steps_max = 100'000'000;
   const std::string ours = eval(work);
   EXPECT_THAT(ours, ::testing::StartsWith("\""));
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   EXPECT_EQ(eval(work), ours);
 }
 
@@ -150,7 +150,7 @@ TEST_F(ScriptTest, AScriptMayWriteAnyAmount) {
   const std::string work =
       "local s = ('x'):rep(1000):rep(1000) for i = 1, 40 do redis.call('set', 'k', s) end";
   EXPECT_EQ(eval(work), "(nil)");
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   EXPECT_THAT(eval(work), HasSubstr("would write more than"));
 }
 

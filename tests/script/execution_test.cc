@@ -58,7 +58,7 @@ TEST_F(ScriptTest, AnEntryOfEndlessScriptsRunsOnlyAFew) {
 }
 
 TEST_F(ScriptTest, WhatAScriptRemovesIsReturnedOrStays) {
-  store_.set_feature_level(kAnySize - 1);
+  store_.set_feature_level(kAnySize.previous());
   command::BatchBuilder batch;
   for (const char* key : {"1", "2", "3", "4", "5", "6", "7", "8"}) {
     run.run({"SET", key, std::string(7'000'000, 'v')});
@@ -72,7 +72,7 @@ TEST_F(ScriptTest, WhatAScriptRemovesIsReturnedOrStays) {
 }
 
 TEST_F(ScriptTest, NothingSurvivesACall) {
-  store_.set_feature_level(kRedis8 - 1);  // where globals can be changed
+  store_.set_feature_level(kRedis8.previous());  // where globals can be changed
   const std::string vandal =
       "local n = rawget(_G, 'n') or #('x'):rep(2) rawset(_G, 'n', n + 1) "
       "getmetatable('').__index = nil return n";
@@ -107,7 +107,7 @@ TEST_F(ScriptTest, TheHeapAndTheStepsAreThoseOfEarlierVersions) {
       "'%0%0')})) return cmsgpack.pack(redis.call('get', 'k'):upper())";
   // Twice, because a thread may see the levels in any order.
   for (int round = 0; round < 2; ++round) {
-    store_.set_feature_level(kAnySize - 1);
+    store_.set_feature_level(kAnySize.previous());
     EXPECT_EQ(eval(kShowsTheHeap), "\"1760eab3ca8b7a62028160fac046817140ac2d58\"");
     EXPECT_EQ(steps_of(work), 15480U);
     store_.set_feature_level(kAnySize);

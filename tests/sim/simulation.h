@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "command/table.h"
 #include "raft/core.h"
 #include "replica/raft_stage.h"
@@ -141,7 +142,7 @@ class Simulation {
   uint64_t drift_ppm_ = 0;
   bool unequal_ = false;
   raft::NodeId wrong_clock_;
-  uint32_t first_level_ = 0;
+  FeatureLevel first_level_;
   uint64_t segment_bytes_ = 0;
   bool faulty_ = true;
   bool loaded_ = true;

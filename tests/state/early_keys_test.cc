@@ -24,10 +24,10 @@ std::string plain_batch(const Words& args) {
 
 class EarlyKeys : public ::testing::TestWithParam<StoreKind> {
  protected:
-  EarlyKeys() { set_level(0); }
+  EarlyKeys() { set_level(FeatureLevel(0)); }
 
   // A store has one writer at a time, so the runner is replaced.
-  void set_level(uint32_t level) {
+  void set_level(FeatureLevel level) {
     const UnixMillis now = runner_ ? runner_->now : 1'000'000;
     runner_.reset();
     store_.set_feature_level(level);
@@ -92,7 +92,7 @@ TEST_P(EarlyKeys, AreLoggedStoredAndRecordedAsOlderMembersDo) {
   const Words qualified = in_database(0, set);
   BatchBuilder batch;
   batch.add(std::vector<std::string_view>(qualified.begin(), qualified.end()));
-  const std::string logged = batch_for_level(test_table(), batch.take(), 0);
+  const std::string logged = batch_for_level(test_table(), batch.take(), FeatureLevel(0));
   EXPECT_EQ(logged, plain_batch(set));
   runner_->apply(logged);
   EXPECT_EQ(runner_->modified(in_database_1_), (EventId{1, 0}));
@@ -126,7 +126,7 @@ TEST_P(EarlyKeys, ThatLevel5HidAreRepairedInStepsBetweenWrites) {
   as_old_member(mset("\0db\0\0\0\0many"s, 1500));
   as_old_member({"SET", "\0db-expires"s, "v", "PX", "10"});
   as_old_member({"SET", "\0dby"s, "v", "PX", "10"});
-  set_level(5);
+  set_level(FeatureLevel(5));
   in(2, mset("key", 2000));
   in(0, {"SET", strays_[1], "new"});
   runner_->now += 10;
@@ -158,7 +158,7 @@ TEST_P(EarlyKeys, AFlushDuringTheRepairRemovesEverything) {
   as_old_member(mset("\0db\0\0\0\0many"s, 1100));
   as_old_member({"SET", in_database_1_, "v"});
   as_old_member({"SET", "\0dbase-key"s, "v"});
-  set_level(5);
+  set_level(FeatureLevel(5));
   set_level(kEarlyKeysKept);
   EXPECT_TRUE(has_due_work());
   EXPECT_EQ(run("FLUSHALL"), "OK");

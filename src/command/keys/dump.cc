@@ -68,23 +68,23 @@ uint64_t rows_of_value(const rdb::Value& value) {
 
 }  // namespace
 
-std::string encode_dump(const rdb::Value& value, uint32_t feature_level) {
+std::string encode_dump(const rdb::Value& value, FeatureLevel feature_level) {
   const auto* const string = std::get_if<rdb::String>(&value);
-  const bool is_old = feature_level < kDataTypes && string != nullptr;
+  const bool is_old = !feature_level.has_data_types() && string != nullptr;
   return is_old ? encode_old_dump(*string) : rdb::encode(value);
 }
 
-Result<rdb::Value> parse_dump(std::string_view payload, uint32_t feature_level,
+Result<rdb::Value> parse_dump(std::string_view payload, FeatureLevel feature_level,
                               uint64_t value_bytes_max) {
   std::optional<rdb::Value> value;
   if (const auto old = parse_old_dump(payload)) {
     value = rdb::String(*old);
-  } else if (feature_level >= kDataTypes) {
+  } else if (feature_level.has_data_types()) {
     const rdb::Versions versions = rdb::versions_at(feature_level);
     value = rdb::decode(payload, versions);
     if (!value && rdb::is_intact(payload, versions)) {
       const std::optional<std::string> type = rdb::unsupported_type(payload);
-      if (!type || feature_level < kRedis8) return fail("ERR Bad data format");
+      if (!type || !feature_level.has_redis8()) return fail("ERR Bad data format");
       return fail("ERR Bad data format: kvorum does not have the type {}", *type);
     }
   }
@@ -115,7 +115,8 @@ std::optional<HandledValue> restored_value(Args args) {
   if (bytes <= kExpansion * payload.size()) return std::nullopt;
   // Scripts pay for handled values, but not for a payload that their level refuses.
   const bool is_new = !rdb::is_intact(payload, rdb::Versions::kUpToRedis7);
-  return HandledValue{.key = args[1], .bytes_min = bytes, .level = is_new ? kRedis8 : 0};
+  return HandledValue{
+      .key = args[1], .bytes_min = bytes, .level = is_new ? kRedis8 : FeatureLevel()};
 }
 
 }  // namespace kvorum::command

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/feature_level.h"
 #include "base/result.h"
 #include "command/spec.h"
 #include "rdb/codec.h"
@@ -21,11 +22,11 @@ namespace kvorum::command {
 inline constexpr uint32_t kDumpFrameBytesMax = (24 << 20) + rdb::kFrameBytesMax;
 
 // The payload that all members can restore at this feature level.
-std::string encode_dump(const rdb::Value& value, uint32_t feature_level);
+std::string encode_dump(const rdb::Value& value, FeatureLevel feature_level);
 
 // Fails with an error reply of Redis, or if the value exceeds a limit. `feature_level` is that of
 // the replicated state.
-Result<rdb::Value> parse_dump(std::string_view payload, uint32_t feature_level,
+Result<rdb::Value> parse_dump(std::string_view payload, FeatureLevel feature_level,
                               uint64_t value_bytes_max);
 
 // For Write::handles of RESTORE: a value can be much larger than its payload.

@@ -114,9 +114,9 @@ void export_group(std::string_view name, StreamGroup& group, rdb::FileWriter& fi
   });
 }
 
-void put_consumer(StreamGroup& group, const rdb::Consumer& consumer, uint32_t level) {
+void put_consumer(StreamGroup& group, const rdb::Consumer& consumer, FeatureLevel level) {
   const auto is_released = [&](const rdb::Pending& entry) {
-    return level >= kRedis8 && consumer.name.empty() && entry.delivered_ms == 0;
+    return level.has_redis8() && consumer.name.empty() && entry.delivered_ms == 0;
   };
   const bool was_added = consumer.seen_ms == 0 && !consumer.pending.empty() &&
                          std::ranges::all_of(consumer.pending, is_released);
@@ -135,7 +135,7 @@ void put_consumer(StreamGroup& group, const rdb::Consumer& consumer, uint32_t le
   }
 }
 
-void put_group(StreamWriter& stream, const rdb::Group& group, uint32_t level) {
+void put_group(StreamWriter& stream, const rdb::Group& group, FeatureLevel level) {
   StreamGroup stored = StreamGroup::create(stream, group.name);
   std::optional<int64_t> read;
   if (group.entries_read)

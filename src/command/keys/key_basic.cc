@@ -124,12 +124,12 @@ void renamenx(Keyspace& keys, Args args, ReplyWriter& reply) {
 }
 
 // Older versions refuse another database when they execute the command.
-uint32_t copy_level(Args args) {
+FeatureLevel copy_level(Args args) {
   for (size_t i = 3; i + 1 < args.size(); ++i) {
     const int64_t database = is_word(args[i], "db") ? parse_integer(args[i + 1]).value_or(0) : 0;
     if (database > 0 && database < int64_t{kDatabases}) return kDataTypes;
   }
-  return 0;
+  return {};
 }
 
 bool check_copy(Args args, ReplyWriter& reply) {

@@ -171,7 +171,7 @@ std::optional<FetchPage> parse_fetch_page(Args options, bool logged, bool has_ra
   return page;
 }
 
-uint32_t level_of_fetchall(Args args) {
+FeatureLevel level_of_fetchall(Args args) {
   const bool new_options = !parse_fetch_page(args.subspan(2), false, false) &&
                            parse_fetch_page(args.subspan(2), false, true);
   return is_range(args[1]) || new_options ? kKeyRanges : kScripts;
@@ -195,7 +195,7 @@ void walk_prefix(Keyspace& keys, std::string_view prefix, std::string_view start
 
 void fetchall(Keyspace& keys, Args args, ReplyWriter& reply) {
   constexpr uint64_t kStepsEach = 150;
-  const bool has_ranges = keys.feature_level() >= kKeyRanges;
+  const bool has_ranges = keys.feature_level().has_key_ranges();
   const std::optional<FetchPage> page =
       parse_fetch_page(args.subspan(2), keys.script().messages != nullptr, has_ranges);
   if (!page) return reply.error(errors::kSyntax);

@@ -2,7 +2,6 @@
 #include <span>
 #include <vector>
 
-#include "base/feature_level.h"
 #include "command/families.h"
 #include "command/keys/encoding.h"
 #include "state/collection/size.h"
@@ -112,7 +111,7 @@ void memory_help(Keyspace& keys, Args, ReplyWriter& reply) {
   };
   std::vector<std::string_view> lines(std::begin(kLines), std::end(kLines));
   // A script in the log may store this reply.
-  if (keys.feature_level() >= kRedis8) {
+  if (keys.feature_level().has_redis8()) {
     lines.insert(lines.begin() + 1, std::begin(kAboutNode), std::end(kAboutNode));
   }
   reply.simple_lines(lines);

@@ -2,7 +2,6 @@
 #include <string>
 #include <vector>
 
-#include "base/feature_level.h"
 #include "base/glob.h"
 #include "command/families.h"
 #include "command/scan_options.h"
@@ -44,11 +43,11 @@ struct ScanPage {
 //   1, revision               the keys created before that revision
 //
 // Many clients parse cursors as doubles or signed numbers, so they have 53 bits. Before
-// kShortCursors they had 64, which scripts in the log may have seen.
+// level 6 they had 64, which scripts in the log may have seen.
 class CursorForm {
  public:
   explicit CursorForm(const Keyspace& keys)
-      : whole_revision_(keys.feature_level() >= kShortCursors ? kShortMark : kLongMark) {}
+      : whole_revision_(keys.feature_level().has_short_cursors() ? kShortMark : kLongMark) {}
 
   bool is_exact(EventId id) const {
     return id.revision < whole_revision_ >> kChangeBits && id.change <= kChangeMask;
@@ -148,7 +147,7 @@ void scan(Keyspace& keys, Args args, ReplyWriter& reply) {
   const UnixMillis first_deadline = keys.view().first_deadline();
   // Until the repair has ended, some stored names belong to no key (KeyStore::repair).
   const bool may_hide = (first_deadline != 0 && first_deadline <= keys.now()) ||
-                        keys.feature_level() < kEarlyKeysKept ||
+                        !keys.feature_level().has_early_keys_kept() ||
                         keys.keys().databases().recount_from() != nullptr;
   std::erase_if(page.keys,
                 [&](const std::string& key) { return !wanted(keys, key, *options, may_hide); });

@@ -84,7 +84,8 @@ bool finish_trim(XAddOptions& options, bool adds, ReplyWriter& reply) {
 }
 
 // The options of XADD and XTRIM at a feature level. nullopt: an error reply was written.
-std::optional<XAddOptions> parse_options(Args args, bool adds, uint32_t level, ReplyWriter& reply) {
+std::optional<XAddOptions> parse_options(Args args, bool adds, FeatureLevel level,
+                                         ReplyWriter& reply) {
   XAddOptions options;
   size_t i = 2;
   for (; i < args.size(); ++i) {
@@ -99,10 +100,10 @@ std::optional<XAddOptions> parse_options(Args args, bool adds, uint32_t level, R
       options.has_limit = true;
     } else if (adds && is_word(args[i], "nomkstream")) {
       options.may_create = false;
-    } else if (level >= kRedis8 && !options.has_policy && parse_reference_policy(args[i])) {
+    } else if (level.has_redis8() && !options.has_policy && parse_reference_policy(args[i])) {
       options.policy = *parse_reference_policy(args[i]);
       options.has_policy = true;
-    } else if (level >= kRedis8 && adds && is_idempotence_option(args.subspan(i))) {
+    } else if (level.has_redis8() && adds && is_idempotence_option(args.subspan(i))) {
       if (!parse_idempotence(args, i, options.idempotence, reply)) return std::nullopt;
     } else if (adds) {
       if (!parse_new_id(args[i], options, reply)) return std::nullopt;
@@ -117,7 +118,7 @@ std::optional<XAddOptions> parse_options(Args args, bool adds, uint32_t level, R
   return options;
 }
 
-std::optional<XAddOptions> parse_xadd(Args args, uint32_t level, ReplyWriter& reply) {
+std::optional<XAddOptions> parse_xadd(Args args, FeatureLevel level, ReplyWriter& reply) {
   std::optional<XAddOptions> options = parse_options(args, true, level, reply);
   if (!options) return std::nullopt;
   if (args.size() < options->fields_at + 2 || (args.size() - options->fields_at) % 2 != 0) {

@@ -49,7 +49,7 @@ uint32_t open_consumer(Keyspace& keys, StreamEdit& stream, StreamGroup& group,
 }
 
 uint64_t one_more_delivery(const Keyspace& keys, uint64_t deliveries) {
-  const bool stops = deliveries == kDeliveriesMax && keys.feature_level() >= kRedis8;
+  const bool stops = deliveries == kDeliveriesMax && keys.feature_level().has_redis8();
   return stops ? deliveries : deliveries + 1;
 }
 

@@ -195,7 +195,7 @@ void xinfo_stream(Keyspace& keys, Args args, ReplyWriter& reply) {
   const uint64_t tree_keys = (head.length + kEntriesPerNode - 1) / kEntriesPerNode;
   // Clients written for Redis 7 may refuse fields that they do not know.
   const bool has_producers =
-      keys.feature_level() >= kRedis8 && StreamProducers(keys, *stream).used();
+      keys.feature_level().has_redis8() && StreamProducers(keys, *stream).used();
   reply.map((options->full ? 9U : 10U) + (has_producers ? kProducerFacts : 0));
   write_fact("length", head.length, reply);
   write_fact("radix-tree-keys", tree_keys, reply);

@@ -48,7 +48,7 @@ std::optional<std::vector<StreamId>> parse_stream_positions(Keyspace& keys,
       positions.push_back(stream->head().last);
       continue;
     }
-    if (request.ids[i] == "+" && keys.feature_level() >= kRedis8) {
+    if (request.ids[i] == "+" && keys.feature_level().has_redis8()) {
       const StreamId top = stream->length() > 0 ? stream->top() : StreamId{};
       positions.push_back(top.previous().value_or(top));
       continue;
@@ -283,7 +283,7 @@ std::optional<StreamId> group_position(Keyspace& keys, const StreamReadRequest& 
     return std::nullopt;
   }
   if (request.ids[i] == ">") return kUndelivered;
-  const bool is_last = request.ids[i] == "+" && keys.feature_level() >= kRedis8;
+  const bool is_last = request.ids[i] == "+" && keys.feature_level().has_redis8();
   if (request.ids[i] != "$" && !is_last) return parse_id(request.ids[i], reply);
   reply.error(fmt::format(
       "ERR The {0} ID is meaningless in the context of XREADGROUP: you want to read the history of "

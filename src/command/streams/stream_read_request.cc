@@ -57,7 +57,7 @@ bool refuse_option(std::string_view option, ReplyWriter& reply) {
 }
 
 // Parses the option at `i`, and moves `i` to its last argument.
-bool parse_read_option(Args args, size_t& i, bool by_group, uint32_t level,
+bool parse_read_option(Args args, size_t& i, bool by_group, FeatureLevel level,
                        StreamReadRequest& request, ReplyWriter& reply) {
   const size_t more = args.size() - i - 1;
   if (more > 0 && is_word(args[i], "block")) return parse_block(args[++i], request, reply);
@@ -69,7 +69,7 @@ bool parse_read_option(Args args, size_t& i, bool by_group, uint32_t level,
     i += 2;
     return true;
   }
-  if (more > 0 && level >= kRedis8 && is_word(args[i], "claim")) {
+  if (more > 0 && level.has_redis8() && is_word(args[i], "claim")) {
     return by_group ? parse_claim_time(args[++i], request, reply) : refuse_option("CLAIM", reply);
   }
   if (is_word(args[i], "noack")) {
@@ -84,7 +84,7 @@ bool parse_read_option(Args args, size_t& i, bool by_group, uint32_t level,
 }  // namespace
 
 std::optional<StreamReadRequest> parse_stream_read(Args args, bool by_group, ReplyWriter& reply,
-                                                   uint32_t level) {
+                                                   FeatureLevel level) {
   StreamReadRequest request;
   for (size_t i = 1; i < args.size() && request.keys.empty(); ++i) {
     if (i + 1 < args.size() && is_word(args[i], "streams")) {

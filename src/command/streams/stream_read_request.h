@@ -28,6 +28,6 @@ struct StreamReadRequest {
 // Handlers must pass the cluster's feature level. nullopt: an error reply was written.
 std::optional<StreamReadRequest> parse_stream_read(Args args, bool by_group,
                                                    resp::ReplyWriter& reply,
-                                                   uint32_t level = kFeatureLevelMax);
+                                                   FeatureLevel level = kFeatureLevelMax);
 
 }  // namespace kvorum::command

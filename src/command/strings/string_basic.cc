@@ -52,7 +52,7 @@ bool compares_all_bytes(const SetOptions& options, const StringValue& value) {
 // Older members take the conditions of Redis 8 for syntax errors.
 bool level_has_condition(const Keyspace& keys, SetCondition condition) {
   return !compares_value(condition) || condition == SetCondition::kIfEqual ||
-         keys.feature_level() >= kRedis8;
+         keys.feature_level().has_redis8();
 }
 
 // SET without options, by far the most common form.
@@ -232,7 +232,7 @@ void mget(Keyspace& keys, Args args, ReplyWriter& reply) {
   keys.expect(args.subspan(1));
   for (std::string_view key : args.subspan(1)) {
     // Below kAnySize, all lookups must run, because older members charge a script for each.
-    if (reply.incomplete() && keys.feature_level() >= kAnySize) return;
+    if (reply.incomplete() && keys.feature_level().has_any_size()) return;
     const std::optional<Record> record = keys.find_stored(key);
     if (has_chunks(record)) {
       write_chunked(keys, *record, reply);

@@ -184,7 +184,7 @@ void lcs(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!b_size) return;
   const std::optional<LcsOptions> options = parse_lcs_options(args, reply);
   if (!options) return;
-  const bool early = keys.feature_level() < kAnySize;
+  const bool early = !keys.feature_level().has_any_size();
   if (*a_size + 1 > (early ? kLcsCellsMaxEarly : kLcsCellsMax) / (*b_size + 1)) {
     return reply.error(
         "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");

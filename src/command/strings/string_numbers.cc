@@ -88,7 +88,7 @@ void decrby(Keyspace& keys, Args args, ReplyWriter& reply) {
 // There is no check before the call is logged: Redis reports the wrong type first.
 void incrbyfloat(Keyspace& keys, Args args, ReplyWriter& reply) {
   // Below level 1, older members may execute this entry with the processor's own arithmetic.
-  const auto add_up = keys.feature_level() >= 1 ? add_reals : add_long_doubles;
+  const auto add_up = keys.feature_level().has_portable_floats() ? add_reals : add_long_doubles;
   const std::optional<Record> record = open_number(keys, args[1]);
   if (!check_type(record, ValueType::kString, reply)) return;
   const std::string_view value = record ? record->value : "0";

@@ -187,11 +187,11 @@ bool singles_out_first(BitOperation operation) {
          operation == BitOperation::kAndOr;
 }
 
-std::optional<BitOperation> parse_bitop(Args args, uint32_t level, ReplyWriter& reply) {
+std::optional<BitOperation> parse_bitop(Args args, FeatureLevel level, ReplyWriter& reply) {
   struct Row {
     std::string_view name;
     BitOperation operation;
-    uint32_t level = 0;
+    FeatureLevel level{};
   };
   static constexpr Row kRows[] = {
       {"AND", BitOperation::kAnd},
@@ -205,7 +205,7 @@ std::optional<BitOperation> parse_bitop(Args args, uint32_t level, ReplyWriter& 
   };
   const Row* row = std::ranges::find_if(
       kRows, [args](const Row& each) { return is_word(args[1], lower_case(each.name)); });
-  if (row == std::end(kRows) || row->level > level) {
+  if (row == std::end(kRows) || !level.allows(row->level)) {
     reply.error(errors::kSyntax);
   } else if (row->operation == BitOperation::kNot && args.size() != 4) {
     reply.error("ERR BITOP NOT must be called with a single source key.");

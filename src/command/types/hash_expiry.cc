@@ -332,13 +332,13 @@ bool sort_hsetex_options(Args options, bool any_order, HsetexWords& words) {
 }
 
 // Since kRedis8, NX and XX exist, and options may come in any order, even after the fields.
-std::optional<HsetexWords> split_hsetex(Args args, uint32_t level) {
+std::optional<HsetexWords> split_hsetex(Args args, FeatureLevel level) {
   const Args rest = args.subspan(2);
   const auto fields = std::ranges::find_if(rest, [](auto arg) { return is_word(arg, "fields"); });
   HsetexWords words;
   words.fields = Args(fields, rest.end());
-  if (!sort_hsetex_options(Args(rest.begin(), fields), level >= kRedis8, words)) return {};
-  if (level < kRedis8 || words.fields.size() < 3) return words;
+  if (!sort_hsetex_options(Args(rest.begin(), fields), level.has_redis8(), words)) return {};
+  if (!level.has_redis8() || words.fields.size() < 3) return words;
   const auto count = static_cast<size_t>(parse_integer(words.fields[1]).value_or(0));
   if (count == 0 || count > (words.fields.size() - 3) / 2) return words;
   HsetexWords all = words;

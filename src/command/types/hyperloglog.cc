@@ -48,7 +48,7 @@ std::optional<std::string_view> read_hyperloglog(Keyspace& keys, const StringVal
     reply.error(errors::kTooLong);
     return false;
   }
-  if (keys.feature_level() >= kAnySize && is_dense(value) && value.size() >= old.size()) {
+  if (keys.feature_level().has_chunked_strings() && is_dense(value) && value.size() >= old.size()) {
     const bool same = !old.note().empty() && value == old_bytes;
     const RankCounts counts = same ? noted_counts(old.note()) : count_ranks(value).value();
     const std::string_view changed = same ? std::string_view() : value;

@@ -65,7 +65,7 @@ void Joiner::add(Add& request) {
     return request.done(false, "ERR " + kind.error().message);
   }
   change.member.replica = kind == "replica";
-  if (context_.state.feature_level.load() > 0) {
+  if (context_.state.feature_level.load().has_negotiation()) {
     change.supported_level = context_.asker.ask_levels(request.address).supported;
   }
   context_.raft.post(replica::RaftStage::Change{std::move(change), std::move(request.done)});
@@ -87,7 +87,7 @@ void Joiner::look() {
   if (stopping_.load()) return;
   if (moved) {
     if (!own_address_is_taken()) announce_addresses();
-  } else if (member->site != self.site && context_.state.feature_level.load() >= kSites) {
+  } else if (member->site != self.site && context_.state.feature_level.load().has_sites()) {
     announce(replica::NameSite{self.id, self.site}, fmt::format("the site '{}'", self.site));
   }
 }
@@ -130,16 +130,16 @@ void Joiner::other_cluster_at(const std::string& address, const std::string& clu
 bool Joiner::ask_to_be_added(const std::string& address) {
   using Kind = QuestionError::Kind;
   replica::AddMember request{context_.self, std::nullopt};
-  const uint32_t level = context_.asker.ask_levels(address).cluster;
-  if (level < kSites && request.member.replica) {
+  const FeatureLevel level = context_.asker.ask_levels(address).cluster;
+  if (!level.has_sites() && request.member.replica) {
     trouble_at(address, fmt::format("a replica needs feature level {}, and that node is at {}: "
                                     "upgrade all members",
                                     kSites, level));
     return false;
   }
-  if (level < kSites) request.member.site.clear();
+  if (!level.has_sites()) request.member.site.clear();
   // Members that do not know levels would mistake a request with a level for another one.
-  if (level > 0) request.supported_level = kFeatureLevelMax;
+  if (level.has_negotiation()) request.supported_level = kFeatureLevelMax;
   Answered<std::string> added = context_.asker.ask(address, encode(request));
   // The node that was asked is joining too, and does not know the cluster's level yet.
   if (!added && !request.supported_level && added.error().kind == Kind::kLevelNeeded) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "base/published.h"
 #include "config/config.h"
 #include "node/certificates.h"
@@ -90,7 +91,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   }
 
   void send(raft::NodeId to, peer::Message message) override;
-  void level_is(uint32_t level) override { asker_.level_is(level); }
+  void level_is(FeatureLevel level) override { asker_.level_is(level); }
   void members_changed(const std::vector<raft::Member>& members) override;
   void send_snapshot(const raft::Member& member, raft::Index at_least) override;
   void removed() override { leave("this node was removed from the cluster"); }

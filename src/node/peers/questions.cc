@@ -12,8 +12,6 @@ namespace kvorum::server {
 namespace {
 
 constexpr std::chrono::milliseconds kAskTimeout{2000};
-// From this level on, every member proves that it knows the secret, and none sends it.
-constexpr uint32_t kProofLevel = 2;
 
 bool says_removed(const std::string& text) {
   std::string word;
@@ -69,14 +67,14 @@ void Asker::set_access(peer::Access access) {
   access_.store(std::make_shared<const peer::Access>(std::move(access)));
 }
 
-void Asker::level_is(uint32_t level) {
-  const uint32_t known = level_.load();
+void Asker::level_is(FeatureLevel level) {
+  const FeatureLevel known = level_.load();
   // A configuration may be rolled back, but every member supports its level.
   level_.store(known == kNoLevel ? level : std::max(known, level));
 }
 
 uint64_t Asker::oldest_version() const {
-  return level_.load() < kProofLevel ? 1 : peer::kProtocolVersion;
+  return level_.load().has_secret_proofs() ? peer::kProtocolVersion : 1;
 }
 
 Answered<std::string> Asker::ask(const std::string& address, const std::vector<std::string>& words,
@@ -102,9 +100,10 @@ Answered<std::string> Asker::ask_known_member(const std::string& address,
 }
 
 Levels Asker::ask_levels(const std::string& address) const {
-  Levels levels;
-  std::istringstream(ask(address, {"level"}).value_or("")) >> levels.cluster >> levels.supported;
-  return levels;
+  uint32_t cluster = 0;
+  uint32_t supported = 0;
+  std::istringstream(ask(address, {"level"}).value_or("")) >> cluster >> supported;
+  return {FeatureLevel(cluster), FeatureLevel(supported)};
 }
 
 Answered<Introduction> Asker::meet(const std::string& address, const std::string& cluster,

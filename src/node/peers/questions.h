@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "base/published.h"
 #include "base/result.h"
 #include "node/certificates.h"
@@ -64,8 +65,8 @@ using Answered = tl::expected<T, QuestionError>;
 QuestionError classify_failure(peer::AskError error);
 
 struct Levels {
-  uint32_t cluster = 0;
-  uint32_t supported = 0;
+  FeatureLevel cluster;
+  FeatureLevel supported;
 };
 
 // What a node says about itself.
@@ -86,7 +87,7 @@ class Asker {
   std::shared_ptr<const peer::Access> access() const { return access_.load(); }
   void set_access(peer::Access access);
   // The feature level of the newest configuration. One thread at a time.
-  void level_is(uint32_t level);
+  void level_is(FeatureLevel level);
   // The oldest version of the peer protocol to use with members.
   uint64_t oldest_version() const;
 
@@ -106,11 +107,11 @@ class Asker {
   Answered<std::string> ask(const std::string& address, const std::vector<std::string>& words,
                             uint64_t oldest_version) const;
 
-  static constexpr uint32_t kNoLevel = UINT32_MAX;  // this node is not a member yet
+  static constexpr FeatureLevel kNoLevel{UINT32_MAX};  // this node is not a member yet
 
   const Certificates& certificates_;
   Published<peer::Access> access_;
-  std::atomic<uint32_t> level_{kNoLevel};
+  std::atomic<FeatureLevel> level_{kNoLevel};
 };
 
 }  // namespace kvorum::server

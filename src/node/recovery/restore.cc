@@ -15,7 +15,7 @@ namespace kvorum::server {
 
 namespace {
 
-raft::Configuration alone(raft::NodeId node, uint32_t level) {
+raft::Configuration alone(raft::NodeId node, FeatureLevel level) {
   raft::Configuration configuration;
   configuration.level = level;
   configuration.voters = {node};

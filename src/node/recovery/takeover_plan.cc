@@ -118,7 +118,7 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
   }
   if (best == nullptr) return fail("ERR no member that answers has data: restore a backup");
   const raft::Configuration& configuration = best->configuration;
-  if (configuration.level < kSites) {
+  if (!configuration.level.has_sites()) {
     return fail("ERR a takeover needs feature level {}: use kvorum force-new-cluster", kSites);
   }
   TakeoverPlan plan{best->cluster, best->node, site, {}};

@@ -178,8 +178,8 @@ int64_t ClusterTime::wall_us_of(raft::NodeId voter, Monotonic now) const {
   if (voter == core_.leader()) return own;
   const auto told = wall_offsets_us_.find(voter);
   if (told != wall_offsets_us_.end()) return to_us(now) + told->second;
-  const bool silent = core_.configuration().level == 0 && now - led_since_ >= kSilentAfter &&
-                      core_.recently_active(voter);
+  const bool silent = !core_.configuration().level.has_clock_reports() &&
+                      now - led_since_ >= kSilentAfter && core_.recently_active(voter);
   return silent ? own : 0;
 }
 

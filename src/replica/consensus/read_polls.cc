@@ -7,7 +7,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/feature_level.h"
 #include "base/parse_number.h"
 #include "raft/configuration.h"
 
@@ -62,7 +61,7 @@ void ReadPolls::advance() {
   const bool settled = core_.configuration_index() <= applied &&
                        raft::find_member(core_.configuration().members, self_) != nullptr;
   if ((!waited && stalled_at_ != applied) || !settled) return;
-  if (core_.configuration().level < kAnySize) return;
+  if (!core_.configuration().level.has_read_polls()) return;
   stalled_at_ = applied;
   begin();
 }

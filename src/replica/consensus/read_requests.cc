@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/feature_level.h"
-
 namespace kvorum::replica {
 
 void ReadRequests::ask(std::optional<uint32_t> loop, uint64_t context, bool lease) {
@@ -67,7 +65,7 @@ std::optional<Monotonic> ReadRequests::take_freshness() {
 void ReadRequests::add_time(raft::Envelope& envelope) {
   auto* reply = std::get_if<raft::ReadIndexReply>(&envelope.message);
   if (reply == nullptr || !reply->granted || !time_.known()) return;
-  if (core_.configuration().level >= kReadsCarryTime) {
+  if (core_.configuration().level.has_time_in_reads()) {
     reply->time = time_.now();
   } else {
     time_.tell(envelope.to);

@@ -26,7 +26,7 @@ AdminWords words_of(std::string_view verb, const raft::Member& member) {
 AdminWords words_of(const AddMember& request) {
   AdminWords words = words_of("add", request.member);
   if (!request.supported_level) return words;
-  words.push_back(std::to_string(*request.supported_level));
+  words.push_back(fmt::to_string(*request.supported_level));
   if (request.member.has_place()) {
     words.push_back(request.member.site);
     words.emplace_back(request.member.replica ? "replica" : "learner");
@@ -97,7 +97,7 @@ AdminRequest decode_admin_request(const AdminWords& words) {
   if (size == 4 && verb == "move") return MoveMember{std::move(member)};
   if (verb != "add") return UnknownRequest{};
   AddMember request{std::move(member), std::nullopt};
-  if (size >= 5) request.supported_level = parse_number<uint32_t>(words[4]).value_or(0);
+  if (size >= 5) request.supported_level.emplace(parse_number<uint32_t>(words[4]).value_or(0));
   if (size == 7) {
     request.member.site = words[5];
     request.member.replica = words[6] == "replica";

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "raft/types.h"
 
 namespace kvorum::replica {
@@ -16,7 +17,8 @@ namespace kvorum::replica {
 // Adds a learner, or changes a member's addresses. Only a new member gets its site and kind here.
 struct AddMember {
   raft::Member member;
-  std::optional<uint32_t> supported_level;  // its feature level; absent in versions without levels
+  std::optional<FeatureLevel>
+      supported_level;  // its feature level; absent in versions without levels
 };
 // Changes a member's addresses.
 struct MoveMember {

@@ -10,15 +10,15 @@
 
 namespace kvorum::replica {
 
-Status check_feature_level(uint32_t level, const std::string& whose) {
-  if (level <= kFeatureLevelMax) return ok();
+Status check_feature_level(FeatureLevel level, const std::string& whose) {
+  if (level.is_supported()) return ok();
   return fail(
       "{} is at feature level {}, and this version of kvorum supports only {}: start the version "
       "that ran before, or a newer one",
       whose, level, kFeatureLevelMax);
 }
 
-std::string too_old_to_join(raft::NodeId node, uint32_t supported, uint32_t level) {
+std::string too_old_to_join(raft::NodeId node, FeatureLevel supported, FeatureLevel level) {
   if (supported >= level) return {};
   return fmt::format(
       "{} {}, and node {} runs a version of kvorum that supports only {}: upgrade it before it "
@@ -28,10 +28,10 @@ std::string too_old_to_join(raft::NodeId node, uint32_t supported, uint32_t leve
 
 std::string too_early(const command::CommandSpec& spec, command::Args args,
                       const NodeState& state) {
-  const uint32_t needed = spec.level_for == nullptr ? spec.level : spec.level_for(args);
+  const FeatureLevel needed = command::level_of(spec, args);
   const bool known = knows_level(state);
-  const uint32_t level = state.feature_level.load(std::memory_order_relaxed);
-  if (needed <= level) return {};
+  const FeatureLevel level = state.feature_level.load(std::memory_order_relaxed);
+  if (level.allows(needed)) return {};
   if (!known) return std::string(kStillJoining);
   std::string text = fmt::format("ERR '{}' needs feature level {}, and the cluster is at {}",
                                  spec.name, needed, level);
@@ -44,8 +44,9 @@ std::string too_early(const command::CommandSpec& spec, command::Args args,
 
 void FeatureLevels::hear(raft::NodeId from, const Note& note,
                          const raft::Configuration& configuration) {
-  uint32_t level = 0;
-  if (note.size() != 3 || !parse_number(note[2], level)) return;
+  uint32_t number = 0;
+  if (note.size() != 3 || !parse_number(note[2], number)) return;
+  const FeatureLevel level(number);
   if (note[0] == "level?") {
     if (Status supported = check_feature_level(level, "this node's cluster"); !supported) {
       // This node refuses entries of a higher level, whoever sends them. A message alone must not
@@ -53,7 +54,7 @@ void FeatureLevels::hear(raft::NodeId from, const Note& note,
       if (!std::exchange(too_old_, true)) log_error("{}", supported.error().message);
       return;
     }
-    return tell_(from, {"level", note[1], std::to_string(supported_by(self_, configuration))});
+    return tell_(from, {"level", note[1], fmt::to_string(supported_by(self_, configuration))});
   }
   auto asked = supported_.find(from);
   if (note[0] != "level" || asked == supported_.end()) return;
@@ -70,19 +71,19 @@ void FeatureLevels::ask(const raft::Configuration& configuration) {
     if (known.level >= kFeatureLevelMax) continue;
     known.question = ++question_;
     tell_(member.id,
-          {"level?", std::to_string(known.question), std::to_string(configuration.level)});
+          {"level?", std::to_string(known.question), fmt::to_string(configuration.level)});
   }
 }
 
-uint32_t FeatureLevels::supported_by(raft::NodeId member,
-                                     const raft::Configuration& configuration) const {
+FeatureLevel FeatureLevels::supported_by(raft::NodeId member,
+                                         const raft::Configuration& configuration) const {
   if (member == self_) return hold_ ? configuration.level : kFeatureLevelMax;
   auto known = supported_.find(member);
-  return known == supported_.end() ? 0 : known->second.level.value_or(0);
+  return known == supported_.end() ? FeatureLevel() : known->second.level.value_or(FeatureLevel());
 }
 
-uint32_t FeatureLevels::common(const raft::Configuration& configuration) const {
-  uint32_t common = kFeatureLevelMax;
+FeatureLevel FeatureLevels::common(const raft::Configuration& configuration) const {
+  FeatureLevel common = kFeatureLevelMax;
   for (const raft::Member& member : configuration.members) {
     common = std::min(common, supported_by(member.id, configuration));
   }
@@ -91,9 +92,9 @@ uint32_t FeatureLevels::common(const raft::Configuration& configuration) const {
 
 raft::NodeId FeatureLevels::held_back_by(const raft::Configuration& configuration) const {
   raft::NodeId least;
-  uint32_t common = kFeatureLevelMax;
+  FeatureLevel common = kFeatureLevelMax;
   for (const raft::Member& member : configuration.members) {
-    const uint32_t supported = supported_by(member.id, configuration);
+    const FeatureLevel supported = supported_by(member.id, configuration);
     if (supported >= common) continue;
     common = supported;
     least = member.id;

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "base/result.h"
 #include "command/spec.h"
 #include "raft/core.h"
@@ -20,11 +21,11 @@ namespace kvorum::replica {
 
 // The error names both levels and says what to do. `whose` is for example "the cluster at
 // host:port".
-Status check_feature_level(uint32_t level, const std::string& whose);
+Status check_feature_level(FeatureLevel level, const std::string& whose);
 // Why a node that supports `supported` can't join a cluster at `level`; empty when it can.
 // Nodes of all versions recognize this answer by its start.
 inline constexpr std::string_view kTooOldToJoin = "ERR the cluster is at feature level";
-std::string too_old_to_join(raft::NodeId node, uint32_t supported, uint32_t level);
+std::string too_old_to_join(raft::NodeId node, FeatureLevel supported, FeatureLevel level);
 
 // False until a node that joins has its data. Call this before looking at the level, which is
 // published earlier.
@@ -53,9 +54,9 @@ class FeatureLevels {
   void ask(const raft::Configuration& configuration);
 
   // 0: unknown, or a version without levels.
-  uint32_t supported_by(raft::NodeId member, const raft::Configuration& configuration) const;
+  FeatureLevel supported_by(raft::NodeId member, const raft::Configuration& configuration) const;
   // The level that all members support.
-  uint32_t common(const raft::Configuration& configuration) const;
+  FeatureLevel common(const raft::Configuration& configuration) const;
   // The member that supports the lowest level; none if all support this program's level.
   raft::NodeId held_back_by(const raft::Configuration& configuration) const;
 
@@ -67,7 +68,7 @@ class FeatureLevels {
   uint64_t question_ = 0;
   struct Supported {
     uint64_t question = 0;  // the newest question to this member
-    std::optional<uint32_t> level;
+    std::optional<FeatureLevel> level;
   };
   std::map<raft::NodeId, Supported> supported_;
 };

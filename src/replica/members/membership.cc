@@ -251,7 +251,7 @@ std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevel
         fmt::format("{}", match),
         std::to_string(leader.last.index.value() - match.value()),
         std::to_string(progress != nullptr ? progress->ticks_since_contact : 0),
-        std::to_string(levels.supported_by(member.id, leader.configuration)),
+        fmt::to_string(levels.supported_by(member.id, leader.configuration)),
         fmt::format("{}", check.equal_at(member.id)),
         why_learner(leader, member.id, promotes_learners),
         disk == disks.end() ? "unknown" : std::to_string(disk->second.used_bytes),

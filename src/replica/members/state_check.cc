@@ -14,8 +14,6 @@ namespace kvorum::replica {
 
 namespace {
 
-// The feature level at which the log may contain checks.
-constexpr uint32_t kLevel = 1;
 constexpr uint64_t kComparedBytes = 1 << 20;
 // Pause between slices, so that comparing much data takes hours instead of keeping all disks busy.
 constexpr uint64_t kPauseTicks = 10;
@@ -93,7 +91,7 @@ raft::Index StateCheck::equal_at(raft::NodeId member) const {
 
 void StateCheck::advance(uint64_t tick, UnixMillis now) {
   tick_ = tick;
-  if (core_.configuration().level < kLevel) {
+  if (!core_.configuration().level.has_state_checks()) {
     if (pass_) end(false, "ERR members can be compared once all of them are upgraded");
     return;
   }

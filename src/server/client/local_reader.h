@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/feature_level.h"
 #include "command/executable.h"
 #include "replica/node_state.h"
 #include "state/databases.h"
@@ -40,7 +41,9 @@ class LocalReader {
     }
     return false;
   }
-  uint32_t feature_level() const { return state_.feature_level.load(std::memory_order_relaxed); }
+  FeatureLevel feature_level() const {
+    return state_.feature_level.load(std::memory_order_relaxed);
+  }
   const storage::Reader& reader() const { return *reader_; }
   // Grows whenever somebody asks for a view.
   uint64_t uses() const { return uses_; }

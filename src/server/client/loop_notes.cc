@@ -5,7 +5,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/feature_level.h"
 #include "server/client/loop_group.h"
 #include "server/peer_services.h"
 
@@ -37,7 +36,7 @@ void send_loop_note(NodeServices& node, raft::NodeId to, LoopTopic topic, std::s
 
 void broadcast_loop_note(NodeServices& node, uint32_t from_loop, LoopTopic topic,
                          std::string text) {
-  if (node.state.has_peers.load() && node.state.feature_level.load() >= kOneOrder) {
+  if (node.state.has_peers.load() && node.state.feature_level.load().has_one_order()) {
     for (const raft::NodeId member : node.peers.reached_members(Audience::kAll)) {
       send_loop_note(node, member, topic, text);
     }

@@ -13,7 +13,7 @@ std::string select_refusal(const Config& config, const replica::NodeState& state
     return std::string(command::errors::kNoDatabase);
   }
   const bool known = replica::knows_level(state);
-  if (number == 0 || state.feature_level.load() >= kDataTypes) return {};
+  if (number == 0 || state.feature_level.load().has_databases()) return {};
   if (!known) return std::string(replica::kStillJoining);
   return fmt::format(
       "ERR databases other than 0 need feature level {}: upgrade every member of the cluster first",

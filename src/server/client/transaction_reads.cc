@@ -8,7 +8,6 @@
 #include <variant>
 #include <vector>
 
-#include "base/feature_level.h"
 #include "command/executable.h"
 #include "command/executor.h"
 #include "server/client/hello.h"
@@ -33,7 +32,7 @@ uint64_t early_handled_bytes_max(uint64_t value_bytes_max) {
 
 HandledByTransaction handled_by(command::Keyspace& keys, std::span<const QueuedCommand> commands,
                                 uint64_t value_bytes_max, uint64_t reply_bytes_max) {
-  const bool early = keys.feature_level() < kAnySize;
+  const bool early = !keys.feature_level().has_any_size();
   const uint64_t early_max = early_handled_bytes_max(value_bytes_max);
   keys.allow(kTriedStepsMax);
   uint64_t written = 0;

@@ -306,7 +306,7 @@ void Users::look_after() {
   refresh();
   const replica::NodeState& state = loop_.node().state;
   const bool may_write =
-      knows_the_cluster() && state.feature_level.load() >= kUsers && !state.refuses_writes();
+      knows_the_cluster() && state.feature_level.load().has_users() && !state.refuses_writes();
   if (may_write && loop_.now() >= next_try_) {
     next_try_ = loop_.now() + std::chrono::seconds(1);
     send_initial();

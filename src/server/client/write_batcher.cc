@@ -65,8 +65,8 @@ bool waits_for_pop(const WriteTarget& target) {
 
 }  // namespace
 
-std::string_view length_refusal(size_t bytes, const Config& config, uint32_t level) {
-  if (level >= kAnySize) return bytes > kWriteBytesMax ? kTooLongToWrite : std::string_view();
+std::string_view length_refusal(size_t bytes, const Config& config, FeatureLevel level) {
+  if (level.has_any_size()) return bytes > kWriteBytesMax ? kTooLongToWrite : std::string_view();
   return bytes > write_limits_of(config, level).command_bytes ? kTooLongForLevel
                                                               : std::string_view();
 }

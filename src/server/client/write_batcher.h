@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "command/batch.h"
 #include "command/executable.h"
 #include "raft/limits.h"
@@ -36,7 +37,7 @@ inline constexpr std::string_view kTooLongForLevel =
     "if that is set; nothing was written";
 
 // Why a write of this size cannot be logged; empty if it can.
-std::string_view length_refusal(size_t bytes, const Config& config, uint32_t level);
+std::string_view length_refusal(size_t bytes, const Config& config, FeatureLevel level);
 
 inline constexpr std::string_view kWithdrawnReply =
     "-TRYAGAIN the connection ended before there was a leader; nothing was written\r\n";

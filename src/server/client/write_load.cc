@@ -10,10 +10,11 @@ namespace kvorum::server {
 
 namespace {
 
-bool has_load(const command::CommandSpec& spec, command::Args args, uint32_t level) {
+bool has_load(const command::CommandSpec& spec, command::Args args, FeatureLevel level) {
   const auto& write = std::get<command::Write>(spec.handler);
   if (write.returns != nullptr) return true;
-  if (write.handles == nullptr || (level >= kAnySize && command::edits_string(spec))) return false;
+  if (write.handles == nullptr || (level.has_chunked_strings() && command::edits_string(spec)))
+    return false;
   return write.handles(args).has_value();
 }
 

@@ -62,7 +62,7 @@ std::vector<Pair> describe(const raft::CoreStatus& status, NodeServices& node) {
   return {
       {"node", fmt::format("{}", status.id)},
       {"cluster", node.identity.cluster},
-      {"feature_level", std::to_string(state.feature_level.load())},
+      {"feature_level", fmt::to_string(state.feature_level.load())},
       {"role", std::string(role_name(status.role))},
       {"term", fmt::format("{}", status.hard_state.term)},
       {"leader", fmt::format("{}", status.leader)},
@@ -251,7 +251,7 @@ void help(ClientContext& client, Args) {
   client.reply().simple_lines(kLines);
 }
 
-constexpr CommandSpec at_level(uint32_t level, CommandSpec row) {
+constexpr CommandSpec at_level(FeatureLevel level, CommandSpec row) {
   row.level = level;
   return row;
 }
@@ -282,9 +282,9 @@ constexpr CommandSpec kRaftRows[] = {
               "Go on without voters that are lost", "[YES]", take_over),
     local_row(kLeaderAdmin, "raft|transfer", -2, "7.0.0", "O(1), and as long as it takes",
               "Hand leadership over", "[id]", change<replica::TransferLeadership>),
-    at_level(
-        1, local_row(kLeaderAdmin, "raft|check", 2, "7.0.0", "O(N) where N is the size of the data",
-                     "Compare the state of all members", "", check)),
+    at_level(kStateChecks, local_row(kLeaderAdmin, "raft|check", 2, "7.0.0",
+                                     "O(N) where N is the size of the data",
+                                     "Compare the state of all members", "", check)),
     local_row(kServerAdmin, "raft|snapshot", 2, "7.0.0",
               "O(N) where N is what changed since the last checkpoint", "Take a checkpoint now", "",
               snapshot),

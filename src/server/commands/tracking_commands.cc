@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/feature_level.h"
 #include "base/parse_number.h"
 #include "command/parse.h"
 #include "resp/decimal.h"
@@ -205,8 +204,8 @@ void tracking(ClientContext& client, Args args) {
     const auto id = static_cast<uint64_t>(*request.redirect);
     const std::optional<uint32_t> slot = client.loop().tracking().redirects().slot_of(id);
     if (!slot) {
-      const bool on_other_nodes =
-          may_reach_other_nodes(session) && client.node().state.feature_level.load() >= kOneOrder;
+      const bool on_other_nodes = may_reach_other_nodes(session) &&
+                                  client.node().state.feature_level.load().has_one_order();
       return search_receiver(client.loop(), {std::move(request), id, session.reference(),
                                              client.defer(), on_other_nodes});
     }

@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "base/clock.h"
+#include "base/feature_level.h"
 #include "config/runtime_settings.h"
 #include "net/event_loop.h"
 #include "server/command_limits.h"
@@ -22,12 +23,12 @@ struct LoopContext {
   Monotonic now() const { return events.now(); }
   // For timeouts: like now(), but it stands still during large work (replica::LargeWork).
   Monotonic patient_now() const { return now() - Monotonic(node.state.excused_ns.load()); }
-  uint32_t feature_level() const {
+  FeatureLevel feature_level() const {
     return node.state.feature_level.load(std::memory_order_relaxed);
   }
   // These two are valid until the next call.
   const Config& config() const { return settings.get(); }
-  const CommandLimits& limits(uint32_t level) const {
+  const CommandLimits& limits(FeatureLevel level) const {
     kept_limits.update(settings, level);
     return kept_limits;
   }

@@ -4,7 +4,6 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/feature_level.h"
 #include "rdb/types.h"
 #include "resp/quoting.h"
 
@@ -243,7 +242,7 @@ std::string new_hash(Keyspace& keys, std::span<const rdb::Field> fields) {
   const auto is_short = [](const rdb::Field& field) {
     return std::max(field.name.size(), field.value.size()) <= rdb::kListpackElementBytesMax;
   };
-  if (keys.feature_level() >= kRedis8 && fields.size() <= kSmallElementsMax &&
+  if (keys.feature_level().has_redis8() && fields.size() <= kSmallElementsMax &&
       std::ranges::all_of(fields, is_short)) {
     elements.ignore_size();
   }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/feature_level.h"
 #include "replica/members/feature_levels.h"
 #include "state/database.h"
 #include "tests/sim/simulation.h"
@@ -164,7 +163,7 @@ bool Connections::run(Connection& connection, Request& request) {
 bool Connections::ride(Connection& connection, Request& request) {
   const bool write_follows = connection.input.size() > 1 && connection.input[1].write;
   if (!write_follows || node_.state().refuses_writes() || writes_.congested() ||
-      node_.state().feature_level.load() < kAnySize) {
+      !node_.state().feature_level.load().has_any_size()) {
     return false;
   }
   begin(request);
@@ -214,7 +213,7 @@ bool Connections::run_write(Connection& connection, Request& request) {
     return true;
   }
   begin(request);
-  if (simulation_.hazards().scripts && node_.state().feature_level.load() >= kWorkLimits) {
+  if (simulation_.hazards().scripts && node_.state().feature_level.load().has_work_limits()) {
     writes_.set_work_limits(work_limits_at(node_.id()));
   }
   const server::WriteTarget target{session.slot, session.id, false, commands.size() > 1, nullptr};
@@ -236,7 +235,7 @@ bool Connections::is_too_early(const std::vector<Words>& commands) const {
     const std::vector<std::string_view> args(command.begin(), command.end());
     // Like SELECT.
     const bool other_database = command::is_qualified(args[0]);
-    if (other_database && node_.state().feature_level.load() < kDataTypes) return true;
+    if (other_database && !node_.state().feature_level.load().has_databases()) return true;
     return !replica::too_early(*simulation_.table().find(args), args, node_.state()).empty();
   });
 }

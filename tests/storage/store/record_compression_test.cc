@@ -46,7 +46,7 @@ TEST(RecordCompressionDeathTest, EndsTheProcessAtARecordThatIsCutShort) {
 class CompressingStore : public StoreTest {
  protected:
   // Returns by how much the files grow.
-  uint64_t fill_at_level(uint32_t level) {
+  uint64_t fill_at_level(FeatureLevel level) {
     raft::Configuration configuration = only_voter(1);
     configuration.level = level;
     const uint64_t before = store_->stats().file_bytes;
@@ -84,7 +84,7 @@ class CompressingStore : public StoreTest {
 
 // Until then, an older version may have to read the files.
 TEST_F(CompressingStore, BeginsWithItsFeatureLevel) {
-  EXPECT_GT(fill_at_level(kAnySize - 1), 1'000'000U);
+  EXPECT_GT(fill_at_level(kAnySize.previous()), 1'000'000U);
   EXPECT_EQ(stored_format(), 3U);
   EXPECT_LT(fill_at_level(kAnySize), 300'000U);
   EXPECT_EQ(stored_format(), 4U);

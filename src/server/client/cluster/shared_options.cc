@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/feature_level.h"
 #include "base/logger.h"
 #include "config/options.h"
 #include "server/client/client_loop.h"
@@ -46,7 +45,7 @@ SharedOptions::SharedOptions(ClientLoop& loop)
 void SharedOptions::share(ClientContext& client, command::Args args) {
   const Deferred deferred = client.defer();
   const replica::NodeState& state = loop_.node().state;
-  const bool older = state.feature_level.load() < kOneServer;
+  const bool older = !state.feature_level.load().has_one_server();
   if (older || state.refuses_writes()) {
     return update_loops([deferred, enough = older || !state.has_peers.load()] {
       enough ? deferred.complete("+OK\r\n") : reply_not_shared(deferred);

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "base/feature_level.h"
 #include "net/connection.h"
 #include "server/client/loop_group.h"
 #include "server/client/messages/message_exchange.h"
@@ -70,7 +69,7 @@ void SubscriberReports::count(const Subscription& subscription, bool added,
 
 bool SubscriberReports::can_write() const {
   const replica::NodeState& state = loop_.node.state;
-  return loop_.feature_level() >= kOneServer && state.leader_id.load() != 0 &&
+  return loop_.feature_level().has_one_server() && state.leader_id.load() != 0 &&
          !state.refuses_writes() && !(failed_ && loop_.patient_now() < began_ + kReportPatience);
 }
 

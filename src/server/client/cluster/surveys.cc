@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/feature_level.h"
 #include "base/parse_number.h"
 #include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
@@ -95,7 +94,7 @@ void survey_all(ClientContext& client, const SurveyWords& question, SurveyDone d
 Surveys::Surveys(ClientLoop& loop) : loop_(loop), next_number_(loop.node().identity.run) {}
 
 void Surveys::ask_others(const SurveyWords& question, SurveyDone done) {
-  if (loop_.node().state.feature_level.load() < kOneServer) return done({});
+  if (!loop_.node().state.feature_level.load().has_one_server()) return done({});
   const uint64_t number = next_number_++;
   Open& survey = open_[number] = {{}, {}, loop_.now() + kSurveyPatience, std::move(done)};
   // Every subscription waits for these two.

@@ -92,9 +92,9 @@ void Dispatch::apply_settings(Session& session) {
 void Dispatch::begin_commands() {
   answers_.forget_lap();
   writes_.set_reply_bytes_max(pending_bytes_max_of(context_.config()));
-  const uint32_t level = context_.feature_level();
+  const FeatureLevel level = context_.feature_level();
   writes_.set_value_bytes_max(write_limits_of(context_.config(), level).value_bytes);
-  if (level >= kWorkLimits) writes_.set_work_limits(work_limits_of(context_.config(), level));
+  if (level.has_work_limits()) writes_.set_work_limits(work_limits_of(context_.config(), level));
 }
 
 // The command in `args_` has read the store, and `input` follows it.

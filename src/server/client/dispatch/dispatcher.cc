@@ -4,7 +4,6 @@
 #include <variant>
 #include <vector>
 
-#include "base/feature_level.h"
 #include "base/logger.h"
 #include "replica/members/feature_levels.h"
 #include "server/client/cluster/shared_options.h"
@@ -241,9 +240,9 @@ bool Dispatcher::needs_current_users(const Session& session, const Call& call) c
   if (session.input.command_end <= session.read_point.granted_to) return false;
   if (!logs_in(call)) {
     if (!session.provisional || queues(session, call)) return false;
-    return call.is(Role::kExec) || is_write(*call.spec) || call.spec->level >= kUsers ||
+    return call.is(Role::kExec) || is_write(*call.spec) || call.spec->level.has_users() ||
            has_flag(*call.spec, command::kFlagForLeader) ||
-           (node_.state.feature_level.load() >= kOneServer &&
+           (node_.state.feature_level.load().has_one_server() &&
             sets_shared_option(*call.spec, call.args));
   }
   const size_t name_at = call.is(Role::kAuth) ? 1 : 3;

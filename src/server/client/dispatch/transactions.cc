@@ -95,7 +95,8 @@ void Transactions::watch(ClientContext& client, command::Args keys) {
 // The watched keys are part of EXEC's log entry, so their size is limited.
 std::string Transactions::watch_refusal(const Session& session, command::Args keys) const {
   constexpr size_t kEarlyKeysMax = 10'000;
-  if (context_.feature_level() < kAnySize && session.watched.size() + keys.size() > kEarlyKeysMax) {
+  if (!context_.feature_level().has_any_size() &&
+      session.watched.size() + keys.size() > kEarlyKeysMax) {
     return fmt::format("ERR below feature level {}, a client can watch at most {} keys", kAnySize,
                        kEarlyKeysMax);
   }
@@ -246,7 +247,7 @@ bool Transactions::is_sent_at_once(const Session& session) {
     const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
     return pipelining_.overtakes_message(session, {queued.spec, args});
   };
-  return context_.feature_level() >= kAnySize && std::ranges::any_of(commands, changes_data) &&
+  return context_.feature_level().has_any_size() && std::ranges::any_of(commands, changes_data) &&
          !is_barrier(commands) && std::ranges::none_of(commands, overtakes);
 }
 

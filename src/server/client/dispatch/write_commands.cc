@@ -16,7 +16,7 @@ Verdict WriteCommands::run(Session& session, const Call& call, std::optional<uin
       context_.node.state.short_of_disk()) {
     return Verdict::kWait;
   }
-  const uint32_t level = context_.feature_level();
+  const FeatureLevel level = context_.feature_level();
   const uint64_t bytes = session.input.command_end - session.input.next;
   if (const std::string_view why = length_refusal(bytes, context_.config(), level); !why.empty()) {
     return answers_.refuse(session, call, why);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/feature_level.h"
 #include "server/client/delivery/subscribers.h"
 #include "server/node_services.h"
 #include "server/peer_services.h"
@@ -33,7 +32,7 @@ MessageExchange::MessageExchange(NodeServices& node, MessageLoops& loops, Waker&
 
 bool MessageExchange::orders() const {
   return node_.state.has_peers.load(std::memory_order_relaxed) &&
-         node_.state.feature_level.load(std::memory_order_relaxed) >= kOneOrder;
+         node_.state.feature_level.load(std::memory_order_relaxed).has_one_order();
 }
 
 void MessageExchange::post_bundle(std::string messages, std::shared_ptr<Publication> publication,
@@ -90,7 +89,7 @@ void MessageExchange::post_applied(raft::Index index) {
 }
 
 void MessageExchange::broadcast(std::string messages) {
-  if (node_.state.feature_level.load() >= kOneServer) {
+  if (node_.state.feature_level.load().has_one_server()) {
     return node_.peers.broadcast(
         peer::PublishedMessage{std::string(kBundleChannel), std::move(messages)});
   }

@@ -76,7 +76,7 @@ std::string keys_refusal(size_t count, const LoopContext& loop) {
   constexpr size_t kEarlyKeysMax = 10'000;
   constexpr size_t kAwaitedKeyBytes = 256;
   if (count <= kEarlyKeysMax) return {};
-  if (loop.feature_level() < kAnySize) {
+  if (!loop.feature_level().has_any_size()) {
     return fmt::format("ERR below feature level {}, a client can wait for at most {} keys",
                        kAnySize, kEarlyKeysMax);
   }
