@@ -118,6 +118,16 @@ CORE_OUTSIDE = re.compile(
     r"<(thread|mutex|fstream|iostream|filesystem|sys/socket\.h|unistd\.h)>|spdlog"
 )
 
+# FeatureLevel does not compare with numbers, so the compiler finds those comparisons.
+LEVELS_HEADER = "src/base/feature_level.h"
+LEVEL_HANDLERS = {  # path: why it may compare feature levels or use their numbers
+    LEVELS_HEADER: "defines the predicates",
+    "raft/types.cc": "encodes the level",
+    "raft/configuration.cc": "the level never falls",
+    "src/replica/members/feature_levels.cc": "finds the level that all members support",
+    "src/replica/members/administration.cc": "raises the level",
+}
+
 OPEN_WORK = re.compile(r"\b(TO" + r"DO|FIX" + r"ME|XX" + r"X)\b")
 TOP_LEVEL = {
     "CMakeLists.txt",
@@ -317,6 +327,38 @@ def determinism(tree):
                 yield path, number, f"{match[0].strip()}: time and chance come with the entry"
             if path.startswith("raft/") and (match := CORE_OUTSIDE.search(line)):
                 yield path, number, f"{match[0]}: the core does no I/O"
+
+
+def raw_level_pattern(constants, code):
+    """Matches where `code` orders levels, tests for a fixed level, or takes a level's number."""
+    variables = re.findall(r"\bFeatureLevel[>&]? (\w+)", code)
+    names = "|".join([r"\w*feature_level", r"(?:(?<=\.)|(?<=->))level", *variables])
+    level = rf"\b(?:{names})\b(?:\(\))?(?:\.load\([\w:]*\))?"
+    fixed = "|".join([r"FeatureLevel[({]\w*[)}]", *(rf"{name}\b" for name in constants)])
+    fixed = rf"(?<!::)\b(?:{fixed})(?:\.previous\(\))?"
+    order = r"\s(?:[<>]=?|<=>)\s+"
+    compare = rf"(?:{order}|\s[=!]=\s+)"
+    owner = r"(?:\w+(?:\(\))?(?:\.|->))*"
+    return re.compile(
+        rf"{level}{order}|{order}{owner}{level}(?![.(])|{fixed}{compare}|{compare}{fixed}"
+        rf"|\.allows\({fixed}|(?:{level}|{fixed})(?:\.|->)number\(\)"
+    )
+
+
+@rule
+def features_are_asked_by_name(tree):
+    header = tree.code(LEVELS_HEADER) if LEVELS_HEADER in tree.files else ""
+    constants = re.findall(r"\bFeatureLevel (k\w+)", header)
+    for path in production(tree):
+        # The working set's levels are those of a tree.
+        if path in LEVEL_HANDLERS or path.startswith("storage/working_set/"):
+            continue
+        code = tree.code(path)
+        if "level" not in code.lower() and not any(name in code for name in constants):
+            continue
+        for match in raw_level_pattern(constants, code).finditer(code):
+            number = code.count("\n", 0, match.start()) + 1
+            yield path, number, f"compares feature levels: use a predicate of {LEVELS_HEADER}"
 
 
 @rule

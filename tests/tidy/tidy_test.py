@@ -24,6 +24,9 @@ GOOD = {
     '  log.time(1);\n  return 1\'000;\n}\n',
     "raft/CMakeLists.txt": "kvorum_module(kvorum_raft SOURCES core.cc)\n",
     "src/base/mailbox.h": HEADER + "std::mutex mutex_;\n",
+    "src/base/feature_level.h": HEADER + "FeatureLevel kSites{9};\nbool b = a < kSites;\n",
+    "src/replica/sites.h": HEADER + "bool b = now.level.has_sites() && level.allows(row.level);\n"
+    "Row row{.level = kSites};\nbool c = kind == Kind::kSites || level > 3;\n",
     "src/base/README.md": "`mailbox`\n",
     "src/replica/stage.h": HEADER + '#include "raft/core.h"\n',
     "src/replica/README.md": "`stage.h`\n",
@@ -111,6 +114,16 @@ BAD = {
         {"src/server/x.cc": "std::mutex m;\n"},
         {"src/server/x.h": HEADER + "std::condition_variable wait_;\n"},
         {"storage/x.cc": "std::shared_lock lock(m);\n"},
+    ],
+    rules.features_are_asked_by_name: [
+        {"src/command/x.cc": "bool b = current >=\n    kSites;\n"},
+        {"src/command/x.cc": "bool b = kSites.previous() == current;\n"},
+        {"src/command/x.cc": "bool b = current != FeatureLevel(3);\n"},
+        {"src/command/x.cc": "bool b = current.allows(kSites);\n"},
+        {"src/command/x.cc": "constexpr FeatureLevel kOwn{3};\nbool b = current < kOwn;\n"},
+        {"src/command/x.cc": "bool b = needed > core_.configuration().level;\n"},
+        {"src/command/x.cc": "bool b = state.feature_level.load() < needed;\n"},
+        {"src/command/x.cc": "bool b = keys.feature_level().number() > 3;\n"},
     ],
     rules.determinism: [
         {"raft/core.cc": "auto t = std::time(nullptr);\n"},
