@@ -165,6 +165,8 @@ std::vector<std::string> CommandRunner::apply(std::string batch) {
     events_.cut(events_before);
     replies.cut(replies_before);
   }
+  script_steps = 0;
+  for (const auto& [item, trace] : replies.scripts) script_steps += trace.steps;
   std::vector<std::string> list;
   for (size_t i = 0; i < replies.items(); ++i) list.emplace_back(replies.reply(i));
   return list;

@@ -77,6 +77,8 @@ class CommandRunner {
   // The number of times that an entry was executed again because its transaction failed.
   uint64_t retries = 0;
   uint64_t parts = 0;  // of the last entry
+  // Of the last entry. A script counts at least the weight of its changes.
+  uint64_t script_steps = 0;
 
  private:
   storage::Store& store_;
