@@ -83,7 +83,10 @@ struct Closure {
   uint8_t is_c;
   Object* gray;
   Table* environment;
-  Prototype* prototype;  // unless is_c
+  union {
+    Prototype* prototype;  // unless is_c
+    lua_CFunction function;
+  };
 };
 
 struct Frame {

@@ -2,11 +2,14 @@
 // results depends on the processor and the version. MPFR rounds correctly, so it has only one
 // answer.
 
+#include "script/lua_math.h"
+
 #include <mpfr.h>
 
 #include <cmath>
 #include <limits>
 
+#include "script/lua_layout.h"
 #include "script/meter.h"
 #include "script/numbers.h"
 
@@ -86,4 +89,20 @@ double kvorum_lua_fmod(double dividend, double divisor) {
 }
 
 }  // extern "C"
+
+// In Debian 13's archive, the compiler has inlined fmod, so there is no call to redirect. The
+// closure is changed in place, because a new closure would change the first image of the heap.
+void replace_fmod(lua_State* lua) {
+  lua_getfield(lua, -1, "fmod");
+  auto* closure = static_cast<layout::Closure*>(layout::thread_of(lua)->top[-1].pointer);
+  closure->function = [](lua_State* caller) {
+    // The order decides the error if both arguments are wrong.
+    const double divisor = luaL_checknumber(caller, 2);
+    const double dividend = luaL_checknumber(caller, 1);
+    lua_pushnumber(caller, kvorum_lua_fmod(dividend, divisor));
+    return 1;
+  };
+  lua_pop(lua, 1);
+}
+
 }  // namespace kvorum::script

@@ -5,6 +5,7 @@
 #include "script/heap.h"
 #include "script/host.h"
 #include "script/libraries/libraries.h"
+#include "script/lua_math.h"
 #include "script/lua_runtime.h"
 #include "script/lua_tables.h"
 #include "script/meter.h"
@@ -199,6 +200,7 @@ void open_libraries(lua_State* lua) {
   finish_library(lua, "string");
 
   push_library(lua, luaopen_math);
+  replace_fmod(lua);
   set_function(lua, "random", draw_random);
   set_function(lua, "randomseed", seed_random);
   finish_library(lua, "math");
