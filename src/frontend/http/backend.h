@@ -16,6 +16,7 @@ namespace kvorum::http {
 struct Health {
   bool alive = false;
   bool ready = false;
+  bool ready_for_eventual_reads = false;
   bool leader = false;
   bool replica = false;
 };

@@ -18,6 +18,12 @@ void serve_probe(Client& client, const net::HttpRequest&) {
   client.reply(holds ? 200 : 503, "text/plain", holds ? "yes\n" : "no\n");
 }
 
+// A parameter instead of a route, because older versions ignore it: one probe fits all versions.
+void serve_ready(Client& client, const net::HttpRequest& request) {
+  if (request.query != "eventual") return serve_probe<&Health::ready>(client, request);
+  serve_probe<&Health::ready_for_eventual_reads>(client, request);
+}
+
 void serve_metrics(Client& client, const net::HttpRequest&) {
   client.backend().scrape([weak = client.weak_from_this()](const std::string& text) {
     if (const auto waiting = weak.lock()) {
@@ -40,7 +46,7 @@ void serve_script(Client& client, const net::HttpRequest&) {
 
 constexpr Route kRoutes[] = {
     {"/health", "GET, HEAD, OPTIONS", Access::kAnyHost, serve_probe<&Health::alive>},
-    {"/ready", "GET, HEAD, OPTIONS", Access::kAnyHost, serve_probe<&Health::ready>},
+    {"/ready", "GET, HEAD, OPTIONS", Access::kAnyHost, serve_ready},
     {"/leader", "GET, HEAD, OPTIONS", Access::kAnyHost, serve_probe<&Health::leader>},
     {"/replica", "GET, HEAD, OPTIONS", Access::kAnyHost, serve_probe<&Health::replica>},
     {"/metrics", "GET, HEAD", Access::kAnyHost, serve_metrics},

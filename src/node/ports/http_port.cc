@@ -6,6 +6,9 @@
 #include "base/logger.h"
 #include "frontend/dns/audit.h"
 #include "node/ports/admission.h"
+#include "node/raft_settings.h"
+#include "raft/configuration.h"
+#include "replica/members/readiness.h"
 #include "replica/raft_stage.h"
 #include "server/client/dispatch/dispatcher.h"
 #include "server/client/loop_group.h"
@@ -17,6 +20,8 @@ namespace {
 constexpr std::chrono::milliseconds kScrapePatience{500};
 constexpr std::chrono::seconds kAliveAfterLook{10};
 constexpr uint64_t kReadyWindowMsMin = 1000;
+// Long enough for a new member to link to all others.
+constexpr std::chrono::seconds kLearnerAbsentAfter{5};
 
 net::HttpOptions http_options(const Config::Http& config, const Certificates& certificates) {
   net::HttpOptions options;
@@ -71,17 +76,36 @@ Status HttpPort::listen() {
 
 // The HTTP thread must not post to the raft stage, because the thread that posts also runs it.
 void HttpPort::look(const storage::StoreStats& store) {
-  auto inspect = [this, store, config = node_.settings.snapshot()](const raft::CoreStatus& status) {
+  auto inspect = [this, store, config = node_.settings.snapshot(),
+                  reached =
+                      node_.peers.reached_members(Audience::kAll)](const raft::CoreStatus& status) {
     const UnixMillis time = node_.state.cluster_time.at(node_.clock.monotonic());
-    service_.post([this, store, config, status, time] {
+    service_.post([this, store, config, reached, status, time] {
       samples_.store = store;
       samples_.raft = status;
       samples_.raft_time = time;
       config_ = config;
       looked_at_ = node_.clock.monotonic();
+      look_at_own_place(reached);
     });
   };
   node_.raft.post(replica::RaftStage::Inspect{std::move(inspect)});
+}
+
+void HttpPort::look_at_own_place(const std::vector<raft::NodeId>& reached) {
+  const raft::CoreStatus& status = samples_.raft;
+  const std::vector<raft::NodeId>& learners = status.configuration.learners;
+  std::erase_if(learners_seen_at_, [&](const auto& seen) {
+    return raft::contains(reached, seen.first) || !raft::contains(learners, seen.first);
+  });
+  std::vector<raft::NodeId> absent;
+  for (const raft::NodeId learner : learners) {
+    const Monotonic seen_at = learners_seen_at_.try_emplace(learner, looked_at_).first->second;
+    if (looked_at_ - seen_at >= kLearnerAbsentAfter) absent.push_back(learner);
+  }
+  in_place_ =
+      replica::has_taken_its_place(status.id, status.configuration, status.committed_configuration,
+                                   stage_options(*config_).promotes_learners, absent);
 }
 
 http::Health HttpPort::health() const {
@@ -93,9 +117,14 @@ http::Health HttpPort::health() const {
   const bool current = now.count() < state.lease_until_ns.load() ||
                        (confirmed.count() != 0 && now - confirmed < window);
   const bool alive = now - looked_at_ < kAliveAfterLook;
-  const bool ready = alive && serving_.load() && current;
+  const bool serves = alive && serving_.load() && !state.joining();
+  const bool read_replica = raft::is_replica(samples_.raft.configuration, samples_.raft.id);
   const bool leads = state.leader.load();
-  return {alive, ready, ready && leads, ready && !leads};
+  return {.alive = alive,
+          .ready = serves && in_place_ && current,
+          .ready_for_eventual_reads = serves && in_place_ && (current || read_replica),
+          .leader = serves && current && leads,
+          .replica = serves && current && !leads};
 }
 
 void HttpPort::scrape(Scraped done) {

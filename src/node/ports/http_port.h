@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -38,6 +39,7 @@ class HttpPort final : private http::Backend {
   bool may_write(const std::vector<std::string>& words) const override;
   bool needs_connection(const std::vector<std::string>& words) const override;
   void accept(net::Fd socket, const net::Endpoints& client) override;
+  void look_at_own_place(const std::vector<raft::NodeId>& reached);
   void loop_answered(size_t number, const LoopStats& stats);
   void finish_scrapes();
 
@@ -47,6 +49,9 @@ class HttpPort final : private http::Backend {
   std::shared_ptr<const Config> config_;  // as of the last look
   Monotonic looked_at_;
   MetricSamples samples_;
+  // When each learner was last reached, or else first seen in the configuration.
+  std::map<raft::NodeId, Monotonic> learners_seen_at_;
+  bool in_place_ = false;  // see replica::has_taken_its_place
   std::vector<LoopSample> loops_;
   std::vector<Scraped> scrapes_;
   http::Service service_;
