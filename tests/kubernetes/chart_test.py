@@ -123,6 +123,8 @@ def evictions(release, writer):
     release.kubelet.wait("the last pod is not ready", lambda: not third.ready)
     liveness = node(third).probes["liveness"]
     check.that("without a majority it is alive", liveness.succeeds(third.address))
+    release.kubelet.wait("a pod that is not ready blocks no drain", lambda: evict(third))
+    release.kubelet.wait("it is evicted", lambda: third.deleted)
     release.kubelet.held.clear()
     release.wait_healthy(3)
     undisturbed(release, "evictions", writer)
@@ -499,7 +501,7 @@ SCENARIOS = {
 }
 
 
-def main():
+def main(scenarios):
     helm = program("KVORUM_HELM", "helm")
     api_server = program("KVORUM_KUBE_APISERVER", "kube-apiserver")
     for name in ("etcd", "openssl"):
@@ -512,9 +514,9 @@ def main():
             for number in range(MACHINES):
                 api.add_machine(f"machine-{number}")
             kubelet = Kubelet(api, api.folder, DOMAIN)
-            for name in sys.argv[1:] or SCENARIOS:
+            for name in sys.argv[1:] or scenarios:
                 print(f"== {name}", flush=True)
-                release = SCENARIOS[name](lambda *rest: Release(helm, kubelet, *rest))
+                release = scenarios[name](lambda *rest: Release(helm, kubelet, *rest))
                 release.uninstall()
                 undisturbed(release, "uninstall")
         except BaseException:
@@ -529,4 +531,4 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(SCENARIOS))

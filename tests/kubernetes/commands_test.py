@@ -75,14 +75,6 @@ def run_containers(kubelet):
 
 def run_hook(kubelet, hook):
     namespace = hook["metadata"]["namespace"]
-    pods = [pod for pod in kubelet.pods.values() if pod.namespace == namespace]
-    voters = [pod for pod in pods if "voter" in pod.metadata["labels"].values()]
-    if len(voters) > 1:  # a member is ready before its promotion
-        command = ["redis-cli", "raft", "members"]
-        for node in (pod.containers["kvorum"] for pod in voters):
-            kubelet.wait(
-                "all voters", lambda: node.execute(*command).split().count("voter") == len(voters)
-            )
     service = f"db-kvorum.{namespace}.svc.{kubelet.names.domain}"
     wait(kubelet, f"{service} resolves", lambda: service in kubelet.names.served)
     kubelet.api.apply(hook)

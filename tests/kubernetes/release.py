@@ -52,7 +52,7 @@ class Release:
         file = self.api.folder / "values.json"
         file.write_text(json.dumps(self.values))
         notes = self.helm("install", self.release, CHART, "--values", file, *flags)
-        self.name = min((each["metadata"]["name"] for each in self.list("services")), key=len)
+        self.name = self.list("statefulsets")[0]["spec"]["serviceName"].removesuffix("-headless")
         secret = self.values.get("auth", {}).get("existingSecret", f"{self.name}-auth")
         self.password = self.secret(secret)["password"].decode()
         return notes

@@ -15,6 +15,7 @@ except ImportError:
 
 HELM = program("KVORUM_HELM", "helm")
 IMAGE = "--set=image.repository=kvorum"
+STANDBY = "voters.count=0,readReplicas.count=2,peers.join={a.east:7379},auth.existingSecret=a"
 
 
 def run(*arguments):
@@ -58,11 +59,71 @@ class Chart(unittest.TestCase):
         own = ["auth.existingSecret=a", "tls.enabled=true", "tls.existingSecret=b"]
         self.assertEqual(self.render("Secret", *own), [])
 
+    def pods(self, *settings):
+        return [each["spec"]["template"] for each in self.render("StatefulSet", *settings)]
+
+    def probe(self, *settings):
+        return self.pods(*settings)[-1]["spec"]["containers"][0]["readinessProbe"]
+
+    def listed(self, *settings):
+        (config,) = self.render("ConfigMap", *settings)
+        join = yaml.safe_load(config["data"]["kvorum.yaml"])["raft"]["join"]
+        return [address.split(".")[0].removeprefix("db-kvorum-") for address in join]
+
+    def test_all_members_are_listed_without_a_restart(self):
+        more = "readReplicas.count=1,peers.join={b.west:7379}"
+        self.assertEqual(self.listed(more), ["0", "1", "2", "replica-0", "b"])
+        self.assertEqual(self.pods(more)[0], self.pods("voters.count=1")[0])
+
+    def test_cut_off_replicas_stay_unless_that_is_switched_off(self):
+        for value, path in {"true": "/ready?eventual", "false": "/ready"}.items():
+            probe = self.probe(f"readReplicas.count=1,keepCutOffReplicas={value}")
+            self.assertEqual(probe["httpGet"]["path"], path)
+
+    def test_an_update_pauses_even_if_kubernetes_ignores_min_ready_seconds(self):
+        self.assertEqual(self.probe("minReadySeconds=7")["initialDelaySeconds"], 7)
+        own = self.probe("probes.readiness.initialDelaySeconds=0")
+        self.assertEqual(own["initialDelaySeconds"], 0)
+
+    def test_budgets_have_a_policy_for_unready_pods(self):
+        field = "unhealthyPodEvictionPolicy"
+        for policy, *settings in (["AlwaysAllow"], ["IfHealthyBudget", f"{field}=IfHealthyBudget"]):
+            budgets = self.render("PodDisruptionBudget", "readReplicas.count=1", *settings)
+            self.assertEqual([each["spec"][field] for each in budgets], [policy] * 2)
+
+    def test_values_that_older_releases_lack_have_their_defaults(self):
+        """`helm upgrade --reuse-values` does not read the new values.yaml."""
+        older = "peers=null,keepCutOffReplicas=null,unhealthyPodEvictionPolicy=null"
+        for kind in ("StatefulSet", "PodDisruptionBudget", "ConfigMap", "Service"):
+            self.assertEqual(self.render(kind, older), self.render(kind))
+
+    def test_a_standby_has_only_replicas_and_they_take_backups(self):
+        self.assertEqual(self.listed(STANDBY), ["replica-0", "replica-1", "a"])
+        (pod,) = self.pods(STANDBY, "peers.domain=west")
+        node, backup = pod["spec"]["containers"]
+        self.assertIn("--replica", node["args"])
+        self.assertIn("--raft.advertise=$(POD_NAME).west:7379", node["args"])
+        self.assertEqual(backup["name"], "backup")
+
+    def test_each_pod_can_have_a_load_balancer(self):
+        settings = ["peers.service.enabled=true", "peers.service.annotations.name=a-{pod}.west"]
+        names = [
+            each["metadata"]["annotations"]["name"]
+            for each in self.render("Service", STANDBY, *settings)
+            if each["spec"].get("type") == "LoadBalancer"
+        ]
+        self.assertEqual(names, ["a-db-kvorum-replica-0.west", "a-db-kvorum-replica-1.west"])
+
     def test_wrong_values_are_refused(self):
         for setting, word in {
             "image.repository=": "Dockerfile",
             "replicaCount=3": "replicaCount",
             "voters.count=2": "count",
+            "voters.count=0": "set readReplicas.count",
+            "voters.count=0,readReplicas.count=1": "set peers.join",
+            f"{STANDBY},auth.existingSecret=": "set auth.existingSecret",
+            f"{STANDBY},tls.enabled=true": "set tls.existingSecret",
+            "peers.join={no-port}": "join",
             "voters.site=a b": "site",
             "readReplicas.count=-1": "count",
             "backup.every=daily": "every",

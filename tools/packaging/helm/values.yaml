@@ -14,7 +14,7 @@ fullnameOverride: ""
 clusterDomain: cluster.local
 
 voters:
-  # 1, 3, 5 or 7. Before you lower it, remove the members with RAFT REMOVE.
+  # 1, 3, 5 or 7, or 0 for a standby. Before you lower it, remove the members with RAFT REMOVE.
   count: 3
   # The option node.site.
   site: ""
@@ -47,6 +47,25 @@ readReplicas:
   nodeSelector: {}
   tolerations: []
 
+# Whether a replica without contact to the leader stays in its Service, for eventual reads and DNS.
+keepCutOffReplicas: true
+
+# For members in other releases, such as a standby in another Kubernetes cluster.
+peers:
+  # The peer addresses of all those members, as host:port.
+  join: []
+  # All members reach a pod of this release at <pod>.<domain>:7379. You provide these names in DNS.
+  # Empty means the names of the headless Service.
+  domain: ""
+  # A Service for each pod, with the pod's name and only the peer port.
+  service:
+    enabled: false
+    # LoadBalancer or ClusterIP.
+    type: LoadBalancer
+    # {pod} in a value stands for the pod's name.
+    annotations: {}
+    loadBalancerSourceRanges: []
+
 auth:
   # A Secret with the keys `password`, for clients, and `raft-secret`, for members. Empty means that
   # the chart generates one. Set it if you use `helm template`, which would generate new values.
@@ -60,7 +79,7 @@ tls:
   # Whether clients of the Redis port need a certificate that ca.crt has signed.
   authClients: false
 
-# Each voter takes verified backups, and keeps them on a second volume.
+# Each voter, or each replica of a standby, takes verified backups and keeps them on a second volume.
 backup:
   # Kubernetes does not let an upgrade change this, or the volume.
   enabled: true
@@ -104,8 +123,12 @@ service:
 # Runs the pods without nodes, for `kvorum restore` and `kvorum force-new-cluster`.
 maintenance: false
 
-# How long an updated pod must be ready before the next one is stopped.
+# How long an updated pod must be ready before the next one is stopped. Some versions of Kubernetes
+# ignore this, so it is also the default of probes.readiness.initialDelaySeconds.
 minReadySeconds: 10
+# AlwaysAllow lets a drain evict pods that are not ready, even when the cluster has no majority.
+# Choose IfHealthyBudget if a machine's volumes are destroyed after its drain.
+unhealthyPodEvictionPolicy: AlwaysAllow
 # How long a pod goes on serving after its deletion, while the Services stop sending it clients.
 drainSeconds: 5
 # A node that is killed after this time loses nothing, but its next start takes longer.

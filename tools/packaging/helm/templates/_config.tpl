@@ -15,6 +15,22 @@
 {{- toYaml (mergeOverwrite $config $own) -}}
 {{- end }}
 
+{{/* Refuses a release without voters that could never join its cluster. */}}
+{{- define "kvorum.checkStandby" -}}
+{{- if eq (int .Values.voters.count) 0 -}}
+{{- $needs := "with voters.count=0, this release is a standby: set %s" -}}
+{{- if eq (int .Values.readReplicas.count) 0 -}}
+{{- fail (printf $needs "readReplicas.count") -}}
+{{- else if not (.Values.peers).join -}}
+{{- fail (printf $needs "peers.join to the members of the main release") -}}
+{{- else if not .Values.auth.existingSecret -}}
+{{- fail (printf $needs "auth.existingSecret to a copy of the main release's Secret") -}}
+{{- else if and .Values.tls.enabled (not .Values.tls.existingSecret) -}}
+{{- fail (printf $needs "tls.existingSecret to a certificate that the main release trusts") -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{- define "kvorum.ownOptions" -}}
 server:
   bind: ["0.0.0.0", "-::"]

@@ -31,7 +31,11 @@ securityContext:
   {{- else }}
   args:
     - --config=/etc/kvorum/kvorum.yaml
-    - --raft.advertise=$(POD_NAME).{{ include "kvorum.podDomain" .root }}:7379
+    {{- $podDomain := include "kvorum.podDomain" .root }}
+    - --raft.advertise=$(POD_NAME).{{ ($values.peers).domain | default $podDomain }}:7379
+    {{- if and ($values.peers).domain (not ($values.config.raft).advertise_client) }}
+    - --raft.advertise-client=$(POD_NAME).{{ $podDomain }}:6379
+    {{- end }}
     - --http.hosts={{ concat $hosts (dig "http" "hosts" list $values.config) | join "," }}
     {{- if eq .role "replica" }}
     - --replica
@@ -50,7 +54,12 @@ securityContext:
     {{- include "kvorum.probe" (list $values "liveness" "/health") | nindent 4 }}
   {{- end }}
   readinessProbe:
-    {{- include "kvorum.probe" (list $values "readiness" "/ready") | nindent 4 }}
+    {{- $ready := ternary "/ready" "/ready?eventual" (eq $values.keepCutOffReplicas false) }}
+    {{- include "kvorum.probe" (list $values "readiness" $ready) | nindent 4 }}
+    {{- /* Some versions ignore minReadySeconds with the policy Parallel (kubernetes#119234). */}}
+    {{- if not (hasKey $values.probes.readiness "initialDelaySeconds") }}
+    initialDelaySeconds: {{ int $values.minReadySeconds }}
+    {{- end }}
   env:
     - name: POD_NAME
       valueFrom:
@@ -79,7 +88,8 @@ securityContext:
 {{/* Takes (list <values> <probe> <path>). */}}
 {{- define "kvorum.probe" -}}
 {{- $values := first . -}}
-httpGet: {path: {{ last . }}, port: http, scheme: {{ ternary "HTTPS" "HTTP" $values.tls.enabled }}}
+{{- $scheme := ternary "HTTPS" "HTTP" $values.tls.enabled -}}
+httpGet: {path: {{ last . | quote }}, port: http, scheme: {{ $scheme }}}
 {{ toYaml (get $values.probes (index . 1)) }}
 {{- end }}
 

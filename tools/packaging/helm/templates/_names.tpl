@@ -26,6 +26,27 @@ StatefulSet with more than 52 characters can't create pods, and "-replica" takes
 {{ include "kvorum.name" . }}-headless.{{ include "kvorum.domain" . }}
 {{- end }}
 
+{{/* The names of a group's pods, as JSON. Takes (list <root> <"voters" or "readReplicas">). */}}
+{{- define "kvorum.podNames" -}}
+{{- $root := first . -}}
+{{- $suffix := ternary "" "-replica" (eq (last .) "voters") -}}
+{{- $names := list -}}
+{{- range until (int (index $root.Values (last .)).count) -}}
+{{- $names = append $names (printf "%s%s-%d" (include "kvorum.name" $root) $suffix .) -}}
+{{- end -}}
+{{- toJson $names -}}
+{{- end }}
+
+{{/* The group that backups, the archive and `helm test` use. A standby has only replicas. */}}
+{{- define "kvorum.mainGroup" -}}
+{{ ternary "voters" "readReplicas" (gt (int .Values.voters.count) 0) }}
+{{- end }}
+
+{{/* The name of that group's Service and StatefulSet. */}}
+{{- define "kvorum.mainName" -}}
+{{ include "kvorum.name" . }}{{ if eq (int .Values.voters.count) 0 }}-replica{{ end }}
+{{- end }}
+
 {{/*
 Each spelling of the names of the Services and of a pod, separated by commas.
 Takes (list <root> <the pod's name>).

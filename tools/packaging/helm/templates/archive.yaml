@@ -3,8 +3,8 @@
 {{- $archive := .Values.archive }}
 {{- $secret := $archive.existingSecret | default (include "kvorum.authSecret" .) }}
 {{- $nodes := list }}
-{{- range until (int .Values.voters.count) }}
-{{- $nodes = append $nodes (printf "%s-%d.%s:6379" $name . (include "kvorum.podDomain" $)) }}
+{{- range include "kvorum.podNames" (list . (include "kvorum.mainGroup" .)) | fromJsonArray }}
+{{- $nodes = append $nodes (printf "%s.%s:6379" . (include "kvorum.podDomain" $)) }}
 {{- end }}
 {{- /* Its own name keeps it out of the headless Service, which lists the members. */}}
 {{- $selector := include "kvorum.selector" . | fromYaml }}

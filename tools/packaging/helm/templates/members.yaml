@@ -1,6 +1,9 @@
-{{- /* The voters, and the read replicas if there are any, each have these three objects. */ -}}
+{{- /* The voters and the read replicas, if there are any, each have these three objects. */ -}}
 {{- $name := include "kvorum.name" . }}
-{{- $groups := list (dict "root" . "role" "voter" "name" $name "values" .Values.voters) }}
+{{- $groups := list }}
+{{- if gt (int .Values.voters.count) 0 }}
+{{- $groups = list (dict "root" . "role" "voter" "name" $name "values" .Values.voters) }}
+{{- end }}
 {{- with .Values.readReplicas }}
 {{- if gt (int .count) 0 }}
 {{- $replicas := dict "root" $ "role" "replica" "name" (printf "%s-replica" $name) "values" . }}
@@ -9,7 +12,7 @@
 {{- end }}
 
 {{- range $groups }}
-{{- $_ := set . "backup" (and $.Values.backup.enabled (eq .role "voter")) }}
+{{- $_ := set . "backup" (and $.Values.backup.enabled (eq .name (include "kvorum.mainName" $))) }}
 {{- $selector := include "kvorum.selector" $ | fromYaml }}
 {{- $_ := set . "selector" (set $selector "app.kubernetes.io/component" .role) }}
 ---
@@ -38,6 +41,7 @@ metadata:
   {{- include "kvorum.metadata" (list $ .name) | nindent 2 }}
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: {{ $.Values.unhealthyPodEvictionPolicy | default "AlwaysAllow" }}
   selector:
     matchLabels:
       {{- toYaml .selector | nindent 6 }}

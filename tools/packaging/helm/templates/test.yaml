@@ -12,7 +12,7 @@ metadata:
 spec:
   restartPolicy: Never
   {{- include "kvorum.podSettings" . | nindent 2 }}
-  {{- with .Values.voters.tolerations }}
+  {{- with (index .Values (include "kvorum.mainGroup" .)).tolerations }}
   tolerations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -23,9 +23,11 @@ spec:
         - sh
         - -exc
         - |
-          cli="redis-cli -e -h {{ $name }} {{ include "kvorum.tlsFlags" . }}"
+          cli="redis-cli -e -h {{ include "kvorum.mainName" . }} {{ include "kvorum.tlsFlags" . }}"
           $cli exists kvorum-helm-test
-          test "`$cli raft members | grep -cx voter`" -eq {{ int .Values.voters.count }}
+          {{- /* Other releases may have voters too. */}}
+          {{- $compare := ternary "-eq" "-ge" (empty (.Values.peers).join) }}
+          test "`$cli raft members | grep -cx voter`" {{ $compare }} {{ int .Values.voters.count }}
       env:
         {{- include "kvorum.secretVariable" $password | nindent 8 }}
       resources:
