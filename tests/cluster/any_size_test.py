@@ -218,8 +218,16 @@ class LongWrites(unittest.TestCase):
         self.read_beside_a_long_script(3)
 
     def test_a_follower_stays_ready_and_answers_eventual_reads(self):
+        def readiness(node):
+            probe = http.client.HTTPConnection("127.0.0.1", ports[node], TIMEOUT_SECONDS)
+            probe.request("GET", "/ready")
+            status = probe.getresponse().status
+            probe.close()
+            return status
+
         def run():
             node = cluster.follower()
+            harness.wait_until(lambda: readiness(node) == 200, "the follower is ready")
             statuses = set()
             with connect(node) as client, connect(node) as reader:
                 reader.call("CLIENT", "CONSISTENCY", "EVENTUAL")
@@ -228,10 +236,7 @@ class LongWrites(unittest.TestCase):
                 self.assertIsNone(reader.call("GET", "key"))
                 self.assertFalse(answered(client))
                 while not answered(client, 0.1):
-                    probe = http.client.HTTPConnection("127.0.0.1", ports[node], TIMEOUT_SECONDS)
-                    probe.request("GET", "/ready")
-                    statuses.add(probe.getresponse().status)
-                    probe.close()
+                    statuses.add(readiness(node))
             return statuses
 
         with Cluster(0, proxied=False) as cluster:
