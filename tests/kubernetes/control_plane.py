@@ -11,6 +11,7 @@ import ssl
 import subprocess
 import sys
 import threading
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "packaging"))
 import image  # noqa: E402
@@ -141,6 +142,9 @@ class ControlPlane:
             self.connections.own = http.client.HTTPSConnection(
                 "127.0.0.1", API_PORT, timeout=WAIT_SECONDS, context=context
             )
+        elif time.monotonic() - self.connections.used_at > 30:
+            self.connections.own.close()  # the API server drops idle ones; the request reconnects
+        self.connections.used_at = time.monotonic()
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": kind}
         try:
