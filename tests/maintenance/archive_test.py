@@ -45,9 +45,12 @@ class OneNode(ArchiveCase):
             self.call("SET", "large", os.urandom(1 << 19))
 
     def lag(self):
+        return self.metric("lag_seconds")
+
+    def metric(self, name):
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with direct.open(f"http://127.0.0.1:{self.http}/metrics") as reply:
-            found = re.search(r'archive_lag_seconds{archive="auto"} (\d+)', reply.read().decode())
+            found = re.search(rf'archive_{name}{{archive="auto"}} (\d+)', reply.read().decode())
         return int(found[1]) if found else None
 
     def wal_mib(self):
@@ -127,6 +130,29 @@ class Moments(OneNode):
             self.assertIn(answer, self.refusal("--until", text, status=2, environment=berlin))
         self.assertIn("either", self.refusal("--until", "1", "--before", "2", status=2))
         self.assertIn("is none", self.refusal("--until", "1"))
+
+    def test_an_unknown_zone_is_not_taken_for_utc(self):
+        self.start_node()
+        self.start().wait_for("verified").stop()
+        moment = "2020-06-30 14:03"
+        for zone in ("Europe/Munich", ":Nowhere", "Europe", "CEST", "+02:00", "GMT+0200", "UTC "):
+            refusal = self.refusal("--before", moment, status=2, environment={"TZ": zone})
+            self.assertIn(f"'{zone.lstrip(':')}' in TZ is unknown", refusal)
+        no_tzdata = {"TZ": "Europe/Berlin", "TZDIR": str(self.folder)}
+        live = ("--nodes", f"127.0.0.1:{self.node.port}")
+        for status, *words in (
+            (2, "events", self.archive, "--from", "14:03"),
+            (2, "events", self.archive, "--until", moment),
+            (1, "rollback", "--prefix", "k", moment, "--archive", self.archive, *live),
+        ):
+            self.assertIn("tzdata", self.kvorum(*words, status=status, environment=no_tzdata))
+        self.assertIn("T12:03", self.refusal("--until", moment + "+02", environment=no_tzdata))
+        for zone, utc in (("", "T14"), ("UTC", "T14"), ("Etc/UTC", "T14"), ("<+03>-3", "T11")):
+            refusal = self.refusal("--until", moment, environment=no_tzdata | {"TZ": zone})
+            self.assertIn(f"2020-06-30{utc}:03", refusal)
+        if os.path.exists(berlin := "/usr/share/zoneinfo/Europe/Berlin"):
+            for zone in ("Europe/Berlin", f":{berlin}"):
+                self.assertIn("30T12:03", self.refusal("--until", moment, environment={"TZ": zone}))
 
     def test_large_entries_and_a_rise_of_the_feature_level(self):
         self.start_node("--raft.hold-feature-level", "true")

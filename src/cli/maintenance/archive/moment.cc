@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "base/parse_number.h"
+#include "cli/maintenance/archive/local_zone.h"
 
 namespace kvorum::maintenance::archive {
 namespace {
@@ -126,6 +127,9 @@ Result<Moment> parse_moment(std::string_view text, UnixMillis now) {
         "'{}' is neither an event id such as 42-0, nor a time such as 14:03, '2025-06-30 14:03:20' "
         "or 2025-06-30T14:03:20.5+02:00, nor 'now'",
         text);
+  }
+  if (!time->offset_s) {
+    if (Status known = require_local_zone(); !known) return tl::unexpected(known.error());
   }
   if (!time->has_date) {
     const std::tm today = parts_in_zone(static_cast<time_t>(now / 1000), time->offset_s);

@@ -28,7 +28,7 @@ struct Moment {
 //   date   = yyyy-mm-dd                                   without it: the day of `now`
 //   zone   = " "? ("Z" | "UTC" | ("+" | "-") hh (":"? mm)?)    without it: this process's
 //
-// A local time that does not exist, or exists twice, is an error.
+// A local time that does not exist, exists twice, or is in an unknown zone is an error.
 Result<Moment> parse_moment(std::string_view text, UnixMillis now);
 
 // In UTC, with milliseconds.
