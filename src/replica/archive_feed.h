@@ -30,6 +30,7 @@ class ArchiveFeed final : public Stage {
     std::optional<raft::Index> index;  // nothing: it archives another cluster
     UnixMillis time = 0;               // up to which its archive can be restored
     Monotonic heard{0};
+    UnixMillis damage_found = 0;  // when it last found files missing or damaged; 0: never
   };
   using Archives = std::map<std::string, Progress>;  // by name
 

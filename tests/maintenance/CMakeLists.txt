@@ -7,6 +7,8 @@ kvorum_process_test(maintenance.archive SCRIPT archive_test.py SECONDS 40 LABELS
   IN_CI_WITH address)
 kvorum_process_test(maintenance.archive_faults SCRIPT archive_faults_test.py SECONDS 30 LOAD 2
   LABELS cli IN_CI_WITH thread)
+kvorum_process_test(maintenance.archive_repair SCRIPT archive_repair_test.py SECONDS 90
+  LABELS cli IN_CI_WITH thread)
 kvorum_process_test(maintenance.archive_rollback SCRIPT archive_rollback_test.py SECONDS 15
   LABELS cli IN_CI_WITH address)
 kvorum_process_test(maintenance.rdb SCRIPT rdb_test.py LABELS cli IN_CI_WITH address thread)

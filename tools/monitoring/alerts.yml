@@ -133,7 +133,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Archive {{ $labels.archive }} of cluster {{ $labels.cluster }} lacks recent writes"
-          description: Its archiver is down, or its folder is full or missing. Read the archiver's output.
+          description: Its archiver is down, its folder is full or missing, or it has no base backup. Read the archiver's output.
+
+      - alert: KvorumArchiveDamaged
+        expr: >-
+          time() - max by (cluster, archive) (max_over_time(kvorum_archive_damage_timestamp_seconds[1d]) > 0)
+          < 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "Files of archive {{ $labels.archive }} of cluster {{ $labels.cluster }} are missing or damaged"
+          description: The archiver's output names them, and kvorum check shows what can be restored. This ends after a day.
 
       - alert: KvorumArchiveMissing
         expr: >-

@@ -4,9 +4,9 @@
 #include "storage/store/read_only_files.h"
 
 namespace kvorum::maintenance {
-namespace {
 
-Status compare_with_manifest(const std::string& folder, const storage::CopiedFile& expected) {
+Status compare_with_manifest(const std::string& folder, const storage::CopiedFile& expected,
+                             const std::stop_token& stop) {
   constexpr size_t kChunkBytes = 1 << 20;
   const std::string path = fmt::format("{}/{}", folder, expected.name);
   const auto files = storage::make_read_only_file_system();
@@ -14,6 +14,7 @@ Status compare_with_manifest(const std::string& folder, const storage::CopiedFil
   if (!file) return fail("{}", file.error().message);
   storage::CopiedFile found;
   while (true) {
+    if (stop.stop_requested()) return fail("{} was not read to its end", path);
     const auto chunk = (*file)->read(found.bytes, kChunkBytes);
     if (!chunk) return fail("{}", chunk.error().message);
     if (chunk->empty()) break;
@@ -23,8 +24,6 @@ Status compare_with_manifest(const std::string& folder, const storage::CopiedFil
   if (found.bytes == expected.bytes && found.checksum == expected.checksum) return ok();
   return fail("{} has changed since the backup was taken", path);
 }
-
-}  // namespace
 
 VerifiedStore verify_store(const std::string& folder) {
   // Enough for several of the largest values.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <stop_token>
 #include <string>
 
 #include "replica/backup.h"
@@ -15,5 +16,8 @@ VerifiedStore verify_store(const std::string& folder);
 // Compares the files with the manifest, and then verifies the store that they form. Checksums alone
 // would accept a faithful copy of a damaged store.
 VerifiedStore verify_backup(const replica::Backup& backup);
+// Reads one file of a backup's store in `folder`. Fails if it differs, or if `stop` is requested.
+Status compare_with_manifest(const std::string& folder, const storage::CopiedFile& expected,
+                             const std::stop_token& stop = {});
 
 }  // namespace kvorum::maintenance

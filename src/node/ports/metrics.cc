@@ -114,6 +114,11 @@ void archive_metrics(http::MetricsText& out, const NodeServices& node) {
   for (const auto& [name, progress] : *archives) {
     out.sample(http::label("archive", name), (now - std::min(now, progress.time)) / 1000);
   }
+  out.begin("archive_damage_timestamp_seconds", "gauge",
+            "When an archiver last found files missing or damaged; 0 if it has not.");
+  for (const auto& [name, progress] : *archives) {
+    out.sample(http::label("archive", name), progress.damage_found / 1000);
+  }
 }
 
 void client_metrics(http::MetricsText& out, const Config& config, const LoopStats& stats) {

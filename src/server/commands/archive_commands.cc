@@ -1,5 +1,5 @@
 // RAFT ARCHIVE: what `kvorum backup --archive` asks. A staleness is in milliseconds; -1: unknown.
-//   REPORT name cluster index time -> cluster leads staleness
+//   REPORT name cluster index time [time of damage] -> cluster leads staleness knows-the-archive
 //   FORGET name                    -> OK
 //   END cluster                    -> like LOG, without entries
 //   LOG cluster term index offset  -> continues term index revision time staleness total bytes
@@ -95,13 +95,17 @@ void archive_report(ClientContext& client, const ArchiveCall& call) {
   }
   ArchiveFeed::Progress progress{{}, call.numbers[1], node.clock.monotonic()};
   if (call.texts[1] == node.identity.cluster) progress.index = raft::Index(call.numbers[0]);
+  if (call.numbers.size() > 2) progress.damage_found = call.numbers[2];
+  const auto archives = node.archive_feed->archives();
+  const auto known = archives->find(std::string(name));
   // If it is dropped, the next one follows soon.
   (void)node.archive_feed->post(ArchiveFeed::Report{std::string(name), progress});
   resp::ReplyWriter& reply = client.reply();
-  reply.array(3);
+  reply.array(4);
   reply.bulk(node.identity.cluster);
   reply.integer(node.state.leader.load() ? 1 : 0);
   write_staleness(reply, node.state.staleness(progress.heard));
+  reply.integer(known != archives->end() && known->second.index ? 1 : 0);
 }
 
 void archive_forget(ClientContext& client, const ArchiveCall& call) {
@@ -137,18 +141,25 @@ struct ArchiveAction {
   std::string_view name;
   std::string_view words;  // t: a text, n: a number, c: the id of this cluster
   void (*run)(ClientContext& client, const ArchiveCall& call);
+  size_t optional_words = 0;  // at the end
 };
 
 constexpr ArchiveAction kArchiveActions[] = {
-    {"report", "ttnn", archive_report}, {"forget", "t", archive_forget},
-    {"end", "c", archive_end},          {"log", "cnnn", archive_log},
-    {"base", "cn", archive_base},       {"file", "nnn", archive_file},
+    {"report", "ttnnn", archive_report, 1},
+    {"forget", "t", archive_forget},
+    {"end", "c", archive_end},
+    {"log", "cnnn", archive_log},
+    {"base", "cn", archive_base},
+    {"file", "nnn", archive_file},
     {"done", "n", archive_done},
 };
 
 Result<ArchiveCall> parse_archive_call(const ArchiveAction& action, command::Args words,
                                        std::string_view cluster) {
-  if (words.size() != action.words.size()) return fail("{}", command::errors::kSyntax);
+  if (words.size() > action.words.size() ||
+      words.size() + action.optional_words < action.words.size()) {
+    return fail("{}", command::errors::kSyntax);
+  }
   ArchiveCall call;
   for (size_t i = 0; i < words.size(); ++i) {
     if (action.words[i] == 't') {

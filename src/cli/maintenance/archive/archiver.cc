@@ -90,6 +90,10 @@ class Archiver {
       if (Status taken = lock_.take(); !taken) return tl::unexpected(taken.error());
     }
     if (!nodes_) nodes_.emplace(std::move(links_.reports), plan_.name, first_progress());
+    if (bases_ && bases_->log_is_broken()) {
+      leave_strand();
+      gap_ = true;
+    }
     const Sightings nodes = nodes_->sightings();
     if (!std::ranges::all_of(nodes, &Sighting::tried)) return false;
     if (Status answered = require_answer(nodes); !answered) return tl::unexpected(answered.error());
@@ -168,15 +172,40 @@ class Archiver {
     });
   }
 
+  // `strands` are those of the cluster. Only the nodes can tell that a folder was emptied while no
+  // archiver ran.
+  void notice_removed_strand(const std::vector<Strand>& strands) {
+    const auto knows = [this](const Sighting& node) {
+      return node.answers_for(cluster_) && node.knows_archive;
+    };
+    const bool first_look = !std::exchange(has_looked_, true);
+    if (std::error_code error; !bases_folder_.empty() && !fs::exists(bases_folder_, error)) {
+      bases_.reset();
+      inspector_.forget_removed();
+      nodes_->report_damage(std::exchange(bases_folder_, {}).string() + " is gone");
+    } else if (first_look && strands.empty() && std::ranges::any_of(nodes_->sightings(), knows)) {
+      nodes_->report_damage(
+          fmt::format("{} has nothing of what was archived under the name '{}'. If this is another "
+                      "archive, give it its own --name",
+                      plan_.folder, plan_.name));
+    }
+  }
+
   // The newest strand of the cluster, unless it can't be continued.
-  Result<std::optional<Strand>> strand_to_continue() const {
+  Result<std::optional<Strand>> strand_to_continue() {
     auto strands = read_strands(plan_.folder);
     if (!strands) return tl::unexpected(strands.error());
     std::erase_if(*strands, [this](const Strand& strand) { return strand.cluster != cluster_; });
+    notice_removed_strand(*strands);
     if (gap_ || strands->empty()) return std::nullopt;
-    const Status intact = check_newest_file(strands->back());
-    if (intact) return std::move(strands->back());
-    cli::report(intact.error().message + ". The archive continues with a new base backup");
+    Strand& newest = strands->back();
+    if (newest.bases.empty() && newest.folder != bases_folder_) {
+      nodes_->report_damage(newest.folder.string() + " has no base backup");
+    }
+    const Status intact = check_newest_file(newest);
+    if (intact) return std::move(newest);
+    nodes_->report_damage(intact.error().message +
+                          ". The archive continues with a new base backup");
     return std::nullopt;
   }
 
@@ -198,7 +227,7 @@ class Archiver {
     if (!log) return tl::unexpected(log.error());
     log_.emplace(std::move(*log));
     if (!bases_ || bases_folder_ != log_->folder()) {
-      bases_.emplace(plan_, **strand, links_.bases, *nodes_);
+      bases_.emplace(plan_, **strand, links_.bases, *nodes_, inspector_);
       bases_folder_ = log_->folder();
       (void)cli::print_line(fmt::format("archiving to {}, after entry {}", bases_folder_.string(),
                                         log_->head().last.index));
@@ -268,8 +297,8 @@ class Archiver {
     if (Status committed = log_->commit(); !committed) return drop_log(committed);
     committed_at_ = cli::now();
     const Head& head = log_->head();
-    // Without a base backup, the log restores nothing.
-    const UnixMillis time = bases_->has_base() ? head.time : nodes_->progress().time;
+    // The lag grows while no base backup leads to the head.
+    const UnixMillis time = bases_->restores_end() ? head.time : nodes_->progress().time;
     nodes_->publish({cluster_, head.last.index, time});
     return ok();
   }
@@ -300,8 +329,10 @@ class Archiver {
   std::optional<NodeWatch> nodes_;  // from the first time that the lock is held
   std::string cluster_;
   std::optional<LogAppender> log_;
+  Inspector inspector_;
   std::optional<BaseSchedule> bases_;  // set whenever log_ is
   fs::path bases_folder_;
+  bool has_looked_ = false;  // for a strand to continue
   cli::Deadline committed_at_{0};
 
   // A round asks the nodes in turn, until one has entries or is up to date.

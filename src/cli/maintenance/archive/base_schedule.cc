@@ -14,6 +14,10 @@ constexpr cli::Millis kScheduleStep{100};
 constexpr cli::Millis kBaseRetryFirst{500};
 constexpr cli::Millis kBaseRetryMax = std::chrono::minutes(10);
 constexpr cli::Millis kBaseSilenceMax = std::chrono::seconds(15);
+constexpr cli::Millis kInspectionPauseMin{2000};
+constexpr cli::Millis kInspectionPauseMax = std::chrono::minutes(1);
+// Inspections, and base backups that replace damaged ones, pause this much longer than they took.
+constexpr int kPausePerWork = 5;
 
 cli::Deadline first_due(const Strand& strand, cli::Millis every) {
   if (strand.bases.empty()) return cli::now();
@@ -25,27 +29,35 @@ cli::Deadline first_due(const Strand& strand, cli::Millis every) {
 }  // namespace
 
 BaseSchedule::BaseSchedule(const ArchivePlan& plan, const Strand& strand,
-                           std::vector<NodeLink>& links, const NodeWatch& nodes)
+                           std::vector<NodeLink>& links, NodeWatch& nodes, Inspector& inspector)
     : plan_(plan),
       folder_(strand.folder),
       cluster_(strand.cluster),
       links_(links),
       nodes_(nodes),
-      has_base_(!strand.bases.empty()),
+      inspector_(inspector),
+      restores_end_(!strand.bases.empty()),
       thread_([this, due = first_due(strand, plan.every)](const std::stop_token& stop) {
         run(due, stop);
       }) {}
 
 void BaseSchedule::run(cli::Deadline due, const std::stop_token& stop) {
   cli::Millis retry = kBaseRetryFirst;
+  cli::Deadline rested{0};
   for (size_t attempt = 0; !stop.stop_requested();) {
+    if (cli::now() >= inspection_due_) inspect(stop);
+    if (log_is_broken()) return;
+    if (needs_base_ && attempt == 0) due = std::min(due, rested);
     if (cli::now() < due || !choose_base_node(nodes_.sightings(), cluster_, attempt)) {
       cli::wait_readable({}, cli::now() + kScheduleStep);
       continue;
     }
-    due = cli::now() + plan_.every;
+    const cli::Deadline began = cli::now();
+    due = began + plan_.every;
     const Status taken = take_one(attempt, stop);
     if (taken || stop.stop_requested()) {
+      rested =
+          cli::now() + std::min<Monotonic>(kPausePerWork * (cli::now() - began), kBaseRetryMax);
       attempt = 0;
       retry = kBaseRetryFirst;
       continue;
@@ -65,15 +77,34 @@ Status BaseSchedule::take_one(size_t attempt, const std::stop_token& stop) {
     return !stop.stop_requested() && cli::now() - heard < kBaseSilenceMax;
   });
   if (!base) return tl::unexpected(base.error());
-  has_base_.store(true);
+  needs_base_ = false;
+  inspector_.expect(base->folder);
   news_.store(true);
+  const Findings found = inspect(stop);
   (void)cli::print_line(
       fmt::format("verified {}: {} keys", base->folder.string(), base->backup.keys));
+  if (!found.restores_end) return ok();
   // The backup is good, so the next one is not due any earlier.
-  if (Status removed = remove_old_bases(folder_, plan_.keep, plan_.every / 2); !removed) {
+  if (Status removed =
+          remove_old_bases(base->folder, found.damaged_bases, plan_.keep, plan_.every / 2);
+      !removed) {
     cli::report(removed.error().message);
   }
+  inspector_.forget_removed();
+  inspector_.expect(base->folder);
   return ok();
+}
+
+Findings BaseSchedule::inspect(const std::stop_token& stop) {
+  const cli::Deadline began = cli::now();
+  Findings found = inspector_.inspect(folder_, cluster_, stop);
+  inspection_due_ = cli::now() + std::clamp<Monotonic>(kPausePerWork * (cli::now() - began),
+                                                       kInspectionPauseMin, kInspectionPauseMax);
+  for (const std::string& damage : found.news) nodes_.report_damage(damage);
+  needs_base_ |= found.needs_base;
+  restores_end_.store(found.restores_end);
+  if (found.log_is_broken) log_is_broken_.store(true);
+  return found;
 }
 
 }  // namespace kvorum::maintenance::archive

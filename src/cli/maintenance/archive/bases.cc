@@ -87,21 +87,28 @@ Status remove_old_log(const Strand& strand, const Base& oldest) {
 }
 
 // How many of the oldest base backups are not needed.
-uint64_t surplus_of(const std::vector<Strand>& strands, uint64_t keep, cli::Millis spacing) {
-  std::vector<std::pair<UnixMillis, const Strand*>> bases;
+uint64_t surplus_of(const std::vector<Strand>& strands, const fs::path& verified,
+                    const std::set<fs::path>& damaged, uint64_t keep, cli::Millis spacing) {
+  std::vector<std::pair<const Base*, const Strand*>> bases;
+  size_t before_verified = 0;
   for (const Strand& strand : strands) {
-    for (const Base& base : strand.bases) bases.emplace_back(base.backup.taken_ms, &strand);
+    for (const Base& base : strand.bases) {
+      if (base.folder == verified) before_verified = bases.size();
+      bases.emplace_back(&base, &strand);
+    }
   }
   for (std::pair<UnixMillis, const Strand*> counted; keep > 0 && !bases.empty(); bases.pop_back()) {
-    const auto [time, strand] = bases.back();
+    const auto [base, strand] = bases.back();
+    if (damaged.contains(base->folder)) continue;
+    const UnixMillis time = base->backup.taken_ms;
     if (strand != counted.second &&
         time + static_cast<UnixMillis>(spacing.count()) > counted.first &&
         counted.second != nullptr)
       continue;
-    counted = bases.back();
+    counted = {time, strand};
     --keep;
   }
-  return bases.size();
+  return std::min(bases.size(), before_verified);
 }
 
 }  // namespace
@@ -116,15 +123,17 @@ Result<Base> take_base(NodeLink& node, const fs::path& strand, const NodeLink::P
   return base;
 }
 
-Status remove_old_bases(const fs::path& current, uint64_t keep, cli::Millis spacing) {
+Status remove_old_bases(const fs::path& verified, const std::set<fs::path>& damaged, uint64_t keep,
+                        cli::Millis spacing) {
   if (keep == 0) return ok();
+  const fs::path current = verified.parent_path();
   auto strands = read_strands(current.parent_path());
   if (!strands) return tl::unexpected(strands.error());
   const auto own = std::ranges::find(*strands, current, &Strand::folder);
   if (own == strands->end()) return fail("{} is gone", current.string());
   const std::string cluster = own->cluster;
   std::erase_if(*strands, [&cluster](const Strand& strand) { return strand.cluster != cluster; });
-  uint64_t count = surplus_of(*strands, keep, spacing);
+  uint64_t count = surplus_of(*strands, verified, damaged, keep, spacing);
   for (const Strand& strand : *strands) {
     const size_t surplus = std::min<uint64_t>(count, strand.bases.size());
     count -= surplus;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 
 #include "cli/maintenance/archive/layout.h"
 #include "cli/maintenance/archive/node_link.h"
@@ -13,10 +14,12 @@ namespace kvorum::maintenance::archive {
 // of it is left.
 Result<Base> take_base(NodeLink& node, const fs::path& strand, const NodeLink::Patient& patient);
 
-// Keeps the newest `keep` base backups of the cluster of `current`, the strand that is being
-// written; 0 keeps all. Other clusters' are left alone, so a node that has lost its data can't
+// Keeps the newest `keep` base backups of the cluster, not counting `damaged` ones; 0 keeps all.
+// `verified`, which was just added to the strand that is being written, always stays.
+// Other clusters' are left alone, so a node that has lost its data can't
 // displace good backups. Nor can gaps: those of different strands within `spacing` count as one.
 // Prints what it removes.
-Status remove_old_bases(const fs::path& current, uint64_t keep, cli::Millis spacing);
+Status remove_old_bases(const fs::path& verified, const std::set<fs::path>& damaged, uint64_t keep,
+                        cli::Millis spacing);
 
 }  // namespace kvorum::maintenance::archive

@@ -23,7 +23,7 @@ Status check_log_after(const Strand& strand, size_t base) {
   return ok();
 }
 
-bool check_strand(const Strand& strand) {
+bool check_strand(const Strand& strand, bool newest) {
   fmt::print("{}\n", strand.folder.filename().string());
   bool intact = true;
   const auto tell_damage = [&intact](const Error& error) {
@@ -31,20 +31,29 @@ bool check_strand(const Strand& strand) {
     fmt::print("  DAMAGED: {}\n", error.message);
   };
   std::ranges::for_each(strand.unreadable_bases, tell_damage);
+  const replica::Backup* first = nullptr;  // the oldest from which the head can be reached
   for (size_t number = 0; number < strand.bases.size(); ++number) {
     const Base& base = strand.bases[number];
     fmt::print("  {}: {} keys at revision {}\n", base.folder.filename().string(), base.backup.keys,
                base.backup.revision);
-    if (const VerifiedStore store = verify_backup(base.backup); !store) tell_damage(store.error());
-    if (const Status log = check_log_after(strand, number); !log) tell_damage(log.error());
+    if (const VerifiedStore store = verify_backup(base.backup); !store) {
+      tell_damage(store.error());
+    } else if (first == nullptr) {
+      first = &base.backup;
+    }
+    if (const Status log = check_log_after(strand, number); !log) {
+      tell_damage(log.error());
+      first = nullptr;
+    }
   }
   if (strand.bases.empty()) {
-    fmt::print("  restores nothing, because it has no base backup\n");
-  } else if (intact) {
-    const replica::Backup& first = strand.bases.front().backup;
-    fmt::print("  restores {} to {}, revisions {} to {}\n", time_text(first.taken_ms),
-               time_text(std::max(first.taken_ms, strand.head->time)), first.revision,
-               std::max(first.revision, strand.head->revision));
+    // A strand that was given up before it held anything is no loss.
+    intact &= !newest && strand.head && strand.head->last_header == 0;
+    fmt::print("  {}restores nothing, because it has no base backup\n", intact ? "" : "DAMAGED: ");
+  } else if (first != nullptr) {
+    fmt::print("  {}restores {} to {}, revisions {} to {}\n", intact ? "" : "still ",
+               time_text(first->taken_ms), time_text(std::max(first->taken_ms, strand.head->time)),
+               first->revision, std::max(first->revision, strand.head->revision));
   }
   return intact;
 }
@@ -56,7 +65,7 @@ Result<bool> check_archive(const fs::path& folder) {
   if (!strands) return tl::unexpected(strands.error());
   if (strands->empty()) return fail("nothing was archived in {} yet", folder.string());
   bool intact = true;
-  for (const Strand& strand : *strands) intact &= check_strand(strand);
+  for (const Strand& strand : *strands) intact &= check_strand(strand, &strand == &strands->back());
   return intact;
 }
 

@@ -59,14 +59,18 @@ Status LogReader::load_next_file() {
   return ok();
 }
 
-Status check_newest_file(const Strand& strand) {
-  if (!strand.head) return tl::unexpected(strand.head.error());
-  LogReader reader(strand, {raft::Term(), raft::Index(strand.head->file - 1)});
+Status check_entries(const Strand& strand, uint64_t first, uint64_t last) {
+  LogReader reader(strand, {raft::Term(), raft::Index(first - 1)});
   while (true) {
     const auto entry = reader.next();
     if (!entry) return tl::unexpected(entry.error());
-    if (!*entry) return ok();
+    if (!*entry || (*entry)->id.index.value() >= last) return ok();
   }
+}
+
+Status check_newest_file(const Strand& strand) {
+  if (!strand.head) return tl::unexpected(strand.head.error());
+  return check_entries(strand, strand.head->file, strand.head->last.index.value());
 }
 
 LogAppender::LogAppender(const Strand& strand)
@@ -99,6 +103,16 @@ Status LogAppender::open_file() {
   return ready ? ok() : as_error(ready.error());
 }
 
+// Writes to a file that somebody has removed, replaced or cut would succeed.
+Status LogAppender::require_whole_file() const {
+  const std::string path = log_path(folder_, head_.file);
+  std::error_code error;
+  const uint64_t bytes = fs::file_size(path, error);
+  if (error) return fail("{} is gone", path);
+  if (bytes < head_.bytes) return fail("{} was cut", path);
+  return ok();
+}
+
 Status LogAppender::append(std::string_view records, const Head& end) {
   if (!records.empty()) {
     if ((std::exchange(file_ended_, false) && head_.bytes > 0) || head_.bytes >= kLogFileBytes) {
@@ -107,6 +121,7 @@ Status LogAppender::append(std::string_view records, const Head& end) {
       head_.bytes = 0;
       if (Status opened = open_file(); !opened) return opened;
     }
+    if (Status whole = require_whole_file(); !whole) return whole;
     const storage::IoStatus written = file_->write(head_.bytes, records);
     if (!written) return as_error(written.error());
   }
@@ -122,9 +137,7 @@ Status LogAppender::commit() {
       return as_error(synced.error());
     }
   }
-  // Writes to a file that somebody has removed would succeed.
-  const std::string path = log_path(folder_, head_.file);
-  if (std::error_code error; !fs::exists(path, error)) return fail("{} is gone", path);
+  if (Status whole = require_whole_file(); !whole) return whole;
   if (Status written = write_head(folder_, cluster_, head_); !written) return written;
   committed_ = head_;
   return ok();

@@ -53,6 +53,7 @@ class LogAppender {
  private:
   explicit LogAppender(const Strand& strand);
   Status open_file();
+  Status require_whole_file() const;
 
   fs::path folder_;
   std::string cluster_;
@@ -63,6 +64,8 @@ class LogAppender {
   bool file_ended_ = false;
 };
 
+// Fails unless the entries from `first` to `last` can be read.
+Status check_entries(const Strand& strand, uint64_t first, uint64_t last);
 // Fails if the newest log file does not lead to the head.
 Status check_newest_file(const Strand& strand);
 

@@ -51,10 +51,22 @@ Result<std::vector<NodeLink>> NodeLink::to_each(const cli::ClientOptions& option
   return links;
 }
 
-client::Expected<NodeReport> NodeLink::report(const std::string& name, const Progress& progress) {
-  auto reply =
-      remote_.call({"RAFT", "ARCHIVE", "REPORT", name, progress.cluster,
-                    std::to_string(progress.index.value()), std::to_string(progress.time)});
+client::Expected<NodeReport> NodeLink::report(const std::string& name, const Progress& progress,
+                                              UnixMillis damage_found) {
+  cli::Request request = {"RAFT",
+                          "ARCHIVE",
+                          "REPORT",
+                          name,
+                          progress.cluster,
+                          std::to_string(progress.index.value()),
+                          std::to_string(progress.time)};
+  if (damage_found != 0) request.push_back(std::to_string(damage_found));
+  auto reply = remote_.call(request);
+  // Older nodes refuse the last word.
+  if (!reply && damage_found != 0 && reply.error().message.ends_with("syntax error")) {
+    request.pop_back();
+    reply = remote_.call(request);
+  }
   if (!reply) {
     client::Error error = std::move(reply.error());
     if (error.is_reply()) error.message = give_up(error.message).value().message;
@@ -64,7 +76,8 @@ client::Expected<NodeReport> NodeLink::report(const std::string& name, const Pro
   if (fields.size() < 3 || !is_safe_file_name(fields[0].text)) {
     return tl::unexpected(client::Error{give_up(kStrangeReply).value()});
   }
-  return NodeReport{fields[0].text, fields[1].integer != 0, staleness_of(fields[2])};
+  return NodeReport{fields[0].text, fields[1].integer != 0, staleness_of(fields[2]),
+                    fields.size() > 3 && fields[3].integer != 0};
 }
 
 Result<LogBlock> NodeLink::read_log(const std::string& cluster, std::optional<raft::EntryId> after,

@@ -23,6 +23,7 @@ struct NodeReport {
   std::string cluster;
   bool leads = false;
   std::optional<cli::Millis> staleness;  // nothing: it was never up to date
+  bool knows_archive = false;            // an archive of this name has had its log
 };
 
 // See replica::ArchiveFeed::LogPiece.
@@ -49,8 +50,9 @@ class NodeLink {
   const std::string& address() const { return address_; }
   void disconnect() { remote_.disconnect(); }
 
-  // Waits as long as --timeout says.
-  client::Expected<NodeReport> report(const std::string& name, const Progress& progress);
+  // Waits as long as --timeout says. `damage_found` is 0 if none was found.
+  client::Expected<NodeReport> report(const std::string& name, const Progress& progress,
+                                      UnixMillis damage_found);
 
   // The others may take long. They ask this several times a second, and fail if it is false.
   using Patient = std::function<bool()>;

@@ -4,6 +4,8 @@
 #include <map>
 #include <utility>
 
+#include "cli/subcommands.h"
+
 namespace kvorum::maintenance::archive {
 namespace {
 
@@ -81,14 +83,21 @@ Sightings NodeWatch::sightings() const {
   return nodes;
 }
 
+void NodeWatch::report_damage(const std::string& what) {
+  damage_found_.store(SystemClock().wall_ms());
+  cli::report("the archive is damaged: " + what);
+}
+
 void NodeWatch::watch(size_t node, const std::stop_token& stop) {
   Sighting seen;
   seen.tried = true;
   while (!stop.stop_requested()) {
     const cli::Deadline asked = cli::now();
-    const client::Expected<NodeReport> report = links_[node].report(name_, progress());
+    const client::Expected<NodeReport> report =
+        links_[node].report(name_, progress(), damage_found_.load());
     if (report) {
       seen = {true, std::nullopt, report->cluster, report->leads, cli::now(), std::nullopt};
+      seen.knows_archive = report->knows_archive;
       if (report->staleness) seen.fresh_at = asked - *report->staleness;
     } else {
       seen.error = report.error();

@@ -3,6 +3,7 @@
 // that hangs delays nothing. Its functions are for any thread.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -24,6 +25,7 @@ struct Sighting {
   bool leads = false;
   cli::Deadline answered_at{0};
   std::optional<cli::Deadline> fresh_at;  // it had everything that was committed then
+  bool knows_archive = false;             // see NodeReport
 
   bool answers_for(const std::string& wanted) const { return !error && cluster == wanted; }
   bool is_fresh() const;
@@ -47,6 +49,8 @@ class NodeWatch {
   void publish(const Progress& progress) { progress_.store(std::make_shared<Progress>(progress)); }
   Progress progress() const { return *progress_.load(); }
   Sightings sightings() const;
+  // Tells the operator: in the output, and in the metrics of the nodes.
+  void report_damage(const std::string& what);
 
  private:
   void watch(size_t node, const std::stop_token& stop);
@@ -54,6 +58,7 @@ class NodeWatch {
   std::vector<NodeLink> links_;
   const std::string name_;
   Published<Progress> progress_;
+  std::atomic<UnixMillis> damage_found_{0};
   std::deque<Published<Sighting>> sightings_;
   std::vector<std::jthread> threads_;
 };
