@@ -64,9 +64,9 @@ void Watch::received(const Outcome& outcome) {
   if (end_ || !step || !step->event) return;
   if (step->event->kind != client::Event::Kind::kLost) return add_event(*step->event);
   lock.unlock();
-  end(failure(KVORUM_COMPACTED,
-              fmt::format("COMPACTED the changes after {} were deleted before they were read",
-                          step->event->id)));
+  end(failure(KVORUM_COMPACTED, fmt::format("COMPACTED the changes after {} were deleted before "
+                                            "they were read, or the id is of another cluster",
+                                            step->event->id)));
 }
 
 // The caller holds the lock.

@@ -114,6 +114,8 @@ kvorum_process_test(cluster.recovery SCRIPT recovery_test.py SECONDS 20 LABELS c
 kvorum_process_test(cluster.redo SCRIPT redo_test.py SECONDS 20 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 100 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.tracking SCRIPT tracking_test.py SECONDS 14 LOAD 2 LABELS cluster long)
+kvorum_process_test(cluster.watch_ahead SCRIPT watch_ahead_test.py LABELS cluster
+  IN_CI_WITH address)
 kvorum_process_test(cluster.watchers SCRIPT watchers_test.py SECONDS 30 LOAD 3 LABELS cluster long)
 
 add_library(crossing_faults SHARED crossing/calls.cc crossing/journal.cc crossing/rules.cc)

@@ -120,6 +120,16 @@ TEST(Watching, ReportsDeletedChangesInsteadOfSkippingThem) {
   }
 }
 
+TEST(Watching, ReportsAnIdThatTheClusterHasNotReached) {
+  const TestNode node;
+  try {
+    next_event(node.watch("k", {.after = "9000-0"}).value());
+    ADD_FAILURE() << "the watch did not end";
+  } catch (const Error& error) {
+    EXPECT_EQ(error.code(), Code::kCompacted);
+  }
+}
+
 TEST(Watching, ResumesAfterClientKillAndUnsubscribesWhenDestroyed) {
   const TestNode node;
   {

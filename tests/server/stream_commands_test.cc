@@ -130,13 +130,13 @@ TEST_P(StreamCommands, DoNotWaitForWhatIsThere) {
             fmt::format("[[\"__watch__:k\", [{}]]]", entry("1-0", "set", "k", "1")));
 }
 
-TEST_P(StreamCommands, WaitForAnIdThatIsStillToCome) {
-  TestClient reader(harness_);
-  reader.send("XREAD", "BLOCK", "0", "STREAMS", "__watch__:k", "2-0");
-  ASSERT_TRUE(blocked());
-  for (const char* value : {"1", "2", "3"}) client_.run("SET", "k", value);
-  EXPECT_EQ(reader.receive_text(),
-            fmt::format("[[\"__watch__:k\", [{}]]]", entry("3-0", "set", "k", "3")));
+TEST_P(StreamCommands, RefuseAnIdThatTheClusterHasNotReached) {
+  client_.run("SET", "k", "1");
+  for (const char* id : {"2-0", "1-1"}) {
+    EXPECT_EQ(client_.run("XREAD", "BLOCK", "0", "STREAMS", "__watch__:k", id).text,
+              "COMPACTED oldest id is 0-0");
+  }
+  EXPECT_TRUE(client_.run("XREAD", "STREAMS", "__watch__:k", "1-18446744073709551615").is_null());
 }
 
 TEST_P(StreamCommands, GiveABlockedReaderNoMoreThanItsCount) {

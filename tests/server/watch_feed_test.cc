@@ -293,6 +293,30 @@ TEST_F(WatchFeedTest, WaitsForAnIdThatIsStillToCome) {
               ElementsAre("sync 3-0", "set a 4-0", "sync 4-0", "set a 5-0", "sync 5-0"));
 }
 
+TEST_F(WatchFeedTest, ReachesAnIdThroughChangesThatItMissed) {
+  Subscription& future = watch(session(), "__watch__@1-0:a");
+  set("a", false);
+  set("a", false);
+  feed_.missed();
+  catch_up();
+  EXPECT_THAT(got(future), ElementsAre("set a 2-0", "sync 2-0"));
+}
+
+TEST_F(WatchFeedTest, LosesAnIdOnceTheClusterIsKnownToLackIt) {
+  set("a");
+  Session& both = session();
+  Subscription& foreign = watch(both, "__watch__@9-0:a");
+  Subscription& plain = watch(both, "__watch__:a");
+  foreign.since = Monotonic(5);
+  feed_.lose_foreign(store_.applied_state(), Monotonic(4));
+  EXPECT_THAT(got(foreign), IsEmpty());
+  feed_.lose_foreign(store_.applied_state(), Monotonic(6));
+  catch_up();
+  set("a");
+  EXPECT_THAT(got(foreign), ElementsAre("lost 9-0", "sync 1-0", "set a 2-0", "sync 2-0"));
+  EXPECT_THAT(got(plain), ElementsAre("set a 2-0"));
+}
+
 TEST_F(WatchFeedTest, FeedsASlowReaderFromTheHistory) {
   Session& slow = session();
   Subscription& behind = watch(slow, "__watch__:a");

@@ -15,6 +15,9 @@ namespace {
 // A node that follows its leader sends `sync` much more often.
 constexpr std::chrono::seconds kStreamSilenceMax{30};
 constexpr uint32_t kPollWaitMsMax = 600'000;
+// A node needs a moment to find out that the cluster has not reached an id. Without this minimum,
+// a series of short polls would never be told.
+constexpr std::chrono::milliseconds kPollStartWaitMin{1000};
 constexpr size_t kPollBytesMax = 1 << 20;
 
 // Refuses the request if a watch cannot start there.
@@ -72,11 +75,14 @@ struct LongPoll {
     if (!step) return client.pass_error(step.error());
     if (!step->event) return;
     if (step->event->kind == client::Event::Kind::kLost) {
-      return client.refuse(410, "COMPACTED these changes were deleted; read the keys again");
+      return client.refuse(410,
+                           "COMPACTED these changes were deleted, or the id is of another cluster; "
+                           "read the keys again");
     }
+    started = true;
     if (!follower.synced()) append_item(events, json_event(*step->event, json_text));
     client.note_collected(events.size());
-    if (follower.synced() ? !events.empty() : events.size() >= kPollBytesMax) answer();
+    if (follower.synced() ? overdue || !events.empty() : events.size() >= kPollBytesMax) answer();
   }
 
   void answer() const {
@@ -89,6 +95,8 @@ struct LongPoll {
   Client& client;
   client::Follower follower;
   std::string events{};
+  bool started = false;  // the node has reached the id
+  bool overdue = false;
 };
 
 void poll_watch(Client& client, const std::string& pattern, const Query& query) {
@@ -100,7 +108,12 @@ void poll_watch(Client& client, const std::string& pattern, const Query& query) 
   }
   const auto poll =
       std::make_shared<LongPoll>(LongPoll{client, client::Follower({pattern}, after)});
-  client.set_timeout(std::chrono::milliseconds(*wait_ms), [poll] { poll->answer(); });
+  const std::chrono::milliseconds wait(*wait_ms);
+  client.set_timeout(wait, [poll, wait] {
+    if (poll->started || wait >= kPollStartWaitMin) return poll->answer();
+    poll->overdue = true;
+    poll->client.set_timeout(kPollStartWaitMin - wait, [poll] { poll->answer(); });
+  });
   client.link().subscribe(poll->follower.subscription(),
                           [poll](const resp::Value& value) { poll->take(value); });
 }

@@ -357,6 +357,7 @@ void ClientLoop::housekeeping() {
   blocked_writes_.look_after();
   queued_events_max_.store(config().watch.event_queue_size, std::memory_order_relaxed);
   changes_.mark_progress();
+  changes_.notice_foreign_ids(reader_);
   if (blocked_reads_.blocked() + blocked_writes_.blocked() > 0) {
     // If the view is lost, the next period looks again.
     static_cast<void>(reader_.look(

@@ -15,6 +15,7 @@
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/client/loop_group.h"
+#include "server/client/read_rules.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/selections.h"
@@ -213,6 +214,16 @@ std::optional<EventId> needed_by(const std::vector<ReadName>& names) {
   return needed;
 }
 
+// Refuses an id that the cluster is known not to have reached. False if an error was written.
+bool check_reached(ClientContext& client, EventId id) {
+  const bool up_to_date = client.session().consistency != Consistency::kEventual ||
+                          lease_covers_view(client.node().state, client.node().clock);
+  const storage::AppliedState& state = client.loop().reader().view().applied_state();
+  if (!up_to_date || !is_beyond(id, state)) return true;
+  client.reply().error(fmt::format("COMPACTED oldest id is {}", state.history.floor));
+  return false;
+}
+
 void xread(ClientContext& client, Args args) {
   ReadRequest request;
   if (!parse_read(client, args, request)) return;
@@ -222,6 +233,7 @@ void xread(ClientContext& client, Args args) {
   HistoryScan scan = HistoryScan::forward(after, last_change(client), needed_by(names));
   auto question =
       std::make_unique<ReadQuestion>(std::move(names), request.most, reply_bytes_max(client));
+  if (!check_reached(client, question->newest_start())) return;
   StreamReads& streams = client.loop().streams();
   const Session& session = client.session();
   // A transaction never waits, and neither does a client that may have disconnected.

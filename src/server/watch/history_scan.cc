@@ -78,6 +78,12 @@ HistoryScan::HistoryScan(bool forwards, EventId from, EventId through,
       through_(through),
       needed_(needed) {}
 
+bool is_beyond(EventId id, const storage::AppliedState& state) {
+  if (id <= state.history.last || id.revision == 0) return false;
+  if (id.revision > state.revision) return true;
+  return id.change != 0 && id.change != UINT32_MAX;
+}
+
 HistoryScan HistoryScan::forward(EventId after, EventId through, std::optional<EventId> needed) {
   return {true, after, through, needed};
 }

@@ -19,6 +19,10 @@
 
 namespace kvorum::server {
 
+// Whether `id` names a change that `state` does not have yet. The first and the last id of a
+// revision also stand for the revision itself.
+bool is_beyond(EventId id, const storage::AppliedState& state);
+
 class HistoryScan {
  public:
   // Reads the events after `after`, up to `through`. If `needed` is set, the history must be

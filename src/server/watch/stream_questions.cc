@@ -122,6 +122,10 @@ bool ReadQuestion::take(const command::HistoryEvent& event) {
   return full_names_ < names_.size() && bytes_ < bytes_max_;
 }
 
+EventId ReadQuestion::newest_start() const {
+  return std::ranges::max_element(names_, {}, &ReadName::after)->after;
+}
+
 bool ReadQuestion::needs_value(std::string_view key) const {
   return by_key_.notify(key, [](Subscription&) {}) > 0;
 }

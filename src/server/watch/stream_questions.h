@@ -115,6 +115,7 @@ class ReadQuestion final : public StreamQuestion {
   // The same for one of the names that match.
   void take(ReadName& name, const command::HistoryEvent& event);
   bool found() const { return found_ > 0; }
+  EventId newest_start() const;
   std::span<ReadName> names() { return names_; }
 
  private:

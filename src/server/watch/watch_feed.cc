@@ -83,6 +83,13 @@ void WatchFeed::queue(Session& session) {
   ready_.push_back(&session);
 }
 
+void WatchFeed::queue_early() {
+  for (Session* session : std::exchange(early_, {})) {
+    session->watcher.early = false;
+    queue(*session);
+  }
+}
+
 void WatchFeed::on_room(Session& session) {
   if (session.watcher.behind && !session.watcher.early) queue(session);
 }
@@ -102,10 +109,7 @@ void WatchFeed::live(const replica::LiveEvents& live) {
     revision_ = live.through;
     position_ = std::max(position_, live.last);
     finish_burst();
-    for (Session* session : std::exchange(early_, {})) {
-      session->watcher.early = false;
-      queue(*session);
-    }
+    queue_early();
   }
   if (!behind_) release_notices({revision_ + 1, 0});
 }
@@ -190,6 +194,26 @@ void WatchFeed::mark_progress(bool again) {
   }
 }
 
+void WatchFeed::lose_foreign(const storage::AppliedState& state, Monotonic complete_at) {
+  std::vector<Subscription*> foreign;
+  const auto collect = [&](const Session* session) {
+    for (const auto& [after, subscription] : session->watcher.ahead) {
+      if (subscription->since < complete_at && is_beyond(after, state)) {
+        foreign.push_back(subscription);
+      }
+    }
+  };
+  std::ranges::for_each(early_, collect);
+  std::ranges::for_each(ready_, collect);
+  for (Subscription* subscription : foreign) {
+    sink_.mark(*subscription, WatchMark::kLost, subscription->after);
+    unwatch(*subscription);
+    subscription->after = state.history.last;
+    subscription->marked_first = true;
+    watch(*subscription);
+  }
+}
+
 void WatchFeed::catch_up(storage::View& view, const storage::Reader& reader, size_t budget) {
   const storage::AppliedState& state = view.applied_state();
   Past past{view, reader, state.revision, state.history.floor, state.history.last, budget};
@@ -232,6 +256,7 @@ void WatchFeed::feed_from_history(Past& past) {
     position_ = std::max(position_, past.end);
     revision_ = past.revision;
     behind_ = false;
+    queue_early();
     release_notices({revision_ + 1, 0});
   }
   if (whole) finish_burst();

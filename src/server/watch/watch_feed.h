@@ -26,7 +26,7 @@ namespace kvorum::server {
 
 enum class WatchMark : uint8_t {
   kSync,  // it has got everything up to the id
-  kLost,  // changes after the id were missed, and no longer exist
+  kLost,  // changes after the id were missed, and no longer exist; or the id is not of this cluster
 };
 
 class WatchSink {
@@ -77,6 +77,9 @@ class WatchFeed {
   // Tells marked watches how far they are. `again`: even if their position has not changed since
   // the last mark.
   void mark_progress(bool again);
+  // `state` has all that the cluster had committed at `complete_at`. An older watch that begins
+  // beyond it has an id of another history. It gets a `lost` mark, and continues after `state`.
+  void lose_foreign(const storage::AppliedState& state, Monotonic complete_at);
 
   EventId position() const { return position_; }
   size_t watchers_behind() const { return watchers_behind_; }
@@ -107,6 +110,7 @@ class WatchFeed {
   void fall_behind(Session& session, EventId position);
   void go_live(Session& session, EventId end);
   void queue(Session& session);
+  void queue_early();
 
   Stop read(Past& past, EventId position,
             const std::function<bool(std::string_view key)>& needs_value, const Visit& visit);

@@ -120,6 +120,16 @@ void ChangeDelivery::mark_progress() {
   subscribers_.feed().mark_progress(up_to_date());
 }
 
+void ChangeDelivery::notice_foreign_ids(LocalReader& reader) {
+  WatchFeed& feed = subscribers_.feed();
+  if (feed.watchers_behind() == 0 && !streams_.any_ahead()) return;
+  // Read before the view, which then has at least what the node had at that time.
+  const Monotonic complete_at(loop_.node.state.up_to_date_ns.load());
+  const storage::AppliedState state = reader.view().applied_state();
+  feed.lose_foreign(state, complete_at);
+  streams_.refuse_foreign(state, complete_at);
+}
+
 // Whether this node has what its leader has committed, as far as it has heard recently. A node that
 // is cut off stops marking progress, so that its watchers look for another node.
 bool ChangeDelivery::up_to_date() const {

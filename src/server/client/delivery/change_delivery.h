@@ -40,6 +40,8 @@ class ChangeDelivery final : public WatchSink {
 
   // Tells marked watches regularly how far they are. Call it every now and then.
   void mark_progress();
+  // Tells clients that wait for an id which the cluster has not reached. Call it regularly.
+  void notice_foreign_ids(LocalReader& reader);
   // SWAPDB gives keys other values, but is no change of any key. Call this regularly while clients
   // wait for keys.
   void notice_swaps(const command::Databases& databases);

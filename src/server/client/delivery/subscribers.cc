@@ -21,11 +21,11 @@ void Subscribers::subscribe(Subscription& subscription) {
   session.subscription_bytes += cost_of(subscription.name);
   session.compared_patterns += is_compared(subscription) ? 1 : 0;
   if (session.port->hears_announcements) return announcements_.subscribe(subscription);
+  subscription.since = loop_.node.clock.monotonic();
   if (subscription.watch) {
     // First, so that whatever is not in the view comes live, or leaves a gap that is noticed.
     feed_.watch(subscription);
   } else {
-    subscription.since = loop_.node.clock.monotonic();
     pubsub().subscribe(subscription);
     reports_.count(subscription, true, output_.of(session));
   }

@@ -23,6 +23,9 @@ void StreamReads::start_blocking(ClientContext& client, HistoryScan scan,
   ReadQuestion* const read = question.get();
   std::optional<Monotonic> deadline;
   if (timeout) deadline = loop_.now() + std::min(*timeout, kTimeoutMax);
+  if (is_beyond(read->newest_start(), reader_.view().applied_state())) {
+    ahead_[client.session().id] = loop_.node.clock.monotonic();
+  }
   ++blocking_;
   client.session().blocked = true;
   subscribers_.need_changes(ChangeReader::kStreams, blocking_ > 0);
@@ -105,6 +108,18 @@ void StreamReads::gap() {
   }
 }
 
+void StreamReads::refuse_foreign(const storage::AppliedState& state, Monotonic complete_at) {
+  for (const auto& [session_id, since] : std::exchange(ahead_, {})) {
+    const auto job = jobs_.find(session_id);
+    if (job == jobs_.end() || !is_beyond(job->second.read->newest_start(), state)) continue;
+    if (since < complete_at) {
+      refuse(session_id, fmt::format("COMPACTED oldest id is {}", state.history.floor));
+    } else {
+      ahead_.emplace(session_id, since);
+    }
+  }
+}
+
 void StreamReads::wake(uint64_t session_id, Job& job) {
   job.blocked = false;
   --blocked_;
@@ -160,6 +175,7 @@ void StreamReads::remove(uint64_t session_id) {
   const bool blocking = found->second.read != nullptr;
   jobs_.erase(found);
   if (!blocking) return;
+  ahead_.erase(session_id);
   --blocking_;
   subscribers_.need_changes(ChangeReader::kStreams, blocking_ > 0);
 }

@@ -52,6 +52,10 @@ class StreamReads {
   void passed(const command::HistoryEvent& event);
   // The feed skipped changes that are no longer available.
   void gap();
+  // Whether a read may be waiting for an id that this node has not reached.
+  bool any_ahead() const { return !ahead_.empty(); }
+  // Refuses reads whose id is of another history. See WatchFeed::lose_foreign().
+  void refuse_foreign(const storage::AppliedState& state, Monotonic complete_at);
 
   // Scans the next slice, and sends the replies that are ready.
   void finish_turn();
@@ -95,6 +99,7 @@ class StreamReads {
   LocalReader& reader_;
   Subscribers& subscribers_;
   Jobs jobs_;
+  std::unordered_map<uint64_t, Monotonic> ahead_;  // by CLIENT ID: when the read began
   std::deque<uint64_t> scanning_;  // in the order of their turns; may contain finished ones
   std::vector<uint64_t> ready_;    // may contain finished ones
   size_t blocking_ = 0;            // reads that may block
