@@ -98,6 +98,9 @@ Configuration normalised(Configuration configuration) {
 Status check_configuration(const Configuration& configuration) {
   const std::vector<Member>& members = configuration.members;
   if (configuration.voters.empty()) return fail("the last voter can't be removed");
+  if (configuration.has_ancestry() && !configuration.level.has_lineage()) {
+    return fail("the feature level is too low for a lineage");
+  }
   for (const auto* ids :
        {&configuration.voters, &configuration.outgoing, &configuration.learners}) {
     for (NodeId id : *ids) {

@@ -9,17 +9,20 @@
 namespace kvorum::raft {
 namespace {
 
-// configuration = version [level] voters outgoing learners members [removed] [places]
+// configuration = version [level] voters outgoing learners members [removed] [places] [ancestry]
 // version       = u8: 1 has no `removed`; 2 has it; 3 adds a level; 4 adds places, and is only
-//                 written if a member has one. Later versions also start with a level
+//                 written if a member has one; 5 adds the ancestry, and is only written if there
+//                 is one. Later versions also start with a level
 // level         = varint, above 0. Level 0 is written as version 2, which older members can read
 // voters, outgoing, learners, removed = varint count, then count times: u64_le id
 // members       = varint count, then count times: u64_le id, string peer, string client
 // places        = for each member: string site, u8 replica
+// ancestry      = string lineage, then given_up in the form of members
 constexpr uint8_t kVersionWithoutRemoved = 1;
 constexpr uint8_t kVersionWithoutLevel = 2;
 constexpr uint8_t kVersionWithLevel = 3;
 constexpr uint8_t kVersionWithPlaces = 4;
+constexpr uint8_t kVersionWithAncestry = 5;
 constexpr uint8_t kVersionsMax = 32;  // every later version is below
 constexpr size_t kIdBytes = 8;
 constexpr size_t kMemberBytesMin = 10;
@@ -27,6 +30,15 @@ constexpr size_t kMemberBytesMin = 10;
 void write_ids(ByteWriter& out, const std::vector<NodeId>& ids) {
   out.varint(ids.size());
   for (NodeId id : ids) out.u64_le(id.value());
+}
+
+void write_members(ByteWriter& out, const std::vector<Member>& members) {
+  out.varint(members.size());
+  for (const Member& member : members) {
+    out.u64_le(member.id.value());
+    out.string(member.peer_address);
+    out.string(member.client_address);
+  }
 }
 
 // Refuses a count that the rest of the input can't hold before memory is reserved for it.
@@ -65,11 +77,12 @@ bool read_places(ByteReader& in, std::vector<Member>& members) {
     if (replica > 1) return false;
     member.replica = replica == 1;
   }
-  return in.ok() && std::ranges::any_of(members, &Member::has_place);
+  return in.ok();
 }
 
 uint8_t version_for(const Configuration& configuration) {
   if (!configuration.level.has_negotiation()) return kVersionWithoutLevel;
+  if (configuration.has_ancestry()) return kVersionWithAncestry;
   const bool places = std::ranges::any_of(configuration.members, &Member::has_place);
   return places ? kVersionWithPlaces : kVersionWithLevel;
 }
@@ -85,25 +98,23 @@ std::string encode(const Configuration& configuration) {
   write_ids(out, configuration.voters);
   write_ids(out, configuration.outgoing);
   write_ids(out, configuration.learners);
-  out.varint(configuration.members.size());
-  for (const Member& member : configuration.members) {
-    out.u64_le(member.id.value());
-    out.string(member.peer_address);
-    out.string(member.client_address);
-  }
+  write_members(out, configuration.members);
   write_ids(out, configuration.removed);
-  if (version != kVersionWithPlaces) return bytes;
+  if (version < kVersionWithPlaces) return bytes;
   for (const Member& member : configuration.members) {
     out.string(member.site);
     out.u8(member.replica ? 1 : 0);
   }
+  if (version < kVersionWithAncestry) return bytes;
+  out.string(configuration.lineage);
+  write_members(out, configuration.given_up);
   return bytes;
 }
 
 bool decode(std::string_view bytes, Configuration& configuration) {
   ByteReader in(bytes);
   const uint8_t version = in.u8();
-  if (version < kVersionWithoutRemoved || version > kVersionWithPlaces) return false;
+  if (version < kVersionWithoutRemoved || version > kVersionWithAncestry) return false;
   Configuration read;
   if (version >= kVersionWithLevel) {
     const uint64_t level = in.varint();
@@ -115,8 +126,12 @@ bool decode(std::string_view bytes, Configuration& configuration) {
     return false;
   }
   if (version != kVersionWithoutRemoved && !read_ids(in, read.removed)) return false;
-  if (version == kVersionWithPlaces && !read_places(in, read.members)) return false;
-  if (!in.done()) return false;
+  if (version >= kVersionWithPlaces && !read_places(in, read.members)) return false;
+  if (version >= kVersionWithAncestry) {
+    read.lineage = in.string();
+    if (!read_members(in, read.given_up)) return false;
+  }
+  if (!in.done() || (version >= kVersionWithPlaces && version != version_for(read))) return false;
   configuration = std::move(read);
   return true;
 }

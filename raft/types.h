@@ -78,6 +78,11 @@ struct Configuration {
   std::vector<NodeId> removed;
   // The feature level of the cluster (base/feature_level.h). It never falls.
   FeatureLevel level{};
+  // The clusters that this one descends from (identity/lineage.h). The core does not read it.
+  std::string lineage = {};
+  // Their lost members, with id and peer address, until the address is a member's again.
+  std::vector<Member> given_up = {};
+  bool has_ancestry() const { return !lineage.empty() || !given_up.empty(); }
   bool operator==(const Configuration&) const = default;
 };
 inline constexpr size_t kRemovedRemembered = 1000;

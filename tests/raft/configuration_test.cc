@@ -51,6 +51,22 @@ TEST(Configuration, ALevelIsWrittenOnlyOnceItHasRisen) {
   EXPECT_EQ(encoded_level(bytes), FeatureLevel(300));
 }
 
+TEST(Configuration, HasAnAncestryOnlyAtItsLevel) {
+  Configuration configuration = make_configuration({1, 2}, {7});
+  configuration.level = kFeatureLevelMax;
+  configuration.lineage = "cluster b;former a;";
+  configuration.given_up = {{NodeId(3), "lost:1", ""}};
+  const std::string bytes = encode(configuration);
+  Configuration read;
+  for (size_t size = 0; size < bytes.size(); ++size)
+    EXPECT_FALSE(decode(bytes.substr(0, size), read));
+  ASSERT_TRUE(decode(bytes, read));
+  EXPECT_EQ(read, configuration);
+  EXPECT_TRUE(check_configuration(configuration));
+  configuration.level = kSites;
+  EXPECT_FALSE(check_configuration(configuration));
+}
+
 TEST(Configuration, TheLevelNeverFalls) {
   Configuration current = make_configuration({1, 2}, {7});
   Configuration target = current;
