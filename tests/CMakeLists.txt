@@ -1,12 +1,12 @@
 # Labels: `tools/test` leaves `long` to `tools/test --all`, which leaves `release` to `--release`.
 # Unlike GCC's -Wconversion, Clang's includes changes of sign. Tests may have them.
 target_compile_options(kvorum_test_options INTERFACE -Wno-sign-conversion)
-set(modules base resp config raft storage net command state rdb script peer replica client server node
-  fuzz tidy sim clients programs cluster
+set(modules base resp config raft storage net command state rdb script peer replica identity client
+  server node fuzz tidy sim clients programs cluster
   topology hostile http dns cli import maintenance embedded docs benchmarks packaging kubernetes
   process)
 if(KVORUM_SANITIZE MATCHES thread)
-  list(REMOVE_ITEM modules resp config state rdb script fuzz sim)  # no thread there, nothing to find
+  list(REMOVE_ITEM modules resp config state rdb script identity fuzz sim)  # no thread there, nothing to find
 endif()
 
 # kvorum_costly_cases(<program>): its cases whose names begin with Costly become a test of their own.

@@ -90,11 +90,10 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
     node.reset();
     return open(std::move(config), std::move(config_file), go_on);
   }
-  // The cluster that it was about to join may have been given up since, so it asks its list again.
-  // But a takeover that it has promised to follow counts on its vote.
-  if (node->folder_.joined() && !node->folder_.is_new() && node->replayed_to_ == raft::Index() &&
-      !node->state_.has_peers.load() && listed_addresses(node->config_).size() > 1 &&
-      !has_made_promise(node->folder_.path())) {
+  if (!node->folder_.is_new() && node->replayed_to_ == raft::Index() &&
+      !node->state_.has_peers.load() &&
+      identity::may_forget_join(node->folder_.stored_identity(),
+                                listed_addresses(node->config_).size())) {
     DataFolder locked = std::move(node->folder_);
     node.reset();
     if (Status s = forget_join(std::move(locked)); !s) return tl::unexpected(s.error());
@@ -121,10 +120,6 @@ Node::Node(Config config, std::string config_file, DataFolder folder)
       folder_(std::move(folder)) {
   if (!config_.embedded) net::ignore_sigpipe();
   identity_ = {folder_.node(), folder_.cluster(), random_hex(40), clock_.wall_ms(), random_u64()};
-  if (const std::optional<Lineage>& lineage = folder_.lineage()) {
-    identity_.takeover_last_id = lineage->last_id.to_string();
-    identity_.takeover_last_time = lineage->last_time;
-  }
   add_all_rows(table_);
   table_.add(cluster_commands(config_.server.mode));
   history_table_.add(history_commands());
@@ -211,9 +206,14 @@ void Node::end_old_promises() {
 }
 
 Status Node::open_peers() {
+  const auto restart = [this](std::optional<identity::Identity> next) {
+    next_identity_ = std::move(next);
+    Again no = Again::kNo;
+    again_.compare_exchange_strong(no, Again::kTakeover);
+  };
   Result<std::unique_ptr<Peers>> peers =
       Peers::open(config_, folder_, state_, certificates_,
-                  [this](const std::string& why) { end_for_good(why); });
+                  {[this](const std::string& why) { end_for_good(why); }, restart});
   if (!peers) return tl::unexpected(peers.error());
   peers_ = std::move(*peers);
   peers_->on_divergence(
@@ -222,11 +222,6 @@ Status Node::open_peers() {
         begin_again(Again::kDiverged);
       },
       [this] { begin_again(Again::kRebuilt); });
-  peers_->on_takeover([this](std::optional<Invitation> invitation) {
-    invitation_ = std::move(invitation);
-    Again no = Again::kNo;
-    again_.compare_exchange_strong(no, Again::kTakeover);
-  });
   return ok();
 }
 
@@ -250,7 +245,8 @@ void Node::make_stages(raft::Recovered recovered, replica::Incarnation incarnati
   const raft::NodeId self = folder_.node();
   const raft::HardState hard_state = recovered.hard_state;
   raft::CoreOptions options = core_options(config_, self);
-  options.cluster_begins_at = folder_.lineage().value_or(Lineage{}).begins_at;
+  options.cluster_begins_at =
+      folder_.identity().lineage.takeover.value_or(identity::TakeoverRecord{}).begins_at;
   raft_ = std::make_unique<replica::RaftStage>(raft::Core(options, std::move(recovered)),
                                                incarnation, stage_options(config_), clock_, state_,
                                                loops_, *peers_, raft_waker_);
@@ -434,7 +430,7 @@ bool Node::caught_up() const {
 }
 
 void Node::become_ready() {
-  if (peers_->listens_for_members()) return;
+  if (peers_->holds_back()) return;
   if (state_.rebuild_from.load() != 0) {
     ready_timer_->cancel();
     return notify_service_manager("READY=1");

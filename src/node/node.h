@@ -22,7 +22,7 @@
 #include "node/certificates.h"
 #include "node/folder/data_folder.h"
 #include "node/folder/stored_time_lag.h"
-#include "node/peers/first_start.h"
+#include "node/peers/find_cluster.h"
 #include "node/peers/peers.h"
 #include "replica/applier.h"
 #include "replica/archive_feed.h"
@@ -184,9 +184,9 @@ class Node {
   std::atomic<int64_t> handing_over_until_ns_{0};
   std::atomic<bool> removed_{false};
   std::atomic<Again> again_{Again::kNo};
-  std::string divergence_;                // written before again_
-  std::optional<Invitation> invitation_;  // the same
-  uint64_t promised_ms_ = 0;              // by earlier runs, see DataFolder::promised_ms()
+  std::string divergence_;                           // written before again_
+  std::optional<identity::Identity> next_identity_;  // the same
+  uint64_t promised_ms_ = 0;  // by earlier runs, see DataFolder::promised_ms()
   const Monotonic opened_ = clock_.monotonic();
 };
 

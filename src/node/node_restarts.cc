@@ -48,9 +48,9 @@ void Node::look_for_recovery() {
 
 // Stores the reason on disk, for the next start.
 void Node::note_restart() {
-  if (invitation_) {
-    log_warning("following the takeover by cluster {}", invitation_->cluster);
-    const Status noted = folder_.follow_takeover(invitation_->cluster, invitation_->lineage);
+  if (next_identity_) {
+    log_warning("following the takeover by cluster {}", next_identity_->lineage.cluster);
+    const Status noted = folder_.save_identity(*next_identity_);
     if (!noted) die(noted.error().message);
   }
   if (Status noted = note_rebuild(); !noted) die(noted.error().message);

@@ -17,7 +17,6 @@
 #include "node/folder/data_folder.h"
 #include "node/peers/own_address.h"
 #include "node/ports/http_port.h"
-#include "node/recovery/force_new_cluster.h"
 #include "server/client/users.h"
 #include "server/commands/command_rows.h"
 
@@ -60,7 +59,9 @@ Status check_data_folder(const std::string& path) {
   return check_writable("node.data_dir", path, MissingFolders::kAreMade).and_then([&path] {
     // A start completes an interrupted takeover, which DataFolder::check() would refuse.
     std::error_code error;
-    return std::filesystem::exists(takeover_path(path), error) ? ok() : DataFolder::check(path);
+    return std::filesystem::exists(path_of(path, identity::Save::File::kPlan), error)
+               ? ok()
+               : DataFolder::check(path);
   });
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <memory>
 
 #include "base/clock.h"
@@ -33,9 +34,13 @@ class Caller {
     const auto address = net::parse_address(address_);
     if (!address) return tl::unexpected(address.error());
     const timeval left = to_timeval(time_left());
+    errno = 0;
     std::unique_ptr<redisContext, FreeContext> context(
         address->is_unix() ? redisConnectUnixWithTimeout(address->path.c_str(), left)
                            : redisConnectWithTimeout(address->host.c_str(), address->port, left));
+    // Without a socket, nothing was asked.
+    silent_ = context != nullptr && errno != EMFILE && errno != ENFILE && errno != ENOBUFS &&
+              errno != ENOMEM;
     if (context == nullptr) return fail("out of memory for a connection to {}", address_);
     if (context->err == REDIS_ERR_OTHER) {
       return fail("can't find the host of {} ({}): correct the address", address_, context->errstr);
@@ -60,10 +65,15 @@ class Caller {
         return std::move(**frame);
       }
       if (clock_.monotonic() >= deadline_) {
-        return tl::unexpected(AskError({fmt::format("{} did not answer in time", address_)}, true));
+        return failure({fmt::format("{} did not answer in time", address_)}, AskError::Kind::kLate);
       }
-      if (Status s = exchange(command); !s) return tl::unexpected(s.error());
+      if (Status s = exchange(command); !s) return failure(s.error());
     }
+  }
+
+  tl::unexpected<AskError> failure(Error error,
+                                   AskError::Kind kind = AskError::Kind::kOther) const {
+    return tl::unexpected(AskError(std::move(error), silent_ ? AskError::Kind::kSilence : kind));
   }
 
  private:
@@ -88,6 +98,8 @@ class Caller {
       std::array<char, net::Socket::kRoomBytesMin> buffer;
       moved = socket_.receive(buffer);
       input_.append(buffer.data(), moved.bytes);
+      // A step of the TLS handshake yields no bytes, and its failure is EPROTO.
+      if (!moved.ended && (moved.error == 0 || moved.error == EPROTO)) silent_ = false;
     }
     if (moved.ended) return fail("{} closed the connection without an answer", address_);
     if (moved.error == 0) return ok();
@@ -100,6 +112,7 @@ class Caller {
   net::Socket socket_;
   FrameReader reader_{kAnswerLimits};
   std::string input_;
+  bool silent_ = false;  // the address was tried, and nothing has come back
 };
 
 AskResult ask_once(const std::string& address, const std::string& secret,
@@ -107,7 +120,7 @@ AskResult ask_once(const std::string& address, const std::string& secret,
                    uint64_t version, const net::TlsContext* tls, bool& met_version_1) {
   Caller caller(address, timeout);
   if (const auto connected = caller.connect(tls); !connected) {
-    return tl::unexpected(connected.error());
+    return caller.failure(connected.error());
   }
   DiallerHandshake handshake(secret, version);
   for (std::string next = handshake.greeting(); !next.empty();) {

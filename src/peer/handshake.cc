@@ -89,13 +89,6 @@ std::optional<Refusal> judge_clear_secret(const std::string& given, const std::s
 
 std::optional<Refusal> judge_node(const Greeting& greeting, const Identity& identity) {
   if (greeting.purpose == Purpose::kAsk) return std::nullopt;
-  if ((!identity.former_cluster.empty() && greeting.cluster == identity.former_cluster) ||
-      std::ranges::count(identity.earlier_clusters, greeting.cluster) > 0) {
-    return Refusal{"REMOVED",
-                   fmt::format("cluster {} {}: node {} went on as cluster {}. To join it, start "
-                               "this node with an empty data folder and --join",
-                               greeting.cluster, kGivenUp, identity.node, identity.cluster)};
-  }
   if (identity.cluster.empty()) {
     return refused("the node here has an empty data folder, and is looking for its cluster");
   }

@@ -41,11 +41,6 @@ struct Greeting {
 // The error is the message to send to a client that does not speak the peer protocol.
 Result<Greeting> decode_greeting(const Frame& frame);
 
-struct Refusal {
-  std::string code;  // ERR, REFUSED or REMOVED
-  std::string why;   // one sentence
-};
-
 struct Welcome {};
 // The reaction to a frame from the other side: something to send, or the end of the handshake.
 using HandshakeStep = std::variant<std::string, Welcome, Refusal>;

@@ -92,13 +92,7 @@ void Incoming::greet(const Frame& frame) {
     connection_->out().append(*challenge);
   } else if (const auto* refusal = std::get_if<Refusal>(&step)) {
     if (!handshake_.wants_member_of_other_cluster(context_.identity)) return refuse(*refusal);
-    const bool former = refusal->code == "REMOVED";
-    const auto farewell = context_.handler.farewell_to(
-        handshake_.greeting(), former ? std::optional(refusal->why) : std::nullopt);
-    refuse(farewell ? Refusal{"REMOVED", *farewell}
-                    : Refusal{"REFUSED", former ? "this node is in a takeover that is not complete"
-                                                : refusal->why});
-    context_.handler.dialled_by_other_cluster(handshake_.greeting());
+    refuse(context_.handler.dialled_by_other_cluster(handshake_.greeting(), *refusal));
   } else {
     welcome_if_member();
   }

@@ -18,6 +18,7 @@
 #include "base/result.h"
 #include "net/socket.h"
 #include "peer/access.h"
+#include "peer/ask_error.h"
 #include "peer/messages.h"
 #include "raft/limits.h"
 #include "raft/types.h"
@@ -35,15 +36,8 @@ struct Identity {
   raft::NodeId node;
   std::string cluster;  // 32 hexadecimal digits; empty while the node only answers questions
   Access access;
-  // The cluster that this node left to form its own (kvorum force-new-cluster). Members of that
-  // cluster are refused and told to stop.
-  std::string former_cluster = {};
   TlsSource tls = [] { return nullptr; };
-  std::vector<std::string> earlier_clusters = {};  // like former_cluster
 };
-
-// Part of the sentence with which a member of a former cluster is told to stop.
-inline constexpr std::string_view kGivenUp = "lost its quorum and was given up";
 
 struct NetworkOptions {
   // As in server.bind, an address that starts with "-" may be missing.
@@ -68,6 +62,11 @@ struct NetworkOptions {
 
 struct Greeting;
 
+struct Refusal {
+  std::string code;  // ERR, REFUSED or REMOVED
+  std::string why;   // one sentence
+};
+
 enum class NoteSeverity { kInfo, kWarning };
 
 // Receives events of the network, on the network's thread.
@@ -82,8 +81,10 @@ class Handler {
   virtual void peer_linked(raft::NodeId peer) = 0;
   // The link to `peer` is not up any more.
   virtual void peer_unlinked(raft::NodeId /*peer*/) {}
-  // A node that knows the secret was refused, because it wanted a member of its own cluster here.
-  virtual void dialled_by_other_cluster(const Greeting& /*greeting*/) {}
+  // A node that knows the secret wants a member of another cluster here. Returns how it is refused.
+  virtual Refusal dialled_by_other_cluster(const Greeting& /*greeting*/, Refusal usual) {
+    return usual;
+  }
   // `peer`, which is the leader, says that this node is no longer a member.
   virtual void peer_refused_us(raft::NodeId peer, std::string why) = 0;
   // A dialler wants to send a snapshot. The handshake is complete, and the handler now owns the
@@ -96,12 +97,6 @@ class Handler {
   // Returns why `from` may not connect, or an empty string. A leader refuses nodes that were
   // removed from its configuration. Also called for every connected node when members are posted.
   virtual std::string refusal_of(raft::NodeId from) = 0;
-  // What a node of another cluster gets in peer_refused_us(); nothing if it may go on dialling.
-  // There is a `usual` sentence if that is a former cluster.
-  virtual std::optional<std::string> farewell_to(const Greeting&,
-                                                 std::optional<std::string> usual) {
-    return usual;
-  }
   // A message for the operator, as a sentence without its full stop: links that come and go, and
   // refusals on either side. Not repeated for the same peer until something changes.
   virtual void peer_note(NoteSeverity severity, std::string text) = 0;
@@ -144,11 +139,6 @@ class Network final {
   std::shared_ptr<Impl> impl_;
 };
 
-struct AskError : Error {
-  AskError(Error error, bool late = false) : Error(std::move(error)), timed_out(late) {}
-
-  bool timed_out;  // the connection was made, but the answer did not come in time
-};
 using AskResult = tl::expected<std::string, AskError>;
 
 // Asks the node at `address` (host:port of its peer port) one question from outside the cluster.

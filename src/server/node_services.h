@@ -44,9 +44,6 @@ struct NodeIdentity {
   std::string run_id;   // 40 hexadecimal digits, new at every start, as in Redis
   UnixMillis started_at = 0;
   uint64_t run = 0;  // random, new at every start
-  // If a takeover has made the cluster: the last event, and the last time, that it kept.
-  std::string takeover_last_id = {};
-  UnixMillis takeover_last_time = 0;
 };
 
 enum class ShutdownMode : uint8_t { kCheckpoint, kNoCheckpoint };

@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "config/config.h"
+#include "identity/lineage.h"
+#include "identity/takeover_request.h"
 #include "peer/access.h"
 #include "peer/messages.h"
 #include "raft/types.h"
@@ -17,9 +19,7 @@
 
 namespace kvorum::server {
 
-// The names and values of the reply to RAFT TAKEOVER.
-using TakeoverReport = std::vector<std::pair<std::string, std::string>>;
-using TakeoverDone = std::function<void(Result<TakeoverReport>)>;
+using TakeoverDone = std::function<void(Result<identity::TakeoverReport>)>;
 
 enum class Audience : uint8_t {
   kAll,
@@ -47,8 +47,8 @@ class PeerServices {
   virtual void broadcast(peer::Message message) = 0;
   // RAFT ADD: asks the node at this peer address for its identity, then has it added as a learner.
   virtual void post_add(std::string address, replica::AdminDone done) = 0;
-  // RAFT TAKEOVER. Without `confirmed`, it only reports what would happen.
-  virtual void post_takeover(bool confirmed, TakeoverDone done) = 0;
+  virtual void post_takeover(identity::TakeoverRequest request, TakeoverDone done) = 0;
+  virtual identity::Lineage lineage() const = 0;
 };
 
 // Who may connect to the peer port.

@@ -49,7 +49,7 @@ elseif(KVORUM_SANITIZE)  # most of what it finds only shows with the address san
     LABELS cluster IN_CI_WITH address)
 endif()
 if(KVORUM_SANITIZE)
-  kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 20 LOAD 2 LABELS cluster
+  kvorum_process_test(cluster.takeover SCRIPT takeover_test.py SECONDS 20 LOAD 2 LABELS cluster
     ARGUMENTS Takeover.test_the_most_advanced_member_leads_and_the_old_site_stops
     IN_CI_WITH address thread)
   return()
@@ -112,7 +112,8 @@ kvorum_process_test(cluster.narrow_links SCRIPT narrow_links_test.py SECONDS 28 
   LABELS cluster long)
 kvorum_process_test(cluster.recovery SCRIPT recovery_test.py SECONDS 20 LABELS cluster long)
 kvorum_process_test(cluster.redo SCRIPT redo_test.py SECONDS 20 LOAD 3 LABELS cluster long)
-kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 100 LOAD 3 LABELS cluster long)
+kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 45 LOAD 3 LABELS cluster long)
+kvorum_process_test(cluster.takeover SCRIPT takeover_test.py SECONDS 50 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.tracking SCRIPT tracking_test.py SECONDS 14 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.watch_ahead SCRIPT watch_ahead_test.py LABELS cluster
   IN_CI_WITH address)

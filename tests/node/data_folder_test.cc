@@ -144,23 +144,24 @@ TEST_F(DataFolderFixture, RemembersWhatWasPromised) {
 
 TEST_F(DataFolderFixture, NoNodeStartsWhileItGetsANewCluster) {
   std::string former;
-  std::string cluster;
+  const std::string cluster(32, 'a');
   {
     auto folder = DataFolder::open(path);
     ASSERT_TRUE(folder.has_value());
     former = folder->cluster();
-    ASSERT_TRUE(folder->begin_new_cluster().has_value());
-    cluster = folder->cluster();
-    EXPECT_NE(cluster, former);
+    identity::Identity leaving = folder->identity();
+    leaving.lineage = leaving.lineage.descendant(cluster, 7);
+    leaving.unfinished = true;
+    ASSERT_TRUE(folder->save_identity(leaving).has_value());
   }
   EXPECT_NE(error().find("run it again"), std::string::npos);
   {
     auto folder = DataFolder::open_existing(path);
     ASSERT_TRUE(folder.has_value());
-    ASSERT_TRUE(folder->begin_new_cluster().has_value());
-    EXPECT_EQ(folder->cluster(), cluster);
-    EXPECT_EQ(folder->former_cluster(), former);
-    ASSERT_TRUE(folder->save_identity().has_value());
+    identity::Identity found = folder->identity();
+    EXPECT_EQ(found.lineage.text(), "cluster " + cluster + ";former " + former + ";decided 7;");
+    found.unfinished = false;
+    ASSERT_TRUE(folder->save_identity(found).has_value());
   }
   EXPECT_EQ(error(), "opened");
 }

@@ -63,15 +63,17 @@ TEST_F(AskMember, IsToldWhyItIsRefused) {
 TEST_F(AskMember, GivesUpInTime) {
   a.start();
   std::function<void(bool, std::string)> answer_late;
+  bool was_late = false;
   // On a busy machine, the time may be over before the question is sent.
   for (std::chrono::milliseconds time(50); answer_late == nullptr; time *= 2) {
     ASSERT_LT(time, kLong);
     const auto answer = ask_member(a.address(), "secret", {"x"}, time);
     ASSERT_FALSE(answer.has_value());
     EXPECT_EQ(answer.error().message, a.address() + " did not answer in time");
-    EXPECT_TRUE(answer.error().timed_out);
+    was_late |= answer.error().kind == AskError::Kind::kLate;
     a.with([&](Seen& seen) { answer_late = seen.answer; });
   }
+  EXPECT_TRUE(was_late);
   // An answer that comes too late, or after the network has been destroyed, must do no harm.
   answer_late(true, "late");
   a.stop();
@@ -101,6 +103,7 @@ TEST_F(AskMember, SaysWhatIsWrongWithTheAddress) {
   const auto unreachable =
       ask_member(fmt::format("127.0.0.1:{}", nobody), "", {"x"}, std::chrono::milliseconds(1000));
   ASSERT_FALSE(unreachable.has_value());
+  EXPECT_EQ(unreachable.error().kind, AskError::Kind::kSilence);
   EXPECT_EQ(unreachable.error().message,
             fmt::format(
                 "can't connect to 127.0.0.1:{} (Connection refused): check that a kvorum "
@@ -123,6 +126,7 @@ TEST_F(AskMember, SaysWhatIsWrongWithTheAddress) {
   const auto foreign = ask_member(other.address(), "", {"x"}, kLong);
   server.join();
   ASSERT_FALSE(foreign.has_value());
+  EXPECT_EQ(foreign.error().kind, AskError::Kind::kOther);
   EXPECT_EQ(foreign.error().message, other.address() + " is not the peer port of a kvorum node");
 }
 
@@ -137,7 +141,7 @@ TEST_F(AskMember, IsToldWhenTheMemberClosesWithoutAnAnswer) {
   server.join();
   ASSERT_FALSE(answer.has_value());
   EXPECT_EQ(answer.error().message, other.address() + " closed the connection without an answer");
-  EXPECT_FALSE(answer.error().timed_out);
+  EXPECT_EQ(answer.error().kind, AskError::Kind::kSilence);
 }
 
 }  // namespace

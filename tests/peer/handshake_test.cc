@@ -191,15 +191,16 @@ TEST(Proofs, AreOfNoUseElsewhere) {
 
 TEST(Proofs, ARemovalIsBelievedOfMembersOnly) {
   Identity self = identity(1);
-  self.former_cluster = std::exchange(self.cluster, "ffff");
-  const std::string answer =
-      answer_to(DiallerHandshake(identity(2), Purpose::kLink, raft::NodeId(1)), {self});
-  EXPECT_TRUE(answer.starts_with("REMOVED cluster 0011")) << answer;
-  EXPECT_TRUE(answer.ends_with("start this node with an empty data folder and --join")) << answer;
-  // In version 1, a removal proves nothing.
-  EXPECT_TRUE(
-      answer_to(DiallerHandshake(identity(2), Purpose::kLink, raft::NodeId(1), 1), {self, 1})
-          .starts_with("ERR cluster 0011"));
+  self.cluster = "ffff";
+  for (const uint64_t version : {1, 2}) {
+    DiallerHandshake former(identity(2), Purpose::kLink, raft::NodeId(1), version);
+    AcceptorHandshake acceptor;
+    meet(former, acceptor, {self, 1});
+    const auto told =
+        std::get<Refusal>(former.take(frame_of(acceptor.refusal({"REMOVED", "gone"}))));
+    // In version 1, a removal proves nothing.
+    EXPECT_EQ(told.code + " " + told.why, version == 1 ? "ERR gone" : "REMOVED gone");
+  }
   DiallerHandshake dialler(identity(2), Purpose::kLink, raft::NodeId(1));
   for (const std::string line :
        {"-REMOVED gone\r\n", "+PROVE 00\r\n", "-REMOVED gone\r\n", "-REMOVED 00 gone\r\n"}) {

@@ -80,5 +80,17 @@ TEST_F(AddressBookTest, SearchesRarelyWithoutNewsAndNotAtAllWhileEverybodyIsLink
   for (int look = 0; look < 20; ++look) EXPECT_EQ(search({}), "");
 }
 
+TEST(AddressBookDoubt, ReturnsToTheConfiguredAddressAlthoughTheLinkIsUp) {
+  const std::vector<raft::Member> members{{raft::NodeId(1), "a:1", ""},
+                                          {raft::NodeId(2), "b:1", ""}};
+  AddressBook book(members[0], {});
+  book.configure(members);
+  book.met("stale:1", members[1].id, {});
+  book.set_linked(members[1].id, true);
+  EXPECT_EQ(book.links()[1].peer_address, "stale:1");
+  book.doubt(members[1].id);
+  EXPECT_EQ(book.links(), members);
+}
+
 }  // namespace
 }  // namespace kvorum::replica

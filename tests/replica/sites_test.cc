@@ -7,7 +7,6 @@
 
 #include "base/feature_level.h"
 #include "raft/configuration.h"
-#include "replica/members/founding.h"
 #include "replica/members/membership.h"
 #include "storage/store/store.h"
 
@@ -120,17 +119,6 @@ TEST(Sites, ReplicasNeitherOutvoteNorBlockAComparison) {
   EXPECT_EQ(wrong({7, 7, 8}), ids_of({3}));
   EXPECT_EQ(wrong({7, 7, 7, 8, 7}), ids_of({4}));
   EXPECT_THAT(wrong({8, 7, 7, 8, 8, 8, 8}), IsEmpty());
-}
-
-TEST(Sites, AReplicaLeavesTheFoundingToTheOthers) {
-  Founding replica(1, true);
-  Founding other(UINT64_MAX);
-  const auto round = [&](Founding& node) {
-    return node.end_round(std::vector<Founding::Answer>{{"a", replica.own()}, {"b", other.own()}});
-  };
-  round(other);
-  EXPECT_TRUE(std::holds_alternative<Founding::Wait>(round(replica)));
-  EXPECT_TRUE(std::holds_alternative<Founding::Found>(round(other)));
 }
 
 TEST(Sites, AnIdleMemberIsRememberedHoweverManyOthersCameAndWent) {

@@ -12,7 +12,7 @@ FUNCTION_LINES_MAX = 80
 OPENING_COMMENT_LINES_MAX = 8
 
 SERVER = ["src/base", "config", "resp", "raft", "storage", "src/net", "src/state", "src/rdb"]
-SERVER += ["src/command", "src/script", "src/peer", "src/replica"]
+SERVER += ["src/command", "src/script", "src/peer", "src/replica", "src/identity"]
 FRONT_ENDS = ["src/frontend/http", "src/frontend/dns", "src/frontend/sentinel"]
 CLIENT = ["src/base", "resp", "src/net", "src/client"]
 # A module's folder, and the folders and files that it may include beside its own. A module inside
@@ -36,6 +36,7 @@ MODULES = {
         *["src/base", "config", "raft", "storage"],
         *["src/state", "src/command", "src/peer"],
     ],
+    "src/identity": ["src/base", "raft", "src/peer/ask_error.h", "src/replica/members"],
     "src/client": ["src/base", "resp", "src/net"],
     "src/server": SERVER,
     "src/frontend/http": CLIENT,
@@ -100,7 +101,8 @@ MUTEX_HOLDERS = {  # path: why it may
     "src/base/overflow.cc": "the allocator calls it on every thread",
     "config/runtime_settings.h": "any thread may change a setting; readers copy one pointer",
     "config/runtime_settings.cc": "any thread may change a setting; readers copy one pointer",
-    "src/node/peers/addresses.h": "a change of members must not wait behind a question",
+    "src/node/peers/identity_host.": "a handshake needs the core's decision at once",
+    "src/node/peers/find_cluster.cc": "an empty node answers questions while it waits for its own",
     "src/server/failed_logins.h": "all client loops share one limit, and must know at once",
     "src/server/failed_logins.cc": "all client loops share one limit, and must know at once",
     "src/node/certificates.h": "CONFIG SET reloads on any thread; readers copy pointers",
@@ -108,7 +110,8 @@ MUTEX_HOLDERS = {  # path: why it may
 }
 
 # Replicas must compute the same from the same log: no clock, no randomness of their own.
-DETERMINISTIC = ("raft/", "src/rdb/", "src/state/", "src/command/", "src/script/")
+CORES = ("raft/", "src/identity/")
+DETERMINISTIC = (*CORES, "src/rdb/", "src/state/", "src/command/", "src/script/")
 CHANCE = re.compile(
     r"\bstd::s?rand\b|(?<![\w.>:])s?rand\(|(?<![\w.>])(std::|::)?time\((?!\))"
     r"|\b(system_clock|steady_clock|high_resolution_clock|random_device)\b"
@@ -325,7 +328,7 @@ def determinism(tree):
         for number, line in tree.code_lines(path):
             if match := CHANCE.search(line):
                 yield path, number, f"{match[0].strip()}: time and chance come with the entry"
-            if path.startswith("raft/") and (match := CORE_OUTSIDE.search(line)):
+            if path.startswith(CORES) and (match := CORE_OUTSIDE.search(line)):
                 yield path, number, f"{match[0]}: the core does no I/O"
 
 

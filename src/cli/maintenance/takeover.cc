@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <sstream>
 #include <string>
 #include <thread>
 #include <utility>
@@ -67,28 +68,36 @@ void print_takeover_plan(ReplyFields& plan) {
 }
 
 // Moves on from nodes that are still joining.
-client::Expected<ReplyFields> ask_for_plan(client::Remote& node) {
+client::Expected<ReplyFields> ask_for_plan(client::Remote& node, const client::Request& preview) {
   constexpr int kNodesMax = 64;
   for (int asked = 1;; ++asked, node.disconnect()) {
-    auto plan = call_raft(node, {"RAFT", "TAKEOVER"});
+    auto plan = call_raft(node, preview);
     if (plan || plan.error().message != replica::kStillJoining || asked == kNodesMax) return plan;
   }
 }
 
-Status preview_takeover(client::Remote& node) {
-  auto plan = ask_for_plan(node);
+Status preview_takeover(client::Remote& node, const client::Request& preview) {
+  auto plan = ask_for_plan(node, preview);
   if (!plan) return tl::unexpected(plan.error());
   print_takeover_plan(*plan);
   print_now(
       fmt::format("It has everything up to {}: event {}, and {} more entries of the log.\n{}.",
                   time_in(*plan, "last_time_ms"), (*plan)["last_id"], (*plan)["later_entries"],
                   (*plan)["warning"]));
-  return fail("nothing was changed. To take over, run the same command with --yes");
+  std::string flags = "--yes";
+  if (!(*plan)["plan"].empty()) flags += " --plan " + (*plan)["plan"];
+  if (!(*plan)["awaited"].empty()) {
+    print_now(fmt::format(
+        "These members may have newer data: {0}. Start them, or give them up with --give-up {0}.",
+        (*plan)["awaited"]));
+  }
+  return fail("nothing was changed. To take over, run the same command with {}", flags);
 }
 
 // Whether the chosen node runs in the former cluster, with no restart to come.
-bool has_given_up(client::Remote& node, const std::string& former, const std::string& chosen) {
-  auto plan = ask_for_plan(node);
+bool has_given_up(client::Remote& node, const client::Request& preview, const std::string& former,
+                  const std::string& chosen) {
+  auto plan = ask_for_plan(node, preview);
   if (!plan || (*plan)["leader"] != chosen || (*plan)["begun"] != "no") return false;
   auto status = call_raft(node, {"RAFT", "STATUS"});
   return status && (*status)["cluster"] == former;
@@ -96,8 +105,9 @@ bool has_given_up(client::Remote& node, const std::string& former, const std::st
 
 // Returns RAFT STATUS of a node that is up to date in the new cluster. `chosen` is the id of its
 // leader.
-Result<ReplyFields> await_new_cluster(client::Remote& node, const std::string& former,
-                                      const std::string& chosen, cli::Deadline deadline) {
+Result<ReplyFields> await_new_cluster(client::Remote& node, const client::Request& preview,
+                                      const std::string& former, const std::string& chosen,
+                                      cli::Deadline deadline) {
   bool has_explained = false;
   for (cli::Deadline survey_at = cli::now() + kSurveyEvery; cli::now() < deadline;
        std::this_thread::sleep_for(kTakeoverPoll)) {
@@ -107,7 +117,7 @@ Result<ReplyFields> await_new_cluster(client::Remote& node, const std::string& f
       return std::move(*status);
     }
     if (cli::now() < survey_at) continue;
-    if (has_given_up(node, former, chosen)) {
+    if (has_given_up(node, preview, former, chosen)) {
       return fail(
           "node {} has given up the takeover, or has not begun it. Correct anything that its log "
           "names, and run this command again",
@@ -136,13 +146,18 @@ Status await_voters(client::Remote& node, const std::string& site, cli::Deadline
   }
 }
 
-Status perform_takeover(client::Remote& node, cli::Deadline deadline) {
+Status perform_takeover(client::Remote& node, const client::Request& preview, std::string plan_id,
+                        cli::Deadline deadline) {
   auto before = call_raft(node, {"RAFT", "STATUS"});
   if (!before) return tl::unexpected(before.error());
   // The preview stands in for a reply that is lost, as when this node is the one that restarts.
-  auto plan = ask_for_plan(node);
+  auto plan = ask_for_plan(node, preview);
   if (!plan) return tl::unexpected(plan.error());
-  if (auto begun = call_raft(node, {"RAFT", "TAKEOVER", "YES"})) {
+  client::Request confirmed = preview;
+  if (plan_id.empty()) plan_id = (*plan)["plan"];  // older versions have none
+  if (!plan_id.empty()) confirmed.insert(confirmed.end(), {"PLAN", plan_id});
+  confirmed.emplace_back("YES");
+  if (auto begun = call_raft(node, confirmed)) {
     plan = std::move(begun);
     print_takeover_plan(*plan);
   } else if (begun.error().is_reply() && begun.error().kind != client::ErrorKind::kUncertain) {
@@ -151,7 +166,7 @@ Status perform_takeover(client::Remote& node, cli::Deadline deadline) {
     cli::report(begun.error().message);
   }
   Result<ReplyFields> status =
-      await_new_cluster(node, (*before)["cluster"], (*plan)["leader"], deadline);
+      await_new_cluster(node, preview, (*before)["cluster"], (*plan)["leader"], deadline);
   if (!status) return tl::unexpected(status.error());
   print_now(fmt::format(
       "Cluster {} has taken over, with everything up to event {} at {}.\n"
@@ -162,6 +177,22 @@ Status perform_takeover(client::Remote& node, cli::Deadline deadline) {
   return await_voters(node, (*plan)["then_move_to"], deadline);
 }
 
+// Each of `lists` has ids that are separated by commas.
+Result<client::Request> preview_request(const std::vector<std::string>& lists) {
+  client::Request request{"RAFT", "TAKEOVER"};
+  if (!lists.empty()) request.emplace_back("GIVEUP");
+  for (const std::string& list : lists) {
+    std::istringstream ids(list + ",");
+    for (std::string id; std::getline(ids, id, ',');) {
+      if (parse_number<uint64_t>(id).value_or(0) == 0) {
+        return fail("--give-up needs ids of members, as the preview shows them, not '{}'", id);
+      }
+      request.push_back(id);
+    }
+  }
+  return request;
+}
+
 }  // namespace
 
 int run_takeover(const cli::Arguments& arguments) {
@@ -169,15 +200,22 @@ int run_takeover(const cli::Arguments& arguments) {
                    "Promotes the standby site after the voters were lost. Writes that it has not "
                    "received are lost. Give --nodes of that site.");
   bool yes = false;
+  std::string plan_id;
+  std::vector<std::string> give_up;
   cli::Millis wait{3'600'000};
   cli::ClientOptions options;
   flags.add("--yes", &yes, "Do it: the old site is down. Otherwise only show what would happen");
+  flags.add("--plan", &plan_id, "With --yes: do only what the preview with this id has shown");
+  flags.add("--give-up", &give_up, "Go on without these standby members: ids, separated by commas");
   flags.add("--wait", &wait, "How long to wait for the new leader and voters");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
+  const Result<client::Request> preview = preview_request(give_up);
+  if (!preview) return flags.refuse(preview.error().message);
   Result<client::Remote> node = options.make_client();
   if (!node) return flags.refuse(node.error().message);
-  const Status done = yes ? perform_takeover(*node, cli::now() + wait) : preview_takeover(*node);
+  const Status done = yes ? perform_takeover(*node, *preview, plan_id, cli::now() + wait)
+                          : preview_takeover(*node, *preview);
   if (!done) cli::report(done.error().message);
   return done ? 0 : 1;
 }

@@ -11,7 +11,6 @@
 #include <filesystem>
 #include <optional>
 #include <set>
-#include <sstream>
 #include <utility>
 
 #include "base/check.h"
@@ -22,7 +21,7 @@
 #include "base/lasting_memory.h"
 #include "base/parse_number.h"
 #include "base/replace_file.h"
-#include "node/folder/cluster_id.h"
+#include "identity/cluster_id.h"
 #include "node/folder/plain_file.h"
 #include "storage/store/store_folder.h"
 
@@ -147,6 +146,13 @@ Status write_duration(const std::string& path, uint64_t ms) {
 
 }  // namespace
 
+std::string path_of(const std::string& folder, identity::Save::File file) {
+  using File = identity::Save::File;
+  return folder + (file == File::kPromise ? "/follows"
+                   : file == File::kPlan  ? "/takeover"
+                                          : "/stopped");
+}
+
 uint64_t random_u64() {
   uint64_t value = 0;
   CHECK(getrandom(&value, sizeof(value), 0) == sizeof(value), "getrandom failed");
@@ -195,14 +201,15 @@ Result<DataFolder> DataFolder::open(const std::string& path, const ClusterToJoin
   for (const std::string& part : {folder->wal_path(), folder->store_path()}) make_private(part);
   const Status status = *identity ? folder->read_identity(**identity) : folder->make_identity(join);
   if (!status) return tl::unexpected(status.error());
-  if (folder->unfinished_) {
+  if (folder->identity_.unfinished) {
     return fail("'kvorum force-new-cluster' was interrupted on the data folder {}: run it again",
                 path);
   }
   Result<std::optional<std::string>> divergence = read_if_there(folder->divergence_path());
   if (!divergence) return tl::unexpected(divergence.error());
   folder->divergence_ = divergence->value_or("");
-  Result<std::optional<std::string>> stopped = read_if_there(folder->stopped_path());
+  Result<std::optional<std::string>> stopped =
+      read_if_there(path_of(path, identity::Save::File::kStopped));
   if (!stopped) return tl::unexpected(stopped.error());
   folder->why_stopped_ = stopped->value_or("");
   return folder;
@@ -231,8 +238,8 @@ Result<DataFolder> DataFolder::make(const std::string& path) {
   Result<DataFolder> folder = lock(path);
   if (!folder) return folder;
   make_private(path);
-  folder->node_ = new_node_id();
-  folder->cluster_ = random_hex(kClusterDigits);
+  folder->identity_.node = new_node_id();
+  folder->identity_.lineage.cluster = random_hex(identity::kClusterDigits);
   return folder;
 }
 
@@ -242,7 +249,8 @@ Result<DataFolder> DataFolder::inspect(const std::string& path) {
   if (!identity) return tl::unexpected(identity.error());
   if (!*identity) return fail("{}/identity is missing. {}", path, kDamageAdvice);
   if (Status s = folder.read_identity(**identity); !s) return tl::unexpected(s.error());
-  if (folder.unfinished_) return fail("'kvorum force-new-cluster' was interrupted: run it again");
+  if (folder.identity_.unfinished)
+    return fail("'kvorum force-new-cluster' was interrupted: run it again");
   if (auto number = folder.last_incarnation(); !number) return tl::unexpected(number.error());
   if (auto promised = folder.promised_ms(); !promised) return tl::unexpected(promised.error());
   return folder;
@@ -252,8 +260,8 @@ Status DataFolder::read_identity(const std::string& text) {
   const std::string path = path_ + "/identity";
   const NamedValues shown = named_values(text);
   const auto format = shown.find("format");
-  unfinished_ = format != shown.end() && format->second == kUnfinishedFormat;
-  if (format == shown.end() || (format->second != kFormat && !unfinished_)) {
+  const bool unfinished = format != shown.end() && format->second == kUnfinishedFormat;
+  if (format == shown.end() || (format->second != kFormat && !unfinished)) {
     return fail("{} has format '{}', this kvorum reads {}: start the version that wrote it", path,
                 format == shown.end() ? "" : format->second, kFormat);
   }
@@ -261,16 +269,9 @@ Status DataFolder::read_identity(const std::string& text) {
   if (!lines) return damaged(path);
   NamedValues values = named_values(*lines);
   const uint64_t node = parse_number<uint64_t>(values["node"]).value_or(0);
-  if (node == 0 || values["cluster"].size() != kClusterDigits) {
-    return fail("{} is malformed", path);
-  }
-  node_ = raft::NodeId(node);
-  cluster_ = values["cluster"];
-  joined_ = values["began"] == "joined";
-  former_cluster_ = values["former"];
-  std::istringstream earlier(values["earlier"]);
-  for (std::string cluster; earlier >> cluster;) earlier_clusters_.push_back(cluster);
-  lineage_ = Lineage::parse(values["lineage"]);
+  std::optional<identity::Lineage> lineage = identity::Lineage::from_lines(values);
+  if (node == 0 || !lineage) return fail("{} is malformed", path);
+  identity_ = {raft::NodeId(node), std::move(*lineage), values["began"] == "joined", unfinished};
   return ok();
 }
 
@@ -283,8 +284,17 @@ Status DataFolder::set_divergence(const std::string& how) {
   return ok();
 }
 
-Status DataFolder::note_stopped(const std::string& why) const {
-  return replace_file(stopped_path(), why + "\n");
+// Only the file's time tells how much of a promise is left.
+identity::Stored DataFolder::stored_identity() const {
+  const std::string promise = path_of(path_, identity::Save::File::kPromise);
+  identity::Stored stored{identity_, is_new_, why_stopped_,
+                          read_if_there(promise).value_or(std::nullopt).value_or("")};
+  std::error_code error;
+  const auto made = std::filesystem::last_write_time(promise, error);
+  if (error) return stored;
+  stored.promise_age = std::chrono::floor<std::chrono::seconds>(
+      std::filesystem::file_time_type::clock::now() - made);
+  return stored;
 }
 
 // Includes incarnations of older versions, which may have run on the folder since.
@@ -348,59 +358,21 @@ Status DataFolder::make_identity(const ClusterToJoin& join) {
           part, path_);
     }
   }
-  node_ = new_node_id();
-  const Result<std::optional<std::string>> cluster = join ? join() : std::nullopt;
-  if (!cluster) return tl::unexpected(cluster.error());
-  joined_ = cluster->has_value();
-  cluster_ = cluster->value_or(founding_id(random_u64(), SystemClock().wall_ms()));
-  if (cluster_.size() != kClusterDigits) return fail("'{}' is no cluster id", cluster_);
+  const Result<std::optional<std::string>> found = join ? join() : std::nullopt;
+  if (!found) return tl::unexpected(found.error());
+  const std::string cluster =
+      found->value_or(identity::founding_id(random_u64(), SystemClock().wall_ms()));
+  if (cluster.size() != identity::kClusterDigits) return fail("'{}' is no cluster id", cluster);
   is_new_ = true;
-  return save_identity();
+  return save_identity({new_node_id(), {cluster}, found->has_value()});
 }
 
-Status DataFolder::write_identity(std::string_view format) const {
-  std::string text = fmt::format("format {}\ncluster {}\nnode {}\nbegan {}\n", format, cluster_,
-                                 node_, joined_ ? "joined" : "formed");
-  if (!former_cluster_.empty()) text += fmt::format("former {}\n", former_cluster_);
-  if (!earlier_clusters_.empty())
-    text += fmt::format("earlier {}\n", fmt::join(earlier_clusters_, " "));
-  if (lineage_) text += fmt::format("lineage {}\n", lineage_->text());
-  return replace_file(path_ + "/identity", with_checksum(std::move(text)));
-}
-
-void DataFolder::leave_for(std::string cluster) {
-  constexpr size_t kEarlierClustersMax = 8;
-  if (!former_cluster_.empty()) earlier_clusters_.push_back(former_cluster_);
-  if (earlier_clusters_.size() > kEarlierClustersMax)
-    earlier_clusters_.erase(earlier_clusters_.begin());
-  former_cluster_ = std::exchange(cluster_, std::move(cluster));
-  lineage_.reset();
-}
-
-Status DataFolder::begin_new_cluster() {
-  // If an earlier attempt was interrupted, the new cluster already has its id.
-  if (!unfinished_) {
-    leave_for(random_hex(kClusterDigits));
-    joined_ = false;
-    unfinished_ = true;
-  }
-  if (Status written = write_identity(kUnfinishedFormat); !written) return written;
-  std::error_code error;
-  std::filesystem::remove(stopped_path(), error);
-  if (error) return fail("can't remove {}: {}", stopped_path(), error.message());
-  return ok();
-}
-
-Status DataFolder::note_lineage(const Lineage& lineage) {
-  if (!lineage_) lineage_ = lineage;
-  lineage_->begins_at = lineage.begins_at;
-  return write_identity(kUnfinishedFormat);
-}
-
-Status DataFolder::follow_takeover(std::string cluster, const Lineage& lineage) {
-  leave_for(std::move(cluster));
-  lineage_ = lineage;
-  return save_identity();
+Status DataFolder::save_identity(identity::Identity identity) {
+  identity_ = std::move(identity);
+  const std::string text = fmt::format(
+      "format {}\n{}node {}\nbegan {}\n", identity_.unfinished ? kUnfinishedFormat : kFormat,
+      identity_.lineage.lines(), identity_.node, identity_.joined ? "joined" : "formed");
+  return replace_file(path_ + "/identity", with_checksum(text));
 }
 
 }  // namespace kvorum::server

@@ -9,18 +9,18 @@
 #include <vector>
 
 #include "base/result.h"
+#include "identity/actions.h"
 #include "net/fd.h"
-#include "node/folder/lineage.h"
 #include "raft/types.h"
 #include "replica/members/known_incarnations.h"
 
 namespace kvorum::server {
 
 //   <data>/LOCK       held with flock while a node runs; contains the process id
-//   <data>/identity   checked lines (base/checked_lines.h): format, cluster, node, began, former,
-//                     earlier, lineage. Written last: without it the folder is incomplete, and no
+//   <data>/identity   checked lines (base/checked_lines.h): format, node, began, and those of
+//                     identity::Lineage. Written last: without it the folder is incomplete, and no
 //                     node starts on it
-//   <data>/takeover   checked lines, only while this node takes over: recovery/takeover_plan.h
+//   <data>/takeover   checked lines, only while this node takes over: identity/takeover_plan.h
 //   <data>/follows    checked lines, if any: the takeover that the node has promised to follow
 //   <data>/run        checked lines: the number of the node's incarnation
 //   <data>/session    the same number in the format of older versions, to make a downgrade possible
@@ -43,8 +43,7 @@ class DataFolder {
   // cluster. Fails if another process uses the folder, which the error names, if the content is not
   // a kvorum folder, or if it is from a newer version.
   static Result<DataFolder> open(const std::string& path, const ClusterToJoin& join = {});
-  // For tools: the folder of a node that was started before, even if begin_new_cluster() was
-  // interrupted there.
+  // For tools: the folder of a node that was started before, even if its identity is unfinished.
   static Result<DataFolder> open_existing(const std::string& path);
   // For tools: a folder for a node of a new cluster. It is created if it is missing, and must be
   // empty. No node starts on it before save_identity().
@@ -58,27 +57,17 @@ class DataFolder {
   DataFolder& operator=(DataFolder&&) = default;
   ~DataFolder();
 
-  // Gives the node a new cluster and keeps the old one as the former cluster. Until
-  // save_identity(), no node starts on the folder, so its content can be changed.
-  Status begin_new_cluster();
-  // Between these two, for a takeover. If an earlier attempt got this far, only begins_at changes.
-  Status note_lineage(const Lineage& lineage);
-  // The node goes on in the cluster that has taken over from its own. Its state stays as it is.
-  Status follow_takeover(std::string cluster, const Lineage& lineage);
-  bool unfinished() const { return unfinished_; }
-  Status save_identity() const { return write_identity(kFormat); }
+  const identity::Identity& identity() const { return identity_; }
+  // While it is unfinished, no node starts on the folder, so its content can be changed.
+  Status save_identity(identity::Identity identity);
+  // What identity::Core begins with.
+  identity::Stored stored_identity() const;
 
   const std::string& path() const { return path_; }
   std::string wal_path() const { return path_ + "/wal"; }
   std::string store_path() const { return path_ + "/store"; }
-  raft::NodeId node() const { return node_; }
-  const std::string& cluster() const { return cluster_; }
-  // The cluster that this node left to form its own; empty if there is none.
-  const std::string& former_cluster() const { return former_cluster_; }
-  // The last few clusters before that.
-  const std::vector<std::string>& earlier_clusters() const { return earlier_clusters_; }
-  // Only if the cluster was made by a takeover.
-  const std::optional<Lineage>& lineage() const { return lineage_; }
+  raft::NodeId node() const { return identity_.node; }
+  const std::string& cluster() const { return identity_.lineage.cluster; }
   // Begins a new incarnation and stores its number durably. The number is above `least` and above
   // all earlier numbers of this folder. A copy of the folder gets a different one.
   Result<replica::Incarnation> begin_incarnation(uint64_t least);
@@ -90,7 +79,7 @@ class DataFolder {
   uint64_t time_lag_ms() const;
   Status note_time_lag(uint64_t ms) const;
   // Whether the node was created to join a cluster, not to form one.
-  bool joined() const { return joined_; }
+  bool joined() const { return identity_.joined; }
   // Whether this object created the identity.
   bool is_new() const { return is_new_; }
   // How this node's state was found to differ from the majority's; empty if it was not, or if it
@@ -98,10 +87,6 @@ class DataFolder {
   const std::string& divergence() const { return divergence_; }
   std::string divergence_path() const { return path_ + "/diverged"; }
   Status set_divergence(const std::string& how);
-  // Why no node may run on this folder, as it was when the folder was opened; usually empty.
-  const std::string& why_stopped() const { return why_stopped_; }
-  std::string stopped_path() const { return path_ + "/stopped"; }
-  Status note_stopped(const std::string& why) const;
 
  private:
   static constexpr std::string_view kFormat = "1";
@@ -112,25 +97,20 @@ class DataFolder {
   DataFolder(std::string path, net::Fd lock) : path_(std::move(path)), lock_(std::move(lock)) {}
 
   static Result<DataFolder> lock(const std::string& path);
-  void leave_for(std::string cluster);
   Status read_identity(const std::string& text);
-  Status write_identity(std::string_view format) const;
   Result<uint64_t> last_incarnation() const;
   Status make_identity(const ClusterToJoin& join);
 
   std::string path_;
   net::Fd lock_;
-  raft::NodeId node_;
-  std::string cluster_;
-  std::string former_cluster_;
-  std::vector<std::string> earlier_clusters_;
-  std::optional<Lineage> lineage_;
-  bool unfinished_ = false;
+  identity::Identity identity_;
   bool is_new_ = false;
-  bool joined_ = false;
   std::string divergence_;
   std::string why_stopped_;
 };
+
+// Where a data folder has that file.
+std::string path_of(const std::string& folder, identity::Save::File file);
 
 // A random number from the operating system.
 uint64_t random_u64();

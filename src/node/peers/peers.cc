@@ -5,9 +5,7 @@
 
 #include "base/clock.h"
 #include "base/damage.h"
-#include "base/feature_level.h"
 #include "base/logger.h"
-#include "base/parse_number.h"
 #include "config/log_memory.h"
 #include "node/peers/own_address.h"
 #include "node/raft_settings.h"
@@ -23,26 +21,13 @@ namespace {
 // Less time than it takes to elect another leader.
 constexpr std::chrono::milliseconds kConfirmedFor{100};
 
-// A learner starts no election, so it may remember a leader that is long gone.
-bool hears_from_leader(const replica::NodeState& state) {
-  constexpr std::chrono::seconds kRecently{2};
-  const Monotonic confirmed(state.up_to_date_ns.load());
-  return state.leader.load() ||
-         (state.leader_id.load() != 0 && SystemClock().monotonic() - confirmed < kRecently);
-}
-
 }  // namespace
 
-Peers::Peers(const Config& config, const DataFolder& folder, const replica::NodeState& state,
-             const Certificates& certificates, std::function<void(std::string)> end)
-    : folder_(folder),
-      listed_(listed_addresses(config)),
-      instance_(fmt::format("{} {}", folder.node(), random_hex(16))),
-      state_(state),
+Peers::Peers(const Config& config, const replica::NodeState& state,
+             const Certificates& certificates)
+    : state_(state),
       certificates_(certificates),
-      on_end_(std::move(end)),
       asker_(access_of(config), certificates),
-      guard_(config, folder),
       members_(std::make_shared<const Members>()) {}
 
 Peers::~Peers() {
@@ -51,15 +36,11 @@ Peers::~Peers() {
 
 Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolder& folder,
                                            const replica::NodeState& state,
-                                           const Certificates& certificates,
-                                           std::function<void(std::string)> end) {
-  std::unique_ptr<Peers> peers(new Peers(config, folder, state, certificates, std::move(end)));
-  const peer::Identity identity{folder.node(),
-                                folder.cluster(),
-                                access_of(config),
-                                folder.former_cluster(),
-                                [&certificates] { return certificates.for_peers(); },
-                                folder.earlier_clusters()};
+                                           const Certificates& certificates, Endings endings) {
+  std::unique_ptr<Peers> peers(new Peers(config, state, certificates));
+  const std::vector<std::string> listed = listed_addresses(config);
+  const peer::Identity identity{folder.node(), folder.cluster(), access_of(config),
+                                [&certificates] { return certificates.for_peers(); }};
   const auto oldest_version = [raw = peers.get()] { return raw->asker_.oldest_version(); };
   peer::NetworkOptions options;
   options.oldest_version = oldest_version;
@@ -67,7 +48,7 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   options.port = peer_port_of(config);
   options.unsent_bytes_max = log_memory_of(config).unsent_bytes;
   auto network = peer::Network::open(identity, options, *peers);
-  if (!network && config.raft.peer_port == 0 && !config.embedded && peers->listed_.empty()) {
+  if (!network && config.raft.peer_port == 0 && !config.embedded && listed.empty()) {
     log_warning("no peer port, so no other node can join: {}; choose one with --peer-port",
                 network.error().message);
     options.port = 0;
@@ -76,8 +57,12 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   if (!network) return tl::unexpected(network.error());
   peers->network_ = std::move(*network);
   peers->self_ = advertised_member(config, folder.node(), peers->network_->port());
-  peers->addresses_ = std::make_unique<Addresses>(
-      replica::AddressBook(peers->self_, peers->listed_), *peers->network_);
+  const bool has_credentials = !config.raft.secret.empty() || config.tls.peers;
+  peers->identity_ = std::make_unique<IdentityHost>(
+      identity::Options{peers->self_, listed, random_u64(), folder.path(), has_credentials},
+      folder.stored_identity(),
+      IdentityHost::Parts{state, peers->asker_, *peers->network_,
+                          [raw = peers.get()] { return raw->trust(); }, std::move(endings)});
   peer::SnapshotSenderOptions sending;
   sending.oldest_version = oldest_version;
   sending.bytes_per_second = config.raft.snapshot_bytes_per_second;
@@ -93,37 +78,13 @@ void Peers::attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter) 
   raft_ = &raft;
   snapshotter_ = &snapshotter;
   large_messages_ = std::make_unique<LargeMessages>(raft);
-  joiner_ = std::make_unique<Joiner>(
-      Joiner::Context{.self = self_,
-                      .cluster = folder_.cluster(),
-                      .listed = listed_,
-                      .instance = instance_,
-                      .asker = asker_,
-                      .addresses = *addresses_,
-                      .state = state_,
-                      .raft = raft,
-                      .members = [this] { return members(); },
-                      .leave = [this](const std::string& why) { leave(why); }});
-  takeover_answers_ = std::make_unique<TakeoverAnswers>(
-      TakeoverAnswers::Context{.folder = folder_,
-                               .state = state_,
-                               .raft = raft,
-                               .hears_leader = [this] { return hears_from_leader(state_); },
-                               .restart = on_takeover_});
-  takeover_ = std::make_unique<Takeover>(
-      Takeover::Context{folder_, self_.site, asker_, *addresses_, *takeover_answers_});
 }
 
 void Peers::start() {
-  if (!folder_.why_stopped().empty()) return end(folder_.why_stopped());
+  if (!identity_->start(*raft_)) return;
   if (asker_.access()->closed()) explain_closed_port();
-  guard_.port_opened();
   large_messages_->start();
   network_->start();
-  joiner_->start();
-  takeover_answers_->start();
-  takeover_->start();
-  post_look();
 }
 
 void Peers::stop() {
@@ -131,9 +92,7 @@ void Peers::stop() {
   if (large_messages_) large_messages_->stop();
   if (receiver_) receiver_->stop();
   if (sender_) sender_->stop();
-  if (joiner_) joiner_->stop();
-  if (takeover_) takeover_->stop();
-  if (takeover_answers_) takeover_answers_->stop();
+  if (identity_) identity_->stop();
 }
 
 void Peers::send(raft::NodeId to, peer::Message message) {
@@ -141,8 +100,7 @@ void Peers::send(raft::NodeId to, peer::Message message) {
 }
 
 bool Peers::reaches(raft::NodeId member) const {
-  return addresses_->with_book(
-      [member](const replica::AddressBook& book) { return book.is_linked(member); });
+  return identity_->read([member](const identity::Core& core) { return core.is_linked(member); });
 }
 
 std::vector<raft::NodeId> Peers::reached_members(Audience audience) const {
@@ -182,6 +140,14 @@ bool Peers::trusts_strangers() const {
   return access->secret.empty() && !access->closed() && certificates_.for_peers() == nullptr;
 }
 
+// The peer port must not let a stranger do what the client port does not.
+identity::Trust Peers::trust() const {
+  if (!trusts_strangers()) return identity::Trust::kYes;
+  const bool known = users_known_.load();
+  if (users_required_.load()) return identity::Trust::kNo;
+  return known ? identity::Trust::kYes : identity::Trust::kNotKnownYet;
+}
+
 // The port stays open for members. Without them, nobody could change the users back.
 void Peers::set_users_required(bool required) {
   if (users_required_.exchange(required) || !required || !trusts_strangers()) return;
@@ -192,11 +158,11 @@ void Peers::set_users_required(bool required) {
 
 void Peers::members_changed(const std::vector<raft::Member>& members) {
   members_.store(std::make_shared<const Members>(members));
-  addresses_->configure(members);
+  identity_->members_changed(members);
 }
 
 void Peers::send_snapshot(const raft::Member& member, raft::Index at_least) {
-  const Members links = addresses_->links();
+  const Members links = identity_->read(std::mem_fn(&identity::Core::links));
   const raft::Member* link = raft::find_member(links, member.id);
   const raft::Member peer = link != nullptr ? *link : member;
   // The end of the running transfer answers this request too.
@@ -218,7 +184,10 @@ void Peers::send_snapshot(const raft::Member& member, raft::Index at_least) {
         peer.id, peer.peer_address, std::move(source->files), std::move(source->meta),
         [this, id = peer.id, last](Status sent) {
           if (sent) log_info("node {} has the snapshot at index {}", id, last.index);
-          if (!sent) log_warning("snapshot for node {}: {}", id, sent.error().message);
+          if (!sent) {
+            log_warning("snapshot for node {}: {}", id, sent.error().message);
+            identity_->tell([id](identity::Core& core) { core.snapshot_failed(id); });
+          }
           end_snapshot();
           const bool damaged = !sent && sent.error().message.starts_with(peer::kSnapshotDamaged);
           raft_->post(replica::RaftStage::SnapshotSent{id, last, sent.has_value(), damaged});
@@ -241,47 +210,14 @@ Status Peers::install(replica::Snapshot snapshot) {
   return installed.get();
 }
 
-void Peers::leave(const std::string& why) {
-  end(fmt::format("{}: stopping. No node can use its data folder {} any more", why,
-                  folder_.path()));
-}
-
 void Peers::peer_refused_us(raft::NodeId, std::string why) {
-  if (std::optional<Invitation> invitation = Invitation::parse(why))
-    return takeover_answers_->post(std::move(*invitation));
-  // Otherwise this node would serve again if it were restarted out of the new cluster's reach.
-  if (why.find(peer::kGivenUp) != std::string::npos && !ended_.load()) {
-    if (Status noted = folder_.note_stopped(why); !noted) log_error("{}", noted.error().message);
-  }
-  leave(why);
-}
-
-// A takeover may yet come to nothing, so nobody is stopped before its cluster has committed an
-// entry.
-std::optional<std::string> Peers::farewell_to(const peer::Greeting& greeting,
-                                              std::optional<std::string> usual) {
-  const std::optional<Lineage>& lineage = folder_.lineage();
-  if (!lineage) return usual;
-  const bool established = is_established(*lineage, state_);
-  if (usual && raft::contains(lineage->kept, greeting.from)) {
-    return Invitation{folder_.cluster(), *lineage, established}.text();
-  }
-  if (!established) return std::nullopt;
-  if (usual || greeting.to != self_.id || !raft::contains(lineage->given_up, greeting.from))
-    return usual;
-  return fmt::format("cluster {} {} for another takeover, by cluster {}", greeting.cluster,
-                     peer::kGivenUp, folder_.cluster());
-}
-
-void Peers::end(std::string message) {
-  if (!ended_.exchange(true)) on_end_(std::move(message));
+  identity_->post([why = std::move(why)](identity::Core& core) { core.turned_away(why); });
 }
 
 void Peers::peer_message(raft::NodeId from, peer::Message message) {
-  const auto is_news = [from](replica::AddressBook& book) {
-    return book.heard_from_stranger(from);
-  };
-  if (raft::find_member(*members(), from) == nullptr && addresses_->with_book(is_news)) post_look();
+  if (raft::find_member(*members(), from) == nullptr) {
+    identity_->tell([from](identity::Core& core) { core.heard_from_stranger(from); });
+  }
   if (auto* published = std::get_if<peer::PublishedMessage>(&message)) {
     return on_published_(from, std::move(*published));
   }
@@ -294,71 +230,29 @@ void Peers::peer_message(raft::NodeId from, peer::Message message) {
 }
 
 void Peers::peer_linked(raft::NodeId peer) {
-  addresses_->with_book([peer](replica::AddressBook& book) { book.set_linked(peer, true); });
+  identity_->tell([peer](identity::Core& core) { core.set_linked(peer, true); });
   raft_->post(replica::RaftStage::Linked{peer});
-  joiner_->linked();
 }
 
 void Peers::peer_unlinked(raft::NodeId peer) {
-  addresses_->with_book([peer](replica::AddressBook& book) { book.set_linked(peer, false); });
+  identity_->tell([peer](identity::Core& core) { core.set_linked(peer, false); });
 }
 
-// Without a secret or a certificate, the dialler has proved nothing. It counts only if it could
-// also stop this node as a client.
-void Peers::dialled_by_other_cluster(const peer::Greeting& greeting) {
-  if (bypasses_users()) return;
-  if (std::optional<std::string> why = guard_.dialled_by(greeting)) end(std::move(*why));
+peer::Refusal Peers::dialled_by_other_cluster(const peer::Greeting& greeting, peer::Refusal usual) {
+  identity_->tell([&](identity::Core& core) {
+    const auto rejection = core.dialled_by({greeting.cluster, greeting.from, greeting.to});
+    if (rejection) usual = {rejection->is_final ? "REMOVED" : "REFUSED", rejection->why};
+  });
+  return usual;
 }
 
 void Peers::snapshot_stream(raft::NodeId from, net::Socket socket, std::string already_read) {
   receiver_->receive(from, std::move(socket), std::move(already_read));
 }
 
-std::string Peers::identification() const {
-  return fmt::format("{} {} {}", folder_.cluster(), self_.id, self_.client_address);
-}
-
-// See questions.h.
 void Peers::outsider_request(std::vector<std::string> words,
                              std::function<void(bool ok, std::string text)> answer) {
-  const auto is = [&](std::string_view name, size_t size) {
-    return words.size() == size && words[0] == name;
-  };
-  if (is("cluster", 1) && guard_.listens_for_members()) {
-    return answer(false, "TRYAGAIN that node has just founded its cluster");
-  }
-  if (is("cluster", 1)) return answer(true, folder_.cluster());
-  if (is("empty", 1) && !hears_from_leader(state_)) {
-    return answer(false, fmt::format("CLUSTERDOWN the node at {} has data, but no leader: see RAFT "
-                                     "MEMBERS there",
-                                     self_.peer_address));
-  }
-  if (is("identify", 1)) return answer(true, identification());
-  if (is("members", 1)) return answer(true, links_text(addresses_->links()));
-  if (is("instance", 1)) return answer(true, instance_);
-  if (is("kind", 1)) return answer(true, self_.replica ? "replica" : "learner");
-  if (is("level", 1)) {
-    return answer(true, fmt::format("{} {}", state_.feature_level.load(), kFeatureLevelMax));
-  }
-  if (is("meet", 4)) {
-    const raft::NodeId node(parse_number<uint64_t>(words[2]).value_or(0));
-    if (words[1] == folder_.cluster() && replica::is_address(words[3])) {
-      addresses_->with_book([&](replica::AddressBook& book) { book.told(node, words[3]); });
-    }
-    return answer(true, identification() + "\n" + links_text(addresses_->links()));
-  }
-  if (is("add", 4) || is("add", 5) || is("add", 7) || TakeoverAnswers::is_question(words)) {
-    if (words[0] == "add" && trusts_strangers() && !users_known_.load()) {
-      return answer(false, "TRYAGAIN that node does not know yet whether the cluster has users");
-    }
-    if (bypasses_users() && words[0] != "standing") {
-      return answer(false, "ERR this cluster has users: set raft.secret or tls.peers on all nodes");
-    }
-    if (words[0] != "add") return takeover_answers_->post(std::move(words), std::move(answer));
-    return raft_->post(
-        replica::RaftStage::Change{replica::decode_admin_request(words), std::move(answer)});
-  }
-  answer(false, fmt::format("{}; is the asker of a newer version?", kUnknownQuestion));
+  identity_->post_question(std::move(words), std::move(answer));
 }
 
 std::string Peers::refusal_of(raft::NodeId from) {
@@ -370,10 +264,7 @@ std::string Peers::refusal_of(raft::NodeId from) {
                          now - state_.up_to_date_ns.load() < Monotonic(kConfirmedFor).count();
   const bool leads = state_.leader.load() && confirmed;
   if (!leads || raft::find_member(*members(), from) != nullptr) return {};
-  return fmt::format(
-      "node {} was removed from the cluster, or never was a member: to make it one, start it with "
-      "an empty folder and --join",
-      from);
+  return identity::not_a_member(from);
 }
 
 void Peers::peer_note(peer::NoteSeverity severity, std::string text) {

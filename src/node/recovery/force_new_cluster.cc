@@ -4,16 +4,15 @@
 #include <chrono>
 #include <filesystem>
 #include <iterator>
-#include <memory>
 #include <utility>
 
 #include "base/logger.h"
 #include "config/read_file.h"
+#include "identity/cluster_id.h"
+#include "identity/new_cluster.h"
 #include "node/folder/data_folder.h"
 #include "node/folder/stored_state.h"
-#include "node/recovery/takeover_plan.h"
 #include "peer/network.h"
-#include "raft/configuration.h"
 #include "replica/entry_execution.h"
 #include "server/commands/command_rows.h"
 #include "storage/store/store_folder.h"
@@ -23,31 +22,13 @@ namespace kvorum::server {
 namespace {
 
 constexpr std::chrono::milliseconds kSilenceTimeout{1000};
-// Whatever the other members have received, their logs end before the new cluster's begins. So they
-// follow its leader, and replace their state with a snapshot.
-constexpr uint64_t kTermsSkipped = uint64_t{1} << 20;
-constexpr uint64_t kIndexesSkipped = uint64_t{1} << 40;
-// More than a cluster can have.
-constexpr size_t kLineageMembersMax = 64;
 
-// The end of the log.
-struct LogEnd {
-  raft::EntryId last;
-  UnixMillis stamp = 0;
-  raft::Configuration configuration;  // the newest, committed or not
-};
+using identity::LogEnd;
+using identity::TakeoverPlan;
 
 LogEnd end_of(const storage::AppliedState& applied, const storage::WalRecovery& log) {
-  LogEnd end{applied.applied, applied.stamp, *applied.configuration};
-  for (const raft::EntryPtr& entry : log.entries) {
-    if (entry->id.index <= applied.applied.index) continue;
-    end.last = entry->id;
-    end.stamp = entry->stamp;
-    if (entry->kind != raft::EntryKind::kConfiguration) continue;
-    raft::Configuration configuration;
-    if (raft::decode(entry->data, configuration)) end.configuration = std::move(configuration);
-  }
-  return end;
+  return identity::end_of_log({applied.applied, applied.stamp, *applied.configuration}, log.entries,
+                              log.hard_state.term);
 }
 
 // A member that still runs would continue the old cluster, or could do so together with this one.
@@ -76,37 +57,62 @@ SurvivorReport report_on(const DataFolder& folder, const InspectedState& stored,
   return report;
 }
 
-// The first entry of the new cluster. No log has it, so the state is never that of an empty log.
-raft::EntryPtr founding_entry(const StoredState& stored, const LogEnd& end,
-                              const TakeoverPlan& plan) {
-  const raft::Term term = std::max(stored.recovery.hard_state.term, end.last.term).next();
-  auto entry = std::make_shared<raft::Entry>();
-  entry->id = {term, end.last.index.next()};
-  if (plan.kept.size() > 1) entry->id = {term + kTermsSkipped, end.last.index + kIndexesSkipped};
-  entry->kind = raft::EntryKind::kConfiguration;
-  entry->stamp = end.stamp;
-  entry->data = raft::encode(after_takeover(end.configuration, plan));
-  return entry;
-}
+class LeavingFolder final : public identity::Survivor {
+ public:
+  LeavingFolder(DataFolder& folder, const Config& config, const command::CommandTable& table,
+                RevisionsUsed used)
+      : folder_(folder), config_(config), table_(table), used_(used) {}
 
-// Executes the whole log with the revisions that its clients saw, and closes the store. The log
-// may have uncommitted entries, so the folder leaves its cluster first.
-Result<storage::AppliedState> leave_with_log(DataFolder& folder, StoredState stored,
-                                             const LogEnd& end, const command::CommandTable& table,
-                                             const TakeoverPlan& plan, RevisionsUsed used) {
-  std::vector<raft::EntryPtr>& entries = stored.recovery.entries;
-  entries.push_back(founding_entry(stored, end, plan));
-  storage::AppliedState expected = stored.store->applied_state();
-  expected.stamp = end.stamp;
-  Status ready = replica::check_executable(table, entries);
-  if (ready) ready = check_new_history(expected, used);
-  if (ready) ready = folder.begin_new_cluster();
-  if (!ready) return tl::unexpected(ready.error());
-  replica::execute_entries(table, entries, *stored.store->new_writer());
-  Result<storage::AppliedState> state = stored.store->checkpoint();
-  if (!state) return fail("{}. Make room, then run this again", state.error().message);
-  return state;
-}
+  // Returns a message for the operator.
+  Result<std::string> leave(const TakeoverPlan& plan, identity::Origin origin) {
+    Result<StoredState> stored = open_stored_state(folder_, config_);
+    if (!stored) return tl::unexpected(stored.error());
+    stored_ = std::move(*stored);
+    storage::AppliedState expected = stored_.store->applied_state();
+    const LogEnd end = end_of(expected, stored_.recovery);
+    expected.stamp = end.stamp;
+    Status done = replica::check_executable(table_, stored_.recovery.entries);
+    if (done) done = check_new_history(expected, used_);
+    if (done) {
+      done = identity::begin_new_cluster(*this, folder_.identity(), end, plan, origin,
+                                         random_hex(identity::kClusterDigits));
+    }
+    return done.map([this] { return message_; });
+  }
+
+ private:
+  Status save(const identity::Identity& identity) override {
+    if (Status saved = folder_.save_identity(identity); !saved) return saved;
+    const std::string stopped = path_of(folder_.path(), identity::Save::File::kStopped);
+    std::error_code error;
+    std::filesystem::remove(stopped, error);
+    return error ? fail("can't remove {}: {}", stopped, error.message()) : ok();
+  }
+
+  // Closes the store and the log.
+  Result<EventId> execute_log(raft::EntryPtr last) override {
+    StoredState stored = std::move(stored_);
+    stored.recovery.entries.push_back(std::move(last));
+    replica::execute_entries(table_, stored.recovery.entries, *stored.store->new_writer());
+    Result<storage::AppliedState> state = stored.store->checkpoint();
+    if (!state) return fail("{}. Make room, then run this again", state.error().message);
+    state_ = std::move(*state);
+    return std::max(state_.history.last, EventId{state_.revision, 0});
+  }
+
+  Status begin_history(const raft::Configuration& configuration) override {
+    return begin_cluster(folder_, config_, state_, configuration, used_)
+        .map([this](const std::string& message) { message_ = message; });
+  }
+
+  DataFolder& folder_;
+  const Config& config_;
+  const command::CommandTable& table_;
+  const RevisionsUsed used_;
+  StoredState stored_;
+  storage::AppliedState state_;  // after the whole log
+  std::string message_;
+};
 
 struct Survivor {
   DataFolder folder;
@@ -130,44 +136,24 @@ Result<Survivor> open_survivor(const Config& config) {
   return Survivor{std::move(*folder), std::move(report)};
 }
 
-// Those that this takeover gives up, and those of earlier ones while an invitation stays short.
-// The former configuration would not do: a repeated attempt no longer has it.
-std::vector<raft::NodeId> newest_removed(const raft::Configuration& after) {
-  const size_t room = kLineageMembersMax - std::min(kLineageMembersMax, after.members.size());
-  const auto count = static_cast<ptrdiff_t>(std::min(room, after.removed.size()));
-  return {after.removed.end() - count, after.removed.end()};
-}
-
 Status take_over(DataFolder& folder, const Config& config, const TakeoverPlan& plan) {
-  Result<StoredState> stored = open_stored_state(folder, config);
-  if (!stored) return tl::unexpected(stored.error());
-  const LogEnd end = end_of(stored->store->applied_state(), stored->recovery);
   command::CommandTable table;
   add_all_rows(table);
-  const auto state = leave_with_log(folder, std::move(*stored), end, table, plan, std::nullopt);
-  if (!state) return tl::unexpected(state.error());
-  const EventId last_id = std::max(state->history.last, EventId{state->revision, 0});
-  const Lineage lineage{state->applied.index, last_id,   end.stamp,
-                        folder.node(),        plan.kept, newest_removed(*state->configuration)};
-  if (Status noted = folder.note_lineage(lineage); !noted) return noted;
-  const auto begun = begin_cluster(folder, config, *state, *state->configuration, std::nullopt);
-  if (!begun) return tl::unexpected(begun.error());
+  const auto left =
+      LeavingFolder(folder, config, table, std::nullopt).leave(plan, identity::Origin::kTakeover);
+  if (!left) return tl::unexpected(left.error());
+  const identity::TakeoverRecord& record = *folder.identity().lineage.takeover;
   log_warning(
       "this node has taken over from cluster {}, with everything up to event {} at Unix time "
       "{} ms. Later writes are lost",
-      plan.cluster, folder.lineage()->last_id, folder.lineage()->last_time);
+      plan.cluster, record.last_id, record.last_time);
   return ok();
 }
 
 }  // namespace
 
-bool has_made_promise(const std::string& data_folder) {
-  std::error_code error;
-  return std::filesystem::exists(promise_path(data_folder), error);
-}
-
 Status finish_takeover(const Config& config) {
-  const std::string path = takeover_path(config.node.data_dir);
+  const std::string path = path_of(config.node.data_dir, identity::Save::File::kPlan);
   std::error_code error;
   if (!std::filesystem::exists(path, error)) return ok();
   Result<DataFolder> folder = DataFolder::open_existing(config.node.data_dir);
@@ -177,9 +163,10 @@ Status finish_takeover(const Config& config) {
   const std::optional<TakeoverPlan> plan = TakeoverPlan::parse(*text);
   if (!plan) return fail("{} is damaged: remove it, and use 'kvorum force-new-cluster'", path);
   // Otherwise only this file was left to remove.
-  if (folder->unfinished() || folder->cluster() == plan->cluster) {
+  if (identity::is_due(*plan, folder->identity())) {
     const Status taken = take_over(*folder, config, *plan);
-    if (!taken && folder->unfinished()) return fail("taking over: {}", taken.error().message);
+    if (!taken && folder->identity().unfinished)
+      return fail("taking over: {}", taken.error().message);
     if (!taken) log_error("the takeover has changed no data: {}", taken.error().message);
   }
   std::filesystem::remove(path, error);
@@ -216,13 +203,10 @@ Result<std::string> force_new_cluster(const Config& config, const command::Comma
   Result<Survivor> survivor = open_survivor(config);
   if (!survivor) return tl::unexpected(survivor.error());
   DataFolder& folder = survivor->folder;
-  const TakeoverPlan alone{folder.cluster(), folder.node(), "", {folder.node()}};
-  Result<StoredState> stored = open_stored_state(folder, config);
-  if (!stored) return tl::unexpected(stored.error());
-  const LogEnd end = end_of(stored->store->applied_state(), stored->recovery);
-  const auto state = leave_with_log(folder, std::move(*stored), end, table, alone, used);
-  if (!state) return tl::unexpected(state.error());
-  Result<std::string> history = begin_cluster(folder, config, *state, *state->configuration, used);
+  TakeoverPlan alone{folder.cluster(), folder.node(), "", {folder.node()}};
+  alone.decided_at = SystemClock().wall_ms();
+  Result<std::string> history =
+      LeavingFolder(folder, config, table, used).leave(alone, identity::Origin::kForced);
   if (!history) return history;
   return fmt::format(
       "{}Node {} is now the only member of the new cluster {}. Start it as before.\n"

@@ -32,15 +32,6 @@ Result<SurvivorReport> examine_survivor(const Config& config);
 Result<std::string> force_new_cluster(const Config& config, const command::CommandTable& table,
                                       RevisionsUsed used);
 
-// The file with the TakeoverPlan.
-inline std::string takeover_path(const std::string& data_folder) {
-  return data_folder + "/takeover";
-}
-// The file with the last takeover that a member has promised to follow.
-inline std::string promise_path(const std::string& data_folder) {
-  return data_folder + "/follows";
-}
-bool has_made_promise(const std::string& data_folder);
 // Call this before a node opens its folder. If that has a plan, it is carried out, from wherever an
 // earlier attempt was interrupted.
 Status finish_takeover(const Config& config);

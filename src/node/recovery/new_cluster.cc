@@ -39,7 +39,6 @@ Result<std::string> begin_cluster(const DataFolder& folder, const Config& config
       storage::begin_new_history(store_options(folder, config), configuration, *start);
   if (!begun) return tl::unexpected(begun.error());
   if (Status s = begin_log(folder, config, begun->applied); !s) return tl::unexpected(s.error());
-  if (Status s = folder.save_identity(); !s) return tl::unexpected(s.error());
   return fmt::format(
       "Event ids and fencing tokens continue after revision {}.\n"
       "Watches that go on from an id of the old cluster are told that its history is gone.\n",

@@ -21,7 +21,7 @@ inline constexpr uint64_t kRevisionsUsedMax = storage::kFirstRevisionMax - 1;
 Status check_new_history(const storage::AppliedState& state, RevisionsUsed used);
 
 // `state` is that of the folder's store, which must be closed. Begins a new history with
-// `configuration`, drops the log, and saves the identity last. Until then, it can be repeated.
+// `configuration`, and drops the log. It can be repeated until the identity is saved.
 // Returns a message for the operator.
 Result<std::string> begin_cluster(const DataFolder& folder, const Config& config,
                                   const storage::AppliedState& state,

@@ -62,8 +62,8 @@ Result<storage::AppliedState> rolled_forward(const DataFolder& folder, const Con
   return (*store)->checkpoint();
 }
 
-Result<std::string> fill(const DataFolder& folder, const Config& config,
-                         const replica::Backup& backup, const std::string& name, RevisionsUsed used,
+Result<std::string> fill(DataFolder& folder, const Config& config, const replica::Backup& backup,
+                         const std::string& name, RevisionsUsed used,
                          const RollForward& roll_forward) {
   Status copied = mark_unfinished(folder.path());
   if (copied) copied = replica::copy_backup_files(backup, folder.store_path());
@@ -74,6 +74,7 @@ Result<std::string> fill(const DataFolder& folder, const Config& config,
   Result<std::string> history = begin_cluster(
       folder, config, *state, alone(folder.node(), state->configuration->level), used);
   if (!history) return history;
+  if (Status s = folder.save_identity(folder.identity()); !s) return tl::unexpected(s.error());
   return fmt::format(
       "restored {} keys from {} to {}: node {} of the new cluster {}\n"
       "Start it with --data-dir {}; other nodes join it with empty folders and --join.\n{}",
@@ -88,7 +89,7 @@ Result<std::string> restore_backup(const std::string& backup, const Config& conf
   const Result<replica::Backup> found = replica::read_backup(backup);
   if (!found) return tl::unexpected(found.error());
   remove_interrupted(config.node.data_dir);
-  const Result<DataFolder> folder = DataFolder::make(config.node.data_dir);
+  Result<DataFolder> folder = DataFolder::make(config.node.data_dir);
   if (!folder) return tl::unexpected(folder.error());
   Result<std::string> report = fill(*folder, config, *found, backup, used, roll_forward);
   if (!report) {

@@ -64,6 +64,10 @@ void AddressBook::told(raft::NodeId node, std::string address) {
   looks_without_news_ = 0;
 }
 
+void AddressBook::doubt(raft::NodeId node) {
+  if (found_.erase(node) != 0) looks_without_news_ = 0;
+}
+
 bool AddressBook::needs_search(bool knows_leader) const {
   // Others may be unable to dial this node, even if it reaches all of them.
   const raft::Member* self = raft::find_member(members_, self_.id);

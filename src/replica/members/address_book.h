@@ -33,6 +33,10 @@ class AddressBook {
   // A node that searches has told its address.
   void told(raft::NodeId node, std::string address);
 
+  // A new connection to the member has failed. The name at which it was found may stand for another
+  // machine by now, although the link is still up.
+  void doubt(raft::NodeId node);
+
   // Call this regularly. Begins a search and returns true if one is due. Searches become rarer
   // while nothing changes.
   bool begin_search(bool knows_leader);
@@ -41,6 +45,7 @@ class AddressBook {
   // A node of this cluster has answered at `address`, with its own links.
   void met(const std::string& address, raft::NodeId node, const std::vector<raft::Member>& links);
 
+  const std::vector<raft::Member>& members() const { return members_; }
   // The nodes to keep links to, at the addresses to dial.
   std::vector<raft::Member> links() const;
   bool is_linked(raft::NodeId node) const { return node == self_.id || linked_.contains(node); }

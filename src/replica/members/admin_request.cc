@@ -45,6 +45,9 @@ AdminWords words_of(const DemoteMember& request) {
 AdminWords words_of(const NameSite& request) {
   return {"site", fmt::format("{}", request.node), request.site};
 }
+AdminWords words_of(const NameLineage& request) {
+  return {"lineage", request.lineage};
+}
 AdminWords words_of(const MoveVoters& request) {
   return {"move-voters", request.site};
 }
@@ -91,6 +94,7 @@ AdminRequest decode_admin_request(const AdminWords& words) {
   if (size == 2 && verb == "transfer") return TransferLeadership{parse_id(words[1])};
   if (size == 2 && verb == "demote") return DemoteMember{parse_id(words[1])};
   if (size == 2 && verb == "move-voters") return MoveVoters{words[1]};
+  if (size == 2 && verb == "lineage") return NameLineage{words[1]};
   if (size == 3 && verb == "site") return NameSite{parse_id(words[1]), words[2]};
   if (size != 4 && size != 5 && size != 7) return UnknownRequest{};
   raft::Member member{parse_id(words[1]), words[2], words[3]};

@@ -35,6 +35,10 @@ struct NameSite {
   raft::NodeId node;
   std::string site;
 };
+// Sets raft::Configuration::lineage, unless there is one.
+struct NameLineage {
+  std::string lineage;
+};
 // Gives all votes to members at this site.
 struct MoveVoters {
   std::string site;
@@ -52,9 +56,9 @@ struct DescribeMembers {};
 // A request from a newer version.
 struct UnknownRequest {};
 
-using AdminRequest =
-    std::variant<AddMember, MoveMember, PromoteMember, DemoteMember, NameSite, MoveVoters,
-                 RemoveMember, TransferLeadership, CompareStates, DescribeMembers, UnknownRequest>;
+using AdminRequest = std::variant<AddMember, MoveMember, PromoteMember, DemoteMember, NameSite,
+                                  NameLineage, MoveVoters, RemoveMember, TransferLeadership,
+                                  CompareStates, DescribeMembers, UnknownRequest>;
 
 // Addresses appear in lists that are separated by blanks and line ends, so they can't contain any.
 bool is_address(std::string_view text);
@@ -63,7 +67,7 @@ bool is_address(std::string_view text);
 //         | "move" <id> <peer address> <client address>
 //         | "promote" <id> | "remove" <id> | "transfer" <id, or 0>
 //         | "demote" <id> | "site" <id> <site> | "move-voters" <site>
-//         | "check" | "members"
+//         | "lineage" <lineage> | "check" | "members"
 //   kind  = "replica" | "learner"
 using AdminWords = std::vector<std::string>;
 AdminWords encode(const AdminRequest& request);

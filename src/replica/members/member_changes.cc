@@ -149,6 +149,8 @@ std::optional<Administration::End> Administration::start(Change& change, const A
     target.learners.push_back(wanted.id);
   }
   std::erase_if(target.members, [&](const raft::Member& each) { return each.id == wanted.id; });
+  std::erase_if(target.given_up,
+                [&](const raft::Member& each) { return each.peer_address == wanted.peer_address; });
   target.members.push_back(wanted);
   std::ranges::sort(target.members, {}, &raft::Member::id);
   propose(change, std::move(target), now);
@@ -198,6 +200,15 @@ std::optional<Administration::End> Administration::start(Change& change, const N
   return std::nullopt;
 }
 
+std::optional<Administration::End> Administration::start(Change& change, const NameLineage& request,
+                                                         UnixMillis now) {
+  raft::Configuration target = core_.configuration();
+  if (!target.lineage.empty()) return once_settled();
+  target.lineage = request.lineage;
+  propose(change, std::move(target), now);
+  return std::nullopt;
+}
+
 std::optional<Administration::End> Administration::start(Change& change, const MoveVoters& request,
                                                          UnixMillis now) {
   const raft::Configuration& current = core_.configuration();
@@ -225,6 +236,11 @@ std::optional<Administration::End> Administration::start(Change& change,
                                                          UnixMillis now) {
   const raft::NodeId id = request.node;
   raft::Configuration target = core_.configuration();
+  if (std::erase_if(target.given_up, [id](const raft::Member& each) { return each.id == id; }) >
+      0) {
+    propose(change, std::move(target), now);
+    return std::nullopt;
+  }
   if (raft::find_member(target.members, id) == nullptr) {
     if (!raft::contains(target.removed, id)) return End{false, unknown_member(id)};
     // The request was repeated because its answer was lost: a leader that removes itself may end

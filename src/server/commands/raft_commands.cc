@@ -59,6 +59,7 @@ std::vector<Pair> describe(const raft::CoreStatus& status, NodeServices& node) {
   int64_t lease_ms = (state.lease_until_ns.load() - node.clock.monotonic().count()) / 1'000'000;
   const raft::Member* self = raft::find_member(status.configuration.members, status.id);
   const std::optional<Monotonic> staleness = state.staleness(node.clock.monotonic());
+  const std::optional<identity::TakeoverRecord> takeover = node.peers.lineage().takeover;
   return {
       {"node", fmt::format("{}", status.id)},
       {"cluster", node.identity.cluster},
@@ -80,8 +81,8 @@ std::vector<Pair> describe(const raft::CoreStatus& status, NodeServices& node) {
       {"site", self != nullptr ? self->site : ""},
       {"staleness_ms",
        staleness ? std::to_string(*staleness / std::chrono::milliseconds(1)) : "unknown"},
-      {"takeover_last_id", node.identity.takeover_last_id},
-      {"takeover_last_time_ms", std::to_string(node.identity.takeover_last_time)},
+      {"takeover_last_id", takeover ? takeover->last_id.to_string() : ""},
+      {"takeover_last_time_ms", std::to_string(takeover ? takeover->last_time : 0)},
       {"cluster_time_ms", std::to_string(state.cluster_time.for_reads(node.clock.monotonic()))},
   };
 }
@@ -188,12 +189,34 @@ void move_voters(ClientContext& client, Args args) {
                                                      answer_change(client.defer())});
 }
 
+std::optional<identity::TakeoverRequest> takeover_request(Args args) {
+  identity::TakeoverRequest request;
+  bool lists_members = false;
+  for (size_t i = 2; i < args.size(); ++i) {
+    const bool is_last = i + 1 == args.size();
+    if (const int64_t id = resp::parse_integer(args[i]).value_or(0); lists_members && id > 0) {
+      request.give_up.emplace_back(static_cast<uint64_t>(id));
+    } else if (command::is_word(args[i], "yes")) {
+      request.confirmed = true;
+    } else if (command::is_word(args[i], "plan") && !is_last && !args[i + 1].empty()) {
+      request.plan = args[++i];
+    } else if (command::is_word(args[i], "giveup") && !is_last) {
+      lists_members = true;
+    } else {
+      return std::nullopt;
+    }
+  }
+  return request;
+}
+
 void take_over(ClientContext& client, Args args) {
-  const bool confirmed = args.size() == 3 && command::is_word(args[2], "yes");
-  if (args.size() > 2 && !confirmed)
-    return client.reply().error("ERR expected RAFT TAKEOVER [YES]");
+  std::optional<identity::TakeoverRequest> request = takeover_request(args);
+  if (!request) {
+    return client.reply().error("ERR expected RAFT TAKEOVER [YES] [PLAN plan] [GIVEUP id ...]");
+  }
   client.node().peers.post_takeover(
-      confirmed, [deferred = client.defer()](const Result<TakeoverReport>& report) {
+      std::move(*request),
+      [deferred = client.defer()](const Result<identity::TakeoverReport>& report) {
         deferred.reply([&](resp::ReplyWriter& reply) {
           if (!report) return reply.error(report.error().message);
           std::vector<Pair> pairs;
@@ -228,9 +251,10 @@ void help(ClientContext& client, Args) {
       "    Make a member a read replica, which has no vote until it is promoted.",
       "MOVE <site>",
       "    Move the voters and the leader to a site. Members elsewhere become read replicas.",
-      "TAKEOVER [YES]",
+      "TAKEOVER [YES] [PLAN <plan>] [GIVEUP <id> [<id> ...]]",
       "    If the voters are gone: go on with the members that answer, with voters at this site.",
       "    Writes that none of them has are lost. Without YES, only show what would happen.",
+      "    With PLAN, only do what that preview showed. GIVEUP names missing standby members.",
       "TRANSFER [<id>]",
       "    Hand leadership over, to that voter or to the one that is furthest.",
       "CHECK",
@@ -279,7 +303,8 @@ constexpr CommandSpec kRaftRows[] = {
                                "Move the voters and the leader to a site", "site", move_voters)),
     local_row(kServerAdmin.with(kLoadingStale).as(command::Role::kTakeover), "raft|takeover", -2,
               "7.0.0", "O(N) where N is the number of members",
-              "Go on without voters that are lost", "[YES]", take_over),
+              "Go on without voters that are lost", "[YES] [PLAN plan] [GIVEUP id [id ...]]",
+              take_over),
     local_row(kLeaderAdmin, "raft|transfer", -2, "7.0.0", "O(1), and as long as it takes",
               "Hand leadership over", "[id]", change<replica::TransferLeadership>),
     at_level(kStateChecks, local_row(kLeaderAdmin, "raft|check", 2, "7.0.0",

@@ -8,8 +8,8 @@
 
 namespace kvorum::sim {
 
+using identity::Founding;
 using raft::NodeId;
-using replica::Founding;
 using replica::RaftStage;
 
 namespace {
@@ -87,7 +87,7 @@ Founding::Answer Machines::answer_of(const std::string& address) {
   if (running_at(address) != nullptr) return {address, Founding::InCluster{"the cluster"}};
   for (const EmptyMachine& machine : empty_) {
     if (machine.address != address || !machine.founding) continue;
-    return {address, *replica::decode_empty(encode(machine.founding->own()))};
+    return {address, *identity::decode_empty(encode(machine.founding->own()))};
   }
   return {address, Founding::Silent{}};
 }

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "identity/founding.h"
 #include "replica/members/address_book.h"
-#include "replica/members/founding.h"
 #include "tests/sim/world.h"
 
 namespace kvorum::sim {
@@ -43,8 +43,8 @@ class Machines {
   struct EmptyMachine {
     std::string address;
     std::vector<std::string> listed;
-    std::optional<replica::Founding> founding;  // while its process waits for a cluster
-    std::vector<replica::Founding::Answer> answers;
+    std::optional<identity::Founding> founding;  // while its process waits for a cluster
+    std::vector<identity::Founding::Answer> answers;
   };
   // What a node knows during one run.
   struct Run {
@@ -57,7 +57,7 @@ class Machines {
 
   void start(EmptyMachine& machine);
   void ask_next(EmptyMachine& machine);
-  replica::Founding::Answer answer_of(const std::string& address);
+  identity::Founding::Answer answer_of(const std::string& address);
   void end_round(EmptyMachine& machine);
 
   void look(Node& node);

@@ -1,0 +1,117 @@
+#include "identity/first_start.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/logger.h"
+#include "replica/members/feature_levels.h"
+
+namespace kvorum::identity {
+
+namespace {
+
+constexpr std::chrono::seconds kPatienceForOne{10};
+// Empty nodes need a few rounds to agree, which is not worth a warning.
+constexpr std::chrono::seconds kAgreeing{3};
+constexpr std::chrono::seconds kRemindEvery{30};
+
+}  // namespace
+
+bool may_forget_join(const Stored& stored, size_t listed) {
+  return stored.identity->joined && listed > 1 && stored.promise.empty();
+}
+
+FirstStart::FirstStart(Context& context)
+    : context_(context),
+      list_text_(fmt::format("{}", fmt::join(context.options.listed, ", "))),
+      machines_(context.options.listed),
+      founding_(context.options.random | 1, context.options.self.replica) {}
+
+Answer FirstStart::answer(const Words& words) const {
+  if (is_question(words, "empty", 1)) return encode(founding_.own());
+  return answer_of(false, std::string(kStillEmpty));
+}
+
+void FirstStart::look() {
+  if (!answers_.empty()) return;
+  for (const std::string& address : machines_) answers_.push_back({address, Founding::Silent{}});
+  answers_open_ = answers_.size();
+  for (size_t place = 0; place < answers_.size(); ++place) ask_whether_empty(place);
+}
+
+// A node with a list stays empty until the cluster has a leader: the operator may yet give that
+// cluster up, and continue with a survivor.
+void FirstStart::ask_whether_empty(size_t place) {
+  using Kind = QuestionError::Kind;
+  const auto in_cluster = [this, place](const Answer& cluster) {
+    if (cluster) return note(place, Founding::InCluster{*cluster});
+    note(place, Founding::Silent{cluster.error().message});
+  };
+  context_.ask(answers_[place].address, {"empty"}, [this, place, in_cluster](const Answer& text) {
+    const std::string& address = answers_[place].address;
+    if (text) {
+      if (auto empty = decode_empty(*text)) return note(place, std::move(*empty));
+      return note(place, Founding::Silent{fmt::format("{} gave a malformed answer", address)});
+    }
+    const Kind why = text.error().kind;
+    if (why == Kind::kUnknownQuestion || (why == Kind::kNoLeader && !has_list())) {
+      return context_.ask(address, {"cluster"}, in_cluster);
+    }
+    note(place, Founding::Silent{text.error().message});
+  });
+}
+
+void FirstStart::note(size_t place, Founding::Says says) {
+  // A node may be unable to reach itself at the address that the others use.
+  if (std::holds_alternative<Founding::Silent>(says) && has_list() &&
+      answers_[place].address == context_.options.self.peer_address) {
+    says = founding_.own();
+  }
+  answers_[place].says = std::move(says);
+  if (--answers_open_ == 0) end_round();
+}
+
+void FirstStart::end_round() {
+  const Founding::Verdict verdict = founding_.end_round(answers_);
+  if (const auto* member = std::get_if<Founding::InCluster>(&verdict)) return join(member->cluster);
+  if (std::holds_alternative<Founding::Found>(verdict)) {
+    log_info("founding a cluster, because all of {} are empty", list_text_);
+    return context_.emit(Begin{});
+  }
+  const std::string& why = std::get<Founding::Wait>(verdict).why;
+  const bool all_answer = !founding_.own().circle.empty();
+  tell_operator(why, all_answer);
+  has_deadline_ = !all_answer && answers_.size() == 1;
+  answers_.clear();
+  if (!has_deadline_) last_answer_ = context_.running_for();
+  if (context_.running_for() - last_answer_ >= kPatienceForOne) {
+    context_.stop(fmt::format("can't join the cluster at {}: {}", list_text_, why));
+  }
+}
+
+void FirstStart::join(const std::string& cluster) {
+  const auto member = std::ranges::find_if(answers_, [](const Founding::Answer& answer) {
+    return std::holds_alternative<Founding::InCluster>(answer.says);
+  });
+  const std::string whose = fmt::format("the cluster at {}", member->address);
+  context_.ask(member->address, {"level"}, [this, cluster, whose](const Answer& levels) {
+    const Status supported = replica::check_feature_level(parse_levels(levels).cluster, whose);
+    supported ? context_.emit(Begin{cluster}) : context_.stop(supported.error().message);
+  });
+}
+
+void FirstStart::tell_operator(const std::string& why, bool all_answer) {
+  const Monotonic now = context_.running_for();
+  if (!all_answer) last_silence_ = now;
+  if (why.empty() || (all_answer && now - last_silence_ < kAgreeing)) return;
+  if (why == told_ && now - told_at_ < kRemindEvery) return;
+  told_ = why;
+  told_at_ = now;
+  if (!has_list()) return log_warning("joining at {}: {}; trying again", list_text_, why);
+  log_warning(
+      "this node's data folder is empty, so it waits until one of {} has a leader, or "
+      "all of them have confirmed that they are empty: {}",
+      list_text_, why);
+}
+
+}  // namespace kvorum::identity

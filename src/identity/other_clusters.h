@@ -1,0 +1,61 @@
+// OtherClusters: the part of identity::Core that decides which side stops when nodes of two
+// clusters meet. README.md has the rules. Its questions:
+//
+//   "lineage" claim member    the node's own claim. The asker has given up `member` at this
+//                             address; 0 for none
+//   "given-up" cluster why    OK. Another member of the cluster has been told to stop
+//   claim = ("established " | "forming ") Lineage::text()
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "identity/context.h"
+#include "identity/promises.h"
+
+namespace kvorum::identity {
+
+// A node of another cluster that has passed the handshake, and wants its member `to` here.
+struct Dialler {
+  std::string cluster;
+  raft::NodeId from;
+  raft::NodeId to;
+};
+struct Rejection {
+  bool is_final = false;  // the dialler must pass `why` to Core::turned_away()
+  std::string why;
+};
+
+class OtherClusters {
+ public:
+  OtherClusters(Context& context, Promises& promises) : context_(context), promises_(promises) {}
+
+  // Asks who is at the addresses of members that were given up.
+  void look();
+  void compare_at(const std::string& address);
+  Answer answer(const Words& words);
+  std::optional<Rejection> dialled_by(const Dialler& dialler);
+  void turned_away(const std::string& why);
+  // True while a node that has just founded a cluster gives an older one time to reach it.
+  bool listens_for_members() const;
+
+ private:
+  struct Probe {
+    bool open = false;
+    Monotonic began{0};
+  };
+
+  std::string claim() const;
+  void compare(std::string_view claim, raft::NodeId given_up);
+  void probe(const std::string& address, Monotonic period);
+  void give_up(const std::string& why);
+  void yield_address(const std::string& cluster, raft::NodeId member);
+
+  Context& context_;
+  Promises& promises_;
+  std::map<std::string, Probe> probes_;  // by address
+};
+
+}  // namespace kvorum::identity

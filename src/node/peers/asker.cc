@@ -1,0 +1,45 @@
+#include "node/peers/asker.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace kvorum::server {
+
+namespace {
+
+constexpr std::chrono::milliseconds kAskTimeout{2000};
+
+}  // namespace
+
+Asker::Asker(peer::Access access, const Certificates& certificates) : certificates_(certificates) {
+  set_access(std::move(access));
+}
+
+void Asker::set_access(peer::Access access) {
+  access_.store(std::make_shared<const peer::Access>(std::move(access)));
+}
+
+void Asker::level_is(FeatureLevel level) {
+  const FeatureLevel known = level_.load();
+  // A configuration may be rolled back, but every member supports its level.
+  level_.store(known == kNoLevel ? level : std::max(known, level));
+}
+
+uint64_t Asker::oldest_version() const {
+  return level_.load().has_secret_proofs() ? peer::kProtocolVersion : 1;
+}
+
+// Questions to or from a node that has yet to join always use proofs, whatever the level is.
+identity::Answer Asker::ask(const identity::Ask& question) const {
+  const auto access = this->access();
+  if (access->closed()) {
+    return identity::answer_of(false, fmt::format("{}. To open it, {}", kWhyClosed, kHowToOpen));
+  }
+  return peer::ask_member(question.address, access->secret, question.words, kAskTimeout,
+                          question.of_member ? oldest_version() : peer::kProtocolVersion,
+                          certificates_.for_peers().get())
+      .map_error(identity::classify_failure);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,99 @@
+// What tests/sim/fleet does not vary: feature levels, trust, and the wording of questions.
+#include "identity/core.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "replica/members/feature_levels.h"
+
+namespace kvorum::identity {
+namespace {
+
+using testing::ElementsAre;
+
+class IdentityCore : public testing::Test {
+ protected:
+  void start(const Lineage& lineage, bool is_member) {
+    Stored stored;
+    stored.identity.emplace().lineage = lineage;
+    core.emplace(Options{self, {"other:1"}}, stored);
+    if (is_member) core->members_changed({self});
+    core->observe(facts);
+  }
+
+  template <class Wanted>
+  std::vector<Wanted> take() {
+    std::vector<Wanted> found;
+    for (const Action& action : core->take_actions()) {
+      if (const auto* wanted = std::get_if<Wanted>(&action)) found.push_back(*wanted);
+    }
+    return found;
+  }
+
+  // Returns the last question that was open.
+  Words answer_with(const Answer& answer) {
+    const std::vector<Ask> asks = take<Ask>();
+    for (const Ask& ask : asks) core->finished(ask.ticket, answer);
+    return asks.empty() ? Words{} : asks.back().words;
+  }
+
+  const raft::Member self{raft::NodeId(7), "self:1", "self:2", "west"};
+  const Lineage first{std::string(32, 'a')};
+  const Lineage second = first.descendant(std::string(32, 'b'), 5);
+  const Answer silence = tl::unexpected(QuestionError{QuestionError::Kind::kSilence, ""});
+  const std::string introduction = first.cluster + " 1 other:2\n1 other:1\n";
+  Facts facts;
+  std::optional<Core> core;
+};
+
+TEST_F(IdentityCore, NamesItsSiteThroughANodeThatDoesNotKnowTheLevel) {
+  start(first, false);
+  core->look();
+  answer_with(introduction);
+  EXPECT_THAT(answer_with("0 10"), ElementsAre("level"));
+  answer_with(answer_of(false, replica::too_old_to_join(self.id, {}, kSites)));
+  EXPECT_THAT(answer_with("OK"),
+              ElementsAre("add", "7", "self:1", "self:2", testing::_, "west", "learner"));
+}
+
+TEST_F(IdentityCore, DoesNotGuessALevelThatItWasNotTold) {
+  start(first, false);
+  core->look();
+  answer_with(introduction);
+  EXPECT_THAT(answer_with(silence), ElementsAre("level"));
+  EXPECT_TRUE(take<Ask>().empty());
+}
+
+TEST_F(IdentityCore, ReplicatesTheLineageOfItsFolderOnceTheLevelAllows) {
+  for (const FeatureLevel level : {kSites, kFeatureLevelMax}) {
+    facts.level = level;
+    start(second, true);
+    core->look();
+    answer_with(silence);
+    const std::vector<Change> changes = take<Change>();
+    ASSERT_EQ(changes.size(), level.has_lineage() ? 1U : 0U);
+    if (changes.empty()) continue;
+    EXPECT_THAT(encode(changes[0].request), ElementsAre("lineage", second.text()));
+  }
+}
+
+TEST_F(IdentityCore, StopsOnlyForAnEstablishedClusterThatItTrusts) {
+  const auto stops = [this](Trust trust, const Words& question) {
+    start(first, true);
+    core->set_trust(trust);
+    core->question(1, question);
+    return core->is_stopping();
+  };
+  for (const Words& question : {Words{"lineage", "established " + second.text(), "0"},
+                                Words{"given-up", first.cluster, "why"}}) {
+    EXPECT_TRUE(stops(Trust::kYes, question));
+    EXPECT_FALSE(stops(Trust::kNo, question));
+    EXPECT_FALSE(stops(Trust::kNotKnownYet, question));
+  }
+  EXPECT_FALSE(stops(Trust::kYes, {"lineage", "forming " + second.text(), "7"}));
+  EXPECT_FALSE(stops(Trust::kYes, {"lineage", "established nonsense", "x"}));
+  EXPECT_FALSE(stops(Trust::kYes, {"given-up", second.cluster, "why"}));
+}
+
+}  // namespace
+}  // namespace kvorum::identity
