@@ -1,13 +1,15 @@
+file(GLOB fleet CONFIGURE_DEPENDS fleet/*.cc)
+kvorum_module(sim_fleet SOURCES world.cc ${fleet} DEPENDS kvorum_identity)
 file(GLOB parts CONFIGURE_DEPENDS clients/*.cc cluster/*.cc)
 kvorum_module(sim
-  SOURCES campaign.cc faults.cc incidents.cc judge.cc simulation.cc sites.cc world.cc ${parts}
-  DEPENDS kvorum_node kvorum_fault_file_system command_testing
+  SOURCES campaign.cc faults.cc incidents.cc judge.cc simulation.cc sites.cc ${parts}
+  DEPENDS sim_fleet kvorum_node kvorum_fault_file_system command_testing
 )
 
 add_executable(sim_run run.cc)
 target_link_libraries(sim_run PRIVATE sim)
 
-kvorum_test(sim_test SOURCES sim_test.cc sim_store_test.cc DEPENDS sim)
+kvorum_test(sim_test SOURCES sim_test.cc sim_store_test.cc DEPENDS sim TIMEOUT 1800)
 target_compile_definitions(sim_test PRIVATE SIM_SEEDS="${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt")
 kvorum_costly_cases(sim_test)
 # Sanitizers would not help to find the deliberate bugs, and would take ten times as long.

@@ -6,8 +6,9 @@ std::optional<std::string> failure_of(const SimulationOptions& options, Simulati
   try {
     sum.add(Simulation(options).run());
   } catch (const Violation& violation) {
-    return fmt::format("{}\nagain with: sim_run --trace --seed {} --replicas {}", violation.what(),
-                       options.seed, options.replicas);
+    return fmt::format("{}\nagain with: sim_run --trace --seed {} --replicas {}{}",
+                       violation.what(), options.seed, options.replicas,
+                       options.working_set_percent == 100 ? " --working-sets" : "");
   }
   return std::nullopt;
 }

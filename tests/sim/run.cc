@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "tests/sim/campaign.h"
+#include "tests/sim/fleet/disasters.h"
 
 namespace {
 
@@ -15,15 +16,16 @@ using namespace kvorum::sim;
 constexpr std::string_view kUsage =
     "usage: sim_run [--seconds N] [--seed S] [--mutation NAME] [--with NAME]... [--without "
     "NAME]...\n"
-    "               [--working-sets] [--replicas N] [--trace]\n"
+    "               [--working-sets] [--replicas N] [--fleet] [--trace]\n"
     "  --seconds   of new seeds, drawn from the clock (20)\n"
     "  --seed      this one alone, which runs as it did the first time\n"
-    "  --mutation  with a deliberate bug (mutation.h)\n"
+    "  --mutation  with a deliberate bug (cluster/mutation.h, fleet/disasters.h)\n"
     "  --with, --without   a hazard: rollbacks, wrong_clocks, unequal_options, hanging_disks,\n"
     "              low_disks, old_folders, founding, wiped_disks, moves,\n"
     "              wrong_states, scripts, changed_timeouts, sites, or all\n"
     "  --working-sets   in every seed, not only in a fifth\n"
     "  --replicas  this many at a second site, in every seed\n"
+    "  --fleet     machines that found, join and take over clusters, instead of one cluster\n"
     "  --trace     what happens, on standard error\n";
 
 struct HazardName {
@@ -58,6 +60,8 @@ bool set_hazard(Hazards& hazards, std::string_view name, bool on) {
 
 struct Arguments {
   SimulationOptions options;
+  bool runs_fleets = false;
+  fleet::Bug bug = fleet::Bug::kNone;
   uint64_t seconds = 20;
   bool one_seed = false;
   bool usable = true;
@@ -73,6 +77,10 @@ Arguments parse(int count, char** values) {
     }
     if (name == "--working-sets") {
       arguments.options.working_set_percent = 100;
+      continue;
+    }
+    if (name == "--fleet") {
+      arguments.runs_fleets = true;
       continue;
     }
     if (i + 1 == count) {
@@ -93,7 +101,12 @@ Arguments parse(int count, char** values) {
       for (const MutationName& known : kMutations) {
         if (known.name == value) arguments.options.mutation = known.mutation;
       }
-      arguments.usable &= arguments.options.mutation != Mutation::kNone;
+      for (const fleet::BugName& known : fleet::kBugs) {
+        if (known.name == value) arguments.bug = known.bug;
+      }
+      arguments.runs_fleets |= arguments.bug != fleet::Bug::kNone;
+      arguments.usable &=
+          arguments.options.mutation != Mutation::kNone || arguments.bug != fleet::Bug::kNone;
     } else {
       arguments.usable = false;
     }
@@ -113,9 +126,15 @@ int main(int count, char** values) {
   if (!arguments.one_seed) arguments.options.seed = new_seed();
   const auto begin = Clock::now();
   SimulationReport sum;
+  fleet::Report fleets;
   uint64_t runs = 0;
   do {
-    if (auto failure = failure_of(arguments.options, sum)) {
+    const SimulationOptions& options = arguments.options;
+    const auto failure =
+        arguments.runs_fleets
+            ? fleet::failure_of({options.seed, arguments.bug, options.trace}, fleets)
+            : failure_of(options, sum);
+    if (failure) {
       fmt::print("{}\n", *failure);
       return 1;
     }
@@ -123,6 +142,6 @@ int main(int count, char** values) {
     ++arguments.options.seed;
   } while (!arguments.one_seed && Clock::now() - begin < std::chrono::seconds(arguments.seconds));
   const std::chrono::duration<double> elapsed = Clock::now() - begin;
-  fmt::print("{}\n", describe(sum, runs, elapsed.count()));
+  fmt::print("{}\n", arguments.runs_fleets ? fleets.text() : describe(sum, runs, elapsed.count()));
   return 0;
 }

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "tests/sim/campaign.h"
+#include "tests/sim/fleet/disasters.h"
 
 namespace kvorum::sim {
 namespace {
@@ -71,6 +72,19 @@ INSTANTIATE_TEST_SUITE_P(Simulation, Bites, testing::ValuesIn(kMutations),
                          [](const testing::TestParamInfo<MutationName>& info) {
                            return std::string(info.param.name);
                          });
+
+TEST(FleetBites, EachBugBreaksItsGuarantee) {
+  for (const fleet::BugName& each : fleet::kBugs) {
+    fleet::Report sum;
+    std::string failure;
+    while (failure.find(each.found_as) == std::string::npos) {
+      ASSERT_LT(sum.runs, kSeedsMax) << each.name << " was not found";
+      failure = fleet::failure_of({sum.runs + 1, each.bug}, sum).value_or("");
+    }
+    fmt::print("{}: {}\n", each.name, failure);
+    EXPECT_EQ(fleet::failure_of({sum.runs}, sum), std::nullopt) << "without " << each.name;
+  }
+}
 
 }  // namespace
 }  // namespace kvorum::sim

@@ -7,21 +7,44 @@
 
 #include "tests/base/sanitized.h"
 #include "tests/sim/campaign.h"
+#include "tests/sim/fleet/disasters.h"
 
 namespace kvorum::sim {
 namespace {
 
 using Clock = std::chrono::steady_clock;
 
-TEST(Simulation, KeepsEveryPromise) {
+// Sanitizers add little to long runs.
+std::chrono::milliseconds time_for_new_seeds() {
   const char* value = std::getenv("KVORUM_SIM_SECONDS");
-  const std::chrono::seconds time(value == nullptr ? 5 : std::strtoul(value, nullptr, 10));
+  const uint64_t seconds = value == nullptr ? 5 : std::strtoul(value, nullptr, 10);
+  return std::chrono::milliseconds(seconds * scaled(1000, 1000, 50));
+}
+
+TEST(Fleets, NeverGoOnAsTwoClusters) {
+  const auto end = Clock::now() + time_for_new_seeds() / 5;
+  fleet::Report sum;
+  const auto saw_everything = [&sum] {
+    return sum.takeovers > 0 && sum.splits > 0 && sum.stops > 0 && sum.refused_surveys > 0;
+  };
+  for (uint64_t seed = new_seed(); Clock::now() < end || (!saw_everything() && sum.runs < 200);
+       ++seed) {
+    const std::optional<std::string> failure = fleet::failure_of({seed}, sum);
+    ASSERT_FALSE(failure) << *failure;
+  }
+  fmt::print("{}\n", sum.text());
+  EXPECT_TRUE(saw_everything());
+}
+
+TEST(Simulation, KeepsEveryPromise) {
+  const std::chrono::milliseconds time = time_for_new_seeds() * 4 / 5;
   const auto begin = Clock::now();
   SimulationOptions options;
   options.seed = new_seed();
   SimulationReport sum;
   uint64_t runs = 0;
   for (; Clock::now() - begin < time; ++runs, ++options.seed) {
+    options.working_set_percent = runs % 4 == 3 ? SimulationOptions().working_set_percent : 100;
     const std::optional<std::string> failure = failure_of(options, sum);
     ASSERT_FALSE(failure) << *failure;
   }
@@ -39,7 +62,7 @@ TEST(Simulation, CrashesWithinWriteBacksAndLoadsWhatWasEvicted) {
   const WorkingCounts& counts = sum.working;
   for (options.seed = 1; options.seed <= 20; ++options.seed) {
     const std::optional<std::string> failure = failure_of(options, sum);
-    ASSERT_FALSE(failure) << *failure << " --working-sets";
+    ASSERT_FALSE(failure) << *failure;
     if (counts.crashes > 0 && counts.evicted > 0) break;
   }
   EXPECT_GT(counts.write_backs, 0U);
