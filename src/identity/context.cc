@@ -90,9 +90,9 @@ void Context::stop(std::string why) {
   emit(Stop{std::move(why)});
 }
 
-std::string Context::farewell(const std::string& why) const {
-  return fmt::format("{}: stopping. No node can use its data folder {} any more", why,
-                     options.folder);
+void Context::leave(const std::string& why) {
+  stop(fmt::format("{}: stopping. No node can use its data folder {} any more", why,
+                   options.folder));
 }
 
 void Context::stop_for_good(const std::string& why) {

@@ -55,8 +55,7 @@ class Context {
   void restart(std::optional<Identity> identity);
   void stop(std::string why);
   // Stops because this node is not a member any more.
-  void leave(const std::string& why) { stop(farewell(why)); }
-  std::string farewell(const std::string& why) const;
+  void leave(const std::string& why);
   // Otherwise the node would serve again if it were restarted out of the other cluster's reach.
   void stop_for_good(const std::string& why);
 

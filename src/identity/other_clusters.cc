@@ -15,6 +15,7 @@ namespace {
 
 // Part of the peer protocol: it tells a node that its whole cluster has to stop.
 constexpr std::string_view kGivenUp = "lost its quorum and was given up";
+constexpr std::string_view kServingClaim = "serving ";
 constexpr std::string_view kEstablishedClaim = "established ";
 constexpr std::string_view kFormingClaim = "forming ";
 
@@ -25,7 +26,8 @@ constexpr std::chrono::seconds kProbeRarely{10};
 
 std::string given_up_for(const std::string& loser, const Lineage& winner) {
   return fmt::format(
-      "cluster {} {} for {} {}. To join it, start this node with an empty data folder and --join",
+      "cluster {} {} for {} {}. Keep this node's data folder, which may have writes that the other "
+      "cluster lacks. To join that cluster, start this node with an empty data folder and --join",
       loser, kGivenUp, winner.descends_from(loser) ? "cluster" : "another takeover, by cluster",
       winner.cluster);
 }
@@ -79,8 +81,10 @@ void OtherClusters::compare_at(const std::string& address) {
 }
 
 std::string OtherClusters::claim() const {
-  return fmt::format("{}{}", context_.is_established() ? kEstablishedClaim : kFormingClaim,
-                     context_.lineage().text());
+  std::string_view state =
+      context_.facts().standing.hears_leader ? kServingClaim : kEstablishedClaim;
+  if (!context_.is_established()) state = kFormingClaim;
+  return fmt::format("{}{}", state, context_.lineage().text());
 }
 
 Answer OtherClusters::answer(const Words& words) {
@@ -96,15 +100,18 @@ Answer OtherClusters::answer(const Words& words) {
 
 // A takeover may yet come to nothing, so it stops nobody before its cluster has committed an entry.
 void OtherClusters::compare(std::string_view claim, raft::NodeId given_up) {
-  if (!claim.starts_with(kEstablishedClaim)) return;
-  const auto other = Lineage::parse(std::string(claim.substr(kEstablishedClaim.size())));
+  const bool serves = claim.starts_with(kServingClaim);
+  if (!serves && !claim.starts_with(kEstablishedClaim)) return;
+  const auto other = Lineage::parse(std::string(claim.substr(claim.find(' ') + 1)));
   if (!other || other->cluster == context_.cluster()) return;
   const Lineage& own = context_.lineage();
   if (other->descends_from(own.cluster) && other->takeover &&
       raft::contains(other->takeover->kept, context_.self())) {
     promises_.invited({other->cluster, *other->takeover, other->decided_at, true});
   } else if (other->displaces(own)) {
-    give_up(given_up_for(own.cluster, *other));
+    // Without a time, this cluster may be the later one, and the other one only a remnant.
+    const bool is_earlier = own.decided_at != 0 || other->descends_from(own.cluster);
+    if (is_earlier || serves) give_up(given_up_for(own.cluster, *other));
   } else if (given_up != raft::kNoNode && !other->is_related_to(own)) {
     yield_address(other->cluster, given_up);
   }
@@ -155,7 +162,9 @@ void OtherClusters::give_up(const std::string& why) {
     log_warning("cluster {} was given up before this node had joined it", context_.cluster());
     return context_.restart(std::nullopt);
   }
-  context_.stop_for_good(context_.farewell(why));
+  context_.stop_for_good(
+      fmt::format("{}. This node stops, and does not start again while {}/stopped exists", why,
+                  context_.options.folder));
 }
 
 // Nodes whose lists lack the members with data found a second cluster when they lose their disks.

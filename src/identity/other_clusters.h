@@ -4,7 +4,7 @@
 //   "lineage" claim member    the node's own claim. The asker has given up `member` at this
 //                             address; 0 for none
 //   "given-up" cluster why    OK. Another member of the cluster has been told to stop
-//   claim = ("established " | "forming ") Lineage::text()
+//   claim = ("serving " | "established " | "forming ") Lineage::text()
 #pragma once
 
 #include <map>

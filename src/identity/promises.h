@@ -25,7 +25,9 @@ class Promises {
   // An operator is shown what this plan keeps.
   void previewed(const TakeoverPlan& plan);
   // Whether a takeover from this cluster may count on this node.
-  bool may_be_kept() const { return promise_.has_value(); }
+  bool may_be_kept() const {
+    return holds() || (promise_ && context_.running_for() < promise_->until);
+  }
 
  private:
   struct Promise {

@@ -315,11 +315,16 @@ class Takeover(SitesCase):
         cluster.wait_removed(first)
         wait(lambda: status(newer)["takeover_last_id"] == "1-0", "the takeover is known")
         given_up = old.id
-        for reason in ("was given up", f"RAFT REMOVE {given_up}"):
+        force = [harness.binary(), "force-new-cluster", "--data-dir", old.folder / "data", "--yes"]
+        for reason, next_step in (
+            ("was given up", lambda: subprocess.run(force, check=True, capture_output=True)),
+            ("another takeover", old.wipe),
+            (f"RAFT REMOVE {given_up}", old.wipe),
+        ):
             old.launch()
             self.assertEqual(cluster.wait_removed(old), REMOVED_STATUS)
             self.assertIn(reason, old.log())
-            old.wipe()
+            next_step()
         self.assertEqual(reply(newer, "RAFT", "REMOVE", given_up), "OK")
         self.assertEqual(reply(old.start(), "DBSIZE"), 0)
 

@@ -95,5 +95,27 @@ TEST_F(IdentityCore, StopsOnlyForAnEstablishedClusterThatItTrusts) {
   EXPECT_FALSE(stops(Trust::kYes, {"given-up", second.cluster, "why"}));
 }
 
+TEST_F(IdentityCore, WithoutATimeYieldsToARelativeThatServesButNotToItsRemnant) {
+  start(first.descendant(std::string(32, 'c'), 0), true);
+  core->question(1, {"lineage", "established " + second.text(), "7"});
+  EXPECT_FALSE(core->is_stopping());
+  core->question(2, {"lineage", "serving " + second.text(), "7"});
+  EXPECT_TRUE(core->is_stopping());
+}
+
+TEST_F(IdentityCore, WaitsForItsInvitationOnlyWhileItsPromiseCounts) {
+  start(first, true);
+  core->question(
+      1, {"promise",
+          TakeoverPlan{first.cluster, raft::NodeId(1), "", {raft::NodeId(1), self.id}}.text()});
+  facts.standing.last = {raft::Term(2), raft::Index(9)};
+  for (const int minutes : {1, 3}) {
+    facts.now = std::chrono::minutes(minutes);
+    core->observe(facts);
+    core->question(2, {"given-up", first.cluster, "why"});
+    EXPECT_EQ(core->is_stopping(), minutes == 3);
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::identity

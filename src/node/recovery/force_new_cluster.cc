@@ -204,12 +204,18 @@ Result<std::string> force_new_cluster(const Config& config, const command::Comma
   if (!survivor) return tl::unexpected(survivor.error());
   DataFolder& folder = survivor->folder;
   TakeoverPlan alone{folder.cluster(), folder.node(), "", {folder.node()}};
-  alone.decided_at = SystemClock().wall_ms();
+  // The folder knows of a better cluster, which must not be stopped for this one.
+  std::error_code error;
+  if (!std::filesystem::exists(path_of(folder.path(), identity::Save::File::kStopped), error)) {
+    alone.decided_at = SystemClock().wall_ms();
+  }
   Result<std::string> history =
       LeavingFolder(folder, config, table, used).leave(alone, identity::Origin::kForced);
   if (!history) return history;
   return fmt::format(
       "{}Node {} is now the only member of the new cluster {}. Start it as before.\n"
+      "It stops the old cluster as soon as they meet. If you go on with the old cluster after all, "
+      "do not start this node.\n"
       "The other members rejoin with empty data folders and --join.\n{}",
       survivor->report.text(), folder.node(), folder.cluster(), *history);
 }
