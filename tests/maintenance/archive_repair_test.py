@@ -113,6 +113,19 @@ class Repair(OneNode):
         self.add_base("--keep", "1")
         self.kvorum("check", self.archive)
 
+    def test_repairs_do_not_shorten_the_history(self):
+        running = self.start("--keep", "2").wait_for("verified")
+        (strand,) = self.strands()
+        table = newest_base(strand) / "store/keys.wt"
+        first = table
+        for count in (2, 3, 4):
+            hidden = table.rename(self.folder / "hidden")
+            running.wait_for("verified", count)
+            hidden.rename(table)
+            table = newest_base(strand) / "store/keys.wt"
+        running.stop()
+        self.assertTrue(first.exists())
+
     def test_retention_and_restarts_are_no_damage(self):
         for _ in range(2):
             running = self.start("--every", "300ms", "--keep", "1")

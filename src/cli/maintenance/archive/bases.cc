@@ -89,23 +89,20 @@ Status remove_old_log(const Strand& strand, const Base& oldest) {
 // How many of the oldest base backups are not needed.
 uint64_t surplus_of(const std::vector<Strand>& strands, const fs::path& verified,
                     const std::set<fs::path>& damaged, uint64_t keep, cli::Millis spacing) {
-  std::vector<std::pair<const Base*, const Strand*>> bases;
+  std::vector<const Base*> bases;
   size_t before_verified = 0;
   for (const Strand& strand : strands) {
     for (const Base& base : strand.bases) {
       if (base.folder == verified) before_verified = bases.size();
-      bases.emplace_back(&base, &strand);
+      bases.push_back(&base);
     }
   }
-  for (std::pair<UnixMillis, const Strand*> counted; keep > 0 && !bases.empty(); bases.pop_back()) {
-    const auto [base, strand] = bases.back();
+  for (UnixMillis counted = UINT64_MAX; keep > 0 && !bases.empty(); bases.pop_back()) {
+    const Base* base = bases.back();
     if (damaged.contains(base->folder)) continue;
     const UnixMillis time = base->backup.taken_ms;
-    if (strand != counted.second &&
-        time + static_cast<UnixMillis>(spacing.count()) > counted.first &&
-        counted.second != nullptr)
-      continue;
-    counted = {time, strand};
+    if (time <= counted && counted - time < static_cast<UnixMillis>(spacing.count())) continue;
+    counted = time;
     --keep;
   }
   return std::min(bases.size(), before_verified);

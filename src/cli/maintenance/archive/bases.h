@@ -17,7 +17,7 @@ Result<Base> take_base(NodeLink& node, const fs::path& strand, const NodeLink::P
 // Keeps the newest `keep` base backups of the cluster, not counting `damaged` ones; 0 keeps all.
 // `verified`, which was just added to the strand that is being written, always stays.
 // Other clusters' are left alone, so a node that has lost its data can't
-// displace good backups. Nor can gaps: those of different strands within `spacing` count as one.
+// displace good backups. Nor can gaps and repairs: backups within `spacing` count as one.
 // Prints what it removes.
 Status remove_old_bases(const fs::path& verified, const std::set<fs::path>& damaged, uint64_t keep,
                         cli::Millis spacing);
