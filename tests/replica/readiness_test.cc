@@ -24,7 +24,7 @@ class Readiness : public ::testing::Test {
       const std::string address = std::to_string(id == 4 ? predecessor_ : id) + ":1";
       result.members.push_back({raft::NodeId(id), address, "", "", kind == 'r'});
     }
-    result.level = 9;
+    result.level = kSites;
     return result;
   }
 
