@@ -4,8 +4,8 @@ include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 
 # The shared library is linked with `-z defs`, which fails if one of these lists is incomplete.
-set(modules embedded node sentinel dns http server client replica peer script command state rdb net
-  storage raft config resp base)
+set(modules embedded node sentinel dns http server client identity replica peer script command state
+  rdb net storage raft config resp base)
 pkg_check_modules(NEEDED REQUIRED wiredtiger hiredis spdlog fmt yaml-cpp mpfr libknot libzscanner
   libevent libssl libcrypto liblz4)
 set(needed ${NEEDED_LDFLAGS} -lstdc++ -lm)
