@@ -18,6 +18,7 @@ constexpr std::string_view kGivenUp = "lost its quorum and was given up";
 constexpr std::string_view kServingClaim = "serving ";
 constexpr std::string_view kEstablishedClaim = "established ";
 constexpr std::string_view kFormingClaim = "forming ";
+constexpr std::string_view kListed = "listed";
 
 // Within this time, a member dials again, and a leader probes again.
 constexpr std::chrono::seconds kListensFor{2};
@@ -45,7 +46,7 @@ void OtherClusters::look() {
   std::erase_if(probes_, [&facts](const auto& each) {
     return !each.second.open && facts.now - each.second.began >= kProbeRarely;
   });
-  if (context_.lineage().decided_at == 0 || !context_.is_established()) return;
+  if (context_.lineage().ancestors.empty() || !context_.is_established()) return;
   std::set<std::string> in_use;
   for (const raft::Member& link : context_.book.links()) {
     if (context_.book.is_linked(link.id)) in_use.insert(link.peer_address);
@@ -72,12 +73,13 @@ void OtherClusters::compare_at(const std::string& address) {
   probe = {true, context_.facts().now};
   const std::vector<raft::Member>& given_up = context_.configuration().given_up;
   const auto there = std::ranges::find(given_up, address, &raft::Member::peer_address);
-  const raft::NodeId member = there == given_up.end() ? raft::kNoNode : there->id;
-  context_.ask(address, {"lineage", claim(), fmt::format("{}", member)},
-               [this, address](const Answer& theirs) {
-                 probes_[address].open = false;
-                 if (theirs) compare(*theirs, raft::kNoNode);
-               });
+  std::string use = "-";
+  if (std::ranges::count(context_.options.listed, address) > 0) use = kListed;
+  if (there != given_up.end()) use = fmt::format("{}", there->id);
+  context_.ask(address, {"lineage", claim(), use}, [this, address](const Answer& theirs) {
+    probes_[address].open = false;
+    if (theirs) compare(*theirs, "-");
+  });
 }
 
 std::string OtherClusters::claim() const {
@@ -90,7 +92,7 @@ std::string OtherClusters::claim() const {
 Answer OtherClusters::answer(const Words& words) {
   const bool trusted = context_.trust == Trust::kYes;
   if (words[0] == "lineage") {
-    if (trusted) compare(words[1], raft::NodeId(parse_number<uint64_t>(words[2]).value_or(0)));
+    if (trusted) compare(words[1], words[2]);
     return claim();
   }
   // A member that was kept gets an invitation from the new cluster instead.
@@ -99,7 +101,7 @@ Answer OtherClusters::answer(const Words& words) {
 }
 
 // A takeover may yet come to nothing, so it stops nobody before its cluster has committed an entry.
-void OtherClusters::compare(std::string_view claim, raft::NodeId given_up) {
+void OtherClusters::compare(std::string_view claim, std::string_view use) {
   const bool serves = claim.starts_with(kServingClaim);
   if (!serves && !claim.starts_with(kEstablishedClaim)) return;
   const auto other = Lineage::parse(std::string(claim.substr(claim.find(' ') + 1)));
@@ -112,8 +114,9 @@ void OtherClusters::compare(std::string_view claim, raft::NodeId given_up) {
     // Without a time, this cluster may be the later one, and the other one only a remnant.
     const bool is_earlier = own.decided_at != 0 || other->descends_from(own.cluster);
     if (is_earlier || serves) give_up(given_up_for(own.cluster, *other));
-  } else if (given_up != raft::kNoNode && !other->is_related_to(own)) {
-    yield_address(other->cluster, given_up);
+  } else if (!other->ancestors.empty() && !other->is_related_to(own)) {
+    const raft::NodeId member(parse_number<uint64_t>(use).value_or(0));
+    if (member != raft::kNoNode || use == kListed) yield_address(*other, member);
   }
 }
 
@@ -140,7 +143,7 @@ std::optional<Rejection> OtherClusters::dialled_by(const Dialler& dialler) {
   };
   if (knows(context_.self()) && !knows(dialler.from) && !knows(dialler.to) &&
       context_.trust != Trust::kNo) {
-    yield_address(dialler.cluster, dialler.to);
+    yield_address({dialler.cluster}, dialler.to);
   }
   return std::nullopt;
 }
@@ -168,19 +171,22 @@ void OtherClusters::give_up(const std::string& why) {
 }
 
 // Nodes whose lists lack the members with data found a second cluster when they lose their disks.
-void OtherClusters::yield_address(const std::string& cluster, raft::NodeId member) {
+void OtherClusters::yield_address(const Lineage& other, raft::NodeId member) {
   std::optional<uint64_t> age_ms;
   if (context_.stored.is_new) age_ms = context_.running_for() / std::chrono::milliseconds(1);
-  if (!is_fresh_and_younger(context_.cluster(), cluster, context_.facts().wall_ms, age_ms)) return;
+  const std::string& first = other.ancestors.empty() ? other.cluster : other.ancestors.front();
+  if (!is_fresh_and_younger(context_.cluster(), first, context_.facts().wall_ms, age_ms)) return;
+  const std::string removal =
+      member == raft::kNoNode ? "" : fmt::format(" and members (RAFT REMOVE {})", member);
   context_.stop_for_good(fmt::format(
-      "this node is in cluster {0}, which has just been founded, but the older cluster {1} has its "
-      "member {2} at this address. This node stops, so that clients do not meet two clusters. To "
+      "this node is in cluster {0}, which has just been founded, but the older cluster {1} expects "
+      "a member at this address. This node stops, so that clients do not meet two clusters. To "
       "make it that member again, move {3} aside and start it with --join <peer addresses of all "
       "members>; leave the data folders of the other members as they are. {3} keeps what was "
       "written here since the founding. To run it as a cluster of its own instead, give it another "
-      "peer address or remove that member from the older cluster (RAFT REMOVE {2}), then delete "
+      "peer address or take this one out of the older cluster's raft.join{2}, then delete "
       "{3}/stopped",
-      context_.cluster(), cluster, member, context_.options.folder));
+      context_.cluster(), other.cluster, removal, context_.options.folder));
 }
 
 }  // namespace kvorum::identity

@@ -1,8 +1,8 @@
 // OtherClusters: the part of identity::Core that decides which side stops when nodes of two
 // clusters meet. README.md has the rules. Its questions:
 //
-//   "lineage" claim member    the node's own claim. The asker has given up `member` at this
-//                             address; 0 for none
+//   "lineage" claim use       the node's own claim. `use` is the id of a member that the asker has
+//                             given up at this address, or "listed" (in its raft.join), or "-"
 //   "given-up" cluster why    OK. Another member of the cluster has been told to stop
 //   claim = ("serving " | "established " | "forming ") Lineage::text()
 #pragma once
@@ -32,7 +32,7 @@ class OtherClusters {
  public:
   OtherClusters(Context& context, Promises& promises) : context_(context), promises_(promises) {}
 
-  // Asks who is at the addresses of members that were given up.
+  // Asks who is at the addresses of members that were given up, and at the listed ones.
   void look();
   void compare_at(const std::string& address);
   Answer answer(const Words& words);
@@ -48,10 +48,10 @@ class OtherClusters {
   };
 
   std::string claim() const;
-  void compare(std::string_view claim, raft::NodeId given_up);
+  void compare(std::string_view claim, std::string_view use);
   void probe(const std::string& address, Monotonic period);
   void give_up(const std::string& why);
-  void yield_address(const std::string& cluster, raft::NodeId member);
+  void yield_address(const Lineage& other, raft::NodeId member);
 
   Context& context_;
   Promises& promises_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/logger.h"
 #include "base/parse_number.h"
 
 namespace kvorum::identity {
@@ -16,7 +17,14 @@ constexpr std::chrono::seconds kLeaderShowsWithin{5};
 
 // A restart must not shorten a promise.
 Promises::Promises(Context& context) : context_(context) {
-  NamedValues values = named_values(without_checksum(context.stored.promise).value_or(""));
+  const std::optional<std::string_view> lines = without_checksum(context.stored.promise);
+  if (!lines && !context.stored.promise.empty()) {
+    log_warning(
+        "{}/follows is damaged, and is ignored. If a takeover waits for this node, stop this node "
+        "and repeat the takeover",
+        context.options.folder);
+  }
+  NamedValues values = named_values(lines.value_or(""));
   const auto number = [&values](const char* name) {
     return parse_number<uint64_t>(values[name]).value_or(0);
   };

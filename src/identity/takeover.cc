@@ -142,7 +142,8 @@ Status Takeover::make_plan() {
         fmt::join(awaited, " and node "), fmt::join(awaited, ","), fmt::join(awaited, " "));
   }
   if (request.plan.empty() || request.plan == command.plan.id()) return ok();
-  return fail("ERR the members or their data have changed since the preview: look at a new one");
+  return fail(
+      "ERR the plan is mistyped, or something has changed since the preview: look at a new one");
 }
 
 void Takeover::tell(raft::NodeId member, std::string question, const Context::Next& next) {

@@ -286,9 +286,10 @@ class Takeover(SitesCase):
         self.lose(east, [left, missing])
         plan = takeover(left).stderr.split()[-1]
         missing.kill()
-        self.assertIn(f"--give-up {missing.id}", takeover(left).stdout)
+        self.assertIn(f"--give-up {missing.id}", takeover(left).stderr)
         self.assertIn(f"GIVEUP {missing.id}", takeover(left, "--yes").stderr)
-        self.assertEqual(takeover(left, "--yes", "--give-up", "all").returncode, 2)
+        for mistake in (["--give-up", "all"], ["--plan", ""]):
+            self.assertEqual(takeover(left, "--yes", *mistake).returncode, 2)
         flags = ["--yes", "--give-up", str(missing.id)]
         self.assertIn("since the preview", takeover(left, *flags, "--plan", plan).stderr)
         done = takeover(left, *flags, "--plan", takeover(left).stderr.split()[-1])

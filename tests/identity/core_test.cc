@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "identity/cluster_id.h"
 #include "replica/members/feature_levels.h"
 
 namespace kvorum::identity {
@@ -114,6 +115,19 @@ TEST_F(IdentityCore, WaitsForItsInvitationOnlyWhileItsPromiseCounts) {
     core->observe(facts);
     core->question(2, {"given-up", first.cluster, "why"});
     EXPECT_EQ(core->is_stopping(), minutes == 3);
+  }
+}
+
+TEST_F(IdentityCore, AnOlderLineageStopsAFoundingAtAnAddressThatItOnlyLists) {
+  facts.wall_ms = 1'800'000'000'000;
+  for (const bool older : {true, false}) {
+    start(Lineage{founding_id(1, facts.wall_ms - (older ? 9 : 1))}.descendant(second.cluster, 0),
+          true);
+    core->look();
+    const Words probe = take<Ask>().at(0).words;
+    start({founding_id(2, facts.wall_ms - 5)}, true);
+    core->question(1, probe);
+    EXPECT_EQ(core->is_stopping(), older);
   }
 }
 

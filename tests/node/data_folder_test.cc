@@ -166,6 +166,18 @@ TEST_F(DataFolderFixture, NoNodeStartsWhileItGetsANewCluster) {
   EXPECT_EQ(error(), "opened");
 }
 
+TEST_F(DataFolderFixture, NamesADamagedPlanOrIdentity) {
+  ASSERT_EQ(error(), "opened");
+  write("takeover", "leader 1\n");
+  const Result<DataFolder> inspected = DataFolder::inspect(path);
+  ASSERT_FALSE(inspected.has_value());
+  EXPECT_NE(inspected.error().message.find("takeover is damaged"), std::string::npos);
+  for (const char* text : {"", "format 1\r\n"}) {
+    write("identity", text);
+    EXPECT_NE(error().find("identity is damaged"), std::string::npos);
+  }
+}
+
 TEST_F(DataFolderFixture, RefusesAFolderThatLostItsIdentity) {
   std::filesystem::create_directory(path + "/wal");
   EXPECT_NE(error().find("not a whole kvorum folder"), std::string::npos);

@@ -86,10 +86,10 @@ Status preview_takeover(client::Remote& node, const client::Request& preview) {
                   (*plan)["warning"]));
   std::string flags = "--yes";
   if (!(*plan)["plan"].empty()) flags += " --plan " + (*plan)["plan"];
-  if (!(*plan)["awaited"].empty()) {
-    print_now(fmt::format(
-        "These members may have newer data: {0}. Start them, or give them up with --give-up {0}.",
-        (*plan)["awaited"]));
+  if (const std::string& awaited = (*plan)["awaited"]; !awaited.empty()) {
+    print_now(
+        fmt::format("These members may have newer data: {}. Start them if you can.", awaited));
+    flags = fmt::format("--give-up {} {}", awaited, flags);
   }
   return fail("nothing was changed. To take over, run the same command with {}", flags);
 }
@@ -200,16 +200,21 @@ int run_takeover(const cli::Arguments& arguments) {
                    "Promotes the standby site after the voters were lost. Writes that it has not "
                    "received are lost. Give --nodes of that site.");
   bool yes = false;
-  std::string plan_id;
+  std::vector<std::string> plans;
   std::vector<std::string> give_up;
   cli::Millis wait{3'600'000};
   cli::ClientOptions options;
   flags.add("--yes", &yes, "Do it: the old site is down. Otherwise only show what would happen");
-  flags.add("--plan", &plan_id, "With --yes: do only what the preview with this id has shown");
+  flags.add("--plan", &plans, "With --yes: do only what the preview with this id has shown");
   flags.add("--give-up", &give_up, "Go on without these standby members: ids, separated by commas");
   flags.add("--wait", &wait, "How long to wait for the new leader and voters");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
+  // An empty variable in a script must not turn the check off.
+  if (plans.size() > 1 || (plans.size() == 1 && plans[0].empty())) {
+    return flags.refuse("--plan needs the one id that the preview has printed");
+  }
+  const std::string plan_id = plans.empty() ? "" : plans[0];
   const Result<client::Request> preview = preview_request(give_up);
   if (!preview) return flags.refuse(preview.error().message);
   Result<client::Remote> node = options.make_client();

@@ -253,6 +253,9 @@ Result<DataFolder> DataFolder::inspect(const std::string& path) {
     return fail("'kvorum force-new-cluster' was interrupted: run it again");
   if (auto number = folder.last_incarnation(); !number) return tl::unexpected(number.error());
   if (auto promised = folder.promised_ms(); !promised) return tl::unexpected(promised.error());
+  const std::string plan_path = path_of(path, identity::Save::File::kPlan);
+  const std::optional<std::string> plan = read_if_there(plan_path).value_or(std::nullopt);
+  if (plan && !without_checksum(*plan)) return damaged(plan_path);
   return folder;
 }
 
@@ -260,10 +263,11 @@ Status DataFolder::read_identity(const std::string& text) {
   const std::string path = path_ + "/identity";
   const NamedValues shown = named_values(text);
   const auto format = shown.find("format");
-  const bool unfinished = format != shown.end() && format->second == kUnfinishedFormat;
-  if (format == shown.end() || (format->second != kFormat && !unfinished)) {
+  if (format == shown.end() || format->second.ends_with('\r')) return damaged(path);
+  const bool unfinished = format->second == kUnfinishedFormat;
+  if (format->second != kFormat && !unfinished) {
     return fail("{} has format '{}', this kvorum reads {}: start the version that wrote it", path,
-                format == shown.end() ? "" : format->second, kFormat);
+                format->second, kFormat);
   }
   const std::optional<std::string_view> lines = without_checksum(text);
   if (!lines) return damaged(path);

@@ -13,7 +13,7 @@ namespace kvorum::sim::fleet {
 // Deliberate bugs, to show that the checks find them.
 enum class Bug : uint8_t {
   kNone,
-  kForgetLostAddresses,   // nobody looks at the addresses of members that were given up
+  kForgetLostAddresses,   // a cluster may be founded where members were given up
   kLineageOnlyInFolders,  // members that join after a takeover know nothing of it
   kNeverCompare,          // clusters only meet when one dials its members
   kRefusalIsSilence,      // a member with another secret counts as dead

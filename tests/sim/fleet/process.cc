@@ -65,7 +65,6 @@ void Process::step(const std::function<void()>& input) {
     facts.level = machine_.folder.applied.configuration.level;
   }
   if (fleet_.bug == Bug::kLineageOnlyInFolders) facts.standing.configuration.lineage.clear();
-  if (fleet_.bug == Bug::kForgetLostAddresses) facts.standing.configuration.given_up.clear();
   core_.observe(std::move(facts));
   input();
   carry_out_actions();
@@ -149,9 +148,11 @@ void Process::carry_out(const identity::Ask& ask) {
     if (machine.run() == run && std::exchange(*open, false)) finish(way_back, ticket, answer);
   };
   machine_.later(kAskTimeout, [answered] { answered(no_answer(Failure::kLate, "too late")); });
+  identity::Words words = ask.words;
+  if (fleet_.bug == Bug::kForgetLostAddresses && words[0] == "lineage") words.back() = "-";
   const Time held_up = fleet_.mishap(3) ? world_.random(2 * kAskTimeout) : 0;
   peer->later(held_up + fleet_.delay(machine_, *peer),
-              [peer, words = ask.words, answered] { peer->process()->asked(words, answered); });
+              [peer, words, answered] { peer->process()->asked(words, answered); });
 }
 
 void Process::asked(const identity::Words& words, Answered answered) {
