@@ -27,6 +27,7 @@ class Disasters {
   std::string any_site() { return sites_[world_.random(sites_.size())]; }
   void disturb();
   void move(Machine& machine);
+  void let_standby_lag(const std::string& site);
   void strike();
   void cut_off(const std::string& site);
   bool replace_disks();
@@ -114,10 +115,22 @@ void Disasters::cut_off(const std::string& site) {
   }
 }
 
+// Of the machines outside of `site`, at most one gets the next writes.
+void Disasters::let_standby_lag(const std::string& site) {
+  const Machine& spared = any_machine();
+  for (const Machine* inside : fleet_.at(site)) {
+    for (const Machine& outside : fleet_.machines) {
+      if (outside.site != site && &outside != &spared) fleet_.cut.insert({inside, &outside});
+    }
+  }
+  wait(2 * kSecond);
+}
+
 // A site is lost, usually the leader's. Often it returns.
 void Disasters::strike() {
   const std::vector<Machine*> leaders = fleet_.referee.serving();
   const std::string site = leaders.empty() || world_.one_in(5) ? any_site() : leaders[0]->site;
+  if (world_.chance(40)) let_standby_lag(site);
   enum Loss : uint8_t { kPower, kDisks, kNetwork, kSecret, kLosses };
   const auto loss = static_cast<Loss>(world_.random(kLosses));
   world_.trace("the {} loses its {}", site,

@@ -61,8 +61,7 @@ void Operator::confirm(Machine& asked, Fields shown, Writes promised) {
     request.give_up.emplace_back(std::stoull(id));
   if (!fleet_.referee.confirms(asked, std::move(promised), !request.give_up.empty()))
     return finish();
-  if (fleet_.bug == Bug::kPlanAgain)
-    request = {true, "", {raft::NodeId(std::stoull(shown["leader"]))}};
+  if (fleet_.bug == Bug::kPlanAgain) request.give_up.emplace_back(std::stoull(shown["leader"]));
   asked.process()->take_over(request, [this, &asked](const auto& report) {
     world_.trace("{} takes over: {}", asked.name, report ? "begun" : report.error().message);
     finish();
