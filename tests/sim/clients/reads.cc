@@ -29,7 +29,8 @@ Read Reads::draw(const Node& node) {
 }
 
 void Reads::refused(const Node& node, const Read& read, std::string_view error) {
-  if (read.must_succeed)
+  // A snapshot may skip the batch that the read rides with. Its client is then told to try again.
+  if (read.must_succeed && error.find("its reply is lost") == std::string_view::npos)
     world_.violated("a read at n{} fails without a fault: {}", node.id(), error);
 }
 
