@@ -22,7 +22,7 @@ except ImportError:
 DOCS = ROOT / "docs"
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
 SUBCOMMANDS = ("register", "watch", "log", "rollback", "import", "backup", "check", "check-dns")
-SUBCOMMANDS += ("events",)
+SUBCOMMANDS += ("events", "takeover")
 OTHER_PROGRAMS = {
     "redis-check-aof": "--fix",
     "cmake": "--build --install --preset --target",

@@ -185,8 +185,10 @@ tests:
       - {series: 'kvorum_archive_damage_timestamp_seconds{archive="auto"}', values: 0x30 1850x5 0x30}
     alert_rule_test:
       - {alertname: KvorumArchiveDamaged, eval_time: 30m, exp_alerts: []}
-      - {alertname: KvorumArchiveDamaged, eval_time: 1473m, exp_alerts: []}
     promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumArchiveDamaged"})
+        eval_time: 1473m
+        exp_samples: []
       - expr: count(ALERTS{alertname="KvorumArchiveDamaged", alertstate="firing"})
         eval_time: 60m
         exp_samples: [{labels: "{}", value: 1}]
