@@ -146,12 +146,24 @@ TEST(Watching, ResumesAfterClientKillAndUnsubscribesWhenDestroyed) {
 }
 
 TEST(Watching, NeverResumesBeforeTheIdThatItWasGiven) {
-  const TestNode node(Options{{"watch.progress_interval_ms", "100"}});
-  // As on a node that lags behind the one that the id came from.
+  const Folder leader_folder, folder;
+  const Port leader_port, port;
+  const Options leading = options_in(leader_folder, {{"raft.peer_port", leader_port.text()}});
+  const Options lagging = options_in(folder, {{"raft.peer_port", port.text()},
+                                              {"raft.join", "127.0.0.1:" + leader_port.text()},
+                                              {"watch.progress_interval_ms", "100"}});
+  {
+    const Node leader = Node::open(leading).value();
+    const Node follower = Node::open(lagging).value();
+    ASSERT_TRUE(eventually([&] { return follower.execute({"SAVE"}).wait().ok(); }));
+    follower.close();
+    for (const char* value : {"1", "2", "3"}) leader.put("k", value).value();
+  }
+  const Node node = Node::open(lagging).value();
   const Watch watch = node.watch("k", {.after = "2-0", .sync = true}).value();
   (void)watch.poll(300ms);
   node.execute({"CLIENT", "KILL", "TYPE", "pubsub"}).value();
-  for (const char* value : {"1", "2", "3"}) node.put("k", value).value();
+  const Node leader = Node::open(leading).value();
   Event event = next_event(watch);
   while (event.kind == "sync") event = next_event(watch);
   EXPECT_EQ(event.id, "3-0");
