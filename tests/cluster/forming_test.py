@@ -86,6 +86,14 @@ class OneList(FormingCase):
         self.assertNotEqual(node.id, old)
         self.wait_whole(cluster)
 
+    def test_two_of_five_lose_their_disks_at_once(self):
+        cluster = self.formed(5)
+        for node in cluster.nodes[:2]:
+            node.kill()
+            node.wipe()
+        self.start(*cluster.nodes[:2])
+        self.wait_whole(cluster)
+
     def test_an_empty_majority_founds_no_second_cluster_and_follows_the_survivor(self):
         cluster = self.formed()
         survivor, *wiped = cluster.nodes
