@@ -85,6 +85,15 @@ class FeatureLevel {
   constexpr bool has_chains() const { return number_ >= 10; }
   // The configuration names the clusters that were given up.
   constexpr bool has_lineage() const { return number_ >= 10; }
+  // Results that follow from Redis' encodings: the order of small collections, the blocks of
+  // streams, and ranges by name over different scores.
+  constexpr bool has_redis_layouts() const { return number_ >= 10; }
+  // Options of Redis 8 and Valkey 9 that level 8 lacks.
+  constexpr bool has_later_options() const { return number_ >= 10; }
+  // A script may assign to existing globals, and runs up to Lua's own limits.
+  constexpr bool has_full_lua() const { return number_ >= 10; }
+  // A user may be restricted to some databases.
+  constexpr bool has_database_rules() const { return number_ >= 10; }
 
  private:
   uint32_t number_ = 0;
