@@ -11,11 +11,11 @@ bool runs_on_data(const CommandSpec& spec) {
   return std::holds_alternative<Read>(spec.handler) || std::holds_alternative<Write>(spec.handler);
 }
 
+}  // namespace
+
 bool has_qualified_keys(const CommandSpec& spec) {
   return runs_on_data(spec) || spec.name == "watch";
 }
-
-}  // namespace
 
 std::vector<size_t> key_positions(const CommandSpec& spec, Args args) {
   // Keys are found by their place, because other arguments may have the same text.

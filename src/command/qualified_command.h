@@ -12,6 +12,9 @@
 
 namespace kvorum::command {
 
+// Most local commands get their keys as the client has sent them.
+bool has_qualified_keys(const CommandSpec& spec);
+
 // The positions of the keys among the arguments, ascending.
 std::vector<size_t> key_positions(const CommandSpec& spec, Args args);
 

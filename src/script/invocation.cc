@@ -127,8 +127,9 @@ class CommandHost final : public Host {
 
   std::optional<command::acl::Denial> denial_of(const CommandSpec& spec, Args args) const {
     const command::acl::User* user = keys_.script().user;
-    return user == nullptr ? std::nullopt
-                           : command::acl::check(*user, callable_commands(), spec, args);
+    return user == nullptr
+               ? std::nullopt
+               : command::acl::check(*user, callable_commands(), spec, args, keys_.database());
   }
 
   std::string refusal(const CommandSpec* spec, Args args) const {

@@ -93,7 +93,7 @@ class Start(WatchCase):
         port = harness.free_port()
         for flags, message in {
             "--acl.file " + self.save("a", "user a +@all -flushal"): "flushal",
-            "--acl.file " + self.save("b", "user a db=0 +@all"): "all databases",
+            "--acl.file " + self.save("b", "user a db=0,x +@all"): "db=0,x",
             f"--dns.port {port} --dns.secondaries 127.0.0.0/24": "dns.secondaries",
             f"--dns.port {port} --dns.tsig-key name": "dns.tsig_key",
             f"--http.port {port} --http.auth-clients yes": "http.auth_clients",

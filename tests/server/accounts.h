@@ -6,7 +6,8 @@
 namespace kvorum::server {
 
 inline void allow_all_keys(Session& session) {
-  session.account = std::make_shared<const Account>(Account{.readable = {true, {}}});
+  session.account =
+      std::make_shared<const Account>(Account{.readable = {{command::acl::Patterns{true, {}}}}});
   session.authenticated = true;
 }
 

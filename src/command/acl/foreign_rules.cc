@@ -28,21 +28,14 @@ bool names_foreign_command(std::string_view rule) {
   return is_listed(name) || is_listed(parent) || parent.find('.') != std::string_view::npos;
 }
 
-// The rules without `alldbs`, and if `strict` without those for foreign commands.
-Result<Rules> without_foreign(const Rules& rules, bool strict) {
+Rules without_foreign(const Rules& rules) {
   Rules kept;
   for (const std::string& rule : rules) {
-    const std::string word = lower_case(rule);
-    if (word == "resetdbs" || word.starts_with("db=")) {
-      return fail("ERR '{}': permissions hold for all databases. Limit the user by key patterns",
-                  rule);
-    }
     if (rule.starts_with('(')) {
       const auto words = split_words(std::string_view(rule).substr(1, rule.size() - 2));
-      Result<Rules> inner = without_foreign({words.begin(), words.end()}, strict);
-      if (!inner) return inner;
-      kept.push_back(fmt::format("({})", fmt::join(*inner, " ")));
-    } else if (word != "alldbs" && !(strict && names_foreign_command(word))) {
+      const Rules inner = without_foreign({words.begin(), words.end()});
+      kept.push_back(fmt::format("({})", fmt::join(inner, " ")));
+    } else if (!names_foreign_command(lower_case(rule))) {
       kept.push_back(rule);
     }
   }
@@ -52,12 +45,10 @@ Result<Rules> without_foreign(const Rules& rules, bool strict) {
 }  // namespace
 
 Result<User> user_of_file(std::string_view name, const Rules& rules, const CommandTable& known) {
-  const auto make = [&](const CommandTable* table) {
-    return without_foreign(rules, table != nullptr).and_then([&](const Rules& kept) {
-      return changed_by({.name = std::string(name)}, kept, table);
-    });
-  };
-  return make(&known).and_then([&](const User&) { return make(nullptr); });
+  const User fresh{.name = std::string(name)};
+  return changed_by(fresh, without_foreign(rules), &known).and_then([&](const User&) {
+    return changed_by(fresh, rules, nullptr);
+  });
 }
 
 }  // namespace kvorum::command::acl

@@ -8,8 +8,7 @@
 namespace kvorum::command::acl {
 
 // Like changed_by() for a new user. Rules for the commands and categories of other versions and of
-// their modules are kept, and match nothing. A limit to some databases is an error, because
-// ignoring it would allow more.
+// their modules are kept, and match nothing.
 Result<User> user_of_file(std::string_view name, const Rules& rules, const CommandTable& known);
 
 }  // namespace kvorum::command::acl

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "command/acl/database_access.h"
 #include "command/introspection/categories.h"
 #include "command/introspection/key_specs.h"
 #include "command/parse.h"
@@ -84,7 +85,9 @@ std::optional<Denial> check_sort_options(const Patterns& allowed, const CommandS
   return std::nullopt;
 }
 
-std::optional<Denial> check_selector(const Selector& selector, const CommandSpec& spec, Args args) {
+std::optional<Denial> check_selector(const Selector& selector, const CommandSpec& spec, Args args,
+                                     uint32_t database) {
+  if (auto denial = check_databases(selector, spec, args, database)) return denial;
   if (!allows_command(selector, spec, args))
     return Denial{Reason::kCommand, std::string(spec.name)};
   if (auto denial = check_keys(selector.keys, spec, args)) return denial;
@@ -101,6 +104,7 @@ void add_allowed(const Selector& selector, Access access, Patterns& allowed) {
 }
 
 bool covers_selector(const Selector& now, const Selector& before, const CommandTable& table) {
+  if (!covers_databases(now, before)) return false;
   if (!covers(now.keys, before.keys) || !covers(now.channels, before.channels)) return false;
   const auto kept = [&](const CommandSpec& spec, Args args) {
     return allows_command(now, spec, args) || !allows_command(before, spec, args);
@@ -123,19 +127,23 @@ std::string Denial::text(std::string_view user, bool detailed) const {
   if (reason == Reason::kSortOption) {
     return fmt::format("{} option of SORT denied due to insufficient ACL permissions.", object);
   }
+  if (reason == Reason::kDatabase) {
+    if (!detailed) return "No permissions to access database";
+    return fmt::format("User {} has no permissions to access database {}", user, object);
+  }
   const char* kind = reason == Reason::kKey ? "key" : "channel";
   if (!detailed) return fmt::format("No permissions to access a {}", kind);
   return fmt::format("User {} has no permissions to access the '{}' {}", user, object, kind);
 }
 
 std::optional<Denial> check(const User& user, const CommandTable& table, const CommandSpec& spec,
-                            Args args) {
+                            Args args, uint32_t database) {
   // The table may have chosen a row that only reads, but rules are about the name that was sent.
   const CommandSpec& named =
       spec.name.ends_with("_ro") ? *table.find_name(shown_key(args[0])) : spec;
   std::optional<Denial> furthest;
   for (const Selector& selector : user.selectors) {
-    std::optional<Denial> denial = check_selector(selector, named, args);
+    std::optional<Denial> denial = check_selector(selector, named, args, database);
     if (!denial) return std::nullopt;
     if (!furthest || std::tie(denial->reason, denial->position) >
                          std::tie(furthest->reason, furthest->position)) {
@@ -145,26 +153,38 @@ std::optional<Denial> check(const User& user, const CommandTable& table, const C
   return furthest;
 }
 
-Patterns readable_keys(const User& user, const CommandTable& table) {
+ReadableKeys readable_keys(const User& user, const CommandTable& table) {
   const std::vector<const CommandSpec*> rows = table.all_rows();
-  Patterns readable;
+  ReadableKeys readable{std::vector<Patterns>(user.limits_databases() ? kDatabases : 1)};
   for (const Selector& selector : user.selectors) {
     const auto reads_values = [&selector](const CommandSpec* spec) {
       if (!is_in_category(*spec, "@read") || !allows_command(selector, *spec, {})) return false;
       const std::vector<KeySpec> keys = key_specs_of(*spec);
       return !keys.empty() && access_in(keys.front().flags) == kMayRead;
     };
-    if (std::ranges::any_of(rows, reads_values)) add_allowed(selector, kMayRead, readable);
+    if (std::ranges::none_of(rows, reads_values)) continue;
+    for (uint32_t i = 0; i < readable.by_database.size(); ++i) {
+      if (selector.allows_database(i)) add_allowed(selector, kMayRead, readable.by_database[i]);
+    }
   }
   return readable;
 }
 
-Patterns keys_allowed_with(const User& user, const CommandSpec& spec, Access access) {
+Patterns keys_allowed_with(const User& user, const CommandSpec& spec, Access access,
+                           uint32_t database) {
   Patterns allowed;
   for (const Selector& selector : user.selectors) {
-    if (allows_command(selector, spec, {})) add_allowed(selector, access, allowed);
+    if (selector.allows_database(database) && allows_command(selector, spec, {}))
+      add_allowed(selector, access, allowed);
   }
   return allowed;
+}
+
+bool reads_everything_with(const User& user, const CommandSpec& spec) {
+  for (uint32_t database = 0; database < kDatabases; ++database) {
+    if (!keys_allowed_with(user, spec, kMayRead, database).all) return false;
+  }
+  return true;
 }
 
 bool covers(const Patterns& now, const Patterns& before) {
@@ -172,6 +192,13 @@ bool covers(const Patterns& now, const Patterns& before) {
          (!before.all && std::ranges::all_of(before.some, [&now](const Pattern& pattern) {
            return now.contain(pattern.text, pattern.access);
          }));
+}
+
+bool covers(const ReadableKeys& now, const ReadableKeys& before) {
+  for (uint32_t i = 0; i < std::max(now.by_database.size(), before.by_database.size()); ++i) {
+    if (!covers(now.in(i), before.in(i))) return false;
+  }
+  return true;
 }
 
 bool covers(const User& now, const User& before, const CommandTable& table) {

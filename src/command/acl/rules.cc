@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/parse_number.h"
 #include "command/acl/user.h"
 #include "command/introspection/categories.h"
 #include "command/introspection/key_specs.h"
@@ -90,6 +91,28 @@ Fault add_command_rule(Selector& selector, const std::string& rule, const Comman
   return {};
 }
 
+bool is_database_rule(std::string_view word) {
+  return word == "alldbs" || word == "resetdbs" || word.starts_with("db=");
+}
+
+// Each rule replaces the earlier ones. As in Valkey, a database need not exist.
+Fault set_databases(Selector& selector, std::string_view word) {
+  selector.databases.reset();
+  if (word == "alldbs") return {};
+  std::set<uint32_t>& databases = selector.databases.emplace();
+  for (size_t before = word.find('='); before != std::string_view::npos; before = word.find(',')) {
+    word.remove_prefix(before + 1);
+    std::string_view digits = word.substr(0, word.find(','));
+    if (digits.starts_with('+') || digits.starts_with('-')) digits.remove_prefix(1);
+    const std::optional<uint64_t> number = parse_number<uint64_t>(digits);
+    if (!number) return kBadSyntax;
+    if (word.starts_with('-') || *number > INT32_MAX)
+      return "The provided database ID is out of range";
+    databases.insert(static_cast<uint32_t>(*number));
+  }
+  return {};
+}
+
 Fault change_selector(Selector& selector, std::string_view rule, const CommandTable* known) {
   const std::string word = lower_case(rule);
   if (word == "allkeys" || word == "~*" || word == "resetkeys") {
@@ -99,6 +122,8 @@ Fault change_selector(Selector& selector, std::string_view rule, const CommandTa
   } else if (word == "allcommands" || word == "+@all" || word == "nocommands" || word == "-@all") {
     selector.all_commands = word == "allcommands" || word == "+@all";
     selector.commands.clear();
+  } else if (is_database_rule(word)) {
+    return set_databases(selector, word);
   } else if (rule.front() == '~' || rule.front() == '%') {
     return add_key_pattern(selector.keys, rule);
   } else if (rule.front() == '&') {
@@ -198,6 +223,12 @@ Result<User> changed_by(User user, const Rules& rules, const CommandTable* known
   }
   if (Status fits = check_size(user.name, user.rules()); !fits) return tl::unexpected(fits.error());
   return user;
+}
+
+bool names_databases(std::string_view rule) {
+  const bool is_selector = rule.starts_with('(') && rule.ends_with(')');
+  const std::string words = lower_case(is_selector ? rule.substr(1, rule.size() - 2) : rule);
+  return std::ranges::any_of(split_words(words), is_database_rule);
 }
 
 Rules without_passwords(Rules rules) {

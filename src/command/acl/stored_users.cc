@@ -1,5 +1,7 @@
 #include "command/acl/stored_users.h"
 
+#include <algorithm>
+
 #include "base/feature_level.h"
 #include "command/acl/user.h"
 #include "command/parse.h"
@@ -69,12 +71,23 @@ void change_users(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   change == "REMOVE" ? reply.integer(removed) : reply.ok();
 }
 
+FeatureLevel level_of_users(Args args) {
+  if (args[1] == "REMOVE") return kUsers;
+  const auto is_limited = [](std::string_view user) {
+    return decode_user(user).limits_databases();
+  };
+  const bool has_rules = args[1] == "SET" ? std::ranges::any_of(args.subspan(3), names_databases)
+                                          : std::ranges::any_of(args.subspan(2), is_limited);
+  return has_rules ? kDatabaseRules : kUsers;
+}
+
 constexpr CommandSpec kStoredUserRows[] = {
     {.name = "users",
      .arity = -3,
      .flags = kFlagOnlyInLog | kFlagChangesShared | kFlagNoSlowlog,
      .handler = Write{change_users},
-     .level = kUsers},
+     .level = kUsers,
+     .level_for = level_of_users},
 };
 
 }  // namespace

@@ -15,6 +15,8 @@
 
 namespace kvorum::command::acl {
 
+inline constexpr FeatureLevel kDatabaseRules = first_level_with(&FeatureLevel::has_database_rules);
+
 // By name; see decode_user().
 using StoredUsers = std::map<std::string, std::string, std::less<>>;
 StoredUsers read_users(storage::View& view);

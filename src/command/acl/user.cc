@@ -23,6 +23,10 @@ std::string text_of(const Selector& selector) {
   std::string text = selector.key_rules();
   if (!selector.channels.all) append_rule(text, "resetchannels");
   append_rule(text, selector.channel_rules());
+  // Without `alldbs`, older versions can read the user.
+  if (selector.databases) {
+    append_rule(text, selector.databases->empty() ? "resetdbs" : selector.database_rule());
+  }
   append_rule(text, selector.command_rules());
   return text;
 }
@@ -86,6 +90,11 @@ std::string Selector::channel_rules() const {
   return text;
 }
 
+std::string Selector::database_rule() const {
+  if (!databases) return "alldbs";
+  return databases->empty() ? "" : fmt::format("db={}", fmt::join(*databases, ","));
+}
+
 bool User::accepts(std::string_view password) const {
   const std::string given = hash_password(password);
   bool right = any_password;
@@ -97,7 +106,13 @@ bool User::accepts(std::string_view password) const {
 
 bool User::is_unrestricted() const {
   const Selector& first = selectors.front();
-  return first.all_commands && first.commands.empty() && first.keys.all && first.channels.all;
+  return first.all_commands && first.commands.empty() && first.keys.all && first.channels.all &&
+         !first.databases;
+}
+
+bool User::limits_databases() const {
+  return std::ranges::any_of(selectors,
+                             [](const Selector& each) { return each.databases.has_value(); });
 }
 
 Rules User::flags() const {

@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,16 +35,19 @@ struct Patterns {
   bool contain(std::string_view pattern, uint8_t access) const;
 };
 
-// A command is allowed if one selector allows it, with all its keys and channels.
+// A command is allowed if one selector allows it, with all its databases, keys and channels.
 struct Selector {
   bool all_commands = false;
   std::vector<std::string> commands;  // exceptions such as "+get", "-@admin"; the last match counts
   Patterns keys;
   Patterns channels;
+  std::optional<std::set<uint32_t>> databases;  // nullopt: all
 
+  bool allows_database(uint32_t number) const { return !databases || databases->contains(number); }
   std::string command_rules() const;
   std::string key_rules() const;
   std::string channel_rules() const;
+  std::string database_rule() const;  // empty if it allows none
 };
 
 using Rules = std::vector<std::string>;
@@ -59,6 +64,7 @@ struct User {
   // Takes the same time wherever the password differs.
   bool accepts(std::string_view password) const;
   bool is_unrestricted() const;
+  bool limits_databases() const;
   Rules flags() const;
   // They turn a new user into this one.
   Rules rules() const;
@@ -74,6 +80,8 @@ std::string hash_password(std::string_view password);
 Result<Rules> join_selectors(Args words);
 // With `known`, unknown commands and categories are errors.
 Result<User> changed_by(User user, const Rules& rules, const CommandTable* known);
+// Whether the rule is about databases, or is a selector with such a rule.
+bool names_databases(std::string_view rule);
 // The same rules with hashes instead of passwords.
 Rules without_passwords(Rules rules);
 

@@ -205,7 +205,8 @@ void fetchall(Keyspace& keys, Args args, ReplyWriter& reply) {
   const acl::User* user = keys.script().user;
   const CommandSpec& row = key_discovery_commands().front();
   const acl::Patterns readable =
-      user != nullptr ? acl::keys_allowed_with(*user, row, acl::kMayRead) : acl::Patterns{true, {}};
+      user != nullptr ? acl::keys_allowed_with(*user, row, acl::kMayRead, keys.database())
+                      : acl::Patterns{true, {}};
   FetchedKeys fetched(keys, reply, *page);
   const auto visit = [&](std::string_view key, const storage::Record& record) {
     if (!keys.spend(kStepsEach + key.size() * (1 + readable.some.size()))) return false;

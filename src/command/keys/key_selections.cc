@@ -26,7 +26,8 @@ class PermittedKeys {
                 acl::Access access)
       : keys_(keys), selection_(selection), access_(access) {
     const acl::User* user = keys.script().user;
-    permitted_ = user != nullptr ? acl::keys_allowed_with(*user, row, access) : permitted_;
+    permitted_ =
+        user != nullptr ? acl::keys_allowed_with(*user, row, access, keys.database()) : permitted_;
   }
 
   // Includes due keys. `bulk`, which may be null, counts every key that is passed.

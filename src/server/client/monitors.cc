@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "command/qualified_command.h"
 #include "server/client/client_loop.h"
 #include "server/client/loop_group.h"
 #include "server/session/authentication.h"
@@ -33,7 +34,10 @@ void Monitors::show(uint32_t database, std::string_view from, const command::Com
   line->text =
       monitor_line(loop_.node.clock.wall_us(), database, from, replica::redacted(spec, args));
   if (!runs_script(spec)) {
-    for (std::string_view key : command::keys_of(spec, args)) line->keys.emplace_back(key);
+    const bool qualified = command::has_qualified_keys(spec);
+    for (std::string_view key : command::keys_of(spec, args)) {
+      line->keys.push_back(qualified ? std::string(key) : command::qualify(database, key));
+    }
   }
   if (loop_.node.loops.size() == 1) return send(*line);
   loop_.node.loops.post_all([line](ClientLoop& loop) { loop.monitors().send(*line); });
@@ -44,7 +48,7 @@ void Monitors::send(const Line& line) {
   loop_.sessions.for_each([&](Session& viewer) {
     if (!viewer.monitor || viewer.closing) return;
     const auto is_visible = [&viewer](std::string_view key) { return may_see(viewer, key); };
-    if (line.keys.empty() ? !viewer.account->readable.all
+    if (line.keys.empty() ? !viewer.account->readable.all()
                           : !std::ranges::all_of(line.keys, is_visible))
       return;
     viewer.connection->out().append(line.text);

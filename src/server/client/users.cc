@@ -42,6 +42,13 @@ bool is_watching(const Session& session) {
   return std::ranges::any_of(session.patterns, [](const auto& each) { return each.second.watch; });
 }
 
+std::string database_rules_too_early() {
+  return fmt::format(
+      "ERR users with rules for databases need feature level {}: upgrade every member of the "
+      "cluster first",
+      acl::kDatabaseRules);
+}
+
 // For PortPolicy::Login::kPassword. It may see no key.
 std::shared_ptr<const Account> make_port_account(const Config& config, std::string_view password) {
   auto account = std::make_shared<Account>();
@@ -156,17 +163,19 @@ void Users::update_sessions() {
 
 bool Users::may_keep_listening(const Session& session, const Account& before) const {
   const bool sees_less = !acl::covers(session.account->readable, before.readable);
-  const auto allowed = [&](std::string_view command, std::string_view name) {
+  const auto allowed = [&](std::string_view command, std::string_view name, uint32_t database) {
     const std::string_view args[] = {command, name};
-    return is_admitted(session) && !check(session, *loop_.node().table.find_name(command), args);
+    return is_admitted(session) &&
+           !check(session, *loop_.node().table.find_name(command), args, database);
   };
   const auto all_allowed = [&](std::string_view command,
                                const Session::Subscriptions& subscriptions) {
-    return std::ranges::all_of(subscriptions,
-                               [&](const auto& each) { return allowed(command, each.first); });
+    return std::ranges::all_of(subscriptions, [&](const auto& each) {
+      return allowed(command, each.first, command::split_key(each.second.target).database);
+    });
   };
   const bool keeps_copies = session.tracking != nullptr || is_watching(session);
-  return !(sees_less && keeps_copies) && (!session.monitor || allowed("monitor", {})) &&
+  return !(sees_less && keeps_copies) && (!session.monitor || allowed("monitor", {}, 0)) &&
          all_allowed("subscribe", session.channels) &&
          all_allowed("psubscribe", session.patterns) &&
          all_allowed("ssubscribe", session.shard_channels);
@@ -256,24 +265,38 @@ std::string_view Users::login_refusal(const Session& session) const {
 // Permissions
 
 std::optional<acl::Denial> Users::check(const Session& session, const command::CommandSpec& spec,
-                                        command::Args args) const {
+                                        command::Args args, uint32_t database) const {
   const acl::User* user = session.account->restricted();
   if (user == nullptr) return std::nullopt;
-  std::optional<acl::Denial> denial = acl::check(*user, loop_.node().table, spec, args);
-  if (denial || spec.name != "subscribe") return denial;
+  std::optional<acl::Denial> denial = acl::check(*user, loop_.node().table, spec, args, database);
+  const bool by_pattern = spec.name == "psubscribe";
+  if (denial || (spec.name != "subscribe" && !by_pattern)) return denial;
+  const bool has_database = std::ranges::any_of(user->selectors, [database](const auto& selector) {
+    return selector.allows_database(database);
+  });
   for (std::string_view name : args.subspan(1)) {
     if (!is_watch_channel(name)) continue;
+    if (!has_database) return acl::Denial{acl::Denial::Reason::kDatabase, std::string(spec.name)};
+    if (by_pattern) continue;
     const Result<WatchChannel> watch = parse_watch_channel(name);
-    if (watch && !may_see(session, command::qualify(0, watch->target))) {
+    if (watch && !may_see(session, command::qualify(database, watch->target))) {
       return acl::Denial{acl::Denial::Reason::kKey, std::string(watch->target)};
     }
   }
   return std::nullopt;
 }
 
+// Only the initial users can have rules that the other members may not understand.
+std::string Users::level_refusal(const Session& session, const command::CommandSpec& spec) const {
+  const bool too_early = checks_permissions_late(spec) &&
+                         !loop_.node().state.feature_level.load().has_database_rules() &&
+                         session.account->user.limits_databases();
+  return too_early ? database_rules_too_early() : std::string();
+}
+
 void Users::note_denial(const Session& session, std::string_view user, const acl::Denial& denial,
                         std::string_view context) {
-  constexpr std::string_view kReasons[] = {"command", "key", "channel", "key", "auth"};
+  constexpr std::string_view kReasons[] = {"database", "command", "key", "channel", "key", "auth"};
   constexpr size_t kBytesMax = 1024;
   constexpr size_t kQueuedMax = 10'000;
   if (denials_queued_.load() >= kQueuedMax) return;
@@ -295,11 +318,18 @@ void Users::note_denial(const Session& session, std::string_view user, const acl
 
 // Changes
 
-void Users::send_initial() {
-  if (replicated_ || loop_.node().initial_users.empty()) return;
+bool Users::can_log(command::Args change) const {
+  const FeatureLevel needed = level_of(*loop_.node().table.find(change), change);
+  return loop_.node().state.feature_level.load().allows(needed);
+}
+
+bool Users::send_initial() {
+  if (replicated_ || loop_.node().initial_users.empty()) return true;
   std::vector<std::string_view> args{"users", "INITIAL"};
   for (const auto& [name, user] : loop_.node().initial_users) args.push_back(user);
+  if (!can_log(args)) return false;
   loop_.writes().add({}, resp::Protocol::kResp2, args);
+  return true;
 }
 
 void Users::look_after() {
@@ -323,7 +353,7 @@ void Users::change(ClientContext& client, std::string_view kind,
   const std::string_view too_long =
       length_refusal(bytes, loop_.config(), loop_.node().state.feature_level.load());
   if (!too_long.empty()) return client.reply().error(too_long);
-  send_initial();
+  if (!can_log(args) || !send_initial()) return client.reply().error(database_rules_too_early());
   Session& session = client.session();
   session.defer();
   loop_.writes().add({.slot = session.slot, .session_id = session.id, .deferral = session.deferral},

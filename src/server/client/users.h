@@ -53,8 +53,10 @@ class Users {
 
   // nullopt if the session may run the command. Keys are not qualified.
   std::optional<command::acl::Denial> check(const Session& session,
-                                            const command::CommandSpec& spec,
-                                            command::Args args) const;
+                                            const command::CommandSpec& spec, command::Args args,
+                                            uint32_t database) const;
+  // Why the command cannot carry the session's permissions into the log; empty if it can.
+  std::string level_refusal(const Session& session, const command::CommandSpec& spec) const;
   // For ACL LOG. `context` is a literal; by default it follows from the session.
   void note_denial(const Session& session, std::string_view user,
                    const command::acl::Denial& denial, std::string_view context = {});
@@ -66,7 +68,9 @@ class Users {
   std::shared_ptr<const Account> make_account(std::string_view stored) const;
   void update_sessions();
   bool may_keep_listening(const Session& session, const Account& before) const;
-  void send_initial();
+  bool can_log(command::Args change) const;
+  // False if the feature level does not allow these users yet.
+  bool send_initial();
 
   ClientLoop& loop_;
   // What the accounts were made of.

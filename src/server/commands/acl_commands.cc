@@ -90,13 +90,17 @@ void acl_save(ClientContext& client, Args) {
   saved ? client.reply().ok() : client.reply().error("ERR " + saved.error().message);
 }
 
-void write_selector_fields(const acl::Selector& selector, resp::ReplyWriter& reply) {
+void write_selector_fields(const acl::Selector& selector, bool with_databases,
+                           resp::ReplyWriter& reply) {
   reply.bulk("commands");
   reply.bulk(selector.command_rules());
   reply.bulk("keys");
   reply.bulk(selector.key_rules());
   reply.bulk("channels");
   reply.bulk(selector.channel_rules());
+  if (!with_databases) return;
+  reply.bulk("databases");
+  reply.bulk(selector.database_rule());
 }
 
 void acl_getuser(ClientContext& client, Args args) {
@@ -105,18 +109,20 @@ void acl_getuser(ClientContext& client, Args args) {
   if (account == nullptr) return reply.null();
   const acl::User& user = account->user;
   const acl::Rules flags = user.flags();
-  reply.map(6);
+  // Other users have Redis' fields, which some clients find by their positions.
+  const bool with_databases = user.limits_databases();
+  reply.map(with_databases ? 7 : 6);
   reply.bulk("flags");
   reply.set(flags.size());
   for (const std::string& flag : flags) reply.bulk(flag);
   reply.bulk("passwords");
   write_bulks(user.password_hashes, reply);
-  write_selector_fields(user.selectors.front(), reply);
+  write_selector_fields(user.selectors.front(), with_databases, reply);
   reply.bulk("selectors");
   reply.array(user.selectors.size() - 1);
   for (size_t i = 1; i < user.selectors.size(); ++i) {
-    reply.map(3);
-    write_selector_fields(user.selectors[i], reply);
+    reply.map(with_databases ? 4 : 3);
+    write_selector_fields(user.selectors[i], with_databases, reply);
   }
 }
 
@@ -159,7 +165,8 @@ void acl_dryrun(ClientContext& client, Args args) {
   if (spec == nullptr) return reply.error(fmt::format("ERR Command '{}' not found", call[0]));
   const std::string malformed = client.node().table.refusal(spec, call);
   if (!malformed.empty()) return reply.error(malformed);
-  const std::optional<acl::Denial> denial = client.loop().users().check(pretended, *spec, call);
+  const std::optional<acl::Denial> denial =
+      client.loop().users().check(pretended, *spec, call, client.session().database);
   // As in Redis, options are not tried.
   if (!denial || denial->reason == acl::Denial::Reason::kSortOption) return reply.ok();
   reply.bulk(denial->text(args[2], true));

@@ -179,7 +179,7 @@ void serve_archiver(ClientContext& client, command::Args args) {
   const NodeServices& node = client.node();
   const Session& session = client.session();
   const command::CommandSpec& row = *node.table.find_name("raft|archive");
-  if (!command::acl::keys_allowed_with(session.account->user, row, command::acl::kMayRead).all) {
+  if (!command::acl::reads_everything_with(session.account->user, row)) {
     return client.reply().error("NOPERM the log shows all keys, so the user needs %R~*");
   }
   const auto* action = std::ranges::find_if(

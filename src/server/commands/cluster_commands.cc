@@ -129,7 +129,8 @@ void walk_slot(command::Keyspace& keys, std::string_view command_name, int64_t s
   const CommandSpec& row = *std::ranges::find(rows, command_name, &CommandSpec::name);
   const acl::User* user = keys.script().user;
   const acl::Patterns readable =
-      user != nullptr ? acl::keys_allowed_with(*user, row, acl::kMayRead) : acl::Patterns{true, {}};
+      user != nullptr ? acl::keys_allowed_with(*user, row, acl::kMayRead, keys.database())
+                      : acl::Patterns{true, {}};
   keys.keys().for_each(
       keys.database(), "", [&](std::string_view key, const storage::Record& record) {
         if (!keys.spend(kStepsEach + key.size() * (1 + readable.some.size()))) return false;

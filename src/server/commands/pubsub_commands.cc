@@ -203,7 +203,7 @@ void publish(ClientContext& client, Args args) {
 template <bool kShard>
 void pubsub_channels(ClientContext& client, Args args) {
   // The name of a watch contains that of a key.
-  const bool with_watches = client.session().account->readable.all;
+  const bool with_watches = client.session().account->readable.all();
   const std::string pattern(args.size() > 2 ? args[2] : "");
   auto finish = [deferred = client.defer(), with_watches](SurveyWords names) {
     if (!with_watches) std::erase_if(names, is_watch_channel);

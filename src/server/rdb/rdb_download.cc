@@ -14,9 +14,7 @@ namespace kvorum::server {
 namespace {
 
 bool may_download(const Session& session, const NodeServices& node) {
-  return command::acl::keys_allowed_with(session.account->user, *node.table.find_name("sync"),
-                                         command::acl::kMayRead)
-      .all;
+  return command::acl::reads_everything_with(session.account->user, *node.table.find_name("sync"));
 }
 
 // Owned by its session. The export ends with it.

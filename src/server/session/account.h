@@ -3,13 +3,13 @@
 
 #include <string>
 
-#include "command/acl/user.h"
+#include "command/acl/permissions.h"
 
 namespace kvorum::server {
 
 struct Account {
   command::acl::User user = {};
-  command::acl::Patterns readable = {};  // see may_see()
+  command::acl::ReadableKeys readable = {};  // see may_see()
   // See checks_permissions_late(): the user without passwords. Empty if all is allowed.
   std::string permissions = {};
 

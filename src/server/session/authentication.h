@@ -36,7 +36,8 @@ inline bool is_admitted(const Session& session) {
 // contains. Everything that shows keys which no command of the connection has named must check this
 // (README.md, "Who may see which key").
 inline bool may_see(const Session& session, std::string_view key) {
-  const command::acl::Patterns& readable = session.account->readable;
+  const uint32_t database = command::is_qualified(key) ? command::split_key(key).database : 0;
+  const command::acl::Patterns& readable = session.account->readable.in(database);
   return is_admitted(session) &&
          (readable.all || readable.allow(command::shown_key(key), command::acl::kMayRead));
 }

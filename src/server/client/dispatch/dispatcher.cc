@@ -125,11 +125,13 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   }
   if (!session.requests.empty() && needs_empty_queue(session, call)) return Verdict::kWait;
   if (serves_data && must_wait_until_joined(session, call)) return wait_until_joined(session, call);
-  if (const auto denial = users_.check(session, *call.spec, args))
+  if (const auto denial = users_.check(session, *call.spec, args, database_of(session)))
     return deny(session, call, *denial);
   if (serves_data && needs_current_users(session, call)) {
     return session.requests.empty() ? holds_.until_read_point(session, call) : Verdict::kWait;
   }
+  if (!session.account->permissions.empty()) error = users_.level_refusal(session, *call.spec);
+  if (!error.empty()) return answers_.refuse(session, call, error);
   call.args = qualified_.set(*call.spec, args, database_of(session));
   if (serves_data && paused(*call.spec, session)) {
     waits_.wait_for_unpause(session);

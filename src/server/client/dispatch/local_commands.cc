@@ -54,7 +54,7 @@ void LocalCommands::run_queued(Session& session, const QueuedCommand& queued, st
   args_.assign(queued.args.begin(), queued.args.end());
   resp::ReplyWriter reply(out, session.protocol);
   // The user may have changed since the command was queued.
-  if (const auto denial = users_.check(session, *queued.spec, args_)) {
+  if (const auto denial = users_.check(session, *queued.spec, args_, session.database)) {
     return reply.error("NOPERM " + denial->text(session.account->user.name));
   }
   ClientContext context = client(session, reply);

@@ -8,6 +8,7 @@
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/read_rules.h"
 #include "server/client/users.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 
@@ -59,7 +60,9 @@ std::string RiderAnswers::denial(Session& session, const WriteReply& reply) {
   if (rider.user.get() == &user) return {};
   for (size_t number = rider.first; number < rider.end; ++number) {
     const command::CommandSpec& spec = reply.riders->command(number, args_);
-    if (const auto denied = users_.check(session, spec, command::shown_command(spec, args_))) {
+    const uint32_t database = command::split_key(args_[0]).database;
+    if (const auto denied =
+            users_.check(session, spec, command::shown_command(spec, args_), database)) {
       users_.note_denial(session, user.name, *denied);
       return "NOPERM " + denied->text(user.name);
     }
