@@ -28,6 +28,7 @@ enum class ServerMode : uint8_t { kStandalone, kCluster };
 enum class RdbFormat : uint8_t { kRedis, kValkey };
 enum class DebugCommand : uint8_t { kNo, kLocal, kYes };
 enum class ClientCertificates : uint8_t { kOff, kOptional, kRequired };
+enum class CertificateUser : uint8_t { kOff, kCommonName, kUri };
 enum class LogFormat : uint8_t { kText, kJson };
 
 struct Config {
@@ -66,6 +67,7 @@ struct Config {
     std::string key_file;
     std::string ca_file;
     ClientCertificates auth_clients = ClientCertificates::kRequired;
+    CertificateUser auth_clients_user = CertificateUser::kOff;
     std::vector<std::string> protocols = {"TLSv1.2", "TLSv1.3"};
     bool peers = false;
     std::string peer_cert_file;  // empty: cert_file

@@ -49,6 +49,14 @@ void add_tls(Rows& rows) {
                           {"yes", static_cast<int64_t>(ClientCertificates::kRequired)}}),
                   "Whether clients need a certificate: yes, no or optional. With optional, a "
                   "client may have none, but an invalid one is refused."});
+  rows.push_back({"tls.auth_clients_user", "tls-auth-clients-user", "tls-auth-clients-user",
+                  kAtRunTime,
+                  choice(FIELD(tls.auth_clients_user),
+                         {{"CN", static_cast<int64_t>(CertificateUser::kCommonName)},
+                          {"URI", static_cast<int64_t>(CertificateUser::kUri)},
+                          {"off", static_cast<int64_t>(CertificateUser::kOff)}}),
+                  "The field of a client's certificate that logs it in as the user of that name: "
+                  "CN, URI or off."});
   rows.push_back({"tls.protocols", "tls-protocols", "tls-protocols", kAtRunTime, tls_versions(),
                   "Allowed versions: TLSv1.2, TLSv1.3 or both."});
   rows.push_back({"tls.peers", "tls-cluster", "tls-cluster", kAtStart, yes_no(FIELD(tls.peers)),

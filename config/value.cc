@@ -182,7 +182,7 @@ Value make_choice(const Getter& get, const Setter& set,
   auto parse = [=](Config& config, std::string_view text) -> MaybeError {
     std::string wanted = to_lower(text);
     for (const auto& [name, value] : names) {
-      if (name != wanted) continue;
+      if (to_lower(name) != wanted) continue;
       set(config, value);
       return std::nullopt;
     }

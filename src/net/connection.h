@@ -54,6 +54,10 @@ class Connection {
   EventLoop& loop() const;
   int fd() const { return socket_.fd(); }
   bool encrypted() const { return socket_.encrypted(); }
+  bool handshaking() const { return socket_.handshaking(); }
+  std::vector<std::string> certified_names(CertificateField field) const {
+    return socket_.certified_names(field);
+  }
   // Addresses in Redis' format. peer() stays valid after the socket is closed.
   const std::string& peer() const { return peer_; }
   std::string local() const;

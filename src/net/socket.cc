@@ -52,6 +52,10 @@ Socket::~Socket() = default;
 Socket::Socket(Socket&& other) noexcept = default;
 Socket& Socket::operator=(Socket&& other) noexcept = default;
 
+std::vector<std::string> Socket::certified_names(CertificateField field) const {
+  return tls_ ? tls_->certified_names(field) : std::vector<std::string>();
+}
+
 bool Socket::established() const {
   return tls_->established();
 }

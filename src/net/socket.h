@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "net/fd.h"
 
@@ -19,6 +20,8 @@ class TlsContext;
 class TlsStream;
 
 enum class TlsRole : uint8_t { kAccepts, kConnects };
+// The first common name of the subject, or the URIs among the alternative names.
+enum class CertificateField : uint8_t { kCommonName, kUri };
 
 class Socket {
  public:
@@ -47,6 +50,8 @@ class Socket {
   size_t unsent_bytes() const { return tls_ ? unsent_records().size() : 0; }
   // Memory that TLS needs for input that has not arrived completely.
   size_t unread_bytes() const { return tls_ ? incomplete_bytes() : 0; }
+  // Empty unless the other end has proved that it owns a valid certificate.
+  std::vector<std::string> certified_names(CertificateField field) const;
   // The events to poll for.
   short events(bool has_output) const;
 

@@ -2,6 +2,7 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <array>
@@ -37,6 +38,14 @@ size_t hello_bytes(std::string_view headers) {
 // SSL_get_error would blame this stream for an older error. Looking is much cheaper than clearing.
 void forget_tls_errors() {
   if (ERR_peek_error() != 0) ERR_clear_error();
+}
+
+// A zero byte does not end the name, which could then pass for a shorter one.
+void add_certified_name(const ASN1_STRING* name, std::vector<std::string>& names) {
+  unsigned char* text = nullptr;
+  const int size = ASN1_STRING_to_UTF8(&text, name);
+  if (size > 0) names.emplace_back(reinterpret_cast<const char*>(text), static_cast<size_t>(size));
+  OPENSSL_free(text);
 }
 
 }  // namespace
@@ -118,6 +127,28 @@ size_t TlsStream::decrypt(std::string_view records, std::span<char> room) {
 size_t TlsStream::incomplete_bytes() const {
   if (!established_) return std::max(handshake_bytes_, hello_bytes(first_bytes_));
   return SSL_has_pending(ssl_) == 1 ? kRecordBytesMax : 0;
+}
+
+std::vector<std::string> TlsStream::certified_names(CertificateField field) const {
+  std::vector<std::string> names;
+  const X509* certificate = established_ ? SSL_get0_peer_certificate(ssl_) : nullptr;
+  if (certificate == nullptr || SSL_get_verify_result(ssl_) != X509_V_OK) return names;
+  if (field == CertificateField::kCommonName) {
+    const X509_NAME* subject = X509_get_subject_name(certificate);
+    const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    if (at >= 0)
+      add_certified_name(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)), names);
+    return names;
+  }
+  auto* others = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+  for (int i = 0; i < sk_GENERAL_NAME_num(others); ++i) {
+    int type = 0;
+    const void* name = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(others, i), &type);
+    if (type == GEN_URI) add_certified_name(static_cast<const ASN1_STRING*>(name), names);
+  }
+  GENERAL_NAMES_free(others);
+  return names;
 }
 
 void TlsStream::stopped(int result) {

@@ -43,6 +43,7 @@ class TlsStream {
   size_t incomplete_bytes() const;
 
   bool established() const { return established_; }
+  std::vector<std::string> certified_names(CertificateField field) const;  // see Socket
   // The other end has finished its direction.
   bool ended() const { return ended_; }
   // Why the stream can't continue, or empty.

@@ -10,7 +10,15 @@ namespace kvorum::command::acl {
 
 struct Denial {
   // If all selectors refuse, the one that came furthest in this order gives the reason.
-  enum class Reason : uint8_t { kDatabase, kCommand, kKey, kChannel, kSortOption, kLogin };
+  enum class Reason : uint8_t {
+    kDatabase,
+    kCommand,
+    kKey,
+    kChannel,
+    kSortOption,
+    kLogin,
+    kCertificate
+  };
   Reason reason = Reason::kCommand;
   std::string object;
   size_t position = 0;  // among the keys or channels

@@ -244,6 +244,7 @@ Session& ClientLoop::add_session(std::unique_ptr<Client> client, net::Connection
   session.connected_at = now();
   ++context_.stats.connections_accepted;
   reset(session);
+  session.certificate_pending = connection.encrypted() && port.login == PortPolicy::Login::kUsers;
   return session;
 }
 

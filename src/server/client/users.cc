@@ -6,6 +6,7 @@
 #include "base/file_text.h"
 #include "command/acl/permissions.h"
 #include "config/read_file.h"
+#include "net/connection.h"
 #include "server/client/client_lines.h"
 #include "server/client/client_loop.h"
 #include "server/client/disk_admission.h"
@@ -40,6 +41,14 @@ bool accepts_all_logins(const acl::User& user, const acl::User& earlier) {
 
 bool is_watching(const Session& session) {
   return std::ranges::any_of(session.patterns, [](const auto& each) { return each.second.watch; });
+}
+
+std::vector<std::string> certified_users(const Session& session, const Config& config) {
+  const CertificateUser field = config.tls.auth_clients_user;
+  if (field == CertificateUser::kOff) return {};
+  return session.connection->certified_names(field == CertificateUser::kUri
+                                                 ? net::CertificateField::kUri
+                                                 : net::CertificateField::kCommonName);
 }
 
 std::string database_rules_too_early() {
@@ -213,7 +222,7 @@ void Users::admit(Session& session) {
     return;
   }
   session.account = find(acl::kDefaultUser);
-  session.authenticated = session.let_in = false;
+  session.authenticated = session.let_in = session.certificate_pending = false;
   session.provisional = true;
   confirm(session);
 }
@@ -221,11 +230,32 @@ void Users::admit(Session& session) {
 void Users::confirm(Session& session) {
   const bool settles = session.provisional && knows_the_cluster();
   refresh();
+  if (session.certificate_pending) try_certificate(session);
   if (settles) {
     session.provisional = false;
     session.authenticated |= session.account->is_open();
   }
   session.let_in |= !session.provisional && session.account->is_open();
+}
+
+void Users::try_certificate(Session& session) {
+  if (session.connection->handshaking()) return;
+  const std::vector<std::string> names = certified_users(session, loop_.config());
+  session.certificate_pending = !names.empty();
+  for (const std::string& name : names) {
+    std::shared_ptr<const Account> account = find(name);
+    if (account == nullptr || !account->user.enabled) continue;
+    session.provisional = false;
+    session.transaction.broken |= session.transaction.open;
+    return switch_account(session, std::move(account));
+  }
+}
+
+void Users::give_up_certificate(Session& session) {
+  confirm(session);
+  if (!std::exchange(session.certificate_pending, false)) return;
+  const std::vector<std::string> names = certified_users(session, loop_.config());
+  if (!names.empty()) note_denial(session, names.front(), {acl::Denial::Reason::kCertificate, ""});
 }
 
 // An unknown name takes as long as a wrong password.
@@ -246,15 +276,21 @@ bool Users::log_in(Session& session, std::string_view name, std::string_view pas
     session.parser.set_authenticated(true);
     return true;
   }
-  const std::shared_ptr<const Account> before = std::exchange(session.account, find(name));
+  std::shared_ptr<const Account> account = find(name);
   // That `default` accepts any password may be outdated.
-  if (!session.account->is_open() || name != acl::kDefaultUser) session.provisional = false;
+  if (!account->is_open() || name != acl::kDefaultUser) session.provisional = false;
+  switch_account(session, std::move(account));
+  return true;
+}
+
+void Users::switch_account(Session& session, std::shared_ptr<const Account> account) {
+  const std::shared_ptr<const Account> before = std::exchange(session.account, std::move(account));
+  session.certificate_pending = false;
   session.authenticated = !session.provisional;
   session.parser.set_authenticated(true);
   // Otherwise it would escape a revocation for the previous user.
   if (session.subscribed() || session.monitor)
     session.closing |= !may_keep_listening(session, *before);
-  return true;
 }
 
 // Clients give up after WRONGPASS, but the cluster may have this user.
@@ -296,7 +332,8 @@ std::string Users::level_refusal(const Session& session, const command::CommandS
 
 void Users::note_denial(const Session& session, std::string_view user, const acl::Denial& denial,
                         std::string_view context) {
-  constexpr std::string_view kReasons[] = {"database", "command", "key", "channel", "key", "auth"};
+  constexpr std::string_view kReasons[] = {"database", "command", "key",     "channel",
+                                           "key",      "auth",    "tls-cert"};
   constexpr size_t kBytesMax = 1024;
   constexpr size_t kQueuedMax = 10'000;
   if (denials_queued_.load() >= kQueuedMax) return;

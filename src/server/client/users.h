@@ -48,6 +48,8 @@ class Users {
   void confirm(Session& session);
   bool is_right(const Session& session, std::string_view name, std::string_view password) const;
   bool log_in(Session& session, std::string_view name, std::string_view password);
+  // For a pending certificate, once this node cannot learn of any more users.
+  void give_up_certificate(Session& session);
   // The error for a login that is not right.
   std::string_view login_refusal(const Session& session) const;
 
@@ -67,6 +69,8 @@ class Users {
  private:
   std::shared_ptr<const Account> make_account(std::string_view stored) const;
   void update_sessions();
+  void try_certificate(Session& session);
+  void switch_account(Session& session, std::shared_ptr<const Account> account);
   bool may_keep_listening(const Session& session, const Account& before) const;
   bool can_log(command::Args change) const;
   // False if the feature level does not allow these users yet.

@@ -129,6 +129,7 @@ struct Session {
   bool let_in = false;  // it sent commands while no password was required
   // It connected while this node did not know yet whether the cluster requires a password.
   bool provisional = false;
+  bool certificate_pending = false;  // its certificate may still log it in
   std::string name;
   std::string library_name;
   std::string library_version;

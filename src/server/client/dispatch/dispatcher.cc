@@ -118,6 +118,9 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
     session.close_now();
     return Verdict::kDone;
   }
+  if (session.certificate_pending && call.spec != nullptr) {
+    if (const std::optional<Verdict> held = await_certified_user(session, call)) return *held;
+  }
   std::string error = refusal(session, call);
   if (!error.empty()) {
     if (call.is(Role::kExec)) error = abort_transaction(session, error);
@@ -248,11 +251,31 @@ bool Dispatcher::needs_current_users(const Session& session, const Call& call) c
             sets_shared_option(*call.spec, call.args));
   }
   const size_t name_at = call.is(Role::kAuth) ? 1 : 3;
-  const bool can_ask = node_.state.leader_id.load() != 0 && !node_.state.loading.active() &&
-                       session.input.command_end > session.read_point.refused_to;
-  return can_ask && call.args.size() > name_at + 1 &&
-         !lease_covers_view(node_.state, node_.clock) &&
+  return call.args.size() > name_at + 1 && can_learn_of_users(session) &&
          !users_.is_right(session, call.args[name_at], call.args[name_at + 1]);
+}
+
+// Whether a read point could bring users that this node lacks.
+bool Dispatcher::can_learn_of_users(const Session& session) const {
+  const ReadPoint& point = session.read_point;
+  return node_.state.leader_id.load() != 0 && !node_.state.loading.active() &&
+         session.input.command_end > std::max(point.granted_to, point.refused_to) &&
+         !lease_covers_view(node_.state, node_.clock);
+}
+
+// The certificate names no user that this node knows, but the cluster may have one. Clients give
+// up after NOAUTH, so a node that cannot tell yet asks them to try again.
+std::optional<Verdict> Dispatcher::await_certified_user(Session& session, const Call& call) {
+  if (can_learn_of_users(session)) {
+    return session.requests.empty() ? holds_.until_read_point(session, call) : Verdict::kWait;
+  }
+  if (users_.knows_the_cluster() && !users_.are_preliminary()) {
+    users_.give_up_certificate(session);
+  } else if (must_authenticate(session) && !logs_in(call)) {
+    return answers_.refuse(session, call,
+                           "LOADING this node does not have the cluster's users yet; try again");
+  }
+  return std::nullopt;
 }
 
 bool Dispatcher::paused(const CommandSpec& spec, const Session& session) const {

@@ -3,6 +3,7 @@
 // local handler. Used by the loop's thread only.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "command/qualified_command.h"
@@ -47,6 +48,8 @@ class Dispatcher {
  private:
   // Why the session's current state forbids the command; empty if it may run.
   std::string refusal(const Session& session, const Call& call) const;
+  std::optional<Verdict> await_certified_user(Session& session, const Call& call);
+  bool can_learn_of_users(const Session& session) const;
   Verdict deny(Session& session, const Call& call, const command::acl::Denial& denial);
   bool must_wait_until_joined(const Session& session, const Call& call) const;
   Verdict wait_until_joined(Session& session, const Call& call);
