@@ -80,6 +80,12 @@ struct Config {
     uint64_t log_max_entries = 128;
   } acl;
 
+  struct Audit {
+    std::string file;  // empty: no audit log
+    std::vector<std::string> prefixes;
+    uint64_t queue_bytes = uint64_t{32} << 20;
+  } audit;
+
   struct Sentinel {
     uint16_t port = 0;  // 0: none
     std::string master_name = "mymaster";

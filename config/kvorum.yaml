@@ -128,6 +128,10 @@ tls:
   # CONFIG SET tls-auth-clients
   #auth_clients: yes
 
+  # The field of a client's certificate that logs it in as the user of that name: CN, URI or off.
+  # CONFIG SET tls-auth-clients-user
+  #auth_clients_user: off
+
   # Allowed versions: TLSv1.2, TLSv1.3 or both.
   # CONFIG SET tls-protocols
   #protocols: ["TLSv1.2", "TLSv1.3"]
@@ -158,6 +162,19 @@ acl:
   # Maximum number of entries in ACL LOG.
   # CONFIG SET acllog-max-len
   #log_max_entries: 128
+
+audit:
+  # File that gets a line of JSON for each change of users, options, members and audited keys. Empty
+  # disables the audit log. Set it on every member.
+  #file: ""
+
+  # Prefixes of the keys whose changes are audited, in all databases. A final * is ignored, so *
+  # means all keys.
+  #prefixes: []
+
+  # Maximum size of the records that wait for audit.file. Further ones are dropped, and the file
+  # says how many.
+  #queue_bytes: 32MiB
 
 sentinel:
   # Port on which this node answers like a Redis Sentinel, at the addresses of server.bind. Clients

@@ -21,6 +21,8 @@ inline constexpr Change kAtRunTime = Change::kAtRunTime;
 
 using Rows = std::vector<Option>;
 
+void add_audit(Rows& rows);
+void check_audit(const Config& config, std::vector<std::string>& errors);
 void add_command_log(Rows& rows);
 void add_dns(Rows& rows);
 void add_http(Rows& rows);

@@ -421,6 +421,7 @@ Rows make_rows() {
   add_clients(rows);
   add_tls(rows);
   add_acl(rows);
+  add_audit(rows);
   add_sentinel(rows);
   add_http(rows);
   add_dns(rows);
@@ -512,6 +513,7 @@ std::vector<std::string> validate(const Config& config) {
           "storage.max_bulk_rows ({}) must be at least {}, or 0 for no limit", bulk_rows,
           kBulkRowsMin);
   check_tls(config, errors);
+  check_audit(config, errors);
   check_sentinel(config, errors);
   require(!is_inside(backup_folder_of(config), whole_path(config.node.data_dir)),
           "node.backup_dir ({}) must be outside node.data_dir ({})", config.node.backup_dir,

@@ -20,6 +20,7 @@ constexpr uint8_t kKindCheck = 5;
 constexpr uint8_t kWorkMark = 6;
 constexpr uint8_t kPermissionsMark = 7;
 constexpr uint8_t kChainMark = 8;
+constexpr uint8_t kAuthorMark = 9;
 
 constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max, &WorkLimits::script_steps_max,
                                     &WorkLimits::script_bytes_max, &WorkLimits::key_bytes_max};
@@ -79,6 +80,13 @@ void BatchBuilder::restrict_scripts(std::string_view permissions) {
   ByteWriter writer(body_);
   writer.u8(kPermissionsMark);
   writer.string(permissions);
+}
+
+void BatchBuilder::sign(std::string_view author) {
+  if (author.empty()) return;
+  ByteWriter writer(body_);
+  writer.u8(kAuthorMark);
+  writer.string(author);
 }
 
 void BatchBuilder::chain(uint64_t number) {
@@ -195,8 +203,10 @@ bool BatchReader::next(BatchItem& item) {
   const uint8_t first = reader_.u8();
   permissions_ = first == kPermissionsMark ? reader_.string() : std::string_view();
   const uint8_t second = first == kPermissionsMark ? reader_.u8() : first;
-  chain_ = second == kChainMark ? reader_.varint() : 0;
-  switch (second == kChainMark ? reader_.u8() : second) {
+  author_ = second == kAuthorMark ? reader_.string() : std::string_view();
+  const uint8_t third = second == kAuthorMark ? reader_.u8() : second;
+  chain_ = third == kChainMark ? reader_.varint() : 0;
+  switch (third == kChainMark ? reader_.u8() : third) {
     case kKindCommand: {
       auto* command = std::get_if<BatchCommand>(&item);
       if (command == nullptr) command = &item.emplace<BatchCommand>();

@@ -27,8 +27,9 @@ namespace kvorum::command {
 //                                             since feature level 5; its presence also says
 //                                             that keys are qualified (plain_keys.h)
 //   identity    = node:u64 incarnation:u64 sequence:u64, little-endian
-//   item        = (7:u8 permissions:bytes)? (8:u8 chain:varint)? kind:u8 body
+//   item        = (7:u8 permissions:bytes)? (9:u8 author:bytes)? (8:u8 chain:varint)? kind:u8 body
 //                                the permissions of its user (acl/user.h), since feature level 5;
+//                                its author (state/audit_record.h), since feature level 10;
 //                                its chain, which is not 0, since feature level 10
 //   kind 0      command:         argc:varint (length:varint bytes)*
 //   kind 1      transaction:     watches:varint (key revision:varint change:varint)*
@@ -90,7 +91,9 @@ class BatchBuilder {
   void omit_key_form() { tells_key_form_ = false; }
   // For the next item. Empty: everything is allowed.
   void restrict_scripts(std::string_view permissions);
-  // For the next item, after restrict_scripts().
+  // For the next item, after restrict_scripts(). Empty: it has no author.
+  void sign(std::string_view author);
+  // For the next item, after both.
   void chain(uint64_t number);
   void add(Args args);
   void add_transaction(std::span<const Watched> watches,
@@ -154,6 +157,7 @@ class BatchReader {
   bool next(BatchItem& item);
   // Those of the last item.
   std::string_view permissions() const { return permissions_; }
+  std::string_view author() const { return author_; }
   uint64_t chain() const { return chain_; }  // 0: none
   bool ok() const { return ok_; }
   size_t bytes_left() const { return reader_.rest().size(); }
@@ -168,6 +172,7 @@ class BatchReader {
   uint64_t value_bytes_max_ = 0;
   WorkLimits work_limits_;
   std::string_view permissions_;
+  std::string_view author_;
   uint64_t chain_ = 0;
   bool identified_ = false;
   bool has_work_ = false;

@@ -9,6 +9,7 @@
 #include "command/acl/user.h"
 #include "command/executable.h"
 #include "command/plain_keys.h"
+#include "state/audit_recorder.h"
 #include "state/collection/due_work.h"
 #include "state/collection/stored.h"
 #include "state/database.h"
@@ -209,6 +210,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   Keyspace keys(transaction, entry.stamp, entry.id.index.value() + items_done,
                 reader.value_bytes_max(), events, history_);
   keys.set_work_limits(reader.work_limits());
+  keys.set_audit(audit_);
   refused_in_part_ = 0;
   keys.script().messages = &messages_;
   keys.script().trace = replies != nullptr ? &trace_ : nullptr;
@@ -239,6 +241,10 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
                             item < protocols.size() ? protocols[item] : resp::Protocol::kResp2);
     keys.begin(revision + 1, std::holds_alternative<BatchTransaction>(item_));
     keys.script().user = user_with(reader.permissions());
+    if (audit_ != nullptr) {
+      const raft::NodeId proposer = identity_of(entry.data).value_or(BatchIdentity()).node;
+      audit_->begin_item(entry, item, proposer, reader.author(), history_.last());
+    }
     const uint64_t chain = reader.chain();
     const bool skipped = chain != 0 && broken_chains.contains(chain);
     if (!skipped && !run_item({entry.id.index, item}, keys, reply, replies)) {
@@ -374,6 +380,7 @@ bool Executor::run_command(Keyspace& keys, Args args, std::string& out, resp::Pr
   const auto effects = [&keys] { return keys.weight() + keys.changes() + keys.returned_bytes(); };
   const uint64_t effects_before = effects();
   if (write != nullptr) {
+    if (audit_ != nullptr) audit_->begin_command(spec.name == "users" ? "acl" : spec.name);
     run_write_at_level(spec, keys, args, reply);
     shared_changed_ |= (spec.flags & kFlagChangesShared) != 0;
   } else if (reads) {

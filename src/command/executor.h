@@ -111,6 +111,10 @@ class Executor {
                                  EventBatch* events, std::span<const resp::Protocol> protocols,
                                  ReplyBuffer* replies);
 
+  // Null without an audit log. The caller tells it how each transaction has ended.
+  AuditRecorder* audit() const { return audit_; }
+  void set_audit(AuditRecorder* audit) { audit_ = audit; }
+
   // The weight of the last call's changes.
   uint64_t weight() const { return weight_; }
 
@@ -153,6 +157,7 @@ class Executor {
   const CommandTable& table_;
   const uint64_t part_weight_max_;
   HistoryRecorder history_;
+  AuditRecorder* audit_ = nullptr;
   Lookahead lookahead_;
   RiderRunner rider_runner_;
   uint64_t expired_ = 0;  // since the last commit

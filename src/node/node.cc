@@ -14,6 +14,7 @@
 #include "config/log_memory.h"
 #include "frontend/sentinel/sentinel_port.h"
 #include "net/signals.h"
+#include "node/audit/audit_log.h"
 #include "node/folder/damage_note.h"
 #include "node/folder/recovered_log.h"
 #include "node/folder/stored_state.h"
@@ -102,6 +103,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   node->make_loops();
   if (Status s = node->open_http(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_dns(); !s) return tl::unexpected(s.error());
+  if (Status s = node->open_audit_log(); !s) return tl::unexpected(s.error());
   node->services_->initial_users = std::move(*users);
   node->publish_settings(node->config_);
   node->settings_.check_with([raw = node.get()](const Config& wanted) {
@@ -319,6 +321,15 @@ void Node::make_loops() {
   }
 }
 
+Status Node::open_audit_log() {
+  if (config_.audit.file.empty()) return ok();
+  return AuditLog::open(config_.audit, folder_, *services_)
+      .map([this](std::unique_ptr<AuditLog> log) {
+        audit_ = std::move(log);
+        applier_->attach(audit_->recorder());
+      });
+}
+
 void Node::publish_settings(const Config& config) {
   publish_slow_thresholds(state_, config);
   const NotifyFlags flags = config.watch.notify_keyspace_events;
@@ -356,6 +367,7 @@ Status Node::run(bool handle_signals) {
   look_timer_ = std::make_unique<net::Timer>(control_, [this] {
     peers_->post_look();
     time_lag_.look();
+    if (audit_) audit_->look();
     certificates_.look(static_cast<int64_t>(clock_.wall_ms() / 1000));
   });
   look_timer_->every(kLookPeriod);
@@ -531,6 +543,7 @@ void Node::shut_down() {
   }
   snapshotter_thread_.stop();
   backup_thread_.stop();
+  audit_.reset();
   note_restart();
   end_old_promises();
   log_info("stopped");

@@ -45,6 +45,7 @@
 
 namespace kvorum::server {
 
+class AuditLog;
 class DnsPort;
 class HttpPort;
 class SentinelPort;
@@ -97,6 +98,7 @@ class Node {
   void publish_settings(const Config& config);
   void settings_changed(const Config& config);
   void accept(net::Fd fd, bool tls, const PortPolicy& port);
+  Status open_audit_log();
   void tick();
   void look_after_disk();
   void become_ready();
@@ -159,6 +161,7 @@ class Node {
   std::unique_ptr<LongReads> long_reads_;
   std::unique_ptr<RdbExporter> rdb_exporter_;
   std::unique_ptr<NodeServices> services_;
+  std::unique_ptr<AuditLog> audit_;  // null without audit.file
   std::unique_ptr<TopologyTracker> topology_;
   std::unique_ptr<HttpPort> http_;  // null without http.port
   std::unique_ptr<DnsPort> dns_;    // null without dns.port

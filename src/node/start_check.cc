@@ -159,6 +159,7 @@ StartProblems check_start(const Config& config, bool has_data_dir_flag) {
     if (!result) problems.errors.push_back(result.error().message);
   };
   note(check_writable("log.file", config.log.file, MissingFolders::kAreMade));
+  note(check_writable("audit.file", config.audit.file, folders_above(config.audit.file, config)));
   const Config::Server& server = config.server;
   note(check_writable("server.pid_file", server.pid_file, folders_above(server.pid_file, config)));
   note(check_writable("server.unix_socket", server.unix_socket,

@@ -14,6 +14,7 @@
 #include "replica/slow_writes.h"
 #include "replica/snapshotter.h"
 #include "replica/space_reclaimer.h"
+#include "state/audit_recorder.h"
 #include "state/collection/due_work.h"
 
 namespace kvorum::replica {
@@ -216,6 +217,10 @@ void Applier::install(Install& request) {
   }
   CHECK(replaced->applied == snapshot.meta.last, "the snapshot is not what it was said to be");
   Published after = published_of(*replaced, first_due());
+  if (command::AuditRecorder* audit = executor_.audit()) {
+    audit->jumped({after.index.value(), after.items_done}, clock_.wall_ms(), after.history.last,
+                  "this node has received a snapshot");
+  }
   log_writer_->post_reset(snapshot.meta.last);
   state_.shared_version.fetch_add(1);
   publish(after);
@@ -242,6 +247,7 @@ size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
   slow_.clear();
   weight_ = 0;
   began_ = clock_.monotonic();
+  command::AuditRecorder* const audit = executor_.audit();
   size_t done = 0;
   for (bool part = true; part;) {
     if (state_.short_of_disk()) checkpoint_while_it_fits(store_);
@@ -249,10 +255,12 @@ size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
     const auto attempted = attempt(entries.subspan(done), wanted ? &live.events : nullptr, confirm);
     if (!attempted) {
       executor_.rolled_back();
+      if (audit != nullptr) audit->rolled_back();
       take_back(before, live.events);
       if (confirm) return 0;
       continue;
     }
+    if (audit != nullptr) audit->committed({executed_.index.value(), executed_.items_done});
     if (executor_.take_shared_changed()) state_.shared_version.fetch_add(1);
     publish(executed_);
     for (command::ScriptMessage& message : executor_.take_messages()) {
@@ -425,9 +433,9 @@ void Applier::note_slow(const CommittedEntry& committed, Monotonic elapsed) {
 
 Applier::Published Applier::published_of(const storage::AppliedState& state,
                                          UnixMillis first_deadline) {
-  return {state.applied.index, state.stamp,          state.revision,
-          state.key_count,     state.expiring_count, first_deadline,
-          state.proposers,     state.history,        state.configuration->level};
+  return {state.applied.index,        state.stamp,     state.revision,  state.key_count,
+          state.expiring_count,       first_deadline,  state.proposers, state.history,
+          state.configuration->level, state.items_done};
 }
 
 void Applier::publish(const Published& after) {

@@ -36,6 +36,8 @@ class Applier final : public Stage {
           uint64_t part_weight_max = command::kPartWeightMax);
 
   void attach(RaftStage& raft, LogWriter& log_writer, Snapshotter& snapshotter);
+  // Before the first entry is posted.
+  void attach(command::AuditRecorder& audit) { executor_.set_audit(&audit); }
   // Returns whether commands from another node could be executed here. Called from any thread.
   bool can_execute(std::string_view commands) const {
     return command::is_executable(table_, commands);
@@ -79,6 +81,7 @@ class Applier final : public Stage {
     std::vector<storage::Proposer> proposers;
     storage::HistoryState history;
     FeatureLevel feature_level;
+    uint64_t items_done = 0;
   };
 
   struct Install {

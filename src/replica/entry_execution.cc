@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "command/executable.h"
 #include "raft/configuration.h"
+#include "state/audit_recorder.h"
 
 namespace kvorum::replica {
 
@@ -17,6 +18,11 @@ Executed execute_entry(command::Executor& executor, const raft::Entry& entry,
     raft::Configuration configuration;
     CHECK(raft::decode(entry.data, configuration), "configuration entry {} is malformed",
           entry.id.index);
+    if (command::AuditRecorder* audit = executor.audit()) {
+      const storage::AppliedState& state = transaction.applied_state();
+      audit->begin_item(entry, 0, raft::kNoNode, {}, state.history.last);
+      audit->members_changed(*state.configuration, configuration);
+    }
     command::apply_configuration(transaction, configuration);
   }
   transaction.set_applied(entry.id, entry.stamp, transaction.applied_state().revision);

@@ -58,6 +58,8 @@ struct NodeState {
   std::atomic<uint64_t> store_steps{0};   // see storage::EngineWatch
   std::atomic<uint64_t> backup_steps{0};  // grows while a backup makes progress
   ScrubState scrub;
+  std::atomic<uint64_t> audit_dropped{0};  // records
+  std::atomic<bool> audit_failing{false};
   // Set by the node at its start. If it is not 0, this node's state is damaged or wrong. It
   // serves no clients until a snapshot that reaches this index has replaced that state.
   std::atomic<uint64_t> rebuild_from{0};

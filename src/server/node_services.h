@@ -22,6 +22,10 @@
 #include "server/failed_logins.h"
 #include "storage/store/store.h"
 
+namespace kvorum::command {
+struct AuditRecord;
+}  // namespace kvorum::command
+
 namespace kvorum::replica {
 class ArchiveFeed;
 class BackupWriter;
@@ -74,6 +78,9 @@ struct NodeServices {
   RdbExporter* rdb_exporter = nullptr;
   replica::ArchiveFeed* archive_feed = nullptr;
   replica::BackupWriter* backup_writer = nullptr;
+  // Any thread; never waits for the disk. Empty without an audit log.
+  std::function<void(command::AuditRecord)> audit{};
+  bool audits_keys = false;
 
   // Any thread. Never null once the loops run.
   std::shared_ptr<const Topology> topology() const { return latest_topology.load(); }

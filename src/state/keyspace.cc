@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/splitmix64.h"
+#include "state/audit_recorder.h"
 #include "state/collection/due_work.h"
 #include "state/collection/elements.h"
 #include "state/collection/stored.h"
@@ -301,6 +302,7 @@ void Keyspace::clear(uint32_t database) {
 bool Keyspace::tell_cleared(uint32_t database) {
   const uint64_t keys = keys_.exact_count(database);
   if (keys == 0) return keys_.databases().recount_from() != nullptr;
+  if (audit_ != nullptr) audit_->database_changed(coming_id(), "flushed", database);
   change_many(keys, [this, database] {
     keys_.for_each(database, {}, [&](std::string_view key, const Record& record) {
       keep_for_history(record);
@@ -313,7 +315,12 @@ bool Keyspace::tell_cleared(uint32_t database) {
 
 void Keyspace::swap(uint32_t first, uint32_t second) {
   CHECK(transaction_ != nullptr);
-  change_many(2 * (keys_.exact_count(first) + keys_.exact_count(second)), [&] {
+  const uint64_t keys = keys_.exact_count(first) + keys_.exact_count(second);
+  if (audit_ != nullptr && keys > 0) {
+    for (const uint32_t each : {first, second})
+      audit_->database_changed(coming_id(), "swapped", each);
+  }
+  change_many(2 * keys, [&] {
     for (const uint32_t source : {first, second}) {
       keys_.for_each(source, {}, [&](std::string_view key, const Record& record) {
         keep_for_history(record);
@@ -369,6 +376,11 @@ EventId Keyspace::next_id() {
   return last_change();
 }
 
+EventId Keyspace::coming_id() const {
+  const uint64_t change = std::min<uint64_t>(changes_, std::numeric_limits<uint32_t>::max());
+  return {revision_, static_cast<uint32_t>(change)};
+}
+
 void Keyspace::weigh(size_t bytes) {
   weight_ += bytes + kChangeOverhead;
 }
@@ -383,14 +395,14 @@ void Keyspace::emit(EventId id, const EventKind& kind, std::string_view key,
                     std::optional<std::string_view> value) {
   history_->add(id, kind, recorded(key), value, {snapshot_, {}});
   snapshot_.clear();
+  if (audit_ != nullptr) audit_->key_changed(id, kind, key);
   if (events_ != nullptr) events_->add(id, kind, key, value);
 }
 
 void Keyspace::notify(const EventKind& notice, std::string_view key) {
   if (events_ == nullptr) return;
   if (notice.notify == NotifyClass::kKeyMiss && !tells_misses_) return;
-  const uint64_t change = std::min<uint64_t>(changes_, std::numeric_limits<uint32_t>::max());
-  events_->add_notice({revision_, static_cast<uint32_t>(change)}, notice, key);
+  events_->add_notice(coming_id(), notice, key);
 }
 
 EventId Keyspace::created_for(std::string_view key, const Old& old, EventId id) const {

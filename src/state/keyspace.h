@@ -27,6 +27,8 @@
 
 namespace kvorum::command {
 
+class AuditRecorder;
+
 // Roughly what the engine keeps for a change besides its key and value.
 inline constexpr uint64_t kChangeOverhead = 128;
 
@@ -52,6 +54,9 @@ class Keyspace {
   const WorkLimits& work_limits() const { return work_limits_; }
   void set_work_limits(const WorkLimits& limits) { work_limits_ = limits; }
   ScriptContext& script() { return script_; }
+  // Null without an audit log.
+  AuditRecorder* audit() const { return audit_; }
+  void set_audit(AuditRecorder* audit) { audit_ = audit; }
   // For a script that is executed from the log. The message counts as weight.
   void publish(ScriptMessage message);
   // The feature level of the replicated state (base/feature_level.h).
@@ -215,6 +220,8 @@ class Keyspace {
 
  private:
   EventId next_id();
+  // What next_id() will return.
+  EventId coming_id() const;
   // Call this before a value is removed, replaced or moved to another name.
   void leave_value(std::string_view stored_name, const storage::KeyHeader& header, Value value);
   void change_many(uint64_t changes, const std::function<void()>& emit_each);
@@ -258,6 +265,7 @@ class Keyspace {
   const uint64_t value_bytes_max_;
   WorkLimits work_limits_;
   ScriptContext script_;
+  AuditRecorder* audit_ = nullptr;
   EventBatch* const events_;
   HistoryRecorder* const history_;        // null for reads
   std::optional<EventId> newest_change_;  // if the applied state does not have it yet

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "state/audit_recorder.h"
 #include "state/collection/due_work.h"
 #include "state/history_values.h"
 #include "state/keyspace.h"
@@ -201,6 +202,7 @@ void Keyspace::patch_long_string(std::string_view key, const StringValue& old,
   weigh(key.size() + head_.size());
   history_->add(id, patches.event, key, std::nullopt, {snapshot_, delta_});
   snapshot_.clear();
+  if (audit_ != nullptr) audit_->key_changed(id, patches.event, key);
   if (events_ == nullptr) return;
   std::string buffer;
   const bool told = carried && events_->wants_long_value(key);

@@ -71,6 +71,8 @@ kvorum_process_test(clients.stream_claims SCRIPT stream_claims_test.py LABELS cl
 kvorum_process_test(clients.tls SCRIPT tls_test.py ARGUMENTS Connections Options LABELS clients
   IN_CI_WITH address thread)
 kvorum_process_test(clients.users SCRIPT users_test.py LABELS clients IN_CI_WITH address thread)
+kvorum_process_test(clients.database_rules SCRIPT database_rules_test.py LABELS clients
+  IN_CI_WITH address)
 kvorum_process_test(clients.watch SCRIPT watch_test.py LABELS clients IN_CI_WITH address thread)
 kvorum_process_test(clients.tracking SCRIPT tracking_test.py LABELS clients IN_CI_WITH thread)
 kvorum_process_test(clients.tracking_differential SCRIPT tracking_differential_test.py LOAD 2

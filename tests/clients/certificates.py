@@ -28,10 +28,11 @@ class Authority:
         usage = ["-addext", "keyUsage=critical,keyCertSign"]  # Python 3.13 insists on it
         openssl("req", "-x509", *NEW_KEY, *usage, "-subj", f"/CN={name}", "-days", 3650, *files)
 
-    def issue(self, name, days=365):
+    def issue(self, name, days=365, uris=()):
         """A certificate for a server or client on loopback. With 0 days, it has expired."""
         pair = Pair(f"{self.prefix}-{name}.crt", f"{self.prefix}-{name}.key")
         names = ["-subj", f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost"]
+        names[-1] += "".join(f",URI:{uri}" for uri in uris)
         request = openssl("req", *NEW_KEY, *names, "-keyout", pair.key)
         signer = ["-CA", self.cert, "-CAkey", self.key, "-copy_extensions", "copy"]
         openssl("x509", "-req", *signer, "-days", days, "-out", pair.cert, given=request)

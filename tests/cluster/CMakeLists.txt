@@ -31,6 +31,10 @@ kvorum_process_test(cluster.snapshots SCRIPT snapshots_test.py SECONDS 12 LOAD 2
   IN_CI_WITH address)
 kvorum_process_test(cluster.shared_commits SCRIPT shared_commits_test.py SECONDS 15 LOAD 2
   LABELS cluster IN_CI_WITH address thread)
+kvorum_process_test(cluster.audit SCRIPT audit_test.py SECONDS 12 LABELS cluster
+  IN_CI_WITH address thread)
+kvorum_process_test(cluster.certificate_login SCRIPT certificate_login_test.py LABELS cluster
+  IN_CI_WITH address)
 kvorum_process_test(cluster.ranges SCRIPT ranges_test.py LABELS cluster IN_CI_WITH address)
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py SECONDS 6 LOAD 2 LABELS cluster
   IN_CI_WITH address)

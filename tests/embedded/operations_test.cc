@@ -1,4 +1,5 @@
 #include <atomic>
+#include <fstream>
 
 #include "test_node.h"
 
@@ -23,6 +24,18 @@ TEST(Operations, ReadTheLastWriteAtEveryLevel) {
     EXPECT_TRUE(node.remove(key).value());
     EXPECT_FALSE(node.remove(key).value());
   }
+}
+
+TEST(Operations, AppearInTheAuditLog) {
+  const Folder folder;
+  const std::string path = folder.path() + "/audit";
+  TestNode node(Options{{"audit.file", path}, {"audit.prefixes", "*"}});
+  node.put("k", "v").value();
+  node.close();
+  std::string text;
+  std::getline(std::ifstream(path), text, '\0');
+  const char* const wanted = R"("key":"k","command":"set","user":"default","address":"embedded:0")";
+  EXPECT_NE(text.find(wanted), std::string::npos) << text;
 }
 
 // A repeated read is answered from a copy of the row, which these changes do not touch.

@@ -107,6 +107,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'kvorum_audit_failing{instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_audit_dropped_total{instance="b"}', values: 0x30 1+1x30}
+    alert_rule_test:
+      - {alertname: KvorumAuditLogIncomplete, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumAuditLogIncomplete", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 2}]
+
+  - interval: 1m
+    input_series:
       - {series: 'kvorum_writes_refused', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: KvorumWritesRefused, eval_time: 30m, exp_alerts: []}

@@ -98,6 +98,7 @@ MUTEX_HOLDERS = {  # path: why it may
     "src/base/mailbox.h": "all hand-over between threads goes through it",
     "src/server/client/long_reads.": "a mailbox has one receiver, and these threads share a queue",
     "src/base/queued_sink.cc": "any thread logs, drops the oldest lines, and waits for its own",
+    "src/node/audit/audit_writer.": "counts what it drops, and may leave its thread behind",
     "src/base/overflow.cc": "the allocator calls it on every thread",
     "config/runtime_settings.h": "any thread may change a setting; readers copy one pointer",
     "config/runtime_settings.cc": "any thread may change a setting; readers copy one pointer",

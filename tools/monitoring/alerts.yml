@@ -81,6 +81,13 @@ groups:
           summary: "The store of {{ $labels.instance }} is damaged"
           description: It is rebuilt if another voter is intact. Check its log and its disk.
 
+      - alert: KvorumAuditLogIncomplete
+        expr: kvorum_audit_failing == 1 or increase(kvorum_audit_dropped_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write all of its audit log"
+          description: Check the disk of audit.file, or raise audit.queue_bytes.
+
       - alert: KvorumWritesRefused
         expr: kvorum_writes_refused == 1
         labels: {severity: critical}

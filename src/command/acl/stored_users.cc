@@ -1,10 +1,12 @@
 #include "command/acl/stored_users.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/feature_level.h"
 #include "command/acl/user.h"
 #include "command/parse.h"
+#include "state/audit_recorder.h"
 #include "state/collection/stored.h"
 #include "state/keyspace.h"
 
@@ -30,6 +32,23 @@ User user_named(Keyspace& keys, const StoredUsers& users, std::string_view name)
 Status set_user(Keyspace& keys, StoredUsers& users, Args args) {
   return changed_by(user_named(keys, users, args[0]), Rules(args.begin() + 1, args.end()), nullptr)
       .map([&users](const User& user) { users[user.name] = encode(user); });
+}
+
+void audit_users(AuditRecorder& audit, StoredUsers before, const StoredUsers& users) {
+  before.emplace(kDefaultUser, encode(open_user()));
+  for (const auto& [name, stored] : before) {
+    if (!users.contains(name)) audit.user_changed("removed", name);
+  }
+  for (const auto& [name, stored] : users) {
+    const auto old = before.find(name);
+    const bool is_new = old == before.end();
+    if (!is_new && old->second == stored) continue;
+    User user = decode_user(stored);
+    const std::vector<std::string> hashes = std::exchange(user.password_hashes, {});
+    std::string_view event = is_new ? "added" : "changed";
+    if (!is_new && hashes != decode_user(old->second).password_hashes) event = "password-changed";
+    audit.user_changed(event, name, fmt::format("{}", fmt::join(user.rules(), " ")));
+  }
 }
 
 Status store_users(Keyspace& keys, const StoredUsers& before, const StoredUsers& users) {
@@ -68,6 +87,7 @@ void change_users(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   Status done = change == "SET" ? set_user(keys, users, args.subspan(2)) : ok();
   if (done) done = store_users(keys, before, users);
   if (!done) return reply.error(done.error().message);
+  if (keys.audit() != nullptr) audit_users(*keys.audit(), before, users);
   change == "REMOVE" ? reply.integer(removed) : reply.ok();
 }
 

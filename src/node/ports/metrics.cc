@@ -102,6 +102,9 @@ void storage_metrics(http::MetricsText& out, const replica::NodeState& state, co
   out.gauge("keys", state.key_count, "Keys in all databases.");
   out.gauge("expiring_keys", state.expiring_count, "Keys with a deadline.");
   out.gauge("watch_history_bytes", state.history_bytes, "Size of the history of changes.");
+  out.gauge("audit_failing", state.audit_failing.load(), "Whether the audit log can't be written.");
+  out.counter("audit_dropped_total", state.audit_dropped,
+              "Records that the audit log has dropped.");
   out.counter("expired_keys_total", state.expired_keys, "Keys removed at their deadline.");
   out.counter("wal_written_bytes_total", state.wal_appended_bytes, "Data appended to the log.");
   out.counter("checkpoints_total", state.checkpoints, "Checkpoints taken.");

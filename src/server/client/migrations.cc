@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "command/keys/dumped_types.h"
 #include "resp/request_writer.h"
+#include "server/client/auditing.h"
 #include "server/client_memory.h"
 #include "state/database.h"
 
@@ -57,6 +58,7 @@ void Migrations::start(ClientContext& client, const MigrationRequest& request) {
   bytes_ += bytes;
   Migration migration{.deferred = client.defer(),
                       .session = client.session().reference(),
+                      .author = author_of_keys(client.node(), client.session()),
                       .copy = request.copy,
                       .bytes = bytes,
                       .keys = std::move(copies.keys),
@@ -119,6 +121,7 @@ void Migrations::remove_key(uint64_t number, Migration& migration, const command
   target.migration = number;
   const std::vector<std::string> removal = {"DEL", key.key};
   migration.removals.push_back(key.key);
+  writes_.sign(migration.author);
   writes_.add_transaction(target, resp::Protocol::kResp2, {&key, 1}, {&removal, 1}, {});
 }
 

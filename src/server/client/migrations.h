@@ -50,6 +50,7 @@ class Migrations {
   struct Migration {
     Deferred deferred;
     SessionReference session;
+    std::string author;
     bool copy = false;
     size_t bytes = 0;
     std::vector<command::Watched> keys;  // in the order of the commands

@@ -7,6 +7,7 @@
 #include "command/acl/permissions.h"
 #include "config/read_file.h"
 #include "net/connection.h"
+#include "server/client/auditing.h"
 #include "server/client/client_lines.h"
 #include "server/client/client_loop.h"
 #include "server/client/disk_admission.h"
@@ -393,6 +394,7 @@ void Users::change(ClientContext& client, std::string_view kind,
   if (!can_log(args) || !send_initial()) return client.reply().error(database_rules_too_early());
   Session& session = client.session();
   session.defer();
+  loop_.writes().sign(logged_author(loop_.node(), session));
   loop_.writes().add({.slot = session.slot, .session_id = session.id, .deferral = session.deferral},
                      session.protocol, args);
 }

@@ -79,6 +79,10 @@ class WriteBatcher {
   void want_script_arguments() { script_arguments_ = true; }
   // For the next write: see Account::permissions.
   void restrict_scripts(std::string_view permissions) { building_.restrict_scripts(permissions); }
+  // For the next write, after restrict_scripts(): see logged_author().
+  void sign(std::string_view author) {
+    if (!author.empty()) building_.sign(author);
+  }
   void add(const WriteTarget& target, resp::Protocol protocol, command::Args args,
            uint64_t handled_bytes = 0);
   // `protocols` has the protocol of each command's reply. If it is empty, all of them use

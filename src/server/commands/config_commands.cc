@@ -1,9 +1,12 @@
 // CONFIG GET, SET, RESETSTAT, REWRITE.
 
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "config/options.h"
+#include "server/client/auditing.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
@@ -30,19 +33,34 @@ void write_status(const Status& status, resp::ReplyWriter& reply) {
   status ? reply.ok() : reply.error(status.error().message);
 }
 
+void audit_option(ClientContext& client, Args args, std::string_view name, const Status& status) {
+  const AuditedCommand audited(client.node(), client.session(), command::AuditRecord::Type::kOption,
+                               args, name);
+  status ? audited.note("changed") : audited.note_error(status.error().message);
+}
+
 void config_set(ClientContext& client, Args args) {
   if (args.size() % 2 != 0) return client.reply().error("ERR syntax error");
   std::vector<RuntimeSettings::Pair> pairs;
   for (size_t i = 2; i < args.size(); i += 2) pairs.emplace_back(args[i], args[i + 1]);
   const Status status = client.node().settings.set(pairs);
+  std::set<const config::Option*> audited;
+  for (const auto& [name, value] : pairs) {
+    // An unknown name may be a misplaced secret.
+    const config::Option* option = client.node().audit ? config::find_config_name(name) : nullptr;
+    if (option == nullptr || !audited.insert(option).second) break;
+    audit_option(client, args, option->config_name, status);
+  }
   if (status && sets_shared_option(*client.node().table.find(args), args)) {
     return client.loop().cluster().options().share(client, args);
   }
   write_status(status, client.reply());
 }
 
-void config_rewrite(ClientContext& client, Args) {
-  write_status(client.node().settings.rewrite(), client.reply());
+void config_rewrite(ClientContext& client, Args args) {
+  const Status status = client.node().settings.rewrite();
+  audit_option(client, args, {}, status);
+  write_status(status, client.reply());
 }
 
 void config_resetstat(ClientContext& client, Args) {

@@ -14,6 +14,7 @@
 #include "replica/raft_stage.h"
 #include "replica/snapshotter.h"
 #include "resp/decimal.h"
+#include "server/client/auditing.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/commands/archive_commands.h"
@@ -168,8 +169,24 @@ replica::AdminDone answer_change(const Deferred& deferred) {
   };
 }
 
+// The request has its own record, because this node may never learn the outcome.
+AuditedCommand audit_request(ClientContext& client, Args args, std::string_view target) {
+  AuditedCommand audited(client.node(), client.session(), command::AuditRecord::Type::kMember, args,
+                         target);
+  audited.note("requested");
+  return audited;
+}
+
+replica::AdminDone audit_and_answer(ClientContext& client, Args args) {
+  return [audited = audit_request(client, args, args.size() > 2 ? args[2] : ""),
+          reply = answer_change(client.defer())](bool done, const std::string& text) {
+    done ? audited.note("done") : audited.note_error(text);
+    reply(done, text);
+  };
+}
+
 void add(ClientContext& client, Args args) {
-  client.node().peers.post_add(std::string(args[2]), answer_change(client.defer()));
+  client.node().peers.post_add(std::string(args[2]), audit_and_answer(client, args));
 }
 
 // `Request` is one of the requests that name a node.
@@ -181,12 +198,13 @@ void change(ClientContext& client, Args args) {
     return client.reply().error("ERR a node's id is a positive number: see RAFT MEMBERS");
   }
   const raft::NodeId node(static_cast<uint64_t>(*number));
-  client.node().raft.post(replica::RaftStage::Change{Request{node}, answer_change(client.defer())});
+  client.node().raft.post(
+      replica::RaftStage::Change{Request{node}, audit_and_answer(client, args)});
 }
 
 void move_voters(ClientContext& client, Args args) {
   client.node().raft.post(replica::RaftStage::Change{replica::MoveVoters{std::string(args[2])},
-                                                     answer_change(client.defer())});
+                                                     audit_and_answer(client, args)});
 }
 
 std::optional<identity::TakeoverRequest> takeover_request(Args args) {
@@ -214,9 +232,12 @@ void take_over(ClientContext& client, Args args) {
   if (!request) {
     return client.reply().error("ERR expected RAFT TAKEOVER [YES] [PLAN plan] [GIVEUP id ...]");
   }
+  std::optional<AuditedCommand> audited;
+  if (request->confirmed) audited = audit_request(client, args, {});
   client.node().peers.post_takeover(
       std::move(*request),
-      [deferred = client.defer()](const Result<identity::TakeoverReport>& report) {
+      [deferred = client.defer(), audited](const Result<identity::TakeoverReport>& report) {
+        if (audited) report ? audited->note("done") : audited->note_error(report.error().message);
         deferred.reply([&](resp::ReplyWriter& reply) {
           if (!report) return reply.error(report.error().message);
           std::vector<Pair> pairs;

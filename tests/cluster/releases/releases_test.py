@@ -117,6 +117,25 @@ class Releases(unittest.TestCase):
             for command in errors:
                 client.call(*in_script, *command.split())
 
+    def test_database_rules_and_authors_stay_out_of_the_log_until_their_level(self):
+        server = self.new_server()
+        unpack("394bd693", "flushed", server.folder)
+        (server.folder / "flushed").rename(server.folder / "data")
+        users, audit = server.folder / "users", server.folder / "audit"
+        users.write_text("user limited db=1")
+        server.arguments += ["--acl.file", users, "--audit.file", audit, "--audit.prefixes", "a/"]
+        changes = [("ACL", "SETUSER", "u", rule) for rule in ("db=1", "ALLDBS", "(~* resetdbs)")]
+        changes.append(("ACL", "LOAD"))
+        with server.start().client() as client:
+            for reply in client.pipeline(changes):
+                self.assertIn("need feature level 10", str(reply))
+            client.call("SET", "a/early", 1)
+            raise_level(client)
+            self.assertEqual(client.pipeline([("SET", "a/late", 1), *changes]), ["OK"] * 5)
+        server.stop()
+        lines = [json.loads(line) for line in audit.read_text().splitlines()]
+        self.assertEqual([line.get("user") for line in lines if "key" in line], [None, "default"])
+
     def test_members_agree_on_keys_that_look_qualified(self):
         with Cluster(0, [*OPTIONS, *HOLD], proxied=False) as cluster:
             first = cluster.add_node()

@@ -10,6 +10,7 @@
 #include "command/brief.h"
 #include "command/executable.h"
 #include "command/parse.h"
+#include "server/client/auditing.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/disk_admission.h"
 #include "server/client/select.h"
@@ -273,6 +274,7 @@ void Transactions::send(Session& session, RunningTransaction running, uint64_t h
   if (running.scripts.with_arguments) batcher_.want_script_arguments();
   if (checks_late) batcher_.restrict_scripts(session.account->permissions);
   std::vector<resp::Protocol> protocols = data_protocols(session, users_, running.commands);
+  batcher_.sign(author_of_keys(context_.node, session));
   batcher_.add_transaction(target, session.protocol, session.watched.take(),
                            data_commands(running.commands, needs_commands(session, running)),
                            std::move(protocols), handled_bytes);

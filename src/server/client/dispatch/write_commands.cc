@@ -4,6 +4,7 @@
 
 #include "command/brief.h"
 #include "command/executable.h"
+#include "server/client/auditing.h"
 #include "server/client/disk_admission.h"
 #include "server/client/waiting/blocked_writes.h"
 #include "server/client_memory.h"
@@ -56,6 +57,7 @@ void WriteCommands::send(Session& session, const Call& call, uint64_t handled) {
     if (answers_.wants_script_arguments(session)) batcher_.want_script_arguments();
   }
   blocked_.before_write(*call.spec, call.args, target.chained);
+  batcher_.sign(author_of_keys(context_.node, session));
   batcher_.add(target, session.protocol, call.args, handled);
   blocked_.after_write();
 }

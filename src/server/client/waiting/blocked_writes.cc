@@ -9,6 +9,7 @@
 #include "command/handled_value.h"
 #include "command/parse.h"
 #include "command/table.h"
+#include "server/client/auditing.h"
 #include "server/client/loop_group.h"
 #include "server/client/loop_notes.h"
 #include "server/client/read_rules.h"
@@ -235,6 +236,9 @@ void BlockedWrites::send(uint64_t number, Waiter& waiter, Args args, uint64_t ha
   target.blocked = number;
   target.brief = command::is_brief(*waiter.spec, args);
   waiter.write = writes_.next();
+  if (const Session* session = loop_.sessions.find(waiter.session)) {
+    writes_.sign(author_of_keys(loop_.node, *session));
+  }
   writes_.add(target, waiter.deferred.protocol(), args, handled_bytes);
 }
 

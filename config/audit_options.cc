@@ -1,0 +1,35 @@
+#include <string>
+
+#include "config/option_rows.h"
+
+namespace kvorum::config {
+
+// None of them changes at run time, so a client can neither stop nor redirect the audit log.
+void add_audit(Rows& rows) {
+  rows.push_back({"audit.file", "audit.file", "", kAtStart, text(FIELD(audit.file)),
+                  "File that gets a line of JSON for each change of users, options, members and "
+                  "audited keys. Empty disables the audit log. Set it on every member."});
+  rows.push_back({"audit.prefixes", "audit.prefixes", "", kAtStart, list(FIELD(audit.prefixes)),
+                  "Prefixes of the keys whose changes are audited, in all databases. A final * is "
+                  "ignored, so * means all keys."});
+  rows.push_back({"audit.queue_bytes", "audit.queue_bytes", "", kAtStart,
+                  bytes(FIELD(audit.queue_bytes), 64 << 10, kTiB),
+                  "Maximum size of the records that wait for audit.file. Further ones are dropped, "
+                  "and the file says how many."});
+}
+
+void check_audit(const Config& config, std::vector<std::string>& errors) {
+  const Config::Audit& audit = config.audit;
+  for (const std::string& prefix : audit.prefixes) {
+    if (prefix.find('*') >= prefix.size() - 1) continue;
+    errors.push_back("audit.prefixes takes no patterns: end '" + prefix + "' before its first *");
+  }
+  if (audit.file.empty()) {
+    if (!audit.prefixes.empty())
+      errors.emplace_back("audit.prefixes has no effect: set audit.file");
+  } else if (audit.file == config.log.file || audit.file == config.acl.file) {
+    errors.emplace_back("audit.file is also log.file or acl.file: give it a file of its own");
+  }
+}
+
+}  // namespace kvorum::config

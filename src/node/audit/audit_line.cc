@@ -1,0 +1,48 @@
+#include "node/audit/audit_line.h"
+
+#include <ctime>
+
+#include "frontend/http/json.h"
+#include "state/database.h"
+
+namespace kvorum::server {
+
+std::string audit_line(const command::AuditRecord& record) {
+  using Type = command::AuditRecord::Type;
+  constexpr std::string_view kTypes[] = {"key", "database", "user", "option", "member", "log"};
+  const command::AuditCause& cause = *record.cause;
+  const auto seconds = static_cast<time_t>(cause.time / 1000);
+  tm utc{};
+  gmtime_r(&seconds, &utc);
+  std::string line = fmt::format(
+      R"({}{}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z","type":"{}","event":"{}","id":"{}")",
+      kAuditLineStart, utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min,
+      utc.tm_sec, cause.time % 1000, kTypes[static_cast<size_t>(record.type)], record.event,
+      record.id);
+  const auto add = [&line](std::string_view name, std::string_view json) {
+    line.append(",\"").append(name).append("\":").append(json);
+  };
+  const auto add_text = [&add](std::string_view name, std::string_view text) {
+    if (!text.empty()) add(name, http::json_text(text));
+  };
+  if (record.type == Type::kKey || record.type == Type::kDatabase) {
+    const command::QualifiedKey changed = command::split_key(record.target);
+    add("db", std::to_string(changed.database));
+    if (record.type == Type::kKey) add("key", http::json_text(changed.key));
+  } else {
+    add_text("target", record.target);
+  }
+  add_text("detail", record.detail);
+  const command::Author author = command::Author::decode(cause.author);
+  add_text("command", cause.command);
+  add_text("user", author.user);
+  add_text("address", author.address);
+  add_text("client", author.name);
+  // A string, because a double cannot hold every id.
+  if (cause.node != 0) add_text("node", std::to_string(cause.node));
+  if (cause.index != 0) add("index", std::to_string(cause.index));
+  line += "}\n";
+  return line;
+}
+
+}  // namespace kvorum::server
