@@ -12,8 +12,8 @@ namespace {
 constexpr size_t kPendingRequestsMax = 10'000;
 constexpr size_t kPendingBytesMax = 16 << 20;
 
-// The node limits its replies itself.
-constexpr resp::ReplyLimits kOwnReplies{.depth_max = 1024,
+// The node limits its replies itself. Those of scripts nest almost 8,000 levels.
+constexpr resp::ReplyLimits kOwnReplies{.depth_max = 8192,
                                         .bulk_bytes_max = size_t{1} << 32,
                                         .line_bytes_max = size_t{1} << 32,
                                         .values_max = size_t{1} << 32};

@@ -5,6 +5,7 @@
 
 #include "command/families.h"
 #include "script/pubsub_calls.h"
+#include "script/version.h"
 #include "state/database.h"
 
 namespace kvorum::script {
@@ -30,8 +31,9 @@ void call_time(Keyspace& keys, Args, ReplyWriter& reply) {
 }
 
 // Scripts ask for the version, to choose their commands.
-void call_info(Keyspace&, Args, ReplyWriter& reply) {
-  reply.verbatim("txt", "# Server\r\nredis_version:7.2.0\r\n");
+void call_info(Keyspace& keys, Args, ReplyWriter& reply) {
+  const ScriptVersion version = version_under(tariff_at(keys.feature_level()));
+  reply.verbatim("txt", fmt::format("# Server\r\nredis_version:{}\r\n", version.text));
 }
 
 void call_select(Keyspace& keys, Args args, ReplyWriter& reply) {

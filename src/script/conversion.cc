@@ -11,7 +11,7 @@ namespace kvorum::script {
 namespace {
 
 constexpr uint64_t kStepsPerValue = 8;
-constexpr int kReplyDepthMax = 1000;
+constexpr int kEarlyReplyDepthMax = 1000;  // without Tariff::full_lua
 constexpr int kSlotsPerLevel = 5;
 constexpr uint64_t kFrameBytes = 16;  // about what a reply needs besides its text
 
@@ -118,6 +118,7 @@ std::string_view without_line_end(std::string_view text) {
   return text.substr(0, text.find_last_not_of("\r\n") + 1);
 }
 
+// It recurses up to 8,000 levels. Whatever needs local objects is kept out of those frames.
 class ValueWriter {
  public:
   ValueWriter(lua_State* lua, resp::Protocol chosen, uint64_t bytes_max, resp::ReplyWriter& reply)
@@ -128,8 +129,8 @@ class ValueWriter {
     charge(kStepsPerValue);
     take_room(kFrameBytes);
     const int top = lua_gettop(lua_);
-    if (depth > kReplyDepthMax || lua_checkstack(lua_, kSlotsPerLevel) == 0) {
-      reply_.error("ERR reached lua stack limit");
+    if (!has_stack_for(depth)) {
+      write_too_deep();
     } else if (lua_istable(lua_, -1)) {
       write_table(depth + 1);
     } else {
@@ -139,6 +140,14 @@ class ValueWriter {
   }
 
  private:
+  // With four slots, a reply is cut at the same depth as in Redis.
+  bool has_stack_for(int depth) {
+    if (full_lua_) return lua_checkstack(lua_, 4) != 0;
+    return depth <= kEarlyReplyDepthMax && lua_checkstack(lua_, kSlotsPerLevel) != 0;
+  }
+
+  [[gnu::noinline]] void write_too_deep() { reply_.error("ERR reached lua stack limit"); }
+
   void take_room(uint64_t bytes) {
     if (bytes > bytes_left_) stop(Stop::kMemory);
     bytes_left_ -= bytes;
@@ -154,7 +163,7 @@ class ValueWriter {
   // Up to the first zero byte.
   std::string_view c_text() { return text().data(); }
 
-  void write_scalar() {
+  [[gnu::noinline]] void write_scalar() {
     const int type = lua_type(lua_, -1);
     if (type == LUA_TSTRING) return reply_.bulk(text());
     if (type == LUA_TNUMBER) return reply_.integer(to_integer(lua_tonumber(lua_, -1)));
@@ -165,14 +174,26 @@ class ValueWriter {
   }
 
   void write_table(int depth) {
-    if (push_field(lua_, "err", LUA_TSTRING)) return reply_.error(without_line_end(c_text()));
-    if (push_field(lua_, "ok", LUA_TSTRING)) return reply_.simple(one_line(c_text()));
-    if (push_field(lua_, "double", LUA_TNUMBER)) return reply_.real(lua_tonumber(lua_, -1));
-    if (push_field(lua_, "big_number", LUA_TSTRING)) return reply_.big_number(one_line(text()));
-    if (write_verbatim()) return;
+    if (write_tagged()) return;
     if (push_field(lua_, "map", LUA_TTABLE)) return write_pairs(depth, true);
     if (push_field(lua_, "set", LUA_TTABLE)) return write_pairs(depth, false);
     write_array(depth);
+  }
+
+  // False unless the table stands for a single value.
+  [[gnu::noinline]] bool write_tagged() {
+    if (push_field(lua_, "err", LUA_TSTRING)) {
+      reply_.error(without_line_end(c_text()));
+    } else if (push_field(lua_, "ok", LUA_TSTRING)) {
+      reply_.simple(one_line(c_text()));
+    } else if (push_field(lua_, "double", LUA_TNUMBER)) {
+      reply_.real(lua_tonumber(lua_, -1));
+    } else if (push_field(lua_, "big_number", LUA_TSTRING)) {
+      reply_.big_number(one_line(text()));
+    } else {
+      return write_verbatim();
+    }
+    return true;
   }
 
   bool write_verbatim() {
@@ -197,8 +218,13 @@ class ValueWriter {
     has_values ? reply_.map(count) : reply_.set(count);
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0;) {
       lua_pushvalue(lua_, -2);
-      write(depth);
-      has_values ? write(depth) : lua_pop(lua_, 1);
+      if (full_lua_ && !has_values) {
+        lua_replace(lua_, -2);  // the unused value would take a slot at each level
+        write(depth);
+      } else {
+        write(depth);
+        has_values ? write(depth) : lua_pop(lua_, 1);
+      }
     }
   }
 
@@ -220,6 +246,7 @@ class ValueWriter {
 
   lua_State* const lua_;
   const resp::Protocol chosen_;
+  const bool full_lua_ = runs_full_lua();
   uint64_t bytes_left_;
   resp::ReplyWriter& reply_;
 };

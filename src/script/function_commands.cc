@@ -280,6 +280,14 @@ constexpr command::CommandSpec kFunctionCommandRows[] = {
 
 }  // namespace
 
+const Function* find_function(Keyspace& keys, std::string_view name) {
+  std::string unused;
+  ReplyWriter dropped(unused, resp::Protocol::kResp2);
+  const std::optional<std::string> library = Catalog(keys).library_of(name);
+  const Program* program = library ? compile_stored(keys, *library, dropped) : nullptr;
+  return program != nullptr ? program->find(name) : nullptr;
+}
+
 std::span<const command::CommandSpec> function_commands() {
   return kFunctionCommandRows;
 }

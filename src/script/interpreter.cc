@@ -17,9 +17,6 @@
 namespace kvorum::script {
 namespace {
 
-// Fixed, because a program that was stored must compile again whenever it is needed.
-constexpr uint64_t kCompileBytesMax = 16 << 20;
-
 constexpr size_t kCachedBytesMax = 64 << 20;
 constexpr size_t kImageBytesPerStep = 128;
 // Most calls allocate less than this, and so never start the collector.
@@ -193,9 +190,9 @@ void Interpreter::forget(std::list<Cached>::iterator cached) {
 
 Result<Program> Interpreter::build(const Tariff& tariff, ProgramKind kind,
                                    std::string_view source) {
-  if (source.size() > kSourceBytesMax) {
+  if (source.size() > tariff.source_bytes_max) {
     return fail("ERR a script or library may have at most {} bytes: pass data as arguments",
-                kSourceBytesMax);
+                tariff.source_bytes_max);
   }
   const Result<Shebang> shebang = parse_shebang(kind, source);
   if (!shebang) return tl::unexpected(shebang.error());
@@ -204,7 +201,7 @@ Result<Program> Interpreter::build(const Tariff& tariff, ProgramKind kind,
   program.name = shebang->name;
   program.tariff = &tariff;
   if (first_tariff_ != &tariff) open(tariff);
-  heap_.restore(first_image_, tariff, kCompileBytesMax);
+  heap_.restore(first_image_, tariff, tariff.compile_bytes_max);
   const char* error = nullptr;
   Meter meter(heap_, tariff, tariff.compile_steps_max);
   const Stop stopped = meter.run([&] {
@@ -213,11 +210,11 @@ Result<Program> Interpreter::build(const Tariff& tariff, ProgramKind kind,
   });
   if (stopped != Stop::kNone) {
     return fail("ERR loading this code takes more than {} steps or {} bytes: split it up",
-                tariff.compile_steps_max, kCompileBytesMax);
+                tariff.compile_steps_max, tariff.compile_bytes_max);
   }
   if (error != nullptr) return fail("{}", error);
   program.image = heap_.image();
-  program.steps = tariff.compile_steps_max - meter.steps_left();
+  program.steps = meter.steps_taken();
   return program;
 }
 
@@ -256,7 +253,7 @@ Interpreter::Outcome Interpreter::run(const Call& call, const Limits& limits, Ho
   const Stop stopped = meter.run(std::cref(work));
   heap_.trim();
   const uint64_t reply_steps = stopped == Stop::kNone ? left_for_reply - meter.steps_left() : 0;
-  return {stopped, limits.steps - meter.steps_left(), reply_steps * kReplyBytesPerStep};
+  return {stopped, meter.steps_taken(), reply_steps * kReplyBytesPerStep};
 }
 
 }  // namespace kvorum::script

@@ -354,7 +354,7 @@ const Program* compile_for(Keyspace& keys, ProgramKind kind, std::string_view di
 }
 
 void invoke(Keyspace& keys, const Interpreter::Call& call, bool read_only, ReplyWriter& reply) {
-  const bool no_writes = (call.function.flags.value_or(0) & kNoWrites) != 0;
+  const bool no_writes = has_no_writes(call.function.flags);
   if (read_only && call.function.flags && !no_writes) {
     return reply.error("ERR Can not execute a script with write flag using *_ro command.");
   }

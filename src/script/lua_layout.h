@@ -126,6 +126,8 @@ struct Thread {
   Value* stack;
   Frame* frames_end;
   Frame* frames;
+  int stack_size;
+  int frame_count;  // allocated
 };
 
 inline Thread* thread_of(lua_State* lua) {
@@ -141,6 +143,7 @@ void luaC_step(Thread* thread);
 void luaD_call(Thread* thread, Value* function, int results);
 int luaD_poscall(Thread* thread, Value* first_result);
 int luaD_precall(Thread* thread, Value* function, int results);
+void luaD_reallocCI(Thread* thread, int frame_count);
 void* luaF_findupval(Thread* thread, Value* variable);
 void luaG_aritherror(Thread* thread, const Value* first, const Value* second);
 void luaG_concaterror(Thread* thread, Value* first, Value* second);

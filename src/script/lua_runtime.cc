@@ -116,6 +116,15 @@ uint64_t steps_for_registers(uint32_t instruction) {
   return operation == kConcatenate ? c - b : 0;
 }
 
+// Lua doubles its array of frames, and reports an overflow if that passes the limit. So calls nest
+// between 10,000 and 20,000 deep in Redis, depending on what ran before. Here they reach the limit.
+void round_up_frames(Thread* thread) {
+  if (thread->frame_count > LUAI_MAXCALLS / 2 && thread->frame_count < LUAI_MAXCALLS &&
+      runs_full_lua()) {
+    luaD_reallocCI(thread, LUAI_MAXCALLS);
+  }
+}
+
 }  // namespace
 
 // NOLINTBEGIN(readability-identifier-naming)
@@ -233,6 +242,7 @@ void count_instructions(lua_State* lua, lua_Debug*) {
   charge(instructions);
   const uint32_t sample = layout::thread_of(lua)->next_instruction[-1];
   surcharge(instructions * layout::steps_for_registers(sample));
+  layout::round_up_frames(layout::thread_of(lua));
 }
 
 void make_room_for_calls(lua_State* lua) {

@@ -22,11 +22,12 @@ enum class Stop : uint8_t { kNone, kSteps, kMemory, kStarved, kByHost };
 class Meter {
  public:
   Meter(Heap& heap, const Tariff& tariff, uint64_t steps)
-      : heap_(heap), base_(heap.base()), tariff_(tariff), steps_left_(steps) {}
+      : heap_(heap), base_(heap.base()), tariff_(tariff), steps_(steps), steps_left_(steps) {}
 
   // Unless this returns kNone, `work` was left halfway, and the heap's content is useless.
   Stop run(const std::function<void()>& work);
   uint64_t steps_left() const { return steps_left_; }
+  uint64_t steps_taken() const { return steps_ - steps_left_; }
   Heap& heap() { return heap_; }
   const Tariff& tariff() const { return tariff_; }
 
@@ -64,6 +65,7 @@ class Meter {
   Heap& heap_;
   const char* const base_;
   const Tariff tariff_;
+  const uint64_t steps_;
   uint64_t steps_left_;
   Stop stopped_ = Stop::kNone;
   std::jmp_buf exit_{};
@@ -75,6 +77,10 @@ inline constinit thread_local Meter* running_meter = nullptr;
 // The rest only works during Meter::run().
 inline Meter& current_meter() {
   return *running_meter;
+}
+
+inline bool runs_full_lua() {
+  return current_meter().tariff().full_lua;
 }
 
 inline void charge(uint64_t steps) {

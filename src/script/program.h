@@ -20,10 +20,12 @@ inline constexpr std::array<std::string_view, 5> kFlagNames = {
     "no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"};
 inline constexpr uint32_t kNoWrites = 1;
 
+inline bool has_no_writes(std::optional<uint32_t> flags) {
+  return (flags.value_or(0) & kNoWrites) != 0;
+}
+
 // 0 if there is no such flag.
 uint32_t flag_named(std::string_view name);
-
-inline constexpr size_t kSourceBytesMax = 2 << 20;
 
 struct Function {
   std::string name = {};

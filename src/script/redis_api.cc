@@ -14,6 +14,7 @@
 #include "script/host.h"
 #include "script/meter.h"
 #include "script/numbers.h"
+#include "script/version.h"
 
 namespace kvorum::script {
 namespace {
@@ -107,6 +108,8 @@ bool call_command(lua_State* lua) {
   const Host::Answer answer = current_host(lua).call(*args, current_meter().steps_left());
   if (answer.stop) stop(Stop::kByHost);
   charge(answer.steps);
+  // The arguments may fill all of the stack that Lua grants to a function.
+  if (runs_full_lua()) lua_settop(lua, 0);
   push_reply(lua, answer.reply);
   return !answer.reply.starts_with('-');
 }
@@ -247,8 +250,9 @@ void push_basic_api(lua_State* lua) {
   lua_newtable(lua);
   set_function(lua, "log", redis_log);
   set_numbers(lua, {{"LOG_DEBUG", 0}, {"LOG_VERBOSE", 1}, {"LOG_NOTICE", 2}, {"LOG_WARNING", 3}});
-  set_numbers(lua, {{"REDIS_VERSION_NUM", 0x070200}});
-  lua_pushstring(lua, "7.2.0");
+  const ScriptVersion version = version_under(current_meter().tariff());
+  set_numbers(lua, {{"REDIS_VERSION_NUM", version.number}});
+  lua_pushstring(lua, version.text);
   lua_setfield(lua, -2, "REDIS_VERSION");
 }
 

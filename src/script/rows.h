@@ -7,6 +7,7 @@
 #include "base/feature_level.h"
 #include "command/parse.h"
 #include "command/spec.h"
+#include "script/program.h"
 #include "state/keyspace.h"
 
 namespace kvorum::script {
@@ -14,6 +15,9 @@ namespace kvorum::script {
 using Handler = decltype(command::CommandSpec::handler);
 
 std::span<const command::CommandSpec> function_commands();
+
+// Null if it is not stored. Valid until this thread compiles something else.
+const Function* find_function(command::Keyspace& keys, std::string_view name);
 
 constexpr command::CommandSpec scripting_row(std::string_view name, int arity, uint32_t flags,
                                              std::string_view since, std::string_view summary,

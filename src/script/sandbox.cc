@@ -83,23 +83,36 @@ int guard_collectgarbage(lua_State* lua) {
 // The original overflows when it negates the smallest number.
 int guard_tohex(lua_State* lua) {
   if (!lua_isnone(lua, 2)) {
-    const double digits = luaL_checknumber(lua, 2);
+    double digits = luaL_checknumber(lua, 2);
+    if (runs_full_lua()) digits = std::remainder(digits, 0x1p32);  // like each argument of `bit`
     lua_pushnumber(lua, std::isnan(digits) ? 0 : std::clamp(digits, -8.0, 8.0));
     lua_replace(lua, 2);
   }
   return call_original(lua);
 }
 
-int push_loaded(lua_State* lua, std::string_view source, const char* name) {
-  if (load_source(lua, source, name)) return 1;
+// The message is on top of the stack.
+int push_load_error(lua_State* lua) {
   lua_pushnil(lua);
   lua_insert(lua, -2);
   return 2;
 }
 
+int push_loaded(lua_State* lua, std::string_view source, const char* name) {
+  return load_source(lua, source, name) ? 1 : push_load_error(lua);
+}
+
 int load_string(lua_State* lua) {
   const std::string_view source = string_argument(lua, 1);
   return push_loaded(lua, source, luaL_optstring(lua, 2, source.data()));
+}
+
+// Calls the reader of load(). False: pushes an error instead.
+bool push_piece(lua_State* lua) {
+  lua_pushvalue(lua, 1);
+  if (runs_full_lua()) return lua_pcall(lua, 0, 1, 0) == 0;
+  lua_call(lua, 0, 1);
+  return true;
 }
 
 int load_pieces(lua_State* lua) {
@@ -108,8 +121,7 @@ int load_pieces(lua_State* lua) {
   luaL_Buffer source;
   luaL_buffinit(lua, &source);
   for (;;) {
-    lua_pushvalue(lua, 1);
-    lua_call(lua, 0, 1);
+    if (!push_piece(lua)) return push_load_error(lua);
     charge(kStepsPerSourceByte);
     if (string_at(lua, -1).empty()) break;
     luaL_addvalue(&source);
@@ -140,6 +152,13 @@ int draw_random(lua_State* lua) {
   const double high = luaL_checkint(lua, count);
   luaL_argcheck(lua, low <= high, count, "interval is empty");
   lua_pushnumber(lua, std::floor(part * (high - low + 1)) + low);
+  return 1;
+}
+
+// Seconds since the call began. They follow from its steps, because all nodes must see the same.
+int read_clock(lua_State* lua) {
+  constexpr double kStepsPerSecond = 1e8;
+  lua_pushnumber(lua, static_cast<double>(current_meter().steps_taken()) / kStepsPerSecond);
   return 1;
 }
 
@@ -223,6 +242,11 @@ void open_libraries(lua_State* lua) {
   lua_newtable(lua);
   add_struct_functions(lua);
   finish_library(lua, "struct");
+
+  if (!runs_full_lua()) return;
+  lua_newtable(lua);
+  set_function(lua, "clock", read_clock);
+  finish_library(lua, "os");
 }
 
 }  // namespace

@@ -58,8 +58,8 @@ void eval(Keyspace& keys, Args args, ReplyWriter& reply) {
   const bool stored = catalog.script(digest.text()).has_value();
   const Program* program = compile_for(keys, ProgramKind::kScript, digest.text(), args[1], reply);
   // A script that takes too long to compile here is probably valid.
-  const bool valid =
-      program != nullptr || (reply.incomplete() && args[1].size() <= kSourceBytesMax);
+  const uint64_t bytes_max = tariff_at(keys.feature_level()).source_bytes_max;
+  const bool valid = program != nullptr || (reply.incomplete() && args[1].size() <= bytes_max);
   if (command::ScriptTrace* trace = keys.script().trace) trace->not_stored = valid && !stored;
   if (program == nullptr) return;
   if (!stored && keys.in_write()) catalog.cache_script(digest.text(), args[1]);
@@ -200,6 +200,22 @@ bool may_publish(Keyspace& keys, const command::CommandSpec& spec, Args args) {
   const std::optional<std::string> name = catalog.library_of(args[1]);
   const auto library = name ? catalog.library(*name) : std::nullopt;
   return !library || mentions(library->source);
+}
+
+std::optional<bool> declares_no_writes(Keyspace& keys, const command::CommandSpec& spec,
+                                       Args args) {
+  std::optional<std::string_view> source;
+  if (spec.syntax == kEvalSyntax) {
+    source = args[1];
+  } else if (spec.syntax != kEvalShaSyntax) {
+    const Function* function = find_function(keys, args[1]);
+    if (function != nullptr) return has_no_writes(function->flags);
+  } else if (args[1].size() == Digest::kDigits) {
+    source = Catalog(keys).script(lower_case(args[1]));
+  }
+  if (!source) return std::nullopt;
+  const Result<Shebang> shebang = parse_shebang(ProgramKind::kScript, *source);
+  return shebang && has_no_writes(shebang->flags);
 }
 
 void add_script_commands(command::CommandTable& table) {

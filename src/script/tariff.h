@@ -20,7 +20,11 @@ struct Tariff {
   uint64_t compile_steps_max = 0;  // a program that was stored must compile whenever it is needed
   uint64_t heap_bytes_max = 0;     // with free blocks
   uint64_t used_bytes_max = 0;     // whatever scripts.max_memory_bytes says
+  uint64_t source_bytes_max = 2 << 20;
+  uint64_t compile_bytes_max = 16 << 20;
   bool read_only_globals = false;
+  // Whether only Lua's own limits apply to arguments, nesting and patterns, as in Redis.
+  bool full_lua = false;
 
   // What the meter allows under scripts.max_steps. A thorough tariff counts more of the same work,
   // so low limits are doubled, and still allow the scripts for which they were chosen. Beyond
@@ -57,7 +61,18 @@ inline constexpr Tariff kRedis8Tariff = [] {
   return tariff;
 }();
 
+inline constexpr Tariff kFullLuaTariff = [] {
+  constexpr uint64_t kSourceBytesMax = 8 << 20;
+  Tariff tariff = kAnySizeTariff;
+  tariff.source_bytes_max = kSourceBytesMax;
+  tariff.compile_steps_max = 200'000'000;
+  tariff.compile_bytes_max = 64 << 20;
+  tariff.full_lua = true;
+  return tariff;
+}();
+
 inline const Tariff& tariff_at(FeatureLevel feature_level) {
+  if (feature_level.has_full_lua()) return kFullLuaTariff;
   if (feature_level.has_redis8()) return kRedis8Tariff;
   return feature_level.has_any_size() ? kAnySizeTariff : kFirstTariff;
 }

@@ -28,9 +28,9 @@ LARGE = "local long = 'x' for i = 1, 24 do long = long .. long end return #long"
 # Each level has a buffer on the stack. At the bottom, the libraries recurse as deep as they may.
 DEEPEST = """
 local function dive()
-  pcall(string.find, string.rep('a', 990), string.rep('a?', 990))
+  pcall(string.find, string.rep('a', 9000), string.rep('a?', 9000))
   pcall(function() cjson.encode(cjson.decode(string.rep('[', 999) .. string.rep(']', 999))) end)
-  pcall(cmsgpack.unpack, string.rep('\\145', 999) .. '\\1')
+  pcall(cmsgpack.unpack, string.rep('\\145', 7997) .. '\\1')
   return (string.gsub('a', 'a', dive))
 end
 return dive()
@@ -77,6 +77,9 @@ class Limits(unittest.TestCase):
         with clients_of_all_loops("-d 262144") as (_, clients):
             with self.assertRaisesRegex(harness.ReplyError, "stack overflow"):
                 clients[0].call("EVAL", DEEPEST, 0)
+            clients[0].send("EVAL", "local t = {} t[1] = t return t", 0)
+            reply = b"*1\r\n" * 7995 + b"-ERR reached lua stack limit\r\n"
+            self.assertEqual(clients[0].input.read(len(reply)), reply)
 
     def test_a_reading_script_gets_an_error_when_memory_runs_out(self):
         with clients_of_all_loops("-d 1048576") as (server, clients):

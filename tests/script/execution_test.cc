@@ -72,7 +72,6 @@ TEST_F(ScriptTest, WhatAScriptRemovesIsReturnedOrStays) {
 }
 
 TEST_F(ScriptTest, NothingSurvivesACall) {
-  store_.set_feature_level(kRedis8.previous());  // where globals can be changed
   const std::string vandal =
       "local n = rawget(_G, 'n') or #('x'):rep(2) rawset(_G, 'n', n + 1) "
       "getmetatable('').__index = nil return n";

@@ -69,8 +69,12 @@ TEST_F(StepCounts, AreAsRecordedForTheRedis8Tariff) {
   expect_outcomes(kRedis8, 2);
 }
 
+TEST_F(StepCounts, AreAsRecordedAtTheLastLevelOfTheRedis8Tariff) {
+  expect_outcomes(kSites, 2);
+}
+
 TEST_F(StepCounts, AreAsRecordedAtTheHighestLevel) {
-  expect_outcomes(kFeatureLevelMax, 2);
+  expect_outcomes(kFeatureLevelMax, 3);
 }
 
 }  // namespace

@@ -7,8 +7,9 @@
 namespace kvorum::script {
 namespace {
 
-// Each capture and each repetition in a pattern can add a level.
-constexpr int kMatchDepthMax = 1000;
+// Each capture and each repetition in a pattern can add a choice. More than these need
+// Tariff::full_lua, and are kept in a value on top of Lua's stack.
+constexpr size_t kLocalChoicesMax = 999;
 
 bool in_byte_range(char byte, char low, char high) {
   const auto code = static_cast<uint8_t>(byte);
@@ -72,11 +73,17 @@ bool in_byte_set(std::string_view set, char byte) {
 
 bool Matcher::search(size_t from, bool anchored) {
   capture_count_ = 0;
+  std::array<Choice, kLocalChoicesMax> local;
+  choices_ = local;
+  choice_count_ = 0;
+  bool found = false;
   for (begin_ = from; begin_ <= subject_.size(); ++begin_) {
-    if (match_rest({begin_, pattern_})) return true;
-    if (anchored) break;
+    found = match({begin_, pattern_});
+    if (found || anchored) break;
   }
-  return false;
+  if (choices_.size() > kLocalChoicesMax) lua_pop(lua_, 1);
+  choices_ = {};
+  return found;
 }
 
 void Matcher::push_capture(size_t index) const {
@@ -99,17 +106,62 @@ int Matcher::push_captures() const {
   return static_cast<int>(count);
 }
 
-// A failure leaves the captures as they were.
-bool Matcher::match_rest(Cursor at) {
+// A failure leaves no captures and no choices.
+inline bool Matcher::match(Cursor at) {
   surcharge(1);
-  if (++depth_ > kMatchDepthMax) raise_error(lua_, "pattern too complex");
-  Progress progress = Progress::kAdvanced;
-  while (progress == Progress::kAdvanced) progress = match_item(at);
-  --depth_;
-  return progress == Progress::kMatched;
+  for (;;) {
+    const Progress progress = match_item(at);
+    if (progress == Progress::kMatched) return true;
+    if (progress == Progress::kFailed && !backtrack(at)) return false;
+  }
 }
 
-Matcher::Progress Matcher::match_item(Cursor& at) {
+inline Matcher::Progress Matcher::choose(Choice::Kind kind, Cursor at, size_t number) {
+  surcharge(1);
+  if (choice_count_ == choices_.size()) grow_choices();
+  choices_[choice_count_++] = {kind, at, number};
+  return Progress::kAdvanced;
+}
+
+void Matcher::grow_choices() {
+  static_assert(sizeof(Choice) == 32, "allocations are part of the format of the log");
+  if (!runs_full_lua()) raise_error(lua_, "pattern too complex");
+  auto* grown = static_cast<Choice*>(lua_newuserdata(lua_, 2 * choices_.size_bytes()));
+  std::ranges::copy(choices_, grown);
+  if (choices_.size() > kLocalChoicesMax) lua_replace(lua_, -2);
+  choices_ = {grown, 2 * choices_.size()};
+}
+
+// Moves `at` to the next alternative of the latest choice that has one.
+inline bool Matcher::backtrack(Cursor& at) {
+  for (; choice_count_ > 0; --choice_count_) {
+    Choice& choice = choices_[choice_count_ - 1];
+    switch (choice.kind) {
+      case Choice::Kind::kOpened:
+        --capture_count_;
+        break;
+      case Choice::Kind::kClosed:
+        captures_[choice.number].state = Capture::State::kOpen;
+        break;
+      case Choice::Kind::kShortest:
+        if (!accepts({choice.at.rest - 1 - choice.number, choice.number}, choice.at.offset)) break;
+        at = {++choice.at.offset, choice.at.rest};
+        surcharge(1);
+        return true;
+      case Choice::Kind::kLongest:
+        at = {--choice.at.offset, choice.at.rest};
+        if (--choice.number > 0) {
+          surcharge(1);
+        } else {
+          --choice_count_;
+        }
+        return true;
+    }
+  }
+  return false;
+}
+
+inline Matcher::Progress Matcher::match_item(Cursor& at) {
   charge(1);
   const char first = at.rest[0];
   if (first == '\0' || (first == '$' && at.rest[1] == '\0')) {
@@ -126,25 +178,23 @@ Matcher::Progress Matcher::match_item(Cursor& at) {
   return match_repetition(at);
 }
 
-Matcher::Progress Matcher::open_capture(Cursor at) {
+Matcher::Progress Matcher::open_capture(Cursor& at) {
   if (capture_count_ == captures_.size()) raise_error(lua_, "too many captures");
   const bool is_position = at.rest[1] == ')';
   const auto state = is_position ? Capture::State::kPosition : Capture::State::kOpen;
   captures_[capture_count_++] = {state, at.offset, 0};
-  if (match_rest({at.offset, at.rest + (is_position ? 2 : 1)})) return Progress::kMatched;
-  --capture_count_;
-  return Progress::kFailed;
+  at.rest += is_position ? 2 : 1;
+  return choose(Choice::Kind::kOpened, at, 0);
 }
 
-Matcher::Progress Matcher::close_capture(Cursor at) {
+Matcher::Progress Matcher::close_capture(Cursor& at) {
   for (size_t i = capture_count_; i-- > 0;) {
     Capture& capture = captures_[i];
     if (capture.state != Capture::State::kOpen) continue;
     capture.state = Capture::State::kClosed;
     capture.size = at.offset - capture.begin;
-    if (match_rest({at.offset, at.rest + 1})) return Progress::kMatched;
-    capture.state = Capture::State::kOpen;
-    return Progress::kFailed;
+    ++at.rest;
+    return choose(Choice::Kind::kClosed, at, i);
   }
   raise_error(lua_, "invalid pattern capture");
 }
@@ -202,19 +252,12 @@ Matcher::Progress Matcher::match_repetition(Cursor& at) {
     if (quantifier != '+') return Progress::kAdvanced;
   }
   ++at.rest;
-  if (quantifier == '-') {
-    while (!match_rest(at)) {
-      if (!accepts(byte_class, at.offset++)) return Progress::kFailed;
-    }
-    return Progress::kMatched;
-  }
+  if (quantifier == '-') return choose(Choice::Kind::kShortest, at, byte_class.size());
   const size_t count_max = quantifier == '?' ? 1 : subject_.size();
   size_t count = 0;
   while (count < count_max && accepts(byte_class, at.offset + count)) ++count;
-  for (; count > 0; --count) {
-    if (match_rest({at.offset + count, at.rest})) return Progress::kMatched;
-  }
-  return Progress::kAdvanced;
+  at.offset += count;
+  return count > 0 ? choose(Choice::Kind::kLongest, at, count) : Progress::kAdvanced;
 }
 
 std::string_view Matcher::take_class(Cursor& at) const {

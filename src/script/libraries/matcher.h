@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <span>
 
 #include "script/lua.h"
 
@@ -38,13 +39,26 @@ class Matcher {
     size_t offset;     // in the subject
     const char* rest;  // of the pattern
   };
-  // kMatched and kFailed are about the entire rest of the pattern.
+  // What to undo, or to try next, if the rest of the pattern fails.
+  struct Choice {
+    enum class Kind : uint8_t {
+      kOpened,    // a capture
+      kClosed,    // the capture with the index `number`
+      kShortest,  // may take more bytes. The class has `number` characters, and ends before the '-'
+      kLongest,   // may give back `number` bytes
+    } kind;
+    Cursor at;
+    size_t number;
+  };
   enum class Progress : uint8_t { kAdvanced, kMatched, kFailed };
 
-  bool match_rest(Cursor at);
+  bool match(Cursor at);
+  Progress choose(Choice::Kind kind, Cursor at, size_t number);
+  void grow_choices();
+  bool backtrack(Cursor& at);
   Progress match_item(Cursor& at);
-  Progress open_capture(Cursor at);
-  Progress close_capture(Cursor at);
+  Progress open_capture(Cursor& at);
+  Progress close_capture(Cursor& at);
   Progress match_balanced(Cursor& at) const;
   Progress match_frontier(Cursor& at) const;
   Progress match_back_reference(Cursor& at) const;
@@ -57,7 +71,8 @@ class Matcher {
   const char* pattern_;
   size_t begin_ = 0;
   size_t end_ = 0;
-  int depth_ = 0;
+  std::span<Choice> choices_;  // only during search()
+  size_t choice_count_ = 0;
   size_t capture_count_ = 0;
   std::array<Capture, LUA_MAXCAPTURES> captures_{};
 };

@@ -11,7 +11,7 @@ namespace msgpack {
 
 // Deeper tables are packed as nil, which also ends cycles.
 constexpr int kPackDepthMax = 16;
-constexpr int kUnpackDepthMax = 1000;
+constexpr int kEarlyUnpackDepthMax = 1000;  // without Tariff::full_lua
 constexpr uint64_t kStepsPerPackedValue = 6;
 
 constexpr unsigned kFixMap = 0x80, kFixArray = 0x90, kFixString = 0xa0, kFixNegative = 0xe0;
@@ -134,20 +134,27 @@ class Unpacker {
 
   void push_value(int depth) {
     charge(kStepsPerPackedValue);
-    const unsigned tag = static_cast<uint8_t>(take(1)[0]);
+    const unsigned tag = take_tag();
     if (tag < kFixMap || tag >= kFixNegative) return lua_pushinteger(lua_, extend_sign(tag, 1));
     if (tag < kFixArray) return push_map(tag - kFixMap, depth);
     if (tag < kFixString) return push_array(tag - kFixArray, depth);
+    if (kArrays.contain(tag)) return push_array(take_number(kArrays, tag), depth);
+    if (kMaps.contain(tag)) return push_map(take_number(kMaps, tag), depth);
+    push_scalar(tag);
+  }
+
+ private:
+  // Not part of push_value(), of which 8,000 frames must fit on the thread's stack.
+  [[gnu::noinline]] void push_scalar(unsigned tag) {
     if (tag < kNil) return push_string(lua_, take(tag - kFixString));
     if (tag == kNil) return lua_pushnil(lua_);
     if (tag == kFalse || tag == kTrue) return lua_pushboolean(lua_, tag == kTrue ? 1 : 0);
     if (kStrings.contain(tag)) return push_string(lua_, take(take_number(kStrings, tag)));
-    if (kArrays.contain(tag)) return push_array(take_number(kArrays, tag), depth);
-    if (kMaps.contain(tag)) return push_map(take_number(kMaps, tag), depth);
     push_number(tag);
   }
 
- private:
+  unsigned take_tag() { return static_cast<uint8_t>(take(1)[0]); }
+
   std::string_view take(size_t size) {
     if (size > rest_.size()) raise_error(lua_, "Missing bytes in input.");
     const std::string_view bytes = rest_.substr(0, size);
@@ -155,7 +162,7 @@ class Unpacker {
     return bytes;
   }
 
-  uint64_t take_number(Tags tags, unsigned tag) {
+  uint64_t take_number(const Tags& tags, unsigned tag) {
     return integer_from_bytes(take(tags.size(tag)), std::endian::big);
   }
 
@@ -172,15 +179,18 @@ class Unpacker {
     }
   }
 
-  void push_table(int depth) {
-    if (depth == kUnpackDepthMax || lua_checkstack(lua_, 3) == 0) {
+  void push_table(uint64_t count, int depth) {
+    const bool fits = runs_full_lua()
+                          ? count == 0 || lua_checkstack(lua_, 3) != 0
+                          : depth < kEarlyUnpackDepthMax && lua_checkstack(lua_, 3) != 0;
+    if (!fits) {
       raise_error(lua_, "stack overflow (the input is nested too deeply)");
     }
     lua_newtable(lua_);
   }
 
   void push_array(uint64_t count, int depth) {
-    push_table(depth);
+    push_table(count, depth);
     for (uint64_t i = 1; i <= count; ++i) {
       push_value(depth + 1);
       lua_rawseti(lua_, -2, static_cast<int>(i));
@@ -188,7 +198,7 @@ class Unpacker {
   }
 
   void push_map(uint64_t count, int depth) {
-    push_table(depth);
+    push_table(count, depth);
     for (; count > 0; --count) {
       push_value(depth + 1);
       push_value(depth + 1);
@@ -226,9 +236,11 @@ int unpack_values(lua_State* lua, int64_t limit, int64_t offset) {
   }
   const bool wants_all = limit == 0 && offset == 0;
   Unpacker unpacker(lua, input.substr(static_cast<size_t>(offset)));
+  if (runs_full_lua()) lua_settop(lua, 1);
+  const int slots = runs_full_lua() && wants_all ? 1 : 2;  // for a value and the offset
   int count = 0;
   for (; unpacker.bytes_left() > 0 && (wants_all || count < limit); ++count) {
-    luaL_checkstack(lua, 2,
+    luaL_checkstack(lua, slots,
                     "too many return values at once; use unpack_one or unpack_limit instead.");
     unpacker.push_value(0);
   }
