@@ -91,6 +91,50 @@ class CommandLog(NodeCase):
         self.assertNotIn("secret", str(self.entries("large-request")))
 
 
+class PausedScripts(NodeCase):
+    READER = "#!lua flags=allow-stale,no-writes\nreturn 1"
+    LIBRARY = """#!lua name=l
+        local function one() return 1 end
+        redis.register_function('undeclared', one)
+        redis.register_function{function_name='reader', callback=one, flags={'no-writes'}}"""
+
+    def setUp(self):
+        super().setUp()
+        self.call("FUNCTION", "LOAD", self.LIBRARY)
+
+    def test_scripts_that_cannot_write_run(self):
+        self.call("CLIENT", "PAUSE", 600_000, "WRITE")
+        digest = self.call("SCRIPT", "LOAD", self.READER)
+        calls = [("EVAL", self.READER + " "), ("EVALSHA", digest.upper()), ("FCALL", "Reader")]
+        calls += [("EVAL_RO", "return 1"), ("EVALSHA_RO", digest), ("FCALL_RO", "reader")]
+        for call in calls:
+            self.assertEqual(self.call(*call, 0), 1)
+        self.call("MULTI")
+        for call in calls:
+            self.call(*call, 0)
+        self.assertEqual(self.call("EXEC"), [1] * len(calls))
+        for command in ("set", "publish"):
+            self.refused("read-only", "EVAL", f"{self.READER}, redis.call('{command}', 1, 2)", 0)
+
+    def test_other_scripts_wait(self):
+        calls = [
+            (["EXEC"], [1, 1]),
+            (["EVAL", "return 1", 0], 1),
+            (["EVAL", "#!lua\nreturn 1", 0], 1),
+            (["EVALSHA", self.call("SCRIPT", "LOAD", "return 1"), 0], 1),
+            (["FCALL", "undeclared", 0], 1),
+            (["FUNCTION", "LOAD", "REPLACE", self.LIBRARY], b"l"),
+        ]
+        clients = [self.connect() for _ in calls]
+        clients[0].pipeline([["MULTI"], ["FCALL", "reader", 0], ["FCALL", "undeclared", 0]])
+        self.call("CLIENT", "PAUSE", 600_000, "WRITE")
+        for client, (call, _) in zip(clients, calls, strict=True):
+            client.send(*call)
+        self.wait_blocked(len(calls))
+        self.call("CLIENT", "UNPAUSE")
+        self.assertEqual([client.reply() for client in clients], [reply for _, reply in calls])
+
+
 class Blocking(NodeCase):
     def test_paused_clients_count_as_blocked(self):
         writer = self.connect()

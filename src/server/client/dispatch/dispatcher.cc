@@ -31,11 +31,6 @@ bool reads_store(const CommandSpec& spec) {
          has_flag(spec, command::kFlagWrite | command::kFlagReadOnly | command::kFlagReadsStore);
 }
 
-// Whether CLIENT PAUSE WRITE delays the command.
-bool waits_for_writes(const CommandSpec& spec) {
-  return is_write(spec) || has_flag(spec, command::kFlagWrite | command::kFlagPublishes);
-}
-
 // As in Redis, except for subscriptions: they would report changes from before the start.
 bool allowed_while_loading(const CommandSpec& spec) {
   return has_flag(spec, command::kFlagLoading) && !has_flag(spec, command::kFlagPubSub);
@@ -136,10 +131,7 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   if (!session.account->permissions.empty()) error = users_.level_refusal(session, *call.spec);
   if (!error.empty()) return answers_.refuse(session, call, error);
   call.args = qualified_.set(*call.spec, args, database_of(session));
-  if (serves_data && paused(*call.spec, session)) {
-    waits_.wait_for_unpause(session);
-    return Verdict::kWait;
-  }
+  if (serves_data && paused(session, call)) return wait_while_paused(session, call);
   if (logs_in(call)) {
     const LoginTurn turn = waits_.logins().ask(session, users_, args);
     if (turn == LoginTurn::kLater) return Verdict::kWait;
@@ -278,17 +270,41 @@ std::optional<Verdict> Dispatcher::await_certified_user(Session& session, const 
   return std::nullopt;
 }
 
-bool Dispatcher::paused(const CommandSpec& spec, const Session& session) const {
+bool Dispatcher::paused(const Session& session, const Call& call) const {
   int64_t until = node_.paused_until_ns.load(std::memory_order_relaxed);
   if (until == 0 || node_.clock.monotonic().count() >= until) return false;
   if (!node_.pause_writes_only.load(std::memory_order_relaxed)) {
-    return !has_flag(spec, command::kFlagAdmin) || is_write(spec);
+    return !has_flag(*call.spec, command::kFlagAdmin) || is_write(*call.spec);
   }
-  if (waits_for_writes(spec)) return true;
-  return spec.role == Role::kExec &&
-         std::ranges::any_of(session.transaction.commands, [](const QueuedCommand& command) {
-           return waits_for_writes(*command.spec);
+  if (pauses_as_write(call)) return true;
+  return call.is(Role::kExec) &&
+         std::ranges::any_of(session.transaction.commands, [this](const QueuedCommand& queued) {
+           const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+           return pauses_as_write({queued.spec, args});
          });
+}
+
+// Whether CLIENT PAUSE WRITE delays the command. As in Redis, SCRIPT is no write for that purpose:
+// clients need SCRIPT LOAD for scripts that only read.
+bool Dispatcher::pauses_as_write(const Call& call) const {
+  const CommandSpec& spec = *call.spec;
+  if (has_flag(spec, command::kFlagWrite | command::kFlagPublishes)) return true;
+  if (!is_write(spec)) return false;
+  if (runs_script(spec)) return !to_.scripts.declares_no_writes(call).value_or(false);
+  return spec.group != "scripting";
+}
+
+// A script that is missing here may have been loaded on another node a moment ago.
+Verdict Dispatcher::wait_while_paused(Session& session, const Call& call) {
+  const bool may_lag = runs_script(*call.spec) && !may_read(session, node_.state, node_.clock) &&
+                       session.input.command_end > session.read_point.refused_to &&
+                       !to_.scripts.declares_no_writes(call).has_value();
+  if (!may_lag) {
+    waits_.wait_for_unpause(session);
+  } else if (session.requests.empty()) {
+    waits_.wait_for_read_point(session);
+  }
+  return Verdict::kWait;
 }
 
 // Routing

@@ -54,7 +54,9 @@ class Dispatcher {
   bool must_wait_until_joined(const Session& session, const Call& call) const;
   Verdict wait_until_joined(Session& session, const Call& call);
   bool needs_current_users(const Session& session, const Call& call) const;
-  bool paused(const command::CommandSpec& spec, const Session& session) const;
+  bool paused(const Session& session, const Call& call) const;
+  bool pauses_as_write(const Call& call) const;
+  Verdict wait_while_paused(Session& session, const Call& call);
 
   Verdict route(Session& session, const Call& call);
   Verdict route_shown(Session& session, const Call& call);

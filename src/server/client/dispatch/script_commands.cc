@@ -3,6 +3,7 @@
 #include <string>
 
 #include "command/executable.h"
+#include "script/commands.h"
 #include "server/client/disk_admission.h"
 
 namespace kvorum::server {
@@ -47,6 +48,14 @@ bool ScriptCommands::wants_to_write(const Session& session, const Call& call) {
   });
   short_reads_.misses().forget();
   return trace.wants_to_write;
+}
+
+std::optional<bool> ScriptCommands::declares_no_writes(const Call& call) {
+  std::optional<bool> declared;
+  const bool whole = short_reads_.inspect([&](command::Keyspace& keys) {
+    declared = script::declares_no_writes(keys, *call.spec, call.args);
+  });
+  return whole ? declared : std::nullopt;
 }
 
 Verdict ScriptCommands::try_as_read(Session& session, const Call& call) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "server/client/dispatch/read_commands.h"
 #include "server/client/dispatch/write_commands.h"
@@ -31,6 +32,8 @@ class ScriptCommands {
   void after_command(Session& session) {
     if (trace_.steps > 0) account_trace(session);
   }
+  // By this node's data, however old they are. nullopt: they lack the script or function.
+  std::optional<bool> declares_no_writes(const Call& call);
   // For a script that LongReads has tried, and that wants to write.
   void send_long(Session& session, const Call& call, const command::ScriptTrace& tried);
 
