@@ -9,7 +9,7 @@
 namespace kvorum::server {
 
 // The Redis version that kvorum reports, because some clients choose their behaviour by it.
-inline constexpr std::string_view kRedisVersion = "7.2.0";
+inline constexpr std::string_view kRedisVersion = "7.4.0";
 
 inline constexpr std::string_view kWrongPassword =
     "WRONGPASS invalid username-password pair or user is disabled.";
