@@ -10,7 +10,6 @@
 namespace kvorum::rdb {
 namespace {
 
-constexpr size_t kListpackFrameBytes = 7;  // head and end
 constexpr uint8_t kListpackEnd = 0xff;
 constexpr uint16_t kManyEntries = 0xffff;
 
@@ -70,7 +69,8 @@ std::optional<int64_t> canonical_number(std::string_view text) {
   int64_t number = 0;
   const char* const end = text.data() + text.size();
   const auto [parsed, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc() || parsed != end || std::to_string(number) != text) return std::nullopt;
+  if (error != std::errc() || parsed != end) return std::nullopt;
+  if (text.size() > 1 && (text.starts_with('0') || text.starts_with("-0"))) return std::nullopt;
   return number;
 }
 
@@ -99,6 +99,22 @@ std::vector<std::string> read_listpack(Reader& reader) {
   reader.expect(right_size && in.u8() == kListpackEnd && in.done() &&
                 (count == kManyEntries || count == elements.size()));
   return elements;
+}
+
+size_t listpack_bytes(std::string_view element) {
+  if (const std::optional<int64_t> number = canonical_number(element))
+    return listpack_bytes(*number);
+  const size_t bytes = element.size() + (element.size() < 64 ? 1 : element.size() < 4096 ? 2 : 5);
+  return bytes + (bytes < 128 ? 1 : bytes < 16383 ? 2 : 3);
+}
+
+size_t listpack_bytes(int64_t number) {
+  if (number >= 0 && number < 0x80) return 2;
+  return fits(number, 13)   ? 3
+         : fits(number, 16) ? 4
+         : fits(number, 24) ? 5
+         : fits(number, 32) ? 6
+                            : 10;
 }
 
 void ListpackWriter::add(std::string_view element) {

@@ -21,6 +21,11 @@ namespace kvorum::rdb {
 // Reads a string that contains a listpack. Numbers become strings of decimal digits.
 std::vector<std::string> read_listpack(Reader& reader);
 
+// The bytes of a listpack without entries, and those of an entry.
+inline constexpr size_t kListpackFrameBytes = 7;
+size_t listpack_bytes(std::string_view element);
+size_t listpack_bytes(int64_t number);
+
 class ListpackWriter {
  public:
   // A string that is a number in canonical form is packed as a number.

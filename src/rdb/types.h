@@ -103,5 +103,7 @@ void write(const Stream& stream, std::string& out);
 // Redis' default limits for collections that consist of one listpack.
 inline constexpr size_t kListpackElementsMax = 128;
 inline constexpr size_t kListpackElementBytesMax = 64;
+inline constexpr size_t kListpackFieldsMax = 512;  // of a hash
+inline constexpr size_t kIntsetMembersMax = 512;
 
 }  // namespace kvorum::rdb

@@ -26,10 +26,13 @@ bool EventBatch::wants_long_value(std::string_view key) {
   return !overflowed_;
 }
 
-void EventBatch::add_notice(EventId before, const EventKind& notice, std::string_view key) {
-  const bool miss = notice.notify == NotifyClass::kKeyMiss;
-  if (!(miss ? notices_.misses : notices_.new_keys)) return;
-  append(before, miss ? events::kKeyMiss : events::kNewKey, key, std::nullopt);
+void EventBatch::add_notice(EventId before, const EventKind& notice, std::string_view key,
+                            std::string_view value) {
+  bool wanted = notices_.replaced_values;
+  if (notice.notify == NotifyClass::kKeyMiss) wanted = notices_.misses;
+  if (notice.notify == NotifyClass::kNewKey) wanted = notices_.new_keys;
+  if (notice.notify == NotifyClass::kHash) wanted = notices_.hash_fields;
+  if (wanted) append(before, notice, key, value.empty() ? std::nullopt : std::optional(value));
 }
 
 void EventBatch::append(EventId id, const EventKind& kind, std::string_view key,

@@ -16,7 +16,7 @@
 
 namespace kvorum::command {
 
-// The class of an event for notify-keyspace-events (Redis' letters g $ l s h z x t m n). kNone:
+// The class of an event for notify-keyspace-events (Redis' letters g $ l s h z x t m n o c). kNone:
 // Redis does not notify of the change (FLUSHALL, SWAPDB), but watches see it.
 enum class NotifyClass : uint8_t {
   kNone,
@@ -29,7 +29,9 @@ enum class NotifyClass : uint8_t {
   kExpired,
   kStream,
   kKeyMiss,
-  kNewKey
+  kNewKey,
+  kOverwritten,
+  kTypeChanged
 };
 
 struct EventKind {
@@ -193,6 +195,10 @@ inline constexpr std::array<EventKind, 256> kByNumber = by_number();
 // and have the id of the next change.
 inline constexpr EventKind kKeyMiss{"keymiss", NotifyClass::kKeyMiss};
 inline constexpr EventKind kNewKey{"new", NotifyClass::kNewKey};
+inline constexpr EventKind kOverwritten{"overwritten", NotifyClass::kOverwritten};
+inline constexpr EventKind kTypeChanged{"type_changed", NotifyClass::kTypeChanged};
+// Its value is packed strings: the name of an event, and the fields of one command that had it.
+inline constexpr EventKind kHashFields{"fields", NotifyClass::kHash};
 }  // namespace events
 
 // nullptr if there is no such number.
@@ -219,6 +225,8 @@ struct HistoryEvent {
 struct WantedNotices {
   bool misses = false;
   bool new_keys = false;
+  bool replaced_values = false;
+  bool hash_fields = false;
 };
 
 // Events in the order of their ids. One thread creates them and another reads them, so their keys
@@ -232,8 +240,10 @@ class EventBatch {
 
   void add(EventId id, const EventKind& kind, std::string_view key,
            std::optional<std::string_view> value);
-  // `notice` is events::kKeyMiss or events::kNewKey. It is dropped unless the batch collects it.
-  void add_notice(EventId before, const EventKind& notice, std::string_view key);
+  // `notice` is one of the constants itself. It is dropped unless the batch collects it.
+  void add_notice(EventId before, const EventKind& notice, std::string_view key,
+                  std::string_view value = {});
+  const WantedNotices& notices() const { return notices_; }
   // Whether the next event, a small change of a long string, needs the whole string as its value.
   bool wants_long_value(std::string_view key);
   // Such values took too much memory, so some are missing. The events must not be passed on.

@@ -154,6 +154,7 @@ std::optional<KeyHeader> Keyspace::open_header(std::string_view key) {
 void Keyspace::put(std::string_view key, const Old& old, std::string_view value, const Put& put) {
   CHECK(transaction_ != nullptr);
   if (!old && put.announce_new) announce_new(key);
+  if (old && put.announce_new) announce_replaced(key, *old, put);
   if (old) leave_value(keys_.stored_name(key), *old, Value::kRemoved);
   if (put.type == storage::ValueType::kHash) reschedule(key, 0, due_of(value));
   const EventId id = next_id();
@@ -173,6 +174,20 @@ void Keyspace::put(std::string_view key, const Old& old, std::string_view value,
     emit(id, put.event, key, is_string ? std::optional(value) : std::nullopt);
   }
   if (put.announce_deadline) emit(last, events::kExpire, key);
+  // Where Redis removes the target first, it tells of the replacement last.
+  if (old && !put.announce_new) announce_replaced(key, *old, put);
+}
+
+void Keyspace::announce_replaced(std::string_view key, const KeyHeader& old, const Put& put) {
+  if (events_ == nullptr || !events_->notices().replaced_values) return;
+  const bool edits =
+      put.event.notify == NotifyClass::kString && put.event.number != events::kSet.number;
+  if (edits) return;
+  const auto shown = [](storage::ValueType type) {
+    return type == storage::kChunkedString ? storage::ValueType::kString : type;
+  };
+  notify(events::kOverwritten, key);
+  if (shown(old.type) != shown(put.type)) notify(events::kTypeChanged, key);
 }
 
 void Keyspace::put_collection(std::string_view key, const Old& old, std::string_view stored,
@@ -399,10 +414,10 @@ void Keyspace::emit(EventId id, const EventKind& kind, std::string_view key,
   if (events_ != nullptr) events_->add(id, kind, key, value);
 }
 
-void Keyspace::notify(const EventKind& notice, std::string_view key) {
+void Keyspace::notify(const EventKind& notice, std::string_view key, std::string_view value) {
   if (events_ == nullptr) return;
   if (notice.notify == NotifyClass::kKeyMiss && !tells_misses_) return;
-  events_->add_notice(coming_id(), notice, key);
+  events_->add_notice(coming_id(), notice, key, value);
 }
 
 EventId Keyspace::created_for(std::string_view key, const Old& old, EventId id) const {

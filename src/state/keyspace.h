@@ -164,6 +164,11 @@ class Keyspace {
   // Sends the `new` notice even if the key exists. For commands that remove their target in Redis
   // before they write it. put() must not announce the key again: see Put.
   void announce_new(std::string_view key) { notify(events::kNewKey, key); }
+  // See events::kHashFields. The answer differs between nodes, so the state must not depend on it.
+  bool announces_fields() const { return events_ != nullptr && events_->notices().hash_fields; }
+  void announce_fields(std::string_view key, std::string_view packed) {
+    notify(events::kHashFields, key, packed);
+  }
 
   // Element rows; see collection/body.h. Each body has an id that is never used again.
   EventId new_body() { return {revision_, bodies_++}; }
@@ -233,7 +238,8 @@ class Keyspace {
   }
   void emit(EventId id, const EventKind& kind, std::string_view key,
             std::optional<std::string_view> value = std::nullopt);
-  void notify(const EventKind& notice, std::string_view key);
+  void notify(const EventKind& notice, std::string_view key, std::string_view value = {});
+  void announce_replaced(std::string_view key, const storage::KeyHeader& old, const Put& put);
   std::optional<storage::Record> get_counted(std::string_view key);
   storage::Record whole_counted(const storage::Record& stored);
   void count_look(bool found, std::string_view key, Miss miss);

@@ -67,6 +67,7 @@ kvorum_process_test(clients.current_commands SCRIPT current_commands_test.py LAB
   IN_CI_WITH address)
 kvorum_process_test(clients.server_commands SCRIPT server_commands_test.py LABELS clients
   IN_CI_WITH address thread)
+kvorum_process_test(clients.layouts SCRIPT layouts_test.py LABELS clients IN_CI_WITH address)
 kvorum_process_test(clients.stream_claims SCRIPT stream_claims_test.py LABELS clients)
 kvorum_process_test(clients.tls SCRIPT tls_test.py ARGUMENTS Connections Options LABELS clients
   IN_CI_WITH address thread)
@@ -90,6 +91,8 @@ kvorum_process_test(clients.acl_differential SCRIPT acl_differential_test.py LOA
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(clients.command_table SCRIPT command_table_test.py LABELS clients)
   kvorum_process_test(clients.current_commands_of_peers SCRIPT current_commands_test.py
+    ARGUMENTS --peers LABELS clients release)
+  kvorum_process_test(clients.layouts_of_peers SCRIPT layouts_test.py
     ARGUMENTS --peers LABELS clients release)
   kvorum_process_test(clients.tls_programs SCRIPT tls_test.py ARGUMENTS Programs LABELS clients)
   kvorum_process_test(clients.redis_cli SCRIPT redis_cli_test.py LABELS clients)

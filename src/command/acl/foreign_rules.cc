@@ -11,8 +11,7 @@ namespace {
 // Each stands between spaces.
 constexpr std::string_view kForeignNames =
     " @array @bloom @cms @cuckoo @json @search @tdigest @timeseries @topk"
-    " host: post stralgo clusterscan hotkeys sflush trimslots xidmprecord"
-    " client|import-source memory|malloc-stats"
+    " host: post stralgo sflush"
     " arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget"
     " armset arnext arop arring arscan arseek arset"
     " vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim ";

@@ -59,10 +59,12 @@ Fault add_channel_pattern(Patterns& channels, std::string_view rule) {
 
 // Users that were written for Redis often mention these.
 bool exists_only_in_redis(std::string_view name) {
-  constexpr std::string_view kNames[] = {"asking",     "failover",  "module",         "pfdebug",
-                                         "pfselftest", "replicaof", "restore-asking", "slaveof"};
+  constexpr std::string_view kNames[] = {
+      "asking",         "failover", "module",  "pfdebug",   "pfselftest",  "replicaof",
+      "restore-asking", "slaveof",  "hotkeys", "trimslots", "xidmprecord", "clusterscan"};
   return std::ranges::find(kNames, name.substr(0, name.find('|'))) != std::end(kNames) ||
-         name.starts_with("cluster|") || name == "script|debug";
+         name.starts_with("cluster|") || name == "script|debug" || name == "memory|malloc-stats" ||
+         name == "client|import-source";
 }
 
 Fault check_command_rule(std::string_view rule, const CommandTable& known) {
@@ -75,7 +77,8 @@ Fault check_command_rule(std::string_view rule, const CommandTable& known) {
   if (parent == nullptr || rule.front() == '-') return kUnknownName;
   if (name.find('|') != bar) return "Allowing first-arg of a subcommand is not supported";
   if (bar + 1 == name.size()) return kBadSyntax;
-  return known.subcommands(*parent).empty() ? Fault() : kUnknownName;
+  // In Redis, DEBUG has no subcommands, so any first argument may be named.
+  return known.subcommands(*parent).empty() || parent->name == "debug" ? Fault() : kUnknownName;
 }
 
 Fault add_command_rule(Selector& selector, const std::string& rule, const CommandTable* known) {

@@ -1,4 +1,4 @@
-// SearchArea: the circle or box around a position in which GEOSEARCH and its relatives search.
+// SearchArea: the circle, box or polygon in which GEOSEARCH and its relatives search.
 #pragma once
 
 #include <vector>
@@ -13,7 +13,10 @@ struct SearchArea {
   double radius = 0;  // in meters, like the others
   double width = 0;
   double height = 0;
+  std::vector<GeoPosition> corners = {};  // of a polygon, whose edges are straight in degrees
 
+  // Its center is the mean of the corners in space, as in Valkey.
+  static SearchArea polygon(std::vector<GeoPosition> corners);
   // Different cells that cover the area, as Redis chooses them: results are in their order.
   std::vector<GeoCell> cells() const;
 };

@@ -53,9 +53,9 @@ std::string store_list(Keyspace& keys, rdb::Value value) {
 std::optional<rdb::Value> load_set(Keyspace& keys, std::string_view stored,
                                    DumpAllowance& allowance) {
   rdb::Set dumped;
-  Elements set(keys, stored);
+  Elements set(keys, stored, Elements::Kind::kSet);
   dumped.members.reserve(elements_to_reserve(set.count()));
-  set.for_each([&](std::string_view member, std::string_view) {
+  set.for_each_in_order([&](std::string_view member, std::string_view) {
     if (!allowance.take(member.size())) return false;
     dumped.members.emplace_back(member);
     return true;
@@ -64,7 +64,7 @@ std::optional<rdb::Value> load_set(Keyspace& keys, std::string_view stored,
 }
 
 std::string store_set(Keyspace& keys, rdb::Value value) {
-  Elements set(keys, {});
+  Elements set(keys, {}, Elements::Kind::kSet);
   for (const std::string& member : std::get<rdb::Set>(value).members) set.add_later(member, {});
   set.flush();
   return set.stored();

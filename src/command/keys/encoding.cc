@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "command/parse.h"
+#include "rdb/listpack.h"
 #include "state/collection/hash.h"
 #include "state/collection/list.h"
 #include "state/collection/sorted_set.h"
@@ -23,6 +24,7 @@ std::string_view string_encoding(std::string_view value) {
 std::string_view hash_encoding(Keyspace& keys, std::string_view stored) {
   constexpr uint64_t kFieldsMax = 512;
   constexpr size_t kBytesMax = 64;
+  const bool expires = due_of(stored) != 0 && keys.feature_level().has_later_options();
   Hash hash(keys, stored);
   bool compact = hash.count() <= kFieldsMax;
   if (!compact) return "hashtable";
@@ -30,7 +32,8 @@ std::string_view hash_encoding(Keyspace& keys, std::string_view stored) {
     compact &= field.size() <= kBytesMax && found.value.size() <= kBytesMax;
     return compact;
   });
-  return compact ? "listpack" : "hashtable";
+  if (!compact) return "hashtable";
+  return expires ? "listpackex" : "listpack";
 }
 
 // Redis' limits for the compact encodings of sets.
@@ -50,25 +53,14 @@ std::string_view set_encoding(Keyspace& keys, std::string_view stored) {
   return compact ? "listpack" : "hashtable";
 }
 
-// What an element takes in Redis' compact encoding of lists, which stores numbers in binary form.
-size_t listpack_bytes(std::string_view element) {
-  size_t bytes = element.size() + (element.size() < 64 ? 1 : element.size() < 4096 ? 2 : 5);
-  if (const std::optional<int64_t> number = parse_integer(element)) {
-    const auto fits = [&number](int bits) { return *number >> (bits - 1) == *number >> 63; };
-    const bool is_short = *number >= 0 && *number < 128;
-    bytes = is_short ? 1 : fits(13) ? 2 : fits(16) ? 3 : fits(24) ? 4 : fits(32) ? 5 : 9;
-  }
-  return bytes + (bytes < 128 ? 1 : bytes < 16383 ? 2 : 3);
-}
-
 // The compact encoding ends when another element could make it longer than 8 KiB.
 std::string_view list_encoding(Keyspace& keys, std::string_view stored) {
   constexpr size_t kBytesMax = 8192;
-  size_t bytes = 7;  // of an empty list
+  size_t bytes = rdb::kListpackFrameBytes;
   bool compact = true;
   List(keys, stored).for_each(0, [&](uint64_t, std::string_view element) {
     compact = bytes + element.size() <= kBytesMax;
-    bytes += listpack_bytes(element);
+    bytes += rdb::listpack_bytes(element);
     return compact;
   });
   return compact ? "listpack" : "quicklist";

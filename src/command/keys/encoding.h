@@ -1,4 +1,4 @@
-// What OBJECT ENCODING returns: how Redis 7.2 would keep a new value with its default options.
+// What OBJECT ENCODING returns: how Redis 7.4 would keep a new value with its default options.
 #pragma once
 
 #include <string_view>

@@ -61,9 +61,10 @@ class KeyExport {
   }
 
   void write_set() {
-    Elements set(keys_, stored_);
+    Elements set(keys_, stored_, Elements::Kind::kSet);
     begin(rdb::Type::kSet).count(set.count());
-    set.for_each([&](std::string_view member, std::string_view) { return write_element(member); });
+    set.for_each_in_order(
+        [&](std::string_view member, std::string_view) { return write_element(member); });
   }
 
   void write_sorted_set() {

@@ -77,6 +77,13 @@ std::optional<StreamGroup> find_group(StreamEdit& stream, Args args, ReplyWriter
   return group;
 }
 
+// A group cannot have read more entries than were added.
+std::optional<int64_t> entries_read(const Keyspace& keys, const Stream& stream,
+                                    const GroupOptions& options) {
+  if (!options.read || !keys.feature_level().has_later_options()) return options.read;
+  return static_cast<int64_t>(std::min(static_cast<uint64_t>(*options.read), stream.head().added));
+}
+
 void xgroup_create(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<GroupOptions> options = parse_group_options(args, true, reply);
   if (!options) return;
@@ -89,7 +96,7 @@ void xgroup_create(Keyspace& keys, Args args, ReplyWriter& reply) {
     return reply.error("BUSYGROUP Consumer Group name already exists");
   }
   StreamGroup group = StreamGroup::create(*stream, args[3]);
-  group.set_progress(*last, options->read);
+  group.set_progress(*last, entries_read(keys, *stream, *options));
   group.save();
   stream->tell(events::kXGroupCreate);
   stream->finish();
@@ -110,7 +117,7 @@ void xgroup_setid(Keyspace& keys, Args args, ReplyWriter& reply) {
     last = parse_id(args[4], reply);
   }
   if (!last) return;
-  group->set_progress(*last, options->read);
+  group->set_progress(*last, entries_read(keys, *stream, *options));
   group->save();
   stream->tell(events::kXGroupSetId);
   stream->finish();

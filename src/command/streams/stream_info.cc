@@ -89,7 +89,7 @@ void write_full_group(const FullInfo& info, const Stream::Head& stream, std::str
   reply.bulk(name);
   write_fact("last-delivered-id", group.last(), reply);
   write_fact("entries-read", group.read(), reply);
-  write_fact("lag", group.lag(stream), reply);
+  write_fact("lag", group.lag(stream, info.keys.feature_level()), reply);
   write_fact("pel-count", group.pending(), reply);
   if (released > 0) write_fact("nacked-count", released, reply);
   reply.bulk("pending");
@@ -222,7 +222,7 @@ void xinfo_groups(Keyspace& keys, Args args, ReplyWriter& reply) {
     write_fact("pending", group.pending(), reply);
     write_fact("last-delivered-id", group.last(), reply);
     write_fact("entries-read", group.read(), reply);
-    write_fact("lag", group.lag(stream->head()), reply);
+    write_fact("lag", group.lag(stream->head(), keys.feature_level()), reply);
   });
 }
 

@@ -45,8 +45,9 @@ struct GeoSearch {
 class GeoSearchParser {
  public:
   // `set` may be null, if the key does not exist.
-  GeoSearchParser(Args args, const GeoDialect& dialect, SortedSet* set, ReplyWriter& reply)
-      : args_(args), dialect_(dialect), set_(set), reply_(reply) {}
+  GeoSearchParser(Args args, const GeoDialect& dialect, FeatureLevel level, SortedSet* set,
+                  ReplyWriter& reply)
+      : args_(args), dialect_(dialect), level_(level), set_(set), reply_(reply) {}
 
   // nullopt: an error reply was written.
   std::optional<GeoSearch> parse() {
@@ -63,6 +64,9 @@ class GeoSearchParser {
 
  private:
   bool searches() const { return dialect_.center == GeoDialect::Center::kOption; }
+  bool has_shape() const {
+    return has_radius_ || search_.area.is_box || !search_.area.corners.empty();
+  }
   size_t left() const { return args_.size() - at_; }
   bool fail(std::string_view error) {
     reply_.error(error);
@@ -133,6 +137,21 @@ class GeoSearchParser {
     return true;
   }
 
+  bool take_polygon(std::string_view count_text) {
+    const std::optional<int64_t> count = parse_integer(count_text);
+    if (!count) return fail("ERR invalid number of vertices");
+    if (*count < 3 || static_cast<uint64_t>(*count) > left() / 2) {
+      return fail("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    }
+    std::vector<GeoPosition> corners;
+    for (; std::ssize(corners) < *count; at_ += 2) {
+      if (!take_position(args_[at_], args_[at_ + 1])) return false;
+      corners.push_back(search_.area.center);
+    }
+    search_.area = SearchArea::polygon(std::move(corners));
+    return true;
+  }
+
   bool take_unit(std::string_view text) {
     const std::optional<double> unit = parse_unit(text, reply_);
     failed_ = !unit;
@@ -174,7 +193,10 @@ class GeoSearchParser {
   }
 
   bool take_shape(std::string_view word) {
-    if (!searches() || failed_) return false;
+    if (!searches() || failed_ || !search_.area.corners.empty()) return false;
+    if (level_.has_later_options() && !has_center_ && !has_shape()) {
+      if (const auto count = take(word, "bypolygon", 1)) return take_polygon((*count)[0]);
+    }
     if (!has_center_ || from_member_) {
       if (const auto member = take(word, "frommember", 1)) return take_member((*member)[0]);
     }
@@ -204,7 +226,7 @@ class GeoSearchParser {
     if (searches() && !has_center_) {
       return fail("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + name);
     }
-    if (searches() && !has_radius_ && !search_.area.is_box) {
+    if (searches() && !has_shape()) {
       return fail("ERR exactly one of BYRADIUS and BYBOX can be specified for " + name);
     }
     if (search_.any && search_.count == 0) {
@@ -218,6 +240,7 @@ class GeoSearchParser {
 
   const Args args_;
   const GeoDialect& dialect_;
+  const FeatureLevel level_;
   SortedSet* const set_;
   ReplyWriter& reply_;
   GeoSearch search_;
@@ -315,17 +338,19 @@ void geosearch(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!check_type(record, ValueType::kZset, reply)) return;
   SortedSet set(keys, record ? record->value : std::string_view());
   const std::optional<GeoSearch> search =
-      GeoSearchParser(args, kDialect, record ? &set : nullptr, reply).parse();
+      GeoSearchParser(args, kDialect, keys.feature_level(), record ? &set : nullptr, reply).parse();
   if (!search) return;
   constexpr uint64_t kReadsPerDistance = 10;  // measuring it takes as long as so many reads
+  constexpr uint64_t kCornersPerRead = 16;
+  const uint64_t reads = kReadsPerDistance + search->area.corners.size() / kCornersPerRead;
   if (!search->store_at) {
     return write_matches(
-        matches_of(set, *search, [&] { return spend_elements(keys, kReadsPerDistance, reply); }),
-        *search, reply);
+        matches_of(set, *search, [&] { return spend_elements(keys, reads, reply); }), *search,
+        reply);
   }
   BulkChange change(keys, kSortedElementRows, kSortedElementBytes);
   const std::vector<GeoMatch> matches =
-      matches_of(set, *search, [&change] { return change.read(kReadsPerDistance); });
+      matches_of(set, *search, [&] { return change.read(reads); });
   const bool searches = kDialect.center == GeoDialect::Center::kOption;
   store_matches(keys, matches, *search, change,
                 searches ? events::kGeoSearchStore : events::kGeoRadiusStore, reply);
@@ -359,10 +384,12 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .group = "geo",
      .since = "6.2.0",
      .complexity = kSearchComplexity,
-     .summary = "Gives the members in a circle or box",
-     .syntax = "key <FROMMEMBER member | FROMLONLAT longitude:double latitude:double> <BYRADIUS "
-               "radius:double <M | KM | FT | MI> | BYBOX width:double height:double <M | KM | FT | "
-               "MI>> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
+     .summary = "Gives the members in a circle, box or polygon",
+     .syntax =
+         "key [FROMMEMBER member | FROMLONLAT longitude:double latitude:double] <BYRADIUS "
+         "radius:double <M | KM | FT | MI> | BYBOX width:double height:double <M | KM | FT | "
+         "MI> | BYPOLYGON vertices:integer longitude:double latitude:double [longitude:double "
+         "latitude:double ...]> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
      .handler = Read{geosearch<kGeoSearch>},
      .level = kDataTypes},
     {.name = "geosearchstore",
@@ -373,10 +400,12 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .group = "geo",
      .since = "6.2.0",
      .complexity = kSearchComplexity,
-     .summary = "Stores the members in a circle or box at another key",
-     .syntax = "destination source <FROMMEMBER member | FROMLONLAT longitude:double "
-               "latitude:double> <BYRADIUS radius:double <M | KM | FT | MI> | BYBOX width:double "
-               "height:double <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
+     .summary = "Stores the members in a circle, box or polygon at another key",
+     .syntax = "destination source [FROMMEMBER member | FROMLONLAT longitude:double "
+               "latitude:double] <BYRADIUS radius:double <M | KM | FT | MI> | BYBOX width:double "
+               "height:double <M | KM | FT | MI> | BYPOLYGON vertices:integer longitude:double "
+               "latitude:double [longitude:double latitude:double ...]> [ASC | DESC] [COUNT count "
+               "[ANY]] [STOREDIST]",
      .handler = Write{geosearch<kGeoSearchStore>, handled_by_geosearch<kGeoSearchStore>},
      .level = kDataTypes},
     {.name = "georadius",

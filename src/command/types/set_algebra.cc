@@ -9,6 +9,7 @@
 #include "base/string_hash.h"
 #include "command/counted_strings.h"
 #include "command/types/set_common.h"
+#include "rdb/types.h"
 #include "state/collection/bulk_change.h"
 #include "state/collection/merge.h"
 
@@ -33,7 +34,8 @@ std::optional<Sets> load_sets(Keyspace& keys, Args names, const Find& find, Repl
     if (!sets.empty() && !later.insert(name).second) continue;
     const std::optional<storage::Record> record = find(name);
     if (!check_type(record, ValueType::kSet, reply)) return std::nullopt;
-    sets.emplace_back(keys, record ? record->value : std::string_view()).own();
+    sets.emplace_back(keys, record ? record->value : std::string_view(), Elements::Kind::kSet)
+        .own();
   }
   return sets;
 }
@@ -51,10 +53,10 @@ std::vector<Elements*> smallest_first(Sets& sets) {
   return sorted;
 }
 
-// Small sets are not merged, so that their members keep their order.
+// Sets that have an order are not merged, so that the result keeps it.
 bool merges(const Keyspace& keys, SetOperation operation, Sets& sets) {
   if (operation == SetOperation::kIntersection || !keys.size_limits().merges_sets) return false;
-  if (std::ranges::none_of(sets, &Elements::is_large)) return false;
+  if (std::ranges::all_of(sets, &Elements::keeps_order)) return false;
   return operation == SetOperation::kUnion || is_merging_faster(pointers_to(sets));
 }
 
@@ -122,6 +124,31 @@ void combine(const Keyspace& keys, SetOperation operation, Sets& sets, const Vis
   }
 }
 
+// The same in Redis' order. Redis collects a union or difference in a set, which sorts its members
+// while they are few integers.
+void combine_in_order(const Keyspace& keys, SetOperation operation, Sets& sets,
+                      const VisitMember& visit) {
+  if (operation == SetOperation::kIntersection || !keys.feature_level().has_redis_layouts()) {
+    return combine(keys, operation, sets, visit);
+  }
+  std::vector<int64_t> integers;
+  bool collects = true;
+  const auto release = [&] {
+    collects = false;
+    if (integers.size() <= rdb::kIntsetMembersMax) std::ranges::sort(integers);
+    return std::ranges::all_of(integers,
+                               [&](int64_t each) { return visit({std::to_string(each)}); });
+  };
+  combine(keys, operation, sets, [&](const PlacedMember& member) {
+    if (!collects) return visit(member);
+    const std::optional<int64_t> integer = parse_integer(member.name);
+    if (!integer) return release() && visit(member);
+    integers.push_back(*integer);
+    return integers.size() <= rdb::kIntsetMembersMax || release();
+  });
+  if (collects) release();
+}
+
 // nullopt: the reply was written or is left out.
 std::optional<Sets> find_sets(Keyspace& keys, Args names, SetOperation operation,
                               ReplyWriter& reply) {
@@ -137,8 +164,8 @@ void read_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Sets> sets = find_sets(keys, args.subspan(1), operation, reply);
   if (!sets) return;
   CountedStrings members(reply);
-  combine(keys, operation, *sets,
-          [&](const PlacedMember& member) { return members.add(member.name); });
+  combine_in_order(keys, operation, *sets,
+                   [&](const PlacedMember& member) { return members.add(member.name); });
   members.write_set();
 }
 
@@ -156,8 +183,8 @@ void store_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
             [&](const PlacedMember& member) { return change.count(member.name); });
   }
   if (!change.allowed(reply)) return;
-  Elements result(keys, {});
-  combine(keys, operation, *sets, [&result](const PlacedMember& member) {
+  Elements result(keys, {}, Elements::Kind::kSet);
+  combine_in_order(keys, operation, *sets, [&result](const PlacedMember& member) {
     result.add_placed_later(member, {});
     return true;
   });

@@ -16,7 +16,8 @@ using storage::Record;
 std::optional<Elements> find_set(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
   const std::optional<Record> record = keys.find_stored(key);
   if (!check_type(record, ValueType::kSet, reply)) return std::nullopt;
-  return std::optional<Elements>(std::in_place, keys, record ? record->value : std::string_view());
+  return std::optional<Elements>(std::in_place, keys, record ? record->value : std::string_view(),
+                                 Elements::Kind::kSet);
 }
 
 std::optional<SetEdit> open_set(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
@@ -84,7 +85,7 @@ void smembers(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Elements> set = find_set(keys, args[1], reply);
   if (!set || !spend_elements(keys, set->count(), reply)) return;
   reply.set(set->count());
-  set->for_each([&reply](std::string_view member, std::string_view) {
+  set->for_each_in_order([&reply](std::string_view member, std::string_view) {
     reply.bulk(member);
     return !reply.incomplete();
   });

@@ -134,8 +134,9 @@ class Sorter {
       options_.by.reset();
       options_.alphabetic = true;
     }
-    Elements set(keys_, stored);
-    set.for_each([this](std::string_view element, std::string_view) { return add(element); });
+    Elements set(keys_, stored, Elements::Kind::kSet);
+    set.for_each_in_order(
+        [this](std::string_view element, std::string_view) { return add(element); });
     if (!sorts()) select();
   }
 

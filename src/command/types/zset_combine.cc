@@ -23,6 +23,7 @@ class ScoredSource {
   explicit ScoredSource(Elements& elements) : elements_(&elements) {}
 
   void set_weight(double weight) { weight_ = weight; }
+  void ignore_scores() { ignores_scores_ = true; }
   uint64_t count() const { return elements_->count(); }
   // These give weighted scores, which may not be numbers.
   std::optional<double> find(const PlacedMember& member) const {
@@ -36,13 +37,14 @@ class ScoredSource {
     });
   }
   double weighted(std::string_view value) const {
-    return weight_ * (value.empty() ? 1 : score_of(value));
+    return weight_ * (value.empty() || ignores_scores_ ? 1 : score_of(value));
   }
   Elements* elements() const { return elements_; }
 
  private:
   Elements* elements_;
   double weight_ = 1;
+  bool ignores_scores_ = false;
 };
 
 using ScoredSources = std::vector<ScoredSource>;
@@ -125,6 +127,7 @@ struct CombineDialect {
 
 struct CombineOptions {
   Aggregate aggregate = aggregate_sum;
+  bool counts = false;  // AGGREGATE COUNT: the sum, with all scores taken as 1
   bool with_scores = false;
   uint64_t limit = std::numeric_limits<uint64_t>::max();
 };
@@ -174,7 +177,8 @@ std::optional<uint64_t> parse_combine_limit(std::string_view text, ReplyWriter& 
 
 // `options` are the arguments after the keys. Also sets the weights of the sources.
 std::optional<CombineOptions> parse_combine_options(Args options, const CombineDialect& dialect,
-                                                    ScoredSources& sources, ReplyWriter& reply) {
+                                                    FeatureLevel level, ScoredSources& sources,
+                                                    ReplyWriter& reply) {
   CombineOptions parsed;
   const bool aggregates = dialect.operation != Combine::kDiff && !dialect.only_count;
   while (!options.empty()) {
@@ -183,7 +187,8 @@ std::optional<CombineOptions> parse_combine_options(Args options, const CombineD
       if (!parse_weights(options.subspan(1), sources, reply)) return std::nullopt;
       used += sources.size();
     } else if (aggregates && options.size() > 1 && is_word(options[0], "aggregate")) {
-      const std::optional<Aggregate> aggregate = parse_aggregate(options[1], reply);
+      parsed.counts = level.has_later_options() && is_word(options[1], "count");
+      const auto aggregate = parse_aggregate(parsed.counts ? "sum" : options[1], reply);
       if (!aggregate) return std::nullopt;
       parsed.aggregate = *aggregate;
       used = 2;
@@ -223,10 +228,12 @@ class Combination {
     if (!names) return std::nullopt;
     std::optional<Combination> parsed(std::in_place, dialect);
     if (!parsed->load(keys, *names, reply)) return std::nullopt;
-    const auto options = parse_combine_options(args.subspan(dialect.count_at + 1 + names->size()),
-                                               dialect, parsed->sources_, reply);
+    const auto options =
+        parse_combine_options(args.subspan(dialect.count_at + 1 + names->size()), dialect,
+                              keys.feature_level(), parsed->sources_, reply);
     if (!options) return std::nullopt;
     parsed->options_ = *options;
+    if (options->counts) std::ranges::for_each(parsed->sources_, &ScoredSource::ignore_scores);
     // As in Redis, the smallest comes first. Sums of scores may depend on this order.
     if (dialect.operation != Combine::kDiff) {
       std::ranges::stable_sort(parsed->sources_, {}, &ScoredSource::count);
@@ -350,10 +357,10 @@ std::optional<HandledValue> handled_by_combined(Args args) {
 
 constexpr std::string_view kCombineOptions =
     "numkeys:integer key [key ...] [WEIGHTS weight:integer [weight:integer ...]] "
-    "[AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]";
+    "[AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]";
 constexpr std::string_view kStoreOptions =
     "destination numkeys:integer key [key ...] [WEIGHTS weight:integer [weight:integer ...]] "
-    "[AGGREGATE <SUM | MIN | MAX>]";
+    "[AGGREGATE <SUM | MIN | MAX | COUNT>]";
 constexpr std::string_view kUnionComplexity =
     "O(N+M*log(M)) where N is the number of elements in all sets, and M that of the result";
 constexpr std::string_view kOtherComplexity =

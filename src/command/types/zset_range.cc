@@ -9,9 +9,6 @@
 namespace kvorum::command {
 namespace {
 
-// After every sort key.
-constexpr std::string_view kEndOfOrder = "\xff\xff";
-
 struct ScoreLimit {
   double score = 0;
   bool exclusive = false;
@@ -36,22 +33,6 @@ std::optional<SortedRange> parse_scores(std::string_view min_text, std::string_v
   if (!min || !max) return std::nullopt;
   return SortedRange{.begin = min->exclusive ? sort_key_after(min->score) : sort_key(min->score),
                      .end = max->exclusive ? sort_key(max->score) : sort_key_after(max->score)};
-}
-
-// `-`, `+`, `[member` or `(member`.
-bool is_lex_limit(std::string_view text) {
-  if (text.starts_with('-') || text.starts_with('+')) return text.size() == 1 || text[1] == '\0';
-  return text.starts_with('[') || text.starts_with('(');
-}
-
-// The place of a limit among members with the same score.
-std::string lex_place(std::string_view limit, double score, bool is_max) {
-  if (limit.starts_with('-')) return {};
-  if (limit.starts_with('+')) return std::string(kEndOfOrder);
-  std::string place = sort_key(score, limit.substr(1));
-  // An element with this member belongs to the range if it is after `min` or before `max`.
-  if (limit.starts_with('(') != is_max) place.push_back('\0');
-  return place;
 }
 
 SortedRange rank_range(int64_t start, int64_t stop, uint64_t count, bool reverse) {
@@ -114,26 +95,25 @@ std::optional<RangeLimits> RangeLimits::parse(RangeBy by, std::string_view first
     }
     limits.scores_ = *scores;
   } else {
-    if (!is_lex_limit(first) || !is_lex_limit(last)) {
+    limits.names_ = {first, last};
+    if (!limits.names_.is_valid()) {
       reply.error("ERR min or max not valid string range item");
       return std::nullopt;
     }
-    limits.min_ = first;
-    limits.max_ = last;
   }
   return limits;
 }
 
 SortedRange RangeLimits::in(SortedSet& set, bool reverse) const {
   if (by_ == RangeBy::kRank) return rank_range(start_, stop_, set.count(), reverse);
+  if (by_ == RangeBy::kLex) return names_.in(set, reverse);
   SortedRange range = scores_;
-  if (by_ == RangeBy::kLex) {
-    const double score = set.first_score();
-    range.begin = lex_place(min_, score, false);
-    range.end = lex_place(max_, score, true);
-  }
   range.reverse = reverse;
   return range;
+}
+
+SortedRange RangeLimits::to_remove_from(SortedSet& set) const {
+  return by_ == RangeBy::kLex ? names_.to_remove_from(set) : in(set);
 }
 
 SortedRange RangeCall::in(SortedSet& set) const {

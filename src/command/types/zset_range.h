@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "command/families.h"
+#include "command/types/zset_name_range.h"
 #include "state/collection/sorted_set.h"
 
 namespace kvorum::command {
@@ -21,14 +22,14 @@ class RangeLimits {
 
   // The range of this sorted set. Ranks count from the end if it is reversed.
   SortedRange in(SortedSet& set, bool reverse = false) const;
+  SortedRange to_remove_from(SortedSet& set) const;
 
  private:
   RangeBy by_ = RangeBy::kRank;
   int64_t start_ = 0;  // of ranks
   int64_t stop_ = 0;
   SortedRange scores_;
-  std::string_view min_;  // of members
-  std::string_view max_;
+  NameRange names_;
 };
 
 // What is fixed by the name of a command.

@@ -70,7 +70,7 @@ void remove_range(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<SortedSetEdit> set = open_sorted_set(keys, args[1], reply);
   if (!set) return;
   BulkChange change(keys, kSortedElementRows, kSortedElementBytes + args[1].size());
-  const uint64_t removed = set->remove(limits->in(*set), kEvent, change);
+  const uint64_t removed = set->remove(limits->to_remove_from(*set), kEvent, change);
   if (!change.allowed(reply)) return;
   set->finish();
   reply.integer(static_cast<int64_t>(removed));

@@ -49,11 +49,8 @@ UnixMillis due_of(std::string_view stored) {
   return ByteReader(large ? large->rest : stored.substr(1 + kCountBytes)).varint();
 }
 
-Elements::Elements(Keyspace& keys, std::string_view stored, Order order)
-    : keys_(keys),
-      order_(order),
-      added_(RowBatch::Action::kPut),
-      erased_(RowBatch::Action::kErase) {
+Elements::Elements(Keyspace& keys, std::string_view stored, Kind kind)
+    : keys_(keys), kind_(kind), added_(RowBatch::Action::kPut), erased_(RowBatch::Action::kErase) {
   if (stored.empty()) return;
   const auto large = read_large(stored);
   ByteReader reader(large ? large->rest : stored.substr(1));
@@ -64,6 +61,9 @@ Elements::Elements(Keyspace& keys, std::string_view stored, Order order)
     count_ = reader.u8();
   }
   due_ = reader.varint();
+  if (kind == Kind::kSet) has_words_ = std::exchange(due_, 0) != 0;
+  has_numbers_ = large && !reader.done();
+  if (has_numbers_) next_number_ = reader.varint();
   CHECK(reader.ok(), "a collection without its head");
   if (!large) content_ = reader.rest();
 }
@@ -80,14 +80,16 @@ void Elements::own() {
 std::string Elements::stored() const {
   std::string stored;
   ByteWriter writer(stored);
+  const uint64_t note = has_words_ ? 1 : due_;
   if (body_) {
-    writer.varint(due_);
+    writer.varint(note);
+    if (has_numbers_) writer.varint(next_number_);
     return write_large({.body = body_->id(), .count = count_, .rest = stored});
   }
   stored.reserve(3 + sizeof(due_) + content_.size());
   writer.u8(kSmall);
   writer.u8(static_cast<uint8_t>(count_));
-  writer.varint(due_);
+  writer.varint(note);
   writer.raw(content_);
   return stored;
 }
@@ -129,19 +131,24 @@ void Elements::expect(std::span<const std::string_view> members, size_t step) {
 }
 
 std::optional<std::string_view> Elements::find_placed(const PlacedMember& member) {
-  if (body_) return body_->find_row(row_of(*body_, member));
+  if (body_) {
+    std::optional<std::string_view> value = body_->find_row(row_of(*body_, member));
+    if (value && has_numbers_) found_number_ = take_number(*value);
+    return value;
+  }
   const std::optional<Place> place = place_of(member.name);
   return place ? std::optional(place->value) : std::nullopt;
 }
 
 bool Elements::put(std::string_view member, std::string_view value) {
+  if (note_first_word(member) && !body_) sort_integers();
   return body_ ? put_large(member, value) : put_small(member, value);
 }
 
 bool Elements::put_small(std::string_view member, std::string_view value) {
   own();
   const std::optional<Place> place = place_of(member);
-  if (order_ == Order::kByValue) {
+  if (kind_ == Kind::kSortedSet) {
     if (place) owned_.erase(place->begin, place->end - place->begin);
     content_ = owned_;
     const size_t at = sorted_place(member, value);
@@ -166,7 +173,7 @@ void Elements::add_small(std::string_view member, std::string_view value) {
   append_packed(owned_, value);
   content_ = owned_;
   ++count_;
-  unsorted_ = order_ == Order::kByValue;
+  unsorted_ = kind_ == Kind::kSortedSet;
   grow_if_full();
 }
 
@@ -191,17 +198,18 @@ void Elements::sort_small() {
 
 bool Elements::put_large(std::string_view member, std::string_view value) {
   const Joined row = row_of(*body_, {member});
-  const std::optional<std::string_view> old = body_->find_row(row);
+  std::optional<std::string_view> old = body_->find_row(row);
   const bool present = old.has_value();
-  if (!present || *old != value) keys_.put_element(row, value);
+  if (present && has_numbers_) found_number_ = take_number(*old);
   count_ += present ? 0 : 1;
+  if (!present || *old != value) keys_.put_element(row, row_value(member, value, !present));
   return !present;
 }
 
 void Elements::put_found(std::string_view member, std::string_view value, bool is_new) {
   if (body_) {
-    keys_.put_element(row_of(*body_, {member}), value);
     count_ += is_new ? 1 : 0;
+    keys_.put_element(row_of(*body_, {member}), row_value(member, value, is_new));
   } else {
     put_small(member, value);
   }
@@ -217,9 +225,10 @@ void Elements::erase_found(std::string_view member) {
 }
 
 void Elements::add_placed_later(const PlacedMember& member, std::string_view value) {
+  note_first_word(member.name);
   if (!body_) return add_small(member.name, value);
-  added_.add(*body_, row_of(*body_, member), value);
   ++count_;
+  added_.add(*body_, row_of(*body_, member), row_value(member.name, value, true));
 }
 
 void Elements::erase_later(std::string_view member) {
@@ -240,7 +249,7 @@ void Elements::erase_if(const FunctionRef<bool(std::string_view, std::string_vie
   constexpr uint64_t kPortionRows = 256;
   uint64_t erased = 0;
   body_->for_each(kMembers, {}, [&](std::string_view row, std::string_view value) {
-    if (!selects(row.substr(kPlaceBytes), value)) return true;
+    if (!selects(row.substr(kPlaceBytes), value_in(value))) return true;
     erased_.add(*body_, body_->row_key(kMembers, row));
     if (++erased % kPortionRows == 0) erased_.flush(*body_);
     return true;
@@ -251,11 +260,12 @@ void Elements::erase_if(const FunctionRef<bool(std::string_view, std::string_vie
 
 void Elements::grow_if_full() {
   if (count_ <= kSmallElementsMax && (owned_.size() <= kSmallBytesMax || ignores_size_)) return;
+  begin_numbers();
   body_.emplace(keys_, keys_.new_body());
   PackedReader reader(content_);
   while (!reader.done()) {
-    const Joined row = row_of(*body_, {reader.next()});
-    added_.add(*body_, row, reader.next());
+    const std::string_view member = reader.next();
+    added_.add(*body_, row_of(*body_, {member}), row_value(member, reader.next(), true));
   }
   added_.flush(*body_);
   content_ = {};
@@ -281,7 +291,7 @@ bool Elements::erase(std::string_view member) {
 void Elements::for_each(const Visit& visit) {
   if (body_) {
     body_->for_each(kMembers, {}, [&](std::string_view row, std::string_view value) {
-      return visit(row.substr(kPlaceBytes), value);
+      return visit(row.substr(kPlaceBytes), value_in(value));
     });
     return;
   }
@@ -292,14 +302,22 @@ void Elements::for_each(const Visit& visit) {
   }
 }
 
+void Elements::for_each_row(const Visit& visit) {
+  if (!body_) return for_each(visit);
+  body_->for_each(kMembers, {}, [&](std::string_view row, std::string_view value) {
+    return visit(row.substr(kPlaceBytes), value);
+  });
+}
+
 void Elements::for_each_placed(
     const FunctionRef<bool(const PlacedMember&, std::string_view)>& visit) {
-  if (!body_) {
-    return for_each(
-        [&](std::string_view member, std::string_view value) { return visit({member}, value); });
-  }
+  const auto unplaced = [&](std::string_view member, std::string_view value) {
+    return visit({member}, value);
+  };
+  if (kind_ == Kind::kSet && visit_reordered(unplaced)) return;
+  if (!body_) return for_each(unplaced);
   body_->for_each(kMembers, {}, [&](std::string_view row, std::string_view value) {
-    return visit({row.substr(kPlaceBytes), place_in(row)}, value);
+    return visit({row.substr(kPlaceBytes), place_in(row)}, value_in(value));
   });
 }
 
@@ -308,16 +326,17 @@ void Elements::for_each_between(uint64_t first_place, uint64_t end_place,
   body_->for_each(kMembers, row_at(first_place), [&](std::string_view row, std::string_view value) {
     const uint64_t place = place_in(row);
     if (place >= end_place) return false;
-    visit(place, row.substr(kPlaceBytes), value);
+    visit(place, row.substr(kPlaceBytes), value_in(value));
     return true;
   });
 }
 
 uint64_t Elements::scan(uint64_t cursor, uint64_t count, const Visit& visit) {
   if (!body_) {
-    for_each(visit);
+    for_each_in_order(visit);
     return 0;
   }
+  if (cursor == 0 && visit_reordered(visit)) return 0;
   if (cursor >= kMemberPlaces) return 0;
   const Joined start = row_at(cursor);
   uint64_t next = 0;
@@ -331,7 +350,7 @@ uint64_t Elements::scan(uint64_t cursor, uint64_t count, const Visit& visit) {
     }
     last = place;
     ++visited;
-    return visit(row.substr(kPlaceBytes), value);
+    return visit(row.substr(kPlaceBytes), value_in(value));
   });
   return next;
 }
@@ -358,7 +377,7 @@ void Elements::for_each_from_random(const Visit& visit) {
     if (steps > 0) {
       --steps;
     } else {
-      done = !visit(row.substr(kPlaceBytes), value);
+      done = !visit(row.substr(kPlaceBytes), value_in(value));
     }
     return !done;
   };
@@ -370,6 +389,7 @@ void Elements::for_each_from_random(const Visit& visit) {
 }
 
 void Elements::sample(uint64_t count, const Visit& visit) {
+  if (count >= count_ && visit_reordered(visit)) return;
   // Finding a random place takes about as long as passing so many elements.
   constexpr uint64_t kElementsPerDraw = 16;
   // Drawing must remember what it has met, so it only pays for a small share of the elements.

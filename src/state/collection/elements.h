@@ -1,11 +1,6 @@
-// Elements: the members of hashes, sets and sorted sets, each with a value, in no particular order.
-// Works on the value of the key's row, and on the collection's body if it is large.
-//
-//   content = count:u8 due:varint (member value)*              packed strings
-//   rest    = due:varint
-//   body    = 'm' place:48 bits, big-endian, member -> value   place: a hash of the member
-//
-// The order by place allows SCAN to continue anywhere, and selects random members.
+// Elements: the members of hashes, sets and sorted sets, each with a value. Works on the value of
+// the key's row, and on the collection's body if it is large. A collection is *compact* while Redis
+// would keep it in one piece, and so in a certain order; see elements_order.cc.
 #pragma once
 
 #include <cstdint>
@@ -37,22 +32,31 @@ struct PlacedMember {
 // Elements::due() of a stored value.
 UnixMillis due_of(std::string_view stored);
 
+//   content = count:u8 note:varint (member value)*             packed strings
+//   rest    = note:varint [next-number:varint]                 if rows may have numbers
+//   note    = due of a hash | 1 for a set that got a member other than an integer | 0
+//   body    = 'm' place:48 bits, big-endian, member -> [0x80 0x00 number:varint] value
+//
+// The place is a hash of the member. The order by place allows SCAN to continue anywhere, and
+// selects random members. No value of a hash or set begins with the two bytes before a number.
 class Elements {
  public:
-  // The order of a small collection: as its elements were added, or by their values in byte order,
-  // and by members where the values are equal.
-  enum class Order : uint8_t { kAdded, kByValue };
+  // Only matters for changes and for the order. A small sorted set is stored by its values in byte
+  // order, and by members where the values are equal.
+  enum class Kind : uint8_t { kHash, kSet, kSortedSet };
 
   // `stored` is the value of the key's row; empty for a key that does not exist. A small collection
   // is not copied before the first change: call own() if the keyspace is used for something else
   // first.
-  Elements(Keyspace& keys, std::string_view stored, Order order = Order::kAdded);
+  Elements(Keyspace& keys, std::string_view stored, Kind kind = Kind::kHash);
   void own();
   // Lets this object exceed kSmallBytesMax without becoming large.
   void ignore_size() { ignores_size_ = true; }
 
   uint64_t count() const { return count_; }
   bool is_large() const { return body_.has_value(); }
+  // Whether the collection knows the order in which its elements were added.
+  bool keeps_order() const { return !body_ || next_number_ != 0; }
   // A time that belongs to the collection; 0: none. See Hash.
   UnixMillis due() const { return due_; }
   void set_due(UnixMillis due) { due_ = due; }
@@ -70,7 +74,7 @@ class Elements {
   // Returns whether the member is new. `value` must not point into these elements.
   bool put(std::string_view member, std::string_view value);
   bool erase(std::string_view member);
-  // The same for callers that have looked the member up. `is_new`: it did not exist.
+  // The same for callers that have just looked the member up. `is_new`: it did not exist.
   void put_found(std::string_view member, std::string_view value, bool is_new);
   void erase_found(std::string_view member);
 
@@ -89,10 +93,13 @@ class Elements {
   // Every element, until `visit` returns false. `visit` must not change the collection.
   using Visit = FunctionRef<bool(std::string_view member, std::string_view value)>;
   void for_each(const Visit& visit);
+  // The same, but a compact collection has Redis' order.
+  void for_each_in_order(const Visit& visit);
+  // A compact set has Redis' order.
   void for_each_placed(const FunctionRef<bool(const PlacedMember&, std::string_view value)>& visit);
   // Visits at least `count` elements from `cursor` on, if there are so many. Returns the cursor for
   // the next call, and 0 after the last one. An element that exists throughout all calls is visited
-  // exactly once.
+  // exactly once. The first call visits all of a compact collection.
   uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit);
 
   using Element = std::pair<std::string, std::string>;
@@ -123,14 +130,35 @@ class Elements {
   void for_each_from_random(const Visit& visit);
   void draw(uint64_t count, const Visit& visit);
   void select(uint64_t count, const Visit& visit);
+  // Like for_each(), but values come with their numbers.
+  void for_each_row(const Visit& visit);
+  std::string_view value_in(std::string_view row_value) const {
+    if (has_numbers_) take_number(row_value);
+    return row_value;
+  }
+
+  // In elements_order.cc.
+  static uint64_t take_number(std::string_view& row_value);
+  bool is_compact_with(std::string_view member, std::string_view value) const;
+  bool note_first_word(std::string_view member);
+  void sort_integers();
+  void begin_numbers();
+  std::string_view row_value(std::string_view member, std::string_view value, bool is_new);
+  bool visit_reordered(const Visit& visit);
+  bool visit_sorted(const Visit& visit);
 
   Keyspace& keys_;
-  const Order order_;
+  const Kind kind_;
   std::string_view content_;  // of a small collection
   std::string owned_;         // what `content_` refers to after own()
   std::optional<Body> body_;
   uint64_t count_ = 0;
   UnixMillis due_ = 0;
+  uint64_t next_number_ = 0;   // 0: rows get no numbers
+  uint64_t found_number_ = 0;  // of the row that was looked up last
+  std::string numbered_;       // what row_value() refers to
+  bool has_numbers_ = false;   // never changes for a body
+  bool has_words_ = false;     // see `note`
   bool is_owned_ = false;
   bool ignores_size_ = false;
   bool unsorted_ = false;  // until flush()

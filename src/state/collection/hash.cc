@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "rdb/types.h"
 #include "resp/quoting.h"
+#include "state/collection/packed.h"
 
 namespace kvorum::command {
 namespace {
@@ -46,7 +47,7 @@ std::optional<HashField> Hash::find(std::string_view field) {
 }
 
 void Hash::for_each(const Visit& visit) {
-  elements_.for_each([&](std::string_view member, std::string_view element) {
+  elements_.for_each_in_order([&](std::string_view member, std::string_view element) {
     const HashField field = read_field(element);
     return due(field) || visit(member, field);
   });
@@ -117,7 +118,7 @@ std::optional<HashField> HashEdit::open(std::string_view field) {
   if (!element) return std::nullopt;
   const HashField found = read_field(*element);
   if (!due(found)) return found;
-  edit_.tell(events::kHExpired, described(field));
+  tell(events::kHExpired, field, described(field));
   erase(field, found.deadline);
   return std::nullopt;
 }
@@ -126,7 +127,7 @@ bool HashEdit::set(std::string_view field, std::string_view value, UnixMillis de
                    const EventKind& event) {
   const std::optional<HashField> old = open(field);
   store(field, {value, deadline}, old);
-  edit_.tell(event, Joined(described(field), " ", value));
+  tell(event, field, Joined(described(field), " ", value));
   return !old;
 }
 
@@ -134,7 +135,19 @@ void HashEdit::set_deadline(std::string_view field, UnixMillis deadline, const E
   const std::optional<HashField> old = open(field);
   if (!old) return;
   store(field, {old->value, deadline}, old);
-  edit_.tell(event, described(field));
+  tell(event, field, described(field));
+}
+
+void HashEdit::tell(const EventKind& event, std::string_view field, std::string_view detail) {
+  edit_.tell(event, detail);
+  if (!keys_.announces_fields()) return;
+  auto notice = std::ranges::find_if(
+      notices_, [&](const std::string& packed) { return packed_at(packed, 0) == event.name; });
+  if (notice == notices_.end()) {
+    notice = notices_.emplace(notice);
+    append_packed(*notice, event.name);
+  }
+  append_packed(*notice, field);
 }
 
 void HashEdit::store(std::string_view field, const HashField& stored,
@@ -180,7 +193,7 @@ bool HashEdit::remove(std::string_view field, const EventKind& event) {
   const std::optional<HashField> old = open(field);
   if (!old) return false;
   erase(field, old->deadline);
-  edit_.tell(event, described(field));
+  tell(event, field, described(field));
   return true;
 }
 
@@ -226,6 +239,7 @@ UnixMillis HashEdit::earliest() {
 
 void HashEdit::finish() {
   if (!edit_.changed()) return;
+  for (const std::string& notice : notices_) keys_.announce_fields(key_, notice);
   const bool empty = count() == 0;
   if (deadlines_changed_ && !empty) {
     const UnixMillis due = earliest();
@@ -237,8 +251,8 @@ void HashEdit::finish() {
 
 std::string new_hash(Keyspace& keys, std::span<const rdb::Field> fields) {
   Elements elements(keys, {});
-  // Only a small hash keeps the order of its fields, and Redis' small hashes can be longer than
-  // ours.
+  // Below level 10, only a small hash keeps the order of its fields, and Redis' small hashes can be
+  // longer than ours.
   const auto is_short = [](const rdb::Field& field) {
     return std::max(field.name.size(), field.value.size()) <= rdb::kListpackElementBytesMax;
   };

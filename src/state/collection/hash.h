@@ -88,6 +88,7 @@ class HashEdit : public Hash {
   // `old` is what open() has just returned.
   void store(std::string_view field, const HashField& stored, const std::optional<HashField>& old);
   void index(std::string_view field, UnixMillis deadline, bool present);
+  void tell(const EventKind& event, std::string_view field, std::string_view detail);
   void index_all();
   void erase(std::string_view field, UnixMillis deadline);
   UnixMillis earliest();
@@ -95,6 +96,7 @@ class HashEdit : public Hash {
 
   const std::string_view key_;
   CollectionEdit edit_;
+  std::vector<std::string> notices_;  // a value of events::kHashFields for each kind of event
   bool deadlines_changed_ = false;
 };
 

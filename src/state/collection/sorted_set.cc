@@ -110,6 +110,11 @@ double SortedSet::first_score() {
   return first.empty() ? 0 : score_of(first);
 }
 
+double SortedSet::last_score() {
+  const std::string last = edge(true);
+  return last.empty() ? 0 : score_of(last);
+}
+
 bool SortedSet::is_whole(const SortedRange& range) {
   if (range.offset > 0 || range.limit < count()) return false;
   const bool unlimited = range.begin.empty() && !range.end;

@@ -46,7 +46,7 @@ class SortedSet {
  public:
   // See Elements about `stored`.
   SortedSet(Keyspace& keys, std::string_view stored)
-      : elements_(keys, stored, Elements::Order::kByValue) {}
+      : elements_(keys, stored, Elements::Kind::kSortedSet) {}
 
   void own() { elements_.own(); }
 
@@ -64,8 +64,10 @@ class SortedSet {
   uint64_t before(std::string_view place);
   // The number of elements in a range, whatever its offset and limit.
   uint64_t count_in(const SortedRange& range);
-  // The first element's score, or 0 if there is none.
+  // The score of the first or last element, or 0 if there is none.
   double first_score();
+  double last_score();
+  FeatureLevel feature_level() { return elements_.keys().feature_level(); }
 
   // `visit` returns false to end, and must not change the set.
   using Visit = FunctionRef<bool(std::string_view member, double score)>;

@@ -13,47 +13,35 @@ namespace kvorum::command {
 namespace {
 
 constexpr char kEntries = 'e';
-// As in Redis, where a block is a node of the stream's tree.
-constexpr uint64_t kBlockEntries = 100;
 // More than these are removed later, in steps.
 constexpr uint64_t kRemovedAtOnceMax = 1000;
-
-StreamId read_id(ByteReader& reader) {
-  StreamId id;
-  id.ms = reader.varint();
-  id.seq = reader.varint();
-  return id;
-}
-
-void write_id(ByteWriter& writer, StreamId id) {
-  writer.varint(id.ms);
-  writer.varint(id.seq);
-}
 
 Stream::Head read_head(const LargeCollection& large) {
   ByteReader reader(large.rest);
   Stream::Head head;
   head.length = large.count;
-  head.first = read_id(reader);
-  head.last = read_id(reader);
-  head.max_deleted = read_id(reader);
+  head.first = read_stream_id(reader);
+  head.last = read_stream_id(reader);
+  head.max_deleted = read_stream_id(reader);
   head.added = reader.varint();
   head.era = static_cast<uint32_t>(reader.varint());
   head.groups = reader.varint();
   head.groups_made = static_cast<uint32_t>(reader.varint());
+  if (!reader.done()) head.blocks = StreamBlocks::State::read(reader);
   CHECK(reader.done(), "a stream without its head");
   return head;
 }
 
 void write_head(const Stream::Head& head, std::string& stored) {
   ByteWriter writer(stored);
-  write_id(writer, head.first);
-  write_id(writer, head.last);
-  write_id(writer, head.max_deleted);
+  write_stream_id(writer, head.first);
+  write_stream_id(writer, head.last);
+  write_stream_id(writer, head.max_deleted);
   writer.varint(head.added);
   writer.varint(head.era);
   writer.varint(head.groups);
   writer.varint(head.groups_made);
+  if (!head.blocks.empty()) head.blocks.write(writer);
 }
 
 // About what they take in a row or an event.
@@ -100,6 +88,13 @@ uint64_t Stream::count_between(StreamId from, StreamId end) {
   return body_->count(kEntries, entry_row(std::max(from, head_.first)), entry_row(end));
 }
 
+std::optional<StreamId> Stream::id_after(uint64_t entries) {
+  const std::optional<std::string> row =
+      body_->key_after(kEntries, entry_row(head_.first), entries);
+  if (!row) return std::nullopt;
+  return stream_id_in(std::string_view(*row).substr(sizeof(head_.era)));
+}
+
 void Stream::for_each(StreamId from, StreamId to, const Visit& visit) {
   if (head_.length == 0) return;
   const NumberBytes era = era_row();
@@ -128,6 +123,7 @@ StreamWriter::StreamWriter(Keyspace& keys, std::string_view stored) : Stream(key
 }
 
 void StreamWriter::put(StreamId id, std::span<const std::string_view> fields) {
+  if (keys_.feature_level().has_redis_layouts()) blocks().add(id, fields);
   std::string row;
   row.reserve(bytes_of_words(fields));
   ByteWriter(row).varint(fields.size());
@@ -157,7 +153,7 @@ void StreamWriter::remove_group() {
 }
 
 std::string StreamWriter::stored() const {
-  constexpr size_t kHeadBytes = 48;
+  constexpr size_t kHeadBytes = 80;
   std::string stored =
       write_large({.body = body_->id(), .count = head_.length, .rest = {}}, kHeadBytes);
   write_head(head_, stored);
@@ -194,6 +190,7 @@ bool StreamEdit::remove(StreamId id) {
       return false;
     });
   }
+  blocks().removed(id);
   head_.max_deleted = std::max(head_.max_deleted, id);
   edit_.tell(events::kXDel, id.to_string());
   return true;
@@ -203,6 +200,11 @@ uint64_t StreamEdit::trim(const StreamTrim& rule) {
   uint64_t most = head_.length;
   if (rule.length_max) most -= std::min(most, *rule.length_max);
   if (rule.id_min && *rule.id_min <= head_.first) most = 0;
+  // As in Redis, an entry that XDEL has removed still keeps its block.
+  const bool keeps_block = rule.approximate && rule.id_min && head_.blocks.open_entries > 0 &&
+                           head_.blocks.open.last >= *rule.id_min &&
+                           head_.max_deleted >= head_.blocks.open.last;
+  if (keeps_block) most = std::min(most, head_.length - 1);
   if (most == 0) return 0;
   const bool all = most == head_.length && (!rule.id_min || top() < *rule.id_min);
   if (rule.removed_max != 0) most = std::min(most, rule.removed_max);
@@ -237,6 +239,7 @@ uint64_t StreamEdit::trim_if(const StreamTrim& rule, StreamId last,
     if (removed == 0) edit_.tell(events::kXTrim, head_.first.to_string());
     body_->erase(kEntries, entry_row(id));
     --head_.length;
+    blocks().removed(id);
     keys_.tell(events::repeated(events::kXDel), key_, id.to_string());
     return ++removed < most;
   });
@@ -276,12 +279,10 @@ StreamEdit::Cut StreamEdit::find_cut(const StreamTrim& rule, uint64_t most) {
     for_each(head_.first, *rule.id_min->previous(),
              [&](StreamId, std::string_view) { return ++entries < most; });
   }
-  if (rule.approximate) entries -= entries % kBlockEntries;
+  if (rule.approximate) entries = blocks().whole(entries, rule.id_min);
   if (entries == 0) return {};
-  const std::optional<std::string> row =
-      body_->key_after(kEntries, entry_row(head_.first), entries);
-  if (!row) return {};  // the view is lost
-  return {entries, stream_id_in(std::string_view(*row).substr(sizeof(head_.era)))};
+  const std::optional<StreamId> first = id_after(entries);
+  return first ? Cut{entries, *first} : Cut{};
 }
 
 void StreamEdit::remove_before(const Cut& cut) {
@@ -296,13 +297,14 @@ void StreamEdit::remove_before(const Cut& cut) {
   }
   head_.length -= cut.entries;
   head_.first = cut.first;
+  blocks().removed_oldest(cut.entries > kRemovedAtOnceMax);
 }
 
 void StreamEdit::remove_all() {
-  if (head_.length > kRemovedAtOnceMax) {
-    const std::string start = body_->row(kEntries, era_row());
-    ++head_.era;
-    abandon_rows(keys_, start, body_->row(kEntries, era_row()));
+  const bool many = head_.length > kRemovedAtOnceMax;
+  if (many) {
+    abandon_rows(keys_, body_->row(kEntries, era_row()),
+                 body_->row(kEntries, NumberBytes::u32_be(head_.era + 1)));
   } else {
     for_each({}, kStreamIdMax, [this](StreamId id, std::string_view) {
       body_->erase(kEntries, entry_row(id));
@@ -311,6 +313,8 @@ void StreamEdit::remove_all() {
   }
   head_.length = 0;
   head_.first = {};
+  blocks().removed_oldest(many);
+  if (many) ++head_.era;
 }
 
 void StreamEdit::set_ids(StreamId last, std::optional<uint64_t> added,

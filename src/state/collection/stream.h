@@ -12,13 +12,15 @@
 #include "base/function_ref.h"
 #include "state/collection/body.h"
 #include "state/collection/edit.h"
+#include "state/collection/stream_blocks.h"
 #include "state/collection/stream_id.h"
 
 namespace kvorum::command {
 
 //   rest = first:id last:id max-deleted:id added:varint era:varint groups:varint groups-made:varint
-//   id   = ms:varint seq:varint
+//          [blocks]
 //   body = 'e' era:u32be id -> words:varint (field value)*   packed strings
+//        | blocks, see stream_blocks.h
 //        | groups, see stream_group.h
 //        | producers, see stream_producers.h
 //
@@ -38,6 +40,7 @@ class Stream {
     uint32_t era = 0;
     uint64_t groups = 0;
     uint32_t groups_made = 0;  // numbers the groups
+    StreamBlocks::State blocks;
   };
   const Head& head() const { return head_; }
   uint64_t length() const { return head_.length; }
@@ -48,6 +51,8 @@ class Stream {
   uint64_t bytes_of(StreamId id);
   // The number of entries from one id to another, which is not included.
   uint64_t count_between(StreamId from, StreamId end);
+  // The id that follows the oldest `entries`, which must not be all. nullopt: the view is lost.
+  std::optional<StreamId> id_after(uint64_t entries);
 
   // The entries from one id to another, both included, until `visit` returns false. `fields` are
   // as in a row.
@@ -92,6 +97,9 @@ class StreamWriter : public Stream {
 
   // What the key's row must hold.
   std::string stored() const;
+
+ protected:
+  StreamBlocks blocks() { return {*this, head_.blocks}; }
 };
 
 // For writes. Tells of each change. Call finish() at the end. An empty stream is not removed.

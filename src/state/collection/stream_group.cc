@@ -1,5 +1,6 @@
 #include "state/collection/stream_group.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/bytes.h"
@@ -140,12 +141,15 @@ void StreamGroup::pass(const Stream::Head& stream, StreamId id) {
   last_ = id;
 }
 
-std::optional<int64_t> StreamGroup::lag(const Stream::Head& stream) const {
+std::optional<int64_t> StreamGroup::lag(const Stream::Head& stream, FeatureLevel level) const {
   if (stream.added == 0) return 0;
+  const bool all_unread = stream.length == 0 || std::max(last_, stream.max_deleted) < stream.first;
+  if (all_unread && level.has_later_options()) return static_cast<int64_t>(stream.length);
   const std::optional<int64_t> read =
       read_ && !has_gap_after(stream, last_) ? read_ : entries_up_to(stream, last_);
   if (!read) return std::nullopt;
-  return static_cast<int64_t>(stream.added) - *read;
+  const int64_t unread = static_cast<int64_t>(stream.added) - *read;
+  return level.has_later_options() ? std::max<int64_t>(unread, 0) : unread;
 }
 
 Joined StreamGroup::row(char part, std::string_view key) const {

@@ -71,7 +71,7 @@ class StreamGroup {
   // An entry is delivered, in the order of ids.
   void pass(const Stream::Head& stream, StreamId id);
   // How many entries of the stream the group has not read yet; nullopt if unknown.
-  std::optional<int64_t> lag(const Stream::Head& stream) const;
+  std::optional<int64_t> lag(const Stream::Head& stream, FeatureLevel level) const;
 
   uint64_t consumers() const { return consumers_; }
   std::optional<uint32_t> find_consumer(std::string_view name);

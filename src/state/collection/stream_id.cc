@@ -48,6 +48,18 @@ std::string StreamId::to_string() const {
   return std::string(first.data(), first.size()).append("-").append(second.data(), second.size());
 }
 
+StreamId read_stream_id(ByteReader& reader) {
+  StreamId id;
+  id.ms = reader.varint();
+  id.seq = reader.varint();
+  return id;
+}
+
+void write_stream_id(ByteWriter& writer, StreamId id) {
+  writer.varint(id.ms);
+  writer.varint(id.seq);
+}
+
 StreamId stream_id_in(std::string_view row) {
   return {get_u64_be(row.data()), get_u64_be(row.data() + sizeof(uint64_t))};
 }

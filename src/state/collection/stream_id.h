@@ -33,6 +33,10 @@ inline Joined row_of(StreamId id) {
 }
 StreamId stream_id_in(std::string_view row);
 
+//   id = ms:varint seq:varint
+StreamId read_stream_id(ByteReader& reader);
+void write_stream_id(ByteWriter& writer, StreamId id);
+
 // `missing_seq` is used if the text only consists of the milliseconds.
 std::optional<StreamId> parse_stream_id(std::string_view text, uint64_t missing_seq = 0);
 // The milliseconds of "<ms>-*".

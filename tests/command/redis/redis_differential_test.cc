@@ -72,6 +72,10 @@ bool comparable(const Words& args) {
   if (is_command(args, {"LPOS"}) && std::ranges::find(args, "-9223372036854775808") != args.end()) {
     return false;
   }
+  // Redis 8.8 added AGGREGATE COUNT.
+  constexpr std::string_view kCounts[] = {"AGGREGATE", "COUNT"};
+  if (std::search(args.begin(), args.end(), std::begin(kCounts), std::end(kCounts)) != args.end())
+    return false;
   // These have an option since Redis 7.2.
   if (is_command(args, {"ZRANK", "ZREVRANK"}) && args.size() > 3) return false;
   // The encoding of a string that was edited.
@@ -119,6 +123,12 @@ bool same_encoding(const std::string& ours, const std::string& theirs) {
 std::string without_consumers(const std::string& reply) {
   static const std::regex kNumbers("consumers\r\n:[0-9]+");
   return std::regex_replace(reply, kNumbers, "");
+}
+
+// The same without the counters that Redis 8 corrects.
+std::string without_progress(const std::string& reply) {
+  static const std::regex kCounters("(entries-read|lag)\r\n[^\r]+");
+  return std::regex_replace(reply, kCounters, "");
 }
 
 // True if the replies are the same, apart from the time that passed between them.
@@ -184,7 +194,12 @@ class RedisDifferential : public ::testing::TestWithParam<resp::Protocol> {
     if (is_command(args, {"SORT", "SORT_RO"})) redis_->ask({"INCRBYFLOAT", "none", "x"});
     const std::string ours = run_.raw(in_database(database_, args));
     const std::string theirs = redis_->ask(args);
-    EXPECT_TRUE(same(args, ours, theirs))
+    // Level 9 has Redis 7.0's counters. tests/clients/layouts_test.py compares today's with
+    // Redis 8.
+    const bool corrected =
+        args[0] == "XINFO" && run_.applied().configuration->level.has_later_options();
+    EXPECT_TRUE(corrected ? same(args, without_progress(ours), without_progress(theirs))
+                          : same(args, ours, theirs))
         << shown(args) << "\nours:   " << readable(ours) << "\ntheirs: " << readable(theirs);
   }
 
@@ -217,6 +232,12 @@ void RedisDifferential::compare_random_commands(int commands) {
 
 TEST_P(RedisDifferential, AnswersRandomCommandsAsRedisDoes) {
   KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
+  compare_random_commands(scaled(10'000, 10'000, 2500));
+}
+
+TEST_P(RedisDifferential, AnswersRandomCommandsAsRedisDoesAtLevel9) {
+  KVORUM_NEEDS(redis_->is_reference(), "Redis 7.0");
+  held_.set_feature_level(kSites);
   compare_random_commands(scaled(10'000, 10'000, 2500));
 }
 
