@@ -449,8 +449,8 @@ watch:
   #enable_metrics: true
 
   # Redis keyspace notifications to publish, in Redis' letters: K and E for the __keyspace and
-  # __keyevent channels, A for all classes of events except m (a read found no key) and n (a new
-  # key). Empty disables them.
+  # __keyevent channels, A for all classes of events except m (a read found no key), n (a new key),
+  # o (overwritten) and c (another type). Empty disables them.
   # CONFIG SET notify-keyspace-events
   #notify_keyspace_events: ""
 

@@ -11,11 +11,27 @@ struct Letter {
 
 // In the order in which Redis writes them; the letters covered by A come first.
 constexpr Letter kLetters[] = {
-    {'g', NotifyFlags::kGeneric},  {'$', NotifyFlags::kString},  {'l', NotifyFlags::kList},
-    {'s', NotifyFlags::kSet},      {'h', NotifyFlags::kHash},    {'z', NotifyFlags::kZset},
-    {'x', NotifyFlags::kExpired},  {'e', NotifyFlags::kEvicted}, {'t', NotifyFlags::kStream},
-    {'d', NotifyFlags::kModule},   {'n', NotifyFlags::kNewKey},  {'K', NotifyFlags::kKeyspace},
-    {'E', NotifyFlags::kKeyevent}, {'m', NotifyFlags::kKeyMiss},
+    {'g', NotifyFlags::kGeneric},
+    {'$', NotifyFlags::kString},
+    {'l', NotifyFlags::kList},
+    {'s', NotifyFlags::kSet},
+    {'h', NotifyFlags::kHash},
+    {'z', NotifyFlags::kZset},
+    {'x', NotifyFlags::kExpired},
+    {'e', NotifyFlags::kEvicted},
+    {'t', NotifyFlags::kStream},
+    {'d', NotifyFlags::kModule},
+    {'a', NotifyFlags::kArray},
+    {'n', NotifyFlags::kNewKey},
+    {'o', NotifyFlags::kOverwritten},
+    {'c', NotifyFlags::kTypeChanged},
+    {'K', NotifyFlags::kKeyspace},
+    {'E', NotifyFlags::kKeyevent},
+    {'m', NotifyFlags::kKeyMiss},
+    {'S', NotifyFlags::kSubkeyspace},
+    {'T', NotifyFlags::kSubkeyevent},
+    {'I', NotifyFlags::kSubkeyspaceItem},
+    {'V', NotifyFlags::kSubkeyspaceEvent},
 };
 
 uint32_t bits_of(char letter) {

@@ -332,7 +332,8 @@ void add_watch(Rows& rows) {
                   notify_flags(FIELD(watch.notify_keyspace_events)),
                   "Redis keyspace notifications to publish, in Redis' letters: K and E for the "
                   "__keyspace and __keyevent channels, A for all classes of events except m (a "
-                  "read found no key) and n (a new key). Empty disables them."});
+                  "read found no key), n (a new key), o (overwritten) and c (another type). Empty "
+                  "disables them."});
   rows.push_back({"watch.progress_interval_ms", "watch.progress_interval_ms", "", kAtRunTime,
                   number(FIELD(watch.progress_interval_ms), 100, 86'400'000),
                   "Milliseconds between the `sync` messages that tell a __watch__@ subscription "

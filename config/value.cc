@@ -357,8 +357,8 @@ Value notify_flags(NotifyField field) {
   auto parse = [=](Config& config, std::string_view text) -> MaybeError {
     std::optional<NotifyFlags> flags = NotifyFlags::parse(text);
     if (!flags) {
-      return ValueError{"letters of Ag$lshzxeKEtmdn",
-                        "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."};
+      return ValueError{"letters of Ag$lshzxeKEtmdnocaSTIV",
+                        "Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'."};
     }
     field(config) = *flags;
     return std::nullopt;

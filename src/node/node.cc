@@ -335,6 +335,8 @@ void Node::publish_settings(const Config& config) {
   const NotifyFlags flags = config.watch.notify_keyspace_events;
   state_.notifies_misses.store(flags.active() && flags.has(NotifyFlags::kKeyMiss));
   state_.notifies_new_keys.store(flags.active() && flags.has(NotifyFlags::kNewKey));
+  state_.notifies_replaced.store(flags.active() && flags.has(NotifyFlags::kReplaced));
+  state_.notifies_fields.store(flags.has(NotifyFlags::kHash) && flags.has(NotifyFlags::kSubkeys));
 }
 
 // Passes options to the parts that do not read the settings each time. It passes all of them,

@@ -241,7 +241,9 @@ size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
   // Without a history, dropped events could not be read back, so nothing is dropped.
   LiveEvents live(keeps_history() ? &state_.interest : nullptr,
                   {.misses = state_.notifies_misses.load(std::memory_order_relaxed),
-                   .new_keys = state_.notifies_new_keys.load(std::memory_order_relaxed)});
+                   .new_keys = state_.notifies_new_keys.load(std::memory_order_relaxed),
+                   .replaced_values = state_.notifies_replaced.load(std::memory_order_relaxed),
+                   .hash_fields = state_.notifies_fields.load(std::memory_order_relaxed)});
   live.after = state_.revision.load(std::memory_order_relaxed);
   outcomes_.clear();
   slow_.clear();

@@ -178,9 +178,11 @@ struct NodeState {
   // The interest of all client loops. It is extended before a subscription is confirmed, so no
   // change after the confirmation is missed.
   command::KeyInterest interest;
-  // Whether notify-keyspace-events has m, n. Set before CONFIG SET is answered.
+  // Whether notify-keyspace-events asks for these notices. Set before CONFIG SET is answered.
   std::atomic<bool> notifies_misses{false};
   std::atomic<bool> notifies_new_keys{false};
+  std::atomic<bool> notifies_replaced{false};
+  std::atomic<bool> notifies_fields{false};
 };
 
 }  // namespace kvorum::replica

@@ -73,6 +73,7 @@ void LoopStats::add(const LoopStats& other) {
   events_sent += other.events_sent;
   messages_sent += other.messages_sent;
   watching_transactions += other.watching_transactions;
+  for (const auto& [reason, count] : other.denials) denials[reason] += count;
   tracking_clients += other.tracking_clients;
   tracking_keys += other.tracking_keys;
   tracking_items += other.tracking_items;

@@ -78,6 +78,7 @@ def with_actual_replies(server, lines):
     with server.client() as client, server.client() as subscriber:
         client.call("CONFIG", "SET", "notify-keyspace-events", "EA")
         subscriber.call("PSUBSCRIBE", "__keyevent@*")
+        subscriber.call("PSUBSCRIBE", "__subkey*")
         for line in lines:
             if not line or line.startswith("#"):
                 yield line

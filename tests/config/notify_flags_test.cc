@@ -21,6 +21,7 @@ TEST(NotifyFlags, AreWrittenInRedisOrder) {
       {"KEg$lshzxetd", "AKE"},
       {"KEg$lshzxet", "g$lshzxetKE"},
       {"Am", "Am"},
+      {"VITSocnmKEgdat", "gtdanocKEmSTIV"},
   };
   for (const auto& c : cases) {
     std::optional<NotifyFlags> flags = NotifyFlags::parse(c.given);
@@ -31,7 +32,7 @@ TEST(NotifyFlags, AreWrittenInRedisOrder) {
 }
 
 TEST(NotifyFlags, RefuseOtherLetters) {
-  for (const char* letters : {"Q", "KEAQ", "K E", "a", "k"}) {
+  for (const char* letters : {"Q", "KEAQ", "K E", "C", "k"}) {
     EXPECT_FALSE(NotifyFlags::parse(letters)) << letters;
   }
 }

@@ -102,7 +102,7 @@ TEST(ConfigSet, RefusesInRedisWords) {
                 "leaseread, linearizable, linearizableread, eventual, eventualconsistency"},
       {{{"notify-keyspace-events", "Q"}},
        failed + "notify-keyspace-events') - Invalid event class character. Use "
-                "'Ag$lshzxeKEtmdn'."},
+                "'Ag$lshzxeKEtmdnocaSTIV'."},
       {{{"client-output-buffer-limit", "normal 1 2"}},
        failed + "client-output-buffer-limit') - Wrong number of arguments in buffer limit "
                 "configuration."},

@@ -4,9 +4,7 @@
 
 #include <chrono>
 
-#include "base/bytes.h"
 #include "net/connection.h"
-#include "server/client/text.h"
 
 namespace kvorum::server {
 
@@ -14,30 +12,6 @@ namespace {
 
 int64_t seconds(Monotonic time) {
   return std::chrono::duration_cast<std::chrono::seconds>(time).count();
-}
-
-bool is_unix_socket(std::string_view address) {
-  return address.starts_with('/') || address.ends_with(":0");
-}
-
-// Redis' letters, in Redis' order.
-std::string flags(const Session& session, bool asks) {
-  std::string letters;
-  if (session.monitor) letters.push_back('O');
-  if (session.subscribed()) letters.push_back('P');
-  if (session.transaction.open) letters.push_back('x');
-  if ((session.deferred || session.paused) && !asks) letters.push_back('b');
-  if (session.tracking != nullptr) {
-    letters.push_back('t');
-    if (session.tracking->redirect_broken) letters.push_back('R');
-    if (session.tracking->options.broadcast) letters.push_back('B');
-  }
-  if (session.closing) letters.push_back('c');
-  if (is_unix_socket(session.address)) letters.push_back('U');
-  if (session.consistency == Consistency::kEventual) letters.push_back('r');
-  if (session.no_evict) letters.push_back('e');
-  if (session.no_touch) letters.push_back('T');
-  return letters.empty() ? "N" : letters;
 }
 
 // What the loop waits for on this connection: r for readable, w for writable.
@@ -64,16 +38,27 @@ std::string_view last_command(const Session& session, const AskingClient& asker)
 
 }  // namespace
 
-std::optional<ClientType> client_type(std::string_view word) {
-  if (same_word(word, "normal")) return ClientType::kNormal;
-  if (same_word(word, "slave") || same_word(word, "replica")) return ClientType::kReplica;
-  if (same_word(word, "pubsub")) return ClientType::kPubSub;
-  if (same_word(word, "master")) return ClientType::kMaster;
-  return std::nullopt;
+bool is_unix_socket(std::string_view address) {
+  return address.starts_with('/') || address.ends_with(":0");
 }
 
-ClientType client_type(const Session& session) {
-  return session.subscribed() ? ClientType::kPubSub : ClientType::kNormal;
+std::string client_flags(const Session& session, bool asks) {
+  std::string letters;
+  if (session.monitor) letters.push_back('O');
+  if (session.subscribed()) letters.push_back('P');
+  if (session.transaction.open) letters.push_back('x');
+  if ((session.deferred || session.paused) && !asks) letters.push_back('b');
+  if (session.tracking != nullptr) {
+    letters.push_back('t');
+    if (session.tracking->redirect_broken) letters.push_back('R');
+    if (session.tracking->options.broadcast) letters.push_back('B');
+  }
+  if (session.closing) letters.push_back('c');
+  if (is_unix_socket(session.address)) letters.push_back('U');
+  if (session.consistency == Consistency::kEventual) letters.push_back('r');
+  if (session.no_evict) letters.push_back('e');
+  if (session.no_touch) letters.push_back('T');
+  return letters.empty() ? "N" : letters;
 }
 
 std::string client_line(const Session& session, Monotonic now, const AskingClient& asker) {
@@ -91,53 +76,12 @@ std::string client_line(const Session& session, Monotonic now, const AskingClien
       "omem={} tot-mem={} events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
       session.id, session.address, session.local_address, connection.fd(), session.name,
       seconds(now - session.connected_at), asks ? 0 : seconds(now - connection.active_at()),
-      flags(session, asks), session.database, session.channels.size(), session.patterns.size(),
-      session.shard_channels.size(), queued_commands(session), session.watched.size(), input,
-      asks ? asker.argument_bytes : 0, queued, output, output, memory, events(connection),
-      last_command(session, asker), session.account->user.name, redirect(session),
-      static_cast<int>(session.protocol), session.library_name, session.library_version);
-}
-
-bool ClientFilter::matches(const Session& session, Monotonic now) const {
-  return (!id || session.id == *id) && (!type || client_type(session) == *type) &&
-         (!address || session.address == *address) &&
-         (!local_address || session.local_address == *local_address) &&
-         (!user || session.account->user.name == *user) &&
-         (!age_s_min || seconds(now - session.connected_at) >= *age_s_min);
-}
-
-bool ClientFilter::names_one(bool members_share_host) const {
-  if (id) return true;
-  if (!address || is_unix_socket(*address)) return false;
-  return members_share_host || !(address->starts_with("127.") || address->starts_with("[::1]"));
-}
-
-//   filter = id:varint type+1:u8 age:varint (set:u8 text:bytes){3}        a number of 0 is not set
-std::string ClientFilter::encode() const {
-  std::string encoded;
-  ByteWriter writer(encoded);
-  writer.varint(id.value_or(0));
-  writer.u8(static_cast<uint8_t>(type ? static_cast<int>(*type) + 1 : 0));
-  writer.varint(static_cast<uint64_t>(age_s_min.value_or(0)));
-  for (const auto* text : {&address, &local_address, &user}) {
-    writer.u8(text->has_value() ? 1 : 0);
-    writer.string(text->value_or(""));
-  }
-  return encoded;
-}
-
-std::optional<ClientFilter> ClientFilter::decode(std::string_view encoded) {
-  ClientFilter filter;
-  ByteReader reader(encoded);
-  if (const uint64_t number = reader.varint(); number != 0) filter.id = number;
-  if (const uint8_t kind = reader.u8(); kind != 0) filter.type = static_cast<ClientType>(kind - 1);
-  if (const uint64_t age = reader.varint(); age != 0) filter.age_s_min = static_cast<int64_t>(age);
-  for (auto* text : {&filter.address, &filter.local_address, &filter.user}) {
-    const bool set = reader.u8() != 0;
-    const std::string_view bytes = reader.string();
-    if (set) *text = bytes;
-  }
-  return reader.done() ? std::optional(filter) : std::nullopt;
+      client_flags(session, asks), session.database, session.channels.size(),
+      session.patterns.size(), session.shard_channels.size(), queued_commands(session),
+      session.watched.size(), input, asks ? asker.argument_bytes : 0, queued, output, output,
+      memory, events(connection), last_command(session, asker), session.account->user.name,
+      redirect(session), static_cast<int>(session.protocol), session.library_name,
+      session.library_version);
 }
 
 }  // namespace kvorum::server

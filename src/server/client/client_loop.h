@@ -103,6 +103,7 @@ class ClientLoop final : public Stage {
   Monotonic now() const { return context_.now(); }
   const Config& config() const { return context_.config(); }
   SessionTable& sessions() { return context_.sessions; }
+  LoopStats& stats() { return context_.stats; }
   LocalReader& reader() { return reader_; }
   WriteBatcher& writes() { return writes_; }
   Transactions& transactions();

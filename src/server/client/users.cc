@@ -337,6 +337,7 @@ void Users::note_denial(const Session& session, std::string_view user, const acl
                                            "key",      "auth",    "tls-cert"};
   constexpr size_t kBytesMax = 1024;
   constexpr size_t kQueuedMax = 10'000;
+  ++loop_.stats().denials[kReasons[static_cast<size_t>(denial.reason)]];
   if (denials_queued_.load() >= kQueuedMax) return;
   if (context.empty()) context = session.transaction.open ? "multi" : "toplevel";
   const std::string client = client_line(session, loop_.now(), {});

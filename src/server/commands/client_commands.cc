@@ -175,7 +175,10 @@ void client_consistency(ClientContext& client, Args args) {
 }
 
 // Valkey's only capability is to follow redirections, and no node sends any.
-void client_capa(ClientContext& client, Args) {
+void client_capa(ClientContext& client, Args args) {
+  for (std::string_view word : args.subspan(2)) {
+    client.session().follows_redirects |= same_word(word, "redirect");
+  }
   client.reply().ok();
 }
 
@@ -214,12 +217,17 @@ void client_help(ClientContext& client, Args) {
       "      Skip killing current connection (default: yes).",
       "    * MAXAGE <seconds>",
       "      Kill connections at least this old.",
+      "    * NAME, LIB-NAME, LIB-VER, DB, IP, FLAGS, CAPA or IDLE <value>",
+      "      Kill connections with this property, or at least this idle.",
+      "    * NOT-<option> <value>",
+      "      Spare connections that match. Not for SKIPME, MAXAGE and IDLE.",
       "LIST [options ...]",
       "    Return information about client connections. Options:",
       "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
       "      Return clients of specified type.",
       "    * ID <client-id> [<client-id> ...]",
       "      Return the clients with these IDs.",
+      "    * The other options of KILL.",
       "UNBLOCK <clientid> [TIMEOUT|ERROR]",
       "    Unblock the specified blocked client.",
       "UNPAUSE",
@@ -248,6 +256,15 @@ void client_help(ClientContext& client, Args) {
 }
 
 constexpr std::string_view kAllClients = "O(N) where N is the number of client connections";
+constexpr std::string_view kClientKillSyntax =
+    "[ip:port] [ID client-id [client-id ...]] [TYPE <NORMAL | MASTER | PRIMARY | SLAVE | REPLICA | "
+    "PUBSUB>] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE seconds] "
+    "[IDLE seconds] [NAME name] [FLAGS flags] [LIB-NAME libname] [LIB-VER libver] [DB db] [CAPA "
+    "capa] [IP ip] [NOT-ID client-id [client-id ...]] [NOT-TYPE type] [NOT-USER username] "
+    "[NOT-ADDR ip:port] [NOT-LADDR ip:port] [NOT-NAME name] [NOT-FLAGS flags] [NOT-LIB-NAME "
+    "libname] [NOT-LIB-VER libver] [NOT-DB db] [NOT-CAPA capa] [NOT-IP ip]";
+constexpr std::string_view kClientListSyntax =
+    kClientKillSyntax.substr(kClientKillSyntax.find("[ID"));
 constexpr std::string_view kVaries = "nondeterministic_output";
 
 constexpr CommandSpec kClientRows[] = {
@@ -258,14 +275,9 @@ constexpr CommandSpec kClientRows[] = {
     local_row(kConnectionPlain, "client|info", 2, "6.2.0", "O(1)",
               "Describe the current connection", "", client_info, kVaries),
     local_row(kConnectionAdmin, "client|list", -2, "2.4.0", kAllClients,
-              "List the open connections",
-              "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]",
-              client_list, kVaries),
+              "List the open connections", kClientListSyntax, client_list, kVaries),
     local_row(kConnectionAdmin, "client|kill", -3, "2.4.0", kAllClients, "Close connections",
-              "<ip:port | <[ID client-id] | [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] | [USER "
-              "username] "
-              "| [ADDR ip:port] | [LADDR ip:port] | [SKIPME <YES | NO>] | [MAXAGE seconds]>>",
-              client_kill),
+              kClientKillSyntax, client_kill),
     local_row(kConnectionAdmin, "client|pause", -3, "3.0.0", "O(1)",
               "Hold commands back for some time", "timeout [WRITE | ALL]", client_pause),
     local_row(kConnectionAdmin, "client|unpause", 2, "6.2.0",

@@ -11,6 +11,7 @@
 #include "base/parse_number.h"
 #include "net/connection.h"
 #include "resp/decimal.h"
+#include "server/client/client_filter.h"
 #include "server/client/client_lines.h"
 #include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
@@ -31,10 +32,6 @@ AskingClient asker(ClientContext& client, std::string_view name, Args args) {
   size_t bytes = 0;
   for (std::string_view arg : args) bytes += arg.size();
   return {client.session().id, name, bytes};
-}
-
-std::string unknown_type(std::string_view word) {
-  return fmt::format("ERR Unknown client type '{}'", word);
 }
 
 // This node's lines come first, unless `ids` gives an order.
@@ -61,12 +58,14 @@ std::string joined_lines(std::vector<Lines> loops, const SurveyWords& others,
 }
 
 // Replies with the lines of `ids`, or of all clients that match. Those of other members count too.
-void reply_lines(ClientContext& client, ClientFilter filter,
+void reply_lines(ClientContext& client, const ClientFilter& filter,
                  std::optional<std::vector<int64_t>> ids, AskingClient who) {
   auto look = [filter, who](ClientLoop& loop) {
     Lines lines;
     loop.sessions().for_each([&](Session& session) {
-      if (!filter.matches(session, loop.now())) return;
+      const bool asks = session.id == who.id;
+      if (asks && filter.skips_asker().value_or(false)) return;
+      if (!filter.matches(session, loop.now(), asks)) return;
       lines.emplace(session.id, client_line(session, loop.now(), who));
     });
     return lines;
@@ -93,65 +92,29 @@ bool share_one_host(const Topology& topology) {
   });
 }
 
-struct KillOptions {
-  ClientFilter filter;
-  bool skip_me = true;
-};
-
-// False if an error was written.
-bool parse_kill_option(ClientContext& client, std::string_view word, std::string_view value,
-                       KillOptions& options) {
-  auto refuse = [&](std::string_view error) {
-    client.reply().error(error);
-    return false;
-  };
-  if (same_word(word, "id")) {
-    std::optional<int64_t> id = resp::parse_integer(value);
-    if (!id || *id < 1) return refuse("ERR client-id should be greater than 0");
-    options.filter.id = static_cast<uint64_t>(*id);
-  } else if (same_word(word, "type")) {
-    options.filter.type = client_type(value);
-    if (!options.filter.type) return refuse(unknown_type(value));
-  } else if (same_word(word, "addr")) {
-    options.filter.address = value;
-  } else if (same_word(word, "laddr")) {
-    options.filter.local_address = value;
-  } else if (same_word(word, "user")) {
-    if (client.loop().users().find(value) == nullptr)
-      return refuse(fmt::format("ERR No such user '{}'", value));
-    options.filter.user = value;
-  } else if (same_word(word, "skipme")) {
-    if (!same_word(value, "yes") && !same_word(value, "no")) return refuse("ERR syntax error");
-    options.skip_me = same_word(value, "yes");
-  } else if (same_word(word, "maxage")) {
-    options.filter.age_s_min = resp::parse_integer(value);
-    if (!options.filter.age_s_min) return refuse("ERR maxage is not an integer or out of range");
-    if (*options.filter.age_s_min < 1) return refuse("ERR maxage should be greater than 0");
-  } else {
-    return refuse("ERR syntax error");
-  }
-  return true;
+Result<ClientFilter> parse_client_filter(ClientContext& client, Args options) {
+  return ClientFilter::parse(options, [&client](std::string_view name) {
+    return client.loop().users().find(name) != nullptr;
+  });
 }
 
 }  // namespace
 
+// A list of nothing but ids follows Redis: it has their order, and they may be any integers.
 void client_list(ClientContext& client, Args args) {
-  ClientFilter filter;
-  std::optional<std::vector<int64_t>> ids;
-  if (args.size() == 4 && same_word(args[2], "type")) {
-    filter.type = client_type(args[3]);
-    if (!filter.type) return client.reply().error(unknown_type(args[3]));
-  } else if (args.size() > 3 && same_word(args[2], "id")) {
-    ids.emplace();
-    for (std::string_view arg : args.subspan(3)) {
-      std::optional<int64_t> id = resp::parse_integer(arg);
-      if (!id) return client.reply().error("ERR Invalid client ID");
-      ids->push_back(*id);
+  const AskingClient who = asker(client, "client|list", args);
+  if (args.size() > 3 && same_word(args[2], "id")) {
+    std::vector<int64_t> ids;
+    Args rest = args.subspan(3);
+    for (; !rest.empty() && resp::parse_integer(rest[0]); rest = rest.subspan(1)) {
+      ids.push_back(*resp::parse_integer(rest[0]));
     }
-  } else if (args.size() != 2) {
-    return client.reply().error("ERR syntax error");
+    if (rest.empty()) return reply_lines(client, {}, std::move(ids), who);
+    if (ids.empty() || rest.size() == 1) return client.reply().error("ERR Invalid client ID");
   }
-  reply_lines(client, filter, std::move(ids), asker(client, "client|list", args));
+  const Result<ClientFilter> filter = parse_client_filter(client, args.subspan(2));
+  if (!filter) return client.reply().error(filter.error().message);
+  reply_lines(client, *filter, std::nullopt, who);
 }
 
 void client_info(ClientContext& client, Args args) {
@@ -160,19 +123,14 @@ void client_info(ClientContext& client, Args args) {
 }
 
 void client_kill(ClientContext& client, Args args) {
-  KillOptions options;
   const bool by_address_alone = args.size() == 3;
-  if (by_address_alone) {
-    options.filter.address = args[2];
-    options.skip_me = false;
-  }
-  for (size_t i = 2; i < args.size() && !by_address_alone; i += 2) {
-    if (i + 1 == args.size()) return client.reply().error("ERR syntax error");
-    if (!parse_kill_option(client, args[i], args[i + 1], options)) return;
-  }
-  const bool kills_itself =
-      !options.skip_me && options.filter.matches(client.session(), client.loop().now());
-  auto kill = [filter = options.filter, self = client.session().id](ClientLoop& loop) {
+  const std::string_view of_address[] = {"addr", args[2], "skipme", "no"};
+  const Result<ClientFilter> parsed =
+      parse_client_filter(client, by_address_alone ? Args(of_address) : args.subspan(2));
+  if (!parsed) return client.reply().error(parsed.error().message);
+  const bool kills_itself = !parsed->skips_asker().value_or(true) &&
+                            parsed->matches(client.session(), client.loop().now(), true);
+  auto kill = [filter = *parsed, self = client.session().id](ClientLoop& loop) {
     int64_t killed = 0;
     loop.sessions().for_each([&](Session& session) {
       if (session.id == self || session.connection->closed()) return;
@@ -190,15 +148,16 @@ void client_kill(ClientContext& client, Args args) {
     });
   };
   // Operators drain a node with the other filters, so those stay on it.
-  const bool looks_further = options.filter.names_one(share_one_host(*client.node().topology())) &&
-                             may_reach_other_nodes(client.session());
-  auto finish = [&loop = client.loop(), answer, kills_itself, looks_further,
-                 filter = options.filter](std::vector<int64_t> counts) {
+  const size_t named = may_reach_other_nodes(client.session())
+                           ? parsed->named(share_one_host(*client.node().topology()))
+                           : 0;
+  auto finish = [&loop = client.loop(), answer, kills_itself, named,
+                 filter = *parsed](std::vector<int64_t> counts) {
     int64_t killed = std::accumulate(counts.begin(), counts.end(), int64_t{kills_itself ? 1 : 0});
-    if (killed > 0 || !looks_further) return answer(killed);
+    if (static_cast<size_t>(killed) >= named) return answer(killed);
     loop.cluster().surveys().ask_others(
         {survey::kKill, filter.encode()},
-        [answer](const SurveyWords& ids) { answer(std::ssize(ids)); });
+        [answer, killed](const SurveyWords& ids) { answer(killed + std::ssize(ids)); });
   };
   client.node().loops.gather<int64_t>(client.loop(), kill, finish);
   if (kills_itself) client.close_after_reply();

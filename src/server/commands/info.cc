@@ -167,6 +167,14 @@ void stats_section(Report& report) {
   report.field("tracking_total_items", report.stats.tracking_items);
   report.field("tracking_total_prefixes", report.stats.tracking_prefixes);
   report.field("total_error_replies", errors);
+  constexpr std::pair<std::string_view, std::string_view> kDenials[] = {
+      {"auth", "auth"},       {"cmd", "command"},       {"key", "key"},
+      {"channel", "channel"}, {"tls_cert", "tls-cert"}, {"db", "database"}};
+  for (const auto& [name, reason] : kDenials) {
+    const auto found = report.stats.denials.find(reason);
+    report.field(fmt::format("acl_access_denied_{}", name),
+                 found == report.stats.denials.end() ? 0 : found->second);
+  }
 }
 
 void replication_section(Report& report) {

@@ -127,6 +127,12 @@ void save(ClientContext& client, Args) {
 }
 
 void bgsave(ClientContext& client, Args args) {
+  if (args.size() == 2 && same_word(args[1], "cancel")) {
+    return client.reply().error(
+        client.node().state.checkpoint_running.load()
+            ? "ERR a checkpoint cannot be cancelled: wait until INFO shows rdb_bgsave_in_progress:0"
+            : "ERR Background saving is currently not in progress or scheduled");
+  }
   if (args.size() > 2 || (args.size() == 2 && !same_word(args[1], "schedule"))) {
     return client.reply().error("ERR syntax error");
   }
@@ -141,7 +147,8 @@ void bgrewriteaof(ClientContext& client, Args) {
 }
 
 // SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]. Nothing acknowledged is lost either way: NOSAVE
-// only skips the checkpoint, and the next start replays the log.
+// only skips the checkpoint, and the next start replays the log. Valkey's SAFE and FAILOVER ask for
+// what a leader always does: it hands over first.
 void shutdown(ClientContext& client, Args args) {
   ShutdownMode mode = ShutdownMode::kCheckpoint;
   bool abort = false;
@@ -153,7 +160,8 @@ void shutdown(ClientContext& client, Args args) {
       save = true;
     } else if (same_word(arg, "abort")) {
       abort = true;
-    } else if (!same_word(arg, "now") && !same_word(arg, "force")) {
+    } else if (!same_word(arg, "now") && !same_word(arg, "force") && !same_word(arg, "safe") &&
+               !same_word(arg, "failover")) {
       return client.reply().error("ERR syntax error");
     }
   }
@@ -243,14 +251,14 @@ constexpr CommandSpec kServerRows[] = {
               "O(N) where N is what changed since the last checkpoint",
               "Synchronously take a checkpoint", "", save),
     local_row(kServerAdmin, "bgsave", -1, "1.0.0", "O(1)", "Take a checkpoint in the background",
-              "[SCHEDULE]", bgsave),
+              "[SCHEDULE | CANCEL]", bgsave),
     local_row(kServerAdmin, "bgrewriteaof", 1, "1.0.0", "O(1)",
               "Take a checkpoint in the background, so that the log becomes shorter", "",
               bgrewriteaof),
     local_row(kServerAdmin.with(kLoadingStale | command::kFlagNoMulti), "shutdown", -1, "1.0.0",
               "O(N) where N is what changed since the last checkpoint",
-              "Take a checkpoint and shut down the server", "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
-              shutdown),
+              "Take a checkpoint and shut down the server",
+              "[NOSAVE | SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT]", shutdown),
     local_row({"server", "@read @fast", command::kFlagReadOnly | command::kFlagFast}, "lolwut", -1,
               "5.0.0", "O(1)", "Display some computer art and the version", "[VERSION version]",
               lolwut),

@@ -144,6 +144,7 @@ struct Session {
   ReplyMode reply_mode = ReplyMode::kOn;
   bool no_evict = false;
   bool no_touch = false;
+  bool follows_redirects = false;  // CLIENT CAPA
   bool monitor = false;
   bool input_ended = false;  // the client sends nothing more
   bool waits = false;        // is on one of the loop's waiting lists

@@ -37,6 +37,10 @@ NotifyFlags::Bit notify_bit(command::NotifyClass notify) {
       return NotifyFlags::kKeyMiss;
     case command::NotifyClass::kNewKey:
       return NotifyFlags::kNewKey;
+    case command::NotifyClass::kOverwritten:
+      return NotifyFlags::kOverwritten;
+    case command::NotifyClass::kTypeChanged:
+      return NotifyFlags::kTypeChanged;
     case command::NotifyClass::kNone:
       break;
   }

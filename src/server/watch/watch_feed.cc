@@ -115,7 +115,8 @@ void WatchFeed::live(const replica::LiveEvents& live) {
 }
 
 void WatchFeed::hold(const command::HistoryEvent& notice) {
-  notices_.emplace(notice.id, Notice{notice.kind, std::string(notice.key)});
+  notices_.emplace(notice.id, Notice{notice.kind, std::string(notice.key),
+                                     std::string(notice.value.value_or(""))});
   if (notices_.size() > kNoticesMax) release_first_notice();
 }
 
@@ -126,7 +127,7 @@ void WatchFeed::release_notices(EventId through) {
 void WatchFeed::release_first_notice() {
   const auto first = notices_.extract(notices_.begin());
   const Notice& notice = first.mapped();
-  sink_.notice({.id = first.key(), .kind = notice.kind, .key = notice.key, .value = {}});
+  sink_.notice({.id = first.key(), .kind = notice.kind, .key = notice.key, .value = notice.value});
 }
 
 void WatchFeed::pass(const command::HistoryEvent& event) {

@@ -133,6 +133,7 @@ class WatchFeed {
   struct Notice {
     const command::EventKind* kind = nullptr;
     std::string key;
+    std::string value;
   };
   std::multimap<EventId, Notice> notices_;
   std::set<Session*> sessions_;  // with at least one watch

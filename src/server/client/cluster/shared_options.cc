@@ -45,15 +45,18 @@ SharedOptions::SharedOptions(ClientLoop& loop)
 void SharedOptions::share(ClientContext& client, command::Args args) {
   const Deferred deferred = client.defer();
   const replica::NodeState& state = loop_.node().state;
-  const bool older = !state.feature_level.load().has_one_server();
+  const NotifyFlags flags =
+      NotifyFlags::parse(shared_value_in(args).value_or("")).value_or(NotifyFlags());
+  const FeatureLevel level = state.feature_level.load();
+  // A member that does not know a letter would turn all of its notifications off.
+  const bool older =
+      flags.has(NotifyFlags::kOfRedis8) ? !level.has_later_options() : !level.has_one_server();
   if (older || state.refuses_writes()) {
     return update_loops([deferred, enough = older || !state.has_peers.load()] {
       enough ? deferred.complete("+OK\r\n") : reply_not_shared(deferred);
     });
   }
   update_loops([] {});
-  const NotifyFlags flags =
-      NotifyFlags::parse(shared_value_in(args).value_or("")).value_or(NotifyFlags());
   loop_.cluster().writes().send({"shareoption", std::string(kNotifyOption), flags.to_string()},
                                 [this, deferred](std::string_view reply) {
                                   reply.starts_with('-') ? reply_not_shared(deferred)

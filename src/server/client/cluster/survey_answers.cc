@@ -8,6 +8,7 @@
 
 #include "base/parse_number.h"
 #include "net/connection.h"
+#include "server/client/client_filter.h"
 #include "server/client/client_lines.h"
 #include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/function_ref.h"
 #include "base/logger.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/waiting/blocked_reads.h"
 #include "server/client/waiting/blocked_writes.h"
 #include "server/client/waiting/stream_reads.h"
+#include "state/collection/packed.h"
 #include "state/database.h"
 
 namespace kvorum::server {
@@ -16,6 +18,34 @@ namespace {
 
 // A watcher with more unsent than this is behind.
 constexpr size_t kUnsentBytesMax = 1 << 20;
+
+using PublishChange =
+    FunctionRef<void(std::string_view family, std::string_view name, std::string_view message)>;
+
+// `packed` is the value of events::kHashFields.
+void publish_fields(NotifyFlags flags, std::string_view key, std::string_view packed,
+                    const PublishChange& publish) {
+  command::PackedReader fields(packed);
+  const std::string_view event = fields.next();
+  std::string list;
+  for (command::PackedReader each = fields; !each.done();) {
+    const std::string_view field = each.next();
+    list += fmt::format("{}{}:{}", list.empty() ? "" : ",", field.size(), field);
+  }
+  if (flags.has(NotifyFlags::kSubkeyspace))
+    publish("subkeyspace", key, fmt::format("{}|{}", event, list));
+  if (flags.has(NotifyFlags::kSubkeyevent)) {
+    publish("subkeyevent", event, fmt::format("{}:{}|{}", key.size(), key, list));
+  }
+  // A line break in the key would make this channel ambiguous.
+  if (flags.has(NotifyFlags::kSubkeyspaceItem) && key.find('\n') == std::string_view::npos) {
+    while (!fields.done())
+      publish("subkeyspaceitem", fmt::format("{}\n{}", key, fields.next()), event);
+  }
+  if (flags.has(NotifyFlags::kSubkeyspaceEvent)) {
+    publish("subkeyspaceevent", fmt::format("{}|{}", event, key), list);
+  }
+}
 
 }  // namespace
 
@@ -97,6 +127,9 @@ void ChangeDelivery::notify_keyspace(const command::HistoryEvent& event) {
                                            subscribers_.send(subscription, channel, message);
                                          });
   };
+  if (event.kind == &command::events::kHashFields) {
+    return publish_fields(flags, changed.key, *event.value, publish);
+  }
   if (flags.has(NotifyFlags::kKeyspace)) {
     publish("keyspace", changed.key, event.kind->name);
   }
