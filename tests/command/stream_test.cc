@@ -105,14 +105,14 @@ TEST_P(StreamCommands, TrimWholeBlocksIfThatIsEnough) {
 TEST_P(StreamCommands, ManyEntriesGoInSteps) {
   add_entries("s", 1, 3000);
   EXPECT_EQ(run("XTRIM s MAXLEN 500"), "2500");
-  EXPECT_EQ(element_rows(), 3001U) << "the entries, and a record of the work";
+  EXPECT_EQ(element_rows(), 3031U) << "the entries, 29 closed blocks, and two records of work";
   expect_replies(run, {{"XLEN s", "500"},
                        {"XRANGE s - + COUNT 1", "[[\"2501-0\", [\"n\", \"v\"]]]"},
                        {"XRANGE s 1 2000", "[]"},
                        {"XREVRANGE s 2500 -", "[]"},
                        {"XDEL s 100", "0"}});
   for (int i = 0; i < 30; ++i) run.expire_due(100);
-  EXPECT_EQ(element_rows(), 500U);
+  EXPECT_EQ(element_rows(), 504U) << "with 4 closed blocks";
   add_entries("s", 3001, 4000);
   EXPECT_EQ(run("XTRIM s MAXLEN 0"), "1500");
   // Ids may begin again below the entries that are still to be removed.
