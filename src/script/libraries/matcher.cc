@@ -1,6 +1,7 @@
 #include "script/libraries/matcher.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "script/libraries/bytes.h"
 
@@ -73,7 +74,8 @@ bool in_byte_set(std::string_view set, char byte) {
 
 bool Matcher::search(size_t from, bool anchored) {
   capture_count_ = 0;
-  std::array<Choice, kLocalChoicesMax> local;
+  // Too large for the stack. A search runs no Lua code, except after an error has ended it.
+  thread_local std::vector<Choice> local(kLocalChoicesMax);
   choices_ = local;
   choice_count_ = 0;
   bool found = false;
