@@ -246,18 +246,17 @@ void raise_reply(lua_State* lua, std::string_view error) {
   std::abort();
 }
 
-void push_basic_api(lua_State* lua) {
+void push_basic_api(lua_State* lua, ScriptVersion version) {
   lua_newtable(lua);
   set_function(lua, "log", redis_log);
   set_numbers(lua, {{"LOG_DEBUG", 0}, {"LOG_VERBOSE", 1}, {"LOG_NOTICE", 2}, {"LOG_WARNING", 3}});
-  const ScriptVersion version = version_under(current_meter().tariff());
   set_numbers(lua, {{"REDIS_VERSION_NUM", version.number}});
   lua_pushstring(lua, version.text);
   lua_setfield(lua, -2, "REDIS_VERSION");
 }
 
 void push_redis_api(lua_State* lua) {
-  push_basic_api(lua);
+  push_basic_api(lua, version_under(current_meter().tariff()));
   set_function(lua, "call", redis_call);
   set_function(lua, "pcall", redis_pcall);
   set_function(lua, "acl_check_cmd", redis_acl_check_cmd);

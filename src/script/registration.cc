@@ -130,7 +130,8 @@ bool register_functions(lua_State* lua, Program& program) {
   lua_setfenv(lua, code);
 
   lua_newtable(lua);
-  push_basic_api(lua);
+  // A stored library must register the same functions at every later level.
+  push_basic_api(lua, version_under(kFirstTariff));
   set_function(lua, "register_function", register_function);
   seal_table(lua, true);
   name_redis_api(lua);

@@ -84,6 +84,16 @@ TEST_F(FullLua, MessagePackFillsTheStack) {
   expect_limits(R"(cmsgpack.unpack(('\129'):rep(n) .. ('\1'):rep(n + 1)))", 1000, 7997);
 }
 
+TEST_F(FullLua, ALibraryLoadsWithTheSameVersionAtEachLevel) {
+  const std::string library =
+      "#!lua name=l\nlocal seen = redis.REDIS_VERSION .. ' ' .. redis.REDIS_VERSION_NUM "
+      "redis.register_function('f', function() return {seen, redis.REDIS_VERSION} end)";
+  store_.set_feature_level(kWithFullLua.previous());
+  EXPECT_EQ(run.run({"FUNCTION", "LOAD", library}), R"("l")");
+  store_.set_feature_level(kWithFullLua);
+  EXPECT_EQ(apply({{"FCALL", "f", "0"}}).front(), R"(["7.2.0 459264", "7.4.0"])");
+}
+
 TEST_F(FullLua, OnlyMemoryLimitsAPattern) {
   for (const char* item : {"a?b", "a*b", ".-b"}) {
     const std::string source = fmt::format("return #('ab'):rep(n):match(('{}'):rep(n))", item);
