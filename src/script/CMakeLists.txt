@@ -7,6 +7,7 @@ set(redirected
   luaH_get luaH_getn luaH_getnum luaH_getstr luaH_next luaH_set luaH_setnum luaH_setstr
   luaS_newlstr luaC_step luaC_fullgc luaD_call luaD_precall luaD_poscall luaF_findupval
   luaG_typeerror luaG_aritherror luaG_concaterror lua_setmetatable
+  luaD_pcall luaG_errormsg luaG_runerror
   stdin stdout stderr acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
 # The libraries io, os, package and debug are not even linked.
 set(opened base string table math cjson bit)

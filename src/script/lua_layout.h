@@ -128,7 +128,16 @@ struct Thread {
   Frame* frames;
   int stack_size;
   int frame_count;  // allocated
+  uint16_t c_calls[2];
+  uint8_t hook_flags[2];
+  int hook_counts[2];
+  lua_Hook hook;
+  Value environments[2];
+  Object* lists[2];
+  const void* catcher;  // where an error jumps to
 };
+
+using ProtectedWork = void (*)(Thread* thread, void* context);
 
 inline Thread* thread_of(lua_State* lua) {
   return reinterpret_cast<Thread*>(lua);
@@ -141,12 +150,14 @@ void luaC_barrierback(Thread* thread, Table* table);
 void luaC_fullgc(Thread* thread);
 void luaC_step(Thread* thread);
 void luaD_call(Thread* thread, Value* function, int results);
+int luaD_pcall(Thread* thread, ProtectedWork work, void* context, ptrdiff_t top, ptrdiff_t handler);
 int luaD_poscall(Thread* thread, Value* first_result);
 int luaD_precall(Thread* thread, Value* function, int results);
 void luaD_reallocCI(Thread* thread, int frame_count);
 void* luaF_findupval(Thread* thread, Value* variable);
 void luaG_aritherror(Thread* thread, const Value* first, const Value* second);
 void luaG_concaterror(Thread* thread, Value* first, Value* second);
+[[noreturn]] void luaG_errormsg(Thread* thread);
 [[noreturn]] void luaG_runerror(Thread* thread, const char* format, ...);
 void luaG_typeerror(Thread* thread, const Value* value, const char* operation);
 const Value* luaH_get(Table* table, const Value* key);

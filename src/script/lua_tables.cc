@@ -10,6 +10,7 @@
 #include <climits>
 #include <cmath>
 
+#include "script/lua_errors.h"
 #include "script/lua_layout.h"
 #include "script/meter.h"
 #include "script/read_only.h"
@@ -177,7 +178,7 @@ Slot* resize_slots(Thread* thread, Slot* slots, size_t old_count, size_t count) 
 }
 
 void set_empty_nodes(Thread* thread, Table& table, size_t count) {
-  if (count > size_t{1} << kTableBitsMax) luaG_runerror(thread, "table overflow");
+  if (count > size_t{1} << kTableBitsMax) unwind_and_raise(thread, "table overflow");
   if (count > 0) count = std::bit_ceil(count);
   table.nodes = count == 0 ? shared_node : resize_slots<Node>(thread, nullptr, 0, count);
   table.node_bits = static_cast<uint8_t>(count == 0 ? 0 : std::countr_zero(count));
@@ -226,9 +227,9 @@ Value* slot_to_write(Meter& meter, Thread* thread, Table& table, const Value& ke
   if (slot != nullptr && !is_nil(*slot)) return slot;
   if (meter.empty_prefix.table == &table) meter.empty_prefix = {};
   if (slot != nullptr) return slot;
-  if (is_nil(key)) luaG_runerror(thread, "table index is nil");
+  if (is_nil(key)) unwind_and_raise(thread, "table index is nil");
   if (key.type == LUA_TNUMBER && std::isnan(key.number)) {
-    luaG_runerror(thread, "table index is NaN");
+    unwind_and_raise(thread, "table index is NaN");
   }
   slot = add_node(meter, thread, table, key);
   if (slot != nullptr) return slot;
@@ -248,7 +249,7 @@ size_t slot_after(Meter& meter, Thread* thread, const Table& table, const Value&
     }
     meter.charge(1);
   }
-  luaG_runerror(thread, "invalid key to 'next'");
+  unwind_and_raise(thread, "invalid key to 'next'");
 }
 
 // The number of slots if there is none.

@@ -19,6 +19,8 @@ enum class Stop : uint8_t { kNone, kSteps, kMemory, kStarved, kByHost };
 // Only during Meter::run().
 [[noreturn]] void stop(Stop why);
 
+struct HandledCall;
+
 class Meter {
  public:
   Meter(Heap& heap, const Tariff& tariff, uint64_t steps)
@@ -55,6 +57,8 @@ class Meter {
   };
   EmptyPrefix empty_prefix;
   int64_t new_blocks = 0;  // allocated minus released
+  // The innermost one (lua_errors.cc).
+  HandledCall* handled_call = nullptr;
 
  private:
   friend void stop(Stop why);

@@ -44,6 +44,37 @@ TEST_F(ScriptTest, ExcessiveScriptsAreStoppedAndCannotCatchIt) {
   }
 }
 
+// Lua calls a handler that fails some 200 times, each time from where it has failed.
+TEST_F(ScriptTest, HandlersOfErrorsDoNotMultiplyRecursion) {
+  limits_ = {.script_steps_max = 100'000'000, .script_bytes_max = 256 << 20};
+  for (const FeatureLevel level : {kScripts, kFeatureLevelMax}) {
+    store_.set_feature_level(level);
+    for (const char* failure : {
+             R"(cmsgpack.unpack(('\145'):rep(990)))",
+             R"(cmsgpack.unpack(('\145'):rep(990) .. '\129\192\1'))",
+             "cjson.decode(('['):rep(990))",
+             "local t = {} t[1] = t cjson.encode(t)",
+             "assert(loadstring(('return function() '):rep(190)))",
+             "string.gsub('a', '%', '')",
+         }) {
+      const std::string handler = fmt::format("local function h() {} end ", failure);
+      EXPECT_EQ(eval(handler + "return select(2, xpcall(h, h))"), R"("error in error handling")")
+          << failure;
+    }
+  }
+}
+
+TEST_F(ScriptTest, AnErrorReachesTheNearestCatcher) {
+  EXPECT_EQ(eval("local function fail() error('a', 0) end "
+                 "return select(2, xpcall(function() "
+                 "  local _, p = pcall(fail) "
+                 "  local _, c = coroutine.resume(coroutine.create(fail)) "
+                 "  local _, x = xpcall(fail, string.upper) "
+                 "  error(p .. c .. x, 0) "
+                 "end, function(e) return e .. '!' end))"),
+            R"("aaA!")");
+}
+
 TEST_F(ScriptTest, DangerousScriptsGetErrors) {
   for (const char* source : {
            "local function f() return 1 + f() end f()",
