@@ -6,7 +6,7 @@ set_source_files_properties(flags.cc PROPERTIES COMPILE_OPTIONS -O0)
 
 kvorum_module(kvorum_cli COLD
   SOURCES ${sources}
-  DEPENDS kvorum_base kvorum_config kvorum_client
+  DEPENDS kvorum_base kvorum_config kvorum_client kvorum_rdb
 )
 target_link_libraries(kvorum_cli PRIVATE CLI11::CLI11)
 

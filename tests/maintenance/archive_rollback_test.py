@@ -74,6 +74,14 @@ class Rollback(ArchiveCase):
         self.assertEqual(list(self.temporary.iterdir()), [])
         return output
 
+    def test_the_order_of_a_set_of_integers_is_no_change(self):
+        self.start()
+        moment = self.run_all("SADD c/same 1 2; SADD c/other 1 2")
+        self.run_all("DEL c/same c/other; SADD c/same w 2 1; SREM c/same w; SADD c/other 1 3")
+        self.roll_back(moment)
+        self.assertEqual(self.call("SMEMBERS", "c/same"), [b"2", b"1"])
+        self.assertEqual(self.call("SMEMBERS", "c/other"), [b"1", b"2"])
+
     def test_keys_older_than_the_archive_come_back_in_one_transaction(self):
         self.run_all("MSET c/same 1 c/changed 1 c/kept 1 c 1; RPUSH c/list a b; ZADD c/zset 1 a")
         self.start()

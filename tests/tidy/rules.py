@@ -57,7 +57,7 @@ MODULES = {
         *[*SERVER, "src/client", "src/server", "src/node", "src/cli"],
         "src/frontend/dns/audit.h",
     ],
-    "src/cli": [*CLIENT, "config/read_file.h"],
+    "src/cli": [*CLIENT, "config/read_file.h", "src/rdb"],
     "src/allocator.cc": ["src/base"],
     "src/main.cc": ["config", "src/cli"],
 }

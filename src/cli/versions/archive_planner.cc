@@ -1,5 +1,6 @@
 #include "cli/versions/archive_planner.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -7,6 +8,9 @@
 #include "cli/printing.h"
 #include "cli/versions/history.h"
 #include "client/error.h"
+#include "rdb/codec.h"
+#include "rdb/types.h"
+#include "resp/decimal.h"
 
 namespace kvorum::cli {
 
@@ -42,6 +46,29 @@ client::Request writing_command(const std::string& key, const ArchivedKey& then)
 bool is_due_to_value(const resp::Value& error) {
   return client::classify(error.text).kind == client::ErrorKind::kWrongType ||
          error.text.starts_with("ERR the reply would take more than");
+}
+
+// Ascending. Empty unless the payload is a set of integers.
+std::vector<int64_t> dumped_integers(std::string_view payload) {
+  if (!payload.starts_with(static_cast<char>(rdb::Type::kSet))) return {};
+  const std::optional<rdb::Value> value = rdb::decode(payload);
+  if (!value) return {};
+  std::vector<int64_t> integers;
+  for (const std::string& member : std::get<rdb::Set>(*value).members) {
+    const std::optional<int64_t> integer = resp::parse_integer(member);
+    if (!integer) return {};
+    integers.push_back(*integer);
+  }
+  std::ranges::sort(integers);
+  return integers;
+}
+
+// The order in which a set of integers is dumped depends on the feature level.
+bool dumps_match(std::string_view now, std::string_view then) {
+  if (now.size() != then.size()) return false;
+  if (now == then) return true;
+  const std::vector<int64_t> integers = dumped_integers(now);
+  return !integers.empty() && integers == dumped_integers(then);
 }
 
 class ArchivePlanner {
@@ -130,7 +157,8 @@ class ArchivePlanner {
 
   bool is_as_archived(const client::Request& read, const resp::Value& reply) const {
     const ArchivedKey& then = archived_.at(read[1]);
-    if (read[0] != "PEXPIRETIME") return !reply.is_null() && reply.text == then.value;
+    if (read[0] == "DUMP") return !reply.is_null() && dumps_match(reply.text, then.value);
+    if (read[0] == "GET") return !reply.is_null() && reply.text == then.value;
     return reply.integer == (then.deadline == 0 ? -1 : static_cast<int64_t>(then.deadline));
   }
 
