@@ -261,6 +261,21 @@ TEST_F(WatchFeedTest, GivesNoticesBetweenTheChangesWhereTheyBelong) {
                                     "keymiss third after 2-0"));
 }
 
+TEST_F(WatchFeedTest, SendsTheOldestNoticesEarlyIfTheyTakeTooManyBytes) {
+  watch(session(), "__watch__:none");
+  set("a", false);
+  set("b");
+  const std::string fields(6 << 20, 'f');
+  for (const char* key : {"first", "second", "third"}) {
+    replica::LiveEvents live(nullptr, {.hash_fields = true});
+    live.events.add_notice({3, 0}, command::events::kHashFields, key, fields);
+    feed_.live(live);
+  }
+  catch_up();
+  EXPECT_THAT(notices_, ElementsAre("fields first after 0-0", "fields second after 2-0",
+                                    "fields third after 2-0"));
+}
+
 TEST_F(WatchFeedTest, MarksTheEndOfATransaction) {
   Subscription& marked = watch(session(), "__watch__@now:*", true);
   apply(command({"MSET", "a", "1", "b", "2"}));

@@ -13,6 +13,7 @@ namespace {
 // Limits the notices that wait while the feed is far behind. Beyond it, the oldest one is sent
 // early.
 constexpr size_t kNoticesMax = 100'000;
+constexpr size_t kNoticeBytesMax = 16 << 20;
 
 }  // namespace
 
@@ -28,6 +29,7 @@ void WatchFeed::start(storage::View& view) {
 void WatchFeed::stop() {
   started_ = false;
   notices_.clear();
+  notice_bytes_ = 0;
   values_ = {};
 }
 
@@ -117,7 +119,8 @@ void WatchFeed::live(const replica::LiveEvents& live) {
 void WatchFeed::hold(const command::HistoryEvent& notice) {
   notices_.emplace(notice.id, Notice{notice.kind, std::string(notice.key),
                                      std::string(notice.value.value_or(""))});
-  if (notices_.size() > kNoticesMax) release_first_notice();
+  notice_bytes_ += notice.key.size() + notice.value.value_or("").size();
+  while (notices_.size() > kNoticesMax || notice_bytes_ > kNoticeBytesMax) release_first_notice();
 }
 
 void WatchFeed::release_notices(EventId through) {
@@ -127,6 +130,7 @@ void WatchFeed::release_notices(EventId through) {
 void WatchFeed::release_first_notice() {
   const auto first = notices_.extract(notices_.begin());
   const Notice& notice = first.mapped();
+  notice_bytes_ -= notice.key.size() + notice.value.size();
   sink_.notice({.id = first.key(), .kind = notice.kind, .key = notice.key, .value = notice.value});
 }
 

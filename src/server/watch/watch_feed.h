@@ -136,6 +136,8 @@ class WatchFeed {
     std::string value;
   };
   std::multimap<EventId, Notice> notices_;
+  // Of their keys and values.
+  size_t notice_bytes_ = 0;
   std::set<Session*> sessions_;  // with at least one watch
   // Sessions that are behind and have room, in the order of their turns.
   std::deque<Session*> ready_;
