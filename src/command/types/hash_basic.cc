@@ -241,7 +241,7 @@ void hscan(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<ScanOptions> options =
       hash->count() == 0 ? ScanOptions()
                          : parse_scan_options(keys, args, 3, ScanOf::kFields, reply);
-  if (!options || !spend_elements(keys, std::min(options->count, hash->count()), reply)) return;
+  if (!options || !spend_elements(keys, hash->scan_size(*cursor, options->count), reply)) return;
   CountedStrings found(reply);
   const uint64_t next =
       hash->scan(*cursor, options->count, [&](std::string_view field, const HashField& value) {

@@ -350,7 +350,7 @@ std::optional<HsetexWords> split_hsetex(Args args, FeatureLevel level) {
 bool hash_allows(HashEdit& hash, SetCondition condition) {
   if (condition == SetCondition::kAlways) return true;
   bool exists = false;
-  hash.for_each([&exists](std::string_view, const HashField&) {
+  hash.for_each_unordered([&exists](std::string_view, const HashField&) {
     exists = true;
     return false;
   });

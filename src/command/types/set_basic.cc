@@ -200,7 +200,7 @@ void sscan(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<ScanOptions> options =
       set->count() == 0 ? ScanOptions()
                         : parse_scan_options(keys, args, 3, ScanOf::kMembers, reply);
-  if (!options || !spend_elements(keys, std::min(options->count, set->count()), reply)) return;
+  if (!options || !spend_elements(keys, set->scan_size(*cursor, options->count), reply)) return;
   CountedStrings found(reply);
   const uint64_t next =
       set->scan(*cursor, options->count, [&](std::string_view member, std::string_view) {

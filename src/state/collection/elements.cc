@@ -331,6 +331,12 @@ void Elements::for_each_between(uint64_t first_place, uint64_t end_place,
   });
 }
 
+uint64_t Elements::scan_size(uint64_t cursor, uint64_t count) const {
+  const bool whole =
+      body_ ? cursor == 0 && may_reorder() : keys_.feature_level().has_redis_layouts();
+  return whole ? count_ : std::min(count, count_);
+}
+
 uint64_t Elements::scan(uint64_t cursor, uint64_t count, const Visit& visit) {
   if (!body_) {
     for_each_in_order(visit);

@@ -101,6 +101,8 @@ class Elements {
   // the next call, and 0 after the last one. An element that exists throughout all calls is visited
   // exactly once. The first call visits all of a compact collection.
   uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit);
+  // About how many elements that call reads.
+  uint64_t scan_size(uint64_t cursor, uint64_t count) const;
 
   using Element = std::pair<std::string, std::string>;
   // Some element. nullopt if there is none, or if the view is lost.
@@ -144,6 +146,7 @@ class Elements {
   void sort_integers();
   void begin_numbers();
   std::string_view row_value(std::string_view member, std::string_view value, bool is_new);
+  bool may_reorder() const;
   bool visit_reordered(const Visit& visit);
   bool visit_sorted(const Visit& visit);
 

@@ -113,14 +113,18 @@ void Elements::for_each_in_order(const Visit& visit) {
   if (!visit_reordered(visit)) for_each(visit);
 }
 
-// False: nothing was visited, because the stored order will do.
-bool Elements::visit_reordered(const Visit& visit) {
+bool Elements::may_reorder() const {
   const bool may_be_integers =
       kind_ == Kind::kSet && !has_words_ && count_ <= rdb::kIntsetMembersMax;
   const bool has_few_scores =
       kind_ == Kind::kSortedSet && body_ && count_ <= rdb::kListpackElementsMax;
   return (may_be_integers || has_few_scores || next_number_ != 0) &&
-         keys_.feature_level().has_redis_layouts() && visit_sorted(visit);
+         keys_.feature_level().has_redis_layouts();
+}
+
+// False: nothing was visited, because the stored order will do.
+bool Elements::visit_reordered(const Visit& visit) {
+  return may_reorder() && visit_sorted(visit);
 }
 
 // False: nothing was visited, because an element has no place in the order.

@@ -53,6 +53,13 @@ void Hash::for_each(const Visit& visit) {
   });
 }
 
+void Hash::for_each_unordered(const Visit& visit) {
+  elements_.for_each([&](std::string_view member, std::string_view element) {
+    const HashField field = read_field(element);
+    return due(field) || visit(member, field);
+  });
+}
+
 uint64_t Hash::scan(uint64_t cursor, uint64_t count, const Visit& visit) {
   return elements_.scan(cursor, count, [&](std::string_view member, std::string_view element) {
     const HashField field = read_field(element);
@@ -63,7 +70,7 @@ uint64_t Hash::scan(uint64_t cursor, uint64_t count, const Visit& visit) {
 uint64_t Hash::live_count() {
   if (!has_due()) return count();
   uint64_t live = 0;
-  for_each([&live](std::string_view, const HashField&) { return ++live > 0; });
+  for_each_unordered([&live](std::string_view, const HashField&) { return ++live > 0; });
   return live;
 }
 

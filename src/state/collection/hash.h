@@ -35,6 +35,9 @@ class Hash {
 
   // Includes due fields, as in Redis.
   uint64_t count() const { return elements_.count(); }
+  uint64_t scan_size(uint64_t cursor, uint64_t count) const {
+    return elements_.scan_size(cursor, count);
+  }
   bool is_large() const { return elements_.is_large(); }
   void expect(std::span<const std::string_view> fields, size_t step = 1) {
     elements_.expect(fields, step);
@@ -45,6 +48,8 @@ class Hash {
   using Visit = FunctionRef<bool(std::string_view field, const HashField& value)>;
   // Every field that is not due, until `visit` returns false.
   void for_each(const Visit& visit);
+  // The same in any order, which spares reading and sorting all of a compact hash.
+  void for_each_unordered(const Visit& visit);
   uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit);
   // The number of fields that for_each() visits.
   uint64_t live_count();

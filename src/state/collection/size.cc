@@ -66,7 +66,7 @@ uint64_t sorted_set_rows(Keyspace& keys, std::string_view stored, uint64_t sampl
 uint64_t hash_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
   Hash hash(keys, stored);
   Sample sample(samples);
-  hash.for_each([&sample](std::string_view name, const HashField& field) {
+  hash.for_each_unordered([&sample](std::string_view name, const HashField& field) {
     uint64_t bytes = kRowBytes + kBytesPerPlace + 1 + name.size() + field.value.size();
     if (field.deadline != 0) bytes += kRowBytes + 2 * sizeof(field.deadline) + name.size();
     return sample.add(bytes);

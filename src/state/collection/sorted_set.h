@@ -51,6 +51,9 @@ class SortedSet {
   void own() { elements_.own(); }
 
   uint64_t count() const { return elements_.count(); }
+  uint64_t scan_size(uint64_t cursor, uint64_t count) const {
+    return elements_.scan_size(cursor, count);
+  }
   bool is_large() const { return elements_.is_large(); }
   std::string stored() const { return elements_.stored(); }
 
