@@ -104,6 +104,19 @@ class Files(WatchCase):
         self.expect_no_change(log + harness.encode("multi"), "transaction has no end")
         self.call("FUNCTION", "FLUSH")
 
+    def test_what_redis_cli_writes_to_a_pipe_is_imported(self):
+        with source() as redis:
+            run(redis, "SET a 1")
+            dump = subprocess.check_output(["redis-cli", "-p", str(redis.port), "--rdb", "-"])
+        self.assertRegex(dump[-40:], b"[0-9a-f]{40}")
+        for form in dump, gzip.compress(dump), dump + b"\n", dump[:-7]:
+            self.call("FLUSHALL")
+            subprocess.run(self.command("import", "-"), input=form, check=True)
+            self.load(form, "--merge")
+            self.assertEqual(self.call("GET", "a"), b"1")
+        self.expect_no_change(dump + dump, "is damaged")
+        self.expect_no_change(dump[:-48] + dump[-40:], "checksum is wrong")
+
     def test_an_interrupted_file_of_commands_deletes_nothing_unasked(self):
         commands = b"".join(harness.encode("INCR", "n") for _ in range(300_000))
         (self.folder / "file").write_bytes(commands)

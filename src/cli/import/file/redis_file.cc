@@ -1,4 +1,4 @@
-//   file     = [rdb] { command | "#" annotation CRLF }
+//   file     = rdb mark | [rdb] { command | "#" annotation CRLF }
 //   command  = "*" count CRLF { "$" size CRLF bytes CRLF }
 //   manifest = { "file" name "seq" number "type" ("b" | "i" | "h") { word word } LF }
 #include <strings.h>
@@ -22,6 +22,15 @@ constexpr uint64_t kCommandWordsMax = 1 << 24;
 constexpr uint64_t kCommandBytesMax = uint64_t{1} << 30;
 constexpr uint64_t kManifestBytesMax = 1 << 20;
 
+// A diskless transfer ends with 40 hexadecimal digits, which redis-cli cannot take back from a
+// pipe. A failure to read is left to the reader of what follows.
+void skip_transfer_mark(Input& input) {
+  constexpr size_t kMarkBytes = 40;
+  const std::string_view rest = without_trailing_blanks(input.peek(2 * kMarkBytes).value_or(""));
+  const bool is_hex = rest.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+  if (is_hex && rest.size() <= kMarkBytes) (void)input.read(rest.size());
+}
+
 Result<bool> read_items(Input& input, const RedisVisitor& visit) {
   rdb::FileReader reader([&input](size_t bytes_max) { return input.read(bytes_max); },
                          [&input](uint64_t bytes) { return input.may_have(bytes); });
@@ -37,6 +46,7 @@ Result<bool> read_items(Input& input, const RedisVisitor& visit) {
   }
   // The checksum of bytes that end with their own checksum is zero.
   if (reader.checksum() && input.crc64() != 0) return fail("is damaged: its checksum is wrong");
+  skip_transfer_mark(input);
   return reader.checksum().has_value();
 }
 
