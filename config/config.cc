@@ -75,9 +75,9 @@ uint64_t dns_bytes_of(const Config& config) {
 std::string verbatim_secret(const Config& config, const std::string& path,
                             const std::string& secret) {
   const auto found = config.verbatim_secrets.find(path);
-  const bool applies =
-      found != config.verbatim_secrets.end() && meant_secret(found->second) == secret;
-  return applies ? found->second : secret;
+  if (found == config.verbatim_secrets.end()) return secret;
+  const std::string_view line = line_with_secret(found->second);
+  return meant_secret(line) == secret ? std::string(line) : secret;
 }
 
 const char* to_string(LogLevel level) {

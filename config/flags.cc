@@ -90,6 +90,7 @@ class Flags {
       const CLI::results_t& given = flag->results();
       const std::string text =
           option->value.is_list ? fmt::format("{}", fmt::join(given, " ")) : given.back();
+      if (option->value.is_secret) note_given_secret(config, option->path, text, warnings);
       if (option->value.is_secret && text.empty()) {
         const bool removes = !option->value.config_text(config).empty();
         warnings.push_back(

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/file_text.h"
+#include "base/secret_spellings.h"
 #include "config/options.h"
 #include "config/read_file.h"
 
@@ -32,6 +33,7 @@ void read_secret(const Option& option, Config& config, std::vector<std::string>&
   const char* text = std::getenv(variable.c_str());
   const char* file = std::getenv(file_variable.c_str());
   std::string secret = text == nullptr ? "" : text;
+  std::string given = secret;
   if (text != nullptr && file != nullptr) {
     errors.push_back(fmt::format("set {} or {}, not both", variable, file_variable));
   } else if (file != nullptr) {
@@ -42,7 +44,8 @@ void read_secret(const Option& option, Config& config, std::vector<std::string>&
       return errors.push_back(
           fmt::format("{}: {} is UTF-16; save it as UTF-8", file_variable, file));
     }
-    secret = line_with_secret(*content);
+    given = *content;
+    secret = line_with_secret(given);
     if (secret.empty()) errors.push_back(fmt::format("{}: {} is empty", file_variable, file));
   }
   if (text == nullptr && file == nullptr) return;
@@ -53,12 +56,11 @@ void read_secret(const Option& option, Config& config, std::vector<std::string>&
   } else if (file == nullptr && secret.empty()) {
     warnings.push_back(fmt::format("{} is empty, so it sets no {}", variable, option.path));
   }
-  // Spaces in a variable were put there on purpose.
+  note_given_secret(config, option.path, given, warnings);
+  // Otherwise the value keeps its bytes, because members of older versions expect them.
   const bool edited =
       file != nullptr || secret.ends_with('\r') || secret.starts_with(kByteOrderMark);
-  if (edited && meant_secret(secret) != secret) {
-    secret = meant_secret(config.verbatim_secrets[option.path] = secret);
-  }
+  if (edited && secret.find('\n') == std::string::npos) secret = std::string(meant_secret(secret));
   if (MaybeError wrong = option.value.parse(config, secret)) {
     errors.push_back(fmt::format("{} must be {}", variable, wrong->expected));
   }
@@ -81,6 +83,31 @@ void read_secrets(Config& config, std::vector<std::string>& errors,
   for (const Option& option : options()) {
     if (option.value.is_secret) read_secret(option, config, errors, warnings);
   }
+}
+
+void note_given_secret(Config& config, const std::string& path, const std::string& given,
+                       std::vector<std::string>& warnings) {
+  config.verbatim_secrets.erase(path);
+  if (secret_spellings(given).size() > 1) config.verbatim_secrets[path] = given;
+  if (whole_secret(given).find('\n') == std::string_view::npos) return;
+  warnings.push_back(fmt::format(
+      "{} has several lines. The first is enough if they come from a file, but not from a variable "
+      "or flag: use one line",
+      path));
+}
+
+std::vector<std::string> accepted_secrets(const Config& config, const std::string& path,
+                                          const std::string& secret) {
+  const auto found = config.verbatim_secrets.find(path);
+  if (found == config.verbatim_secrets.end()) return {secret};
+  const std::string& given = found->second;
+  std::vector<std::string> spellings = secret_spellings(given);
+  if (secret != given && secret != spellings.front()) return {secret};  // after CONFIG SET
+  // One line of a longer secret would be easier to guess.
+  std::erase_if(spellings, [&](const std::string& each) {
+    return each.find(whole_secret(secret)) == std::string::npos;
+  });
+  return spellings;
 }
 
 void hide_secrets(int argc, char** argv) {

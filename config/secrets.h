@@ -13,6 +13,14 @@ namespace kvorum::config {
 void read_secrets(Config& config, std::vector<std::string>& errors,
                   std::vector<std::string>& warnings);
 
+// Remembers all bytes of the file, variable or flag that sets the secret at `path`.
+void note_given_secret(Config& config, const std::string& path, const std::string& given,
+                       std::vector<std::string>& warnings);
+
+// What a client may send for the secret at `path`, whose value is `secret`.
+std::vector<std::string> accepted_secrets(const Config& config, const std::string& path,
+                                          const std::string& secret);
+
 // Overwrites the secrets on the command line, which ps shows to every user.
 void hide_secrets(int argc, char** argv);
 

@@ -59,7 +59,7 @@ std::optional<Refusal> judge_access(const Access& access, bool same_machine) {
   return std::nullopt;
 }
 
-// A dialler uses the bytes of its file, which an editor may have added to.
+// A dialler uses the bytes of its file or variable, which an editor or `echo` may have added to.
 std::vector<std::string> spellings_of(const std::string& secret) {
   std::vector<std::string> spellings{secret};
   if (secret.empty()) return spellings;
@@ -67,6 +67,9 @@ std::vector<std::string> spellings_of(const std::string& secret) {
     for (const std::string_view blanks : {"", " ", "  ", "   ", "    ", "\t", " \t", "\t "}) {
       spellings.push_back(fmt::format("{}{}{}", front, meant_secret(secret), blanks));
       spellings.push_back(spellings.back() + '\r');
+    }
+    for (const std::string_view end : {"\n", "\r\n", " \n", "  \n", " \r\n", "\t\n", "\n\n"}) {
+      spellings.push_back(fmt::format("{}{}{}", front, meant_secret(secret), end));
     }
   }
   return spellings;

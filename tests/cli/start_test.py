@@ -57,6 +57,28 @@ class Start(WatchCase):
                 self.nodes = [server]
                 self.kvorum("register", "--password-file", file, "--lock", "l", "--", "true")
 
+    def test_a_password_means_the_same_in_a_file_a_variable_and_a_flag(self):
+        for given, meant in ("\n!a #b \r\n", "!a #b"), ("one\ntwo\n", "one\ntwo"):
+            file = self.save("password", given)
+            for variables, flags in (
+                ({"KVORUM_SERVER_REQUIREPASS_FILE": file}, []),
+                ({"KVORUM_SERVER_REQUIREPASS": given}, []),
+                ({}, ["--requirepass", given]),
+            ):
+                with (
+                    mock.patch.dict(os.environ, variables, KVORUM_PASSWORD=given),
+                    harness.running("kvorum", *flags) as server,
+                    server.client() as client,
+                ):
+                    replies = client.pipeline([("AUTH", each) for each in (given, meant, "one")])
+                    one_line = file in variables.values() and given.startswith("one")
+                    self.assertEqual([reply == "OK" for reply in replies], [True, True, one_line])
+                    self.nodes = [server]
+                    for login in [], ["--password-file", file]:
+                        self.kvorum("register", *login, "--lock", "l", "--", "true")
+                    client.call("CONFIG", "SET", "requirepass", "new")
+                    self.assertRaises(harness.ReplyError, client.call, "AUTH", meant)
+
     def test_a_client_also_tries_the_bytes_of_its_file(self):
         self.call("ACL", "SETUSER", "old", "on", ">pw\r", "~*", "+@all")
         file = self.save("password", "pw\r\n")
@@ -76,6 +98,13 @@ class Start(WatchCase):
             for number, text in enumerate(["s  \r\n", "s\n", "\ufeffs\t\n"]):
                 file = self.save(f"secret{number}", text)
                 with mock.patch.dict(os.environ, KVORUM_RAFT_SECRET_FILE=file):
+                    cluster.join()
+            cluster.wait_voters(3, WAIT_SECONDS)
+
+    def test_members_with_a_secret_in_a_file_or_a_variable_form_a_cluster(self):
+        with Cluster(0, proxied=False) as cluster:
+            for suffix, text in ("_FILE", self.save("secret", "s\n")), ("", "s\n"), ("", "s"):
+                with mock.patch.dict(os.environ, {"KVORUM_RAFT_SECRET" + suffix: text}):
                     cluster.join()
             cluster.wait_voters(3, WAIT_SECONDS)
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/secret_spellings.h"
 #include "client/event.h"
 #include "client/instance.h"
 #include "frontend/dns/knot.h"
@@ -49,7 +50,8 @@ Result<Settings> Settings::from(const Config& config) {
     settings.secondaries.push_back(resolved->front());
   }
   if (config.dns.tsig_key.empty()) return settings;
-  return TsigKey::parse(config.dns.tsig_key).map([&](std::shared_ptr<const TsigKey> parsed) {
+  const std::string key(whole_secret(config.dns.tsig_key));
+  return TsigKey::parse(key).map([&](std::shared_ptr<const TsigKey> parsed) {
     settings.key = std::move(parsed);
     return settings;
   });

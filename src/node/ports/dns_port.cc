@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/logger.h"
+#include "base/secret_spellings.h"
 #include "frontend/dns/service.h"
 #include "node/ports/port_memory.h"
 #include "server/client/loop_group.h"
@@ -59,7 +60,7 @@ void DnsPort::accept(net::Fd socket) {
 std::string DnsPort::password(bool verbatim) const {
   const std::shared_ptr<const Config> config = node_.settings.snapshot();
   if (options_.password.empty() && options_.user == "default") return config->server.requirepass;
-  if (!verbatim) return options_.password;
+  if (!verbatim) return std::string(whole_secret(options_.password));
   return verbatim_secret(*config, "dns.password", options_.password);
 }
 

@@ -6,6 +6,7 @@
 #include "base/file_text.h"
 #include "command/acl/permissions.h"
 #include "config/read_file.h"
+#include "config/secrets.h"
 #include "net/connection.h"
 #include "server/client/auditing.h"
 #include "server/client/client_lines.h"
@@ -26,9 +27,9 @@ void add_configured_password(acl::User& user, const Config& config, const std::s
                              const std::string& password) {
   if (password.empty()) return;
   user.any_password = false;
-  user.password_hashes.push_back(acl::hash_password(password));
-  const std::string verbatim = verbatim_secret(config, option, password);
-  if (verbatim != password) user.password_hashes.push_back(acl::hash_password(verbatim));
+  for (const std::string& spelling : config::accepted_secrets(config, option, password)) {
+    user.password_hashes.push_back(acl::hash_password(spelling));
+  }
 }
 
 bool accepts_all_logins(const acl::User& user, const acl::User& earlier) {
