@@ -22,22 +22,21 @@ Result<std::vector<net::Address>> parse_nodes(std::string_view list) {
   }
 }
 
-Result<std::string> read_password(const std::string& file) {
-  if (file.empty()) {
-    const char* password = std::getenv("KVORUM_PASSWORD");
-    return password == nullptr ? "" : password;
-  }
-  return read_password_file("--password-file", file);
-}
-
 }  // namespace
 
-Result<std::string> read_password_file(std::string_view flag, const std::string& file) {
-  const auto content = config::read_file(file);
-  if (!content) return fail("{}: {}", flag, content.error().message);
-  if (is_utf16(*content)) return fail("{}: {} is UTF-16; save it as UTF-8", flag, file);
-  if (without_blanks(*content).empty()) report(fmt::format("{}: {} is empty", flag, file));
-  return std::string(line_with_secret(*content));
+client::CredentialSources password_sources(const char* flag, const std::string& file,
+                                           const char* variable) {
+  client::CredentialSources sources;
+  if (const char* password = std::getenv(variable)) sources.password = password;
+  sources.password_file = file;
+  sources.read_password_file = [flag, file]() -> Result<std::string> {
+    auto content = config::read_file(file);
+    if (!content) return fail("{}: {}", flag, content.error().message);
+    if (is_utf16(*content)) return fail("{}: {} is UTF-16; save it as UTF-8", flag, file);
+    return content;
+  };
+  sources.report = report;
+  return sources;
 }
 
 void ClientOptions::add_to(Flags& flags) {
@@ -56,19 +55,12 @@ Result<client::Remote> ClientOptions::make_client() const {
   if (timeout <= Millis(0)) return fail("--timeout must be greater than zero");
   auto addresses = parse_nodes(nodes);
   if (!addresses) return tl::unexpected(addresses.error());
-  const auto password = read_password(password_file);
-  if (!password) return tl::unexpected(password.error());
-  auto context = client::load_tls(tls);
-  if (!context) return tl::unexpected(context.error());
-  std::vector<Request> greeting;
-  const std::string name = user.empty() ? "default" : user;
-  const std::string meant(meant_secret(*password));
-  if (!user.empty() || !meant.empty()) greeting.push_back({"AUTH", name, meant});
-  if (db != 0) greeting.push_back({"SELECT", std::to_string(db)});
-  client::Remote remote(std::move(*addresses), std::move(*context), std::move(greeting), timeout);
-  // The password may have been set from the same bytes.
-  if (meant != *password) remote.set_other_login({"AUTH", name, *password});
-  return remote;
+  auto sources = password_sources("--password-file", password_file, "KVORUM_PASSWORD");
+  sources.user = user;
+  Status opened = credentials->open(std::move(sources));
+  if (opened) opened = credentials->open_tls(tls);
+  if (!opened) return tl::unexpected(opened.error());
+  return client::Remote(std::move(*addresses), credentials, db, timeout);
 }
 
 }  // namespace kvorum::cli

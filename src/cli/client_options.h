@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "cli/flags.h"
@@ -11,8 +12,9 @@ namespace kvorum::cli {
 
 using client::Request;
 
-// The line with the password, verbatim: see meant_secret().
-Result<std::string> read_password_file(std::string_view flag, const std::string& file);
+// The password comes from `file`, which was given with `flag`, or else from `variable`.
+client::CredentialSources password_sources(const char* flag, const std::string& file,
+                                           const char* variable);
 
 struct ClientOptions {
   // Adds --nodes, --user, --password-file, --db, --timeout and the TLS flags.
@@ -26,6 +28,8 @@ struct ClientOptions {
   uint64_t db = 0;
   Millis timeout{2000};
   client::TlsFiles tls;
+  // Shared by all clients of these options and of their copies. The first client opens them.
+  std::shared_ptr<client::Credentials> credentials = std::make_shared<client::Credentials>();
 };
 
 }  // namespace kvorum::cli

@@ -30,24 +30,41 @@ Expected<void> Remote::connect(Deadline deadline) {
 }
 
 Expected<void> Remote::connect_to_current(Deadline deadline) {
+  const auto failure = credentials_->log_in([&, node = current_](const Login& login) {
+    current_ = node;  // a failed attempt has moved on
+    return try_login(login, deadline);
+  });
+  if (failure) {
+    const bool may_pass = failure->cause == LoginFailure::Cause::kOther ||
+                          failure->cause == LoginFailure::Cause::kNoReply ||
+                          credentials_->may_recover_from(failure->cause);
+    return tl::unexpected(
+        Error{{failure->message}, may_pass ? ErrorKind::kNodeFailed : ErrorKind::kRejected});
+  }
+  if (db_ == 0) return {};
+  const auto reply = exchange({"SELECT", std::to_string(db_)}, deadline);
+  if (reply) return {};
+  if (!reply.error().is_reply()) return tl::unexpected(reply.error());
+  return abandon_node(reply.error().message, Written::kNothing, ErrorKind::kRejected);
+}
+
+std::optional<LoginFailure> Remote::try_login(const Login& login, Deadline deadline) {
+  using Cause = LoginFailure::Cause;
   transport_ = std::make_unique<Transport>();
   parser_ = std::make_unique<resp::ReplyParser>();
-  if (const Status opened = transport_->connect(nodes_[current_], tls_, deadline); !opened) {
-    const bool invalid = transport_->certificate_invalid();
-    return abandon_node(opened.error().message, Written::kNothing,
-                        invalid ? ErrorKind::kRejected : ErrorKind::kNodeFailed);
+  if (const Status opened = transport_->connect(nodes_[current_], login.tls, deadline); !opened) {
+    const Cause cause =
+        transport_->certificate_invalid() ? Cause::kServerCertificate : Cause::kOther;
+    return LoginFailure{abandon_node(opened.error().message).value().message, cause};
   }
-  for (Request& request : greeting_) {
-    auto reply = exchange(request, deadline);
-    if (!reply && reply.error().kind == ErrorKind::kWrongPassword && !other_login_.empty()) {
-      reply = exchange(other_login_, deadline);
-      if (reply) request.swap(other_login_);
-    }
-    if (reply) continue;
-    if (!reply.error().is_reply()) return tl::unexpected(reply.error());
-    return abandon_node(reply.error().message, Written::kNothing, ErrorKind::kRejected);
+  if (!login.needs_auth() && !login.needs_reply) return std::nullopt;
+  const Request auth{"AUTH", login.user.empty() ? "default" : login.user, login.password};
+  const auto reply = exchange(login.needs_auth() ? auth : Request{"PING"}, deadline);
+  if (!reply && !reply.error().is_reply()) {
+    return LoginFailure{reply.error().message, now() < deadline ? Cause::kOther : Cause::kNoReply};
   }
-  return {};
+  if (reply || !login.needs_auth()) return std::nullopt;
+  return LoginFailure{abandon_node(reply.error().message).value().message, Cause::kPassword};
 }
 
 void Remote::disconnect() {

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/credentials.h"
 #include "client/error.h"
 #include "client/fetch.h"
 #include "client/transport.h"
@@ -17,19 +18,16 @@ namespace kvorum::client {
 
 class Remote {
  public:
-  // `greeting` is sent on each new connection, for example AUTH and SELECT. `timeout` is for
-  // connecting to one node, and for one reply. Does not connect yet.
-  Remote(std::vector<net::Address> nodes, TlsClientContext tls, std::vector<Request> greeting,
+  // `timeout` is for connecting to one node, and for one reply. Does not connect yet.
+  Remote(std::vector<net::Address> nodes, std::shared_ptr<Credentials> credentials, uint64_t db,
          Millis timeout)
       : nodes_(std::move(nodes)),
-        tls_(std::move(tls)),
-        greeting_(std::move(greeting)),
+        credentials_(std::move(credentials)),
+        db_(db),
         timeout_(timeout) {}
 
-  // If the first request of the greeting is refused for its password, this one is tried.
-  void set_other_login(Request login) { other_login_ = std::move(login); }
-
-  // Does nothing if connected. Otherwise tries each node at most once.
+  // Does nothing if connected. Otherwise tries each node at most once. A refusal that renewed
+  // files can end is kNodeFailed instead of kRejected.
   Expected<void> connect(Deadline deadline = kNever);
   void disconnect();
 
@@ -50,15 +48,15 @@ class Remote {
 
  private:
   Expected<void> connect_to_current(Deadline deadline);
+  std::optional<LoginFailure> try_login(const Login& login, Deadline deadline);
   Expected<resp::Value> exchange(const Request& request, Deadline deadline);
   // Disconnects, and puts the node's address in front of the message.
   tl::unexpected<Error> abandon_node(const std::string& message, Written written = Written::kMaybe,
                                      ErrorKind kind = ErrorKind::kNodeFailed);
 
   std::vector<net::Address> nodes_;
-  TlsClientContext tls_;
-  std::vector<Request> greeting_;
-  Request other_login_;
+  std::shared_ptr<Credentials> credentials_;
+  uint64_t db_;
   Millis timeout_;
   size_t current_ = 0;
   std::unique_ptr<Transport> transport_;

@@ -45,36 +45,7 @@ bool expect_host(SSL* ssl, const std::string& host) {
 
 }  // namespace
 
-Result<TlsClientContext> load_tls(const TlsFiles& files) {
-  if (files.cert_file.empty() != files.key_file.empty()) {
-    return fail("give both --cert and --key, or neither");
-  }
-  if (!files.enabled && files.ca_file.empty() && files.cert_file.empty()) return TlsClientContext();
-  TlsClientContext context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
-  SSL_CTX* native = context.get();
-  if (native == nullptr) return fail("cannot set up TLS: {}", net::take_tls_error());
-  SSL_CTX_set_min_proto_version(native, TLS1_2_VERSION);
-  SSL_CTX_set_verify(native, SSL_VERIFY_PEER, nullptr);
-  const auto unusable = [](const std::string& file) {
-    return fail("cannot use {}: {}", file, net::take_tls_error());
-  };
-  if (files.ca_file.empty()) {
-    SSL_CTX_set_default_verify_paths(native);
-  } else if (SSL_CTX_load_verify_file(native, files.ca_file.c_str()) != 1) {
-    return unusable(files.ca_file);
-  }
-  if (files.cert_file.empty()) return context;
-  if (SSL_CTX_use_certificate_chain_file(native, files.cert_file.c_str()) != 1) {
-    return unusable(files.cert_file);
-  }
-  if (SSL_CTX_use_PrivateKey_file(native, files.key_file.c_str(), SSL_FILETYPE_PEM) != 1) {
-    return unusable(files.key_file);
-  }
-  return context;
-}
-
-Status Transport::connect(const net::Address& address, const TlsClientContext& tls,
-                          Deadline deadline) {
+Status Transport::connect(const net::Address& address, const Tls& tls, Deadline deadline) {
   const auto candidates = net::resolve(address, false);
   if (!candidates) return tl::unexpected(candidates.error());
   kvorum::Error error{"the host has no address"};
@@ -85,17 +56,18 @@ Status Transport::connect(const net::Address& address, const TlsClientContext& t
     auto fd = open_socket(candidate, start + (deadline - start) / untried--);
     if (fd) {
       fd_ = std::move(*fd);
-      return tls && !address.is_unix() ? handshake(address.host, tls, deadline) : ok();
+      return tls.context && !address.is_unix() ? handshake(address.host, tls, deadline) : ok();
     }
     error = fd.error();
   }
   return tl::unexpected(error);
 }
 
-Status Transport::handshake(const std::string& host, const TlsClientContext& tls,
-                            Deadline deadline) {
-  ssl_.reset(SSL_new(tls.get()), SSL_free);
-  if (!ssl_ || SSL_set_fd(ssl_.get(), fd()) != 1 || !expect_host(ssl_.get(), host)) {
+Status Transport::handshake(const std::string& host, const Tls& tls, Deadline deadline) {
+  ssl_.reset(SSL_new(tls.context.get()), SSL_free);
+  if (!ssl_ || SSL_set_fd(ssl_.get(), fd()) != 1 || !expect_host(ssl_.get(), host) ||
+      SSL_set1_verify_cert_store(ssl_.get(), tls.authorities.get()) != 1 ||
+      SSL_set1_chain_cert_store(ssl_.get(), tls.authorities.get()) != 1) {
     return fail("cannot set up TLS: {}", net::take_tls_error());
   }
   ERR_clear_error();

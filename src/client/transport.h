@@ -9,29 +9,18 @@
 
 #include "base/result.h"
 #include "client/deadline.h"
+#include "client/tls_files.h"
 #include "net/address.h"
 #include "net/fd.h"
 
-struct ssl_ctx_st;
 struct ssl_st;
 
 namespace kvorum::client {
 
-struct TlsFiles {
-  bool enabled = false;  // implied by any file
-  std::string ca_file;   // if empty, the system's authorities are trusted
-  std::string cert_file;
-  std::string key_file;
-};
-
-// Null for plain connections.
-using TlsClientContext = std::shared_ptr<ssl_ctx_st>;
-Result<TlsClientContext> load_tls(const TlsFiles& files);
-
 class Transport {
  public:
   // The deadline does not cover the lookup of a host name.
-  Status connect(const net::Address& address, const TlsClientContext& tls, Deadline deadline);
+  Status connect(const net::Address& address, const Tls& tls, Deadline deadline);
   bool certificate_invalid() const;
 
   Status write(std::string_view bytes, Deadline deadline);
@@ -40,7 +29,7 @@ class Transport {
   int fd() const { return fd_.get(); }
 
  private:
-  Status handshake(const std::string& host, const TlsClientContext& tls, Deadline deadline);
+  Status handshake(const std::string& host, const Tls& tls, Deadline deadline);
   // After a call that returned `result` and made no progress: false if the deadline passes before
   // it can be repeated.
   Result<bool> wait_to_repeat(ssize_t result, bool writing, Deadline deadline);

@@ -1,11 +1,10 @@
 #include "node/certificates.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <string_view>
 #include <utility>
 
+#include "base/file_state.h"
 #include "base/logger.h"
 #include "node/process_signals.h"
 
@@ -34,16 +33,8 @@ net::TlsOptions peer_tls(const Config::Tls& tls) {
   return options;
 }
 
-// Changes if a file is written, replaced or made readable, or if a link to it is redirected.
 std::string state_of_files(const net::TlsOptions& options) {
-  std::string state;
-  for (const std::string* path : {&options.cert_file, &options.key_file, &options.ca_file}) {
-    struct stat file {};
-    if (::stat(path->c_str(), &file) != 0) continue;
-    state += fmt::format("{} {} {}.{};", file.st_ino, file.st_size, file.st_ctim.tv_sec,
-                         file.st_ctim.tv_nsec);
-  }
-  return state;
+  return file_state({options.cert_file, options.key_file, options.ca_file});
 }
 
 }  // namespace

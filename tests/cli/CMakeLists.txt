@@ -5,6 +5,7 @@ kvorum_process_test(cli.register SCRIPT register_test.py SECONDS 11 LABELS cli I
 kvorum_process_test(cli.watch SCRIPT watch_test.py LABELS cli IN_CI_WITH address thread)
 kvorum_process_test(cli.rollback SCRIPT rollback_test.py LABELS cli IN_CI_WITH address)
 kvorum_process_test(cli.start SCRIPT start_test.py LABELS cli IN_CI_WITH address)
+kvorum_process_test(cli.credentials SCRIPT credentials_test.py SECONDS 12 LABELS cli)
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(cli.container SCRIPT container_test.py LABELS cli)
   kvorum_process_test(cli.nginx SCRIPT nginx_test.py LABELS cli long)

@@ -76,10 +76,10 @@ class Etcd:
         body = json.dumps(request, default=lambda data: base64.b64encode(data).decode())
         return harness.wait_until(lambda: self.attempt(path, body), f"etcd answers {path}", 90, 0.1)
 
-    def ctl(self, *arguments):
+    def ctl(self, *arguments, given=None):
         endpoint = f"--endpoints={self.scheme}://127.0.0.1:{self.port}"
         command = ["etcdctl", endpoint, "--dial-timeout=60s", "--command-timeout=60s", *arguments]
-        subprocess.run(command, check=True, capture_output=True)
+        subprocess.run(command, input=given, check=True, capture_output=True)
 
     def write(self, *operations):
         self.call("kv/txn", success=operations)

@@ -193,6 +193,33 @@ class Live(Case):
         self.stop()
         self.assert_holds(self.etcd.contents())
 
+    def test_a_member_without_a_majority_is_imported_only_as_a_snapshot(self):
+        self.start_etcd(size=2)
+        self.start(self.url, "--patience", "3s")
+        self.wait_until_following()
+        wanted = self.etcd.contents()
+        self.etcd.processes[0].kill()
+        self.etcd.processes[0].wait()
+        self.stop(1, "cannot read from etcd")
+        self.etcd.ctl("snapshot", "save", self.folder / "snapshot")
+        self.start(self.folder / "snapshot", "--replace")
+        self.ends_with(0)
+        self.assert_holds(wanted)
+
+    def test_a_renewed_password_is_used(self):
+        self.start_etcd()
+        self.etcd.call("auth/user/add", name="root", password="first", options={})
+        self.etcd.call("auth/user/grant", user="root", role="root")
+        self.etcd.call("auth/enable")
+        file = self.folder / "password"
+        file.write_text("first\n")
+        self.start(self.url, "--source-user", "root", "--source-password-file", file)
+        self.wait(lambda: "following" in self.output.read_text(), "the watch is accepted")
+        passwd = ["user", "passwd", "root", "--interactive=false"]
+        self.etcd.ctl("--user=root:first", *passwd, given=b"second\n")
+        file.write_text("second\n")
+        self.stop(0, "reloaded")
+
     def test_a_deletion_at_the_compacted_revision_is_not_lost(self):
         self.start_etcd()
         self.fill(200)

@@ -95,6 +95,7 @@ MUTEX_HOLDERS = {  # path: why it may
     "storage/working_set/": "transactions, write-backs and loads take turns; readers register",
     "storage/store/frozen_files.h": "the engine calls it from its own threads",
     "storage/store/frozen_files.cc": "the engine calls it from its own threads",
+    "src/client/credentials.": "the threads of a subcommand share the login that last worked",
     "src/base/mailbox.h": "all hand-over between threads goes through it",
     "src/server/client/long_reads.": "a mailbox has one receiver, and these threads share a queue",
     "src/base/queued_sink.cc": "any thread logs, drops the oldest lines, and waits for its own",

@@ -3,9 +3,7 @@
 #include <unistd.h>
 
 #include <charconv>
-#include <cstdlib>
 
-#include "base/file_text.h"
 #include "cli/import/etcd/source.h"
 #include "cli/import/file/loader.h"
 #include "cli/import/file/source.h"
@@ -20,7 +18,10 @@ struct ImportOptions {
   SourceOptions source;
   RedisOptions redis;
   FileOptions file;
+  // These three are for the source.
+  std::string user;
   std::string password_file;
+  client::TlsFiles tls;
   bool replace = false;
   bool repair = false;
   bool no_verify = false;
@@ -41,13 +42,15 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
   flags.add("--repair", &options.repair, "Redis: overwrite or delete the keys that differ");
   flags.add("--source-lost", &options.redis.source_lost,
             "Redis: finish an interrupted import without its source");
+  flags.add("--source-detached", &options.redis.source_detached,
+            "Redis: take a replica as it is, without its master; implies --scan and --once");
   flags.add("--spool-dir", &options.redis.spool_dir, "Folder for data not yet applied");
-  flags.add("--source-user", &source.user, "User to log in as at the source");
+  flags.add("--source-user", &options.user, "User to log in as at the source");
   flags.add("--source-password-file", &options.password_file,
             "File with the source's password; or set KVORUM_SOURCE_PASSWORD");
-  flags.add("--source-cacert", &source.tls.ca_file, "Authorities to trust for the source (PEM)");
-  flags.add("--source-cert", &source.tls.cert_file, "Client certificate for the source (PEM)");
-  flags.add("--source-key", &source.tls.key_file, "Private key of that certificate (PEM)");
+  flags.add("--source-cacert", &options.tls.ca_file, "Authorities to trust for the source (PEM)");
+  flags.add("--source-cert", &options.tls.cert_file, "Client certificate for the source (PEM)");
+  flags.add("--source-key", &options.tls.key_file, "Private key of that certificate (PEM)");
   options.target.add_to(flags);
 }
 
@@ -64,15 +67,8 @@ std::string percent_decoded(std::string_view text) {
   return decoded;
 }
 
-// Also removes them from the URL, which is printed and stored.
-Status read_credentials(const std::string& password_file, SourceOptions& source) {
-  if (const char* password = std::getenv("KVORUM_SOURCE_PASSWORD")) source.password = password;
-  if (!password_file.empty()) {
-    const auto line = cli::read_password_file("--source-password-file", password_file);
-    if (!line) return tl::unexpected(line.error());
-    source.password = meant_secret(*line);
-    if (source.password != *line) source.verbatim_password = *line;
-  }
+// Removes them from the URL, which is printed and stored.
+Status take_user_and_password(SourceOptions& source, client::CredentialSources& login) {
   const size_t scheme_end = source.location.find("://");
   const size_t at = source.location.rfind('@', source.location.find("?prefix="));
   if (at == std::string::npos) return ok();
@@ -85,13 +81,32 @@ Status read_credentials(const std::string& password_file, SourceOptions& source)
   const std::string credentials = source.location.substr(start, at - start);
   source.location.erase(start, at + 1 - start);
   const size_t colon = credentials.find(':');
-  if (colon != 0) source.user = percent_decoded(credentials.substr(0, colon));
-  if (colon != std::string::npos) source.password = percent_decoded(credentials.substr(colon + 1));
+  if (colon != 0) login.user = percent_decoded(credentials.substr(0, colon));
+  if (colon == std::string::npos) return ok();
+  login.password = percent_decoded(credentials.substr(colon + 1));
+  login.password_file.clear();
   return ok();
 }
 
 bool is_url(std::string_view location) {
   return location.substr(0, location.find("?prefix=")).find("://") != std::string_view::npos;
+}
+
+Status open_source_credentials(ImportOptions& options) {
+  auto login = cli::password_sources("--source-password-file", options.password_file,
+                                     "KVORUM_SOURCE_PASSWORD");
+  login.user = options.user;
+  if (Status taken = take_user_and_password(options.source, login); !taken) return taken;
+  return options.source.credentials->open(std::move(login));
+}
+
+Status open_source_tls(const ImportOptions& options) {
+  const std::string& location = options.source.location;
+  if (!is_url(location) || options.redis.source_lost) return ok();
+  client::TlsFiles tls = options.tls;
+  tls.enabled = location.starts_with("rediss:") || location.starts_with("etcds:");
+  tls.offers_http2 = !is_redis_url(location);
+  return options.source.credentials->open_tls(tls);
 }
 
 Status check_combination(const ImportOptions& options) {
@@ -102,9 +117,12 @@ Status check_combination(const ImportOptions& options) {
   if (options.file.merge && options.replace) return fail("choose either --merge or --replace");
   if (!is_redis_url(options.source.location)) {
     if (!redis.scan && !redis.source_lost) return ok();
-    return fail("--scan, --repair and --source-lost need a Redis URL");
+    return fail("--source-detached, --scan, --repair and --source-lost need a Redis URL");
   }
   if (options.target.db != 0) return fail("all databases of Redis are copied; omit --db");
+  if (redis.source_lost && redis.source_detached) {
+    return fail("choose either --source-lost or --source-detached");
+  }
   if (redis.source_lost && (options.replace || redis.scan)) {
     return fail("--source-lost cannot be combined with --replace, --scan or --repair");
   }
@@ -135,6 +153,7 @@ Status copy_and_verify(Source& source, Target& target, const ImportOptions& opti
 
 Status import_into(Target& target, const ImportOptions& options, Report& report) {
   const std::string& location = options.source.location;
+  if (Status loaded = open_source_tls(options); !loaded) return loaded;
   const auto opened = is_redis_url(location) ? open_redis_source(options.source, options.redis)
                       : is_url(location)     ? open_etcd_source(options.source)
                                              : open_file_source(options.source, options.file);
@@ -170,10 +189,12 @@ int run_import(const cli::Arguments& arguments) {
   cli::Flags flags("import", std::string(kSummary));
   add_import_flags(flags, options);
   if (const auto status = flags.parse(arguments)) return *status;
-  if (options.repair) options.redis.scan = options.source.once = true;
+  if (options.repair || options.redis.source_detached) {
+    options.redis.scan = options.source.once = true;
+  }
   if (options.redis.source_lost) options.no_verify = true;
   options.file.spool_dir = options.redis.spool_dir;
-  auto client = read_credentials(options.password_file, options.source)
+  auto client = open_source_credentials(options)
                     .and_then([&] { return check_combination(options); })
                     .and_then([&] { return options.target.make_client(); });
   if (!client) return flags.refuse(client.error().message);

@@ -2,6 +2,7 @@
 // The importer claims the target, calls transfer(), verify() and finish(), and releases the target.
 #pragma once
 
+#include <memory>
 #include <string>
 
 #include "base/result.h"
@@ -9,16 +10,14 @@
 #include "cli/import/progress.h"
 #include "cli/import/report.h"
 #include "cli/import/target.h"
+#include "client/credentials.h"
 #include "client/transport.h"
 
 namespace kvorum::import {
 
 struct SourceOptions {
   std::string location;  // a URL without user and password, or a file
-  std::string user;
-  std::string password;
-  std::string verbatim_password;  // the line of its file, if that has more; tried second
-  client::TlsFiles tls;
+  std::shared_ptr<client::Credentials> credentials = std::make_shared<client::Credentials>();
   cli::Millis timeout{60000};  // how long the source may be silent, or unreachable
   bool once = false;           // stop when caught up, without waiting for a signal
 };

@@ -4,7 +4,6 @@
 #include "cli/import/etcd/channel.h"
 
 #include <nghttp2/nghttp2.h>
-#include <openssl/ssl.h>
 
 #include <new>
 #include <utility>
@@ -97,13 +96,6 @@ struct Channel::Callbacks {
   }
 };
 
-Result<client::TlsClientContext> load_grpc_tls(const client::TlsFiles& files) {
-  constexpr unsigned char kProtocols[] = {2, 'h', '2'};
-  auto tls = client::load_tls(files);
-  if (tls && *tls) SSL_CTX_set_alpn_protos(tls->get(), kProtocols, sizeof kProtocols);
-  return tls;
-}
-
 Channel::Channel() {
   nghttp2_session_callbacks* callbacks = nullptr;
   CHECK(nghttp2_session_callbacks_new(&callbacks) == 0);
@@ -125,11 +117,17 @@ Channel::~Channel() {
   nghttp2_session_del(session_);
 }
 
-Status Channel::connect(const net::Address& address, const client::TlsClientContext& tls,
+Status Channel::connect(const net::Address& address, const client::Tls& tls,
                         cli::Deadline deadline) {
-  scheme_ = tls ? "https" : "http";
+  scheme_ = tls.context ? "https" : "http";
   authority_ = address.text();
   return transport_.connect(address, tls, deadline);
+}
+
+Status Channel::await_greeting(cli::Deadline deadline) {
+  const Result<bool> received = exchange(deadline);
+  if (!received) return tl::unexpected(received.error());
+  return *received ? ok() : fail("the request timed out");
 }
 
 Channel::CallId Channel::start(std::string_view method, std::string_view request, Kind kind) {

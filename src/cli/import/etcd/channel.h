@@ -17,9 +17,6 @@ struct nghttp2_session;
 
 namespace kvorum::import::etcd {
 
-// Like client::load_tls, and the context offers HTTP/2.
-Result<client::TlsClientContext> load_grpc_tls(const client::TlsFiles& files);
-
 class Channel {
  public:
   using CallId = int32_t;
@@ -30,8 +27,9 @@ class Channel {
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
-  Status connect(const net::Address& address, const client::TlsClientContext& tls,
-                 cli::Deadline deadline);
+  Status connect(const net::Address& address, const client::Tls& tls, cli::Deadline deadline);
+  // Waits for the settings with which a member begins.
+  Status await_greeting(cli::Deadline deadline);
   // Authenticates all later calls.
   void set_token(std::string_view token) { token_ = token; }
 

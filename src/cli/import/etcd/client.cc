@@ -27,9 +27,8 @@ bool is_compacted(const Error& error) {
   return error.message.ends_with(kCompactedText);
 }
 
-Client::Client(std::vector<net::Address> members, client::TlsClientContext tls,
-               SourceOptions options)
-    : members_(std::move(members)), tls_(std::move(tls)), options_(std::move(options)) {}
+Client::Client(std::vector<net::Address> members, SourceOptions options)
+    : members_(std::move(members)), options_(std::move(options)) {}
 
 Result<Client::Messages> Client::call(std::string_view method, const Messages& requests) {
   const cli::Deadline give_up = cli::now() + options_.timeout;
@@ -58,17 +57,25 @@ Result<Client::Messages> Client::call(std::string_view method, const Messages& r
 
 Status Client::connect(cli::Deadline deadline) {
   if (channel_) return ok();
+  using Failure = client::LoginFailure;
+  const auto failure =
+      options_.credentials->log_in([&](const client::Login& login) -> std::optional<Failure> {
+        const Status status = try_login(login, deadline);
+        if (status) return std::nullopt;
+        const std::string& message = status.error().message;
+        const bool refused = message.find("authentication failed") != std::string::npos;
+        return Failure{message, refused ? Failure::Cause::kPassword : Failure::Cause::kOther};
+      });
+  return failure ? fail("{}", failure->message) : ok();
+}
+
+Status Client::try_login(const client::Login& login, cli::Deadline deadline) {
   channel_ = std::make_unique<Channel>();
-  Status connected = channel_->connect(members_[current_], tls_, deadline);
-  if (!connected || options_.user.empty()) return connected;
-  const auto log_in = [&](const std::string& password) {
-    return exchange("Auth/Authenticate", {encode_message({{1, options_.user}, {2, password}})},
-                    deadline);
-  };
-  auto responses = log_in(options_.password);
-  if (!responses && !options_.verbatim_password.empty()) {
-    responses = log_in(options_.verbatim_password);
-  }
+  Status connected = channel_->connect(members_[current_], login.tls, deadline);
+  if (!connected) return connected;
+  if (login.user.empty()) return login.needs_reply ? channel_->await_greeting(deadline) : ok();
+  const auto responses = exchange(
+      "Auth/Authenticate", {encode_message({{1, login.user}, {2, login.password}})}, deadline);
   if (!responses) return tl::unexpected(responses.error());
   const auto response = Message::parse(responses->front());
   if (!response) return tl::unexpected(response.error());

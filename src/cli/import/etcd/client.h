@@ -19,7 +19,7 @@ bool is_compacted(const Error& error);
 
 class Client {
  public:
-  Client(std::vector<net::Address> members, client::TlsClientContext tls, SourceOptions options);
+  Client(std::vector<net::Address> members, SourceOptions options);
 
   // Sends the requests concurrently, and returns their responses in order.
   using Messages = std::vector<std::string>;
@@ -35,11 +35,11 @@ class Client {
 
  private:
   Status connect(cli::Deadline deadline);
+  Status try_login(const client::Login& login, cli::Deadline deadline);
   Result<Messages> exchange(std::string_view method, const Messages& requests,
                             cli::Deadline deadline);
 
   std::vector<net::Address> members_;
-  client::TlsClientContext tls_;
   SourceOptions options_;
   size_t current_ = 0;
   bool ever_answered_ = false;

@@ -66,7 +66,7 @@ std::string take_before(std::string_view& text, std::string_view separator) {
 }
 
 Result<std::unique_ptr<Source>> open_cluster(std::string_view url, const std::string& prefix,
-                                             SourceOptions options) {
+                                             const SourceOptions& options) {
   const std::string scheme = take_before(url, "://");
   if (scheme != "etcd" && scheme != "etcds") {
     return fail("cannot import from {}://; use redis://, rediss://, etcd:// or etcds://", scheme);
@@ -81,10 +81,7 @@ Result<std::unique_ptr<Source>> open_cluster(std::string_view url, const std::st
     if (!member) return tl::unexpected(member.error());
     members.push_back(*member);
   }
-  if (scheme == "etcds") options.tls.enabled = true;
-  const auto tls = load_grpc_tls(options.tls);
-  if (!tls) return tl::unexpected(tls.error());
-  Cluster cluster(Client(std::move(members), *tls, options), prefix);
+  Cluster cluster(Client(std::move(members), options), prefix);
   if (const auto head = cluster.head(); !head) return tl::unexpected(head.error());
   return std::make_unique<LiveSource>(std::move(cluster), options);
 }

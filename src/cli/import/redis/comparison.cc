@@ -78,6 +78,8 @@ Status Comparison::compare(uint64_t db, const Keys& keys, bool source_has_databa
   Result<std::vector<Contents>> originals = std::vector<Contents>(keys.size());
   if (source_has_database) originals = KeyReader(server_, db).read(keys);
   if (!originals) return tl::unexpected(originals.error());
+  // A replica that copies its master again first drops all its keys.
+  if (Status same = upstream_.check_data(); !same) return same;
   auto copies = KeyReader(target_, db).read(keys);
   if (!copies) return tl::unexpected(copies.error());
   // A repair is stricter than a verification, so that what it accepts is accepted again.
@@ -99,6 +101,7 @@ Status Comparison::compare_libraries() {
   const Requests list{{"FUNCTION", "LIST", "WITHCODE"}};
   auto originals = server_.read(list).and_then(libraries_in);
   if (!originals) return tl::unexpected(originals.error());
+  if (Status same = upstream_.check_data(); !same) return same;
   auto copies = target_.read(list).and_then(libraries_in);
   if (!copies) return tl::unexpected(copies.error());
   const auto differs = [&](const std::string& name, std::string_view how, Request remedy) {

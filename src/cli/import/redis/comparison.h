@@ -3,14 +3,15 @@
 #pragma once
 
 #include "cli/import/redis/server.h"
+#include "cli/import/redis/upstream.h"
 #include "cli/import/redis/writer.h"
 
 namespace kvorum::import::redis {
 
 class Comparison {
  public:
-  Comparison(Server& server, Target& target, Progress& progress)
-      : server_(server), target_(target), progress_(progress) {}
+  Comparison(Server& server, Upstream& upstream, Target& target, Progress& progress)
+      : server_(server), upstream_(upstream), target_(target), progress_(progress) {}
 
   Status verify(Report& report);
   // Returns the number of keys that differed.
@@ -25,6 +26,7 @@ class Comparison {
   Status compare_if_only_in_target(uint64_t db, const Keys& keys);
 
   Server& server_;
+  Upstream& upstream_;
   Target& target_;
   Progress& progress_;
   // Exactly one of these two is set.

@@ -27,6 +27,8 @@ constexpr size_t kReplyLineBytesMax = 1024;
 }  // namespace
 
 Status Replication::run() {
+  // The source may leave its master during the copy.
+  if (const auto source = context_.upstream.look(); !source) return tl::unexpected(source.error());
   cli::Deadline deadline = cli::kNever;
   while (true) {
     unavailable_ = false;
@@ -36,6 +38,7 @@ Status Replication::run() {
     if (synchronized) status = follow();
     const bool may_retry = unavailable_ || (spool_ && spool_->lost());
     spool_.reset();
+    if (complete_ && !*complete_) return *complete_;
     // A copy that breaks off is no progress, so it does not renew the patience.
     if (synchronized || deadline == cli::kNever) deadline = cli::now() + context_.options.timeout;
     if (status || !may_retry) return status;
@@ -103,7 +106,9 @@ Status Replication::synchronize() {
     return ok();
   }
   if (kind != "+FULLRESYNC" || !words) {
-    unavailable_ = kind == "-LOADING" || kind == "-NOMASTERLINK" || kind == "-BUSY";
+    const bool detached = kind == "-NOMASTERLINK" || kind == "-MASTERDOWN";
+    unavailable_ = detached || kind == "-LOADING" || kind == "-BUSY";
+    if (detached) return may_lack_writes("it is a replica without its master");
     return fail("the source refuses PSYNC ({}); add --scan", cli::printable(*line));
   }
   // If Redis has restarted without its data, kvorum may have the only copy.
@@ -206,12 +211,23 @@ Status Replication::measure_lag() {
   if (cli::now() < next_measurement_) return ok();
   // The request to stop must precede the offset that we stop at.
   const bool stopping = context_.options.once || context_.progress.stop_requested();
-  const auto offset = spool_->connected() ? context_.server.replication_offset() : position_.offset;
-  if (!offset) return tl::unexpected(offset.error());
+  if (stopping && !complete_ && spool_->connected()) {
+    complete_ = context_.upstream.await_writes(context_.progress);
+  }
+  if (!spool_->connected()) return ok();
+  const auto source = context_.upstream.look();
+  if (!source) return tl::unexpected(source.error());
+  if (!source->has_offset)
+    return fail("the source does not tell its replication offset; add --scan");
   // Without the connection, the offset may belong to a server that has restarted.
   if (!spool_->connected()) return ok();
-  if (stopping && !goal_) goal_ = *offset;
-  context_.progress.following(changes_, *offset - std::min(*offset, position_.offset), "bytes");
+  if (stopping && !goal_) goal_ = source->offset;
+  const uint64_t lag = source->offset - std::min(source->offset, position_.offset);
+  if (source->detached) {
+    context_.progress.show("waiting", kSourceDetached);
+  } else {
+    context_.progress.following(changes_, lag, "bytes");
+  }
   next_measurement_ = cli::now() + kFollowInterval;
   return ok();
 }

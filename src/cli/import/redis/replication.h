@@ -6,6 +6,7 @@
 #include "cli/import/redis/server.h"
 #include "cli/import/redis/source.h"
 #include "cli/import/redis/spool.h"
+#include "cli/import/redis/upstream.h"
 #include "cli/import/redis/writer.h"
 
 namespace kvorum::import::redis {
@@ -16,6 +17,7 @@ class Replication {
     const SourceOptions& options;
     const RedisOptions& redis_options;
     Server& server;
+    Upstream& upstream;
     Target& target;
     Writer& writer;
     Progress& progress;
@@ -44,6 +46,8 @@ class Replication {
   std::unique_ptr<Spool> spool_;
   bool unavailable_ = false;  // the last attempt failed for a reason that may pass
   std::optional<uint64_t> goal_;
+  // Whether the source has its master's writes. What it has is applied before a failure counts.
+  std::optional<Status> complete_;
   cli::Deadline next_measurement_{};
   uint64_t changes_ = 0;
 };

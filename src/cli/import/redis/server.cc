@@ -12,22 +12,48 @@ namespace kvorum::import::redis {
 
 namespace {
 
+// Empty if INFO has no such field.
+std::string info_text(std::string_view info, const std::string& name) {
+  const size_t start = info.find("\n" + name + ":");
+  if (start == std::string_view::npos) return "";
+  info.remove_prefix(start + name.size() + 2);
+  return std::string(info.substr(0, info.find_first_of(" \r\n")));
+}
+
 // The digits at the start of a field of INFO.
 std::optional<uint64_t> info_number(std::string_view info, const std::string& name) {
-  const size_t start = info.find("\n" + name + ":");
-  if (start == std::string_view::npos) return std::nullopt;
-  info.remove_prefix(start + name.size() + 2);
-  return parse_number<uint64_t>(info.substr(0, info.find_first_not_of("0123456789")));
+  const std::string text = info_text(info, name);
+  return parse_number<uint64_t>(text.substr(0, text.find_first_not_of("0123456789")));
 }
 
 // Some hosted servers have none.
 std::string run_id_in(const std::string& info) {
-  constexpr std::string_view kField = "run_id:";
-  std::istringstream words(info);
-  for (std::string word; words >> word;) {
-    if (word.starts_with(kField) && word != kField) return word.substr(kField.size());
-  }
-  return "?";
+  const std::string id = info_text(info, "run_id");
+  return id.empty() ? "?" : id;
+}
+
+bool names_own_machine(const std::string& host) {
+  return host == "localhost" || host == "::1" || host.starts_with("127.");
+}
+
+// `info` comes from a server on `host`.
+ReplicationState replication_in(const std::string& info, const std::string& host) {
+  ReplicationState state;
+  state.id = info_text(info, "master_replid");
+  const auto offset = info_number(info, "master_repl_offset");
+  state.has_offset = offset.has_value();
+  state.offset = offset.value_or(0);
+  state.received = info_number(info, "slave_read_repl_offset").value_or(0);
+  state.former_id = info_text(info, "master_replid2");
+  state.former_end = info_number(info, "second_repl_offset").value_or(0);
+  const std::string link = info_text(info, "master_link_status");
+  if (link.empty()) return state;
+  state.detached = link != "up" || info_number(info, "master_sync_in_progress") == 1U;
+  net::Address& master = state.master.emplace();
+  master.host = info_text(info, "master_host");
+  if (names_own_machine(master.host) && !names_own_machine(host)) master.host = host;
+  master.port = static_cast<uint16_t>(info_number(info, "master_port").value_or(0));
+  return state;
 }
 
 Result<net::Address> address_in(const std::string& url) {
@@ -44,10 +70,16 @@ Result<net::Address> address_in(const std::string& url) {
   return net::parse_address(host);
 }
 
-bool is_busy(const resp::Value& reply) {
-  if (!reply.is_error()) return false;
+Status check_not_busy(const Request& request, const resp::Value& reply) {
+  // INFO works meanwhile, and lists only the databases that are loaded so far.
+  if (request[0] == "INFO" && info_number(reply.text, "loading") == 1U) {
+    return fail("it is loading its data");
+  }
+  if (!reply.is_error()) return ok();
   const client::ErrorKind kind = client::classify(reply.text).kind;
-  return kind == client::ErrorKind::kLoading || kind == client::ErrorKind::kBusy;
+  const bool busy = kind == client::ErrorKind::kLoading || kind == client::ErrorKind::kBusy ||
+                    reply.text.starts_with("MASTERDOWN ");
+  return busy ? fail("{}", reply.text) : ok();
 }
 
 }  // namespace
@@ -60,13 +92,10 @@ Status Server::open(const SourceOptions& options) {
 
 Status Server::open_node(const SourceOptions& options) {
   options_ = options;
-  options_.tls.enabled = options.location.starts_with("rediss:");
+  connect_timeout_ = options.timeout;
   const auto address = address_in(options.location);
   if (!address) return tl::unexpected(address.error());
   address_ = *address;
-  const auto tls = client::load_tls(options_.tls);
-  if (!tls) return tl::unexpected(tls.error());
-  tls_ = *tls;
   auto transport = connect();
   if (!transport) return fail("{}: {}", options.location, transport.error().message);
   transport_ = std::move(*transport);
@@ -88,19 +117,25 @@ Status Server::open_node(const SourceOptions& options) {
 
 Result<client::Transport> Server::connect() const {
   client::Transport transport;
-  const Status connected = transport.connect(address_, tls_, cli::now() + options_.timeout);
-  if (!connected) return tl::unexpected(connected.error());
-  if (options_.user.empty() && options_.password.empty()) return transport;
-  Request login{"AUTH", options_.password};
-  if (!options_.user.empty()) login.insert(login.begin() + 1, options_.user);
-  auto replies = exchange(transport, {login});
-  if (replies && replies->front().is_error() && !options_.verbatim_password.empty()) {
-    login.back() = options_.verbatim_password;
-    replies = exchange(transport, {login});
-  }
-  if (!replies) return tl::unexpected(replies.error());
-  if (replies->front().is_error()) return fail("{}", replies->front().text);
+  const auto failure = options_.credentials->log_in(
+      [&](const client::Login& login) { return try_login(transport, login); });
+  if (failure) return fail("{}", failure->message);
   return transport;
+}
+
+std::optional<client::LoginFailure> Server::try_login(client::Transport& transport,
+                                                      const client::Login& login) const {
+  using client::LoginFailure;
+  transport = client::Transport();
+  const Status connected = transport.connect(address_, login.tls, cli::now() + connect_timeout_);
+  if (!connected) return LoginFailure{connected.error().message};
+  if (!login.needs_auth() && !login.needs_reply) return std::nullopt;
+  Request auth{"AUTH", login.password};
+  if (!login.user.empty()) auth.insert(auth.begin() + 1, login.user);
+  const auto replies = exchange(transport, {login.needs_auth() ? auth : Request{"PING"}});
+  if (!replies) return LoginFailure{replies.error().message};
+  if (!login.needs_auth() || !replies->front().is_error()) return std::nullopt;
+  return LoginFailure{replies->front().text, LoginFailure::Cause::kPassword};
 }
 
 Result<Replies> Server::exchange(client::Transport& transport, const Requests& requests) const {
@@ -115,7 +150,8 @@ Result<Replies> Server::exchange(client::Transport& transport, const Requests& r
     auto reply = parser.next();
     if (!reply) return tl::unexpected(reply.error());
     if (*reply) {
-      if (is_busy(**reply)) return fail("{}", (*reply)->text);
+      const Status ready = check_not_busy(requests[replies.size()], **reply);
+      if (!ready) return tl::unexpected(ready.error());
       replies.push_back(std::move(**reply));
       continue;
     }
@@ -179,9 +215,10 @@ Status Server::scan(uint64_t db, const Target::VisitKeys& visit) {
 }
 
 Result<std::string> Server::info(const std::string& section) {
-  const auto replies = read({{"INFO", section}});
+  // The first request makes read() wait while the server loads.
+  const auto replies = read({{"INFO", "persistence"}, {"INFO", section}});
   if (!replies) return tl::unexpected(replies.error());
-  const resp::Value& reply = replies->front();
+  const resp::Value& reply = replies->back();
   if (reply.is_error()) return fail("the source refuses INFO: {}", reply.text);
   return reply.text;
 }
@@ -201,11 +238,26 @@ Result<std::set<uint64_t>> Server::used_databases() {
   return databases;
 }
 
-Result<uint64_t> Server::replication_offset() {
-  const auto text = info("replication");
-  if (!text) return tl::unexpected(text.error());
-  if (const auto offset = info_number(*text, "master_repl_offset")) return *offset;
-  return fail("the source does not tell its replication offset; add --scan");
+Result<ReplicationState> Server::replication() {
+  if (shards_) return ReplicationState();
+  return info("replication").map([this](const std::string& text) {
+    return replication_in(text, address_.host);
+  });
+}
+
+Result<ReplicationState> Server::replication_of(const net::Address& address,
+                                                cli::Millis patience) const {
+  Server other;
+  other.options_ = options_;
+  other.options_.timeout = patience;
+  other.address_ = address;
+  auto transport = other.connect();
+  if (!transport) return tl::unexpected(transport.error());
+  const auto replies = other.exchange(*transport, {{"INFO", "replication"}});
+  if (!replies) return tl::unexpected(replies.error());
+  ReplicationState state = replication_in(replies->front().text, address.host);
+  if (!state.has_offset) return fail("{} does not tell its replication offset", address.text());
+  return state;
 }
 
 }  // namespace kvorum::import::redis

@@ -13,6 +13,24 @@ inline constexpr std::string_view kSourceRestarted =
     "the source has restarted; add --replace to copy it again, "
     "or --source-lost to keep what kvorum has";
 
+inline constexpr std::string_view kSourceReplaced =
+    "the source has restarted, or has loaded the data of a new master; add --replace to copy it "
+    "again, or --source-lost to keep what kvorum has";
+
+// From INFO replication.
+struct ReplicationState {
+  bool continues(const std::string& earlier) const { return id == earlier || former_id == earlier; }
+
+  std::optional<net::Address> master;  // only of a replica
+  bool detached = false;               // its link is down, or it is still copying
+  std::string id;
+  bool has_offset = false;
+  uint64_t offset = 0;      // applied
+  uint64_t received = 0;    // 0 if the server does not tell
+  std::string former_id;    // before the last fail-over
+  uint64_t former_end = 0;  // the first offset that it lacks of that id
+};
+
 class Shards;
 
 class Server {
@@ -35,16 +53,21 @@ class Server {
   // May visit a key more than once.
   Status scan(uint64_t db, const Target::VisitKeys& visit);
   Result<std::set<uint64_t>> used_databases();
-  Result<uint64_t> replication_offset();
+  // A cluster counts as a master, because only its masters are read.
+  Result<ReplicationState> replication();
+  // Asks another server, once, with the same credentials. `patience` is for each reply.
+  Result<ReplicationState> replication_of(const net::Address& address, cli::Millis patience) const;
   // Before version 7, Redis has no functions and does not tell absolute deadlines.
   bool is_old() const { return old_; }
 
  private:
+  std::optional<client::LoginFailure> try_login(client::Transport& transport,
+                                                const client::Login& login) const;
   Result<std::string> info(const std::string& section);
 
   SourceOptions options_;
   net::Address address_;
-  client::TlsClientContext tls_;
+  cli::Millis connect_timeout_{2000};  // short for a server that may be behind a firewall
   std::optional<client::Transport> transport_;
   std::string pinned_run_id_;  // empty: any process may answer
   bool old_ = false;

@@ -3,6 +3,7 @@
 #include "cli/import/redis/comparison.h"
 #include "cli/import/redis/deadlines.h"
 #include "cli/import/redis/replication.h"
+#include "cli/subcommands.h"
 
 namespace kvorum::import {
 namespace redis {
@@ -32,13 +33,20 @@ class RedisSource final : public Source {
                                         : replicate(target, writer, progress, report);
     if (!status || !writer.position().needs_repair) return status;
     writer.make_refusals_final(report);
-    return Comparison(server_, target, progress).repair(writer).map([&](uint64_t keys) {
+    return Comparison(server_, upstream_, target, progress).repair(writer).map([&](uint64_t keys) {
       progress.show("last scan", fmt::format("{} keys differed", keys));
     });
   }
 
   Status verify(Target& target, Progress& progress, Report& report) override {
-    return Comparison(server_, target, progress).verify(report);
+    return Comparison(server_, upstream_, target, progress).verify(report);
+  }
+
+  Status finish(Target&, Progress&, Report&) override {
+    if (redis_options_.source_detached) {
+      cli::report("the source was taken as it is; writes that only its master had are missing");
+    }
+    return redis_options_.source_lost ? ok() : upstream_.check_chain();
   }
 
  private:
@@ -70,29 +78,49 @@ class RedisSource final : public Source {
   Status replicate(Target& target, Writer& writer, Progress& progress, Report& report) {
     if (writer.position().phase != Phase::kFinishing) {
       Replication replication(
-          {options_, redis_options_, server_, target, writer, progress, report});
+          {options_, redis_options_, server_, upstream_, target, writer, progress, report});
       if (Status followed = replication.run(); !followed) return followed;
     } else {
       writer.position().needs_repair = true;  // the source may have changed since the interruption
+      if (Status complete = upstream_.await_writes(progress); !complete) return complete;
     }
     if (Status entered = enter(Phase::kFinishing, writer.position()); !entered) return entered;
     return restore_deadlines(target, writer, progress);
   }
 
+  // A replica that has restarted without its master may have less than kvorum.
+  Status check_has_copied_writes(const Position& position) {
+    if (!redis_options_.source_detached || position.phase != Phase::kFollowing) return ok();
+    const auto source = server_.replication();
+    if (!source) return tl::unexpected(source.error());
+    if (source->continues(position.replication_id) && source->offset >= position.offset)
+      return ok();
+    return fail("{}", kSourceReplaced);
+  }
+
   // The repair that follows is the last scan.
   Status scan_until_stopped(Target& target, Writer& writer, Progress& progress) {
-    if (Status entered = enter(Phase::kScanning, writer.position()); !entered) return entered;
-    Status ready = check_scan_allowed().and_then([&] { return target.clear_if_replacing(); });
+    Status ready = check_has_copied_writes(writer.position());
+    if (ready) ready = enter(Phase::kScanning, writer.position());
+    if (ready)
+      ready = options_.once ? upstream_.await_writes(progress) : upstream_.await_link(progress);
+    if (ready) ready = check_scan_allowed();
+    if (ready) ready = target.clear_if_replacing();
     if (!ready) return ready;
     writer.position().needs_repair = true;
     for (uint64_t changes = 0; !options_.once && !progress.stop_requested();) {
-      const auto different = Comparison(server_, target, progress).repair(writer);
+      const auto different = Comparison(server_, upstream_, target, progress).repair(writer);
+      if (!different && upstream_.was_detached()) {
+        Status linked = writer.flush().and_then([&] { return upstream_.await_link(progress); });
+        if (!linked) return linked;
+        continue;
+      }
       if (!different) return tl::unexpected(different.error());
       changes += *different;
       progress.following(changes, *different, "keys");
       cli::wait_readable({}, cli::now() + kPauseBetweenScans);
     }
-    return ok();
+    return options_.once ? ok() : upstream_.await_writes(progress);
   }
 
   Status finish_without_source(Target& target, Writer& writer, Progress& progress, Report& report) {
@@ -106,6 +134,7 @@ class RedisSource final : public Source {
   SourceOptions options_;
   RedisOptions redis_options_;
   Server server_;
+  Upstream upstream_{server_, options_.timeout, redis_options_.source_detached};
 };
 
 }  // namespace

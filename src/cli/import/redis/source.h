@@ -10,6 +10,7 @@ namespace kvorum::import {
 struct RedisOptions {
   bool scan = false;
   bool source_lost = false;
+  bool source_detached = false;
   std::string spool_dir = "/var/tmp";
 };
 
