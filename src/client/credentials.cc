@@ -31,6 +31,11 @@ Status Credentials::open_tls(const TlsFiles& files) {
   return status;
 }
 
+bool Credentials::uses_tls() const {
+  const std::lock_guard lock(mutex_);
+  return tls_.context != nullptr;
+}
+
 Status Credentials::add(Part part) {
   part.state = file_state(part.files);
   if (Status loaded = (this->*part.load)(); !loaded) return loaded;

@@ -56,6 +56,7 @@ class Credentials {
       FunctionRef<std::optional<LoginFailure>(const Login&)> attempt);
   // True if a login has worked before, and renewed files can remove the cause.
   bool may_recover_from(LoginFailure::Cause cause) const;
+  bool uses_tls() const;
 
  private:
   // Files that are loaded together.

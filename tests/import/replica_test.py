@@ -39,8 +39,8 @@ class Case(unittest.TestCase):
         run(self.master, "SET late 1")
         await_info(self.replica, "master_link_status:down")
 
-    def start(self, *flags, redis=None):
-        self.importer = Importer(redis or self.replica, [self.node], *flags)
+    def start(self, *flags, redis=None, url=None):
+        self.importer = Importer(redis or self.replica, [self.node], *flags, url=url)
         self.addCleanup(self.importer.kill)
         return self
 
@@ -108,6 +108,23 @@ class Replica(Case):
         run(self.replica, "REPLICAOF NO ONE")
         run(self.master, "SET late 1")
         self.stops(1, "has left its master")
+        for flags in ["--once"], ["--once", "--scan"]:
+            self.start(*flags).ends(1, "has left its master")
+        self.start("--source-detached").ends(0, "taken as it is")
+
+    def test_a_former_master_that_cannot_be_asked_must_follow_the_source(self):
+        self.start().says("following")
+        run(self.master, "ACL SETUSER default -info")
+        run(self.replica, "REPLICAOF NO ONE")
+        self.stops(1, "still runs")
+        run(self.master, f"REPLICAOF 127.0.0.1 {self.replica.port}")
+        await_info(self.replica, f"port={self.master.port},state=online")
+        self.start("--once").ends(0)
+
+    def test_the_password_is_not_sent_to_its_master(self):
+        run(self.replica, "ACL SETUSER reader on >secret ~* +@all")
+        self.start("--once", url=f"redis://reader:secret@127.0.0.1:{self.replica.port}").ends(0)
+        self.assertNotIn(b"cmdstat_auth", call(self.master, "INFO", "commandstats"))
 
     def test_a_fail_over_is_followed(self):
         self.start().says("following")
@@ -120,6 +137,11 @@ class Replica(Case):
         self.start("--scan").says("following")
         run(self.replica, f"REPLICAOF 127.0.0.1 {self.redis().port}")
         self.ends(1, "data of a new master")
+        self.assertNotIn("resumes it", self.importer.output())
+        for flags in ["--scan", "--once"], ["--once"], ["--source-detached"]:
+            self.start(*flags).ends(1, "data of a new master")
+        run(self.replica, "REPLICAOF NO ONE")
+        self.start("--source-detached").ends(1, "data of a new master")
         self.assertEqual(call(self.node, "GET", "early"), b"1")
 
     def test_a_replica_that_has_lost_its_data_does_not_empty_the_copy(self):

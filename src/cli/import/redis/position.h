@@ -15,6 +15,15 @@ enum class Phase : char {
   kScanning = 's',   // copied with --scan
 };
 
+// Whose data the source had. Both texts are "?" while unknown.
+struct Lineage {
+  bool operator==(const Lineage&) const = default;
+
+  std::string master = "?";  // the address of its last master
+  std::string id = "?";      // its replication id when it was last read
+  bool of_replica = false;   // it was a replica then
+};
+
 struct Position {
   // An empty text is the start of an import.
   static Result<Position> parse(const std::string& text);
@@ -26,6 +35,7 @@ struct Position {
   uint64_t db = 0;             // selected at this offset
   bool fields_expire = false;  // the deadline of a hash field was postponed
   bool needs_repair = false;   // a change could not be applied exactly
+  Lineage lineage{};
 };
 
 }  // namespace kvorum::import::redis

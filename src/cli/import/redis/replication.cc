@@ -130,7 +130,9 @@ Status Replication::copy(const std::string& replication_id, uint64_t offset) {
     Status cleared = context_.writer.flush().and_then([&] { return context_.target.clear(); });
     if (!cleared) return cleared;
   }
-  position_ = {.replication_id = replication_id, .offset = offset};
+  position_ = {.replication_id = replication_id,
+               .offset = offset,
+               .lineage = {.master = position_.lineage.master}};
   const auto size =
       header->starts_with('$') ? parse_number<uint64_t>(header->substr(1)) : std::nullopt;
   if (Status copied = copy_keys(size.value_or(UINT64_MAX)); !copied) return copied;
@@ -194,6 +196,7 @@ Status Replication::follow() {
   resp::ReplyParser parser;
   uint64_t received = position_.offset;
   goal_.reset();
+  complete_.reset();
   while (!finished()) {
     spool_->acknowledge(position_.offset);
     const auto bytes = spool_->read(kBatchBytesMax, cli::now() + kFollowInterval);

@@ -46,6 +46,11 @@ ReplicationState replication_in(const std::string& info, const std::string& host
   state.received = info_number(info, "slave_read_repl_offset").value_or(0);
   state.former_id = info_text(info, "master_replid2");
   state.former_end = info_number(info, "second_repl_offset").value_or(0);
+  while (true) {
+    std::string replica = info_text(info, fmt::format("slave{}", state.replicas.size()));
+    if (replica.empty()) break;
+    state.replicas.push_back(std::move(replica));
+  }
   const std::string link = info_text(info, "master_link_status");
   if (link.empty()) return state;
   state.detached = link != "up" || info_number(info, "master_sync_in_progress") == 1U;
@@ -251,13 +256,16 @@ Result<ReplicationState> Server::replication_of(const net::Address& address,
   other.options_ = options_;
   other.options_.timeout = patience;
   other.address_ = address;
-  auto transport = other.connect();
+  Result<client::Transport> transport = client::Transport();
+  if (options_.credentials->uses_tls()) {
+    transport = other.connect();
+  } else if (const auto failure = other.try_login(*transport, client::Login())) {
+    return fail("{}", failure->message);
+  }
   if (!transport) return tl::unexpected(transport.error());
   const auto replies = other.exchange(*transport, {{"INFO", "replication"}});
   if (!replies) return tl::unexpected(replies.error());
-  ReplicationState state = replication_in(replies->front().text, address.host);
-  if (!state.has_offset) return fail("{} does not tell its replication offset", address.text());
-  return state;
+  return replication_in(replies->front().text, address.host);
 }
 
 }  // namespace kvorum::import::redis

@@ -29,6 +29,8 @@ struct ReplicationState {
   uint64_t received = 0;    // 0 if the server does not tell
   std::string former_id;    // before the last fail-over
   uint64_t former_end = 0;  // the first offset that it lacks of that id
+
+  std::vector<std::string> replicas;  // each begins with "ip=...,port=...,"
 };
 
 class Shards;
@@ -55,7 +57,8 @@ class Server {
   Result<std::set<uint64_t>> used_databases();
   // A cluster counts as a master, because only its masters are read.
   Result<ReplicationState> replication();
-  // Asks another server, once, with the same credentials. `patience` is for each reply.
+  // Asks another server, once. The operator has not named it, so it gets the credentials only if
+  // TLS verifies it. A refusal gives a state without an offset. `patience` is for each reply.
   Result<ReplicationState> replication_of(const net::Address& address, cli::Millis patience) const;
   // Before version 7, Redis has no functions and does not tell absolute deadlines.
   bool is_old() const { return old_; }

@@ -23,19 +23,19 @@ class RedisSource final : public Source {
 
   bool fills_all_databases() const override { return true; }
 
+  bool is_resumable(const Target& target) const override {
+    return target.position().empty() || !upstream_.was_replaced();
+  }
+
   Status transfer(Target& target, Progress& progress, Report& report) override {
     const auto position = Position::parse(target.position());
     if (!position) return tl::unexpected(position.error());
     Writer writer(target, *position);
-    if (redis_options_.source_lost) return finish_without_source(target, writer, progress, report);
-    if (Status fits = check_databases(writer); !fits) return fits;
-    Status status = redis_options_.scan ? scan_until_stopped(target, writer, progress)
-                                        : replicate(target, writer, progress, report);
-    if (!status || !writer.position().needs_repair) return status;
-    writer.make_refusals_final(report);
-    return Comparison(server_, upstream_, target, progress).repair(writer).map([&](uint64_t keys) {
-      progress.show("last scan", fmt::format("{} keys differed", keys));
-    });
+    upstream_.remember_in(writer.position().lineage);
+    Status status = transfer_with(target, writer, progress, report);
+    final_lineage_ = writer.position().lineage;
+    upstream_.remember_in(final_lineage_);
+    return status;
   }
 
   Status verify(Target& target, Progress& progress, Report& report) override {
@@ -50,6 +50,18 @@ class RedisSource final : public Source {
   }
 
  private:
+  Status transfer_with(Target& target, Writer& writer, Progress& progress, Report& report) {
+    if (redis_options_.source_lost) return finish_without_source(target, writer, progress, report);
+    if (Status fits = check_databases(writer); !fits) return fits;
+    Status status = redis_options_.scan ? scan_until_stopped(target, writer, progress)
+                                        : replicate(target, writer, progress, report);
+    if (!status || !writer.position().needs_repair) return status;
+    writer.make_refusals_final(report);
+    return Comparison(server_, upstream_, target, progress).repair(writer).map([&](uint64_t keys) {
+      progress.show("last scan", fmt::format("{} keys differed", keys));
+    });
+  }
+
   Status check_databases(Writer& writer) {
     const auto used = server_.used_databases();
     if (!used) return tl::unexpected(used.error());
@@ -70,12 +82,19 @@ class RedisSource final : public Source {
     if (!run_id) return tl::unexpected(run_id.error());
     const bool known = position.phase == Phase::kFinishing || position.phase == Phase::kScanning;
     if (known && *run_id != position.replication_id) return fail("{}", kSourceRestarted);
+    if (position.phase == Phase::kFollowing) {
+      position.lineage.id = position.replication_id;
+      position.lineage.of_replica = position.lineage.master != "?";
+    }
     position.replication_id = *run_id;
     position.phase = phase;
     return ok();
   }
 
   Status replicate(Target& target, Writer& writer, Progress& progress, Report& report) {
+    if (writer.position().phase == Phase::kScanning) {  // a new copy will delete the scanned keys
+      if (Status same = upstream_.await_link(progress); !same) return same;
+    }
     if (writer.position().phase != Phase::kFinishing) {
       Replication replication(
           {options_, redis_options_, server_, upstream_, target, writer, progress, report});
@@ -134,6 +153,7 @@ class RedisSource final : public Source {
   SourceOptions options_;
   RedisOptions redis_options_;
   Server server_;
+  Lineage final_lineage_;
   Upstream upstream_{server_, options_.timeout, redis_options_.source_detached};
 };
 

@@ -34,7 +34,7 @@ Result<ReplicationState> Upstream::look() {
   auto state = server_.replication();
   if (!state) return state;
   detached_ = state->detached;
-  if (state->master) last_master_ = state->master;
+  if (state->master) lineage_->master = state->master->text();
   return state;
 }
 
@@ -76,14 +76,15 @@ Status Upstream::await_writes(Progress& progress) {
 }
 
 Status Upstream::check_data() {
-  const auto state = look();
+  const auto state = trusted_ ? server_.replication() : look();
   if (!state) return tl::unexpected(state.error());
-  if (state->detached) return may_lack_writes(kSourceDetached);
+  if (detached_) return may_lack_writes(kSourceDetached);
   // A master also changes its id when it creates or drops its backlog.
-  if (state->master && !checked_id_.empty() && !state->continues(checked_id_)) {
-    return fail("{}", kSourceReplaced);
-  }
-  checked_id_ = state->id;
+  replaced_ = (state->master || lineage_->of_replica) && lineage_->id != "?" &&
+              !state->continues(lineage_->id);
+  if (replaced_) return fail("{}", kSourceReplaced);
+  if (!state->id.empty()) lineage_->id = state->id;
+  lineage_->of_replica = state->master.has_value();
   return ok();
 }
 
@@ -100,7 +101,9 @@ Result<std::optional<uint64_t>> Upstream::offset_of_master(ReplicationState stat
   for (int links = 0; state.master; ++links) {
     auto next = server_.replication_of(*state.master, patience_);
     // From here, the address may lead to an unrelated server.
-    if (!next || next->id != state.id || links == kChainLinksMax) return std::nullopt;
+    if (!next || !next->has_offset || next->id != state.id || links == kChainLinksMax) {
+      return std::nullopt;
+    }
     if (next->detached) {
       return fail("the source follows {}, a replica without its master", state.master->text());
     }
@@ -110,13 +113,23 @@ Result<std::optional<uint64_t>> Upstream::offset_of_master(ReplicationState stat
 }
 
 Status Upstream::check_former_master(const ReplicationState& promoted) const {
-  if (!last_master_) return ok();
-  const auto former = server_.replication_of(*last_master_, kFormerMasterWait);
+  if (trusted_ || lineage_->master == "?") return ok();
+  const auto address = net::parse_address(lineage_->master);
+  if (!address) return ok();
+  const auto former = server_.replication_of(*address, kFormerMasterWait);
+  const auto is_former = [&address](const std::string& replica) {
+    return replica.starts_with(fmt::format("ip={},port={},", address->host, address->port));
+  };
+  if (former && !former->has_offset && std::ranges::none_of(promoted.replicas, is_former)) {
+    return may_lack_writes(
+        fmt::format("the source has left its master {}, which still runs and cannot be asked",
+                    address->text()));
+  }
   if (!former || former->id != promoted.former_id || former->offset < promoted.former_end) {
     return ok();
   }
   return may_lack_writes(
-      fmt::format("the source has left its master {}, which has continued", last_master_->text()));
+      fmt::format("the source has left its master {}, which has continued", address->text()));
 }
 
 }  // namespace kvorum::import::redis

@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include "cli/import/redis/position.h"
 #include "cli/import/redis/server.h"
 
 namespace kvorum::import::redis {
@@ -16,10 +17,12 @@ tl::unexpected<Error> may_lack_writes(std::string_view reason);
 
 class Upstream {
  public:
-  // With `trusted`, every check passes.
+  // With `trusted`, only unrelated data fail a check.
   Upstream(Server& server, cli::Millis patience, bool trusted)
       : server_(server), patience_(patience), trusted_(trusted) {}
 
+  // Call this first. `lineage` is kept up to date, so that the next run can make the same checks.
+  void remember_in(Lineage& lineage) { lineage_ = &lineage; }
   // Asks the source, and remembers its master.
   Result<ReplicationState> look();
   // Waits until the source's own link is up.
@@ -31,6 +34,7 @@ class Upstream {
   // Fails if any link of the chain is known to be down.
   Status check_chain();
   bool was_detached() const { return detached_; }
+  bool was_replaced() const { return replaced_; }
 
  private:
   // The offset of the first master, or nothing if it cannot be asked. Fails if a link is down.
@@ -41,8 +45,8 @@ class Upstream {
   cli::Millis patience_;
   bool trusted_;
   bool detached_ = false;
-  std::optional<net::Address> last_master_;
-  std::string checked_id_;
+  bool replaced_ = false;
+  Lineage* lineage_ = nullptr;
 };
 
 }  // namespace kvorum::import::redis
