@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "replica/archive_record.h"
+#include "replica/backup.h"
 
 namespace kvorum::replica {
 
@@ -98,7 +99,7 @@ Status ArchiveFeed::fill(LogPiece& piece, raft::EntryId after, uint64_t offset) 
 }
 
 void ArchiveFeed::handle(OpenBase& request) {
-  if (base_) return request.done(fail("this node is sending another base backup"));
+  if (base_) return request.done(fail("{}", kSendsAnotherBackup));
   parts_.snapshotter.post_stream(
       request.at_least, [this, done = std::move(request.done)](Result<SnapshotSource> source) {
         mailbox_.post(BaseReady{std::move(source), done}, 1);
@@ -107,6 +108,8 @@ void ArchiveFeed::handle(OpenBase& request) {
 
 void ArchiveFeed::handle(BaseReady& ready) {
   if (!ready.source) return ready.done(tl::unexpected(ready.source.error()));
+  // Several requests may have waited for the same checkpoint.
+  if (base_) return ready.done(fail("{}", kSendsAnotherBackup));
   base_ = std::move(ready.source->files);
   base_used_ = parts_.clock.monotonic();
   disk_used_at_base_ = parts_.state.disk_used_bytes.load();

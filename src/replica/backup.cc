@@ -1,6 +1,7 @@
 #include "replica/backup.h"
 
 #include <cerrno>
+#include <climits>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -11,6 +12,7 @@
 #include "base/checked_lines.h"
 #include "base/crc32c.h"
 #include "base/parse_number.h"
+#include "base/plain_name.h"
 #include "base/replace_file.h"
 #include "storage/store/store_folder.h"
 #include "storage/store/store_scrub.h"
@@ -26,17 +28,6 @@ constexpr std::string_view kFormat = "1";
 constexpr const char* kManifest = "manifest";
 constexpr const char* kStore = "store";
 
-std::string manifest_of(const Backup& backup) {
-  std::string text =
-      fmt::format("format {}\ncluster {}\ntaken_ms {}\nterm {}\nindex {}\nrevision {}\nkeys {}\n",
-                  kFormat, backup.cluster, backup.taken_ms, backup.last.term, backup.last.index,
-                  backup.revision, backup.keys);
-  for (const File& file : backup.files) {
-    text += fmt::format("file {:08x} {} {}\n", file.checksum, file.bytes, file.name);
-  }
-  return with_checksum(std::move(text));
-}
-
 // Parses a line "file …". Returns nothing if it is malformed, or names something outside the
 // folder.
 std::optional<File> parse_file(const std::string& line) {
@@ -49,7 +40,7 @@ std::optional<File> parse_file(const std::string& line) {
   return file;
 }
 
-std::optional<Backup> parse_manifest(std::string_view lines) {
+std::optional<Backup> parse_manifest_lines(std::string_view lines) {
   const NamedValues values = named_values(lines);
   auto number = [&values](std::string_view name, uint64_t& into) {
     const auto value = values.find(name);
@@ -167,6 +158,35 @@ bool is_among_files_of_node(const std::string& folder) {
 
 }  // namespace
 
+bool is_safe_file_name(std::string_view name) {
+  return !name.empty() && name.size() <= NAME_MAX && !name.starts_with('.') &&
+         std::ranges::all_of(name, [](char c) { return c == '.' || is_word_character(c); });
+}
+
+std::string manifest_of(const Backup& backup) {
+  std::string text =
+      fmt::format("format {}\ncluster {}\ntaken_ms {}\nterm {}\nindex {}\nrevision {}\nkeys {}\n",
+                  kFormat, backup.cluster, backup.taken_ms, backup.last.term, backup.last.index,
+                  backup.revision, backup.keys);
+  for (const File& file : backup.files) {
+    text += fmt::format("file {:08x} {} {}\n", file.checksum, file.bytes, file.name);
+  }
+  return with_checksum(std::move(text));
+}
+
+Result<Backup> parse_manifest(std::string_view text, const std::string& name) {
+  const NamedValues shown = named_values(text);
+  const auto format = shown.find("format");
+  if (format != shown.end() && format->second != kFormat) {
+    return fail("{} has format '{}', this kvorum reads {}: use the version that took the backup",
+                name, format->second, kFormat);
+  }
+  const std::optional<std::string_view> lines = without_checksum(text);
+  std::optional<Backup> backup = lines ? parse_manifest_lines(*lines) : std::nullopt;
+  if (!backup) return fail("{} is damaged: use another backup", name);
+  return std::move(*backup);
+}
+
 Result<std::string> place_of_backup(const std::string& root, std::string_view name, bool anywhere) {
   const std::string given = storage::without_trailing_slash(std::string(name));
   const bool valid = !name.empty() && name.find('\0') == std::string_view::npos;
@@ -228,17 +248,9 @@ Result<Backup> read_backup(const std::string& folder) {
         folder, kManifest);
   }
   const std::string text{std::istreambuf_iterator<char>(input), {}};
-  const NamedValues shown = named_values(text);
-  const auto format = shown.find("format");
-  if (format != shown.end() && format->second != kFormat) {
-    return fail("{} has format '{}', this kvorum reads {}: use the version that took the backup",
-                path, format->second, kFormat);
-  }
-  const std::optional<std::string_view> lines = without_checksum(text);
-  std::optional<Backup> backup = lines ? parse_manifest(*lines) : std::nullopt;
-  if (!backup) return fail("{} is damaged: use another backup", path);
-  backup->store = fs::path(folder) / kStore;
-  return std::move(*backup);
+  Result<Backup> backup = parse_manifest(text, path);
+  if (backup) backup->store = fs::path(folder) / kStore;
+  return backup;
 }
 
 Status copy_backup_files(const Backup& backup, const std::string& to) {

@@ -31,6 +31,16 @@ struct Backup {
   bool has_manifest = true;  // without one, only the files' names and sizes are known
 };
 
+// A node's refusal to send a checkpoint. It ends with that other transfer.
+inline constexpr std::string_view kSendsAnotherBackup = "this node is sending another base backup";
+
+// Whether a name that comes from outside may become part of a path.
+bool is_safe_file_name(std::string_view name);
+
+std::string manifest_of(const Backup& backup);
+// Leaves Backup::store empty. `name` is for messages.
+Result<Backup> parse_manifest(std::string_view text, const std::string& name);
+
 // Returns the folder of the backup `name`, which may also be a whole path. It must be directly in
 // `root`, unless `anywhere` is set: then any other path is taken from the working directory.
 Result<std::string> place_of_backup(const std::string& root, std::string_view name, bool anywhere);

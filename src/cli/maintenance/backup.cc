@@ -12,6 +12,7 @@
 #include "cli/maintenance/archive/archiver.h"
 #include "cli/maintenance/contents.h"
 #include "cli/maintenance/retention.h"
+#include "cli/maintenance/stream/send_stream.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/maintenance/verify.h"
 #include "cli/printing.h"
@@ -34,6 +35,7 @@ struct BackupPlan {
   uint64_t keep = 0;
   std::string name = "auto";
   std::string dir;
+  bool operator==(const BackupPlan&) const = default;
 };
 
 class BackupSchedule {
@@ -158,8 +160,6 @@ class BackupSchedule {
 int run_archive(const std::string& folder, const BackupPlan& plan,
                 const cli::ClientOptions& options) {
   constexpr cli::Millis kBasePeriod = std::chrono::hours(24);
-  // A write beyond `ulimit -f` then fails like one on a full disk.
-  std::signal(SIGXFSZ, SIG_IGN);
   const Status ended =
       archive::run_archiver({storage::without_trailing_slash(folder), plan.name,
                              plan.every.count() == 0 ? kBasePeriod : plan.every, plan.keep},
@@ -168,14 +168,20 @@ int run_archive(const std::string& folder, const BackupPlan& plan,
   return ended ? 0 : 1;
 }
 
+int run_stream(const cli::ClientOptions& options) {
+  const Status sent = send_stream(options);
+  if (!sent) cli::report(sent.error().message);
+  return sent ? 0 : 1;
+}
+
 }  // namespace
 
 int run_backup(const cli::Arguments& arguments) {
   cli::Flags flags(
       "backup",
       "Takes a backup and verifies it. Run it on the node's machine, as the node's user. With "
-      "--archive it runs on any machine, and also copies the log, so that any moment can be "
-      "restored.");
+      "--stdout or --archive it runs on any machine. An archive also has the log, so that any "
+      "moment can be restored.");
   BackupPlan plan;
   cli::ClientOptions options;
   flags.add("--every", &plan.every, "Repeat at this interval instead of exiting");
@@ -186,17 +192,31 @@ int run_backup(const cli::Arguments& arguments) {
   flags.add("--archive", &archive,
             "Keep running, and write the log and the backups to this folder instead of the node's; "
             "--every is 24h by default, and --nodes should name all nodes");
+  bool streams = false;
+  flags.add("--stdout", &streams,
+            "Write one backup to standard output, for 'kvorum restore -'; it comes from the first "
+            "of --nodes that is up to date");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
   if (!is_backup_name(plan.name)) {
     return flags.refuse(fmt::format("--name must consist of {}", kBackupNameIs));
   }
-  if (archive.empty() && options.nodes.find(',') != std::string::npos) {
+  if (streams && (!archive.empty() || plan != BackupPlan())) {
+    return flags.refuse(
+        "--stdout writes one backup: omit --archive, --every, --keep, --name and --dir");
+  }
+  if (streams && ::isatty(STDOUT_FILENO) != 0) {
+    return flags.refuse("standard output is a terminal: redirect it to a file or a program");
+  }
+  if (!streams && archive.empty() && options.nodes.find(',') != std::string::npos) {
     return flags.refuse("--nodes must name only the local node");
   }
   Result<client::Remote> client = options.make_client();
   if (!client) return flags.refuse(client.error().message);
   std::signal(SIGPIPE, SIG_IGN);
+  // A write beyond `ulimit -f` then fails like one on a full disk.
+  std::signal(SIGXFSZ, SIG_IGN);
+  if (streams) return run_stream(options);
   if (!archive.empty()) return run_archive(archive, plan, options);
   return BackupSchedule(std::move(plan), *client).run();
 }

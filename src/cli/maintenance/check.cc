@@ -9,6 +9,7 @@
 #include "base/damage.h"
 #include "cli/maintenance/archive/check_archive.h"
 #include "cli/maintenance/contents.h"
+#include "cli/maintenance/stream/read_stream.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/maintenance/verify.h"
 #include "node/folder/data_folder.h"
@@ -81,6 +82,11 @@ class FolderCheck {
 
   // Fails if the folder could not be checked.
   Status run(const fs::path& folder) {
+    if (names_stream(folder)) {
+      if (shown_.keys)
+        return fail("--keys needs a folder: restore the stream, and check the result");
+      return check_stream(folder).map([this](bool intact) { damaged_ = !intact; });
+    }
     if (Status readable = require_readable(folder); !readable) return readable;
     const Result<net::Fd> lock = lock_out_nodes(folder);
     if (!lock) return tl::unexpected(lock.error());
@@ -211,7 +217,9 @@ int run_check(const cli::Arguments& arguments) {
                    "they are damaged, 2 if they could not be checked.");
   std::string folder;
   Shown shown;
-  flags.require("folder", &folder, "A data folder, log, store, snapshot, backup or archive");
+  flags.require(
+      "folder", &folder,
+      "A data folder, log, store, snapshot, backup or archive; - is a backup on standard input");
   flags.add("--keys", &shown.keys, "Print the keys; for a data folder, after executing its log");
   flags.add("--entries", &shown.entries, "Print the log's entries with their commands");
   flags.add("--from", &shown.from, "Print the log's entries from this index on");
@@ -221,7 +229,8 @@ int run_check(const cli::Arguments& arguments) {
     cli::report(checked.error().message);
     return kNotCheckedStatus;
   }
-  fmt::print("{} is {}\n", folder, check.found_damage() ? "damaged" : "intact");
+  fmt::print("{} is {}\n", folder == "-" ? "standard input" : folder,
+             check.found_damage() ? "damaged" : "intact");
   return check.found_damage() ? kDamagedStatus : 0;
 }
 

@@ -12,6 +12,7 @@
 #include "base/parse_number.h"
 #include "cli/maintenance/archive/layout.h"
 #include "cli/maintenance/archive/restore_moment.h"
+#include "cli/maintenance/stream/read_stream.h"
 #include "config/load.h"
 #include "node/logger_setup.h"
 #include "node/node.h"
@@ -112,6 +113,9 @@ int restore(NodeCall call) {
         "and {} is none",
         folder));
   }
+  if (names_stream(folder)) {
+    return end_with(restore_stream(folder, call.startup.config, call.revisions_used));
+  }
   return end_with(
       server::restore_backup(call.operands[0], call.startup.config, call.revisions_used));
 }
@@ -180,7 +184,7 @@ int carry_out(const NodeCommand& command, NodeCommandLine line) {
   if (taken && command.takes_moment) taken = take_moment(arguments, call);
   if (!taken) return refuse_command_line(taken.error().message);
   auto next = arguments.begin() + 1;  // behind the program's name
-  while (next != arguments.end() && **next != '-') {
+  while (next != arguments.end() && (**next != '-' || std::string_view(*next) == "-")) {
     call.operands.emplace_back(*next);
     next = arguments.erase(next);
   }

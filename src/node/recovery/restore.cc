@@ -53,6 +53,17 @@ void remove_interrupted(const std::string& folder) {
   if (!std::filesystem::exists(folder + "/identity", error) && !error) remove_unfinished(folder);
 }
 
+// The parts of `path` that do not exist, the innermost first.
+std::vector<std::filesystem::path> missing_parts(std::filesystem::path path) {
+  std::vector<std::filesystem::path> missing;
+  std::error_code error;
+  for (; path.has_relative_path(); path = path.parent_path()) {
+    if (symlink_status(path, error).type() != std::filesystem::file_type::not_found) break;
+    missing.push_back(path);
+  }
+  return missing;
+}
+
 // Closes the store again.
 Result<storage::AppliedState> rolled_forward(const DataFolder& folder, const Config& config,
                                              const RollForward& roll_forward) {
@@ -62,11 +73,10 @@ Result<storage::AppliedState> rolled_forward(const DataFolder& folder, const Con
   return (*store)->checkpoint();
 }
 
-Result<std::string> fill(DataFolder& folder, const Config& config, const replica::Backup& backup,
-                         const std::string& name, RevisionsUsed used,
-                         const RollForward& roll_forward) {
+Result<std::string> fill(DataFolder& folder, const Config& config, const StoreSource& source,
+                         RevisionsUsed used, const RollForward& roll_forward) {
   Status copied = mark_unfinished(folder.path());
-  if (copied) copied = replica::copy_backup_files(backup, folder.store_path());
+  if (copied) copied = source.copy_to(folder.store_path());
   if (!copied) return tl::unexpected(copied.error());
   auto state = storage::Store::verify(folder.store_path(), cache_bytes_of(config));
   if (state && roll_forward) state = rolled_forward(folder, config, roll_forward);
@@ -78,7 +88,7 @@ Result<std::string> fill(DataFolder& folder, const Config& config, const replica
   return fmt::format(
       "restored {} keys from {} to {}: node {} of the new cluster {}\n"
       "Start it with --data-dir {}; other nodes join it with empty folders and --join.\n{}",
-      state->key_count, name, folder.path(), folder.node(), folder.cluster(), folder.path(),
+      state->key_count, source.name, folder.path(), folder.node(), folder.cluster(), folder.path(),
       *history);
 }
 
@@ -88,15 +98,25 @@ Result<std::string> restore_backup(const std::string& backup, const Config& conf
                                    RevisionsUsed used, const RollForward& roll_forward) {
   const Result<replica::Backup> found = replica::read_backup(backup);
   if (!found) return tl::unexpected(found.error());
+  const auto copy = [&](const std::string& to) { return replica::copy_backup_files(*found, to); };
+  return restore_store({backup, copy}, config, used, roll_forward);
+}
+
+Result<std::string> restore_store(const StoreSource& source, const Config& config,
+                                  RevisionsUsed used, const RollForward& roll_forward) {
   remove_interrupted(config.node.data_dir);
+  std::error_code ignored;
+  const auto before = std::filesystem::status(config.node.data_dir, ignored);
+  const auto created = missing_parts(config.node.data_dir + "/LOCK");
   Result<DataFolder> folder = DataFolder::make(config.node.data_dir);
   if (!folder) return tl::unexpected(folder.error());
-  Result<std::string> report = fill(*folder, config, *found, backup, used, roll_forward);
+  Result<std::string> report = fill(*folder, config, source, used, roll_forward);
   if (!report) {
     remove_unfinished(folder->path());
+    for (const std::filesystem::path& path : created) std::filesystem::remove(path, ignored);
+    if (exists(before)) std::filesystem::permissions(folder->path(), before.permissions(), ignored);
     return report;
   }
-  std::error_code ignored;
   std::filesystem::remove(mark_of(folder->path()), ignored);
   return report;
 }

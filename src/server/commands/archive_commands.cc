@@ -1,11 +1,11 @@
-// RAFT ARCHIVE: what `kvorum backup --archive` asks. A staleness is in milliseconds; -1: unknown.
+// RAFT ARCHIVE: what `kvorum backup` asks. A staleness is in milliseconds; -1: unknown.
 //   REPORT name cluster index time [time of damage] -> cluster leads staleness knows-the-archive
-//   FORGET name                    -> OK
-//   END cluster                    -> like LOG, without entries
 //   LOG cluster term index offset  -> continues term index revision time staleness total bytes
+//   END cluster                    -> like LOG, without entries
 //   BASE cluster index             -> handle term index revision keys time (name bytes)*
 //   FILE handle number offset      -> bytes
-//   DONE handle                    -> OK
+//   DONE handle, FORGET name       -> OK
+//   SCRUB cluster -> ticket; STORE ticket -> cluster staleness damaged scrub-ended inconclusive
 
 #include "server/commands/archive_commands.h"
 
@@ -137,6 +137,25 @@ void archive_done(ClientContext& client, const ArchiveCall& call) {
   tell_feed(client, ArchiveFeed::CloseBase{call.numbers[0]});
 }
 
+// The scrub also covers the checkpoint of an open base backup.
+void archive_scrub(ClientContext& client, const ArchiveCall&) {
+  write_unsigned(client.reply(), {client.node().state.scrub.request()});
+}
+
+void archive_store(ClientContext& client, const ArchiveCall& call) {
+  const NodeServices& node = client.node();
+  const replica::ScrubState& scrub = node.state.scrub;
+  // Read first, because the scrubber writes it last.
+  const bool ended = scrub.answered.load() >= call.numbers[0];
+  resp::ReplyWriter& reply = client.reply();
+  reply.array(5);
+  reply.bulk(node.identity.cluster);
+  write_staleness(reply, node.state.staleness(node.clock.monotonic()));
+  for (const bool flag : {scrub.damaged.load(), ended, scrub.inconclusive.load()}) {
+    reply.integer(flag ? 1 : 0);
+  }
+}
+
 struct ArchiveAction {
   std::string_view name;
   std::string_view words;  // t: a text, n: a number, c: the id of this cluster
@@ -152,6 +171,8 @@ constexpr ArchiveAction kArchiveActions[] = {
     {"base", "cn", archive_base},
     {"file", "nnn", archive_file},
     {"done", "n", archive_done},
+    {"scrub", "c", archive_scrub},
+    {"store", "n", archive_store},
 };
 
 Result<ArchiveCall> parse_archive_call(const ArchiveAction& action, command::Args words,

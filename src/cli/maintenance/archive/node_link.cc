@@ -1,7 +1,6 @@
 #include "cli/maintenance/archive/node_link.h"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
 #include "replica/archive_record.h"
@@ -26,13 +25,6 @@ std::optional<cli::Millis> staleness_of(const resp::Value& value) {
   constexpr cli::Millis kLongAgo = std::chrono::hours(10'000);
   if (value.integer < 0) return std::nullopt;
   return std::min(cli::Millis(value.integer), kLongAgo);
-}
-
-// What a node sends becomes part of a path.
-bool is_safe_file_name(std::string_view name) {
-  return !name.empty() && !name.starts_with('.') && std::ranges::all_of(name, [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-';
-  });
 }
 
 }  // namespace
@@ -73,7 +65,7 @@ client::Expected<NodeReport> NodeLink::report(const std::string& name, const Pro
     return tl::unexpected(std::move(error));
   }
   const std::vector<resp::Value>& fields = reply->elements;
-  if (fields.size() < 3 || !is_safe_file_name(fields[0].text)) {
+  if (fields.size() < 3 || !replica::is_safe_file_name(fields[0].text)) {
     return tl::unexpected(client::Error{give_up(kStrangeReply).value()});
   }
   return NodeReport{fields[0].text, fields[1].integer != 0, staleness_of(fields[2]),
@@ -113,7 +105,7 @@ Result<OpenBase> NodeLink::open_base(const std::string& cluster, raft::Index at_
   const auto reply = ask({"BASE", cluster, std::to_string(at_least.value())}, patient);
   if (!reply) return tl::unexpected(reply.error());
   const std::vector<resp::Value>& fields = reply->elements;
-  if (fields.size() < kFirstFile) return give_up(kStrangeReply);
+  if (fields.size() < kFirstFile + 2) return give_up(kStrangeReply);
   OpenBase base{unsigned_of(fields[0]), {}};
   base.backup.cluster = cluster;
   base.backup.last = entry_id_of(fields[1], fields[2]);
@@ -121,7 +113,7 @@ Result<OpenBase> NodeLink::open_base(const std::string& cluster, raft::Index at_
   base.backup.keys = unsigned_of(fields[4]);
   base.backup.taken_ms = unsigned_of(fields[5]);
   for (size_t i = kFirstFile; i + 1 < fields.size(); i += 2) {
-    if (!is_safe_file_name(fields[i].text)) return give_up(kStrangeReply);
+    if (!replica::is_safe_file_name(fields[i].text)) return give_up(kStrangeReply);
     base.backup.files.push_back({fields[i].text, unsigned_of(fields[i + 1]), 0});
   }
   return base;
@@ -134,6 +126,28 @@ Result<std::string> NodeLink::read_base(uint64_t handle, size_t file, uint64_t o
   if (!reply) return tl::unexpected(reply.error());
   if (reply->text.empty()) return give_up(kStrangeReply);
   return std::move(reply->text);
+}
+
+Status NodeLink::hold_base(const OpenBase& base, const Patient& patient) {
+  const std::string end = std::to_string(base.backup.files.front().bytes);
+  return ask({"FILE", std::to_string(base.handle), "0", end}, patient).map([](const auto&) {});
+}
+
+Result<uint64_t> NodeLink::request_scrub(const std::string& cluster, const Patient& patient) {
+  return ask({"SCRUB", cluster}, patient).map(unsigned_of);
+}
+
+Result<StoreReport> NodeLink::store_report(uint64_t scrub, const Patient& patient) {
+  const auto reply = ask({"STORE", std::to_string(scrub)}, patient);
+  if (!reply && reply.error().message.ends_with("syntax error")) {
+    return give_up("its version can't verify a stream: upgrade it, or back it up to a folder");
+  }
+  if (!reply) return tl::unexpected(reply.error());
+  const std::vector<resp::Value>& fields = reply->elements;
+  if (fields.size() < 5 || !replica::is_safe_file_name(fields[0].text))
+    return give_up(kStrangeReply);
+  return StoreReport{fields[0].text, staleness_of(fields[1]), fields[2].integer != 0,
+                     fields[3].integer != 0, fields[4].integer != 0};
 }
 
 // If this does not arrive, the node closes the checkpoint a little later.

@@ -42,6 +42,14 @@ struct OpenBase {
   replica::Backup backup;
 };
 
+struct StoreReport {
+  std::string cluster;
+  std::optional<cli::Millis> staleness;
+  bool damaged = false;
+  bool scrub_ended = false;
+  bool inconclusive = false;  // that scrub
+};
+
 class NodeLink {
  public:
   // One for each address in `options.nodes`.
@@ -63,7 +71,12 @@ class NodeLink {
                              const Patient& patient);
   Result<std::string> read_base(uint64_t handle, size_t file, uint64_t offset,
                                 const Patient& patient);
+  // Counts as a read, so that the node keeps the checkpoint open. Fails if it is closed.
+  Status hold_base(const OpenBase& base, const Patient& patient);
   void close_base(uint64_t handle);
+  // Returns the number with which store_report() asks about this scrub. 0 stands for none.
+  Result<uint64_t> request_scrub(const std::string& cluster, const Patient& patient);
+  Result<StoreReport> store_report(uint64_t scrub, const Patient& patient);
 
  private:
   NodeLink(std::string address, client::Remote remote)
