@@ -37,4 +37,11 @@ std::optional<ArchivedEntry> take_archive_record(std::string_view& bytes,
   return entry;
 }
 
+bool is_cut_archive_record(std::string_view bytes) {
+  ByteReader record(bytes);
+  const uint32_t length = record.u32_le();
+  record.u32_le();
+  return !record.ok() || (length <= kArchiveRecordBytesMax && length > record.rest().size());
+}
+
 }  // namespace kvorum::replica

@@ -26,5 +26,7 @@ void append_archive_record(std::string& out, std::string_view cluster, const Arc
 // Removes the first record from `bytes`, into which the result points. Returns nothing, and removes
 // nothing, if it is incomplete or damaged.
 std::optional<ArchivedEntry> take_archive_record(std::string_view& bytes, std::string_view cluster);
+// Whether `bytes` end before their first record does.
+bool is_cut_archive_record(std::string_view bytes);
 
 }  // namespace kvorum::replica

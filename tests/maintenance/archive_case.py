@@ -35,11 +35,12 @@ def last_id(node, key):
 
 
 class Archiver:
-    def __init__(self, folder, nodes, flags, environment=None):
+    def __init__(self, folder, nodes, flags, environment=None, wrapper=()):
         addresses = ",".join(f"127.0.0.1:{node.port}" for node in nodes)
         self.file = tempfile.NamedTemporaryFile()
+        command = [harness.binary(), "backup", "--archive", folder, "--nodes", addresses, *flags]
         self.process = subprocess.Popen(
-            [harness.binary(), "backup", "--archive", folder, "--nodes", addresses, *flags],
+            [*wrapper, *command],
             stdout=self.file,
             stderr=subprocess.STDOUT,
             preexec_fn=harness.die_with_parent,
@@ -74,8 +75,8 @@ class ArchiveCase(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.archive = self.folder / "archive"
 
-    def archiver(self, nodes, *flags, environment=None):
-        archiver = Archiver(self.archive, nodes, flags, environment)
+    def archiver(self, nodes, *flags, **options):
+        archiver = Archiver(self.archive, nodes, flags, **options)
         self.addCleanup(archiver.close)
         return archiver
 

@@ -5,7 +5,7 @@ import os
 import shutil
 import unittest
 
-from archive_case import wait_until
+from archive_case import harness, wait_until
 from archive_test import OneNode
 from node_case import flip
 
@@ -135,6 +135,38 @@ class Repair(OneNode):
             )
             running.stop()
             self.assertNotIn(DAMAGED, running.output())
+
+    def start_with_failed_reads(self, path, count, *flags):
+        """In each thread, the first `count` reads of the file fail."""
+        harness.require_program("strace")
+        fault = f"inject=pread64:error=EIO:when=1..{count}"
+        wrapper = ["strace", "-DfqqZ", "-P", path, "-e", "trace=pread64", "-e", fault]
+        return self.archiver([self.node], *flags, wrapper=wrapper).wait_for("INJECTED")
+
+    def test_one_failed_read_is_no_damage(self):
+        self.begin("archive").stop()
+        (strand,) = self.strands()
+        for find in (newest_log, lambda strand: newest_base(strand) / "store/keys.wt"):
+            running = self.start_with_failed_reads(find(strand), 1, "--every", "1s")
+            running.wait_for("verified").kill()
+            self.assertNotIn(DAMAGED, running.output())
+            self.assertEqual(self.strands(), [strand])
+
+    def test_a_file_counts_again_once_it_can_be_read(self):
+        self.begin("archive").stop()
+        (strand,) = self.strands()
+        # This transfer keeps the archiver from taking a new base backup.
+        handle = self.call("RAFT", "ARCHIVE", "BASE", strand.name.split("-", 2)[2], 0)[0]
+        running = self.start_with_failed_reads(newest_base(strand) / "store/keys.wt", 2)
+        running.wait_for(DAMAGED)
+
+        def lag():
+            self.call("RAFT", "ARCHIVE", "FILE", handle, 0, 0)
+            return self.lag()
+
+        wait_until(lambda: lag() >= 3, "the lag grows")
+        wait_until(lambda: lag() < 3, "the end can be restored again")
+        self.assertNotIn("verified", running.output())
 
     def test_the_lag_grows_until_there_is_a_new_base(self):
         running = self.begin("archive")

@@ -1,4 +1,5 @@
-// ArchiveLock: the right to write to an archive. Used by one thread.
+// ArchiveLock: the right to write to an archive. The lock file contains its own inode number and
+// time of creation, which no copy of it has. Used by one thread.
 #pragma once
 
 #include <utility>
@@ -7,6 +8,9 @@
 #include "net/fd.h"
 
 namespace kvorum::maintenance::archive {
+
+// Whether this is not the folder that the archiver wrote to.
+bool is_copy(const fs::path& archive);
 
 class ArchiveLock {
  public:

@@ -199,10 +199,15 @@ class Archiver {
     notice_removed_strand(*strands);
     if (gap_ || strands->empty()) return std::nullopt;
     Strand& newest = strands->back();
+    Status intact = check_newest_file(newest);
+    if (!intact || newest.bases.empty()) {
+      // One failed read is no damage.
+      newest = read_strand(newest.folder).value_or(newest);
+      intact = check_newest_file(newest);
+    }
     if (newest.bases.empty() && newest.folder != bases_folder_) {
       nodes_->report_damage(newest.folder.string() + " has no base backup");
     }
-    const Status intact = check_newest_file(newest);
     if (intact) return std::move(newest);
     nodes_->report_damage(intact.error().message +
                           ". The archive continues with a new base backup");

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/glob.h"
+#include "cli/maintenance/archive/copies.h"
 #include "cli/maintenance/archive/replayed_copy.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/printing.h"
@@ -98,7 +99,7 @@ Status require_newest(const std::vector<Strand>& strands, const Strand& printed)
 }
 
 Status print_events(const EventQuery& query) {
-  const auto strands = read_strands(query.archive);
+  const auto strands = read_restorable_strands(query.archive);
   if (!strands) return tl::unexpected(strands.error());
   Result<Starts> starts = find_starts(*strands, query.from.value_or(query.until));
   const auto first =
@@ -122,6 +123,7 @@ Status print_events(const EventQuery& query) {
   if (Status flushed = printer.flush(); printed) printed = std::move(flushed);
   if (printer.is_unread()) return ok();
   if (!printed || query.until.kind != Moment::Kind::kEnd) return printed;
+  report_early_end(*strands, *starts->strand);
   return require_newest(*strands, *starts->strand);
 }
 

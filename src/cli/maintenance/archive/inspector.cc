@@ -1,6 +1,7 @@
 #include "cli/maintenance/archive/inspector.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "cli/maintenance/archive/log_files.h"
@@ -11,11 +12,21 @@ namespace {
 
 // After a start, a long log is read over several inspections, the newest files first.
 constexpr uint64_t kInspectedLogBytesMax = 256 << 20;
+constexpr uint32_t kRereadPauseMax = 256;  // in inspections
 
 }  // namespace
 
 Findings Inspector::inspect(const fs::path& current, const std::string& cluster,
                             const std::stop_token& stop) {
+  stop_ = stop;
+  auto before = std::tuple(round_.damaged, expected_, last_current_);
+  if (Findings found = inspect_once(current, cluster); found.news.empty()) return found;
+  // One failed read is no damage: only what a second inspection finds too counts.
+  std::tie(round_.damaged, expected_, last_current_) = std::move(before);
+  return inspect_once(current, cluster);
+}
+
+Findings Inspector::inspect_once(const fs::path& current, const std::string& cluster) {
   auto strands = read_strands(current.parent_path());
   if (!strands) {
     round_.findings = {};
@@ -25,7 +36,6 @@ Findings Inspector::inspect(const fs::path& current, const std::string& cluster,
     return round_.findings;
   }
   last_ = std::exchange(round_, {});
-  stop_ = stop;
   std::ranges::reverse(*strands);
   for (const Strand& strand : *strands) {
     if (strand.folder == current) {
@@ -54,6 +64,23 @@ Result<Inspector::Stamp> Inspector::stamp_of(const fs::path& path, uint64_t last
   return stamp;
 }
 
+Status Inspector::judge(const fs::path& path, const Stamp& stamp, FunctionRef<Status()> read) {
+  const auto known = last_.files.find(path);
+  const bool same = known != last_.files.end() && known->second.stamp == stamp;
+  Verdict verdict = same ? known->second : Verdict{stamp, ok()};
+  if (!same || (!verdict.intact && verdict.waited++ >= verdict.pause)) {
+    Status intact = stop_.stop_requested() ? ok() : read();
+    if (!stop_.stop_requested()) {
+      const uint32_t pause = same ? std::clamp(2 * verdict.pause, 1U, kRereadPauseMax) : 0;
+      verdict = {stamp, std::move(intact), pause};
+    } else if (!same) {
+      return ok();
+    }
+  }
+  round_.files[path] = verdict;
+  return verdict.intact;
+}
+
 void Inspector::inspect_current(const Strand& strand) {
   // The archiver replaces the head every second.
   if (!strand.head) return;
@@ -71,7 +98,9 @@ void Inspector::inspect_current(const Strand& strand) {
 }
 
 const Base* Inspector::inspect_bases(const Strand& strand, bool current) {
-  for (const Error& error : strand.unreadable_bases) note_damage(error.message, error.message);
+  for (const UnreadableBase& base : strand.unreadable_bases) {
+    note_damage(base.error.message, base.error.message);
+  }
   std::erase_if(expected_, [&](const fs::path& base) {
     if (base.parent_path() != strand.folder) return false;
     if (std::error_code error; !fs::exists(base, error)) {
@@ -98,17 +127,13 @@ Status Inspector::inspect_base(const Base& base, bool newest) {
     const fs::path path = fs::path(base.backup.store) / file.name;
     const Result<Stamp> stamp = stamp_of(path, 0);
     if (!stamp) return tl::unexpected(stamp.error());
-    const auto known = last_.files.find(path);
-    Status intact = ok();
-    if (stamp->bytes != file.bytes) {
-      intact = fail("{} has {} bytes instead of {}", path.string(), stamp->bytes, file.bytes);
-    } else if (known != last_.files.end() && known->second.stamp == *stamp) {
-      intact = known->second.intact;
-    } else if (known != last_.files.end() || newest) {
-      intact = compare_with_manifest(base.backup.store, file, stop_);
-      if (stop_.stop_requested()) return ok();
-    }
-    round_.files[path] = {*stamp, intact};
+    Status intact = judge(path, *stamp, [&]() -> Status {
+      if (stamp->bytes != file.bytes) {
+        return fail("{} has {} bytes instead of {}", path.string(), stamp->bytes, file.bytes);
+      }
+      if (!newest && !last_.files.contains(path)) return ok();
+      return compare_with_manifest(base.backup.store, file, stop_);
+    });
     if (!intact) return intact;
   }
   return ok();
@@ -139,15 +164,11 @@ Status Inspector::inspect_log_file(const Strand& strand, uint64_t file, uint64_t
   const fs::path path = log_path(strand.folder, file);
   const Result<Stamp> stamp = stamp_of(path, last_entry);
   if (!stamp) return check_entries(strand, file, last_entry);
-  const auto known = last_.files.find(path);
-  if (known != last_.files.end() && known->second.stamp == *stamp) {
-    return round_.files.insert(*known).first->second.intact;
-  }
-  if (round_.log_bytes_read >= kInspectedLogBytesMax || stop_.stop_requested()) return ok();
-  round_.log_bytes_read += stamp->bytes;
-  Status intact = check_entries(strand, file, last_entry);
-  round_.files[path] = {*stamp, intact};
-  return intact;
+  if (round_.log_bytes_read >= kInspectedLogBytesMax && !last_.files.contains(path)) return ok();
+  return judge(path, *stamp, [&] {
+    round_.log_bytes_read += stamp->bytes;
+    return check_entries(strand, file, last_entry);
+  });
 }
 
 void Inspector::note_damage(const std::string& place, const std::string& message) {

@@ -1,6 +1,7 @@
 // Inspector: finds missing and damaged files in an archive that is being written. It remembers what
-// it has read, and reads a file again only if its size or modification time has changed. Used by
-// one thread at a time, which must be the one that adds and removes base backups.
+// it has read, and reads a file again if its size or modification time has changed, or if it
+// seemed damaged. Used by one thread at a time, which must be the one that adds and removes base
+// backups.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "cli/maintenance/archive/layout.h"
 
 namespace kvorum::maintenance::archive {
@@ -46,6 +48,9 @@ class Inspector {
   struct Verdict {
     Stamp stamp;
     Status intact;
+    // A failure may pass, so the file is read again, after twice as many inspections each time.
+    uint32_t pause = 0;
+    uint32_t waited = 0;
   };
   // What one inspection has seen.
   struct Round {
@@ -56,6 +61,9 @@ class Inspector {
   };
 
   static Result<Stamp> stamp_of(const fs::path& path, uint64_t last_entry);
+  Findings inspect_once(const fs::path& current, const std::string& cluster);
+  // Calls `read` unless the last verdict on the file still holds.
+  Status judge(const fs::path& path, const Stamp& stamp, FunctionRef<Status()> read);
   void inspect_current(const Strand& strand);
   // Returns the newest intact base backup, or null.
   const Base* inspect_bases(const Strand& strand, bool current);

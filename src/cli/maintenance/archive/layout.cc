@@ -68,11 +68,16 @@ void add_base(Strand& strand, const fs::path& folder) {
   if (backup && backup->cluster != strand.cluster) {
     backup = fail("{} is a backup of another cluster", folder.string());
   }
-  if (!backup) return strand.unreadable_bases.push_back(backup.error());
+  if (!backup) return strand.unreadable_bases.push_back({folder, backup.error()});
   strand.bases.push_back({folder, std::move(*backup)});
 }
 
 }  // namespace
+
+bool lacks_newest_base(const Strand& strand) {
+  if (!strand.copied || strand.copied->partial_bases.empty()) return false;
+  return strand.bases.empty() || strand.bases.back().folder < strand.copied->partial_bases.back();
+}
 
 bool is_archive(const fs::path& folder) {
   const auto names = storage::names_in(folder);

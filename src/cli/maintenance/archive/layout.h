@@ -1,7 +1,7 @@
 // The folders and files of an archive. A strand is a log without a gap, of one cluster, with the
 // base backups from which it can be replayed. Any thread.
 //
-//   <archive>/archive.lock                 held by the archiver that writes
+//   <archive>/archive.lock                 held by the archiver that writes (archive_lock.h)
 //   <archive>/strand-<number>-<cluster>/
 //       head                               checked lines: format, cluster and the fields of Head
 //       <index of its first entry>.log     records (replica/archive_record.h)
@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -42,6 +43,20 @@ struct Base {
   replica::Backup backup;
 };
 
+struct UnreadableBase {
+  fs::path folder;
+  Error error;
+};
+
+// What is known about a strand in a copy of an archive (copies.h).
+struct Copied {
+  std::vector<fs::path> partial_bases;  // oldest first
+  bool ends_early = false;              // the original had more entries
+  bool has_hole = false;                // later log files can't be reached
+  bool has_own_head = false;            // otherwise the last revision is not known
+  uint64_t revision_seen = 0;           // in a head that may be ahead of the log
+};
+
 struct Strand {
   fs::path folder;
   uint64_t number = 0;
@@ -49,9 +64,12 @@ struct Strand {
   Result<Head> head;
   std::vector<uint64_t> files;  // ascending
   std::vector<Base> bases;      // oldest first
-  std::vector<Error> unreadable_bases;
+  std::vector<UnreadableBase> unreadable_bases;
+  std::optional<Copied> copied;
 };
 
+// Whether this is a copy with only a part of its newest base backup.
+bool lacks_newest_base(const Strand& strand);
 // Whether this is an archive, or one of its strands.
 bool is_archive(const fs::path& folder);
 // The strands of an archive in the order of their creation, or the one that `folder` is.

@@ -32,6 +32,7 @@ Result<std::optional<ArchivedEntry>> LogReader::next() {
     const bool known = entry && (entry->id.index < last_.index || entry->id == last_ ||
                                  (entry->id.index == last_.index && last_.term == raft::Term()));
     if (!known) {
+      if (!entry && replica::is_cut_archive_record(rest_)) failure_ = Failure::kCut;
       return fail("{} is damaged at offset {}", log_path(strand_.folder, *file_).string(), offset);
     }
   }
@@ -41,6 +42,7 @@ Result<std::optional<ArchivedEntry>> LogReader::next() {
 Status LogReader::load_next_file() {
   const auto later = std::ranges::upper_bound(strand_.files, last_.index.value() + 1);
   if (later == strand_.files.begin() || *std::prev(later) == file_) {
+    failure_ = Failure::kMissing;
     if (!strand_.head && later == strand_.files.end()) return tl::unexpected(strand_.head.error());
     return fail("{} lacks the entries after {}: a log file is missing or was cut",
                 strand_.folder.string(), last_.index);

@@ -22,6 +22,14 @@ class LogReader {
   // The next entry, valid until the next call; nothing at the head. Fails at a gap or damage.
   Result<std::optional<ArchivedEntry>> next();
 
+  enum class Failure : uint8_t {
+    kDamage,   // or a failed read
+    kCut,      // a file ends within a record
+    kMissing,  // no file has the next entry
+  };
+  // Why next() has failed.
+  Failure failure() const { return failure_; }
+
  private:
   Status load_next_file();
 
@@ -30,6 +38,7 @@ class LogReader {
   std::optional<uint64_t> file_;
   std::string content_;
   std::string_view rest_;
+  Failure failure_ = Failure::kDamage;
 };
 
 // After an error it must not be used again. A new one continues at the head.

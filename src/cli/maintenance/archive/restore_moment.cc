@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/deadline.h"
+#include "cli/maintenance/archive/copies.h"
 #include "cli/maintenance/archive/replay.h"
 #include "cli/maintenance/verify.h"
 #include "cli/subcommands.h"
@@ -17,6 +18,7 @@ Result<server::RevisionsUsed> revisions_used(const std::vector<Strand>& strands,
   uint64_t highest = 0;
   for (const Strand& strand : strands) {
     if (strand.head) highest = std::max(highest, strand.head->revision);
+    if (strand.copied) highest = std::max(highest, strand.copied->revision_seen);
   }
   if (given) return std::max(*given, highest);
   if (highest < SystemClock().wall_ms() * 1000) return given;
@@ -60,12 +62,13 @@ Result<std::string> roll_forward(const Strand& strand, const Base& base, const M
 
 Result<std::string> restore_moment(const std::string& archive, const Moment& moment,
                                    const Config& config, server::RevisionsUsed used) {
-  const auto strands = read_strands(archive);
+  const auto strands = read_restorable_strands(archive);
   if (!strands) return tl::unexpected(strands.error());
   const Result<Starts> starts = find_starts(*strands, moment);
   if (!starts) return tl::unexpected(starts.error());
   const Result<server::RevisionsUsed> above = revisions_used(*strands, used);
   if (!above) return tl::unexpected(above.error());
+  if (moment.kind == Moment::Kind::kEnd) report_early_end(*strands, *starts->strand);
   for (size_t number = 0;; ++number) {
     const Base& base = *starts->bases[number];
     if (Status open = check_route(*starts->strand, base, moment); !open) {

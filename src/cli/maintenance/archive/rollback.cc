@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "base/check.h"
+#include "cli/maintenance/archive/copies.h"
 #include "cli/maintenance/archive/replayed_copy.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/maintenance/verify.h"
@@ -69,10 +70,11 @@ Result<std::vector<Strand>> strands_with(const cli::ArchiveQuery& query, const M
                 folder);
   for (const cli::Deadline deadline = cli::now() + kArchiverPatience;;
        std::this_thread::sleep_for(kArchiverPoll)) {
-    Result<std::vector<Strand>> strands = read_strands(folder);
+    Result<std::vector<Strand>> strands = read_restorable_strands(folder);
     if (!strands || strands->empty()) return strands;
     const Strand& last = strands->back();
-    if (!last.head || !is_meant(last, query) || is_known_to_reach(last, moment)) return strands;
+    if (last.copied || !last.head || !is_meant(last, query) || is_known_to_reach(last, moment))
+      return strands;
     if (cli::now() < deadline) continue;
     cli::report(
         fmt::format("the archive ends at {}. If that is too early, check that its archiver runs",

@@ -39,11 +39,15 @@ std::pair<bool, uint64_t> rank_of(const Starts& starts, const Moment& moment) {
 
 tl::unexpected<Error> begins_later(const std::vector<Strand>& strands, const Moment& moment) {
   for (const Strand& strand : strands) {
-    if (!strand.unreadable_bases.empty()) return tl::unexpected(strand.unreadable_bases.front());
+    if (!strand.unreadable_bases.empty())
+      return tl::unexpected(strand.unreadable_bases.front().error);
     if (strand.bases.empty()) continue;
     const replica::Backup& first = strand.bases.front().backup;
     return fail("the archive does not reach back to {}: it begins at {}, after revision {}",
                 moment.text(), time_text(first.taken_ms), first.revision);
+  }
+  if (!strands.empty() && strands.front().copied) {
+    return fail("this copy of an archive has no whole base backup yet: copy the archive again");
   }
   return fail("the archive has no base backup yet");
 }
@@ -52,6 +56,7 @@ tl::unexpected<Error> begins_later(const std::vector<Strand>& strands, const Mom
 Status require_last(const std::vector<Strand>& strands, const Strand& chosen, UnixMillis end) {
   for (const Strand& strand : strands) {
     if (!strand.bases.empty() || strand.number < chosen.number) continue;
+    if (strand.copied && strand.unreadable_bases.empty()) continue;  // see report_early_end()
     if (strand.head && strand.head->time <= end) continue;
     return fail(
         "the archive ends in {}, which has no usable base backup. For the end before that, give "
@@ -59,6 +64,12 @@ Status require_last(const std::vector<Strand>& strands, const Strand& chosen, Un
         strand.folder.string(), chosen.folder.string());
   }
   return ok();
+}
+
+// Without its head, only a replay can tell which revisions the copy of a strand reaches.
+bool may_reach(const Strand& strand, const Moment& moment) {
+  return moment.kind == Moment::Kind::kEvent && strand.head && strand.copied &&
+         !strand.copied->has_own_head;
 }
 
 uint64_t percent_between(uint64_t from, uint64_t at, uint64_t to) {
@@ -80,16 +91,18 @@ Result<Starts> find_starts(const std::vector<Strand>& strands, const Moment& mom
   Starts best;
   std::set<std::string> clusters;
   std::string folders;
-  uint64_t reached = 0;  // the revision at the end of the last strand with the moment
+  Head reached;          // the end of the last strand with the moment
   bool overlap = false;  // as after a single node was put back from a copy
   for (const Strand& strand : strands) {
     Starts starts{&strand, bases_for(strand, moment)};
     if (starts.bases.empty()) continue;
-    if (is_known_to_reach(strand, moment)) {
+    if (is_known_to_reach(strand, moment) || may_reach(strand, moment)) {
       clusters.insert(strand.cluster);
-      overlap |=
-          moment.kind == Moment::Kind::kEvent && strand.bases.front().backup.revision < reached;
-      reached = strand.head->revision;
+      const replica::Backup& first = strand.bases.front().backup;
+      overlap |= moment.kind == Moment::Kind::kEvent &&
+                 (first.revision < reached.revision ||
+                  (strand.copied && first.last.index < reached.last.index));
+      reached = *strand.head;
       folders += "\n  " + strand.folder.string();
     }
     if (best.strand == nullptr || rank_of(starts, moment) >= rank_of(best, moment)) {
@@ -98,8 +111,9 @@ Result<Starts> find_starts(const std::vector<Strand>& strands, const Moment& mom
   }
   if (best.strand == nullptr) return begins_later(strands, moment);
   if (clusters.size() > 1 || overlap) {
-    return fail("several {} have {}. Instead of the archive, give one of these folders:{}",
-                clusters.size() > 1 ? "clusters" : "histories", moment.text(), folders);
+    return fail("several {} {}have {}. Instead of the archive, give one of these folders:{}",
+                clusters.size() > 1 ? "clusters" : "histories", best.strand->copied ? "may " : "",
+                moment.text(), folders);
   }
   if (moment.kind != Moment::Kind::kEnd) return best;
   return require_last(strands, *best.strand, rank_of(best, moment).second).map([&] {
@@ -117,7 +131,7 @@ Result<std::optional<ArchivedEntry>> Route::next() {
     complete_to_ = std::max<UnixMillis>((*entry)->stamp, 1) - 1;
     return entry;
   }
-  complete_to_ = strand_.head->time;
+  complete_to_ = std::max(complete_to_, strand_.head->time);
   if (goal_.kind == Moment::Kind::kEnd || (by_time && goal_.last_time() <= complete_to_)) {
     return std::nullopt;
   }
