@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """Runs every container, probe and hook that the chart renders, without a control plane."""
 
+import base64
 import json
 import pathlib
+import subprocess
 import sys
 import tempfile
 
@@ -20,19 +22,41 @@ RELEASES = {
     "voters.site=a,readReplicas.count=1,readReplicas.site=b",
     "maintenance": "maintenance=true,voters.count=1",
 }
+RCLONE_CONF = b"[near]\ntype = alias\nremote = /tmp\n"
+JOBS_ENDED = [("db-kvorum-test", "test", 0), ("db-kvorum-offsite", "upload", 0)]
 check = harness.Checks()
 
 
+def offsite_settings(api, namespace):
+    """Also creates their Secret."""
+    for name in ("age", "rclone"):
+        harness.require_program(name)
+    metadata = {"name": "rclone", "namespace": namespace}
+    data = {"rclone.conf": base64.b64encode(RCLONE_CONF).decode()}
+    api.apply({"kind": "Secret", "metadata": metadata, "data": data})
+    key = subprocess.check_output("age-keygen | age-keygen -y", shell=True, text=True).strip()
+    return (
+        ",offsite.existingSecret=rclone,offsite.archive.destination=near:a,offsite.archive.every=2s"
+        f",offsite.backup.destination=near:b,offsite.backup.recipients={{{key},{key}}}"
+    )
+
+
 def install(api, folder):
-    """Returns the hooks, which are not applied yet."""
+    """Returns the hooks and the pods of jobs, which are not applied yet."""
     values, hooks = folder / "values.json", []
     values.write_text(json.dumps(VALUES))
     for namespace, settings in RELEASES.items():
+        if namespace == "tls":
+            settings += offsite_settings(api, namespace)
         done = run("template", "db", CHART, "-n", namespace, "-f", values, "--set", settings)
         if done.returncode != 0:
             raise RuntimeError(done.stderr)
         for manifest in filter(None, yaml.safe_load_all(done.stdout)):
-            if "helm.sh/hook" not in manifest["metadata"].get("annotations", {}):
+            if manifest["kind"] == "CronJob":
+                pod = manifest["spec"]["jobTemplate"]["spec"]["template"]
+                pod["metadata"].update(name=manifest["metadata"]["name"], namespace=namespace)
+                hooks.append({"kind": "Pod", **pod})
+            elif "helm.sh/hook" not in manifest["metadata"].get("annotations", {}):
                 api.apply(manifest)
             elif namespace != "maintenance":
                 hooks.append(manifest)
@@ -44,7 +68,7 @@ def wait(kubelet, what, condition):
 
     def holds():
         result = condition()
-        if failed := [each for each in kubelet.incidents if each != ("db-kvorum-test", "test", 0)]:
+        if failed := [each for each in kubelet.incidents if each not in JOBS_ENDED]:
             raise RuntimeError(f"containers have failed: {failed}")
         return result
 
@@ -59,6 +83,8 @@ def has_done_its_work(container):
         return any(pod.volumes["backups"].glob("*/receipt"))
     if container.name == "archive":
         return "verified" in container.log.read_text()
+    if container.name == "offsite":
+        return any(pod.volumes["tmp"].glob("a/strand-*/base-*/manifest"))
     probes = container.probes.values()
     return container.ready and all(probe.succeeds(pod.address) for probe in probes)
 

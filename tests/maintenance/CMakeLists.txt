@@ -11,6 +11,16 @@ kvorum_process_test(maintenance.archive_repair SCRIPT archive_repair_test.py SEC
   LABELS cli IN_CI_WITH thread)
 kvorum_process_test(maintenance.archive_rollback SCRIPT archive_rollback_test.py SECONDS 15
   LABELS cli IN_CI_WITH address)
+kvorum_process_test(maintenance.archive_copy SCRIPT archive_copy_test.py SECONDS 15 TIMEOUT 1800
+  LABELS cli)
+kvorum_process_test(maintenance.stream SCRIPT stream_test.py ARGUMENTS Streams LABELS cli
+  IN_CI_WITH address thread)
+if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(maintenance.long_stream SCRIPT stream_test.py ARGUMENTS LongStreams SECONDS 25
+    LABELS cli release)
+  kvorum_process_test(maintenance.offsite SCRIPT offsite_test.py SECONDS 90 TIMEOUT 900
+    LABELS cli release)
+endif()
 kvorum_process_test(maintenance.rdb SCRIPT rdb_test.py LABELS cli IN_CI_WITH address thread)
 kvorum_process_test(maintenance.new_dumps SCRIPT new_dumps_test.py ARGUMENTS Recorded LABELS cli
   IN_CI_WITH address)

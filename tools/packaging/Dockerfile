@@ -15,7 +15,8 @@ RUN --mount=from=build,source=/source/build/release,target=/build \
     groupadd --system --gid 999 kvorum && \
     useradd --system --uid 999 --gid 999 --home-dir /var/lib/kvorum kvorum && \
     apt-get update && \
-    apt-get install -y --no-install-recommends /build/kvorum_*.deb redis-tools && \
+    apt-get install -y --no-install-recommends /build/kvorum_*.deb redis-tools \
+        age ca-certificates rclone && \
     rm -rf /var/lib/apt/lists/*
 USER 999:999
 VOLUME /var/lib/kvorum /var/lib/kvorum-backups

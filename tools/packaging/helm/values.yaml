@@ -111,6 +111,28 @@ archive:
   nodeSelector: {}
   tolerations: []
 
+# Uploads with rclone. Each kind runs if its destination is set. Neither removes old uploads.
+offsite:
+  # A Secret with the key rclone.conf, which defines the remotes.
+  existingSecret: ""
+  # A CronJob uploads backups, encrypted with age.
+  backup:
+    # A folder, such as s3:bucket/db.
+    destination: ""
+    # Public keys. Each of their private keys can decrypt a backup.
+    recipients: []
+    schedule: "0 */6 * * *"
+    # A user with +raft|archive %R~*, and a Secret with its `password`. Empty: the default user.
+    user: ""
+    existingSecret: ""
+  # A second container of the archiver's pod copies the archive.
+  archive:
+    # A folder, such as sealed:db. Only a remote of the type crypt encrypts the copy.
+    destination: ""
+    every: 1m
+  resources:
+    requests: {cpu: 50m, memory: 256Mi}
+
 # Options of the nodes, as in kvorum.yaml. For example: {server: {io_threads: 2}}
 config: {}
 

@@ -42,6 +42,15 @@ StatefulSet with more than 52 characters can't create pods, and "-replica" takes
 {{ ternary "voters" "readReplicas" (gt (int .Values.voters.count) 0) }}
 {{- end }}
 
+{{/* The client addresses of that group, separated by commas. */}}
+{{- define "kvorum.mainNodes" -}}
+{{- $nodes := list }}
+{{- range include "kvorum.podNames" (list . (include "kvorum.mainGroup" .)) | fromJsonArray }}
+{{- $nodes = append $nodes (printf "%s.%s:6379" . (include "kvorum.podDomain" $)) }}
+{{- end }}
+{{- join "," $nodes }}
+{{- end }}
+
 {{/* The name of that group's Service and StatefulSet. */}}
 {{- define "kvorum.mainName" -}}
 {{ include "kvorum.name" . }}{{ if eq (int .Values.voters.count) 0 }}-replica{{ end }}

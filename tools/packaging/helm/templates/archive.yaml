@@ -2,10 +2,7 @@
 {{- $name := include "kvorum.name" . }}
 {{- $archive := .Values.archive }}
 {{- $secret := $archive.existingSecret | default (include "kvorum.authSecret" .) }}
-{{- $nodes := list }}
-{{- range include "kvorum.podNames" (list . (include "kvorum.mainGroup" .)) | fromJsonArray }}
-{{- $nodes = append $nodes (printf "%s.%s:6379" . (include "kvorum.podDomain" $)) }}
-{{- end }}
+{{- $copies := ((.Values.offsite).archive).destination }}
 {{- /* Its own name keeps it out of the headless Service, which lists the members. */}}
 {{- $selector := include "kvorum.selector" . | fromYaml }}
 {{- $_ := set $selector "app.kubernetes.io/name" "kvorum-archive" }}
@@ -45,7 +42,7 @@ spec:
           args:
             - backup
             - --archive=/var/lib/kvorum-backups/archive
-            - --nodes={{ join "," $nodes }}
+            - --nodes={{ include "kvorum.mainNodes" . }}
             - --every={{ $archive.every }}
             - --keep={{ int $archive.keep }}
             {{- with $archive.user }}
@@ -66,9 +63,19 @@ spec:
             - {name: archive, mountPath: /var/lib/kvorum-backups}
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /etc/kvorum-tls, readOnly: true}
-      volumes:
-        {{- include "kvorum.tlsVolume" . | nindent 8 }}
             {{- end }}
+        {{- if $copies }}
+        {{- include "kvorum.archiveCopyContainer" . | nindent 8 }}
+        {{- end }}
+      {{- if or $copies .Values.tls.enabled }}
+      volumes:
+        {{- if $copies }}
+        {{- include "kvorum.rcloneVolumes" . | nindent 8 }}
+        {{- end }}
+        {{- if .Values.tls.enabled }}
+        {{- include "kvorum.tlsVolume" . | nindent 8 }}
+        {{- end }}
+      {{- end }}
   volumeClaimTemplates:
     {{- include "kvorum.claim" (list "archive" $archive.volume) | nindent 4 }}
 {{- end }}
