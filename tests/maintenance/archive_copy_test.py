@@ -68,6 +68,11 @@ def last_entry(copy, bases):
     return max(ends, default=None)
 
 
+def has_hole(copy, bases, last):
+    strand = max(folder.parent for folder, files in bases.items() if files.items() <= copy.items())
+    return any(path.match(f"{strand}/*.log") and int(path.stem) > last + 1 for path in copy)
+
+
 def bases_in(states):
     bases = collections.defaultdict(dict)
     for state in states:
@@ -88,16 +93,23 @@ class Copies(OneNode):
         self.call("INCR", "count")
         return int(status_of(self.node, "commit_index"))
 
-    def restore(self, *flags):
+    def restore(self, *flags, source=None):
         """Returns the count and the output."""
         data = self.folder / "data"
-        output = self.kvorum("restore", self.copy, "--data-dir", data, *flags)
+        output = self.kvorum("restore", source or self.copy, "--data-dir", data, *flags)
         found = re.search(r"count = (\d+)", self.kvorum("check", data, "--keys"))
         shutil.rmtree(data)
         return int(found[1]) if found else 0, output
 
     def refused(self, *flags):
         return self.kvorum("restore", self.copy, "--data-dir", self.folder / "no", *flags, status=1)
+
+    def restore_before_hole(self):
+        """Follows the advice of the refusal."""
+        output = self.refused()
+        self.assertIn("is missing", output)
+        way, value = re.findall(r"(--until|the base backup|the folder) (\S+)", output)[-1]
+        return self.restore(way, value) if way == "--until" else self.restore(source=value)
 
     def record(self):
         """Two strands, with retention. Returns the states, and the entries of the writes."""
@@ -141,7 +153,8 @@ class Copies(OneNode):
                     self.assertRegex(self.refused(), "no (whole )?(base )?backup|incomplete")
                     continue
                 count = sum(entry <= last for entry in entries)
-                self.assertEqual(self.restore()[0], count)
+                restore = self.restore_before_hole if has_hole(copy, bases, last) else self.restore
+                self.assertEqual(restore()[0], count)
                 self.assertIn("can't reach", self.refused("--until", count + 1))
                 restored += 1
         self.assertGreaterEqual(restored, len(seeds) // 3)
@@ -153,7 +166,7 @@ class Copies(OneNode):
             self.count()
         self.wait_archived(self.node)
         running.stop()
-        shutil.copytree(self.archive, self.copy)
+        shutil.copytree(self.archive, self.copy, dirs_exist_ok=True)
         return max(self.copy.glob("*/*.log"))
 
     def test_a_short_file_is_reported_and_changed_bytes_are_refused(self):
@@ -177,6 +190,19 @@ class Copies(OneNode):
         log.write_bytes(whole)
         log.with_stem(f"{999:020}").touch()
         self.assertIn("unfinished", self.kvorum("check", self.copy, status=1))
+        self.assertEqual(self.restore_before_hole()[0], 3)
+
+    def test_strands_of_a_lost_archive_do_not_hide_newer_ones(self):
+        self.copy_three_writes()
+        (self.strands()[0] / "head").unlink()
+        self.copy_three_writes()
+        shutil.rmtree(self.archive)
+        self.copy_three_writes()
+        self.assertEqual(self.restore()[0], 9)
+        for base in self.archive.glob("*/base-*"):
+            shutil.rmtree(self.copy / base.relative_to(self.archive))
+        self.assertEqual(self.restore_before_hole()[0], 6)
+        self.kvorum("check", self.copy, status=1)
 
     def test_an_empty_lock_file_as_older_archivers_leave_it(self):
         log = self.copy_three_writes()

@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -99,7 +100,15 @@ class Offsite(OneNode):
 
     def restored_count(self, remote):
         self.shell(f"rm -rf fetched && rclone copy {remote} fetched")
-        return int(self.restored_value("count", source=self.folder / "fetched") or 0)
+        source, flags = self.folder / "fetched", []
+        output = self.shell("rm -rf tried && kvorum restore fetched --data-dir tried 2>&1", [0, 1])
+        if "a log file is missing" in output:  # an upload was under way, or has failed
+            way, value = re.findall(r"(--until|the base backup) (\S+)", output)[-1]
+            if way == "--until":
+                flags = [way, value]
+            else:
+                source = self.folder / value
+        return int(self.restored_value("count", *flags, source=source) or 0)
 
     def test_a_stream(self):
         for number in range(12):  # several chunks of an upload

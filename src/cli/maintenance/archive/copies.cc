@@ -1,6 +1,7 @@
 #include "cli/maintenance/archive/copies.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "cli/maintenance/archive/archive_lock.h"
@@ -117,6 +118,42 @@ void read_as_copy(Strand& strand) {
   strand.copied = std::move(copied);
 }
 
+// The latest time that a strand shows, as the name of a base backup, because a partial one has
+// nothing else. Empty if it shows none.
+fs::path latest_trace(Strand strand) {
+  UnixMillis time = strand.head ? strand.head->time : 0;
+  for (const Base& base : strand.bases) time = std::max(time, base.backup.taken_ms);
+  strand.head = fail("the log ends");
+  bool stamped = false;
+  for (auto file = strand.files.rbegin(); file != strand.files.rend() && !stamped; ++file) {
+    LogReader reader(strand, {raft::Term(), raft::Index(*file - 1)});
+    for (auto entry = reader.next(); entry && *entry; entry = reader.next()) {
+      stamped |= (*entry)->stamp != 0;
+      time = std::max(time, (*entry)->stamp);
+    }
+  }
+  fs::path latest = time == 0 ? fs::path() : base_path({}, time);
+  for (const UnreadableBase& base : strand.unreadable_bases) {
+    latest = std::max(latest, base.folder.filename());
+  }
+  return latest;
+}
+
+// An archiver that has lost its folder counts from 1 again, while the copy keeps the old strands.
+void order_by_contents(std::vector<Strand>& strands) {
+  std::multimap<fs::path, Strand> ordered;
+  fs::path place;  // a strand without a trace stays behind the one before it
+  for (Strand& strand : strands) {
+    if (fs::path trace = latest_trace(strand); !trace.empty()) place = std::move(trace);
+    ordered.emplace(place, std::move(strand));
+  }
+  strands.clear();
+  for (auto& [trace, strand] : ordered) {
+    strand.number = strands.size() + 1;
+    strands.push_back(std::move(strand));
+  }
+}
+
 }  // namespace
 
 Result<std::vector<Strand>> read_restorable_strands(const fs::path& folder) {
@@ -124,6 +161,7 @@ Result<std::vector<Strand>> read_restorable_strands(const fs::path& folder) {
   if (!strands || strands->empty()) return strands;
   const bool is_one_strand = strands->front().folder == folder;
   if (is_copy(is_one_strand ? folder / ".." : folder)) {
+    order_by_contents(*strands);
     std::ranges::for_each(*strands, read_as_copy);
   }
   return strands;
@@ -131,11 +169,8 @@ Result<std::vector<Strand>> read_restorable_strands(const fs::path& folder) {
 
 void report_early_end(const std::vector<Strand>& strands, const Strand& last) {
   if (!last.copied || !last.head) return;
-  const auto is_unfinished = [&last](const Strand& strand) {
-    return strand.number > last.number && strand.bases.empty();
-  };
   if (!last.copied->ends_early && !lacks_newest_base(last) &&
-      std::ranges::none_of(strands, is_unfinished)) {
+      last.number == strands.back().number) {
     return;
   }
   cli::report(fmt::format(

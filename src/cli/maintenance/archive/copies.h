@@ -10,7 +10,8 @@
 
 namespace kvorum::maintenance::archive {
 
-// Like read_strands(). In a copy, they have only whole base backups, and heads that fit their logs.
+// Like read_strands(). In a copy, they have only whole base backups, and heads that fit their logs,
+// and they are ordered and numbered by their newest contents.
 Result<std::vector<Strand>> read_restorable_strands(const fs::path& folder);
 
 // Warns if a copy shows that its archive went on after the end of `last`.

@@ -70,6 +70,10 @@ struct Strand {
 
 // Whether this is a copy with only a part of its newest base backup.
 bool lacks_newest_base(const Strand& strand);
+// Whether this is a copy with log files that its newest base backup does not lead to.
+inline bool has_hole(const Strand& strand) {
+  return strand.copied && strand.copied->has_hole;
+}
 // Whether this is an archive, or one of its strands.
 bool is_archive(const fs::path& folder);
 // The strands of an archive in the order of their creation, or the one that `folder` is.

@@ -33,6 +33,8 @@ Result<server::RevisionsUsed> revisions_used(const std::vector<Strand>& strands,
 // Reading the log is much faster than executing it, so most refusals come at once.
 Status check_route(const Strand& strand, const Base& base, const Moment& moment) {
   if (moment.kind == Moment::Kind::kEvent) return ok();
+  // Only a replay can name the last event before a hole.
+  if (moment.kind == Moment::Kind::kEnd && has_hole(strand)) return ok();
   for (Route route(strand, base, moment);;) {
     const auto entry = route.next();
     if (!entry) return route.refusal(entry.error(), std::nullopt);

@@ -55,6 +55,12 @@ tl::unexpected<Error> begins_later(const std::vector<Strand>& strands, const Mom
 // An earlier end must not pass for that of the archive.
 Status require_last(const std::vector<Strand>& strands, const Strand& chosen, UnixMillis end) {
   for (const Strand& strand : strands) {
+    if (strand.number > chosen.number && has_hole(strand)) {
+      return fail(
+          "the archive ends in {}, where a log file or a base backup is missing. Copy it again. "
+          "For the end before that, give the folder {}",
+          strand.folder.string(), chosen.folder.string());
+    }
     if (!strand.bases.empty() || strand.number < chosen.number) continue;
     if (strand.copied && strand.unreadable_bases.empty()) continue;  // see report_early_end()
     if (strand.head && strand.head->time <= end) continue;
@@ -132,6 +138,10 @@ Result<std::optional<ArchivedEntry>> Route::next() {
     return entry;
   }
   complete_to_ = std::max(complete_to_, strand_.head->time);
+  if (goal_.kind == Moment::Kind::kEnd && has_hole(strand_)) {
+    return fail("{} lacks the entries after {}: a log file is missing or was cut",
+                strand_.folder.string(), strand_.head->last.index);
+  }
   if (goal_.kind == Moment::Kind::kEnd || (by_time && goal_.last_time() <= complete_to_)) {
     return std::nullopt;
   }
