@@ -84,7 +84,9 @@ def has_done_its_work(container):
     if container.name == "archive":
         return "verified" in container.log.read_text()
     if container.name == "offsite":
-        return any(pod.volumes["tmp"].glob("a/strand-*/base-*/manifest"))
+        return any(pod.volumes["tmp"].glob("a/strand-*/base-*/manifest")) and any(
+            pod.volumes["tmp"].glob("a/strand-*/head")
+        )
     probes = container.probes.values()
     return container.ready and all(probe.succeeds(pod.address) for probe in probes)
 

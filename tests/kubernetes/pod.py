@@ -237,6 +237,8 @@ class Pod:
             elif source := volume.get("secret"):
                 data = self.get(f"secrets/{source['secretName']}")["data"]
                 files = {name: base64.b64decode(text) for name, text in data.items()}
+                if "items" in source:
+                    files = {item["path"]: files[item["key"]] for item in source["items"]}
                 project(folder, files, source.get("defaultMode", 0o644), group)
             else:
                 if source := volume.get("persistentVolumeClaim"):

@@ -45,6 +45,7 @@ spec:
             - --nodes={{ include "kvorum.mainNodes" . }}
             - --every={{ $archive.every }}
             - --keep={{ int $archive.keep }}
+            - --password-file=/etc/kvorum-password/password
             {{- with $archive.user }}
             - {{ printf "--user=%s" . | quote }}
             {{- end }}
@@ -52,6 +53,7 @@ spec:
             - {{ . }}
             {{- end }}
           env:
+            # For commands in `kubectl exec`. The archiver uses the file, which is renewed.
             {{- $password := list "KVORUM_PASSWORD" $secret "password" }}
             {{- include "kvorum.secretVariable" $password | nindent 12 }}
             # For `kvorum events`.
@@ -61,21 +63,25 @@ spec:
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             - {name: archive, mountPath: /var/lib/kvorum-backups}
+            - {name: password, mountPath: /etc/kvorum-password, readOnly: true}
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /etc/kvorum-tls, readOnly: true}
             {{- end }}
         {{- if $copies }}
         {{- include "kvorum.archiveCopyContainer" . | nindent 8 }}
         {{- end }}
-      {{- if or $copies .Values.tls.enabled }}
       volumes:
+        - name: password
+          secret:
+            secretName: {{ quote $secret }}
+            items: [{key: password, path: password}]
+            defaultMode: 288  # 0440
         {{- if $copies }}
         {{- include "kvorum.rcloneVolumes" . | nindent 8 }}
         {{- end }}
         {{- if .Values.tls.enabled }}
         {{- include "kvorum.tlsVolume" . | nindent 8 }}
         {{- end }}
-      {{- end }}
   volumeClaimTemplates:
     {{- include "kvorum.claim" (list "archive" $archive.volume) | nindent 4 }}
 {{- end }}
