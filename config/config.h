@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/instance_rule.h"
 #include "base/logger.h"
 #include "config/notify_flags.h"
 
@@ -25,6 +26,7 @@ struct OutputBufferLimit {
 
 enum class Consistency : uint8_t { kLease, kLinearizable, kEventual };
 enum class ServerMode : uint8_t { kStandalone, kCluster };
+enum class FollowerRole : uint8_t { kMaster, kReplica };
 enum class RdbFormat : uint8_t { kRedis, kValkey };
 enum class DebugCommand : uint8_t { kNo, kLocal, kYes };
 enum class ClientCertificates : uint8_t { kOff, kOptional, kRequired };
@@ -38,6 +40,7 @@ struct Config {
     std::vector<std::string> bind = {"127.0.0.1", "-::1"};
     uint16_t port = 6379;  // 0: no TCP
     ServerMode mode = ServerMode::kStandalone;
+    FollowerRole follower_role = FollowerRole::kMaster;
     std::string unix_socket;
     uint32_t unix_socket_perm = 0;  // 0: the umask applies
     bool protected_mode = true;
@@ -124,6 +127,7 @@ struct Config {
 
   struct Services {
     std::string prefix = "services/";
+    InstanceRule instances = InstanceRule::kAuto;
   } services;
 
   struct Node {

@@ -16,6 +16,10 @@ server:
   # shard that owns all slots.
   #mode: standalone
 
+  # What INFO and HELLO call a node that is not the leader: master or replica. In Sentinel and
+  # cluster mode, it is always a replica.
+  #follower_role: master
+
   # Path of an additional unix socket to listen on. Empty disables it.
   #unix_socket: ""
 
@@ -271,6 +275,11 @@ dns:
 services:
   # Prefix of the keys that hold instances of services. It also counts with a leading slash.
   #prefix: "services/"
+
+  # Which keys are instances. all: every key that holds an address, a host, a URL or JSON with a
+  # host. auto: the same without nested settings, such as web/config/database. plain: only named
+  # instances with an address or host:port.
+  #instances: auto
 
 node:
   # Folder for the log and the data. Created if missing. Only one node can use it at a time.

@@ -37,6 +37,13 @@ void add_listening(Rows& rows) {
                                    {"cluster", static_cast<int64_t>(ServerMode::kCluster)}}),
        "How the node presents itself: standalone, or cluster for clients of Redis Cluster. They "
        "see one shard that owns all slots."});
+  rows.push_back(
+      {"server.follower_role", "server.follower_role", "", kAtStart,
+       choice(FIELD(server.follower_role),
+              {{"master", static_cast<int64_t>(FollowerRole::kMaster)},
+               {"replica", static_cast<int64_t>(FollowerRole::kReplica)}}),
+       "What INFO and HELLO call a node that is not the leader: master or replica. In Sentinel and "
+       "cluster mode, it is always a replica."});
   rows.push_back({"server.unix_socket", "unixsocket", "unix-socket", kAtStart,
                   text(FIELD(server.unix_socket)),
                   "Path of an additional unix socket to listen on. Empty disables it."});

@@ -21,6 +21,14 @@ constexpr std::pair<std::string_view, uint16_t> kPortOfScheme[] = {
     {"redis", 6379}, {"rediss", 6379},   {"postgres", 5432}, {"postgresql", 5432},
     {"mysql", 3306}, {"mongodb", 27017}, {"amqp", 5672},     {"amqps", 5671},
     {"nats", 4222},  {"mqtt", 1883},     {"ldap", 389},      {"ldaps", 636}};
+// What a service depends on, and the folders in which it keeps such settings.
+constexpr std::string_view kDatabaseSchemes[] = {
+    "amqp",     "cassandra", "clickhouse", "jdbc",  "kafka",  "ldap",      "mariadb",
+    "memcache", "mongodb",   "mqtt",       "mssql", "mysql",  "nats",      "oracle",
+    "postgres", "redis",     "s3",         "smtp",  "sqlite", "sqlserver", "valkey"};
+constexpr std::string_view kSettingFolders[] = {"cfg",           "conf",    "config",  "configs",
+                                                "configuration", "env",     "meta",    "metadata",
+                                                "options",       "secrets", "settings"};
 
 bool is_letter_or_digit(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
@@ -79,7 +87,8 @@ Result<Endpoint> parse_location(std::string_view text) {
   std::string_view host = text.substr(0, has_port ? colon : text.size());
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   Status valid = set_host(endpoint, text.starts_with(':') && colon == 0 ? "" : host);
-  if (valid && has_port) {
+  const bool is_bare_address = endpoint.scheme.empty() && endpoint.kind != Endpoint::Kind::kName;
+  if (valid && has_port && !(is_bare_address && text.substr(colon) == ":0")) {
     valid = set_port(endpoint, text.substr(colon + 1, text.find('/', colon) - colon - 1));
   }
   return valid.map([&] { return std::move(endpoint); });
@@ -110,6 +119,28 @@ Result<Endpoint> parse_object(std::string_view text) {
   return set_port(*endpoint, port).map([&] { return std::move(*endpoint); });
 }
 
+// An IP address with or without a port, or host:port.
+bool is_plain_value(std::string_view value, const Endpoint& endpoint) {
+  return value.find_first_of("/{\"") == std::string_view::npos &&
+         (endpoint.kind != Endpoint::Kind::kName || endpoint.port != 0);
+}
+
+// Instances may be nested too, as in web/eu/a, so the depth alone does not tell.
+bool is_nested_setting(std::string_view path, const Endpoint& endpoint) {
+  const size_t first = path.find('/');
+  const size_t last = path.rfind('/');
+  if (last - first < 2) return false;
+  const std::string folders = ascii_lower(path.substr(first, last - first + 1));
+  const auto is_in = [&](std::string_view folder) {
+    return folders.find(fmt::format("/{}/", folder)) != std::string::npos;
+  };
+  const auto begins_scheme = [&](std::string_view name) {
+    return endpoint.scheme.starts_with(name);
+  };
+  return std::ranges::any_of(kSettingFolders, is_in) ||
+         std::ranges::any_of(kDatabaseSchemes, begins_scheme);
+}
+
 }  // namespace
 
 std::string Endpoint::text() const {
@@ -133,8 +164,8 @@ Result<Endpoint> parse_endpoint(std::string_view value) {
   return endpoint;
 }
 
-std::vector<std::string> registry_prefixes(const std::string& prefix) {
-  if (prefix.empty() || prefix.starts_with('/')) return {prefix};
+std::vector<std::string> registry_prefixes(const std::string& prefix, InstanceRule rule) {
+  if (rule == InstanceRule::kPlain || prefix.empty() || prefix.starts_with('/')) return {prefix};
   return {prefix, "/" + prefix};
 }
 
@@ -146,6 +177,20 @@ Result<InstanceName> InstanceName::of(std::string_view path, std::string_view fi
     return fail("is a collection, but an instance is a string, or a field of its service's hash");
   }
   return InstanceName{path.substr(0, slash), rest.empty() ? field : rest};
+}
+
+Status check_instance(InstanceRule rule, std::string_view path, std::string_view field,
+                      std::string_view value, const Endpoint& endpoint) {
+  const bool is_plain = is_plain_value(value, endpoint);
+  if (rule == InstanceRule::kAuto && !is_plain && is_nested_setting(path, endpoint)) {
+    return fail(
+        "looks like a setting of its service; if it is an instance, write it as host:port or set "
+        "services.instances to all");
+  }
+  if (rule != InstanceRule::kPlain) return ok();
+  const Result<InstanceName> name = InstanceName::of(path, field);
+  if (is_plain && name && !name->instance.empty()) return ok();
+  return fail("needs a name, and an address or host:port, because services.instances is plain");
 }
 
 bool is_index(std::string_view path) {

@@ -104,20 +104,74 @@ class Spellings(WithHttp):
         listed = json.loads(self.http("/sd/skipped"))["skipped"]
         self.assertEqual([each["reason"] for each in listed], [*lines.values()])
 
-    def test_register_refuses_what_nobody_could_discover(self):
-        for name, value in ("web/a", "up"), ("web/a", "0.0.0.0:80"), ("my web/a", ONE), ("/", ONE):
-            self.assertEqual(self.kvorum("register", name, value).returncode, 2, (name, value))
+    def test_register_warns_about_what_only_watches_can_find(self):
         show = ["--", "sh", "-c", f"until redis-cli -p {self.server.port} keys '*serv*' | grep .;"]
         show[-1] += "do sleep 0.01; done"
-        for arguments, key in (
-            (["web", f"http://{ONE}"], "services/web/192-0-2-1-80"),
-            (["/services/web/a", ONE], "/services/web/a"),
-            (["--verbatim", "web", "up"], "services/web"),
+        for arguments, key, warning in (
+            (["web", f"http://{ONE}"], "services/web/192-0-2-1-80", ""),
+            (["/services/web/a", ONE], "/services/web/a", ""),
+            (["--verbatim", "web", "up"], "services/web", ""),
+            (["web", "up"], "services/web", "single word"),
+            (["web/a", '{"url":"x"}'], "services/web/a", 'without "host"'),
+            (["web/a", "0.0.0.0:80"], "services/web/a", "to listen on"),
+            (["my web/a", ONE], "services/my web/a", "begin with a service"),
+            (["/", ONE], "services//", "begin with a service"),
+            (["web/conf/a", f"http://{ONE}"], "services/web/conf/a", "like a setting"),
         ):
             nodes = ["--nodes", f"{HOST}:{self.server.port}"]
             command = [harness.binary(), "register", *nodes, *arguments, *show]
-            output = subprocess.check_output(command, text=True, timeout=WAIT_SECONDS)
-            self.assertEqual(output.split(), [key])
+            done = subprocess.run(command, capture_output=True, text=True, timeout=WAIT_SECONDS)
+            self.assertEqual((done.returncode, done.stdout.splitlines()), (0, [key]))
+            self.assertIn(warning, done.stderr)
+            self.assertEqual("--verbatim" in done.stderr, bool(warning))
+
+
+class DefaultInstances(WithHttp):
+    served = ("plain", "auto")
+    # By the strictest value of services.instances that serves them.
+    keys = (
+        ("plain", "services/web/a", "%s:80"),
+        ("plain", "services/web/config/b", "%s:80"),
+        ("plain", "services/web/c", "%s:0"),
+        ("auto", "services/web", "%s:80"),
+        ("auto", "/services/web/d", "%s:80"),
+        ("auto", "services/web/primary", "postgres://%s:80/shop"),
+        ("auto", "services/web/eu/e", "http://%s"),
+        ("auto", "services/web/eu/f", '{"host":"%s","port":80}'),
+        ("all", "services/web/config/hook", "http://%s/"),
+        ("all", "services/web/a/Settings/db", '{"host":"%s","port":80}'),
+        ("all", "services/web/a/database", "postgresql+psycopg://u:p@%s:80/shop"),
+    )
+
+    def test_dns_prometheus_and_check_dns_agree(self):
+        hosts, targets, skipped = [], [], []
+        for number, (rule, key, value) in enumerate(self.keys, 10):
+            host = f"192.0.2.{number}"
+            self.write("SET", key, value % host)
+            if rule in self.served:
+                hosts.append(host)
+                targets += [] if value.endswith(":0") else [f"{host}:80"]
+            elif not key.startswith("/"):
+                skipped.append(key)
+        self.expect(f"web.{DOMAIN}", "A", hosts)
+        self.assertEqual(self.targets(), targets)
+        lines = self.kvorum("check-dns").stdout.splitlines()
+        self.assertCountEqual([each.split()[0] for each in lines if "services/" in each], skipped)
+
+
+class AllInstances(DefaultInstances):
+    flags = [*OneNode.flags, "--services.instances", "all"]
+    served = ("plain", "auto", "all")
+
+
+class PlainInstances(DefaultInstances):
+    flags = [*OneNode.flags, "--services.instances", "plain"]
+    served = ("plain",)
+
+    def test_a_host_name_has_only_an_srv_record(self):
+        self.write("SET", "services/db/a", f"pg.{ZONE}:5432")
+        self.expect(f"_db._tcp.{DOMAIN}", "SRV", [f"1 1 5432 pg.{ZONE}."])
+        self.expect(f"db.{DOMAIN}", "A", "NXDOMAIN")
 
 
 class OtherPrefix(WithHttp):

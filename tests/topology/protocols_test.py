@@ -3,6 +3,7 @@
 
 import contextlib
 import itertools
+import re
 import subprocess
 import unittest
 
@@ -168,6 +169,26 @@ class ThreeNodes(unittest.TestCase):
         eventually(
             lambda: [ask(node.port, "ROLE")[0] for node in cluster.nodes].count(b"slave") == 2,
             "ROLE names two followers",
+        )
+
+    def test_followers_can_call_themselves_replicas_without_discovery(self):
+        flags = ["--server.follower-role=replica"]
+        cluster = self.enterContext(Cluster(size=3, proxied=False, arguments=flags))
+
+        def names_leader(node, leader):
+            role, lines = b"master", "role:master\r\n"
+            if node is not leader:
+                role = b"replica"
+                lines = (
+                    f"role:slave\r\nmaster_host:127.0.0.1\r\nmaster_port:{leader.port}\r\n"
+                    "master_link_status:up\r\nslave_repl_offset:[0-9]+\r\nslave_read_only:0\r\n"
+                )
+            info = ask(node.port, "INFO", "replication").decode()
+            return re.search(lines, info) and ask(node.port, "HELLO", 3)[b"role"] == role
+
+        eventually(
+            lambda: all(names_leader(node, cluster.wait_leader()) for node in cluster.nodes),
+            "only the leader is a master",
         )
 
     def test_a_promoted_node_answers_and_closes_those_who_took_it_for_a_replica(self):

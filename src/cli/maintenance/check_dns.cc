@@ -14,13 +14,18 @@ namespace {
 
 Result<Config> dns_options_of(client::Remote& node) {
   Config config;
-  for (const char* name : {"dns.record_prefix", "dns.domain", "dns.zones", "services.prefix"}) {
+  for (const char* name :
+       {"dns.record_prefix", "dns.domain", "dns.zones", "services.prefix", "services.instances"}) {
     const auto reply = node.call({"CONFIG", "GET", name});
     if (!reply && reply.error().kind == client::ErrorKind::kDenied) {
       cli::report("the user may not run CONFIG GET, so the default prefixes are assumed");
       break;
     }
     if (!reply) return tl::unexpected(reply.error());
+    if (reply->elements.empty() && std::string_view(name) == "services.instances") {
+      config.services.instances = InstanceRule::kAll;  // a node that is not upgraded yet
+      continue;
+    }
     if (reply->elements.size() != 2) return fail("the server has no option {}", name);
     (void)config::find_path(name)->value.parse(config, reply->elements[1].text);
   }

@@ -12,8 +12,7 @@ namespace {
 void add_register_flags(Flags& flags, RegisterOptions& options) {
   flags.add("name", &options.name, "<service>[/<instance>]; optional with --lock");
   flags.add("value", &options.value, "The instance's <host>:<port>, URL, or JSON with both");
-  flags.add("--verbatim", &options.verbatim,
-            "Take any name and value, even if DNS would skip them");
+  flags.add("--verbatim", &options.verbatim, "Take the name as it is, and do not warn about DNS");
   flags.add("--prefix", &options.prefix, "Put in front of the name to form the key");
   flags.add("--ttl", &options.ttl, "How long the registration and the lock last without a renewal");
   flags.add("--check", &options.check.line,
@@ -33,11 +32,12 @@ Status choose_key(RegisterOptions& options) {
   options.key = options.prefix + options.name;
   const bool is_registry = options.prefix == "services/" || options.prefix == "/services/";
   if (!options.verbatim) {
-    Result<std::string> key = registration_key(options.prefix, options.name, options.value);
-    if (!key && is_registry) return tl::unexpected(key.error());
-    if (!key) report("DNS would skip this: " + key.error().message);
-    if (is_registry) options.key = std::move(*key);
-    options.is_for_dns = is_registry;
+    RegistrationKey chosen = registration_key(options.prefix, options.name, options.value);
+    if (!chosen.warning.empty()) {
+      report(chosen.warning + ". Add --verbatim if only watches are to find it");
+    }
+    if (is_registry) options.key = std::move(chosen.key);
+    options.is_for_dns = is_registry && chosen.warning.empty();
   }
   if (options.lock == options.key) return fail("the lock and the registration need different keys");
   return ok();

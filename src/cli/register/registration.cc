@@ -5,11 +5,10 @@
 
 namespace kvorum::cli {
 
-Result<std::string> registration_key(const std::string& prefix, const std::string& name,
-                                     const std::string& value) {
+RegistrationKey registration_key(const std::string& prefix, const std::string& name,
+                                 const std::string& value) {
   // One label of `_<service>._tcp`.
   constexpr size_t kServiceBytesMax = 62;
-  constexpr std::string_view kAdvice = "Add --verbatim if only watches are to find it";
   std::string used_prefix = prefix;
   std::string_view path = name;
   for (const std::string& typed : client::registry_prefixes(prefix)) {
@@ -21,17 +20,22 @@ Result<std::string> registration_key(const std::string& prefix, const std::strin
   const Result<client::InstanceName> parts = client::InstanceName::of(path, {});
   if (!parts || !client::is_plain_name(parts->service) ||
       parts->service.size() > kServiceBytesMax) {
-    return fail("'{}' must begin with a service of up to {} letters, digits, '-', '_' and '.'. {}",
-                printable(name), kServiceBytesMax, kAdvice);
+    return {prefix + name, fmt::format("DNS may skip this: '{}' should begin with a service of up "
+                                       "to {} letters, digits, '-', '_' and '.'",
+                                       printable(name), kServiceBytesMax)};
   }
+  const std::string skipped = "DNS would skip this: the value ";
   const Result<client::Endpoint> endpoint = client::parse_endpoint(value);
-  if (!endpoint) return fail("the value {}. {}", endpoint.error().message, kAdvice);
+  if (!endpoint) return {prefix + name, skipped + endpoint.error().message};
   if (endpoint->host == "0.0.0.0" || endpoint->host == "::") {
-    return fail("{} is an address to listen on; give one that clients can reach", endpoint->host);
+    return {prefix + name,
+            endpoint->host + " is an address to listen on; give one that clients can reach"};
   }
-  return fmt::format("{}{}/{}", used_prefix, parts->service,
-                     parts->instance.empty() ? client::default_instance_name(*endpoint)
-                                             : std::string(parts->instance));
+  const Status served = client::check_instance(InstanceRule::kAuto, path, {}, value, *endpoint);
+  return {fmt::format("{}{}/{}", used_prefix, parts->service,
+                      parts->instance.empty() ? client::default_instance_name(*endpoint)
+                                              : std::string(parts->instance)),
+          served ? "" : skipped + served.error().message};
 }
 
 }  // namespace kvorum::cli

@@ -3,13 +3,16 @@
 
 #include <string>
 
-#include "base/result.h"
-
 namespace kvorum::cli {
 
-// Names the instance after its address if `name` has only a service. Fails, with advice, if neither
-// DNS nor Prometheus could discover it.
-Result<std::string> registration_key(const std::string& prefix, const std::string& name,
-                                     const std::string& value);
+struct RegistrationKey {
+  std::string key;
+  std::string warning{};  // why DNS and Prometheus would not lead clients to the instance
+};
+
+// Names the instance after its address if `name` has only a service. A name or a value that DNS
+// cannot read leaves the key as it was typed.
+RegistrationKey registration_key(const std::string& prefix, const std::string& name,
+                                 const std::string& value);
 
 }  // namespace kvorum::cli

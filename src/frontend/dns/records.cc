@@ -93,7 +93,7 @@ ParsedRecords RecordParser::parse(std::string_view key, std::string_view field,
   const std::optional<Settings::Place> place = settings_.place_of(key);
   if (!place) return {};
   if (!place->is_service) return parse_lines(place->path, value);
-  return parse_instance(settings_.options.domain, place->path, field, value);
+  return parse_instance(settings_, place->path, field, value);
 }
 
 ParsedRecords RecordParser::parse(const client::Change& change) {

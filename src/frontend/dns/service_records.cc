@@ -19,8 +19,9 @@ Record address_record(const Endpoint& endpoint) {
   return {{}, static_cast<uint16_t>(v4 ? KNOT_RRTYPE_A : KNOT_RRTYPE_AAAA), std::move(data)};
 }
 
-Result<std::vector<Record>> records_of(std::string_view domain, const client::InstanceName& name,
+Result<std::vector<Record>> records_of(const Settings& settings, const client::InstanceName& name,
                                        const Endpoint& endpoint) {
+  const std::string& domain = settings.options.domain;
   const Result<ServiceNames> names = ServiceNames::of(name.service, domain);
   if (!names) return tl::unexpected(names.error());
   const auto below = [&](std::string_view labels) {
@@ -39,6 +40,7 @@ Result<std::vector<Record>> records_of(std::string_view domain, const client::In
   std::vector<Record> records{{names->addresses, type, data}};
   if (!plain.empty()) records.push_back({plain, type, data});
   if (!is_plain && !literal.empty()) records.push_back({literal, type, data});
+  if (type == kHostAlias && settings.instances == InstanceRule::kPlain) records.clear();
   if (endpoint.port == 0) return records;
   const std::string& target = type == kHostAlias ? data : plain.empty() ? literal : plain;
   records.push_back({names->ports, KNOT_RRTYPE_SRV,
@@ -60,15 +62,18 @@ Result<ServiceNames> ServiceNames::of(std::string_view service, std::string_view
   return names;
 }
 
-ParsedRecords parse_instance(std::string_view domain, std::string_view path, std::string_view field,
-                             std::string_view value) {
+ParsedRecords parse_instance(const Settings& settings, std::string_view path,
+                             std::string_view field, std::string_view value) {
   const Result<Endpoint> endpoint = client::parse_endpoint(value);
   const bool has_address =
       endpoint && (endpoint->port != 0 || endpoint->kind != Endpoint::Kind::kName);
   if (!has_address && client::is_index(path)) return {};
   auto records = client::InstanceName::of(path, field).and_then([&](const auto& name) {
-    return endpoint.and_then(
-        [&](const Endpoint& where) { return records_of(domain, name, where); });
+    return endpoint.and_then([&](const Endpoint& where) {
+      return client::check_instance(settings.instances, path, field, value, where).and_then([&] {
+        return records_of(settings, name, where);
+      });
+    });
   });
   if (!records) return {{}, records.error().message};
   return {std::move(*records)};

@@ -17,7 +17,7 @@ struct ServiceNames {
 };
 
 // `path` is the key without its prefix.
-ParsedRecords parse_instance(std::string_view domain, std::string_view path, std::string_view field,
-                             std::string_view value);
+ParsedRecords parse_instance(const Settings& settings, std::string_view path,
+                             std::string_view field, std::string_view value);
 
 }  // namespace kvorum::dns

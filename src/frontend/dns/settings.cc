@@ -26,7 +26,9 @@ Result<Settings> Settings::from(const Config& config) {
   Settings settings;
   settings.options = config.dns;
   settings.options.cache_bytes = dns_bytes_of(config);
-  settings.service_prefixes = client::registry_prefixes(config.services.prefix);
+  settings.service_prefixes =
+      client::registry_prefixes(config.services.prefix, config.services.instances);
+  settings.instances = config.services.instances;
   settings.domain = wire_name(config.dns.domain);
   if (settings.domain.empty()) return fail("dns.domain must be a domain name");
   settings.nameserver = wire_name(config.dns.nameserver);

@@ -29,6 +29,7 @@ struct Settings {
 
   Config::Dns options;
   std::vector<std::string> service_prefixes;  // the configured one first
+  InstanceRule instances = InstanceRule::kAuto;
   std::string domain;
   std::string nameserver;
   std::string default_soa;

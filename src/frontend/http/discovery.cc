@@ -18,8 +18,9 @@ constexpr size_t kTargetBytesMax = 32 << 20;
 // A service that is too large is left out, so that the others stay discoverable.
 class TargetList {
  public:
-  TargetList(const std::string& prefix, std::optional<std::string> only_service)
-      : prefixes_(client::registry_prefixes(prefix)),
+  TargetList(const Backend& backend, std::optional<std::string> only_service)
+      : rule_(backend.instance_rule()),
+        prefixes_(client::registry_prefixes(backend.services_prefix(), rule_)),
         only_service_(std::move(only_service)),
         pages_(patterns()) {}
 
@@ -64,7 +65,8 @@ class TargetList {
     if (service != only_service_.value_or(service) || left_out_.contains(service)) return;
     if (key.type == "string") return add_instance(path, {}, key.value.text);
     const bool is_hash = key.type == "hash";
-    const bool has_instances = (is_hash || key.type == "set") && path.size() <= service.size() + 1;
+    const bool is_set = key.type == "set" && rule_ != InstanceRule::kPlain;
+    const bool has_instances = (is_hash || is_set) && path.size() <= service.size() + 1;
     if (!has_instances) return;
     if (key.value.is_null() && !client::is_index(path)) return leave_out(service);
     for (const resp::Value& element : key.value.elements) {
@@ -78,6 +80,7 @@ class TargetList {
     const Result<client::InstanceName> name = client::InstanceName::of(path, field);
     const Result<client::Endpoint> endpoint = client::parse_endpoint(value);
     if (!name || !endpoint || endpoint->port == 0 || overflows()) return;
+    if (!client::check_instance(rule_, path, field, value, *endpoint)) return;
     const std::string service(name->service);
     if (!is_utf8(service) || !is_utf8(name->instance) || left_out_.contains(service)) return;
     const std::string instance = name->instance.empty() ? client::default_instance_name(*endpoint)
@@ -103,6 +106,7 @@ class TargetList {
     services_.erase(found);
   }
 
+  const InstanceRule rule_;
   const std::vector<std::string> prefixes_;
   const std::optional<std::string> only_service_;
   client::Follower pages_;
@@ -148,8 +152,8 @@ void collect_skipped(Client& client, const std::shared_ptr<client::Audit>& audit
 
 void serve_prometheus_targets(Client& client, const net::HttpRequest& request) {
   apply_query(client, request.query, {"service"}, [&client](const Query& query) {
-    collect_targets(client, std::make_shared<TargetList>(client.backend().services_prefix(),
-                                                         parameter(query, "service")));
+    collect_targets(client,
+                    std::make_shared<TargetList>(client.backend(), parameter(query, "service")));
   });
 }
 

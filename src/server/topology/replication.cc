@@ -39,7 +39,8 @@ void write_role(const Topology& topology, uint64_t offset, resp::ReplyWriter& re
 
 bool appears_as_replica(const Topology& topology, const Config& config) {
   return !topology.leads() &&
-         (config.sentinel.port != 0 || config.server.mode == ServerMode::kCluster);
+         (config.sentinel.port != 0 || config.server.mode == ServerMode::kCluster ||
+          config.server.follower_role == FollowerRole::kReplica);
 }
 
 std::string replication_lines(const Topology& topology, const Config& config, uint64_t offset) {
