@@ -124,6 +124,30 @@ class Files(WatchCase):
             self.assertIn(message, errors)
         self.assertEqual(self.read("conf"), "good")
 
+    def test_a_tag_outside_the_pattern_is_missing_with_a_warning(self):
+        self.call("MSET", "conf/a", "1", "other", "o")
+        for template, text in {
+            "{{conf/a}} {{other}};": "1 ;",
+            "{{other}}{{^other}}2{{/other}};": "2;",
+            "{{#conf/a}}on{{/conf/a}}{{#other*}}{{value}}{{/other*}};": "on;",
+            "{{#conf/*}}{{name}}{{/conf/*}}{{other[x]}};": "a;",
+        }.items():
+            watch = self.render(template)
+            self.assertEqual(self.wait_for("conf", text), text)
+            self.assertRegex(self.read("err"), "template:1: the tag 'other.* reads only")
+            self.stop(watch)
+
+    def test_a_lenient_watch_takes_what_it_cannot_use_as_missing(self):
+        self.call("MSET", "conf/a", "1", "conf/secret", "s")
+        self.call("RPUSH", "conf/list", "x")
+        self.call("ACL", "SETUSER", "web", "reset", "on", "nopass", "~conf/[^s]*", "+@all")
+        tags = ["conf/list", "conf/a[x]", "conf/a|upper", "conf/secret", "conf/*", "> f", ".Value"]
+        template = "".join("{{%s}}" % tag for tag in tags) + "{{^conf/list}}none{{/conf/list}}"
+        self.render(template + "{{conf/a}};", "--lenient", "--user", "web")
+        self.assertEqual(self.wait_for("conf", ";"), "none1;")
+        self.call("ACL", "SETUSER", "web", "resetkeys", "~conf/list")
+        self.wait_for("conf", "none;")
+
     def test_tags_that_were_meant_differently_keep_the_file_or_get_a_warning(self):
         self.call("SET", "conf/b/a", "1")
         (self.folder / "conf").write_text("good")
@@ -220,6 +244,8 @@ class Files(WatchCase):
         (self.folder / "t").write_text("{{#open}}")
         for arguments, message in {
             "--template t --to conf": "template is invalid",
+            "--template t --to conf --lenient": "template is invalid",
+            "--lenient": "--template or --env",
             "--template none --to conf": "does not exist",
             "--template t --to ./t": "overwrite the template",
             "--template t": "--to",
@@ -269,6 +295,14 @@ class Programs(WatchCase):
         self.wait_for("err", "A contains a null byte")
         self.call("SET", "conf/a", "2")
         self.assertEqual(self.wait_for("out", "2"), "1\n2\n")
+
+    def test_a_lenient_watch_restarts_without_a_variable_that_cannot_be_used(self):
+        self.call("SET", "conf/a", "1")
+        script = "trap exit TERM; echo ${A-unset}; while :; do sleep 0.05; done"
+        self.watch("conf/*", "--env", "--lenient", "--", "sh", "-c", script)
+        self.wait_for("out", "1")
+        self.call("SET", "conf/a", "\0")
+        self.assertEqual(self.wait_for("out", "unset\n"), "1\nunset\n")
 
     def test_a_program_that_ignores_sigterm_is_killed(self):
         self.call("SET", "conf/a", "value")

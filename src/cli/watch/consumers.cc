@@ -31,6 +31,7 @@ class Consumer : public Watcher {
     for (const auto& [key, value] : values_.keys) {
       if (!values->keys.contains(key)) missing.push_back(key);
     }
+    if (options_.lenient) missing.clear();
     if (Status allowed = feed.check_readable(missing); !allowed) return allowed;
     values_ = std::move(*values);
     has_read_ = unconfirmed_ = true;
@@ -109,8 +110,8 @@ class FileWatcher final : public Consumer {
   void deliver(const KeyValues& values) override {
     Result<std::string> text = template_.render(values);
     if (!text) {
-      return report_once(
-          fmt::format("{}, so {} stays as it was", text.error().message, options().file.path));
+      return report_once(fmt::format("{}, so {} stays as it was; --lenient renders it anyway",
+                                     text.error().message, options().file.path));
     }
     report_once(template_.doubt(values));
     text_ = std::move(*text);
@@ -170,7 +171,9 @@ class ProgramWatcher final : public Consumer {
     Status usable = Child::check_size(options().command, variables.usable);
     std::string omissions;
     for (const auto& [name, why] : variables.left_out) {
-      if (environment_.contains(name)) usable = fail("the variable {} {}", name, why);
+      if (environment_.contains(name) && !options().lenient) {
+        usable = fail("the variable {} {}", name, why);
+      }
       omissions += fmt::format("{}{} is left out: it {}", omissions.empty() ? "" : "; ", name, why);
     }
     if (!usable && !child_) return give_up(usable.error());
@@ -212,8 +215,13 @@ Result<std::unique_ptr<Watcher>> make_file_watcher(const WatchOptions& options) 
   if (!source) return tl::unexpected(source.error());
   if (!*source) return fail("the template {} does not exist", options.template_file);
   if (is_utf16(**source)) return fail("{} is UTF-16; save it as UTF-8", options.template_file);
-  Result<Template> parsed = Template::parse(without_byte_order_mark(**source), options.pattern);
+  Result<Template> parsed =
+      options.lenient ? Template::parse_leniently(**source)
+                      : Template::parse(without_byte_order_mark(**source), options.pattern);
   if (!parsed) return fail("{}:{}", options.template_file, parsed.error().message);
+  for (const std::string& warning : parsed->warnings()) {
+    report(fmt::format("{}:{}", options.template_file, warning));
+  }
   return std::make_unique<FileWatcher>(options, std::move(*parsed), std::move(file));
 }
 

@@ -16,6 +16,7 @@ namespace {
 
 constexpr size_t kTemplateBytesMax = 4 << 20;
 constexpr size_t kSectionsMax = 256;
+constexpr size_t kTagWarningsMax = 20;
 
 using TagKind = kainjow::mustache::tag_type;
 using TemplatePart = kainjow::mustache::component<std::string>;
@@ -115,6 +116,25 @@ Error syntax_error(std::string_view source, const std::string& message) {
                       may_be_key ? "; write a key that begins with a slash as {{&/conf/a}}" : "")};
 }
 
+Result<TemplatePart> template_parts(std::string_view source) {
+  // The library recurses into sections, so their depth must be limited before it sees them.
+  size_t depth = 0;
+  for (size_t at = 0; (at = source.find_first_of("#^/", at + 1)) != std::string_view::npos;) {
+    if (source[at - 1] != '{') continue;
+    depth = source[at] == '/' ? depth - std::min<size_t>(depth, 1) : depth + 1;
+    if (depth > kSectionsMax) return fail("{}: too many open sections", line_at(source, at));
+  }
+  TemplatePart root;
+  std::string error;
+  kainjow::mustache::context<std::string> names;
+  kainjow::mustache::context_internal<std::string> context(names);
+  // The library reads past a delimiter at the very end.
+  const kainjow::mustache::parser<std::string> parser(std::string(source) + "\n", context, root,
+                                                      error);
+  if (!error.empty()) return tl::unexpected(syntax_error(source, error));
+  return root;
+}
+
 }  // namespace
 
 // Checks the tags of a template, and notes the keys that they name.
@@ -123,23 +143,51 @@ class TagCheck {
   TagCheck(Template& result, const std::string& pattern)
       : result_(result), pattern_(pattern), glob_(pattern), fixed_(literal_prefix(pattern)) {}
 
+  Status check(const TemplatePart& root) {
+    if (Status valid = check_children(root, {}); !valid) return valid;
+    for (const auto& [name, position] : outside_) {
+      // Only blanks would replace a good file, so the pattern or the template is the wrong one.
+      const bool is_fatal = !uses_keys_ && !defaults_.contains(name);
+      if (!is_fatal && result_.warnings_.size() == kTagWarningsMax) continue;
+      std::string message =
+          about(name, position,
+                fmt::format("can never have a value, because the watch reads only '{}'",
+                            printable(pattern_)));
+      if (is_fatal) return fail("{}", message);
+      result_.warnings_.push_back(std::move(message));
+    }
+    return ok();
+  }
+
+ private:
+  enum class Origin : uint8_t { kLoop, kWatched, kOutside };
+
   // What the loops around a tag provide.
   struct Scope {
     bool keys = false;
     bool elements = false;
+    bool watched = false;  // a watched key decides whether this part appears
   };
+
+  std::string about(const std::string& tag, size_t position, std::string_view problem) const {
+    return fmt::format("{}: the tag '{}' {}", line_at(result_.source_, position), printable(tag),
+                       problem);
+  }
 
   Status check_children(const TemplatePart& parent, Scope scope) {
     for (const TemplatePart& part : parent.children) {
       const auto& tag = part.tag;
+      uses_keys_ |= scope.watched && part.is_text();
       if (part.is_text() || tag.type == TagKind::comment || tag.type == TagKind::set_delimiter) {
         continue;
       }
-      if (const Status valid = check_tag(tag.name, tag.type, scope); !valid) {
-        return fail("{}: the tag '{}' {}", line_at(result_.source_, part.position),
-                    printable(tag.name), valid.error().message);
-      }
+      const Result<Origin> origin = check_tag(tag.name, tag.type, scope);
+      if (!origin) return fail("{}", about(tag.name, part.position, origin.error().message));
+      if (*origin == Origin::kOutside) outside_.emplace(tag.name, part.position);
+      if (tag.type == TagKind::section_begin_inverted) defaults_.insert(tag.name);
+      uses_keys_ |= scope.watched && *origin == Origin::kLoop;
       Scope inner = scope;
+      inner.watched |= *origin == Origin::kWatched;
       if (tag.type == TagKind::section_begin) {
         (tag.name.ends_with('*') ? inner.keys : inner.elements) = true;
       }
@@ -148,68 +196,66 @@ class TagCheck {
     return ok();
   }
 
- private:
-  Status check_tag(const std::string& name, TagKind kind, Scope scope) {
+  Result<Origin> check_tag(const std::string& name, TagKind kind, Scope scope) {
     const bool shows_text = kind == TagKind::variable || kind == TagKind::unescaped_variable;
     if (kind == TagKind::partial) return fail("includes a file, which is not supported");
     if (is_go_action(name)) {
       return fail("is for confd or consul-template; this is Mustache, where a key is {}",
                   "{{conf/timeout}} and a loop is {{#conf/up/*}}{{value}}{{/conf/up/*}}");
     }
-    if ((name == "value" || name == ".") && (scope.keys || scope.elements)) return ok();
-    if ((name == "key" || name == "name") && scope.keys) return ok();
-    if (name == "field" && scope.elements) return ok();
+    if ((name == "value" || name == ".") && (scope.keys || scope.elements)) return Origin::kLoop;
+    if ((name == "key" || name == "name") && scope.keys) return Origin::kLoop;
+    if (name == "field" && scope.elements) return Origin::kLoop;
     if (name.ends_with('*')) return check_loop(name.substr(0, name.size() - 1), shows_text);
     const size_t bracket = name.ends_with(']') ? name.rfind('[') : std::string::npos;
     const std::string hash = name.substr(0, bracket);
     const std::string& key = glob_.matches(hash) ? hash : name;
-    if (name.empty() || !glob_.matches(key)) return outside_pattern();
+    if (name.empty() || !glob_.matches(key)) return Origin::kOutside;
     result_.keys_.insert(key);
     if (shows_text && key == name) result_.text_keys_.insert(key);
     if (key != name) result_.hash_keys_.emplace(key, name);
-    return ok();
+    uses_keys_ |= shows_text;
+    return Origin::kWatched;
   }
 
-  Status check_loop(const std::string& prefix, bool shows_text) {
+  Result<Origin> check_loop(const std::string& prefix, bool shows_text) {
     if (shows_text) return fail("names many keys, so it needs a section: begin it with #");
     const bool extends = !fixed_.is_literal() && prefix.starts_with(fixed_.text);
-    if (!extends && !fixed_.text.starts_with(prefix)) return outside_pattern();
+    if (!extends && !fixed_.text.starts_with(prefix)) return Origin::kOutside;
     result_.prefixes_.insert(prefix);
-    return ok();
-  }
-
-  Status outside_pattern() const {
-    return fail("can never have a value, because the watch reads only '{}'", printable(pattern_));
+    return Origin::kWatched;
   }
 
   Template& result_;
   const std::string& pattern_;
   const Glob glob_;
   const LiteralPrefix fixed_;
+  std::map<std::string, size_t> outside_;  // tags outside the pattern, with their first positions
+  std::set<std::string> defaults_;         // the names of inverted sections
+  bool uses_keys_ = false;                 // the text depends on a watched key
 };
 
 Result<Template> Template::parse(std::string_view source, const std::string& pattern) {
+  constexpr std::string_view kAdvice = "--lenient renders it anyway";
   if (source.size() > kTemplateBytesMax) {
-    return fail("1: the template is larger than {} bytes", kTemplateBytesMax);
+    return fail("1: the template is larger than {} bytes; {}", kTemplateBytesMax, kAdvice);
   }
-  if (without_blanks(source).empty()) return fail("1: the template is empty");
-  // The library recurses into sections, so their depth must be limited before it sees them.
-  size_t depth = 0;
-  for (size_t at = 0; (at = source.find_first_of("#^/", at + 1)) != std::string_view::npos;) {
-    if (source[at - 1] != '{') continue;
-    depth = source[at] == '/' ? depth - std::min<size_t>(depth, 1) : depth + 1;
-    if (depth > kSectionsMax) return fail("{}: too many open sections", line_at(source, at));
-  }
+  if (without_blanks(source).empty()) return fail("1: the template is empty; {}", kAdvice);
+  const Result<TemplatePart> root = template_parts(source);
+  if (!root) return tl::unexpected(root.error());
   Template result;
   result.source_ = source;
-  TemplatePart root;
-  std::string error;
-  kainjow::mustache::context<std::string> names;
-  kainjow::mustache::context_internal<std::string> context(names);
-  // The library reads past a delimiter at the very end.
-  const kainjow::mustache::parser<std::string> parser(result.source_ + "\n", context, root, error);
-  if (!error.empty()) return tl::unexpected(syntax_error(source, error));
-  return TagCheck(result, pattern).check_children(root, {}).map([&] { return std::move(result); });
+  if (const Status valid = TagCheck(result, pattern).check(*root); !valid) {
+    return fail("{}; {}", valid.error().message, kAdvice);
+  }
+  return result;
+}
+
+Result<Template> Template::parse_leniently(std::string_view source) {
+  if (const auto root = template_parts(source); !root) return tl::unexpected(root.error());
+  Template result;
+  result.source_ = source;
+  return result;
 }
 
 Result<std::string> Template::render(const KeyValues& values) const {

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/result.h"
 #include "cli/watch/key_values.h"
@@ -13,9 +14,14 @@ namespace kvorum::cli {
 
 class Template {
  public:
-  // Refuses tags that can never have a value among the keys that match `pattern`. An error begins
-  // with the number of a line.
+  // Refuses a template that is for another program, or for other keys than those of `pattern`.
+  // Errors and warnings begin with the number of a line.
   static Result<Template> parse(std::string_view source, const std::string& pattern);
+  // Checks only the syntax. Such a template lists no keys, and rendering it never fails.
+  static Result<Template> parse_leniently(std::string_view source);
+
+  // About tags outside the pattern, which count as missing.
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
   // Fails if a tag names a key of a type that it cannot show, or a missing key whose name looks
   // like a pattern or a filter.
@@ -31,6 +37,7 @@ class Template {
   friend class TagCheck;
 
   std::string source_;
+  std::vector<std::string> warnings_;
   std::set<std::string> keys_;
   std::set<std::string> text_keys_;                          // those that are shown as a whole
   std::set<std::pair<std::string, std::string>> hash_keys_;  // with the tags that name a field

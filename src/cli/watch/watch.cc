@@ -30,6 +30,7 @@ void add_watch_flags(Flags& flags, WatchOptions& options) {
   flags.add("--command-timeout", &options.file.timeout, "Time limit for --check and for --exec");
   flags.add("--env", &options.env, "Run the program after -- with the values in its environment");
   flags.add("--env-prefix", &options.env_prefix, "Prefix for the names of these variables");
+  flags.add("--lenient", &options.lenient, "Treat keys and tags that cannot be used as missing");
   flags.add("--grace", &options.grace, "Time for the program to exit before it is killed");
   flags.add("--wait-min", &options.wait_min, "Render or restart once nothing has changed so long");
   flags.add("--wait-max", &options.wait_max, "Do so at the latest this long after a change");
@@ -57,6 +58,9 @@ Status validate_watch(const WatchOptions& options) {
     return fail("--env and a program after -- need each other");
   }
   if (!options.env && !options.env_prefix.empty()) return fail("--env-prefix needs --env");
+  if (options.lenient && !renders && !options.env) {
+    return fail("--lenient needs --template or --env");
+  }
   if (options.json && (renders || options.env)) {
     return fail("--json cannot be combined with --template or --env");
   }

@@ -20,6 +20,7 @@ struct WatchOptions {
   std::string state_file;
   bool copy = false;
   std::string template_file;
+  bool lenient = false;
   CheckedFileOptions file;
   bool env = false;
   std::string env_prefix;
