@@ -71,6 +71,13 @@ set(fault_libraries KVORUM_DISK_LIBRARY=$<TARGET_FILE:disk_faults>
 add_executable(damage_store damage_store.cc)
 target_link_libraries(damage_store PRIVATE kvorum_options kvorum_storage)
 
+foreach(commit b9e1e32 86fee3a 394bd693)
+  kvorum_process_test(cluster.programs_of_${commit} SCRIPT releases/programs_test.py
+    ARGUMENTS ${commit} SECONDS 1800 TIMEOUT 10800 LABELS cluster release)
+  # Some of these tests have time limits that assume an idle machine.
+  set_tests_properties(${KVORUM_TEST_PREFIX}cluster.programs_of_${commit} PROPERTIES RUN_SERIAL TRUE)
+endforeach()
+
 # `tools/test` tries each feature and each kind of fault once.
 kvorum_process_test(cluster.all_commands SCRIPT all_commands_test.py SECONDS 6 LOAD 3 LABELS cluster
   ENVIRONMENT KVORUM_SECONDS=3)

@@ -1,0 +1,95 @@
+"""Where the process tests of the released commits do not apply to this tree, and why.
+
+An entry needs one of these reasons: a refusal has become a success, a wrong result was corrected,
+an option restores the older behaviour, or the test depends on internals. Any other failure is a
+defect of the server. Differences that users can notice belong in docs/operations/upgrade.md too.
+"""
+
+import collections
+
+FIRST, SECOND, THIRD = ALL = ("b9e1e32", "86fee3a", "394bd693")
+
+# Replaces each `old` in a file below tests/. The rest of that test runs unchanged.
+Edit = collections.namedtuple("Edit", "commits file old new")
+
+
+def without(commits, file, case):
+    """Leaves out the cases whose names begin with test_<case>."""
+    return Edit(commits, file, f"def test_{case}", f"def left_out_{case}")
+
+
+# Regular expressions for <commit>/<name of a test>.
+LEFT_OUT = (
+    # They start no kvorum: control runs against Redis, and tests of the checkers.
+    r".*/(programs\..*\.redis|clients\.current_commands_of_peers)",
+    r".*/cluster\.(elements|events|history|lifetimes|linearizability.*|proxy|queues)",
+    r".*/cluster\.(sequential|stream_groups|waiters)",
+    # They test the commit's own packages, benchmarks and lists of options.
+    r".*/((packaging|kubernetes|benchmarks)\..*|docs\.reference)",
+    # It repeats the cluster tests for a long time.
+    r".*/process\.torture",
+    # It expects refusals of large transactions. Its successor sets the limits that it tests.
+    r"86fee3a/hostile\.replicated_log",
+)
+
+# fmt: off
+EDITS = (
+    # Options restore the older behaviour.
+    Edit([SECOND], "http/kv_test.py", '"s[v]/", *', '"s[v]/", "--services.instances=plain", *'),
+    Edit([SECOND], "clients/users_test.py", "    def test_a_script_pays_for_its_checks(self):\n",
+         "    def test_a_script_pays_for_its_checks(self):\n"
+         "        self.admin.call('CONFIG', 'SET', 'scripts.max_steps', 20_000_000)\n"),
+
+    # There are more commands and feature levels, and values may be larger.
+    without([SECOND], "docs/docs_test.py", "the_page_of_commands"),
+    Edit([SECOND], "clients/command_table_test.py",
+         'checks.equal("every reason belongs to a m', "#"),
+    Edit([SECOND], "cluster/upgrade_test.py", 'LEVEL = b"5"', 'LEVEL = b"10"'),
+    Edit([THIRD], "cluster/upgrade_test.py", 'LEVEL = b"9"', 'LEVEL = b"10"'),
+    Edit([SECOND], "../src/server/ERRORS.md",
+         "(error) ERR value exceeds maximum allowed size (8388608 bytes)", "OK"),
+    # A local client may back up to any folder outside the data.
+    without([SECOND], "hostile/operators_test.py", "backups_go_to_their_own_folder"),
+    # `kvorum register` warns instead of refusing.
+    Edit([THIRD], "dns/discovery_test.py", 'self.assertEqual(self.kvorum("register"', "pass  #"),
+    # ACL rules may name databases, and the advice about Redis' files is to start with them.
+    Edit([THIRD], "cli/start_test.py", '"--acl.file " + self.save("b"', "#"),
+    Edit([THIRD], "cli/start_test.py", '"server.port: 7000"', '"redis.conf"'),
+    # Scripts may change their globals, which Redis refuses.
+    *(Edit([THIRD], "clients/script_cases/bodies.txt", f"\n{body}\n", "\n") for body in (
+        "redis = 1", "KEYS = {}", "redis.call = nil", "coroutine.added = 1",
+        "collectgarbage() cjson.encode = nil", "rawset(_G, 'added', 1)", "table.insert(math, 1)",
+        "setmetatable(_G, {})", "setmetatable(math, nil)", "getmetatable(_G).__index = nil")),
+    # One key that is too large no longer makes DNS fail for all names.
+    Edit([SECOND], "dns/dns_test.py", 'wait(DOMAIN, "A", "SERVFAIL")\n        self.write("DEL"',
+         'wait("big.test", "TXT", "SERVFAIL")\n        self.write("DEL"'),
+    # A member with a damaged store rebuilds it instead of stopping.
+    without(ALL, "cluster/corruption_test.py", "a_store_file"),
+    without(ALL, "cluster/corruption_test.py", "a_bit_in_a_page"),
+    # A leader with a slow disk hands over.
+    without(ALL, "cluster/disk_fault_test.py", "a_leader_with_a_slow_disk"),
+    # A request that does not fit gets an error, and its connection stays open.
+    without([SECOND, THIRD], "hostile/half_commands_test.py", "half_of_a_command"),
+    without([SECOND, THIRD], "hostile/half_commands_test.py", "a_transaction"),
+    without([THIRD], "http/limits_test.py", "ports_that_fit_alone"),
+
+    # Corrected: PUBLISH in a script counts its subscribers.
+    Edit([SECOND], "cluster/scripts_test.py", "0, message), 0)", "0, message), 3)"),
+    # Corrected: a takeover gives up a standby member only on request, and stops the old site.
+    Edit([THIRD], "cluster/sites_test.py", 'takeover(others[0], "--yes").returncode',
+         'takeover(others[0], "--yes", "--give-up", str(first.id)).returncode'),
+    without([THIRD], "cluster/sites_test.py", "an_old_site_that_was_only_cut_off"),
+    # Since 86fee3a, an even number of voters takes RAFT PROMOTE, and a removed node exits with 3.
+    Edit([FIRST], "cluster/nodes.py", 'any(member["kind"] != b"voter" for member in members)',
+         'sum(member["kind"] != b"voter" for member in members) > 1 - count % 2'),
+    *(Edit([FIRST], f"cluster/{name}_test.py", "wait_removed(node), 0)", "wait_removed(node), 3)")
+      for name in ("cluster", "membership")),
+
+    # The test forgets that one of its random commands is SWAPDB 0 1.
+    Edit([SECOND], "hostile/sessions_test.py", 'client.call("GET", "kept")',
+         'client.call("GET", "kept") or client.pipeline([("SELECT", 1), ("GET", "kept")])[1]'),
+    # Internals: the dashboard's source, and the wording of the log.
+    without([SECOND], "http/http_test.py", "the_dashboard_is_embedded"),
+    Edit([FIRST], "cluster/corruption_test.py", '"damaged", "join again"', '"damaged", "--join"'),
+)
+# fmt: on
