@@ -29,6 +29,12 @@ std::string backup_folder_of(const Config& config) {
   return config::whole_path(config.node.data_dir).string() + "-backups";
 }
 
+bool wants_members(const Config& config) {
+  const Config::Raft& raft = config.raft;
+  return raft.peer_port != 0 || !raft.join.empty() || !raft.secret.empty() ||
+         !raft.advertise.empty() || !config.tls.peer_ca_file.empty();
+}
+
 uint32_t io_threads_of(const Config& config, uint32_t cores) {
   constexpr uint64_t kThreadsMax = 8;
   if (config.server.io_threads != 0) return config.server.io_threads;

@@ -76,6 +76,10 @@ struct Config {
     std::string peer_cert_file;  // empty: cert_file
     std::string peer_key_file;   // empty: key_file
     std::string peer_ca_file;
+    std::string key_password;
+    std::string ca_folder;
+    std::string ciphers;       // empty: see net/tls.cc
+    std::string ciphersuites;  // empty: those of OpenSSL
   } tls;
 
   struct Acl {
@@ -229,6 +233,25 @@ struct Config {
   // The values that CONFIG SET gave to Redis' options without an effect (tuning_options.cc).
   std::map<std::string, int64_t> tuning;
 
+  // What only a redis.conf or Redis' flags can set (redis_options.cc).
+  struct Redis {
+    bool replaced = false;  // the node runs in place of a Redis, and has its defaults
+    bool has_conf = false;  // the configuration file is a redis.conf
+    std::string dir;        // absolute; empty: there is nothing to load
+    std::string dump_file = "dump.rdb";
+    std::string aof_folder = "appendonlydir";
+    std::string aof_file = "appendonly.aof";
+    bool appendonly = false;
+    bool loads_truncated = true;
+    bool daemonize = false;
+    uint64_t maxmemory = 0;
+    bool names_users = false;  // with `user` or `aclfile`
+    bool users_get_all_channels = false;
+    std::vector<std::vector<std::string>> users;  // each a name and its rules
+    // Old and new names of commands, in lower case. An empty name disables the command.
+    std::vector<std::pair<std::string, std::string>> renamed;
+  } redis;
+
   // Not options: whether the operator has set these, even if to their defaults (write_limits.h).
   struct Given {
     bool max_command_bytes = false;
@@ -249,6 +272,9 @@ struct Config {
 
 // Where RAFT BACKUP writes: node.backup_dir, or a folder next to node.data_dir. Absolute.
 std::string backup_folder_of(const Config& config);
+
+// Whether an option says that the node has, or will have, other members.
+bool wants_members(const Config& config);
 
 // server.io_threads. By default, half of the cores besides the applier's, at most 8, and at most
 // one for each 256 MiB of the memory budget. An embedded node has one.

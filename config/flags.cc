@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "config/load.h"
+#include "config/redis_reading.h"
 #include "config/secrets.h"
 #include "config/text.h"
 
@@ -14,17 +15,14 @@ namespace {
 
 constexpr std::string_view kProgram = "kvorum";
 
-constexpr std::string_view kSwitches[] = {"--check-config", "--print-config", "--version",
-                                          "--help"};
-
 // Turns `--server.io_threads=2` into `--server.io-threads` and `2`, so that both spellings of a
 // name work and an empty value after `=` is kept. `--replica` needs no value. The result is in
 // reverse order, as CLI11 expects it.
-std::vector<std::string> normalise(int argc, const char* const* argv) {
+std::vector<std::string> normalise(const std::vector<std::string>& given) {
   std::vector<std::string> arguments;
   bool is_value = false;
-  for (int i = 1; i < argc; ++i) {
-    std::string argument = argv[i];
+  for (size_t i = 0; i < given.size(); ++i) {
+    std::string argument = given[i];
     if (is_value || !argument.starts_with("--")) {
       arguments.push_back(std::move(argument));
       is_value = false;
@@ -34,10 +32,8 @@ std::vector<std::string> normalise(int argc, const char* const* argv) {
     std::string name = argument.substr(0, equals);
     std::replace(name.begin(), name.end(), '_', '-');
     name = fmt::format("--{}", usual_spelling(std::string_view(name).substr(2)));
-    is_value =
-        equals == std::string::npos && std::ranges::find(kSwitches, name) == std::end(kSwitches);
-    const bool alone =
-        is_value && (i + 1 == argc || std::string_view(argv[i + 1]).starts_with("--"));
+    is_value = equals == std::string::npos && !is_switch(name);
+    const bool alone = is_value && (i + 1 == given.size() || given[i + 1].starts_with("--"));
     const bool means_yes = alone && name == "--replica";
     arguments.push_back(std::move(name));
     if (means_yes) {
@@ -66,16 +62,16 @@ class Flags {
     app_.add_option("--config", file_, "Read options from this YAML file")->type_name("FILE");
     app_.add_flag("--check-config", check_, "Check the configuration, report errors, and exit");
     app_.add_flag("--print-config", print_, "Print the configuration in the file format, and exit");
-    app_.add_flag("--version", version_, "Print the version, and exit");
+    app_.add_flag("--version,-v", version_, "Print the version, and exit");
     app_.add_flag("--help,-h", help_, "Print this help, and exit");
     for (const Option& option : options()) {
       if (option.in_file()) add(option);
     }
   }
 
-  void parse(int argc, const char* const* argv, Errors& errors) {
+  void parse(const std::vector<std::string>& arguments, Errors& errors) {
     try {
-      app_.parse(normalise(argc, argv));
+      app_.parse(normalise(arguments));
     } catch (const CLI::ArgumentMismatch& mismatch) {
       errors.push_back(fmt::format("a flag needs a value: {}", mismatch.what()));
     } catch (const CLI::Error& error) {
@@ -105,6 +101,7 @@ class Flags {
   }
 
   const std::string& file() const { return file_; }
+  bool has_data_dir() const { return app_.count("--data-dir") > 0; }
   bool check() const { return check_; }
   bool print() const { return print_; }
   bool version() const { return version_; }
@@ -129,6 +126,9 @@ class Flags {
     std::vector<std::string> names;
     for (const CLI::Option* option : app_.get_options()) {
       for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
+    }
+    for (const Option& option : directive_options()) {
+      if (option.config_name != option.path) names.push_back("--" + option.config_name);
     }
     return names;
   }
@@ -181,6 +181,43 @@ void append(Errors& errors, const Errors& more, const std::string& prefix = {}) 
   for (const std::string& error : more) errors.push_back(prefix + error);
 }
 
+// Later sources win: the file, secrets from the environment, Redis' flags, our own.
+Startup configure(const CommandLine& line, const Flags& flags, Errors& errors, Errors& warnings) {
+  Startup startup;
+  RedisReading redis{startup.config, errors};
+  if (line.replaces_redis) redis.use_redis_defaults();
+  bool has_data_dir = flags.has_data_dir();
+  std::error_code ignored;
+  if (!line.redis_conf.empty()) {
+    if (line.redis_conf != "-") startup.file = std::filesystem::absolute(line.redis_conf, ignored);
+    startup.config.redis.has_conf = true;
+    redis.read_conf(line.redis_conf);
+  } else if (!flags.file().empty()) {
+    startup.file = std::filesystem::absolute(flags.file(), ignored).string();
+    auto loaded = load_file(flags.file());
+    if (loaded) {
+      startup.config = std::move(loaded->config);
+      warnings = std::move(loaded->warnings);
+      has_data_dir |=
+          std::ranges::count(loaded->entries, find_path("node.data_dir"), &FileEntry::option) > 0;
+    } else {
+      append(errors, loaded.error());
+    }
+  }
+  read_secrets(startup.config, errors, warnings);
+  for (const Directive& directive : line.directives) redis.read(directive);
+  flags.apply(startup.config, errors, warnings);
+  redis.finish(has_data_dir);
+  startup.notes = std::move(redis.warnings);
+  return startup;
+}
+
+// Otherwise a node that starts with the printed file would silently be more open.
+void warn_of_unprinted(const Config::Redis& redis, Errors& warnings) {
+  if (redis.users.empty() && redis.renamed.empty()) return;
+  warnings.emplace_back("`user` and `rename-command` are left out: put such rules into acl.file");
+}
+
 }  // namespace
 
 Startup start_up(int argc, const char* const* argv, std::string_view version,
@@ -189,7 +226,8 @@ Startup start_up(int argc, const char* const* argv, std::string_view version,
   constexpr int kConfigError = 1;
   Flags flags;
   Errors errors;
-  flags.parse(argc, argv, errors);
+  const CommandLine line = divide_command_line({argv, static_cast<size_t>(argc)});
+  flags.parse(line.own, errors);
   if (flags.help()) return stop(0, flags.help_text() + std::string(more_help));
   if (flags.version()) return stop(0, fmt::format("{} {}\n", kProgram, version));
   if (!errors.empty()) {
@@ -197,21 +235,10 @@ Startup start_up(int argc, const char* const* argv, std::string_view version,
     return stop(kUsageError, "", errors);
   }
 
-  Startup startup;
   Errors warnings;
-  if (!flags.file().empty()) {
-    std::error_code ignored;
-    startup.file = std::filesystem::absolute(flags.file(), ignored).string();
-    auto loaded = load_file(flags.file());
-    if (loaded) {
-      startup.config = std::move(loaded->config);
-      warnings = std::move(loaded->warnings);
-    } else {
-      append(errors, loaded.error());
-    }
-  }
-  read_secrets(startup.config, errors, warnings);
-  flags.apply(startup.config, errors, warnings);
+  Startup startup = configure(line, flags, errors, warnings);
+  if (flags.print() || flags.check()) append(warnings, startup.notes);
+  if (flags.print()) warn_of_unprinted(startup.config.redis, warnings);
   if (errors.empty()) append(errors, validate(startup.config));
   if (!errors.empty()) return stop(kConfigError, "", errors);
   if (flags.print()) return stop(0, yaml_document(startup.config), warnings);

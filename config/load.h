@@ -39,7 +39,8 @@ struct Startup {
   std::string output;  // for standard output
   std::string errors;  // for standard error
   Config config;
-  std::string file;  // --config as an absolute path; empty without it
+  std::string file;  // --config or the redis.conf as an absolute path; empty without one
+  Errors notes;      // about Redis' options, for the node's log
 };
 // argv[0] is the program's name. `version` is printed by --version, `more_help` by --help after the
 // flags.

@@ -27,6 +27,8 @@ void add_command_log(Rows& rows);
 void add_dns(Rows& rows);
 void add_http(Rows& rows);
 void add_tuning(Rows& rows);
+// After all others: it completes their rows, and ends with those that have no value.
+void add_redis_options(Rows& rows);
 void add_sentinel(Rows& rows);
 void check_sentinel(const Config& config, std::vector<std::string>& errors);
 void add_tls(Rows& rows);

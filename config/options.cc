@@ -410,19 +410,6 @@ void add_diagnostics(Rows& rows) {
        "Duration in milliseconds from which an event is recorded in LATENCY. 0 disables it."});
 }
 
-// Options that Redis' tools request with CONFIG and whose value is fixed in kvorum.
-void add_redis_names(Rows& rows) {
-  rows.push_back({"", "client-output-buffer-limit", "", kAtRunTime,
-                  limits_by_class({{"normal", FIELD(server.output_buffer_normal)},
-                                   {"pubsub", FIELD(server.output_buffer_pubsub)}}),
-                  ""});
-  constexpr std::pair<const char*, const char*> kFacts[] = {
-      {"appendonly", "yes"}, {"appendfsync", "always"},          {"save", ""},
-      {"maxmemory", "0"},    {"maxmemory-policy", "noeviction"},
-  };
-  for (auto [name, value] : kFacts) rows.push_back({"", name, "", kAtRunTime, fact(value), ""});
-}
-
 Rows make_rows() {
   Rows rows;
   add_listening(rows);
@@ -442,8 +429,8 @@ Rows make_rows() {
   add_tracking(rows);
   add_diagnostics(rows);
   add_command_log(rows);
-  add_redis_names(rows);
   add_tuning(rows);
+  add_redis_options(rows);
   return rows;
 }
 
@@ -464,10 +451,24 @@ std::string Option::name() const {
   return path.substr(path.rfind('.') + 1);
 }
 
-std::span<const Option> options() {
+std::span<const Option> directive_options() {
   // Never destroyed, because an embedded node may still run during exit().
   static const Rows& kRows = *new Rows(make_rows());
   return kRows;
+}
+
+std::span<const Option> options() {
+  const std::span<const Option> all = directive_options();
+  const auto has_value = [](const Option& option) { return option.value.parse != nullptr; };
+  return {all.begin(), std::partition_point(all.begin(), all.end(), has_value)};
+}
+
+const Option* find_directive(std::string_view name) {
+  const std::string wanted = to_lower(name);
+  for (const Option& option : directive_options()) {
+    if (option.config_name == wanted) return &option;
+  }
+  return find_path(wanted);
 }
 
 std::string_view usual_spelling(std::string_view path) {

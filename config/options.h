@@ -1,6 +1,6 @@
 // The table of options. Each row contains everything about one option. The file, the flags, --help,
-// the documented kvorum.yaml and CONFIG GET/SET/REWRITE are derived from it. To add an option, add
-// a member to Config and a row here.
+// the documented kvorum.yaml, redis.conf and CONFIG GET/SET/REWRITE are derived from it. To add an
+// option, add a member to Config and a row here.
 #pragma once
 
 #include <span>
@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "config/value.h"
 
 namespace kvorum::config {
@@ -16,6 +17,9 @@ enum class Change : uint8_t {
   kAtStart,    // only when the node starts
   kAtRunTime,  // also with CONFIG SET
 };
+
+struct Directive;
+struct RedisReading;
 
 struct Option {
   // Path in the file, with sections and name joined by dots: "server.io_threads". Also the flag,
@@ -27,6 +31,10 @@ struct Option {
   Value value;
   std::string doc;  // full sentences; --help shows only the first
   bool has_effect = true;
+  // For a line of redis.conf or a flag of Redis, if `value` alone does not do what Redis users
+  // expect. An error continues a sentence that begins with the name.
+  Status (*read_directive)(RedisReading&, const Directive&) = nullptr;
+  bool has_words = false;  // its directive may have several values
 
   bool in_file() const { return !path.empty(); }
   // "server.io-threads"
@@ -45,6 +53,11 @@ std::string_view usual_spelling(std::string_view path);
 // Finds an option by its path, or by its CONFIG name in any case; nullptr if there is none.
 const Option* find_path(std::string_view path);
 const Option* find_config_name(std::string_view name);
+
+// options(), followed by the rows that have no value, and that only a start accepts.
+std::span<const Option> directive_options();
+// Among those, by its CONFIG name in any case, or by its path.
+const Option* find_directive(std::string_view name);
 
 // Checks between options that are valid on their own. One sentence per error.
 std::vector<std::string> validate(const Config& config);

@@ -1,121 +1,171 @@
-//   line = name { blank value } | "#" comment;  value = word | '"' text '"' | "'" text "'"
+//   line         = name { blank value } | "#" comment     values are quoted as in inline commands
+//   command line = [file] { "--" name { value } | "--" line }
 #include "config/redis_conf.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <filesystem>
-#include <set>
-#include <vector>
+#include <optional>
 
 #include "base/file_text.h"
-#include "config/options.h"
+#include "config/read_file.h"
 #include "config/text.h"
+#include "resp/request_parser.h"
 
 namespace kvorum::config {
 
 namespace {
 
-struct Directive {
-  std::string name;
-  std::string value;
+// Nothing if the quotes are wrong, or the line is blank.
+std::optional<Directive> directive_in(std::string_view line, std::string place) {
+  if (line.find_first_of(std::string_view("\0\n", 2)) != std::string_view::npos) return {};
+  resp::RequestParser parser({.inline_bytes_max = kFileBytesMax});
+  const std::string request = fmt::format(" {}\n", line);
+  std::vector<std::string_view> words;
+  if (parser.next(request, words).status != resp::ParseStatus::kRequest) return {};
+  return Directive{to_lower(words.front()), {words.begin() + 1, words.end()}, std::move(place)};
+}
+
+// Redis must still be able to read the file, so its names are used where it has one.
+std::string conf_line(const Option& option, const Config& config) {
+  constexpr std::string_view kBuffer = "server.output_buffer_";
+  const std::string text = option.value.config_text(config);
+  if (option.path.starts_with(kBuffer)) {
+    return fmt::format("client-output-buffer-limit {} {}", option.path.substr(kBuffer.size()),
+                       text);
+  }
+  if (option.path == "log.level" && config.log.level == LogLevel::kInfo) return "loglevel notice";
+  return fmt::format("{} {}", option.config_name,
+                     option.value.is_secret ? option.value.file_text(config) : quote(text));
+}
+
+const Option* option_set_by(const Directive& directive) {
+  if (directive.name != "client-output-buffer-limit") return find_directive(directive.name);
+  if (directive.values.size() != 4) return nullptr;
+  return find_path("server.output_buffer_" + to_lower(directive.values.front()));
+}
+
+// A flag with its values, or an argument that belongs to no flag.
+struct Argument {
+  enum class Kind : uint8_t { kOwn, kSwitch, kShared, kRedis, kFile };
+  Kind kind = Kind::kOwn;
+  std::vector<std::string> words = {};
+  Directive directive = {};
 };
 
-// Empty unless every line is a directive.
-std::vector<Directive> directives_in(std::string_view text) {
+Argument take_argument(std::span<const char* const>& rest) {
+  using enum Argument::Kind;
+  Argument argument;
+  const auto take = [&] {
+    argument.words.emplace_back(rest.front());
+    rest = rest.subspan(1);
+    return argument.words.back();
+  };
+  const auto value_follows = [&] {
+    return !rest.empty() && !std::string_view(rest.front()).starts_with("--");
+  };
+  const std::string first = take();
+  if (is_switch(first)) return {kSwitch, {first}};
+  if (!first.starts_with("--")) {
+    const bool is_yaml = first.ends_with(".yaml") || first.ends_with(".yml");
+    const bool is_flag = first.size() > 1 && first.starts_with('-');
+    return {is_yaml || is_flag || first.empty() ? kOwn : kFile, {first}};
+  }
+  Directive& directive = argument.directive;
+  const size_t end = std::min(first.find_first_of("= "), first.size());
+  directive = {to_lower(first.substr(2, end - 2)), {}, "--"};
+  const bool is_line = first[end] == ' ';
+  if (first[end] == '=') directive.values.push_back(first.substr(end + 1));
+  if (is_line) directive = directive_in(first.substr(2), "--").value_or(directive);
+  // The first value may look like a flag, unless it is optional.
+  const bool needs_value = directive.name != "save" && directive.name != "replica";
+  if (end == first.size() && needs_value && !rest.empty()) directive.values.push_back(take());
+  while (value_follows()) directive.values.push_back(take());
+
+  const Option* option = find_directive(directive.name);
+  if (option == nullptr || directive.name.find('.') != std::string::npos) return argument;
+  const bool has_list = option->value.is_list && directive.values.size() > 1;
+  argument.kind = option->flag == directive.name && !is_line && !has_list ? kShared : kRedis;
+  return argument;
+}
+
+}  // namespace
+
+std::string Directive::text() const {
+  return fmt::format("{}", fmt::join(values, " "));
+}
+
+Result<std::vector<Directive>> parse_redis_conf(std::string_view text, std::string_view file_name) {
+  if (text.size() > kFileBytesMax) {
+    return fail("{}: larger than {} bytes; divide it with include", file_name, kFileBytesMax);
+  }
+  if (is_utf16(text)) return fail("{}: this is UTF-16; save it as UTF-8", file_name);
+  if (ends_lines_with_cr(text)) {
+    return fail("{}: its lines end with CR alone; save it with LF or CRLF", file_name);
+  }
   std::vector<Directive> directives;
-  for (text = without_byte_order_mark(text); !text.empty();) {
+  text = without_byte_order_mark(text);
+  for (int number = 1; !text.empty(); ++number) {
     const std::string_view line = without_blanks(take_line(text));
     if (line.empty() || line.starts_with('#')) continue;
-    const size_t end = line.find_first_of(kBlanks);
-    const std::string name = to_lower(line.substr(0, end));
-    if (end == std::string_view::npos || name.starts_with('-') ||
-        name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") != std::string::npos) {
-      return {};
-    }
-    std::string_view value = without_blanks(line.substr(end));
-    const bool quoted = value.size() > 1 && value.front() == value.back() &&
-                        (value.front() == '"' || value.front() == '\'');
-    if (quoted) value = value.substr(1, value.size() - 2);
-    directives.push_back({name, std::string(value)});
+    const std::string place = fmt::format("{}:{}: ", file_name, number);
+    std::optional<Directive> directive = directive_in(line, place);
+    if (!directive) return fail("{}this line has unbalanced quotes, or is not text", place);
+    directives.push_back(std::move(*directive));
   }
   return directives;
 }
 
-class Translation {
- public:
-  void add(const Directive& directive) {
-    const auto& [name, value] = directive;
-    const Option* option = find_config_name(name);
-    if (name == "dir") {
-      folder_ = value;
-    } else if (name == "dbfilename") {
-      dump_ = value;
-    } else if (name == "appendonly") {
-      has_log_ = to_lower(value) == "yes";
-    } else if (name == "appenddirname") {
-      log_folder_ = value;
-    } else if (name == "user") {
-      has_users_ = true;
-    } else if (name == "cluster-enabled" && to_lower(value) == "yes") {
-      config_.server.mode = ServerMode::kCluster;
-    } else if (option != nullptr && option->value.is_secret) {
-      secrets_.insert(option);
-    } else if (option == nullptr || option->value.parse(config_, value)) {
-      lacking_.insert(name);
-    }
+Result<std::string> edit_redis_conf(std::string_view text, std::string_view file_name,
+                                    std::span<const Option* const> changed, const Config& config) {
+  if (auto valid = parse_redis_conf(text, file_name); !valid) return tl::unexpected(valid.error());
+  std::string edited;
+  while (!text.empty()) {
+    const std::string_view line = take_line(text);
+    const std::optional<Directive> directive = directive_in(without_byte_order_mark(line), "");
+    if (directive && std::ranges::count(changed, option_set_by(*directive)) > 0) continue;
+    edited.append(line).append("\n");
   }
+  for (const Option* option : changed) edited.append(conf_line(*option, config)).append("\n");
+  return edited;
+}
 
-  std::string text(std::string_view file_name) const {
-    std::string text = fmt::format(
-        "{}: this is a redis.conf, but --config takes YAML. The equivalent options are:\n{}",
-        file_name, options_text());
-    if (!lacking_.empty()) {
-      text += fmt::format("These, or some of their values, have no equivalent: {}\n",
-                          fmt::join(lacking_, ", "));
-    }
-    if (has_users_) text += "Put the lines that begin with `user` into the file acl.file.\n";
-    const std::filesystem::path data = folder_ / (has_log_ ? log_folder_ : dump_);
-    return text + fmt::format("To copy the data, start kvorum and run: kvorum import {}",
-                              quote(data.string()));
-  }
+bool is_named_like_redis(std::string_view program) {
+  const std::filesystem::path name = std::filesystem::path(program).filename();
+  return name == "redis-server" || name == "valkey-server";
+}
 
- private:
-  std::string options_text() const {
-    std::string text;
-    for (const Option& option : options()) {
-      if (!option.in_file()) continue;
-      const std::string value = option.value.file_text(config_);
-      if (secrets_.contains(&option)) {
-        text += fmt::format("  {}: \"***\"  # as in the file\n", option.path);
-      } else if (value != option.value.file_text(Config())) {
-        text += fmt::format("  {}: {}\n", option.path, value);
-      }
-    }
-    return text.empty() ? "  # none: the defaults are the same\n" : text;
-  }
+bool is_switch(std::string_view flag) {
+  constexpr std::string_view kSwitches[] = {"--check-config", "--print-config", "--version",
+                                            "--help"};
+  std::string name(flag);
+  std::ranges::replace(name, '_', '-');
+  return std::ranges::count(kSwitches, name) > 0;
+}
 
-  Config config_;
-  std::set<const Option*> secrets_;
-  std::set<std::string> lacking_;
-  std::filesystem::path folder_ = ".";
-  std::string dump_ = "dump.rdb";
-  std::string log_folder_ = "appendonlydir";
-  bool has_log_ = false;
-  bool has_users_ = false;
-};
-
-}  // namespace
-
-std::optional<std::string> explain_redis_conf(std::string_view text, std::string_view file_name) {
-  const std::vector<Directive> directives = directives_in(text);
-  const auto is_known = [](const Directive& each) {
-    return each.name.find('.') == std::string::npos && find_config_name(each.name) != nullptr;
+CommandLine divide_command_line(std::span<const char* const> arguments) {
+  using enum Argument::Kind;
+  std::vector<Argument> all;
+  for (auto rest = arguments.subspan(1); !rest.empty();) all.push_back(take_argument(rest));
+  const auto has = [&all](Argument::Kind kind) {
+    return std::ranges::count(all, kind, &Argument::kind) > 0;
   };
-  if (std::ranges::none_of(directives, is_known)) return std::nullopt;
-  Translation translation;
-  for (const Directive& directive : directives) translation.add(directive);
-  return translation.text(file_name);
+  const bool has_yaml = std::ranges::any_of(
+      all, [](const Argument& each) { return each.directive.name == "config"; });
+  CommandLine line;
+  line.replaces_redis = !has_yaml && (is_named_like_redis(arguments.front()) || has(kFile) ||
+                                      (has(kRedis) && !has(kOwn)));
+  for (Argument& each : all) {
+    if (each.kind == kFile && line.redis_conf.empty() && !has_yaml) {
+      line.redis_conf = each.words.front();
+    } else if (each.kind == kRedis || (each.kind == kShared && line.replaces_redis)) {
+      line.directives.push_back(std::move(each.directive));
+    } else {
+      line.own.insert(line.own.end(), each.words.begin(), each.words.end());
+    }
+  }
+  return line;
 }
 
 }  // namespace kvorum::config

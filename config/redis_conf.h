@@ -1,14 +1,48 @@
-// Recognises a redis.conf that was given in place of a YAML file, and translates it for a message.
+// The syntax of redis.conf and of the command line of redis-server. Both consist of directives.
+// redis_reading.h gives them their meaning.
 #pragma once
 
-#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "config/options.h"
 
 namespace kvorum::config {
 
-// Several lines: the equivalent options, those that kvorum lacks, and how to import the data.
-// Secrets are left out. Nothing if `text` is not in the format of redis.conf.
-std::optional<std::string> explain_redis_conf(std::string_view text, std::string_view file_name);
+struct Directive {
+  std::string name;  // in lower case
+  std::vector<std::string> values = {};
+  std::string place = {};  // stands before the name in messages: "redis.conf:3: ", or "--"
+
+  // The values, separated by spaces.
+  std::string text() const;
+};
+
+// An error begins with `file_name`, and shows no value.
+Result<std::vector<Directive>> parse_redis_conf(std::string_view text, std::string_view file_name);
+
+// Returns `text` with one line at its end for each option in `changed`, instead of earlier ones.
+Result<std::string> edit_redis_conf(std::string_view text, std::string_view file_name,
+                                    std::span<const Option* const> changed, const Config& config);
+
+// Whether the program has the name of Redis' or Valkey's server.
+bool is_named_like_redis(std::string_view program);
+
+// The command line of a node, divided by the syntax that each part has.
+struct CommandLine {
+  std::vector<std::string> own;  // kvorum's flags, and whatever is unknown
+  std::string redis_conf;        // "-" is the standard input
+  std::vector<Directive> directives;
+  // It is meant for Redis: see docs/guides/replace-redis.md. No released version accepts such a
+  // line.
+  bool replaces_redis = false;
+};
+// The program's name comes first.
+CommandLine divide_command_line(std::span<const char* const> arguments);
+
+// Whether one of kvorum's own flags takes no value.
+bool is_switch(std::string_view flag);
 
 }  // namespace kvorum::config

@@ -6,6 +6,7 @@
 #include "base/glob.h"
 #include "base/replace_file.h"
 #include "config/read_file.h"
+#include "config/redis_conf.h"
 #include "config/rewrite.h"
 #include "config/text.h"
 
@@ -139,7 +140,10 @@ Status RuntimeSettings::rewrite() {
   }
   Result<std::string> text = config::read_file(file_);
   if (!text) return failed(text.error());
-  Result<std::string> edited = config::edit_yaml(*text, file_, changed, *snapshot());
+  const std::shared_ptr<const Config> now = snapshot();
+  Result<std::string> edited = now->redis.has_conf
+                                   ? config::edit_redis_conf(*text, file_, changed, *now)
+                                   : config::edit_yaml(*text, file_, changed, *now);
   if (!edited) return failed(edited.error());
   if (*edited == *text) return ok();
   if (Status status = replace_file(file, *edited); !status) return failed(status.error());

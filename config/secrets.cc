@@ -66,14 +66,17 @@ void read_secret(const Option& option, Config& config, std::vector<std::string>&
   }
 }
 
-// True if `flag`, as given on the command line but without a value, sets a secret.
-bool is_secret(std::string_view flag) {
-  if (!flag.starts_with("--")) return false;
+// The option of `flag`, as given on the command line but without a value, if it sets a secret.
+const Option* secret_option(std::string_view flag) {
+  if (!flag.starts_with("--")) return nullptr;
   std::string name(flag.substr(2));
   std::ranges::replace(name, '_', '-');
-  return std::ranges::any_of(options(), [&](const Option& option) {
-    return option.value.is_secret && (name == option.flag || name == option.long_flag());
-  });
+  for (const Option& option : directive_options()) {
+    const bool matches =
+        name == option.flag || name == option.long_flag() || name == option.config_name;
+    if (option.value.is_secret && matches && !name.empty()) return &option;
+  }
+  return nullptr;
 }
 
 }  // namespace
@@ -113,16 +116,16 @@ std::vector<std::string> accepted_secrets(const Config& config, const std::strin
 void hide_secrets(int argc, char** argv) {
   auto hide = [](char* text) { std::memset(text, '*', std::strlen(text)); };
   for (int i = 1; i < argc; ++i) {
-    char* equals = std::strchr(argv[i], '=');
-    const std::string_view flag =
-        equals == nullptr ? std::string_view(argv[i])
-                          : std::string_view(argv[i], static_cast<size_t>(equals - argv[i]));
-    if (!is_secret(flag)) continue;
-    if (equals != nullptr) {
-      hide(equals + 1);
-    } else if (i + 1 < argc) {
-      hide(argv[++i]);
+    const size_t name_bytes = std::strcspn(argv[i], "= ");
+    const Option* option = secret_option({argv[i], name_bytes});
+    if (option == nullptr) continue;
+    if (argv[i][name_bytes] != '\0') {
+      hide(argv[i] + name_bytes + 1);
+    } else if (++i < argc && !option->has_words) {
+      hide(argv[i]);  // of several words, the first names a user or a command
     }
+    while (option->has_words && i + 1 < argc && std::strncmp(argv[i + 1], "--", 2) != 0)
+      hide(argv[++i]);
   }
 }
 

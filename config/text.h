@@ -8,6 +8,9 @@
 
 namespace kvorum::config {
 
+// Of the names of options, in lower case.
+inline constexpr std::string_view kNameCharacters = "abcdefghijklmnopqrstuvwxyz0123456789-_.";
+
 // Absolute, without dots and without a slash at its end.
 std::filesystem::path whole_path(const std::string& path);
 

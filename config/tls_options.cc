@@ -26,6 +26,21 @@ Value tls_versions() {
   return value;
 }
 
+void add_tls_details(Rows& rows) {
+  rows.push_back({"tls.key_password", "tls-key-file-pass", "", kAtRunTime,
+                  secret(FIELD(tls.key_password)),
+                  "Passphrase of the keys, if they are encrypted. It can also be set with "
+                  "KVORUM_TLS_KEY_PASSWORD or KVORUM_TLS_KEY_PASSWORD_FILE."});
+  rows.push_back({"tls.ca_folder", "tls-ca-cert-dir", "", kAtRunTime, text(FIELD(tls.ca_folder)),
+                  "Folder with further authorities for clients, prepared with openssl rehash."});
+  rows.push_back({"tls.ciphers", "tls-ciphers", "", kAtRunTime, text(FIELD(tls.ciphers)),
+                  "Allowed ciphers of TLS 1.2, as a list for OpenSSL. Empty means ECDHE with "
+                  "AES-GCM or ChaCha20."});
+  rows.push_back({"tls.ciphersuites", "tls-ciphersuites", "", kAtRunTime,
+                  text(FIELD(tls.ciphersuites)),
+                  "Allowed cipher suites of TLS 1.3, separated by colons. Empty means OpenSSL's."});
+}
+
 }  // namespace
 
 void add_tls(Rows& rows) {
@@ -37,8 +52,7 @@ void add_tls(Rows& rows) {
                   "PEM file with this node's certificate, followed by any intermediate ones. All "
                   "files of this section are reloaded when they change."});
   rows.push_back({"tls.key_file", "tls-key-file", "tls-key-file", kAtRunTime,
-                  text(FIELD(tls.key_file)),
-                  "PEM file with the key of tls.cert_file, without a passphrase."});
+                  text(FIELD(tls.key_file)), "PEM file with the key of tls.cert_file."});
   rows.push_back({"tls.ca_file", "tls-ca-cert-file", "tls-ca-cert-file", kAtRunTime,
                   text(FIELD(tls.ca_file)),
                   "PEM file with the authorities that sign the certificates of clients."});
@@ -73,6 +87,7 @@ void add_tls(Rows& rows) {
                   text(FIELD(tls.peer_ca_file)),
                   "PEM file with the authorities that sign the certificates of members. The peer "
                   "port accepts every certificate that they sign, so use them for nothing else."});
+  add_tls_details(rows);
 }
 
 void check_tls(const Config& config, std::vector<std::string>& errors) {
@@ -85,7 +100,7 @@ void check_tls(const Config& config, std::vector<std::string>& errors) {
             "tls.port and server.port must differ: to allow only TLS, set server.port to 0");
     require(!tls.cert_file.empty() && !tls.key_file.empty(),
             "tls.port needs a certificate: set tls.cert_file and tls.key_file");
-    require(tls.auth_clients == ClientCertificates::kOff || !tls.ca_file.empty(),
+    require(tls.auth_clients == ClientCertificates::kOff || !(tls.ca_file + tls.ca_folder).empty(),
             "client certificates can't be checked: set tls.ca_file, or tls.auth_clients to no");
   }
   if (!tls.peers) return;

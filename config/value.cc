@@ -121,7 +121,7 @@ Value make_number(const Getter& get, const Setter& set, int64_t low, int64_t hig
     return ValueError{fmt::format("a whole number from {} to {}", low, high),
                       value ? range_error(low, high) : std::string(kNotAnInteger)};
   };
-  return {.type = "NUMBER", .parse = parse, .config_text = write, .file_text = write};
+  return {.type = "NUMBER", .parse = parse, .config_text = write, .file_text = write, .high = high};
 }
 
 Value make_bytes(const Getter& get, const Setter& set, int64_t low, int64_t high) {
@@ -141,7 +141,8 @@ Value make_bytes(const Getter& get, const Setter& set, int64_t low, int64_t high
       .parse = parse,
       .config_text = [get](const Config& config) { return std::to_string(get(config)); },
       .file_text =
-          [get](const Config& config) { return format_bytes(static_cast<uint64_t>(get(config))); }};
+          [get](const Config& config) { return format_bytes(static_cast<uint64_t>(get(config))); },
+      .high = high};
 }
 
 Value make_octal(const Getter& get, const Setter& set, int64_t high) {

@@ -32,6 +32,7 @@ struct Value {
   bool is_list = false;                                   // written as a sequence in the file
   bool is_secret = false;  // config_text only shows whether it is set
   bool is_noted = false;   // setting it to its default differs from leaving it out (Config::Given)
+  int64_t high = 0;        // the largest number or size
 };
 
 // Building blocks of the functions below.

@@ -10,8 +10,8 @@
 
 #include "base/file_text.h"
 #include "config/load.h"
+#include "config/other_formats.h"
 #include "config/read_file.h"
-#include "config/redis_conf.h"
 #include "config/text.h"
 #include "config/yaml_secret.h"
 
@@ -321,7 +321,7 @@ tl::expected<FileConfig, Errors> load_yaml(std::string_view text, std::string_vi
     errors.push_back(fmt::format("{}: {}", file_name, exception.what()));
   }
   if (errors.empty()) return result;
-  if (auto explained = explain_redis_conf(counted, file_name)) {
+  if (auto explained = advice_for_other_format(counted, file_name, FileFormat::kYaml)) {
     errors = {std::move(*explained)};
   } else if (Errors tabs = tabs_in(counted, file_name); !tabs.empty()) {
     errors = std::move(tabs);

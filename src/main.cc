@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <filesystem>
 #include <iterator>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include "cli/maintenance/node_commands.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/subcommands.h"
+#include "config/redis_conf.h"
 #include "config/secrets.h"
 
 namespace kvorum {
@@ -37,7 +39,9 @@ struct Subcommand {
 };
 
 constexpr Subcommand kSubcommands[] = {
-    {Group::kNode, "run", "", "Run a node, as without a subcommand", maintenance::run_node},
+    {Group::kNode, "run", " [<redis.conf>]",
+     "Run a node, as without a subcommand. It also takes the flags of redis-server",
+     maintenance::run_node},
     {Group::kNode, "restore", " <backup>",
      "Make a new cluster of one node in --data-dir from a backup or an archive",
      maintenance::run_restore},
@@ -88,9 +92,17 @@ std::string usage() {
   return text;
 }
 
+bool names_file(const std::string& word) {
+  std::error_code error;
+  return std::ranges::count(kSubcommands, word, &Subcommand::name) == 0 &&
+         (word.find_first_of("./") != std::string::npos ||
+          std::filesystem::is_regular_file(word, error));
+}
+
 int run_subcommand(std::vector<std::string> words) {
   std::string name = "run";
-  if (words.size() > 1 && !words[1].starts_with('-')) {
+  if (words.size() > 1 && config::is_named_like_redis(words[1])) words.erase(words.begin());
+  if (words.size() > 1 && !words[1].starts_with('-') && !names_file(words[1])) {
     name = std::move(words[1]);
     words.erase(words.begin() + 1);
   }

@@ -32,7 +32,6 @@ Status require_regular_file(const std::string& path) {
 void set_protocol(SSL_CTX* context, const TlsOptions& options) {
   SSL_CTX_set_min_proto_version(context, options.version_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_CTX_set_max_proto_version(context, options.version_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
-  SSL_CTX_set_cipher_list(context, kCiphersOfVersion12);
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET);
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   // A resumed session would skip the check of the certificate.
@@ -40,32 +39,64 @@ void set_protocol(SSL_CTX* context, const TlsOptions& options) {
   SSL_CTX_set_num_tickets(context, 0);
 }
 
+Status set_ciphers(SSL_CTX* context, const TlsOptions& options) {
+  const auto unknown = [](const std::string& list) {
+    return fail("can't use the ciphers '{}' ({}): `openssl ciphers` lists the names", list,
+                take_tls_error());
+  };
+  const std::string ciphers = options.ciphers.empty() ? kCiphersOfVersion12 : options.ciphers;
+  if (SSL_CTX_set_cipher_list(context, ciphers.c_str()) != 1) return unknown(ciphers);
+  SSL_CTX_set_dh_auto(context, 1);
+  if (options.ciphersuites.empty()) return ok();
+  const bool set = SSL_CTX_set_ciphersuites(context, options.ciphersuites.c_str()) == 1;
+  return set ? ok() : unknown(options.ciphersuites);
+}
+
+// OpenSSL would otherwise ask for a passphrase on the terminal.
+int give_passphrase(char* room, int room_bytes, int, void* data) {
+  const auto* passphrase = static_cast<const std::string*>(data);
+  if (passphrase == nullptr || passphrase->empty()) return -1;
+  return static_cast<int>(passphrase->copy(room, static_cast<size_t>(room_bytes)));
+}
+
 Status load_pair(SSL_CTX* context, const TlsOptions& options) {
   if (Status s = require_regular_file(options.cert_file); !s) return s;
   if (Status s = require_regular_file(options.key_file); !s) return s;
-  // OpenSSL would otherwise ask for a passphrase on the terminal.
-  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return -1; });
+  SSL_CTX_set_default_passwd_cb(context, give_passphrase);
   if (SSL_CTX_use_certificate_chain_file(context, options.cert_file.c_str()) != 1) {
     return fail("can't load the certificate {} ({}): it must be a readable PEM file",
                 options.cert_file, take_tls_error());
   }
-  if (SSL_CTX_use_PrivateKey_file(context, options.key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
-      SSL_CTX_check_private_key(context) != 1) {
-    return fail("can't load the key {} ({}): it must belong to {} and have no passphrase",
-                options.key_file, take_tls_error(), options.cert_file);
+  std::string passphrase = options.key_password;
+  SSL_CTX_set_default_passwd_cb_userdata(context, &passphrase);
+  const int used = SSL_CTX_use_PrivateKey_file(context, options.key_file.c_str(), SSL_FILETYPE_PEM);
+  SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
+  if (used != 1 || SSL_CTX_check_private_key(context) != 1) {
+    return fail(
+        "can't load the key {} ({}): it must belong to {} and have no passphrase but "
+        "tls.key_password",
+        options.key_file, take_tls_error(), options.cert_file);
   }
   return ok();
 }
 
 Status load_authorities(SSL_CTX* context, const TlsOptions& options) {
   if (options.verify == TlsVerify::kOff) return ok();
+  const int required = options.verify == TlsVerify::kRequired ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER | required, nullptr);
+  if (!options.ca_folder.empty()) {
+    std::error_code error;
+    if (!std::filesystem::is_directory(options.ca_folder, error) ||
+        SSL_CTX_load_verify_dir(context, options.ca_folder.c_str()) != 1) {
+      return fail("can't load the authorities in {}: it must be a folder", options.ca_folder);
+    }
+    if (options.ca_file.empty()) return ok();
+  }
   if (Status s = require_regular_file(options.ca_file); !s) return s;
   if (SSL_CTX_load_verify_locations(context, options.ca_file.c_str(), nullptr) != 1) {
     return fail("can't load the authorities {} ({}): it must be a readable PEM file",
                 options.ca_file, take_tls_error());
   }
-  const int required = options.verify == TlsVerify::kRequired ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
-  SSL_CTX_set_verify(context, SSL_VERIFY_PEER | required, nullptr);
   return ok();
 }
 
@@ -83,6 +114,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsOptions& opt
   ERR_clear_error();
   std::shared_ptr<const TlsContext> context(new TlsContext());
   set_protocol(context->native_, options);
+  if (Status s = set_ciphers(context->native_, options); !s) return tl::unexpected(s.error());
   if (Status s = load_pair(context->native_, options); !s) return tl::unexpected(s.error());
   if (Status s = load_authorities(context->native_, options); !s) return tl::unexpected(s.error());
   return context;

@@ -21,10 +21,14 @@ struct TlsOptions {
   // PEM files. cert_file may continue with intermediate certificates.
   std::string cert_file;
   std::string key_file;
-  std::string ca_file;  // the only authorities that are trusted; not read with kOff
+  std::string ca_file;  // no authority of the system is trusted; not read with kOff
   TlsVerify verify = TlsVerify::kRequired;
   bool version_1_2 = true;
   bool version_1_3 = true;
+  std::string key_password = {};
+  std::string ca_folder = {};     // more authorities, under the hashes of their names
+  std::string ciphers = {};       // of TLS 1.2; empty: the default
+  std::string ciphersuites = {};  // of TLS 1.3
 
   bool operator==(const TlsOptions&) const = default;
 };

@@ -22,6 +22,10 @@ net::TlsOptions server_tls(const Config::Tls& tls, ClientCertificates clients) {
   if (clients == ClientCertificates::kOptional) options.verify = net::TlsVerify::kOptional;
   options.version_1_2 = std::ranges::count(tls.protocols, "TLSv1.2") > 0;
   options.version_1_3 = std::ranges::count(tls.protocols, "TLSv1.3") > 0;
+  options.key_password = tls.key_password;
+  options.ca_folder = tls.ca_folder;
+  options.ciphers = tls.ciphers;
+  options.ciphersuites = tls.ciphersuites;
   return options;
 }
 
@@ -30,11 +34,12 @@ net::TlsOptions peer_tls(const Config::Tls& tls) {
   if (!tls.peer_cert_file.empty()) options.cert_file = tls.peer_cert_file;
   if (!tls.peer_key_file.empty()) options.key_file = tls.peer_key_file;
   options.ca_file = tls.peer_ca_file;
+  options.ca_folder.clear();
   return options;
 }
 
 std::string state_of_files(const net::TlsOptions& options) {
-  return file_state({options.cert_file, options.key_file, options.ca_file});
+  return file_state({options.cert_file, options.key_file, options.ca_file, options.ca_folder});
 }
 
 }  // namespace

@@ -133,7 +133,7 @@ class Start(WatchCase):
             "--data-dir file": "file",
             "--data-dir redis": "kvorum import redis",
             "--pid-file missing/pid": "missing",
-            "--config " + self.save("redis.conf", "port 7000\n"): "server.port: 7000",
+            "--config " + self.save("redis.conf", "port 7000\n"): "'kvorum ",
         }.items():
             for more in ([], ["--check-config"]):
                 done = self.node("--storage.cache-bytes", "64MiB", *flags.split(), *more)

@@ -2,8 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <random>
-
 #include "config/load.h"
 
 namespace kvorum::config {
@@ -18,33 +16,15 @@ std::string only_error_of(const std::string& text) {
   return loaded || loaded.error().size() != 1 ? "not one error" : loaded.error().front();
 }
 
-TEST(RedisConf, IsTranslatedHoweverItWasSaved) {
-  for (const char* end : {"\n", "\r\n", "  \n\n"}) {
-    const std::string text = fmt::format(
-        "\xef\xbb\xbf# Note: a comment{0}bind 10.0.0.1 -::1{0}PORT 7000{0}requirepass \"hidden\"{0}"
-        "dir /var/lib/redis{0}appendonly YES{0}maxmemory 1gb{0}save 900 1{0}",
-        end);
-    EXPECT_THAT(
-        only_error_of(text),
-        AllOf(HasSubstr("f: this is a redis.conf"), HasSubstr("server.port: 7000"),
-              HasSubstr(R"(server.bind: ["10.0.0.1", "-::1"])"), HasSubstr("server.requirepass"),
-              Not(HasSubstr("hidden")), HasSubstr("no equivalent: maxmemory, save"),
-              HasSubstr(R"(kvorum import "/var/lib/redis/appendonlydir")")));
-  }
-}
-
-TEST(RedisConf, IsTranslatedIntoOptionsThatLoad) {
-  std::mt19937 random(1);
-  for (int i = 0; i < 100; ++i) {
-    const auto port = 1 + random() % 65'535;
-    const auto clients = 1 + random() % 100'000;
-    const std::string message =
-        only_error_of(fmt::format("port {}\nmaxclients {}\n", port, clients));
-    const size_t begin = message.find('\n');
-    const auto loaded = load_yaml(message.substr(begin, message.rfind('\n') - begin), "f");
-    ASSERT_TRUE(loaded) << message;
-    EXPECT_EQ(loaded->config.server.port, port);
-    EXPECT_EQ(loaded->config.server.max_clients, clients);
+TEST(Yaml, SaysWhatToDoWithAnotherFormat) {
+  EXPECT_THAT(only_error_of("\xef\xbb\xbf# Note: a comment\r\nPORT 7000\r\nrequirepass hidden\r\n"),
+              AllOf(HasSubstr("f: this is a redis.conf"), HasSubstr("'kvorum f' starts"),
+                    Not(HasSubstr("hidden"))));
+  EXPECT_THAT(only_error_of("port 26379\nsentinel monitor shop ::1 7001 2\n"),
+              AllOf(HasSubstr("sentinel.port"), Not(HasSubstr("server.port"))));
+  for (const char* text :
+       {"[watch]\nenabled = true\n", "port = 1\n", "requirepass=hidden\nport=1"}) {
+    EXPECT_THAT(only_error_of(text), AllOf(HasSubstr("TOML"), Not(HasSubstr("hidden"))));
   }
 }
 

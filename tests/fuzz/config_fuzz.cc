@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "config/load.h"
 #include "config/options.h"
+#include "config/redis_reading.h"
 #include "config/rewrite.h"
 
 namespace {
@@ -25,10 +26,29 @@ void check_same(const Config& left, const Config& right) {
   }
 }
 
+// Leaves out what would read other files.
+void read_as_redis_conf(std::string_view text) {
+  const auto directives = kvorum::config::parse_redis_conf(text, "fuzz.conf");
+  if (!directives) return;
+  Config config;
+  kvorum::config::Errors errors;
+  kvorum::config::RedisReading reading{config, errors};
+  for (const auto& directive : *directives) {
+    if (directive.name != "include") reading.read(directive);
+  }
+  for (const std::string& error : errors) CHECK(error.starts_with("fuzz.conf:"));
+
+  const Option* const changed[] = {find_path("server.requirepass")};
+  const auto edited = kvorum::config::edit_redis_conf(text, "fuzz.conf", changed, config);
+  const auto again = kvorum::config::parse_redis_conf(edited.value(), "edited.conf");
+  CHECK(again.value().back().text() == config.server.requirepass);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view text(reinterpret_cast<const char*>(data), size);
+  read_as_redis_conf(text);
   auto loaded = load_yaml(text, "fuzz.yaml");
   if (!loaded) {
     CHECK(!loaded.error().empty());

@@ -19,8 +19,8 @@ CLIENT = ["src/base", "resp", "src/net", "src/client"]
 # another comes first.
 MODULES = {
     "src/base": [],
-    "config": ["src/base"],
     "resp": ["src/base"],
+    "config": ["src/base", "resp"],
     "raft": ["src/base"],
     "storage/files": ["src/base"],
     "storage/wal": ["src/base", "raft/types.h", "storage/files"],
@@ -51,11 +51,11 @@ MODULES = {
     "src/cli/import": [
         *CLIENT,
         *["config/read_file.h", "src/rdb", "src/state", "src/command", "src/cli"],
-        "src/frontend/dns/zone_file.h",
+        *["src/frontend/dns/zone_file.h", "config/config.h"],
     ],
     "src/cli/maintenance": [
         *[*SERVER, "src/client", "src/server", "src/node", "src/cli"],
-        "src/frontend/dns/audit.h",
+        *["src/frontend/dns/audit.h", "src/cli/import/redis_folder.h"],
     ],
     "src/cli": [*CLIENT, "config/read_file.h", "src/rdb"],
     "src/allocator.cc": ["src/base"],

@@ -1,0 +1,207 @@
+#include "config/redis_reading.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "base/file_text.h"
+#include "config/other_formats.h"
+#include "config/read_file.h"
+#include "config/text.h"
+
+namespace kvorum::config {
+
+namespace {
+
+// Also ends a file that includes itself.
+constexpr int kConfFilesMax = 256;
+
+std::string unknown_directive(const Directive& directive) {
+  std::vector<std::string> names;
+  for (const Option& option : directive_options()) names.push_back(option.config_name);
+  // The rest may be a secret, as in `requirepass=…`.
+  const std::string name = directive.name.substr(
+      0, std::min<size_t>(directive.name.find_first_not_of(kNameCharacters), 100));
+  if (name != directive.name) {
+    return fmt::format("{}expected a name, a space and a value", directive.place);
+  }
+  return fmt::format("{}unknown option '{}'{}", directive.place, name, suggestion(name, names));
+}
+
+// As in Redis, rules for the default user replace `requirepass`. It stays if they need no password.
+void settle_users(RedisReading& reading) {
+  Config& config = reading.config;
+  std::vector<std::vector<std::string>> users = config.redis.users;
+  config.redis.names_users = !users.empty() || !reading.last("aclfile").empty();
+  if (!config.acl.file.empty() && !users.empty()) {
+    reading.errors.emplace_back("users are given both with `user` and in aclfile: choose one");
+  }
+  if (config.server.requirepass.empty()) return;
+  std::error_code error;
+  const std::filesystem::path path = reading.path_of(config.acl.file);
+  if (!reading.last("aclfile").empty() && std::filesystem::is_regular_file(path, error)) {
+    const std::string file = read_file(path).value_or("");
+    for (std::string_view rest = without_byte_order_mark(file); !rest.empty();) {
+      const std::vector<std::string> words = split_words(take_line(rest));
+      if (words.size() > 1 && words[0] == "user")
+        users.emplace_back(words.begin() + 1, words.end());
+    }
+  }
+  for (const std::vector<std::string>& user : users) {
+    if (user.front() != "default") continue;
+    bool is_open = false;
+    for (const std::string& rule : user) {
+      const std::string word = to_lower(rule);
+      const bool closes =
+          word.starts_with('>') || word.starts_with('#') || word == "reset" || word == "resetpass";
+      is_open = word == "nopass" || (is_open && !closes);
+    }
+    if (is_open) continue;
+    config.server.requirepass.clear();
+    reading.without_effect.insert("requirepass");
+  }
+}
+
+void settle_memory(RedisReading& reading) {
+  Config& config = reading.config;
+  if (config.redis.maxmemory != 0) config.redis.maxmemory = config.storage.cache_bytes;
+  if (const std::string share = reading.last("maxmemory-clients"); share.ends_with('%')) {
+    const int64_t percent = parse_integer(share.substr(0, share.size() - 1)).value_or(0);
+    config.server.max_pending_bytes = config.redis.maxmemory / 100 * static_cast<uint64_t>(percent);
+  }
+  const std::string policy = to_lower(reading.last("maxmemory-policy"));
+  if (!policy.empty() && policy != "noeviction") {
+    reading.warnings.push_back(fmt::format(
+        "maxmemory-policy {} evicts nothing: keys are kept on disk until they expire or are "
+        "deleted. Give the keys of a cache a time to live",
+        policy));
+  }
+  const bool saves_nothing = reading.last_values.contains("save") && reading.last("save").empty();
+  if (!config.redis.appendonly && (saves_nothing || !reading.last("appendonly").empty())) {
+    reading.warnings.emplace_back(
+        "persistence cannot be turned off: all keys are kept on disk, and survive a restart");
+  }
+}
+
+// Each shard would otherwise claim all slots, and clients would miss most of their keys.
+void settle_cluster(RedisReading& reading) {
+  Config& config = reading.config;
+  if (config.redis.replaced && config.tls.peers && !wants_members(config)) {
+    config.tls.peers = false;
+    reading.without_effect.insert("tls-cluster");
+  }
+  if (to_lower(reading.last("cluster-enabled")) != "yes") return;
+  const std::string name = reading.last("cluster-config-file");
+  const std::string path = reading.path_of(name.empty() ? "nodes.conf" : name);
+  const std::string nodes = read_file(path).value_or("");
+  for (std::string_view rest = nodes; !rest.empty();) {
+    const std::vector<std::string> words = split_words(take_line(rest));
+    if (words.empty() || words[0] == "vars" || std::ranges::count(words, "myself") > 0) continue;
+    return reading.errors.push_back(fmt::format(
+        "{} lists other members of a Redis Cluster, so this folder has only a part of the keys. "
+        "Start kvorum with an empty dir, and copy all keys with 'kvorum import redis://<member>'",
+        path));
+  }
+}
+
+void settle_process(RedisReading& reading) {
+  Config& config = reading.config;
+  const std::string supervised = to_lower(reading.last("supervised"));
+  if (supervised == "systemd" || (supervised == "auto" && std::getenv("NOTIFY_SOCKET") != nullptr))
+    config.redis.daemonize = false;
+  if (reading.last("pidfile").empty()) return;
+  // Redis' own example names a folder that few users can write to.
+  const std::filesystem::path file = reading.path_of(config.server.pid_file);
+  if (::access(file.c_str(), W_OK) == 0 || ::access(file.parent_path().c_str(), W_OK) == 0) return;
+  reading.warnings.push_back(fmt::format("can't write the pidfile {}", file.string()));
+  config.server.pid_file.clear();
+}
+
+}  // namespace
+
+void RedisReading::use_redis_defaults() {
+  config.redis.replaced = true;
+  config.redis.dir = whole_path(".");
+  config.server.bind = {"*", "-::*"};
+  // The container images of Redis and Valkey have this default, and so has ours.
+  const char* protects = std::getenv("KVORUM_REDIS_PROTECTED_MODE");
+  if (protects != nullptr && std::string_view(protects) == "no")
+    config.server.protected_mode = false;
+}
+
+void RedisReading::read_conf(const std::string& path) {
+  if (++files_read > kConfFilesMax) {
+    if (files_read > kConfFilesMax + 1) return;
+    return errors.push_back(fmt::format(
+        "{}: more than {} files are included; does one include itself?", path, kConfFilesMax));
+  }
+  const Result<std::string> text = read_file(path == "-" ? "/dev/stdin" : path);
+  if (!text) return errors.push_back(text.error().message);
+  if (auto advice = advice_for_other_format(*text, path, FileFormat::kRedisConf)) {
+    return errors.push_back(std::move(*advice));
+  }
+  const Result<std::vector<Directive>> directives = parse_redis_conf(*text, path);
+  if (!directives) return errors.push_back(directives.error().message);
+  for (const Directive& directive : *directives) read(directive);
+}
+
+void RedisReading::read(const Directive& directive) {
+  const Option* option = find_directive(directive.name);
+  if (option == nullptr) return errors.push_back(unknown_directive(directive));
+  Status status;
+  if (directive.values.empty() && directive.name != "save" && directive.name != "sentinel") {
+    status = fail("needs a value");
+  } else if (directive.values.size() > 1 && !option->value.is_list && !option->has_words) {
+    status = fail("takes one value; put a value with spaces between quotes");
+  } else if (option->read_directive != nullptr && directive.name != option->path) {
+    status = option->read_directive(*this, directive);
+  } else if (option->value.parse != nullptr) {
+    status = parse(directive, directive.text());
+  }
+  if (!status) {
+    return errors.push_back(
+        fmt::format("{}{} {}", directive.place, directive.name, status.error().message));
+  }
+  if (!option->has_effect) without_effect.insert(directive.name);
+  last_values[directive.name] = directive.text();
+}
+
+Status RedisReading::parse(const Directive& directive, std::string_view text) {
+  const Value& value = find_directive(directive.name)->value;
+  const MaybeError wrong = value.parse(config, text);
+  if (!wrong) return ok();
+  if (value.is_secret) return fail("must be {}", wrong->expected);
+  return fail("must be {}, but is {}", wrong->expected, quote(text));
+}
+
+std::filesystem::path RedisReading::path_of(const std::string& path) const {
+  return std::filesystem::path(config.redis.dir) / path;
+}
+
+std::string RedisReading::last(const std::string& name) const {
+  const auto found = last_values.find(name);
+  return found == last_values.end() ? std::string() : found->second;
+}
+
+void RedisReading::finish(bool has_data_dir) {
+  has_data_dir |= last_values.contains("node.data_dir");
+  std::error_code error;
+  if (has_data_dir && !config.redis.dir.empty()) {
+    // Adding `dir` to the options of an existing node must not move its data folder.
+    config.node.data_dir = whole_path(config.node.data_dir);
+  } else if (!config.redis.dir.empty()) {
+    const bool is_data_folder = std::filesystem::is_regular_file(path_of("identity"), error);
+    config.node.data_dir = whole_path(path_of(is_data_folder ? "." : config.node.data_dir));
+  }
+  settle_users(*this);
+  settle_memory(*this);
+  settle_cluster(*this);
+  settle_process(*this);
+  if (without_effect.empty()) return;
+  warnings.push_back(
+      fmt::format("these options of Redis have no effect: {}", fmt::join(without_effect, ", ")));
+}
+
+}  // namespace kvorum::config

@@ -1,0 +1,43 @@
+// RedisReading: applies the directives of a redis.conf and of Redis' flags to a Config, in order.
+// Each directive is applied, or named as having no effect, or refused. Used before threads start.
+#pragma once
+
+#include <filesystem>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "config/redis_conf.h"
+
+namespace kvorum::config {
+
+struct RedisReading {
+  Config& config;
+  std::vector<std::string>& errors;
+  std::vector<std::string> warnings = {};
+  std::set<std::string> without_effect = {};
+  std::map<std::string, std::string> last_values = {};  // by the name of the directive
+  int files_read = 0;
+
+  // Before anything is read.
+  void use_redis_defaults();
+  void read_conf(const std::string& path);
+  void read(const Directive& directive);
+  // After kvorum's own flags: settles what depends on several options.
+  void finish(bool has_data_dir);
+
+  // Sets the directive's option from `text`.
+  Status parse(const Directive& directive, std::string_view text);
+  // A relative path begins at the current `dir`.
+  std::filesystem::path path_of(const std::string& path) const;
+  // Empty if there was no such directive.
+  std::string last(const std::string& name) const;
+};
+
+// What to do with a sentinel.conf.
+inline constexpr std::string_view kSentinelAdvice =
+    "kvorum needs no Sentinel process: set sentinel.port and sentinel.master_name on each node, "
+    "and point the clients at these ports";
+
+}  // namespace kvorum::config

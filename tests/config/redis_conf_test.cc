@@ -1,0 +1,186 @@
+#include "config/redis_conf.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <random>
+
+#include "config/load.h"
+#include "config/runtime_settings.h"
+#include "config/secrets.h"
+#include "tests/base/temp_folder.h"
+
+namespace kvorum::config {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class RedisOptions : public ::testing::Test {
+ protected:
+  static Startup run(const std::vector<std::string>& words, const char* program = "kvorum") {
+    std::vector<const char*> arguments{program};
+    for (const std::string& word : words) arguments.push_back(word.c_str());
+    return start_up(static_cast<int>(arguments.size()), arguments.data(), "1");
+  }
+  static Config config_of(const std::vector<std::string>& words, const char* program = "kvorum") {
+    Startup startup = run(words, program);
+    EXPECT_TRUE(startup.run) << startup.errors;
+    return startup.config;
+  }
+  std::string conf(const std::string& text) { return folder_.write("redis.conf", text); }
+
+  TempFolder folder_;
+  const std::string dir_ = std::filesystem::canonical(folder_.path("."));
+};
+
+TEST_F(RedisOptions, HaveTheSyntaxOfRedisOnTheCommandLine) {
+  const Config config =
+      config_of({"--save", "60", "1", "--save", "", "--save", "--bind", "10.0.0.1", "-::1",
+                 "--timeout 7", "--MAXCLIENTS=9", "--save", "9 1 3 10", "--requirepass", "--a b",
+                 "--slowlog-log-slower-than", "-1"});
+  EXPECT_THAT(config.server.bind, ElementsAre("10.0.0.1", "-::1"));
+  EXPECT_EQ(config.server.idle_timeout_s, 7U);
+  EXPECT_EQ(config.server.max_clients, 9U);
+  EXPECT_EQ(config.server.requirepass, "--a b");
+  EXPECT_EQ(config.slowlog.slower_than_us, -1);
+}
+
+TEST_F(RedisOptions, AreReadHoweverTheFileWasSaved) {
+  for (const char* end : {"\n", "\r\n", "  \n\n"}) {
+    const Config config =
+        config_of({conf(fmt::format("\xef\xbb\xbf# it's: a comment{0}PORT\t7000{0} requirepass "
+                                    "\"a\\x41 #\\\"\"{0}node.site 'b'",
+                                    end))});
+    EXPECT_EQ(config.server.port, 7000);
+    EXPECT_EQ(config.server.requirepass, "aA #\"");
+    EXPECT_EQ(config.node.site, "b");
+  }
+}
+
+TEST_F(RedisOptions, ApplyInOrderThroughIncludesAndFlags) {
+  folder_.write("1.part", "port 2\ntimeout 2\nmaxclients 2\n");
+  folder_.write("2.part", "timeout 3\nbind 0.0.0.0\n");
+  const Config config = config_of({conf("port 1\ndir " + dir_ + "\ninclude *.part\ninclude no*\n"),
+                                   "--maxclients", "4", "--bind", "*", "--bind", "::1"});
+  EXPECT_EQ(config.server.port, 2);
+  EXPECT_EQ(config.server.idle_timeout_s, 3U);
+  EXPECT_EQ(config.server.max_clients, 4U);
+  EXPECT_THAT(config.server.bind, ElementsAre("::1"));
+  EXPECT_THAT(run({conf("include " + dir_ + "/redis.conf")}).errors, HasSubstr("itself"));
+  EXPECT_THAT(run({conf("include missing.conf")}).errors, HasSubstr("missing.conf"));
+}
+
+TEST_F(RedisOptions, BringTheDefaultsOfRedisOnlyToItsCommandLines) {
+  for (const Config& config : {config_of({}, "/bin/valkey-server"), config_of({conf("")}),
+                               config_of({"--port", "1", "--appendonly", "yes"})}) {
+    EXPECT_THAT(config.server.bind, ElementsAre("*", "-::*"));
+    EXPECT_TRUE(config.server.protected_mode);
+    EXPECT_EQ(config.redis.dir, std::filesystem::current_path());
+  }
+  for (const Config& config : {config_of({"--port", "1", "--requirepass", "a"}),
+                               config_of({"--data-dir", "a", "--maxmemory", "1gb"})}) {
+    EXPECT_EQ(config.server.bind, Config().server.bind);
+    EXPECT_EQ(config.redis.dir, "");
+  }
+}
+
+TEST_F(RedisOptions, NeverMoveAnExistingDataFolder) {
+  EXPECT_EQ(config_of({"--dir", dir_}).node.data_dir, dir_ + "/data");
+  EXPECT_EQ(config_of({"--save", ""}).node.data_dir, std::filesystem::absolute("data"));
+  EXPECT_EQ(config_of({"--dir", dir_, "--data-dir", "data"}).node.data_dir,
+            std::filesystem::absolute("data"));
+  folder_.write("identity", "");
+  EXPECT_EQ(config_of({"--dir", dir_}).node.data_dir, dir_);
+}
+
+TEST_F(RedisOptions, ThatDoNotHoldAreNamed) {
+  const Startup startup =
+      run({conf("hz 5\nsyslog-enabled yes\nsave ''\nmaxmemory 1gb\nport 1\n"
+                "maxmemory-policy allkeys-lru\ndatabases 32\n"
+                "maxmemory-clients 50%\nreplicaof no one")});
+  EXPECT_THAT(startup.notes, ElementsAre(HasSubstr("databases is 16"), HasSubstr("evicts nothing"),
+                                         HasSubstr("kept on disk"),
+                                         HasSubstr("no effect: hz, save, syslog-enabled")));
+  EXPECT_EQ(cache_bytes_of(startup.config), 1U << 30);
+  EXPECT_EQ(startup.config.server.max_pending_bytes, (1U << 30) / 100 * 50);
+  const std::string_view all[] = {"*"};
+  using ::testing::Pair;
+  EXPECT_THAT(RuntimeSettings(startup.config).get(all),
+              AllOf(Contains(Pair("maxmemory", "1073741824")), Contains(Pair("appendonly", "yes")),
+                    Contains(Pair("maxmemory-policy", "noeviction")),
+                    Not(Contains(::testing::Key("syslog-enabled")))));
+}
+
+TEST_F(RedisOptions, ThatAreUnsafeOrWrongAreRefusedWithoutShowingSecrets) {
+  folder_.write("nodes.conf", "a :1@2 myself,master\nb :3@4 master\nvars currentEpoch 1\n");
+  const std::pair<std::string, std::string> cases[] = {
+      {"replicaof a 1", "redis.conf:2: replicaof is refused"},
+      {"loadmodule a.so hidden", "no modules"},
+      {"min-slaves-to-write 1", "majority"},
+      {"unixsocketgroup web", "setgid"},
+      {"cluster-enabled yes", "only a part of the keys"},
+      {"sentinel monitor a b 1 2", "sentinel.port"},
+      {"requirepas hidden", "did you mean 'requirepass'"},
+      {"requirepass=hidden", "expected a name"},
+      {"requirepass hidden words", "takes one value"},
+      {"requirepass \"hidden", "unbalanced quotes"},
+      {"requirepass", "needs a value"},
+      {"appendonly true", "yes or no"},
+      {"save 60", "pairs"},
+      {"dbfilename ../a", "not a path"},
+      {"dir missing", "existing folder"},
+      {"tls-protocols TLSv1.1", "TLSv1.2"},
+      {"user a\naclfile b", "choose one"},
+  };
+  for (const auto& [line, error] : cases) {
+    const Startup startup = run({conf(fmt::format("dir {}\n{}", dir_, line))});
+    EXPECT_EQ(startup.exit_code, 1) << line;
+    EXPECT_THAT(startup.errors, AllOf(HasSubstr(error), Not(HasSubstr("hidden"))));
+  }
+  EXPECT_THAT(run({"--apendonly", "yes"}).errors, HasSubstr("did you mean '--appendonly'"));
+}
+
+TEST_F(RedisOptions, LetTheDefaultUsersPasswordReplaceRequirepass) {
+  const auto password_with = [this](const std::string& line) {
+    return config_of({conf("requirepass old\n" + line)}).server.requirepass;
+  };
+  EXPECT_EQ(password_with("user default on nopass >new"), "");
+  EXPECT_EQ(password_with("aclfile " + folder_.write("acl", "user default on >new")), "");
+  EXPECT_EQ(password_with("user default on >new nopass"), "old");
+  EXPECT_EQ(password_with("user other on >new"), "old");
+}
+
+TEST_F(RedisOptions, AreRewrittenWithAnyPassword) {
+  std::mt19937 random(1);
+  const std::string file = conf("# kept\nrequirepass first\ntimeout 3");
+  for (int i = 0; i < 20; ++i) {
+    std::string password;
+    while (password.size() < 60) password += static_cast<char>(1 + random() % 255);
+    RuntimeSettings settings(config_of({file}), file);
+    const RuntimeSettings::Pair pairs[] = {{"requirepass", password},
+                                           {"client-output-buffer-limit", "pubsub 1 2 3"}};
+    ASSERT_TRUE(settings.set(pairs).and_then([&] { return settings.rewrite(); }));
+    const Config config = config_of({file});
+    EXPECT_EQ(config.server.requirepass, password);
+    EXPECT_EQ(config.server.idle_timeout_s, 3U);
+    EXPECT_EQ(config.server.output_buffer_pubsub, (OutputBufferLimit{1, 2, 3}));
+  }
+  EXPECT_LT(std::filesystem::file_size(file), 400U);
+}
+
+TEST_F(RedisOptions, KeepSecretsOutOfTheProcessList) {
+  std::vector<std::string> words{"x", "--user", "a", ">b", "--masterauth", "c", "--requirepass d"};
+  std::vector<char*> arguments;
+  arguments.reserve(words.size());
+  for (std::string& word : words) arguments.push_back(word.data());
+  hide_secrets(static_cast<int>(arguments.size()), arguments.data());
+  EXPECT_THAT(words, ElementsAre("x", "--user", "a", "**", "--masterauth", "*", "--requirepass *"));
+}
+
+}  // namespace
+}  // namespace kvorum::config
