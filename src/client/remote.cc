@@ -16,8 +16,18 @@ tl::unexpected<Error> not_connected() {
 
 }  // namespace
 
+Expected<void> Remote::connect_to_own_node() {
+  Result<net::Fd> socket = connector_();
+  if (!socket) return tl::unexpected(Error{socket.error(), ErrorKind::kRejected});
+  transport_ = std::make_unique<Transport>();
+  transport_->adopt(std::move(*socket));
+  parser_ = std::make_unique<resp::ReplyParser>();
+  return {};
+}
+
 Expected<void> Remote::connect(Deadline deadline) {
   if (transport_) return {};
+  if (connector_) return connect_to_own_node();
   Error all{{}, ErrorKind::kNodeFailed};
   for (size_t tried = 0; tried < nodes_.size(); ++tried) {
     const Expected<void> connected = connect_to_current(std::min(deadline, now() + timeout_));

@@ -3,6 +3,7 @@
 // another request. The next connection goes to the next node.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,6 +19,11 @@ namespace kvorum::client {
 
 class Remote {
  public:
+  // For the node of this process, which hands out connections that need no login.
+  using Connector = std::function<Result<net::Fd>()>;
+  Remote(Connector connector, Millis timeout)
+      : nodes_{{"", 0, "this node"}}, timeout_(timeout), connector_(std::move(connector)) {}
+
   // `timeout` is for connecting to one node, and for one reply. Does not connect yet.
   Remote(std::vector<net::Address> nodes, std::shared_ptr<Credentials> credentials, uint64_t db,
          Millis timeout)
@@ -47,6 +53,7 @@ class Remote {
   int fd() const { return transport_ ? transport_->fd() : -1; }
 
  private:
+  Expected<void> connect_to_own_node();
   Expected<void> connect_to_current(Deadline deadline);
   std::optional<LoginFailure> try_login(const Login& login, Deadline deadline);
   Expected<resp::Value> exchange(const Request& request, Deadline deadline);
@@ -56,9 +63,10 @@ class Remote {
 
   std::vector<net::Address> nodes_;
   std::shared_ptr<Credentials> credentials_;
-  uint64_t db_;
+  uint64_t db_ = 0;
   Millis timeout_;
   size_t current_ = 0;
+  Connector connector_;
   std::unique_ptr<Transport> transport_;
   std::unique_ptr<resp::ReplyParser> parser_;
 };

@@ -19,6 +19,8 @@ namespace kvorum::client {
 
 class Transport {
  public:
+  // Instead of connect(), for a non-blocking socket that is connected already.
+  void adopt(net::Fd socket) { fd_ = std::move(socket); }
   // The deadline does not cover the lookup of a host name.
   Status connect(const net::Address& address, const Tls& tls, Deadline deadline);
   bool certificate_invalid() const;

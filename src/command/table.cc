@@ -41,6 +41,14 @@ std::string_view printed(std::string_view arg, size_t most) {
   return arg.substr(0, std::min(arg.find('\0'), most));
 }
 
+std::string unknown_subcommand(Args args) {
+  std::string container(args[0]);
+  for (char& c : container) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - ('a' - 'A')) : c;
+  return fmt::format("ERR unknown subcommand '{}'. Try {} HELP.", printed(args[1], 128), container);
+}
+
+}  // namespace
+
 std::string unknown_command(Args args) {
   constexpr size_t kShown = 128;
   std::string shown;
@@ -50,14 +58,6 @@ std::string unknown_command(Args args) {
   return fmt::format("ERR unknown command '{}', with args beginning with: {}",
                      printed(args.empty() ? std::string_view() : args[0], kShown), shown);
 }
-
-std::string unknown_subcommand(Args args) {
-  std::string container(args[0]);
-  for (char& c : container) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - ('a' - 'A')) : c;
-  return fmt::format("ERR unknown subcommand '{}'. Try {} HELP.", printed(args[1], 128), container);
-}
-
-}  // namespace
 
 size_t CommandTable::slot_of(std::string_view name) const {
   constexpr uint64_t kMixer = 0x9e3779b97f4a7c15;

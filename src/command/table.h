@@ -51,6 +51,9 @@ class CommandTable {
   size_t names_ = 0;
 };
 
+// Redis' error for a name that is no command.
+std::string unknown_command(Args args);
+
 // The keys among the arguments of a call (COMMAND GETKEYS, access rules).
 std::vector<std::string_view> keys_of(const CommandSpec& spec, Args args);
 

@@ -11,6 +11,7 @@
 #include "base/damage.h"
 #include "base/lasting_memory.h"
 #include "base/logger.h"
+#include "base/replace_file.h"
 #include "config/log_memory.h"
 #include "frontend/sentinel/sentinel_port.h"
 #include "net/signals.h"
@@ -28,6 +29,8 @@
 #include "node/recovery/force_new_cluster.h"
 #include "raft/configuration.h"
 #include "server/client/cluster/surveys.h"
+#include "server/client/configured_users.h"
+#include "server/client/renamed_commands.h"
 #include "server/commands/command_rows.h"
 #include "server/rdb/rdb_exporter.h"
 #include "server/topology/topology_tracker.h"
@@ -45,11 +48,25 @@ constexpr uint64_t kReserveBytesMax = 64 << 20;
 constexpr uint64_t kRoomyCacheBytes = uint64_t{4} << 30;
 // How often a starting node checks whether it can serve clients.
 constexpr std::chrono::milliseconds kReadyPeriod{1};
-// After this time, clients of a starting node get an error instead of waiting.
-constexpr std::chrono::seconds kSilentStart{1};
-constexpr std::chrono::seconds kProgressPeriod{5};
-// Tells the service manager that the start takes at least another minute.
-constexpr std::string_view kMoreTime = "EXTEND_TIMEOUT_USEC=60000000";
+
+Result<DataFolder> open_folder(const Config& config, const GoOnWaiting& go_on) {
+  const std::string loading = loading_path(config.node.data_dir);
+  const bool joins = !config.raft.join.empty() || config.raft.replica;
+  const bool may_load = !joins && !config.redis.dir.empty();
+  std::error_code error;
+  if (!may_load && std::filesystem::exists(loading, error)) {
+    return fail(
+        "{} has only a part of the data of Redis: start the node alone and with --dir to load them "
+        "again, or remove that folder",
+        config.node.data_dir);
+  }
+  return DataFolder::open(config.node.data_dir, [&]() -> Result<std::optional<std::string>> {
+    if (joins) return find_cluster(config, go_on);
+    if (Status s = may_load ? replace_file(loading, "") : ok(); !s)
+      return tl::unexpected(s.error());
+    return std::nullopt;
+  });
+}
 
 }  // namespace
 
@@ -63,18 +80,16 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   // This takes a while, once per process. Meanwhile folders and sockets can be opened.
   std::jthread warm_up(&storage::Store::warm_up);
   if (Status s = finish_takeover(config); !s) return tl::unexpected(s.error());
-  DataFolder::ClusterToJoin join;
-  if (!config.raft.join.empty() || config.raft.replica)
-    join = [&] { return find_cluster(config, go_on); };
-  Result<DataFolder> folder = DataFolder::open(config.node.data_dir, join);
+  Result<DataFolder> folder = open_folder(config, go_on);
   if (!folder) return tl::unexpected(folder.error());
   std::unique_ptr<Node> node(new Node(config, config_file, std::move(*folder)));
   const BeforeHalt stop_listening([&node] {
     if (node) node->listeners_.clear();
   });
   if (Status s = node->certificates_.configure(node->config_); !s) return tl::unexpected(s.error());
-  Result<command::acl::StoredUsers> users = read_users_file(node->config_.acl.file, node->table_);
+  Result<command::acl::StoredUsers> users = read_configured_users(config, node->table_);
   if (!users) return tl::unexpected(users.error());
+  if (Status s = check_renamed(config.redis, node->table_); !s) return tl::unexpected(s.error());
   if (has_damage_note(node->folder_)) {
     warm_up.join();
     node->damaged_ = heeds_damage_note(node->folder_);
@@ -384,7 +399,7 @@ Status Node::run(bool handle_signals) {
   if (handle_signals && begins_again()) exit_on_stop_signals();
   // A node that was told to stop does not begin again, however late it was told.
   if (take_stop_signal() || handing_over_until_ns_.load() != 0) again_.store(Again::kNo);
-  return ok();
+  return prepared_;
 }
 
 // A leader hands over leadership first, so that clients notice no pause. Then the commands in
@@ -413,6 +428,7 @@ void Node::hand_over() {
   const int64_t until = handing_over_until_ns_.load();
   const bool takeover = again_.load() == Again::kTakeover;
   if (until == 0 && !takeover) return;
+  if (preparation_) preparation_->cancel();
   if (state_.leader.load() && clock_.monotonic().count() < until) return;
   listeners_.clear();
   // In a takeover no write can succeed, so only replies that are on their way are waited for.
@@ -430,66 +446,6 @@ void Node::tick() {
   if (take_stop_signal()) stop();
   hand_over();
   if (on_tick_) on_tick_();
-}
-
-// Whether clients may be served. A single node must be the leader and have applied its whole log. A
-// member of a cluster must have applied what it knew to be committed; everything else waits for a
-// leader.
-bool Node::caught_up() const {
-  if (state_.applied_index.load() < replayed_to_.value()) return false;
-  const bool alone = !state_.has_peers.load() && (!folder_.joined() || state_.leader.load());
-  if (!alone) return true;
-  return services_->topology()->leads() && state_.lease_until_ns.load() != 0 &&
-         state_.applied_index.load() >= state_.commit_index.load();
-}
-
-void Node::become_ready() {
-  if (peers_->holds_back()) return;
-  if (state_.rebuild_from.load() != 0) {
-    ready_timer_->cancel();
-    return notify_service_manager("READY=1");
-  }
-  topology_->look();
-  if (!caught_up()) {
-    if (state_.loading.active()) return tell_progress();
-    if (clock_.monotonic() - running_since_ >= kSilentStart) begin_to_load();
-    return;
-  }
-  ready_timer_->cancel();
-  replay_reader_.reset();
-  state_.loading.end();
-  open_to_clients();
-  ready_.store(true);
-  for (const auto& listener : listeners_) log_info("ready for clients on {}", listener->text());
-  notify_service_manager("READY=1");
-}
-
-// A short start goes unnoticed, because clients simply wait. In a long one they get an error.
-void Node::begin_to_load() {
-  const Monotonic now = clock_.monotonic();
-  state_.loading.begin(replayed_from_.value(), replayed_to_.value(), now, clock_.wall_ms());
-  progress_told_at_ = now;
-  open_to_clients();
-}
-
-void Node::tell_progress() {
-  const Monotonic now = clock_.monotonic();
-  if (now - progress_told_at_ < kProgressPeriod) return;
-  progress_told_at_ = now;
-  const replica::Loading::Progress progress =
-      state_.loading.progress(state_.applied_index.load(), now);
-  notify_service_manager(kMoreTime);
-  log_info("replaying the log: {} % done, about {} s left", progress.percent,
-           progress.left.count());
-}
-
-void Node::open_to_clients() {
-  if (loops_started_.exchange(true)) return;
-  if (state_.has_peers.load() || folder_.joined()) loops_.use_cluster_ids(identity_.run);
-  loops_.start();
-  for (auto& [socket, port] : std::exchange(early_sockets_, {})) {
-    loops_.accept(std::move(socket), *port);
-  }
 }
 
 void Node::look_after_disk() {
@@ -526,6 +482,8 @@ void Node::shut_down() {
   if (dns_) dns_->stop();
   listeners_.clear();
   early_sockets_.clear();
+  if (preparation_) preparation_->cancel();
+  preparation_.reset();
   loops_.stop();
   scrubber_->stop();
   scrub_thread_.stop();

@@ -24,6 +24,7 @@
 #include "node/folder/stored_time_lag.h"
 #include "node/peers/find_cluster.h"
 #include "node/peers/peers.h"
+#include "node/preparation.h"
 #include "replica/applier.h"
 #include "replica/archive_feed.h"
 #include "replica/backup_writer.h"
@@ -77,6 +78,8 @@ class Node {
   // The TCP port for clients, even if port 0 was requested; 0 if there is none.
   uint16_t port() const;
   NodeServices& services() { return *services_; }
+  // Before run(), which fails if `work` does. A folder with the file `loading` needs one.
+  void prepare_with(Preparation::Work work);
   // Before run(). `observer` is called on its thread, every raft.tick_ms.
   void on_tick(std::function<void()> observer) { on_tick_ = std::move(observer); }
 
@@ -105,6 +108,8 @@ class Node {
   bool caught_up() const;
   void begin_to_load();
   void tell_progress();
+  bool finish_preparation();
+  void start_loops();
   void open_to_clients();
   void hand_over();
   void end_for_good(const std::string& message);
@@ -172,9 +177,13 @@ class Node {
   std::unique_ptr<net::Timer> ready_timer_;
   std::unique_ptr<net::Timer> disk_timer_;
   std::unique_ptr<net::Timer> look_timer_;
-  // Accepted before the loops were started.
+  // Accepted before the node was open to clients.
   std::vector<std::pair<net::Socket, const PortPolicy*>> early_sockets_;
   std::atomic<bool> loops_started_{false};
+  bool is_open_to_clients_ = false;
+  Preparation::Work preparing_work_;
+  std::unique_ptr<Preparation> preparation_;
+  Status prepared_;
   std::unique_ptr<replica::ReplayReader> replay_reader_;  // while the node starts
   raft::Index replayed_from_;
   raft::Index replayed_to_;  // clients are only served once the log is executed up to here

@@ -85,7 +85,7 @@ void Node::accept(net::Fd fd, bool tls, const PortPolicy& port) {
   }
   net::Socket socket(std::move(fd), tls ? certificates_.for_clients().get() : nullptr);
   loops_.clients().fetch_add(1);
-  if (loops_started_) return loops_.accept(std::move(socket), port);
+  if (is_open_to_clients_) return loops_.accept(std::move(socket), port);
   early_sockets_.emplace_back(std::move(socket), &port);
 }
 

@@ -1,5 +1,6 @@
 #include "node/process.h"
 
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -39,6 +40,32 @@ PidFile::~PidFile() {
   std::array<char, 32> text{};
   if (!file || !file->valid() || read(file->get(), text.data(), text.size() - 1) <= 0) return;
   if (std::atol(text.data()) == getpid()) unlink(path_.c_str());
+}
+
+Status Daemon::fork() {
+  int ends[2];
+  const pid_t child = pipe2(ends, O_CLOEXEC) == 0 ? ::fork() : -1;
+  if (child < 0) return fail("can't daemonize: {}", net::errno_text(errno));
+  close(ends[child == 0 ? 0 : 1]);
+  if (char byte = 0; child > 0) _exit(read(ends[0], &byte, 1) == 1 ? 0 : 1);
+  to_parent_ = net::Fd(ends[1]);
+  setsid();
+  // A fork ends the thread with which jemalloc returns memory.
+  using Control = int (*)(const char*, void*, size_t*, void*, size_t);
+  if (const auto control = reinterpret_cast<Control>(dlsym(RTLD_DEFAULT, "mallctl"))) {
+    bool on = true;
+    control("background_thread", nullptr, nullptr, &on, sizeof(on));
+  }
+  return ok();
+}
+
+void Daemon::detach() {
+  if (!to_parent_.valid()) return;
+  flush_logger();
+  const net::Fd null(::open("/dev/null", O_RDWR | O_CLOEXEC));
+  for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) dup2(null.get(), stream);
+  (void)!::write(to_parent_.get(), "", 1);
+  to_parent_ = net::Fd();
 }
 
 void notify_service_manager(std::string_view state) {

@@ -1,11 +1,12 @@
-// What a node tells its environment: the pid file, and the service manager's readiness protocol
-// (sd_notify(3)).
+// What a node tells its environment: the pid file, the service manager's readiness protocol
+// (sd_notify(3)), and the exit status of a start in the background.
 #pragma once
 
 #include <string>
 #include <string_view>
 
 #include "base/result.h"
+#include "net/fd.h"
 
 namespace kvorum::server {
 
@@ -21,6 +22,19 @@ class PidFile {
  private:
   explicit PidFile(std::string path) : path_(std::move(path)) {}
   std::string path_;
+};
+
+// Redis' `daemonize`.
+class Daemon {
+ public:
+  // Returns in a child process. The parent exits with status 0 at detach(), or with 1 if the child
+  // ends before. No other thread may run.
+  Status fork();
+  // Also closes the standard streams. Does nothing without fork(), or a second time.
+  void detach();
+
+ private:
+  net::Fd to_parent_;
 };
 
 // Sends `state`, such as "READY=1", to the socket in NOTIFY_SOCKET. Does nothing if there is none.

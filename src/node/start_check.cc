@@ -17,7 +17,8 @@
 #include "node/folder/data_folder.h"
 #include "node/peers/own_address.h"
 #include "node/ports/http_port.h"
-#include "server/client/users.h"
+#include "server/client/configured_users.h"
+#include "server/client/renamed_commands.h"
 #include "server/commands/command_rows.h"
 
 namespace kvorum::server {
@@ -176,7 +177,8 @@ StartProblems check_start(const Config& config, bool has_data_dir_flag) {
   command::CommandTable table;
   add_all_rows(table);
   table.add(cluster_commands(config.server.mode));
-  note(read_users_file(config.acl.file, table));
+  note(read_configured_users(config, table));
+  note(check_renamed(config.redis, table));
   note(check_ports_differ(config));
   if (config.server.port != 0 || config.tls.port != 0 || peer_port_of(config) != 0) {
     note(check_addresses("server.bind", config.server.bind, needs_tcp(config)));

@@ -14,10 +14,18 @@ void Loading::begin(uint64_t from, uint64_t to, Monotonic now, UnixMillis wall) 
   active_.store(true);
 }
 
+void Loading::begin_preparation(Monotonic now, UnixMillis wall) {
+  began_ns_.store(now.count());
+  began_unix_s_.store(wall / 1000);
+  prepares_.store(true);
+}
+
 Loading::Progress Loading::progress(uint64_t applied, Monotonic now) const {
   const uint64_t from = from_.load();
-  const uint64_t all = std::max<uint64_t>(1, to_.load() - from);
-  const uint64_t done = std::min(all, applied - std::min(applied, from));
+  const bool replays = active() || !prepares();
+  const uint64_t all = !replays ? 100 : std::max<uint64_t>(1, to_.load() - from);
+  const uint64_t done =
+      std::min(all, replays ? applied - std::min(applied, from) : prepared_percent_.load());
   const double elapsed = std::chrono::duration<double>(now - Monotonic(began_ns_.load())).count();
   const double left =
       done == 0 ? 0 : elapsed * static_cast<double>(all - done) / static_cast<double>(done);
@@ -26,7 +34,8 @@ Loading::Progress Loading::progress(uint64_t applied, Monotonic now) const {
 }
 
 std::string Loading::refusal(uint64_t applied, Monotonic now) const {
-  return fmt::format("LOADING kvorum is replaying its log ({} %); it serves clients after that",
+  return fmt::format("LOADING kvorum is {} ({} %); it serves clients after that",
+                     prepares() ? "loading the dataset" : "replaying its log",
                      progress(applied, now).percent);
 }
 

@@ -1,6 +1,6 @@
-// Loading: how much of its log a starting node has replayed. Until it has finished, clients get the
-// answer -LOADING, as from a Redis that is reading its data. Written by the control loop; read by
-// any thread.
+// Loading: how much of its log a starting node has replayed, and how far its preparation is after
+// that (node/preparation.h). Until both have finished, clients get the answer -LOADING, as from a
+// Redis that is reading its data. Written by the control loop; read by any thread.
 #pragma once
 
 #include <atomic>
@@ -18,6 +18,10 @@ class Loading {
   void begin(uint64_t from, uint64_t to, Monotonic now, UnixMillis wall);
   void end() { active_.store(false); }
   bool active() const { return active_.load(std::memory_order_relaxed); }
+  void begin_preparation(Monotonic now, UnixMillis wall);
+  void set_prepared(uint64_t percent) { prepared_percent_.store(percent); }
+  void end_preparation() { prepares_.store(false); }
+  bool prepares() const { return prepares_.load(std::memory_order_acquire); }
   // The node is stopping: the rest of the log is not executed.
   void abandon() { abandoned_.store(true); }
   bool abandoned() const { return abandoned_.load(std::memory_order_relaxed); }
@@ -34,6 +38,8 @@ class Loading {
  private:
   std::atomic<bool> active_{false};
   std::atomic<bool> abandoned_{false};
+  std::atomic<bool> prepares_{false};
+  std::atomic<uint64_t> prepared_percent_{0};
   std::atomic<uint64_t> from_{0};
   std::atomic<uint64_t> to_{0};
   std::atomic<int64_t> began_ns_{0};

@@ -6,6 +6,8 @@ kvorum_process_test(cli.watch SCRIPT watch_test.py LABELS cli IN_CI_WITH address
 kvorum_process_test(cli.rollback SCRIPT rollback_test.py LABELS cli IN_CI_WITH address)
 kvorum_process_test(cli.start SCRIPT start_test.py LABELS cli IN_CI_WITH address)
 kvorum_process_test(cli.credentials SCRIPT credentials_test.py SECONDS 12 LABELS cli)
+kvorum_process_test(cli.redis_start SCRIPT redis_start_test.py SECONDS 20 LABELS cli long
+  IN_CI_WITH thread)
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(cli.container SCRIPT container_test.py LABELS cli)
   kvorum_process_test(cli.nginx SCRIPT nginx_test.py LABELS cli long)

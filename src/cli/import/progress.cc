@@ -27,7 +27,7 @@ Progress::Progress() {
 
 void Progress::show(std::string_view phase, std::string_view details) {
   stop_requested();
-  if (phase == phase_ && cli::now() < next_line_) return;
+  if (observer_ || (phase == phase_ && cli::now() < next_line_)) return;
   phase_ = phase;
   next_line_ = cli::now() + cli::Millis(1000);
   cli::report(fmt::format("{}: {}", phase, details));
@@ -46,6 +46,7 @@ void Progress::verifying(uint64_t keys) {
 }
 
 bool Progress::stop_requested() {
+  if (observer_) return !observer_(percent_);
   const sigset_t signals = stop_signals();
   const timespec no_wait{};
   if (!stop_requested_ && sigtimedwait(&signals, nullptr, &no_wait) > 0) {

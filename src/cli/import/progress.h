@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -13,6 +14,11 @@ namespace kvorum::import {
 class Progress {
  public:
   Progress();
+  // Inside a node, on any one thread: prints nothing and leaves signals alone. The observer returns
+  // whether to go on.
+  using Observer = std::function<bool(uint64_t percent)>;
+  explicit Progress(Observer observer) : observer_(std::move(observer)) {}
+  void set_percent(uint64_t percent) { percent_ = percent; }
 
   // Prints "<phase>: <details>" if the phase is new, and otherwise at most once a second.
   void show(std::string_view phase, std::string_view details);
@@ -27,6 +33,8 @@ class Progress {
   void stop_unfinished() { finishes_ = false; }
 
  private:
+  Observer observer_;
+  uint64_t percent_ = 0;
   std::string phase_;
   cli::Deadline next_line_{};
   bool stop_requested_ = false;

@@ -6,8 +6,9 @@
 namespace kvorum::import {
 
 void Report::not_copied(std::string_view name, std::string_view reason) {
-  ++not_copied_;
-  cli::report(fmt::format("not copied: {}: {}", cli::printable(name), cli::printable(reason)));
+  const std::string finding = fmt::format("{}: {}", cli::printable(name), cli::printable(reason));
+  if (not_copied_++ == 0) first_not_copied_ = finding;
+  cli::report("not copied: " + finding);
 }
 
 void Report::differs(std::string_view name, std::string_view how) {

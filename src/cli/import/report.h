@@ -19,11 +19,14 @@ class Report {
   void add_copied(uint64_t entries) { copied_ += entries; }
   void add_replayed(uint64_t commands) { replayed_ += commands; }
 
+  // The name and the reason; empty if there is none.
+  const std::string& first_not_copied() const { return first_not_copied_; }
   uint64_t compared() const { return compared_; }
   bool clean() const { return not_copied_ == 0 && differences_ == 0; }
   std::string summary() const;
 
  private:
+  std::string first_not_copied_;
   uint64_t compared_ = 0;
   uint64_t copied_ = 0;
   uint64_t replayed_ = 0;

@@ -12,15 +12,19 @@
 #include "base/parse_number.h"
 #include "cli/maintenance/archive/layout.h"
 #include "cli/maintenance/archive/restore_moment.h"
+#include "cli/maintenance/redis_start.h"
 #include "cli/maintenance/stream/read_stream.h"
 #include "config/load.h"
+#include "config/redis_conf.h"
 #include "node/logger_setup.h"
 #include "node/node.h"
+#include "node/process.h"
 #include "node/process_signals.h"
 #include "node/recovery/force_new_cluster.h"
 #include "node/recovery/restore.h"
 #include "node/start_check.h"
 #include "server/commands/command_rows.h"
+#include "server/session/authentication.h"
 #include "storage/store/store_folder.h"
 
 namespace kvorum::maintenance {
@@ -47,16 +51,26 @@ struct NodeCommand {
 constexpr int kRemovedStatus = 3;
 
 int run_until_stopped(NodeCall call) {
-  if (Status set_up = set_up_logger(call.startup.config.log); !set_up) {
+  server::Daemon daemon;
+  Status set_up = call.startup.config.redis.daemonize ? daemon.fork() : ok();
+  if (set_up) set_up = set_up_logger(call.startup.config.log);
+  if (!set_up) {
     print_start_messages(fmt::format("kvorum: {}\n", set_up.error().message));
     return 1;
   }
   const server::SignalThread signals(call.startup.config.log);
   server::exit_on_stop_signals();
+  for (const std::string& note : call.startup.notes) log_warning("{}", note);
+  // It may have to wait for other members that the same script starts next.
+  if (!call.startup.config.raft.join.empty()) daemon.detach();
   // A node whose data are to be replaced by the other members' begins anew without them.
   for (bool again = true; again;) {
     auto node = server::Node::open(call.startup.config, call.startup.file);
-    const Status ended = node ? (*node)->run(true) : tl::unexpected(node.error());
+    Status ended = node ? prepare_like_redis(**node) : tl::unexpected(node.error());
+    if (ended) {
+      (*node)->on_tick([&daemon] { daemon.detach(); });
+      ended = (*node)->run(true);
+    }
     if (!ended) {
       log_error("{}", ended.error().message);
       return 1;
@@ -176,6 +190,19 @@ Status take_moment(std::vector<const char*>& arguments, NodeCall& call) {
   return ok();
 }
 
+// Programs that start redis-server look for `v=` in its version.
+std::string version_for(std::string_view program) {
+  if (!config::is_named_like_redis(program)) return KVORUM_VERSION;
+  return fmt::format("{}, in place of Redis server v={} bits=64", KVORUM_VERSION,
+                     server::kRedisVersion);
+}
+
+// As in Redis, relative paths begin there.
+Status enter_dir(const std::string& dir) {
+  if (dir.empty() || ::chdir(dir.c_str()) == 0) return ok();
+  return fail("can't enter the dir {}: {}", dir, net::errno_text(errno));
+}
+
 int carry_out(const NodeCommand& command, NodeCommandLine line) {
   server::hold_signals();
   std::vector<const char*>& arguments = line.arguments;
@@ -183,16 +210,19 @@ int carry_out(const NodeCommand& command, NodeCommandLine line) {
   Status taken = command.takes_revision ? take_revisions_used(arguments, call) : ok();
   if (taken && command.takes_moment) taken = take_moment(arguments, call);
   if (!taken) return refuse_command_line(taken.error().message);
-  auto next = arguments.begin() + 1;  // behind the program's name
-  while (next != arguments.end() && (**next != '-' || std::string_view(*next) == "-")) {
+  auto next = arguments.begin() + 1;                     // behind the program's name
+  const bool serves = command.run == run_until_stopped;  // start_up() takes its redis.conf
+  while (!serves && next != arguments.end() && (**next != '-' || std::string_view(*next) == "-")) {
     call.operands.emplace_back(*next);
     next = arguments.erase(next);
   }
   const auto is_yes = [](std::string_view argument) { return argument == "--yes"; };
   if (command.takes_yes) call.yes = std::erase_if(arguments, is_yes) > 0;
   call.startup = config::start_up(static_cast<int>(arguments.size()), arguments.data(),
-                                  KVORUM_VERSION, line.more_help);
+                                  version_for(arguments.front()), line.more_help);
   print_start_messages(call.startup.errors);
+  if (Status s = serves ? enter_dir(call.startup.config.redis.dir) : ok(); !s)
+    return end_with(tl::unexpected(s.error()));
   if (call.startup.check && !could_start(call.startup.config, arguments)) return 1;
   fmt::print("{}", call.startup.output);
   if (!call.startup.run) return call.startup.exit_code;

@@ -86,8 +86,10 @@ Status check_not_of_redis(const std::string& path) {
     }
   }
   if (imports.empty()) return ok();
-  return fail("{} has the data of Redis. Start kvorum with another --data-dir, and then run: {}",
-              path, fmt::join(imports, ", or else: "));
+  return fail(
+      "{} has the data of Redis. To load them, name it with --dir instead. Or start kvorum with "
+      "another --data-dir, and then run: {}",
+      path, fmt::join(imports, ", or else: "));
 }
 
 Status check_not_a_backup(const std::string& path) {

@@ -31,6 +31,8 @@ namespace kvorum::server {
 //                     was given up: why it must not run
 //   <data>/promise    checked lines: for how long a run may have promised to defend a leader
 //   <data>/lag        checked lines, if any: by how much the cluster time was behind the clock
+//   <data>/loading    empty, from before `identity` until the files of Redis are loaded
+//   <data>/configured-users   a hash of the users that Redis' options have last set, if any
 //   <data>/wal/       the write-ahead log
 //   <data>/store/     the state machine
 //   <data>/store.damaged/   the store that the last rebuild replaced; it may be removed
@@ -112,6 +114,10 @@ class DataFolder {
 
 // Where a data folder has that file.
 std::string path_of(const std::string& folder, identity::Save::File file);
+
+inline std::string loading_path(const std::string& folder) {
+  return folder + "/loading";
+}
 
 // A random number from the operating system.
 uint64_t random_u64();

@@ -102,6 +102,8 @@ std::string own_host(const Config& config, uint16_t peer_port) {
 
 uint16_t peer_port_of(const Config& config) {
   if (config.raft.peer_port != 0 || config.embedded) return config.raft.peer_port;
+  // Nobody has prepared a firewall for a port that Redis does not open.
+  if (config.redis.replaced && !wants_members(config)) return 0;
   const uint16_t clients = client_port_of(config);
   if (clients == 0 || clients > UINT16_MAX - kPeerPortAbove) return 0;
   return static_cast<uint16_t>(clients + kPeerPortAbove);

@@ -142,6 +142,8 @@ bool Peers::trusts_strangers() const {
 
 // The peer port must not let a stranger do what the client port does not.
 identity::Trust Peers::trust() const {
+  // A member that joined now would serve a part of the data.
+  if (state_.loading.prepares()) return identity::Trust::kNotKnownYet;
   if (!trusts_strangers()) return identity::Trust::kYes;
   const bool known = users_known_.load();
   if (users_required_.load()) return identity::Trust::kNo;

@@ -130,7 +130,7 @@ void LongReads::Worker::run(LongRead& read) {
     command::Keyspace keys(view, reader_.now(began), splitmix64(random_), misses_.begin());
     const command::ArgumentLimits limits = argument_limits(config, keys.feature_level());
     keys.set_work_limits(work_limits_of(config, keys.feature_level()));
-    keys.script().user = read.account->restricted();
+    keys.script().user = read.account->in_scripts();
     unchanged = read_unless_changed(keys, read.watched, limits, read.commands, read.protocol,
                                     reply_bytes_max(config), read.protocols);
     read.hits = keys.hits();

@@ -3,9 +3,7 @@
 #include <algorithm>
 
 #include "base/feature_level.h"
-#include "base/file_text.h"
 #include "command/acl/permissions.h"
-#include "config/read_file.h"
 #include "config/secrets.h"
 #include "net/connection.h"
 #include "server/client/auditing.h"
@@ -13,6 +11,7 @@
 #include "server/client/client_loop.h"
 #include "server/client/disk_admission.h"
 #include "server/client/loop_group.h"
+#include "server/client/renamed_commands.h"
 #include "server/peer_services.h"
 #include "server/session/authentication.h"
 #include "server/watch/watch_channel.h"
@@ -70,26 +69,6 @@ std::shared_ptr<const Account> make_port_account(const Config& config, std::stri
 
 }  // namespace
 
-Result<acl::StoredUsers> read_users_file(const std::string& path,
-                                         const command::CommandTable& table) {
-  acl::StoredUsers stored;
-  if (path.empty()) return stored;
-  const Result<std::string> text = config::read_file(path);
-  if (!text) return fail("acl.file: {}", text.error().message);
-  if (text->size() > config::kFileBytesMax) {
-    return fail("{} has more than {} bytes: add users with ACL SETUSER", path,
-                config::kFileBytesMax);
-  }
-  if (is_utf16(*text)) return fail("{} is UTF-16; save it as UTF-8", path);
-  const Result<std::vector<acl::User>> users = acl::parse_users(*text, table);
-  if (!users && ends_lines_with_cr(*text)) {
-    return fail("{} ends its lines with CR; save it with LF or CRLF", path);
-  }
-  if (!users) return fail("{}:{}", path, users.error().message);
-  for (const acl::User& user : *users) stored[user.name] = acl::encode(user);
-  return stored;
-}
-
 // Following the replicated state
 
 void Users::refresh() {
@@ -129,9 +108,13 @@ std::shared_ptr<const Account> Users::make_account(std::string_view stored) cons
   auto account = std::make_shared<Account>();
   acl::User& user = account->user = acl::decode_user(stored);
   account->readable = acl::readable_keys(user, loop_.node().table);
-  if (!user.is_unrestricted()) {
-    account->permissions =
-        acl::encode({.name = user.name, .enabled = true, .selectors = user.selectors});
+  acl::User in_scripts{.name = user.name, .enabled = true, .selectors = user.selectors};
+  for (const std::string& rule : rules_against_renamed(loop_.config().redis, loop_.node().table)) {
+    for (acl::Selector& selector : in_scripts.selectors) selector.commands.push_back(rule);
+  }
+  if (!in_scripts.is_unrestricted()) {
+    account->permissions = acl::encode(in_scripts);
+    account->script_user = std::move(in_scripts);
   }
   if (user.name == acl::kDefaultUser) {
     add_configured_password(user, loop_.config(), "server.requirepass", requirepass_);

@@ -16,10 +16,6 @@
 
 namespace kvorum::server {
 
-// The users in a file, encoded. None if `path` is empty.
-Result<command::acl::StoredUsers> read_users_file(const std::string& path,
-                                                  const command::CommandTable& table);
-
 class Users {
  public:
   explicit Users(ClientLoop& loop) : loop_(loop) {}

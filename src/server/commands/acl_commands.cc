@@ -8,6 +8,7 @@
 #include "command/parse.h"
 #include "config/read_file.h"
 #include "server/client/client_loop.h"
+#include "server/client/configured_users.h"
 #include "server/client/dispatch/dispatcher.h"
 #include "server/client/text.h"
 #include "server/commands/ask_diagnostics.h"
@@ -63,13 +64,14 @@ void acl_deluser(ClientContext& client, Args args) {
 }
 
 void acl_load(ClientContext& client, Args) {
-  const std::string path = client.loop().config().acl.file;
-  if (path.empty()) return client.reply().error(kNoUsersFile);
-  const Result<acl::StoredUsers> users = read_users_file(path, client.node().table);
+  const Result<acl::StoredUsers> users =
+      read_configured_users(client.loop().config(), client.node().table);
   if (!users)
     return client.reply().error(fmt::format("ERR {}. No user was changed", users.error().message));
+  if (users->empty() && !client.session().port->prepares) return client.reply().error(kNoUsersFile);
   std::vector<std::string> words;
   for (const auto& [name, user] : *users) words.push_back(user);
+  if (words.empty()) words.push_back(acl::encode(acl::open_user()));
   client.loop().users().change(client, "REPLACE", words);
 }
 

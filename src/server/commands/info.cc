@@ -93,8 +93,8 @@ void memory_section(Report& report) {
   report.field("used_memory_peak_human", human_bytes(peak));
   report.field("total_system_memory", physical);
   report.field("total_system_memory_human", human_bytes(physical));
-  report.field("maxmemory", 0);
-  report.field("maxmemory_human", "0B");
+  report.field("maxmemory", report.config.redis.maxmemory);
+  report.field("maxmemory_human", human_bytes(report.config.redis.maxmemory));
   report.field("maxmemory_policy", "noeviction");
   report.field(
       "mem_fragmentation_ratio",
@@ -113,7 +113,7 @@ void persistence_section(Report& report) {
   storage::StoreStats store = report.node.store.stats();
   uint64_t applied = state.applied_index.load();
   uint64_t checkpoint = state.checkpoint_index.load();
-  const bool loading = state.loading.active();
+  const bool loading = state.loading.active() || state.loading.prepares();
   report.field("loading", loading || state.joining() ? 1 : 0);
   if (loading) {
     const auto progress = state.loading.progress(applied, report.node.clock.monotonic());

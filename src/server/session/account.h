@@ -1,6 +1,7 @@
 // Account: a user, and what follows from its rules. Immutable; sessions share it.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "command/acl/permissions.h"
@@ -10,13 +11,17 @@ namespace kvorum::server {
 struct Account {
   command::acl::User user = {};
   command::acl::ReadableKeys readable = {};  // see may_see()
-  // See checks_permissions_late(): the user without passwords. Empty if all is allowed.
+  // What its scripts may do: the user without passwords and renamed commands. Nothing if all is
+  // allowed.
+  std::optional<command::acl::User> script_user = {};
+  // The same, encoded for the log: see checks_permissions_late().
   std::string permissions = {};
 
   // Whether a connection may use it without AUTH.
   bool is_open() const { return user.enabled && user.any_password; }
   // Null if all is allowed.
   const command::acl::User* restricted() const { return user.is_unrestricted() ? nullptr : &user; }
+  const command::acl::User* in_scripts() const { return script_user ? &*script_user : nullptr; }
 };
 
 }  // namespace kvorum::server

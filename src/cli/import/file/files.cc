@@ -133,6 +133,14 @@ Result<std::string> Files::open_included(const std::string& path, const std::str
   return included.at(path).reopened_path();
 }
 
+Result<Files> Files::open_append_only(const std::string& path) {
+  return open_rereadable(path, fs::path(path).parent_path()).map([](OpenFile file) {
+    Files files{Format::kRedis, {}};
+    files.parts.push_back(std::move(file));
+    return files;
+  });
+}
+
 Result<Files> Files::open(const std::string& path, const std::string& spool_dir) {
   std::error_code error;
   if (fs::is_directory(path, error)) {

@@ -23,6 +23,8 @@ struct Files {
   // `path` may be the folder of Redis. A pipe, and a gzipped etcd snapshot, are copied to a file
   // without a name in `spool_dir`.
   static Result<Files> open(const std::string& path, const std::string& spool_dir);
+  // One append-only file. Unlike for open(), it may be empty or cut off anywhere.
+  static Result<Files> open_append_only(const std::string& path);
   // For a zone's $INCLUDE: looks beside the first part, then in the current folder. Returns the
   // path to read it from.
   Result<std::string> open_included(const std::string& path, const std::string& spool_dir);

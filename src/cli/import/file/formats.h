@@ -23,6 +23,10 @@ struct RedisVisitor {
   // The reader is that of the item.
   std::function<Status(rdb::FileItem& item, const rdb::FileReader& reader)> item;
   std::function<Status(client::Request command)> command;
+  // If set, the file may end within a command or a transaction, and this gets the offset at which
+  // that began. The complete commands of such a transaction have been visited.
+  std::function<void(uint64_t offset)> cut_off = {};
+  uint64_t commands_end = UINT64_MAX;  // no command is read from this offset on
 };
 // An RDB file, an append-only file, or one after the other. Returns whether a checksum has covered
 // all items.

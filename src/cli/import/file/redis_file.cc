@@ -21,6 +21,8 @@ constexpr size_t kCommandLineBytesMax = 4096;
 constexpr uint64_t kCommandWordsMax = 1 << 24;
 constexpr uint64_t kCommandBytesMax = uint64_t{1} << 30;
 constexpr uint64_t kManifestBytesMax = 1 << 20;
+constexpr std::string_view kCutOff = "a command is incomplete";
+constexpr std::string_view kMalformed = "a command is malformed";
 
 // A diskless transfer ends with 40 hexadecimal digits, which redis-cli cannot take back from a
 // pipe. A failure to read is left to the reader of what follows.
@@ -55,13 +57,20 @@ std::optional<uint64_t> number_after(char mark, std::string_view line) {
   return parse_number<uint64_t>(line.substr(1, line.size() - 2));
 }
 
+// Whether the line that was just read is the last, and may be the beginning of one with a number.
+bool is_cut_off(char mark, std::string_view line, Input& input) {
+  const bool fits = line.empty() || (line.starts_with(mark) &&
+                                     line.find_first_not_of("0123456789", 1) == line.npos);
+  return fits && input.peek(1) == std::string_view();
+}
+
 Status read_word(Input& input, uint64_t& bytes_left, std::string& word) {
   const auto head = input.line(kCommandLineBytesMax);
   if (!head) return tl::unexpected(head.error());
   const std::optional<uint64_t> size = number_after('$', head->value_or(""));
-  if (!size) return fail("a command is incomplete");
+  if (!size) return fail("{}", is_cut_off('$', head->value_or(""), input) ? kCutOff : kMalformed);
   if (*size > bytes_left) return fail("a command is longer than {} bytes", kCommandBytesMax);
-  if (!input.may_have(*size)) return fail("a command is incomplete");
+  if (!input.may_have(*size)) return fail("{}", kCutOff);
   bytes_left -= *size;
   while (word.size() < *size) {
     const Result<std::string_view> bytes = input.read(*size - word.size());
@@ -71,7 +80,7 @@ Status read_word(Input& input, uint64_t& bytes_left, std::string& word) {
   }
   const Result<std::string_view> end = input.peek(2);
   if (!end) return tl::unexpected(end.error());
-  if (!end->starts_with("\r\n")) return fail("a command is incomplete");
+  if (!end->starts_with("\r\n")) return fail("{}", end->size() < 2 ? kCutOff : kMalformed);
   return input.read(2).map([](std::string_view) {});
 }
 
@@ -85,6 +94,7 @@ Result<client::Request> read_command(Input& input) {
     if (without_blanks(line).empty() || line.starts_with('#')) continue;
     const uint64_t count = number_after('*', line).value_or(0);
     if (count == 0 || count > kCommandWordsMax) {
+      if (is_cut_off('*', line, input)) return fail("{}", kCutOff);
       return fail("there is no command, or its line does not end with CRLF");
     }
     client::Request command;
@@ -102,16 +112,22 @@ Status read_commands(Input& input, const RedisVisitor& visit) {
                 why);
   };
   std::optional<uint64_t> transaction_at;
-  while (true) {
+  while (input.offset() < visit.commands_end) {
     const uint64_t offset = input.offset();
     Result<client::Request> command = read_command(input);
+    if (!command && visit.cut_off && command.error().message == kCutOff) {
+      visit.cut_off(transaction_at.value_or(offset));
+      return ok();
+    }
     if (!command) return damaged(offset, command.error().message);
     if (command->empty()) break;
     if (strcasecmp(command->front().c_str(), "MULTI") == 0) transaction_at = offset;
     if (strcasecmp(command->front().c_str(), "EXEC") == 0) transaction_at.reset();
     if (Status visited = visit.command(std::move(*command)); !visited) return visited;
   }
-  if (transaction_at) return damaged(*transaction_at, "a transaction has no end");
+  if (!transaction_at) return ok();
+  if (!visit.cut_off) return damaged(*transaction_at, "a transaction has no end");
+  visit.cut_off(*transaction_at);
   return ok();
 }
 

@@ -1,6 +1,7 @@
 #include "cli/import/file/source.h"
 
 #include <strings.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <map>
@@ -24,10 +25,14 @@ namespace {
 class FileSource final : public Source {
  public:
   FileSource(Files files, FileOptions options, std::string prefix)
-      : files_(std::move(files)), options_(std::move(options)), prefix_(std::move(prefix)) {}
+      : files_(std::move(files)), options_(std::move(options)), prefix_(std::move(prefix)) {
+    for (const OpenFile& part : files_.parts) {
+      struct stat file {};
+      if (::fstat(part.fd.get(), &file) == 0) all_bytes_ += static_cast<uint64_t>(file.st_size);
+    }
+  }
 
-  Status check() {
-    Progress progress;
+  Status check(Progress& progress) {
     progress.stop_unfinished();
     Status status = read_all(progress);
     // Without a checksum, only the values themselves can show damage.
@@ -85,7 +90,7 @@ class FileSource final : public Source {
 
   Status read_all(Progress& progress) {
     progress_ = &progress;
-    entries_ = 0;
+    entries_ = earlier_bytes_ = 0;
     for (const OpenFile& part : files_.parts) {
       Result<Input> input = Input::open(part.reopened_path());
       if (!input) return tl::unexpected(input.error());
@@ -93,7 +98,9 @@ class FileSource final : public Source {
         return fmt::format("{}cannot be imported at byte {}",
                            files_.format == Format::kZone ? " " : "", input->offset());
       };
-      const Status status = within_memory([&] { return read_part(*input); }, place);
+      const bool is_last = &part == &files_.parts.back();
+      const Status status = within_memory([&] { return read_part(*input, is_last); }, place);
+      earlier_bytes_ += input->offset();
       if (!stopped_) return stopped_;
       if (status) continue;
       return fail("{}{}{}{}", part.name, files_.format == Format::kZone ? ":" : " ",
@@ -102,8 +109,8 @@ class FileSource final : public Source {
     return ok();
   }
 
-  Status read_part(Input& input) {
-    if (files_.format == Format::kRedis) return read_redis(input);
+  Status read_part(Input& input, bool is_last) {
+    if (files_.format == Format::kRedis) return read_redis(input, is_last);
     if (files_.format == Format::kConsul) return read_consul(input);
     return read_zone(input, options_.origin, 0);
   }
@@ -119,18 +126,26 @@ class FileSource final : public Source {
     return stopped_;
   }
 
-  Status read_redis(Input& input) {
+  // The check takes about a tenth of the time.
+  Status count_entry_in(const Input& input) {
+    const uint64_t read =
+        std::min<uint64_t>((earlier_bytes_ + input.offset()) * 100 / all_bytes_, 99);
+    progress_->set_percent(loader_ == nullptr ? read / 10 : 10 + read * 9 / 10);
+    return count_entry();
+  }
+
+  Status read_redis(Input& input, bool is_last) {
     if (loader_ != nullptr) loader_->writer().position().db = 0;
-    const auto item = [this](rdb::FileItem& each, const rdb::FileReader& reader) {
+    const auto item = [&](rdb::FileItem& each, const rdb::FileReader& reader) {
       last_db_ = std::max(last_db_, each.db);
       if (loader_ != nullptr) loader_->add_item(each, reader);
       const bool is_damaged = loader_ == nullptr && decodes_ &&
                               each.kind == rdb::FileItem::Kind::kKey &&
                               !rdb::unsupported_type(each.body) && !rdb::decode_body(each.body);
-      if (!is_damaged) return count_entry();
+      if (!is_damaged) return count_entry_in(input);
       return Status(fail("is damaged at the key {}", cli::printable(each.name.substr(0, 200))));
     };
-    const auto command = [this](Request each) -> Status {
+    const auto command = [&](Request each) -> Status {
       has_commands_ = true;
       if (strcasecmp(each.front().c_str(), "SELECT") == 0) {
         const std::optional<uint64_t> db = parse_number<uint64_t>(each.back());
@@ -138,11 +153,14 @@ class FileSource final : public Source {
         last_db_ = std::max(last_db_, *db);
       }
       if (loader_ != nullptr) stopped_ = loader_->add_command(std::move(each));
-      return count_entry();
+      return count_entry_in(input);
     };
-    return read_redis_file(input, {item, command}).map([this](bool checked) {
-      has_checksums_ &= checked;
-    });
+    RedisVisitor visitor{item, command};
+    if (is_last) visitor.commands_end = commands_end_;
+    if (is_last && options_.cut_off && loader_ == nullptr) {
+      visitor.cut_off = [this](uint64_t offset) { options_.cut_off(commands_end_ = offset); };
+    }
+    return read_redis_file(input, visitor).map([this](bool checked) { has_checksums_ &= checked; });
   }
 
   Status read_consul(Input& input) {
@@ -211,12 +229,15 @@ class FileSource final : public Source {
   bool decodes_ = false;
   bool has_commands_ = false;
   uint64_t last_db_ = 0;
+  uint64_t commands_end_ = UINT64_MAX;  // in the last part
 
   Loader* loader_ = nullptr;  // null during the check
   Progress* progress_ = nullptr;
   Status stopped_;
   uint64_t db_ = 0;
   uint64_t entries_ = 0;
+  uint64_t all_bytes_ = 1;
+  uint64_t earlier_bytes_ = 0;  // of the parts before the current one
   uint64_t flagged_ = 0;
   std::map<std::string, uint64_t> records_left_out_;
   std::unordered_set<std::string> replaced_;
@@ -244,8 +265,15 @@ Result<std::unique_ptr<Source>> open_file_source(const SourceOptions& options,
     if (file_options.merge) return fail("an etcd snapshot needs an empty database; omit --merge");
     return open_etcd_snapshot(files->parts.front().fd, path, prefix);
   }
-  auto source = std::make_unique<FileSource>(std::move(*files), file_options, prefix);
-  if (const Status checked = source->check(); !checked) return tl::unexpected(checked.error());
+  Progress progress;
+  return check_files(std::move(*files), file_options, prefix, progress);
+}
+
+Result<std::unique_ptr<Source>> check_files(Files files, const FileOptions& options,
+                                            const std::string& prefix, Progress& progress) {
+  auto source = std::make_unique<FileSource>(std::move(files), options, prefix);
+  if (const Status checked = source->check(progress); !checked)
+    return tl::unexpected(checked.error());
   return std::unique_ptr<Source>(std::move(source));
 }
 

@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "cli/import/file/files.h"
 #include "cli/import/source.h"
 
 namespace kvorum::import {
@@ -12,10 +13,15 @@ struct FileOptions {
   bool merge = false;  // the target's other keys stay
   std::string origin;  // of a zone file
   std::string spool_dir;
+  // If set, the last part of an append-only file may be truncated. It is copied up to the offset.
+  std::function<void(uint64_t offset)> cut_off;
 };
 
 //   location = path ["?prefix=" bytes]
 Result<std::unique_ptr<Source>> open_file_source(const SourceOptions& options,
                                                  const FileOptions& file_options);
+// For files that are open already, and no snapshot of etcd.
+Result<std::unique_ptr<Source>> check_files(Files files, const FileOptions& options,
+                                            const std::string& prefix, Progress& progress);
 
 }  // namespace kvorum::import

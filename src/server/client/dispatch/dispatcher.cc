@@ -106,6 +106,9 @@ const CommandSpec* find_row(const NodeServices& node, command::Args args) {
 
 Verdict Dispatcher::run(Session& session, command::Args args) {
   const bool serves_data = session.port->serves_data();
+  if (renamed_.any() && serves_data && !session.port->prepares && !renamed_.translate(args)) {
+    return answers_.refuse(session, {nullptr, args}, command::unknown_command(args));
+  }
   Call call{serves_data ? find_row(node_, args) : session.port->own_commands->find(args), args};
   if (call.spec == nullptr && is_http(args[0])) {
     log_warning("client {} {} closed: it speaks HTTP, perhaps a cross-protocol attack", session.id,
@@ -169,9 +172,10 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   if (!has_flag(spec, command::kFlagNoAuth) && must_authenticate(session)) {
     return "NOAUTH Authentication required.";
   }
-  if (node_.state.loading.active() &&
+  const replica::Loading& loading = node_.state.loading;
+  if ((loading.active() || (loading.prepares() && !session.port->prepares)) &&
       (!allowed_while_loading(spec) || needs_read_point(session, call))) {
-    return node_.state.loading.refusal(node_.state.applied_index.load(), node_.clock.monotonic());
+    return loading.refusal(node_.state.applied_index.load(), node_.clock.monotonic());
   }
   if (std::string early = replica::too_early(spec, call.args, node_.state); !early.empty())
     return early;

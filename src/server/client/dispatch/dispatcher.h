@@ -9,6 +9,7 @@
 #include "command/qualified_command.h"
 #include "server/client/dispatch/script_commands.h"
 #include "server/client/dispatch/transactions.h"
+#include "server/client/renamed_commands.h"
 #include "state/denial.h"
 
 namespace kvorum::server {
@@ -38,7 +39,8 @@ class Dispatcher {
         users_(users),
         monitors_(monitors),
         moves_(moves),
-        to_(routes) {}
+        to_(routes),
+        renamed_(context.node.settings.snapshot()->redis) {}
 
   // Runs the command at the current position of Session::input.
   Verdict run(Session& session, command::Args args);
@@ -73,6 +75,7 @@ class Dispatcher {
   Monitors& monitors_;
   MoveChains& moves_;
   const Routes to_;
+  RenamedCommands renamed_;
   command::QualifiedCommand qualified_;
 };
 

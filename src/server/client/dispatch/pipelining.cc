@@ -180,7 +180,7 @@ bool Pipelining::ride(Session& session, const Call& call, std::span<const Call> 
   command::Rider rider{.protocol = session.protocol,
                        .transaction = target.transaction,
                        .expected_bytes = target.riding_bytes};
-  if (const command::acl::User* user = session.account->restricted()) {
+  if (const command::acl::User* user = session.account->in_scripts()) {
     rider.user = {session.account, user};
   }
   if (trace_.steps > 0 && answers_.wants_script_arguments(session))

@@ -31,7 +31,7 @@ ShortReads::ShortReads(const LoopContext& context, LocalReader& reader, Answers&
 
 void ShortReads::set_limits(command::Keyspace& keys, const Session& session) {
   keys.set_work_limits(context_.limits(keys.feature_level()).work());
-  keys.script().user = session.account->restricted();
+  keys.script().user = session.account->in_scripts();
   budget_.limit(keys);
 }
 

@@ -1,0 +1,232 @@
+#!/usr/bin/python3
+"""kvorum starts with the command line, the redis.conf and the folder of a Redis."""
+
+import contextlib
+import gzip
+import os
+import pathlib
+import random
+import shutil
+import signal
+import ssl
+import subprocess
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "clients"))
+import certificates  # noqa: E402
+import harness  # noqa: E402
+from same_folder import Server  # noqa: E402
+
+LIBRARY = "#!lua name=a\nredis.register_function('one', function() return 1 end)"
+WRITES = [
+    ("SET", "string", "a", "PXAT", 4 * 10**12),
+    ("RPUSH", "list", "a", "b"),
+    ("XADD", "stream", "1-1", "a", "b"),
+    ("XGROUP", "CREATE", "stream", "group", "0"),
+    ("XREADGROUP", "GROUP", "group", "reader", "STREAMS", "stream", ">"),
+    ("FUNCTION", "LOAD", LIBRARY),
+    ("SELECT", 3),
+    ("HSET", "hash", "a", "b"),
+]
+READS = [
+    ("DBSIZE",),
+    ("PEXPIRETIME", "string"),
+    ("LRANGE", "list", 0, -1),
+    ("XPENDING", "stream", "group"),
+    ("FCALL", "one", 0),
+    ("SELECT", 3),
+    ("HGETALL", "hash"),
+]
+
+
+def replies(server, commands):
+    with server.client() as client:
+        return client.pipeline(commands)
+
+
+class Case(unittest.TestCase):
+    def assert_refuses(self, command, message):
+        done = subprocess.run(command, capture_output=True, text=True, timeout=60)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn(message, done.stderr)
+
+
+class Loading(Case):
+    def test_the_files_are_loaded_once_and_stay_unchanged(self):
+        for options in (["--save", 60, 1, "--dbfilename", "a.db"], ["--appendonly", "yes"]):
+            with Server(*options, "--rename-command", "FLUSHALL", "") as server:
+                replies(server.start(), WRITES[:1] + [("SAVE",)] + WRITES[1:])
+                expected = replies(server, READS)
+                files = server.end_redis().files_of_redis()
+                self.assertEqual(replies(server.start(), READS), expected)
+                server.call("FLUSHDB")
+                self.assertEqual(server.restart().call("DBSIZE"), 0)
+                self.assertEqual(server.stop(), 0)
+                self.assertEqual(server.files_of_redis(), files)
+
+    def test_a_truncated_file_loads_as_in_redis(self):
+        commands = [("INCR", "a"), ("MULTI",), ("INCR", "a"), ("INCR", "b"), ("EXEC",)]
+        commands.append(("DEL", "a"))
+        whole = b"".join(harness.encode(*command) for command in commands)
+        ends = random.Random(1).sample(range(len(whole)), harness.sized(5, len(whole)))
+        for end in [0, 1, whole.index(b"*1\r\n$4\r\nEXEC"), len(whole) - 1, *ends]:
+            found = []
+            for kind in ("redis", "kvorum"):
+                with Server("--appendonly", "yes", kind=kind) as server:
+                    (server.dir / "appendonly.aof").write_bytes(whole[:end])
+                    found.append(server.start().call("MGET", "a", "b"))
+            self.assertEqual(*found, end)
+
+    def test_damage_ends_the_start_until_it_is_repaired(self):
+        with Server("--appendonly", "yes") as server:
+            server.start().call("SET", "a", 1)
+            (part,) = server.end_redis().dir.glob("appendonlydir/*.incr.aof")
+            whole = part.read_bytes()
+            for tail, options, message in (
+                (b"\0\0\0", [], "redis-check-aof"),
+                (b"*2\r\n", ["--aof-load-truncated", "no"], "redis-check-aof"),
+                (harness.encode("JSON.SET", "b", ".", 1), [], "cannot be loaded completely"),
+            ):
+                part.write_bytes(whole + tail)
+                self.assert_refuses(server.command() + options, message)
+            shutil.rmtree(part.parent)
+            self.assertEqual(server.start().call("DBSIZE"), 0)
+
+    def test_clients_and_joining_nodes_wait_for_the_load(self):
+        peer_port = harness.free_port()
+        with Server("--appendonly", "yes", "--peer-port", peer_port, kind="kvorum") as server:
+            os.mkfifo(server.dir / "appendonly.aof")
+            server.launch()
+            other = harness.Server("kvorum", ["--join", f"127.0.0.1:{peer_port}"])
+            self.addCleanup(other.close)
+            with open(server.dir / "appendonly.aof", "wb") as file:
+                other.launch()
+                for reply in replies(server, [("PING",), ("GET", "a"), ("SET", "a", 1)]):
+                    self.assertRegex(str(reply), "^LOADING")
+                self.assertIn(b"loading:1", server.call("INFO", "persistence"))
+                harness.wait_until(lambda: "loading: 0 %" in server.log(), "it reports progress")
+                self.assertEqual(len(server.call("RAFT", "MEMBERS")), 1)
+                file.write(harness.encode("SET", "a", 2))
+            harness.wait_until(other.ready, "the other node listens")
+            harness.wait_until(lambda: replies(other, [("GET", "a")]) == [b"2"], "it has joined")
+
+    def test_an_interrupted_load_starts_again(self):
+        def has_loaded(database):
+            with contextlib.suppress(OSError):
+                return b"db%d:" % database in server.call("INFO", "keyspace")
+
+        count = harness.sized(10_000, 2_000_000)
+        commands = harness.encode("INCR", "a") * count
+        # Scripts that keep the load from ending. They are too long to share a transaction.
+        slow = gzip.compress(harness.encode("EVAL", "for i = 1, 4e7 do end", 0, bytes(1 << 20)))
+        with Server("--appendonly", "yes", kind="kvorum") as server:
+            for database, end in ((1, server.kill), (2, server.stop)):
+                mark = harness.encode("COPY", "a", "b", "DB", database)
+                file = gzip.compress(commands + mark) + slow * 100
+                (server.dir / "appendonly.aof").write_bytes(file)
+                server.launch()
+                harness.wait_until(lambda: has_loaded(database), "a part is loaded", 120, 0.02)
+                self.assertFalse(end())
+            alone = [harness.binary(), "--port", str(server.port)]
+            self.assert_refuses(alone + ["--data-dir", server.dir / "data"], "only a part")
+            (server.dir / "appendonly.aof").write_bytes(commands)
+            self.assertEqual(server.start().call("GET", "a"), b"%d" % count)
+            self.assertFalse(has_loaded(1) or has_loaded(2))
+
+
+class Options(Case):
+    def test_every_option_that_redis_reports_is_accepted(self):
+        with Server() as server:
+            words = [word.decode() for word in server.start().call("CONFIG", "GET", "*")]
+            conf = server.folder / "redis.conf"
+            pairs = zip(words[::2], words[1::2])
+            conf.write_text("".join(f'{name} "{value}"\n' for name, value in pairs))
+            server.arguments = [str(conf)]
+            server.end_redis().start()
+            self.assertEqual(server.whole_log().count("have no effect"), 1)
+            self.assertEqual(server.call("CONFIG", "GET", "dir")[1], bytes(server.dir))
+
+    def test_a_daemon_has_its_files_in_dir(self):
+        options = "--daemonize yes --pidfile pid --logfile log --unixsocket socket"
+        with Server(*options.split(), kind="kvorum") as server:
+            subprocess.run(server.command(), check=True, capture_output=True, timeout=60)
+            pid = int((server.dir / "pid").read_text())
+            try:
+                with harness.Client(0, path=str(server.dir / "socket")) as client:
+                    self.assertIn(b"process_id:%d\r" % pid, client.call("INFO"))
+                self.assert_refuses(server.command() + ["--logfile", ""], "in use")
+            finally:
+                os.kill(pid, signal.SIGTERM)
+                harness.wait_until(lambda: not (server.dir / "pid").exists(), "it has stopped")
+
+    def test_the_peer_port_opens_only_on_request(self):
+        with Server(kind="kvorum") as server:
+            server.start().call("SET", "a", 1)
+            with self.assertRaises(ConnectionRefusedError):
+                harness.Client(server.port + 1000)
+            server.arguments = ["--peer-port", str(server.port + 1000)]
+            server.restart()
+            with harness.running("kvorum", "--join", f"127.0.0.1:{server.port + 1000}") as other:
+                harness.wait_until(lambda: replies(other, [("GET", "a")]) == [b"1"], "it joins")
+
+    def test_changed_users_apply_at_the_next_start(self):
+        def logins():
+            tried = [("AUTH", "web", "a b"), ("AUTH", "web", "new"), ("AUTH", "added", "c")]
+            return [reply == "OK" for reply in replies(server, tried)]
+
+        with Server("--user", "web", "on", ">a b", "~*", "+get", kind="kvorum") as server:
+            server.start().call("ACL", "SETUSER", "added", "on", ">c")
+            server.restart()
+            self.assertEqual(logins(), [True, False, True])
+            server.arguments = ["--user", "web", "on", ">new"]
+            server.restart()
+            self.assertEqual(logins(), [False, True, False])
+            server.arguments = []
+            self.assertEqual(server.restart().call("ACL", "USERS"), [b"default"])
+
+    def test_renamed_commands_are_refused_as_in_redis(self):
+        renamed = {"FLUSHALL": "", "keys": "", "CONFIG": "Options", "del": "drop", "module": ""}
+        commands = [("SET", "a", 1), ("flushall",), ("DEL", "a"), ("CONFIG", "GET", "timeout")]
+        commands += [("OPTIONS", "GET", "timeout"), ("MULTI",), ("KEYS", "*"), ("EXEC",)]
+        for call in ("'flushall'", "'keys', '*'", "'del', 'a'"):
+            commands.append(("EVAL", f"return redis.pcall({call}).err ~= nil", 0))
+        commands += [("MULTI",), ("drop", "a"), ("EXEC",), ("SET", "b", 1), ("drop", "b")]
+        options = [word for names in renamed.items() for word in ("--rename-command", *names)]
+        with Server(*options) as server:
+            expected = repr(replies(server.start(), commands))
+            self.assertEqual(repr(replies(server.end_redis().start(), commands)), expected)
+            server.arguments = []
+            self.assertEqual(server.restart().call("DBSIZE"), 0)
+            server.kill()
+            self.assert_refuses(server.command() + ["--rename-command", "flushal", ""], "flushal")
+
+    def test_the_restrictions_of_tls_hold(self):
+        with Server(kind="kvorum") as server:
+            authority = certificates.Authority(server.dir, "ca")
+            own, client = authority.issue("server"), authority.issue("client")
+            key, trusted, port = server.dir / "key", server.dir / "trusted", harness.free_port()
+            certificates.openssl("pkey", "-in", own.key, "-aes128", "-passout=pass:a", "-out", key)
+            trusted.mkdir()
+            shutil.copy(authority.cert, trusted)
+            certificates.openssl("rehash", trusted)
+            ciphers = {
+                ssl.TLSVersion.TLSv1_2: "ECDHE-ECDSA-AES128-GCM-SHA256",
+                ssl.TLSVersion.TLSv1_3: "TLS_AES_128_GCM_SHA256",
+            }
+            server.arguments = (
+                f"--tls-port {port} --tls-cert-file {own.cert} --tls-key-file key "
+                "--tls-key-file-pass a --tls-ca-cert-dir trusted --tls-cluster yes "
+                + "--tls-ciphers {} --tls-ciphersuites {}".format(*ciphers.values())
+            ).split()
+            server.start()
+            for version, cipher in ciphers.items():
+                with certificates.Client(port, authority.context(client, version)) as connection:
+                    self.assertEqual(connection.call("PING"), "PONG")
+                    self.assertEqual(connection.socket.cipher()[0], cipher)
+            with self.assertRaises(OSError), certificates.Client(port, authority.context()) as bare:
+                bare.call("PING")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,37 @@
+"""A server that is first Redis and then kvorum, with the same command line and folder."""
+
+import harness
+
+
+class Server(harness.Server):
+    def __init__(self, *arguments, kind="redis"):
+        harness.require_program("redis-server")
+        super().__init__(kind, map(str, arguments))
+        self.dir = self.folder / "dir"
+        self.dir.mkdir()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, error, *_):
+        if error:
+            self.show_log()
+        self.close()
+
+    def command(self):
+        program = "redis-server" if self.kind == "redis" else harness.binary()
+        place = ["--port", str(self.port), "--bind", "127.0.0.1", "--dir", str(self.dir)]
+        return [program, *self.arguments, *place]
+
+    def call(self, *command):
+        with self.client() as client:
+            return client.call(*command)
+
+    def end_redis(self):
+        assert self.stop() == 0
+        self.kind = "kvorum"
+        return self
+
+    def files_of_redis(self):
+        paths = [*self.dir.glob("*"), *self.dir.glob("appendonlydir/*")]
+        return {path: path.read_bytes() for path in paths if path.is_file()}
