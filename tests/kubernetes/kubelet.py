@@ -5,7 +5,7 @@ import threading
 import time
 import traceback
 
-from control_plane import WAIT_SECONDS, harness, sandbox
+from control_plane import IMAGE, WAIT_SECONDS, harness, sandbox
 from names import Names
 from pod import Pod
 
@@ -16,7 +16,7 @@ class Kubelet:
     def __init__(self, api, folder, domain):
         self.api, self.folder = api, folder
         self.names = Names(domain)
-        self.programs = sandbox.copy_binary(folder)
+        self.programs = IMAGE.copy_programs(folder)
         self.pods = {}  # by uid, also those that have ended
         self.claims = set()
         self.unused = sandbox.addresses()

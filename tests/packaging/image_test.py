@@ -5,6 +5,7 @@ import contextlib
 import pathlib
 import re
 import shlex
+import shutil
 import socket
 import tempfile
 import unittest
@@ -29,7 +30,8 @@ class Containers(unittest.TestCase):
         self.addresses = {}
         self.hosts = self.folder / "hosts"
         self.hosts.write_text("127.0.0.1 localhost\n")
-        self.files = {sandbox.PROGRAMS: sandbox.copy_binary(self.folder), "/etc/hosts": self.hosts}
+        programs = self.image.copy_programs(self.folder)
+        self.files = {sandbox.PROGRAMS: programs, "/etc/hosts": self.hosts}
 
     def container(self, name, variables, volumes):
         """`volumes` has names by path. The image's other volumes are anonymous."""
@@ -46,7 +48,7 @@ class Containers(unittest.TestCase):
         postinst = (DOCKERFILE.parent / "debian/postinst").read_text()
         (owned,) = re.findall(r"for folder in (.*); do", postinst)
         for path in {*image.volumes, *volumes}:
-            self.assertIn(path, owned.split())
+            self.assertIn(path, owned.split() + image.folders)
             outside = self.folder / volumes.get(path, name + path)
             box.writable[path] = box.make_folder(outside, 0o700)
         return box
@@ -70,7 +72,7 @@ class Containers(unittest.TestCase):
         variables = {"KVORUM_SERVER_REQUIREPASS": PASSWORD, "KVORUM_RAFT_SECRET": PASSWORD}
         box = self.container("single", variables, {})
         for start in (1, 2):
-            box.run(*self.image.command(), "--check-config")
+            box.run(*self.image.command(), "--data-dir", "/var/lib/kvorum", "--check-config")
             with self.launch(box, [], self.image.ports[0]) as client:
                 self.assertEqual(client.call("INCR", "starts"), start)
                 client.call("RAFT", "BACKUP", f"backup-{start}")
@@ -89,6 +91,29 @@ class Containers(unittest.TestCase):
         harness.wait_until(accepts_writes, "the node accepts writes", WAIT_SECONDS, 0.1)
         process.terminate()
         self.assertEqual(process.wait(WAIT_SECONDS), 0)
+
+    def test_the_commands_of_redis_image_share_the_volume_at_data(self):
+        box = self.container("redis", {}, {"/data": "redis-data"})
+        with harness.running("redis") as redis, redis.client() as client:
+            client.pipeline([("SET", "starts", 10), ("SAVE",)])
+            shutil.copy(redis.folder / "data/dump.rdb", box.writable["/data"])
+        (box.writable["/data"] / "a.conf").write_text("pidfile /var/run/redis_6379.pid\n")
+        commands = ["", "redis-server --save 60 1", "valkey-server", "--port 6379", "/data/a.conf"]
+        commands.append("sh -c 'exec redis-server --loglevel warning'")
+        for start, command in enumerate(commands, 11):
+            process = box.start(self.image.command(arguments=shlex.split(command)))
+
+            def is_healthy():
+                self.assertIsNone(process.poll(), command)
+                with contextlib.suppress(RuntimeError):
+                    return box.run("redis-cli", "ping") == box.run("valkey-cli", "ping") == "PONG"
+
+            harness.wait_until(is_healthy, "the health check passes", WAIT_SECONDS, 0.1)
+            with harness.Client(6379, self.addresses["redis"]) as client:
+                self.assertEqual(client.call("INCR", "starts"), start)
+            process.terminate()
+            self.assertEqual(process.wait(WAIT_SECONDS), 0)
+        self.assertEqual(list(box.writable["/var/lib/kvorum"].iterdir()), [])
 
     def test_the_compose_services_form_a_cluster_and_keep_their_data(self):
         containers = [self.compose_container(*named) for named in compose_services().items()]

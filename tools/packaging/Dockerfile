@@ -18,8 +18,14 @@ RUN --mount=from=build,source=/source/build/release,target=/build \
     apt-get install -y --no-install-recommends /build/kvorum_*.deb redis-tools \
         age ca-certificates rclone && \
     rm -rf /var/lib/apt/lists/*
+COPY --chmod=755 tools/packaging/kvorum-entrypoint /usr/local/bin/
+# /data is no VOLUME, so that the entry point can tell whether the user has mounted one there.
+RUN install -d -o kvorum -g kvorum /data && \
+    ln -s kvorum-entrypoint /usr/local/bin/redis-server && \
+    ln -s kvorum-entrypoint /usr/local/bin/valkey-server && \
+    ln -s /usr/bin/redis-cli /usr/local/bin/valkey-cli
 USER 999:999
 VOLUME /var/lib/kvorum /var/lib/kvorum-backups
 EXPOSE 6379 7379
-ENTRYPOINT ["kvorum"]
-CMD ["--bind", "0.0.0.0", "--data-dir", "/var/lib/kvorum"]
+ENTRYPOINT ["kvorum-entrypoint"]
+CMD []
