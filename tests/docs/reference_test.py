@@ -33,6 +33,7 @@ OTHER_PROGRAMS = {
     "pkg-config": "--cflags --libs",
     "rclone": "--include --local-no-check-updated --size-only",
     "redis-cli": "--functions-rdb --no-auth-warning --pass --rdb",
+    "redis-server": "--appendonly --dir --maxmemory",
     "systemctl": "--now",
     "useradd": "--home-dir --shell --system --user-group",
 }
