@@ -212,6 +212,7 @@ struct Config {
     std::string file;                   // empty: standard error
     uint64_t rotate_bytes = 100 << 20;  // 0: never
     uint64_t rotate_files = 5;
+    bool follows_path = false;  // Redis' `logfile`, which is rotated without a signal
   } log;
 
   struct Slowlog {
@@ -245,7 +246,8 @@ struct Config {
     bool loads_truncated = true;
     bool daemonize = false;
     uint64_t maxmemory = 0;
-    bool names_users = false;  // with `user` or `aclfile`
+    bool names_users = false;            // with `user` or `aclfile`
+    bool protects_default_user = false;  // their rules replace `requirepass`
     bool users_get_all_channels = false;
     std::vector<std::vector<std::string>> users;  // each a name and its rules
     // Old and new names of commands, in lower case. An empty name disables the command.

@@ -119,7 +119,7 @@ tls:
   # CONFIG SET tls-cert-file
   #cert_file: ""
 
-  # PEM file with the key of tls.cert_file, without a passphrase.
+  # PEM file with the key of tls.cert_file.
   # CONFIG SET tls-key-file
   #key_file: ""
 
@@ -157,6 +157,23 @@ tls:
   # certificate that they sign, so use them for nothing else.
   # CONFIG SET tls.peer_ca_file
   #peer_ca_file: ""
+
+  # Passphrase of the keys, if they are encrypted. It can also be set with KVORUM_TLS_KEY_PASSWORD
+  # or KVORUM_TLS_KEY_PASSWORD_FILE.
+  # CONFIG SET tls-key-file-pass
+  #key_password: ""
+
+  # Folder with further authorities for clients, prepared with openssl rehash.
+  # CONFIG SET tls-ca-cert-dir
+  #ca_folder: ""
+
+  # Allowed ciphers of TLS 1.2, as a list for OpenSSL. Empty means ECDHE with AES-GCM or ChaCha20.
+  # CONFIG SET tls-ciphers
+  #ciphers: ""
+
+  # Allowed cipher suites of TLS 1.3, separated by colons. Empty means OpenSSL's.
+  # CONFIG SET tls-ciphersuites
+  #ciphersuites: ""
 
 acl:
   # File with the initial users, one per line: user <name> <rule> ... It applies if the cluster

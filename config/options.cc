@@ -521,6 +521,9 @@ std::vector<std::string> validate(const Config& config) {
   require(bulk_rows == 0 || bulk_rows >= kBulkRowsMin,
           "storage.max_bulk_rows ({}) must be at least {}, or 0 for no limit", bulk_rows,
           kBulkRowsMin);
+  require(server.requirepass.empty() || !config.redis.protects_default_user,
+          "server.requirepass would not replace the passwords of the configured default user: use "
+          "ACL SETUSER default resetpass >password");
   check_tls(config, errors);
   check_audit(config, errors);
   check_sentinel(config, errors);

@@ -82,6 +82,9 @@ Argument take_argument(std::span<const char* const>& rest) {
   const bool needs_value = directive.name != "save" && directive.name != "replica";
   if (end == first.size() && needs_value && !rest.empty()) directive.values.push_back(take());
   while (value_follows()) directive.values.push_back(take());
+  // From a list in YAML, which no shell has read.
+  if (directive.name == "save" && (directive.text() == R"("")" || directive.text() == "''"))
+    directive.values.clear();
 
   const Option* option = find_directive(directive.name);
   if (option == nullptr || directive.name.find('.') != std::string::npos) return argument;

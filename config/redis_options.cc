@@ -126,6 +126,7 @@ Status read_appendfsync(RedisReading& reading, const Directive& directive) {
 Status read_logfile(RedisReading& reading, const Directive& directive) {
   const std::string path = directive.text();
   reading.config.log.rotate_bytes = 0;
+  reading.config.log.follows_path = true;
   return reading.parse(directive, path == "/dev/stdout" || path == "/dev/stderr" ? "" : path);
 }
 

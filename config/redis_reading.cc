@@ -38,7 +38,6 @@ void settle_users(RedisReading& reading) {
   if (!config.acl.file.empty() && !users.empty()) {
     reading.errors.emplace_back("users are given both with `user` and in aclfile: choose one");
   }
-  if (config.server.requirepass.empty()) return;
   std::error_code error;
   const std::filesystem::path path = reading.path_of(config.acl.file);
   if (!reading.last("aclfile").empty() && std::filesystem::is_regular_file(path, error)) {
@@ -59,8 +58,9 @@ void settle_users(RedisReading& reading) {
       is_open = word == "nopass" || (is_open && !closes);
     }
     if (is_open) continue;
+    config.redis.protects_default_user = true;
+    if (!config.server.requirepass.empty()) reading.without_effect.insert("requirepass");
     config.server.requirepass.clear();
-    reading.without_effect.insert("requirepass");
   }
 }
 
@@ -85,13 +85,21 @@ void settle_memory(RedisReading& reading) {
   }
 }
 
-// Each shard would otherwise claim all slots, and clients would miss most of their keys.
-void settle_cluster(RedisReading& reading) {
+void settle_peer_port(RedisReading& reading) {
   Config& config = reading.config;
   if (config.redis.replaced && config.tls.peers && !wants_members(config)) {
     config.tls.peers = false;
     reading.without_effect.insert("tls-cluster");
   }
+  // That default is for clients, but the option also guards a peer port without credentials.
+  if (reading.open_by_default && reading.last("protected-mode").empty() && wants_members(config) &&
+      config.raft.secret.empty() && !config.tls.peers) {
+    config.server.protected_mode = true;
+  }
+}
+
+// Each shard would otherwise claim all slots, and clients would miss most of their keys.
+void settle_cluster(RedisReading& reading) {
   if (to_lower(reading.last("cluster-enabled")) != "yes") return;
   const std::string name = reading.last("cluster-config-file");
   const std::string path = reading.path_of(name.empty() ? "nodes.conf" : name);
@@ -127,8 +135,8 @@ void RedisReading::use_redis_defaults() {
   config.server.bind = {"*", "-::*"};
   // The container images of Redis and Valkey have this default, and so has ours.
   const char* protects = std::getenv("KVORUM_REDIS_PROTECTED_MODE");
-  if (protects != nullptr && std::string_view(protects) == "no")
-    config.server.protected_mode = false;
+  open_by_default = protects != nullptr && std::string_view(protects) == "no";
+  config.server.protected_mode = !open_by_default;
 }
 
 void RedisReading::read_conf(const std::string& path) {
@@ -187,16 +195,21 @@ std::string RedisReading::last(const std::string& name) const {
 
 void RedisReading::finish(bool has_data_dir) {
   has_data_dir |= last_values.contains("node.data_dir");
+  if (config.redis.dir.empty() && !has_data_dir && !last_values.empty())
+    config.redis.dir = whole_path(".");
   std::error_code error;
   if (has_data_dir && !config.redis.dir.empty()) {
     // Adding `dir` to the options of an existing node must not move its data folder.
     config.node.data_dir = whole_path(config.node.data_dir);
   } else if (!config.redis.dir.empty()) {
-    const bool is_data_folder = std::filesystem::is_regular_file(path_of("identity"), error);
+    const bool is_data_folder =
+        std::filesystem::is_regular_file(path_of("identity"), error) &&
+        !std::filesystem::exists(path_of(config.node.data_dir) / "identity", error);
     config.node.data_dir = whole_path(path_of(is_data_folder ? "." : config.node.data_dir));
   }
   settle_users(*this);
   settle_memory(*this);
+  settle_peer_port(*this);
   settle_cluster(*this);
   settle_process(*this);
   if (without_effect.empty()) return;

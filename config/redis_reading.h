@@ -19,6 +19,7 @@ struct RedisReading {
   std::set<std::string> without_effect = {};
   std::map<std::string, std::string> last_values = {};  // by the name of the directive
   int files_read = 0;
+  bool open_by_default = false;  // protected mode is off, although no option says so
 
   // Before anything is read.
   void use_redis_defaults();

@@ -55,7 +55,8 @@ void Node::become_ready() {
   notify_service_manager("READY=1");
 }
 
-void Node::prepare_with(Preparation::Work work) {
+void Node::prepare_with(Preparation::Work work, bool holds_clients) {
+  preparation_holds_clients_ = holds_clients;
   preparing_work_ = std::move(work);
   state_.loading.begin_preparation(clock_.monotonic(), clock_.wall_ms());
 }
@@ -106,6 +107,7 @@ void Node::start_loops() {
 }
 
 void Node::open_to_clients() {
+  if (preparation_holds_clients_ && state_.loading.prepares()) return;
   start_loops();
   is_open_to_clients_ = true;
   for (auto& [socket, port] : std::exchange(early_sockets_, {})) {

@@ -1,6 +1,7 @@
 #include "node/process_signals.h"
 
 #include <pthread.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -22,6 +23,12 @@ void handle_stop_signals(void (*handler)(int)) {
   action.sa_handler = handler;
   action.sa_flags = SA_RESTART;
   for (const int number : {SIGTERM, SIGINT}) sigaction(number, &action, nullptr);
+}
+
+// 0 if there is no such file.
+ino_t inode_of(const std::string& path) {
+  struct stat file {};
+  return ::stat(path.c_str(), &file) == 0 ? file.st_ino : 0;
 }
 
 sigset_t held_signals() {
@@ -57,10 +64,17 @@ void SignalThread::run() const {
   sigfillset(&all);
   pthread_sigmask(SIG_BLOCK, &all, nullptr);
   const sigset_t signals = held_signals();
-  for (int number = 0; sigwait(&signals, &number) == 0 && !stopping_.load();) {
+  const bool follows = log_.follows_path && !log_.file.empty();
+  const timespec period{1, 0};
+  for (ino_t inode = follows ? inode_of(log_.file) : 0;;) {
+    const int number =
+        follows ? sigtimedwait(&signals, nullptr, &period) : sigwaitinfo(&signals, nullptr);
+    if (stopping_.load()) return;
+    const ino_t now = follows ? inode_of(log_.file) : 0;
+    if (std::exchange(inode, now) != now) reopen_log_file();
     if (number == SIGHUP) {
       reload();
-    } else {
+    } else if (number > 0) {
       log_warning("ignoring {}; SIGHUP reopens the log file and reloads the certificates",
                   number == SIGUSR1 ? "SIGUSR1" : "SIGUSR2");
     }

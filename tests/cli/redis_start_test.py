@@ -64,6 +64,11 @@ class Loading(Case):
                 self.assertEqual(server.restart().call("DBSIZE"), 0)
                 self.assertEqual(server.stop(), 0)
                 self.assertEqual(server.files_of_redis(), files)
+                self.assertNotIn("has changed", server.whole_log())
+                server.kind = "redis"
+                server.start().call("SET", "a", 1)
+                server.end_redis().start()
+                harness.wait_until(lambda: "has changed" in server.whole_log(), "it says so")
 
     def test_a_truncated_file_loads_as_in_redis(self):
         commands = [("INCR", "a"), ("MULTI",), ("INCR", "a"), ("INCR", "b"), ("EXEC",)]
@@ -148,6 +153,10 @@ class Options(Case):
             self.assertEqual(server.call("CONFIG", "GET", "dir")[1], bytes(server.dir))
 
     def test_a_daemon_has_its_files_in_dir(self):
+        def logs_to_a_new_file():
+            os.kill(pid, signal.SIGUSR1)  # which only causes a warning
+            return (server.dir / "log").exists()
+
         options = "--daemonize yes --pidfile pid --logfile log --unixsocket socket"
         with Server(*options.split(), kind="kvorum") as server:
             subprocess.run(server.command(), check=True, capture_output=True, timeout=60)
@@ -156,6 +165,8 @@ class Options(Case):
                 with harness.Client(0, path=str(server.dir / "socket")) as client:
                     self.assertIn(b"process_id:%d\r" % pid, client.call("INFO"))
                 self.assert_refuses(server.command() + ["--logfile", ""], "in use")
+                (server.dir / "log").rename(server.dir / "log.1")
+                harness.wait_until(logs_to_a_new_file, "it follows the rotation", pause=0.1)
             finally:
                 os.kill(pid, signal.SIGTERM)
                 harness.wait_until(lambda: not (server.dir / "pid").exists(), "it has stopped")
@@ -175,15 +186,21 @@ class Options(Case):
             tried = [("AUTH", "web", "a b"), ("AUTH", "web", "new"), ("AUTH", "added", "c")]
             return [reply == "OK" for reply in replies(server, tried)]
 
-        with Server("--user", "web", "on", ">a b", "~*", "+get", kind="kvorum") as server:
+        with Server("--user", "web", "on", ">a b", "~*", "-module", kind="kvorum") as server:
             server.start().call("ACL", "SETUSER", "added", "on", ">c")
             server.restart()
             self.assertEqual(logins(), [True, False, True])
             server.arguments = ["--user", "web", "on", ">new"]
             server.restart()
-            self.assertEqual(logins(), [False, True, False])
+            self.assertEqual(logins(), [False, True, True])
             server.arguments = []
-            self.assertEqual(server.restart().call("ACL", "USERS"), [b"default"])
+            self.assertEqual(server.restart().call("ACL", "USERS"), [b"added", b"default"])
+            server.arguments = ["--aclfile", "users"]
+            for _ in range(2):
+                (server.dir / "users").write_text("user web on >new")
+                server.restart()
+                self.assertEqual(logins(), [False, True, False])
+                replies(server, [("ACL", "SETUSER", "added", "on", ">c"), ("ACL", "SAVE")])
 
     def test_renamed_commands_are_refused_as_in_redis(self):
         renamed = {"FLUSHALL": "", "keys": "", "CONFIG": "Options", "del": "drop", "module": ""}
@@ -193,7 +210,7 @@ class Options(Case):
             commands.append(("EVAL", f"return redis.pcall({call}).err ~= nil", 0))
         commands += [("MULTI",), ("drop", "a"), ("EXEC",), ("SET", "b", 1), ("drop", "b")]
         options = [word for names in renamed.items() for word in ("--rename-command", *names)]
-        with Server(*options) as server:
+        with Server("--appendonly", "yes", *options) as server:
             expected = repr(replies(server.start(), commands))
             self.assertEqual(repr(replies(server.end_redis().start(), commands)), expected)
             server.arguments = []

@@ -94,6 +94,8 @@ TEST_F(RedisOptions, NeverMoveAnExistingDataFolder) {
   EXPECT_EQ(config_of({"--save", ""}).node.data_dir, std::filesystem::absolute("data"));
   EXPECT_EQ(config_of({"--dir", dir_, "--data-dir", "data"}).node.data_dir,
             std::filesystem::absolute("data"));
+  EXPECT_EQ(config_of({"--save", R"("")", "--site", "a"}).redis.dir,
+            std::filesystem::current_path());
   folder_.write("identity", "");
   EXPECT_EQ(config_of({"--dir", dir_}).node.data_dir, dir_);
 }
@@ -153,6 +155,8 @@ TEST_F(RedisOptions, LetTheDefaultUsersPasswordReplaceRequirepass) {
   EXPECT_EQ(password_with("aclfile " + folder_.write("acl", "user default on >new")), "");
   EXPECT_EQ(password_with("user default on >new nopass"), "old");
   EXPECT_EQ(password_with("user other on >new"), "old");
+  const RuntimeSettings::Pair change{"requirepass", "new"};
+  EXPECT_FALSE(RuntimeSettings(config_of({"--user", "default", "on", ">old"})).set({&change, 1}));
 }
 
 TEST_F(RedisOptions, AreRewrittenWithAnyPassword) {

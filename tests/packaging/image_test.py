@@ -78,6 +78,8 @@ class Containers(unittest.TestCase):
                 client.call("RAFT", "BACKUP", f"backup-{start}")
                 for port in self.image.ports:
                     socket.create_connection((self.addresses["single"], port)).close()
+        with self.assertRaisesRegex(RuntimeError, "has a node"):
+            box.run(*self.image.command(arguments=["--maxmemory", "1gb"]))
 
     def test_the_default_command_needs_no_variables(self):
         box = self.container("bare", {}, {})
@@ -93,7 +95,7 @@ class Containers(unittest.TestCase):
         self.assertEqual(process.wait(WAIT_SECONDS), 0)
 
     def test_the_commands_of_redis_image_share_the_volume_at_data(self):
-        box = self.container("redis", {}, {"/data": "redis-data"})
+        box = self.container("redis", {"VALKEY_EXTRA_FLAGS": "--timeout 99"}, {"/data": "data"})
         with harness.running("redis") as redis, redis.client() as client:
             client.pipeline([("SET", "starts", 10), ("SAVE",)])
             shutil.copy(redis.folder / "data/dump.rdb", box.writable["/data"])
@@ -111,6 +113,7 @@ class Containers(unittest.TestCase):
             harness.wait_until(is_healthy, "the health check passes", WAIT_SECONDS, 0.1)
             with harness.Client(6379, self.addresses["redis"]) as client:
                 self.assertEqual(client.call("INCR", "starts"), start)
+                self.assertEqual(client.call("CONFIG", "GET", "timeout")[1], b"99")
             process.terminate()
             self.assertEqual(process.wait(WAIT_SECONDS), 0)
         self.assertEqual(list(box.writable["/var/lib/kvorum"].iterdir()), [])

@@ -5,6 +5,7 @@
 const assert = require('node:assert/strict');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {Queue, Worker} = require('bullmq');
+const Redis = require('ioredis');
 
 const [port, jobs] = process.argv.slice(2).map(Number);
 const connection = {host: '127.0.0.1', port, retryStrategy: () => 50, maxLoadingRetryTime: 100};
@@ -15,7 +16,8 @@ async function main() {
   const queue = new Queue('switch', {connection}).on('error', report);
   const job = (_, number) => ({name: 'job', data: {number}, opts: KINDS[number % KINDS.length]});
   await queue.addBulk(Array.from({length: jobs}, job));
-  const client = await queue.client;
+  const client = new Redis(connection).on('error', report);
+  await client.ping();
   const switched = new Promise((resolve) => client.once('ready', resolve));
 
   let begun = 0;

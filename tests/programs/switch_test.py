@@ -22,7 +22,8 @@ class Switch(unittest.TestCase):
             command = ["node", "bullmq_switch.js", str(server.start().port), str(JOBS)]
             application = processes.start("jobs", command, NODE_PATH=str(NODE_MODULES.resolve()))
             try:
-                harness.wait_until(lambda: "halfway" in processes.output("jobs"), "half", SECONDS)
+                harness.wait_until(lambda: processes.output("jobs"), "it reports", SECONDS, 0.02)
+                self.assertEqual(processes.output("jobs"), "halfway\n")
                 server.end_redis().launch()
                 self.assertEqual(application.wait(SECONDS), 0)
             except BaseException:

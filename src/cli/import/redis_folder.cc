@@ -31,6 +31,7 @@ Result<std::unique_ptr<Source>> open_as_redis_does(const std::string& path,
   if (files->format != Format::kRedis || files->parts.empty())
     return fail("{} has no data of Redis", path);
   FileOptions reading;
+  reading.renamed = options.renamed;
   if (options.appendonly && options.loads_truncated) {
     reading.cut_off = [name = files->parts.back().name](uint64_t offset) {
       log_warning("{} is truncated: the incomplete command or transaction at byte {} is left out",

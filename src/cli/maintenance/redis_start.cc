@@ -3,10 +3,8 @@
 #include <filesystem>
 
 #include "base/logger.h"
-#include "base/replace_file.h"
 #include "cli/import/redis_folder.h"
-#include "command/acl/user.h"
-#include "config/read_file.h"
+#include "cli/maintenance/redis_users.h"
 #include "storage/store/store_folder.h"
 
 namespace kvorum::maintenance {
@@ -31,10 +29,39 @@ Status load_once(const Config& config, bool has_writes, server::Preparation& pre
   return storage::sync_path(config.node.data_dir);
 }
 
+// Redis writes to the parts of an append-only file without touching its manifest.
+bool is_newer_than_node(const std::filesystem::path& file, const Config& config) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  const auto began = fs::last_write_time(config.node.data_dir + "/identity", error);
+  if (file.extension() != ".manifest") return fs::last_write_time(file, error) > began;
+  for (fs::directory_iterator at(file.parent_path(), error), end; !error && at != end;
+       at.increment(error)) {
+    if (at->last_write_time(error) > began) return true;
+  }
+  return false;
+}
+
+void tell_of_files_here(Config::Redis options) {
+  options.dir = ".";
+  for (const bool appendonly : {true, false}) {
+    options.appendonly = appendonly;
+    const std::string file = import::file_that_redis_loads(options);
+    if (file.empty()) continue;
+    return log_warning("{0} is not loaded without --dir. To copy it: kvorum import {0}", file);
+  }
+}
+
 void tell_of_unloaded_files(const Config& config, bool loads) {
   const std::string file = import::file_that_redis_loads(config.redis);
   if (!file.empty()) {
     if (loads) return;
+    if (is_newer_than_node(file, config)) {
+      return log_error(
+          "{0} has changed since this node was created, and is not loaded again. If Redis has the "
+          "current data, stop the node and move {1} away",
+          file, config.node.data_dir);
+    }
     return log_warning(
         "{} is neither loaded nor updated: only a new node without --join loads it. The data are "
         "in {}; save them with 'kvorum backup'",
@@ -46,26 +73,6 @@ void tell_of_unloaded_files(const Config& config, bool loads) {
   if (ignored.empty() || !loads) return;
   log_warning("as in Redis, {0} is not loaded with `appendonly {1}`. To copy it: kvorum import {0}",
               ignored, config.redis.appendonly ? "yes" : "no");
-}
-
-std::string users_hash_path(const Config& config) {
-  return config.node.data_dir + "/configured-users";
-}
-
-// Empty without users, like a missing file.
-std::string hash_of_users(const command::acl::StoredUsers& users) {
-  std::string all;
-  for (const auto& [name, user] : users) all += user;
-  return all.empty() ? all : command::acl::hash_password(all);
-}
-
-Status apply_users(const Config& config, const std::string& hash,
-                   server::Preparation& preparation) {
-  // After a crash in between, no configuration may pass for the one that is applied.
-  if (Status s = replace_file(users_hash_path(config), "unknown"); !s) return s;
-  const auto reply = own_node(preparation).call({"ACL", "LOAD"});
-  if (!reply) return fail("can't apply the configured users: {}", reply.error().message);
-  return replace_file(users_hash_path(config), hash);
 }
 
 }  // namespace
@@ -80,23 +87,26 @@ Status prepare_like_redis(server::Node& node) {
   std::error_code error;
   const bool loads = std::filesystem::exists(server::loading_path(config.node.data_dir), error);
   if (error) return fail("can't read {}: {}", config.node.data_dir, error.message());
-  if (!config.redis.dir.empty()) tell_of_unloaded_files(config, loads);
+  if (!config.redis.dir.empty()) {
+    tell_of_unloaded_files(config, loads);
+  } else if (config.node.data_dir == Config().node.data_dir && state.applied_index.load() == 0) {
+    tell_of_files_here(config.redis);
+  }
 
-  // Redis reads its users at each start, so a user that is removed there must lose its access.
-  const std::string hash = hash_of_users(node.services().initial_users);
-  bool changes_users = (config.redis.replaced || config.redis.names_users) &&
-                       hash != config::read_file(users_hash_path(config)).value_or("");
+  const RedisUsers users(config, node.services().initial_users);
+  bool changes_users = (config.redis.replaced || config.redis.names_users) && users.have_changed();
   if (changes_users && !alone) {
     log_warning(
         "the cluster keeps its users; to apply changes of the configured ones, run ACL LOAD");
     changes_users = false;
   }
   if (!loads && !changes_users) return ok();
-  node.prepare_with([=, &state](server::Preparation& preparation) {
+  const auto work = [=, &state](server::Preparation& preparation) {
     const bool has_writes = state.key_count.load() > 0;
-    Status status = changes_users ? apply_users(config, hash, preparation) : ok();
+    Status status = changes_users ? users.apply(own_node(preparation)) : ok();
     return status && loads ? load_once(config, has_writes, preparation) : status;
-  });
+  };
+  node.prepare_with(work, /*holds_clients=*/!loads);
   return ok();
 }
 

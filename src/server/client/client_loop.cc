@@ -225,6 +225,7 @@ void ClientLoop::handle(Accepted& message) {
       events().connections().add(std::move(message.socket), *client, options);
   if (message.relayed) connection.stand_in_for(std::move(message.relayed));
   Session& session = add_session(std::move(client), connection, message.session_id, *message.port);
+  session.no_evict = message.port->prepares;
   if (!is_protected(session)) return;
   connection.out().append(kProtected);
   ++context_.stats.connections_rejected;

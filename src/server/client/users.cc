@@ -189,7 +189,7 @@ bool Users::are_protected(const Session& session) const {
 
 bool Users::knows_the_cluster() const {
   const replica::NodeState& state = loop_.node().state;
-  return !state.loading.active() &&
+  return !state.loading.active() && !state.loading.prepares() &&
          (state.up_to_date_ns.load() != 0 || state.lease_until_ns.load() != 0);
 }
 

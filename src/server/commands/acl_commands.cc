@@ -45,10 +45,11 @@ void acl_setuser(ClientContext& client, Args args) {
   const Result<acl::Rules> rules = acl::join_selectors(args.subspan(3));
   if (!rules) return client.reply().error(rules.error().message);
   // Only here are names checked. All nodes apply the rules again, to the user as it is then.
+  // Configured users may name the commands of modules, and were checked when they were read.
   const std::shared_ptr<const Account> old = client.loop().users().find(args[2]);
   const Result<acl::User> user =
       acl::changed_by(old != nullptr ? old->user : acl::User{.name = std::string(args[2])}, *rules,
-                      &client.node().table);
+                      client.session().port->prepares ? nullptr : &client.node().table);
   if (!user) return client.reply().error(user.error().message);
   std::vector<std::string> words = acl::without_passwords(*rules);
   words.insert(words.begin(), user->name);
@@ -68,10 +69,9 @@ void acl_load(ClientContext& client, Args) {
       read_configured_users(client.loop().config(), client.node().table);
   if (!users)
     return client.reply().error(fmt::format("ERR {}. No user was changed", users.error().message));
-  if (users->empty() && !client.session().port->prepares) return client.reply().error(kNoUsersFile);
+  if (users->empty()) return client.reply().error(kNoUsersFile);
   std::vector<std::string> words;
   for (const auto& [name, user] : *users) words.push_back(user);
-  if (words.empty()) words.push_back(acl::encode(acl::open_user()));
   client.loop().users().change(client, "REPLACE", words);
 }
 

@@ -147,6 +147,10 @@ class FileSource final : public Source {
     };
     const auto command = [&](Request each) -> Status {
       has_commands_ = true;
+      for (auto names = options_.renamed.rbegin(); names != options_.renamed.rend(); ++names) {
+        const auto& [from, to] = *names;
+        if (!to.empty() && strcasecmp(each.front().c_str(), to.c_str()) == 0) each.front() = from;
+      }
       if (strcasecmp(each.front().c_str(), "SELECT") == 0) {
         const std::optional<uint64_t> db = parse_number<uint64_t>(each.back());
         if (!db) return fail("is damaged: SELECT has no number");

@@ -15,6 +15,8 @@ struct FileOptions {
   std::string spool_dir;
   // If set, the last part of an append-only file may be truncated. It is copied up to the offset.
   std::function<void(uint64_t offset)> cut_off;
+  // Old and new names of Redis' `rename-command`. An append-only file has the new ones.
+  std::vector<std::pair<std::string, std::string>> renamed;
 };
 
 //   location = path ["?prefix=" bytes]

@@ -1,0 +1,35 @@
+// RedisUsers: Redis reads its users at each start, so a user that is removed from its options must
+// lose its access here too. Changes that ACL commands have made stay until the options change.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "client/remote.h"
+#include "command/acl/stored_users.h"
+#include "config/config.h"
+
+namespace kvorum::maintenance {
+
+class RedisUsers {
+ public:
+  RedisUsers(const Config& config, command::acl::StoredUsers configured);
+
+  // Since the last apply() on this data folder.
+  bool have_changed() const { return wanted_ != applied_; }
+  // A file replaces all users. Of `user` lines, only those that have changed have an effect.
+  Status apply(client::Remote node) const;
+
+ private:
+  using Hashes = std::map<std::string, std::string>;  // by the name of the user
+
+  Status save(const Hashes& hashes) const;
+
+  std::string path_;
+  bool has_file_;
+  command::acl::StoredUsers configured_;
+  Hashes wanted_;
+  Hashes applied_;
+};
+
+}  // namespace kvorum::maintenance
