@@ -26,9 +26,12 @@ constexpr std::string_view kDatabaseSchemes[] = {
     "amqp",     "cassandra", "clickhouse", "jdbc",  "kafka",  "ldap",      "mariadb",
     "memcache", "mongodb",   "mqtt",       "mssql", "mysql",  "nats",      "oracle",
     "postgres", "redis",     "s3",         "smtp",  "sqlite", "sqlserver", "valkey"};
-constexpr std::string_view kSettingFolders[] = {"cfg",           "conf",    "config",  "configs",
-                                                "configuration", "env",     "meta",    "metadata",
-                                                "options",       "secrets", "settings"};
+// In the name of a service that is itself a database.
+constexpr std::string_view kDatabaseWords[] = {"broker", "cache", "database", "db", "mongo",
+                                               "mq",     "pg",    "queue",    "sql"};
+constexpr std::string_view kSettingFolders[] = {"cfg",           "conf",    "config",   "configs",
+                                                "configuration", "meta",    "metadata", "options",
+                                                "secrets",       "settings"};
 
 bool is_letter_or_digit(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
@@ -137,8 +140,13 @@ bool is_nested_setting(std::string_view path, const Endpoint& endpoint) {
   const auto begins_scheme = [&](std::string_view name) {
     return endpoint.scheme.starts_with(name);
   };
+  const auto is_in_service = [service = ascii_lower(path.substr(0, first))](std::string_view word) {
+    return service.find(word) != std::string::npos;
+  };
+  const bool is_database = std::ranges::any_of(kDatabaseSchemes, is_in_service) ||
+                           std::ranges::any_of(kDatabaseWords, is_in_service);
   return std::ranges::any_of(kSettingFolders, is_in) ||
-         std::ranges::any_of(kDatabaseSchemes, begins_scheme);
+         (!is_database && std::ranges::any_of(kDatabaseSchemes, begins_scheme));
 }
 
 }  // namespace

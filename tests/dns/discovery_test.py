@@ -117,6 +117,8 @@ class Spellings(WithHttp):
             (["my web/a", ONE], "services/my web/a", "begin with a service"),
             (["/", ONE], "services//", "begin with a service"),
             (["web/conf/a", f"http://{ONE}"], "services/web/conf/a", "like a setting"),
+            (["web/eu/a", f"redis://{ONE}"], "services/web/eu/a", "like a setting"),
+            (["cache/eu/a", f"redis://{ONE}"], "services/cache/eu/a", ""),
         ):
             nodes = ["--nodes", f"{HOST}:{self.server.port}"]
             command = [harness.binary(), "register", *nodes, *arguments, *show]
