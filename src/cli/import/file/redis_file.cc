@@ -111,23 +111,25 @@ Status read_commands(Input& input, const RedisVisitor& visit) {
     return fail("is damaged at byte {}: {}. `redis-check-aof --fix` cuts a copy off there", offset,
                 why);
   };
-  std::optional<uint64_t> transaction_at;
+  bool in_transaction = false;
+  uint64_t complete_until = 0;  // the start of this command, or of the transaction that it is in
   while (input.offset() < visit.commands_end) {
     const uint64_t offset = input.offset();
+    if (!in_transaction) complete_until = offset;
     Result<client::Request> command = read_command(input);
     if (!command && visit.cut_off && command.error().message == kCutOff) {
-      visit.cut_off(transaction_at.value_or(offset));
+      visit.cut_off(complete_until);
       return ok();
     }
     if (!command) return damaged(offset, command.error().message);
     if (command->empty()) break;
-    if (strcasecmp(command->front().c_str(), "MULTI") == 0) transaction_at = offset;
-    if (strcasecmp(command->front().c_str(), "EXEC") == 0) transaction_at.reset();
+    if (strcasecmp(command->front().c_str(), "MULTI") == 0) in_transaction = true;
+    if (strcasecmp(command->front().c_str(), "EXEC") == 0) in_transaction = false;
     if (Status visited = visit.command(std::move(*command)); !visited) return visited;
   }
-  if (!transaction_at) return ok();
-  if (!visit.cut_off) return damaged(*transaction_at, "a transaction has no end");
-  visit.cut_off(*transaction_at);
+  if (!in_transaction) return ok();
+  if (!visit.cut_off) return damaged(complete_until, "a transaction has no end");
+  visit.cut_off(complete_until);
   return ok();
 }
 
