@@ -22,8 +22,9 @@ ENGINE = "engine"  # views keep it from being replaced
 CLIENTS = "client loop"
 SENDER = "sender of snapshots"
 FEED = "reader of the log"
+BASE = "checkpoint for another machine"
 CHECKPOINT = {SNAPSHOTTER, STORE}
-EVERYTHING = {APPLIER, SNAPSHOTTER, STORE, COPY, ENGINE, CLIENTS, SENDER, FEED}
+EVERYTHING = {APPLIER, SNAPSHOTTER, STORE, COPY, ENGINE, CLIENTS, SENDER, FEED, BASE}
 
 KEYS_FILE = "*/data/store/keys.wt"
 IN_A_WRITING_SCRIPT = Point("tanh", thread="!(long-reads|client-*)")
@@ -302,6 +303,40 @@ class Backup(Activity):
         check_copy(self.scene, "the backup", keys_in(self.folder), self.since, self.until)
 
 
+class BackupStream(Activity):
+    """A real `kvorum backup --stdout`, whose output stalls. If it fails, a restore refuses that
+    output, and it is run again."""
+
+    name = "backup-stream"
+    points = [Point("write", "*/stream", skip=6), Point("sync", "*/stream")]
+    needs = {APPLIER, FEED, BASE, *CHECKPOINT}
+    occupies = {COPY, BASE}
+
+    def machine(self):
+        self.sender = Machine(self.scene.folder / "sender")
+        return self.sender
+
+    def prepare(self):
+        self.since = self.scene.applied_at
+        self.restored = self.scene.folder / "from-stream"
+
+    def attempt(self):
+        stream = self.sender.disk / "stream"
+        source = ["--nodes", f"127.0.0.1:{self.subject.port}", "--timeout", "30s"]
+        command = with_faults([harness.binary(), "backup", "--stdout", *source], [self.sender])
+        with stream.open("wb") as output:
+            sent = self.scene.start_tool(command, output).wait() == 0
+        self.until = time.monotonic()
+        shutil.rmtree(self.restored, ignore_errors=True)
+        result = run_tool("restore", stream, "--data-dir", self.restored)
+        assert (result.returncode == 0) == sent, f"sent: {sent}, but {result.stdout}{result.stderr}"
+        assert self.restored.exists() == sent, "a refused stream has left a folder"
+        return sent
+
+    def verify(self):
+        check_copy(self.scene, "the stream", keys_in(self.restored), self.since, self.until)
+
+
 class Export(Activity):
     """What `redis-cli --rdb` does. It is held while it converts its checkpoint."""
 
@@ -339,8 +374,8 @@ class Archive(Activity):
 
     name = "archive"
     points = [Point("read", KEYS_FILE, "archive-feed", skip=1)]
-    needs = {APPLIER, FEED, *CHECKPOINT}
-    occupies = {COPY, FEED}
+    needs = {APPLIER, FEED, BASE, *CHECKPOINT}
+    occupies = {COPY, FEED, BASE}
     keeps_log = True
 
     def prepare(self):
@@ -544,6 +579,7 @@ ACTIVITIES = [
     Spill,
     Compaction,
     Backup,
+    BackupStream,
     Export,
     Archive,
     Import,

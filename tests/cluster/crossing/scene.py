@@ -125,10 +125,10 @@ class Scene:
             self.wait(node.ready, f"node {node.name} starts")
             self.down.discard(node)
 
-    def start_tool(self, command):
+    def start_tool(self, command, stdout=None):
         """The process ends with the calling thread at the latest."""
         with (self.folder / "tools").open("ab") as output:
-            streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
+            streams = {"stdin": subprocess.DEVNULL, "stdout": stdout or output, "stderr": output}
             tool = subprocess.Popen(command, preexec_fn=harness.die_with_parent, **streams)
         self.tools.append(tool)
         return tool
