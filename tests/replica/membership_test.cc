@@ -73,6 +73,16 @@ TEST(Membership, OnlyLearnersThatKeepUpArePromoted) {
   EXPECT_THAT(due_for_promotion(silent), IsEmpty());
 }
 
+TEST(Membership, ALearnerWithoutAnyEntryIsNotPromotedThoughTheLogIsShort) {
+  raft::CoreStatus status = leader_of(1, {0, 0});
+  status.last.index = status.first = status.progress.front().match = raft::Index(10);
+  status.progress.back().match = raft::Index();
+  EXPECT_THAT(due_for_promotion(status), IsEmpty());
+  EXPECT_THAT(why_learner(status, 3), HasSubstr("10 entries behind"));
+  status.progress.back().match = raft::Index(9);
+  EXPECT_THAT(due_for_promotion(status), ElementsAre(raft::NodeId(2), raft::NodeId(3)));
+}
+
 TEST(Membership, ALearnerIsToldWhyItIsOne) {
   const raft::CoreStatus status = leader_of(1, {0, 2000});
   EXPECT_EQ(why_learner(status, 1), "");

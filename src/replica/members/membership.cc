@@ -97,9 +97,11 @@ std::string not_ready(const raft::CoreStatus& leader, raft::NodeId learner) {
     return fmt::format("node {} does not answer", learner);
   }
   const uint64_t lag = leader.last.index.value() - progress->match.value();
-  const bool follows = progress->match != raft::Index() && progress->match.next() >= leader.first &&
+  const bool follows = progress->match.next() >= leader.first &&
                        lag_ms(*progress, leader.last_stamp) <= kReadyLagMsMax;
-  if (progress->snapshot_pending || (lag > kReadyLagMax && !follows)) {
+  // Without a match it may lack all data, however few entries have written them.
+  const bool may_be_empty = progress->match == raft::Index() || progress->snapshot_pending;
+  if (may_be_empty || (lag > kReadyLagMax && !follows)) {
     return fmt::format("node {} is {} entries behind", learner, lag);
   }
   if (!progress->answers_in_time) {
