@@ -4,6 +4,7 @@
 import contextlib
 import pathlib
 import re
+import secrets
 import shlex
 import shutil
 import socket
@@ -49,7 +50,7 @@ class Containers(unittest.TestCase):
         (owned,) = re.findall(r"for folder in (.*); do", postinst)
         for path in {*image.volumes, *volumes}:
             self.assertIn(path, owned.split() + image.folders)
-            outside = self.folder / volumes.get(path, name + path)
+            outside = self.folder / volumes.get(path, secrets.token_hex(32))
             box.writable[path] = box.make_folder(outside, 0o700)
         return box
 
@@ -82,7 +83,14 @@ class Containers(unittest.TestCase):
             box.run(*self.image.command(arguments=["--maxmemory", "1gb"]))
 
     def test_the_default_command_needs_no_variables(self):
-        box = self.container("bare", {}, {})
+        self.check_default_command(self.container("bare", {}, {}))
+
+    def test_the_default_command_prefers_a_named_volume_to_data(self):
+        box = self.container("both", {}, {"/var/lib/kvorum": "node", "/data": "files"})
+        self.check_default_command(box)
+        self.assertEqual(list(box.writable["/data"].iterdir()), [])
+
+    def check_default_command(self, box):
         process = box.start(self.image.command())
 
         def accepts_writes():
@@ -93,6 +101,7 @@ class Containers(unittest.TestCase):
         harness.wait_until(accepts_writes, "the node accepts writes", WAIT_SECONDS, 0.1)
         process.terminate()
         self.assertEqual(process.wait(WAIT_SECONDS), 0)
+        self.assertTrue((box.writable["/var/lib/kvorum"] / "identity").exists())
 
     def test_the_commands_of_redis_image_share_the_volume_at_data(self):
         box = self.container("redis", {"VALKEY_EXTRA_FLAGS": "--timeout 99"}, {"/data": "data"})
