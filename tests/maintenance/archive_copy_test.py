@@ -9,6 +9,8 @@ import random
 import re
 import shutil
 import signal
+import subprocess
+import tempfile
 import unittest
 
 from archive_case import harness, status_of, wait_until
@@ -237,6 +239,34 @@ class Copies(OneNode):
         for head in self.copy.glob("*/head"):
             head.unlink()
         self.assertIn("several clusters", self.refused("--until", 2))
+
+
+class ChartScript(unittest.TestCase):
+    def test_a_growing_log_is_copied_to_an_encrypted_folder_at_the_first_attempt(self):
+        harness.require_program("rclone")
+        script = harness.ROOT / "tools/packaging/helm/files/copy-archive"
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        log, output = folder / "archive/strand-1/1.log", folder / "output"
+        log.parent.mkdir(parents=True)
+        log.write_bytes(bytes(1 << 20))
+        variables = os.environ | {"RCLONE_CONFIG": str(folder / "conf"), "RCLONE_RETRIES": "1"}
+        remote = ["sealed", "crypt", f"remote={folder}/copy", "password=a"]
+        subprocess.run(["rclone", "config", "create", *remote], env=variables, check=True)
+
+        def grows_until_copied():
+            with log.open("ab") as file:
+                file.write(b"entry")
+            return output.read_text().count("copied to") >= 4
+
+        with output.open("w") as lines:
+            command = [script, folder / "archive", "sealed:", "0.1"]
+            copier = subprocess.Popen(command, env=variables, stdout=lines, stderr=lines)
+        try:
+            wait_until(grows_until_copied, "four runs have succeeded")
+            self.assertNotIn("ERROR", output.read_text())
+        finally:
+            copier.terminate()
+            copier.wait()
 
 
 if __name__ == "__main__":
