@@ -158,7 +158,11 @@ Result<std::vector<std::string>> read_manifest(Input& input) {
     std::string name;
     std::string type;
     for (std::string key, value; words >> key >> std::quoted(value);) {
-      if (strcasecmp(key.c_str(), "file") == 0) name = value;
+      const bool is_name = strcasecmp(key.c_str(), "file") == 0;
+      if (is_name && !name.empty()) {
+        return fail("names several files in line {}: end each of its lines with LF", number);
+      }
+      if (is_name) name = value;
       if (strcasecmp(key.c_str(), "type") == 0) type = value;
     }
     if (name.empty() || name.find('/') != std::string::npos ||

@@ -46,7 +46,7 @@ Status Comparison::compare_all() {
   const auto count = target_.database_count();
   if (!count) return tl::unexpected(count.error());
   if (const auto beyond = used->lower_bound(*count); beyond != used->end()) {
-    return fail("the source uses database {}; raise server.databases", *beyond);
+    return lacks_database(*beyond);
   }
   for (uint64_t db = 0; db < *count; ++db) {
     const bool in_source = used->contains(db);

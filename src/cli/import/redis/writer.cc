@@ -3,6 +3,7 @@
 #include "cli/import/redis/contents.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
+#include "state/database.h"
 
 namespace kvorum::import::redis {
 
@@ -16,10 +17,20 @@ std::string subject_of(const Request& request) {
 
 }  // namespace
 
+tl::unexpected<Error> lacks_database(uint64_t db) {
+  if (db < command::kDatabases) {
+    return fail("the source uses database {}; raise server.databases", db);
+  }
+  return fail(
+      "the source uses database {}, but kvorum has at most {}; in Redis, move those keys to a "
+      "database below that with SWAPDB or MOVE",
+      db, command::kDatabases);
+}
+
 Status Writer::check_database(uint64_t db) {
   const auto count = target_.database_count();
   if (!count) return tl::unexpected(count.error());
-  if (db >= *count) return fail("the source uses database {}; raise server.databases", db);
+  if (db >= *count) return lacks_database(db);
   return ok();
 }
 

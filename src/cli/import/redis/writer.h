@@ -12,6 +12,9 @@
 
 namespace kvorum::import::redis {
 
+// The error for a database of the source that the target does not have.
+tl::unexpected<Error> lacks_database(uint64_t db);
+
 class Writer {
  public:
   Writer(Target& target, Position position) : target_(target), position_(std::move(position)) {}
