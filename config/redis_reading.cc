@@ -207,6 +207,9 @@ void RedisReading::finish(bool has_data_dir) {
         !std::filesystem::exists(path_of(config.node.data_dir) / "identity", error);
     config.node.data_dir = whole_path(path_of(is_data_folder ? "." : config.node.data_dir));
   }
+  // `kvorum backup` would derive it from CONFIG GET dir, which is now Redis' folder.
+  if (!config.redis.dir.empty() && config.node.backup_dir.empty())
+    config.node.backup_dir = backup_folder_of(config);
   settle_users(*this);
   settle_memory(*this);
   settle_peer_port(*this);

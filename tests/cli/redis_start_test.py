@@ -50,6 +50,7 @@ class Case(unittest.TestCase):
         done = subprocess.run(command, capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn(message, done.stderr)
+        return done.stderr
 
 
 class Loading(Case):
@@ -91,10 +92,12 @@ class Loading(Case):
             for tail, options, message in (
                 (b"\0\0\0", [], "redis-check-aof"),
                 (b"*2\r\n", ["--aof-load-truncated", "no"], "redis-check-aof"),
-                (harness.encode("JSON.SET", "b", ".", 1), [], "cannot be loaded completely"),
+                (harness.encode("JSON.SET", "b", ".", "private"), [], "loaded completely"),
+                (harness.encode("SELECT", 40), ["--databases", "64"], "SWAPDB"),
             ):
                 part.write_bytes(whole + tail)
-                self.assert_refuses(server.command() + options, message)
+                log = self.assert_refuses(server.command() + options, message)
+                self.assertNotIn("private", log)
             shutil.rmtree(part.parent)
             self.assertEqual(server.start().call("DBSIZE"), 0)
 
@@ -115,6 +118,26 @@ class Loading(Case):
                 file.write(harness.encode("SET", "a", 2))
             harness.wait_until(other.ready, "the other node listens")
             harness.wait_until(lambda: replies(other, [("GET", "a")]) == [b"2"], "it has joined")
+
+    def test_a_backup_waits_for_the_load_and_stays_inside_dir(self):
+        with Server("--appendonly", "yes", "--requirepass", "a", kind="kvorum") as server:
+            variables = os.environ | {"KVORUM_PASSWORD": "a"}
+            backup = [harness.binary(), "backup", "--nodes", f"127.0.0.1:{server.port}"]
+
+            def back_up(*flags):
+                return subprocess.run([*backup, *flags], capture_output=True, env=variables)
+
+            os.mkfifo(server.dir / "appendonly.aof")
+            server.launch()
+            with open(server.dir / "appendonly.aof", "wb") as file:
+                for flags in ([], ["--stdout"]):
+                    refused = back_up("--timeout", "60s", *flags)
+                    self.assertEqual((refused.returncode, refused.stdout), (1, b""))
+                    self.assertIn(b"LOADING", refused.stderr)
+                file.write(harness.encode("SET", "a", 2))
+            harness.wait_until(lambda: "Ready to accept" in server.log(), "it has loaded")
+            self.assertIn(b": 1 keys", back_up().stdout)
+            self.assertEqual(len(list(server.dir.glob("data-backups/auto-*"))), 1)
 
     def test_an_interrupted_load_starts_again(self):
         def has_loaded(database):
@@ -202,6 +225,38 @@ class Options(Case):
                 self.assertEqual(logins(), [False, True, False])
                 replies(server, [("ACL", "SETUSER", "added", "on", ">c"), ("ACL", "SAVE")])
 
+    def test_the_last_user_is_removed_beside_our_own_flags_but_not_by_yaml(self):
+        with Server(kind="kvorum") as server:
+            own = ["--data-dir", str(server.dir / "node")]
+            (server.dir / "a.yaml").write_text("server: {max_clients: 99}")
+            for arguments, users in (
+                (["--user", "web", "on", ">a"], [b"default", b"web"]),
+                (["--config", str(server.dir / "a.yaml")], [b"default", b"web"]),
+                ([], [b"default"]),
+            ):
+                server.arguments = own + arguments
+                self.assertEqual(server.start().call("ACL", "USERS"), users)
+                self.assertEqual(server.stop(), 0)
+
+    def test_a_member_keeps_the_password_of_its_configured_default_user(self):
+        peer_port = harness.free_port()
+        common = ["--requirepass", "a", "--raft.secret", "a long secret for both members"]
+        rules = ["--user", "default", "on", ">a", "~*", "+@all"]
+        join = ["--join", f"127.0.0.1:{peer_port}", "--peer-port", harness.free_port()]
+        writes = [("AUTH", "a"), ("ACL", "SETUSER", "web", "on", ">b"), ("SET", "a", 1)]
+        reads = [("GET", "a"), ("AUTH", "web", "b"), ("AUTH", "a"), ("GET", "a")]
+        with Server(*common, "--peer-port", peer_port, kind="kvorum") as first:
+            first.launch()
+            harness.wait_until(lambda: "ready for clients" in first.log(), "it serves")
+            self.assertEqual(replies(first, writes), ["OK"] * 3)
+            with Server(*common, *rules, *join, kind="kvorum") as second:
+                for start in (second.start, second.restart):
+                    start()
+                    harness.wait_until(lambda: replies(second, reads)[-1] == b"1", "it has joined")
+                    refused, *others = replies(second, reads)
+                    self.assertRegex(str(refused), "^NOAUTH")
+                    self.assertEqual(others, ["OK", "OK", b"1"])
+
     def test_renamed_commands_are_refused_as_in_redis(self):
         renamed = {"FLUSHALL": "", "keys": "", "CONFIG": "Options", "del": "drop", "module": ""}
         commands = [("SET", "a", 1), ("flushall",), ("DEL", "a"), ("CONFIG", "GET", "timeout")]
@@ -243,6 +298,19 @@ class Options(Case):
                     self.assertEqual(connection.socket.cipher()[0], cipher)
             with self.assertRaises(OSError), certificates.Client(port, authority.context()) as bare:
                 bare.call("PING")
+
+            def is_distrusted():
+                try:
+                    with certificates.Client(port, authority.context(client)) as connection:
+                        return connection.call("PING") != "PONG"
+                except OSError:
+                    return True
+
+            shutil.copy(certificates.Authority(server.dir, "next").cert, trusted)
+            (trusted / pathlib.Path(authority.cert).name).unlink()
+            certificates.openssl("rehash", trusted)
+            harness.wait_until(is_distrusted, "the removed authority is not trusted", pause=0.2)
+            self.assertEqual(server.call("PING"), "PONG")
 
 
 if __name__ == "__main__":

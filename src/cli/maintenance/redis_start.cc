@@ -64,7 +64,7 @@ void tell_of_unloaded_files(const Config& config, bool loads) {
     }
     return log_warning(
         "{} is neither loaded nor updated: only a new node without --join loads it. The data are "
-        "in {}; save them with 'kvorum backup'",
+        "in {}; save them with 'kvorum backup', or move that folder away to load the file instead",
         file, config.node.data_dir);
   }
   Config::Redis other = config.redis;
@@ -77,7 +77,7 @@ void tell_of_unloaded_files(const Config& config, bool loads) {
 
 }  // namespace
 
-Status prepare_like_redis(server::Node& node) {
+Status prepare_like_redis(server::Node& node, bool has_yaml) {
   const Config config = node.current_config();
   const replica::NodeState& state = node.services().state;
   const bool alone = config.raft.join.empty() && !state.has_peers.load();
@@ -94,7 +94,10 @@ Status prepare_like_redis(server::Node& node) {
   }
 
   const RedisUsers users(config, node.services().initial_users);
-  bool changes_users = (config.redis.replaced || config.redis.names_users) && users.have_changed();
+  // The last `user` may have been removed. YAML cannot name users, so a move to it removes none.
+  const bool follows_options =
+      config.redis.replaced || config.redis.names_users || (users.were_applied() && !has_yaml);
+  bool changes_users = follows_options && users.have_changed();
   if (changes_users && !alone) {
     log_warning(
         "the cluster keeps its users; to apply changes of the configured ones, run ACL LOAD");

@@ -6,7 +6,7 @@
 
 namespace kvorum::maintenance {
 
-// Before Node::run(). Gives the node a preparation if it needs one.
-Status prepare_like_redis(server::Node& node);
+// Before Node::run(). Gives the node a preparation if it needs one. `has_yaml`: it has --config.
+Status prepare_like_redis(server::Node& node, bool has_yaml);
 
 }  // namespace kvorum::maintenance

@@ -24,6 +24,7 @@ RedisUsers::RedisUsers(const Config& config, acl::StoredUsers configured)
   configured_.emplace(acl::kDefaultUser, open);
   for (const auto& [name, user] : configured_) wanted_[name] = acl::hash_password(user + time);
   std::ifstream file(path_);
+  were_applied_ = file.is_open();
   for (std::string name, hash; file >> name >> hash;) applied_[name] = hash;
   applied_.emplace(acl::kDefaultUser, acl::hash_password(open));
 }

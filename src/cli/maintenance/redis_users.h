@@ -15,6 +15,8 @@ class RedisUsers {
  public:
   RedisUsers(const Config& config, command::acl::StoredUsers configured);
 
+  // Whether apply() has ever run on this data folder.
+  bool were_applied() const { return were_applied_; }
   // Since the last apply() on this data folder.
   bool have_changed() const { return wanted_ != applied_; }
   // A file replaces all users. Of `user` lines, only those that have changed have an effect.
@@ -27,6 +29,7 @@ class RedisUsers {
 
   std::string path_;
   bool has_file_;
+  bool were_applied_ = false;
   command::acl::StoredUsers configured_;
   Hashes wanted_;
   Hashes applied_;

@@ -153,6 +153,7 @@ identity::Trust Peers::trust() const {
 // The port stays open for members. Without them, nobody could change the users back.
 void Peers::set_users_required(bool required) {
   if (users_required_.exchange(required) || !required || !trusts_strangers()) return;
+  if (network_->port() == 0) return;
   log_warning(
       "clients need a user, but members need no secret: no node may join, and a program that "
       "reaches the peer port can pose as a member. Set raft.secret or tls.peers on all nodes");

@@ -31,6 +31,21 @@ void add_configured_password(acl::User& user, const Config& config, const std::s
   }
 }
 
+// A member does not apply the users of its redis.conf to the cluster. But if they protect the
+// default user, they have replaced `requirepass`, and so they override `nopass` in its place.
+void add_configured_protection(acl::User& user, const Config& config, const NodeServices& node) {
+  const bool is_member = node.state.has_peers.load() || !config.raft.join.empty();
+  const auto configured = node.initial_users.find(acl::kDefaultUser);
+  if (!user.any_password || !is_member || !config.redis.names_users ||
+      configured == node.initial_users.end()) {
+    return;
+  }
+  acl::User wanted = acl::decode_user(configured->second);
+  user.enabled &= wanted.enabled;
+  user.any_password = wanted.any_password;
+  user.password_hashes = std::move(wanted.password_hashes);
+}
+
 bool accepts_all_logins(const acl::User& user, const acl::User& earlier) {
   const auto is_kept = [&user](const std::string& hash) {
     return std::ranges::count(user.password_hashes, hash) > 0;
@@ -117,6 +132,7 @@ std::shared_ptr<const Account> Users::make_account(std::string_view stored) cons
     account->script_user = std::move(in_scripts);
   }
   if (user.name == acl::kDefaultUser) {
+    add_configured_protection(user, loop_.config(), loop_.node());
     add_configured_password(user, loop_.config(), "server.requirepass", requirepass_);
   }
   return account;

@@ -210,6 +210,12 @@ void serve_archiver(ClientContext& client, command::Args args) {
   if (session.provisional && action->run != archive_report) {
     return client.reply().error("TRYAGAIN this node does not know yet if a password is required");
   }
+  // A checkpoint would have only a part of Redis' files, and nothing in it would say so.
+  if (const replica::Loading& loading = node.state.loading;
+      loading.prepares() && action->run != archive_report) {
+    return client.reply().error(
+        loading.refusal(node.state.applied_index.load(), node.clock.monotonic()));
+  }
   const auto call = parse_archive_call(*action, args.subspan(3), node.identity.cluster);
   if (!call) return client.reply().error(call.error().message);
   action->run(client, *call);
