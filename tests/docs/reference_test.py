@@ -31,7 +31,7 @@ OTHER_PROGRAMS = {
     "helm": "--reset-then-reuse-values --set --wait",
     "kubectl": "--from-file",
     "pkg-config": "--cflags --libs",
-    "rclone": "--include --local-no-check-updated --size-only",
+    "rclone": "--ignore-times --include --local-no-check-updated --size-only",
     "redis-cli": "--functions-rdb --no-auth-warning --pass --rdb",
     "redis-server": "--appendonly --dir --maxmemory",
     "systemctl": "--now",
