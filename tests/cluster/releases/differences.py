@@ -30,6 +30,8 @@ LEFT_OUT = (
     r".*/process\.torture",
     # It expects refusals of large transactions. Its successor sets the limits that it tests.
     r"86fee3a/hostile\.replicated_log",
+    # It needs a slow replay of SETRANGE, which no longer copies the whole string.
+    r"86fee3a/cluster\.loading",
 )
 
 # fmt: off
@@ -76,19 +78,38 @@ EDITS = (
     # Corrected: PUBLISH in a script counts its subscribers.
     Edit([SECOND], "cluster/scripts_test.py", "0, message), 0)", "0, message), 3)"),
     # Corrected: a takeover gives up a standby member only on request, and stops the old site.
-    Edit([THIRD], "cluster/sites_test.py", 'takeover(others[0], "--yes").returncode',
-         'takeover(others[0], "--yes", "--give-up", str(first.id)).returncode'),
+    Edit([THIRD], "cluster/sites_test.py", 'takeover(others[0], "--yes")',
+         'takeover(others[0], "--yes", "--give-up", str(first.id))'),
     without([THIRD], "cluster/sites_test.py", "an_old_site_that_was_only_cut_off"),
+    # Corrected: a new member is ready only once it knows that it votes.
+    Edit([THIRD], "cluster/any_size_test.py", "            statuses = set()\n",
+         "            statuses = set()\n"
+         "            harness.wait_until(lambda: (probe := http.client.HTTPConnection("
+         "'127.0.0.1', ports[node])).request('GET', '/ready') or probe.getresponse().status == 200,"
+         " 'the follower is ready')\n"),
+    # Corrected: a node that lacks the cluster's data refuses EVENTUAL reads instead of saying nil.
+    *(Edit([commit], f"cluster/{name}.py", "for refusal in worker.refusals]",
+           "for refusal in worker.refusals if 'has just joined' not in refusal]")
+      for commit, name in ((FIRST, "workload"), (SECOND, "worker"))),
     # Since 86fee3a, an even number of voters takes RAFT PROMOTE, and a removed node exits with 3.
     Edit([FIRST], "cluster/nodes.py", 'any(member["kind"] != b"voter" for member in members)',
          'sum(member["kind"] != b"voter" for member in members) > 1 - count % 2'),
     *(Edit([FIRST], f"cluster/{name}_test.py", "wait_removed(node), 0)", "wait_removed(node), 3)")
       for name in ("cluster", "membership")),
+    Edit([FIRST], "cluster/membership_test.py", "        taken_over_by = ",
+         "        leader.call('RAFT', 'PROMOTE', node.id, timeout=30)\n        taken_over_by = "),
 
-    # The test forgets that one of its random commands is SWAPDB 0 1.
-    Edit([SECOND], "hostile/sessions_test.py", 'client.call("GET", "kept")',
-         'client.call("GET", "kept") or client.pipeline([("SELECT", 1), ("GET", "kept")])[1]'),
-    # Internals: the dashboard's source, and the wording of the log.
+    # The test assumes that a joining node answers PING only after it was added.
+    Edit([FIRST], "cluster/membership_test.py", "cluster.join()\n        node.kill()\n",
+         "cluster.join()\n        cluster.wait_voters(4)\n        node.kill()\n"),
+    # The test compares the nodes while a key has expired on only one of them.
+    Edit([SECOND], "programs/libraries_test.py", '"the last lock expires")\n',
+         '"the last lock expires")\n    client.call("DEL", "abandoned")\n'),
+    # The test draws its commands from the server's list, which has SWAPDB and DELALL.
+    Edit([SECOND], "hostile/sessions_test.py", '"FLUSHDB", ', '"FLUSHDB", "DELALL", "SWAPDB", '),
+    # Internals: the peer protocol, the dashboard's source, and the wording of the log.
+    without([FIRST], "cluster/membership_test.py", "a_late_request_to_join"),
+    without([FIRST], "cluster/membership_test.py", "a_node_of_another_cluster"),
     without([SECOND], "http/http_test.py", "the_dashboard_is_embedded"),
     Edit([FIRST], "cluster/corruption_test.py", '"damaged", "join again"', '"damaged", "--join"'),
 )
