@@ -89,10 +89,11 @@ class Loading(Case):
             server.start().call("SET", "a", 1)
             (part,) = server.end_redis().dir.glob("appendonlydir/*.incr.aof")
             whole = part.read_bytes()
+            of_module = harness.encode("JSON.SET", "b", ".", "private")
             for tail, options, message in (
                 (b"\0\0\0", [], "redis-check-aof"),
                 (b"*2\r\n", ["--aof-load-truncated", "no"], "redis-check-aof"),
-                (harness.encode("JSON.SET", "b", ".", "private"), [], "loaded completely"),
+                (of_module, [], "cannot be loaded completely"),
                 (harness.encode("SELECT", 40), ["--databases", "64"], "SWAPDB"),
             ):
                 part.write_bytes(whole + tail)

@@ -106,7 +106,9 @@ EDITS = (
     Edit([SECOND], "programs/libraries_test.py", '"the last lock expires")\n',
          '"the last lock expires")\n    client.call("DEL", "abandoned")\n'),
     # The test draws its commands from the server's list, which has SWAPDB and DELALL.
-    Edit([SECOND], "hostile/sessions_test.py", '"FLUSHDB", ', '"FLUSHDB", "DELALL", "SWAPDB", '),
+    Edit([SECOND], "hostile/sessions_test.py", '"FLUSHDB", ', '"FLUSHDB", "DELALL", '),
+    Edit([SECOND], "hostile/sessions_test.py", 'client.call("GET", "kept")',
+         'client.call("GET", "kept") or client.pipeline([("SELECT", 1), ("GET", "kept")])[1]'),
     # Internals: the peer protocol, the dashboard's source, and the wording of the log.
     without([FIRST], "cluster/membership_test.py", "a_late_request_to_join"),
     without([FIRST], "cluster/membership_test.py", "a_node_of_another_cluster"),
