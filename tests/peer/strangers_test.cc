@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -251,8 +252,9 @@ TEST_F(Dialler, TrustsOnlyNodesThatProveToBeMembers) {
 TEST_F(Dialler, SendsTheSecretOnlyWhileOldMembersMayBeLeft) {
   BoundSocket old;
   old.listen();
-  std::atomic<uint64_t> oldest{1};
-  b.options.oldest_version = [&] { return oldest.load(); };
+  // The node goes on dialling after this function has returned, until the fixture stops it.
+  const auto oldest = std::make_shared<std::atomic<uint64_t>>(1);
+  b.options.oldest_version = [oldest] { return oldest->load(); };
   b.start();
   b.knows({{raft::NodeId(1), old.address(), ""}});
   const std::string refusal =
@@ -268,7 +270,7 @@ TEST_F(Dialler, SendsTheSecretOnlyWhileOldMembersMayBeLeft) {
   }
   EXPECT_EQ(told, 2u);
   EXPECT_TRUE(b.wait_linked(1));
-  oldest = 2;
+  *oldest = 2;
   kept_.clear();
   for (int i = 0; i < 4; ++i) {
     BareAcceptor listener(old);
