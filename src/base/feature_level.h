@@ -94,6 +94,10 @@ class FeatureLevel {
   constexpr bool has_full_lua() const { return number_ >= 10; }
   // A user may be restricted to some databases.
   constexpr bool has_database_rules() const { return number_ >= 10; }
+  // More than 16 databases. A batch says how many there are.
+  constexpr bool has_many_databases() const { return number_ >= 10; }
+  // An item of a batch may name its author, for the audit log.
+  constexpr bool has_authors() const { return number_ >= 10; }
 
  private:
   uint32_t number_ = 0;
@@ -125,6 +129,7 @@ inline constexpr FeatureLevel kOneServer = first_level_with(&FeatureLevel::has_o
 inline constexpr FeatureLevel kSites = first_level_with(&FeatureLevel::has_sites);
 inline constexpr FeatureLevel kKeyRanges = first_level_with(&FeatureLevel::has_key_ranges);
 inline constexpr FeatureLevel kOneOrder = first_level_with(&FeatureLevel::has_one_order);
+inline constexpr FeatureLevel kManyDatabases = first_level_with(&FeatureLevel::has_many_databases);
 
 }  // namespace kvorum
 

@@ -17,8 +17,7 @@ std::string encoded_author(const Session& session) {
 }  // namespace
 
 std::string logged_author(const NodeServices& node, const Session& session) {
-  // Authors belong to the same feature level as the rules for databases.
-  const bool wanted = node.audit && node.state.feature_level.load().has_database_rules();
+  const bool wanted = node.audit && node.state.feature_level.load().has_authors();
   return wanted ? encoded_author(session) : std::string();
 }
 
