@@ -84,7 +84,7 @@ void add_clients(Rows& rows) {
        number(FIELD(server.max_clients), 1, 1'000'000),
        "Maximum number of simultaneous connections. Further ones are refused with an error."});
   rows.push_back({"server.databases", "databases", "", kAtStart,
-                  number(FIELD(server.databases), 1, 16),
+                  number(FIELD(server.databases), 1, 1 << 16),
                   "Number of databases that clients can select. Every node should have the same."});
   rows.push_back({"server.idle_timeout_s", "timeout", "", kAtRunTime,
                   number(FIELD(server.idle_timeout_s), 0, kSecondsMax),

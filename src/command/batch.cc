@@ -23,7 +23,8 @@ constexpr uint8_t kChainMark = 8;
 constexpr uint8_t kAuthorMark = 9;
 
 constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max, &WorkLimits::script_steps_max,
-                                    &WorkLimits::script_bytes_max, &WorkLimits::key_bytes_max};
+                                    &WorkLimits::script_bytes_max, &WorkLimits::key_bytes_max,
+                                    &WorkLimits::databases};
 
 template <class Strings>
 void write_args(ByteWriter& writer, const Strings& args) {
@@ -161,8 +162,10 @@ std::string BatchBuilder::take() {
   writer.varint(items_);
   if (items_ > 0 && work_limits_ != WorkLimits{}) {
     writer.u8(kWorkMark);
-    writer.varint(kWorkFields.size());
-    for (const auto field : kWorkFields) writer.varint(work_limits_.*field);
+    // Older members cannot read the number of databases.
+    const size_t count = kWorkFields.size() - (work_limits_.databases == kLowDatabases ? 1 : 0);
+    writer.varint(count);
+    for (size_t i = 0; i < count; ++i) writer.varint(work_limits_.*kWorkFields[i]);
   } else if (has_marker_ && tells_key_form_) {
     writer.u8(kWorkMark);
     writer.varint(0);

@@ -25,7 +25,8 @@ namespace kvorum::command {
 //   limit       = value_bytes_max * 2, plus 1 if an identity follows the items
 //   work        = 6:u8 count:varint varint*   the first members of WorkLimits; only before an item,
 //                                             since feature level 5; its presence also says
-//                                             that keys are qualified (plain_keys.h)
+//                                             that keys are qualified (plain_keys.h); at most
+//                                             four below feature level 10
 //   identity    = node:u64 incarnation:u64 sequence:u64, little-endian
 //   item        = (7:u8 permissions:bytes)? (9:u8 author:bytes)? (8:u8 chain:varint)? kind:u8 body
 //                                the permissions of its user (acl/user.h), since feature level 5;

@@ -86,12 +86,14 @@ class DryTransaction final : public storage::Transaction {
 
 bool changes_nothing(const CommandSpec& spec, Args args, const DataView& view,
                      const DryRunContext& context, resp::ReplyWriter& reply) {
+  const uint32_t database = split_key(args[0]).database;
+  if (view.databases().awaits_repair(database)) return false;
   DryTransaction transaction(view.rows());
   HistoryRecorder unrecorded;
   Keyspace keys(transaction, context.now, 0, context.value_bytes_max, nullptr, unrecorded,
                 &view.databases());
   keys.set_work_limits(context.work_limits);
-  keys.select(split_key(args[0]).database);
+  keys.select(database);
   keys.begin(transaction.applied_state().revision + 1, false);
   keys.begin_write();
   std::get<Write>(spec.handler).run(keys, args, reply);

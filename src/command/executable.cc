@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "command/batch.h"
+#include "command/parse.h"
 #include "state/database.h"
 #include "state/keyspace.h"
 
@@ -41,6 +42,9 @@ Read read_of(const CommandSpec& spec) {
 
 void run_read(const Read& read, Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   keys.select(split_key(args[0]).database);
+  if (keys.keys().databases().awaits_repair(keys.database())) [[unlikely]] {
+    return reply.error(errors::kDatabaseInRepair);
+  }
   if (args.size() > kFewArguments && !keys.spend(args.size() * kStepsPerArgument)) {
     return reply.leave_out();
   }

@@ -8,6 +8,7 @@
 #include "base/feature_level.h"
 #include "command/acl/user.h"
 #include "command/executable.h"
+#include "command/parse.h"
 #include "command/plain_keys.h"
 #include "state/audit_recorder.h"
 #include "state/collection/due_work.h"
@@ -102,6 +103,9 @@ void run_write_at_level(const CommandSpec& spec, Keyspace& keys, Args args,
   const FeatureLevel level = keys.feature_level();
   const FeatureLevel declared = level_of(spec, args);
   if (!level.allows(declared)) return reply.error(level_too_low(spec, declared, keys));
+  if (keys.keys().databases().awaits_repair(keys.database())) {
+    return reply.error(errors::kDatabaseInRepair);
+  }
   keys.begin_write();
   std::get<Write>(spec.handler).run(keys, args, reply);
   keys.end_write();
@@ -133,6 +137,11 @@ void apply_configuration(storage::Transaction& transaction,
   if (!level.has_early_keys_kept() && configuration.level.has_early_keys_kept()) {
     KeyStore keys(transaction);
     keys.upgrade();
+    keys.save();
+  }
+  if (!level.has_many_databases() && configuration.level.has_many_databases()) {
+    KeyStore keys(transaction);
+    keys.allow_high_databases();
     keys.save();
   }
   transaction.set_configuration(configuration);

@@ -11,6 +11,7 @@
 #include <limits>
 
 #include "base/check.h"
+#include "state/keyspace.h"
 
 namespace kvorum::command {
 
@@ -66,6 +67,22 @@ std::optional<double> parse_plain_decimal(std::string_view text) {
 }
 
 }  // namespace
+
+std::optional<uint32_t> parse_database(Keyspace& keys, std::string_view text,
+                                       resp::ReplyWriter& reply) {
+  const std::optional<int32_t> number = parse_int(text, reply);
+  if (!number) return std::nullopt;
+  const auto database = static_cast<uint32_t>(*number);
+  if (database >= keys.work_limits().databases) {
+    reply.error(errors::kNoDatabase);
+    return std::nullopt;
+  }
+  if (keys.keys().databases().awaits_repair(database)) {
+    reply.error(errors::kDatabaseInRepair);
+    return std::nullopt;
+  }
+  return database;
+}
 
 std::optional<double> parse_double(std::string_view text) {
   if (text.empty() || std::isspace(static_cast<unsigned char>(text[0])) != 0) return std::nullopt;

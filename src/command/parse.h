@@ -20,6 +20,8 @@ inline constexpr std::string_view kNotInteger = "ERR value is not an integer or 
 inline constexpr std::string_view kNotFloat = "ERR value is not a valid float";
 inline constexpr std::string_view kSyntax = "ERR syntax error";
 inline constexpr std::string_view kNoDatabase = "ERR DB index is out of range";
+inline constexpr std::string_view kDatabaseInRepair =
+    "TRYAGAIN databases above 15 can be used once the upgrade has repaired old keys";
 inline constexpr std::string_view kNoSuchKey = "ERR no such key";
 inline constexpr std::string_view kSameObject = "ERR source and destination objects are the same";
 inline constexpr std::string_view kTooLong =
@@ -41,6 +43,10 @@ std::optional<int64_t> parse_integer(std::string_view text);
 std::optional<int64_t> parse_integer(std::string_view text, resp::ReplyWriter& reply);
 // The same for 32 bits. An integer outside of this range has an error message of its own.
 std::optional<int32_t> parse_int(std::string_view text, resp::ReplyWriter& reply);
+
+// The number of a database that a command may use. nullopt: an error reply was written.
+std::optional<uint32_t> parse_database(Keyspace& keys, std::string_view text,
+                                       resp::ReplyWriter& reply);
 
 // What strtod accepts, but without text before or after it. nullopt if this is not a number, or a
 // number that is too large or too small.

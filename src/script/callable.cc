@@ -6,7 +6,6 @@
 #include "command/families.h"
 #include "script/pubsub_calls.h"
 #include "script/version.h"
-#include "state/database.h"
 
 namespace kvorum::script {
 namespace {
@@ -37,11 +36,9 @@ void call_info(Keyspace& keys, Args, ReplyWriter& reply) {
 }
 
 void call_select(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<int32_t> number = command::parse_int(args[1], reply);
-  if (!number) return;
-  const auto database = static_cast<uint32_t>(*number);
-  if (database >= command::kDatabases) return reply.error(command::errors::kNoDatabase);
-  keys.select(database);
+  const std::optional<uint32_t> database = command::parse_database(keys, args[1], reply);
+  if (!database) return;
+  keys.select(*database);
   reply.ok();
 }
 

@@ -127,9 +127,9 @@ class CommandHost final : public Host {
 
   std::optional<command::acl::Denial> denial_of(const CommandSpec& spec, Args args) const {
     const command::acl::User* user = keys_.script().user;
-    return user == nullptr
-               ? std::nullopt
-               : command::acl::check(*user, callable_commands(), spec, args, keys_.database());
+    return user == nullptr ? std::nullopt
+                           : command::acl::check(*user, callable_commands(), spec, args,
+                                                 {keys_.database(), keys_.work_limits().databases});
   }
 
   std::string refusal(const CommandSpec* spec, Args args) const {

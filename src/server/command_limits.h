@@ -20,10 +20,12 @@ inline command::ArgumentLimits argument_limits(const Config& config, FeatureLeve
 
 inline command::WorkLimits work_limits_of(const Config& config, FeatureLevel level) {
   const WriteLimits limits = write_limits_of(config, level);
-  return {.bulk_rows_max = limits.bulk_rows,
-          .script_steps_max = limits.script_steps,
-          .script_bytes_max = limits.script_bytes,
-          .key_bytes_max = config.storage.max_key_bytes};
+  return {
+      .bulk_rows_max = limits.bulk_rows,
+      .script_steps_max = limits.script_steps,
+      .script_bytes_max = limits.script_bytes,
+      .key_bytes_max = config.storage.max_key_bytes,
+      .databases = level.has_many_databases() ? config.server.databases : command::kLowDatabases};
 }
 
 // These and the size of a reply, kept for a thread that needs them for each command.

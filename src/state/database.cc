@@ -28,7 +28,7 @@ bool is_well_formed(std::string_view qualified) {
   if (!is_qualified(qualified)) return true;
   const auto [database, key] = split_key(qualified);
   if (key.size() == qualified.size()) return false;
-  return database == 0 ? is_qualified(key) : database < kDatabases;
+  return database == 0 ? is_qualified(key) : database < kDatabasesMax;
 }
 
 }  // namespace kvorum::command

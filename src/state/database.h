@@ -17,7 +17,9 @@
 namespace kvorum::command {
 
 // The numbers of databases are below this.
-inline constexpr uint32_t kDatabases = 16;
+inline constexpr uint32_t kDatabasesMax = 1 << 16;
+// The number of databases below the feature level kManyDatabases. The others are high databases.
+inline constexpr uint32_t kLowDatabases = 16;
 
 inline constexpr std::string_view kDatabaseMarker{"\0db", 3};
 

@@ -6,10 +6,11 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "state/database.h"
 #include "storage/store/store.h"
@@ -24,6 +25,10 @@ class Databases {
     bool operator==(const Counts&) const = default;
   };
 
+  // Sorted by number. Each view and each entry reads all of them, so they take one allocation.
+  template <class Value>
+  using ByNumber = std::vector<std::pair<uint32_t, Value>>;
+
   // Reads them from a store that may have none yet.
   static Databases read(storage::View& view);
   // The element row that holds them.
@@ -31,14 +36,22 @@ class Databases {
   std::string encode() const;
 
   // True if there is nothing to encode.
-  bool untouched() const { return spaces_.empty() && counts_.empty() && !upgraded(); }
+  bool untouched() const {
+    return spaces_.empty() && counts_.empty() && !upgraded() && low_history_ == 0;
+  }
   // Whether a database has another space than its first one.
   bool moved() const { return !spaces_.empty(); }
   uint32_t space_of(uint32_t database) const;
+  // The spaces of those databases that have moved.
+  const ByNumber<uint32_t>& moved_spaces() const { return spaces_; }
   // nullopt: the space is being removed.
   std::optional<uint32_t> database_of(uint32_t space) const;
   // `all`: the counts of the whole store.
   Counts counts(uint32_t database, const Counts& all) const;
+  // In ascending order: the low databases, and at least those high ones that have keys.
+  std::vector<uint32_t> in_use() const;
+  // Whether the repair has yet to move strays out of the space of this database.
+  bool awaits_repair(uint32_t database) const { return database >= kLowDatabases && recount_; }
 
   //   stored name = key                        in space 0, unless it begins with the marker
   //               | marker space:u32be key
@@ -69,6 +82,7 @@ class Databases {
   // Ends the plain names without changing any. No name may begin with `marker`.
   void end_plain_names(std::string marker);
   void end_plain_history(uint64_t revision) { plain_history_ = revision; }
+  void end_low_history(uint64_t revision) { low_history_ = revision; }
   // Whether no version with databases can have written this name.
   bool is_stray(std::string_view stored) const;
   // The counts are taken again, in the order of names. They replace the old ones at the end.
@@ -84,22 +98,26 @@ class Databases {
  private:
   // Higher than any number of a database.
   static constexpr uint32_t kFirstNewSpace = 1 << 16;
+  static_assert(kFirstNewSpace >= kDatabasesMax);
 
-  using CountsBySpace = std::map<uint32_t, Counts>;  // except space 0
+  using CountsBySpace = ByNumber<Counts>;  // except space 0
   struct Recount {
     std::string from;
     CountsBySpace counts;  // of the names before it
     bool operator==(const Recount&) const = default;
   };
 
+  void set_space(uint32_t database, uint32_t space);
   bool upgraded() const { return marker_ != kDatabaseMarker || plain_history_ != 0 || recount_; }
 
-  std::map<uint32_t, uint32_t> spaces_;  // by database, where it is not its own number
+  ByNumber<uint32_t> spaces_;  // by database, where it is not its own number
   CountsBySpace counts_;
   uint32_t next_space_ = kFirstNewSpace;
   bool early_ = false;  // follows from the feature level
+  bool many_ = false;   // likewise
   std::string marker_{kDatabaseMarker};
   uint64_t plain_history_ = 0;  // the last revision whose events have plain keys
+  uint64_t low_history_ = 0;    // the last revision from before there were high databases
   std::optional<Recount> recount_;
 };
 

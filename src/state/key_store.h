@@ -97,6 +97,8 @@ class KeyStore {
   // Prepares the keys for the level kEarlyKeysKept, which the state is about to reach
   // (docs/internals/databases.md). It may leave a repair to due work.
   void upgrade();
+  // The same for the level kManyDatabases.
+  void allow_high_databases();
   // Does a part of the repair that takes about as long as changing `rows_max` rows.
   void repair(uint64_t rows_max);
   // If the repair would move this name, removes it instead and returns true.

@@ -58,6 +58,14 @@ void KeyStore::upgrade() {
   repair(kFirstRepairRows);
 }
 
+// The history may still have plain keys that look like keys of high databases.
+void KeyStore::allow_high_databases() {
+  const storage::AppliedState& state = view_.applied_state();
+  if (own_->early() || state.history.floor >= state.history.last) return;
+  own_->end_low_history(state.revision);
+  changed_ = true;
+}
+
 void KeyStore::repair(uint64_t rows_max) {
   if (own_->recount_from() == nullptr) return;  // the transaction has failed
   const std::string from = *own_->recount_from();

@@ -299,7 +299,7 @@ void Keyspace::clear() {
   CHECK(transaction_ != nullptr);
   // Older members have no spaces, and remove any number of keys at once.
   const bool small = keys_.databases().early() || is_small(*transaction_);
-  for (uint32_t database = 0; database < kDatabases; ++database) {
+  for (const uint32_t database : keys_.databases().in_use()) {
     if (!tell_cleared(database) || small) continue;
     abandon_space(*this, keys_.replace(database));
   }

@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "base/feature_level.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 
@@ -14,7 +15,8 @@ struct WorkLimits {
   uint64_t bulk_rows_max = 1 << 17;  // see BulkChange; 0 means no limit since kAnySize
   uint64_t script_steps_max = 20'000'000;
   uint64_t script_bytes_max = 64 << 20;
-  uint64_t key_bytes_max = 64 << 10;  // of the keys that a script writes
+  uint64_t key_bytes_max = 64 << 10;   // of the keys that a script writes
+  uint64_t databases = kLowDatabases;  // that a command or a script can name
 
   bool operator==(const WorkLimits&) const = default;
 };

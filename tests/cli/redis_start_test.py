@@ -94,7 +94,8 @@ class Loading(Case):
                 (b"\0\0\0", [], "redis-check-aof"),
                 (b"*2\r\n", ["--aof-load-truncated", "no"], "redis-check-aof"),
                 (of_module, [], "cannot be loaded completely"),
-                (harness.encode("SELECT", 40), ["--databases", "64"], "SWAPDB"),
+                (harness.encode("SELECT", 40), [], "raise server.databases"),
+                (harness.encode("SELECT", 70_000), ["--databases", "80000"], "SWAPDB"),
             ):
                 part.write_bytes(whole + tail)
                 log = self.assert_refuses(server.command() + options, message)

@@ -86,6 +86,7 @@ kvorum_process_test(cluster.clock SCRIPT clock_test.py SECONDS 35 LABELS cluster
   ENVIRONMENT ${fault_libraries})
 kvorum_process_test(cluster.cluster SCRIPT cluster_test.py SECONDS 50 LOAD 3 LABELS cluster)
 kvorum_process_test(cluster.data_types SCRIPT data_types_test.py SECONDS 10 LOAD 3 LABELS cluster)
+kvorum_process_test(cluster.databases SCRIPT databases_test.py SECONDS 15 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.disk_fault SCRIPT disk_fault_test.py SECONDS 40 LOAD 2 LABELS cluster
   ENVIRONMENT ${fault_libraries})
 kvorum_process_test(cluster.messages SCRIPT messages_test.py SECONDS 15 LOAD 2 LABELS cluster)

@@ -82,6 +82,21 @@ TEST(Batch, ContainsTheLimitsOfItsProposer) {
   EXPECT_TRUE(reader.ok());
 }
 
+TEST(Batch, NamesTheNumberOfDatabasesOnlyIfItIsNotSixteen) {
+  const auto batch_with = [](uint64_t databases) {
+    BatchBuilder builder;
+    builder.set_work_limits({.bulk_rows_max = 77, .databases = databases});
+    builder.add_expire_due(1);
+    return builder.take();
+  };
+  for (const uint64_t databases : {1U, 16U, 17U, 65'536U}) {
+    const std::string data = batch_with(databases);
+    EXPECT_EQ(BatchReader(data).work_limits().databases, databases);
+    // Older members refuse a fifth limit.
+    EXPECT_EQ(data.at(data.find('\6') + 1), databases == 16 ? 4 : 5);
+  }
+}
+
 TEST(Batch, AnEmptyBatchHasNoItems) {
   BatchBuilder builder;
   const std::string data = builder.take();

@@ -103,10 +103,10 @@ TEST_F(RedisOptions, NeverMoveAnExistingDataFolder) {
 TEST_F(RedisOptions, ThatDoNotHoldAreNamed) {
   const Startup startup =
       run({conf("hz 5\nsyslog-enabled yes\nsave ''\nmaxmemory 1gb\nport 1\n"
-                "maxmemory-policy allkeys-lru\ndatabases 32\n"
+                "maxmemory-policy allkeys-lru\ndatabases 70000\n"
                 "maxmemory-clients 50%\nreplicaof no one")});
-  EXPECT_THAT(startup.notes, ElementsAre(HasSubstr("databases is 16"), HasSubstr("evicts nothing"),
-                                         HasSubstr("kept on disk"),
+  EXPECT_THAT(startup.notes, ElementsAre(HasSubstr("databases is 65536"),
+                                         HasSubstr("evicts nothing"), HasSubstr("kept on disk"),
                                          HasSubstr("no effect: hz, save, syslog-enabled")));
   EXPECT_EQ(cache_bytes_of(startup.config), 1U << 30);
   EXPECT_EQ(startup.config.server.max_pending_bytes, (1U << 30) / 100 * 50);

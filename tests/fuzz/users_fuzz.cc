@@ -15,7 +15,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!users) return 0;
   const std::string_view call[] = {"copy", "a:1", "b:1"};
   const auto allows = [&](const acl::User& user) {
-    return !acl::check(user, table, *table.find(call), call, 0);
+    return !acl::check(user, table, *table.find(call), call, {});
   };
   for (const acl::User& user : *users) {
     const acl::User stored = acl::decode_user(acl::encode(user));

@@ -153,6 +153,38 @@ TEST_P(DatabaseCommands, LargeOnesAreHiddenAtOnceAndRemovedLater) {
   EXPECT_EQ(run.contents().find(kDatabaseMarker), std::string::npos) << "it begins anew";
 }
 
+TEST_P(DatabaseCommands, CanNameAsManyAsTheirBatchSays) {
+  in(0, "SET a 1");
+  run.work_limits.databases = 4;
+  for (const char* line : {"MOVE a 4", "COPY a a DB 4", "SWAPDB 0 4", "SWAPDB 4 0"}) {
+    EXPECT_EQ(in(0, line), "(error) ERR DB index is out of range") << line;
+  }
+  run.work_limits.databases = kDatabasesMax;
+  EXPECT_EQ(in(0, "MOVE a 65536"), "(error) ERR DB index is out of range");
+  EXPECT_EQ(in(0, "MOVE a 65535"), "1");
+  EXPECT_EQ(in(65'535, "COPY a b DB 16"), "1");
+  EXPECT_EQ(in(16, "KEYS *"), "[\"b\"]");
+}
+
+TEST_P(DatabaseCommands, FlushallReachesHighOnesInAnySpace) {
+  run.work_limits.databases = 1000;
+  Words large = {"SADD", "large"};
+  for (int i = 0; i < 300; ++i) large.push_back(std::to_string(i));
+  run.run(large);
+  in(0, "SWAPDB 0 700");  // it gets space 0, which has no counts of its own
+  in(800, "SET flushed 1");
+  in(800, "FLUSHDB");
+  for (const uint32_t database : {0U, 16U, 800U}) in(database, "SET a 1");
+  EXPECT_EQ(in(0, "FLUSHALL"), "OK");
+  EXPECT_EQ(run.events(),
+            std::vector<std::string>({"flushed 8-0 a", "flushed 8-1 " + qualify(16, "a"),
+                                      "flushed 8-2 " + qualify(700, "large"),
+                                      "flushed 8-3 " + qualify(800, "a")}));
+  for (const uint32_t database : {0U, 16U, 700U, 800U}) EXPECT_EQ(in(database, "KEYS *"), "[]");
+  for (int i = 0; i < 20; ++i) run.expire_due(100);
+  EXPECT_EQ(run.applied().key_count, 0U);
+}
+
 TEST_P(DatabaseCommands, KeysExpireInTheirDatabase) {
   in(1, "SET k v PX 5");
   in(0, "SET k v");

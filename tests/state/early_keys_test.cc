@@ -60,9 +60,9 @@ class EarlyKeys : public ::testing::TestWithParam<StoreKind> {
   TestStore store_{GetParam()};
   std::unique_ptr<CommandRunner> runner_;
   const std::string in_database_1_ = "\0db\0\0\0\1key"s;
-  // No version with databases writes these.
-  const Words strays_ = {"\0db"s, "\0dbx"s, "\0dbase-key"s, "\0db\0\0\0\0key"s,
-                         "\0db\0\0\0\20key"s};
+  const std::string in_database_16_ = "\0db\0\0\0\20key"s;
+  // No version with 16 databases writes these.
+  const Words strays_ = {"\0db"s, "\0dbx"s, "\0dbase-key"s, "\0db\0\0\0\0key"s, in_database_16_};
 };
 KVORUM_COMMAND_TESTS(EarlyKeys);
 
@@ -165,6 +165,43 @@ TEST_P(EarlyKeys, AFlushDuringTheRepairRemovesEverything) {
   EXPECT_EQ(in(1, words("GET key")), "(nil)");
   finish_due_work();
   EXPECT_EQ(runner_->applied().key_count, 0U);
+}
+
+TEST_P(EarlyKeys, HighDatabasesWaitUntilTheRepairHasEmptiedThem) {
+  as_old_member(mset("\0db\0\0\0\0many"s, 1100));
+  as_old_member({"SET", in_database_16_, "old"});
+  set_level(FeatureLevel(5));
+  set_level(kManyDatabases);
+  runner_->work_limits.databases = 32;
+  run("SET a 1");
+  EXPECT_THAT(in(16, words("SET key new")), HasSubstr("TRYAGAIN"));
+  EXPECT_THAT(in(16, words("GET key")), HasSubstr("TRYAGAIN"));
+  for (const char* line : {"MOVE a 16", "COPY a a DB 16", "SWAPDB 0 16"}) {
+    EXPECT_THAT(run(line), HasSubstr("TRYAGAIN")) << line;
+  }
+  finish_due_work();
+  EXPECT_EQ(in(16, words("SETNX key new")), "1");
+  EXPECT_EQ(in(16, {"DBSIZE"}), "1");
+  EXPECT_EQ(in(0, {"GET", in_database_16_}), "\"old\"");
+}
+
+TEST_P(EarlyKeys, ThatLookLikeKeysOfHighDatabasesStayPlainInTheHistory) {
+  const auto is_plain = [this](uint64_t revision) {
+    const auto reader = store_.get().new_reader();
+    const Databases databases = Databases::read(reader->begin());
+    reader->end();
+    return databases.is_plain_event({revision, 0}, in_database_16_);
+  };
+  runner_->keep_history(1 << 20);
+  as_old_member({"SET", in_database_16_, "old"});
+  for (const FeatureLevel level : {FeatureLevel(5), kEarlyKeysKept, kManyDatabases}) {
+    set_level(level);
+    EXPECT_TRUE(is_plain(1));
+  }
+  in(16, words("SET key new"));
+  EXPECT_FALSE(is_plain(runner_->applied().revision));
+  run("FLUSHALL");
+  EXPECT_TRUE(is_plain(1));
 }
 
 TEST(ShownCommand, HasNoQualifiedWordsAndKeepsValuesThatLookSo) {

@@ -7,7 +7,9 @@
 
 #include "base/parse_number.h"
 #include "cli/subcommands.h"
+#include "command/parse.h"
 #include "resp/request_writer.h"
+#include "state/database.h"
 
 namespace kvorum::import {
 namespace {
@@ -118,31 +120,86 @@ Status Target::try_claim(ExistingData existing) {
 }
 
 Result<bool> Target::is_empty() {
-  Requests requests{{"DBSIZE"}};
   if (all_databases_) {
-    const auto count = database_count();
-    if (!count) return tl::unexpected(count.error());
-    requests.push_back({"FUNCTION", "LIST"});
-    for (uint64_t db = 0; db < *count; ++db) {
-      requests.push_back({"SELECT", std::to_string(db)});
-      requests.push_back({"DBSIZE"});
-    }
+    const auto used = used_databases();
+    if (!used) return tl::unexpected(used.error());
+    if (!used->empty()) return false;
   }
-  const auto replies = read(requests);
+  const auto replies = read({all_databases_ ? Request{"FUNCTION", "LIST"} : Request{"DBSIZE"}});
   return replies.and_then(expect_no_error).map([&] {
-    return std::ranges::all_of(*replies, [](const resp::Value& reply) {
-      return reply.integer == 0 && reply.elements.empty();
-    });
+    return replies->front().integer == 0 && replies->front().elements.empty();
   });
 }
 
-Result<uint64_t> Target::database_count() {
-  for (uint64_t db = 1; database_count_ == 0; ++db) {
-    const auto replies = read({{"SELECT", std::to_string(db)}});
+// Selects one database after the other, up to the first that does not exist.
+Status Target::probe_databases() {
+  if (!permitted_.empty()) return ok();
+  std::vector<bool> permitted;
+  while (permitted.size() < command::kDatabasesMax && absence_.empty()) {
+    Requests requests(
+        std::clamp<size_t>(permitted.size(), command::kLowDatabases + 1, kBatchRequestsMax));
+    for (size_t i = 0; i < requests.size(); ++i) {
+      requests[i] = {"SELECT", std::to_string(permitted.size() + i)};
+    }
+    const auto replies = read(requests);
     if (!replies) return tl::unexpected(replies.error());
-    if (replies->front().is_error()) database_count_ = db;
+    for (const resp::Value& reply : *replies) {
+      if (reply.is_error() && !reply.text.starts_with("NOPERM")) {
+        absence_ = reply.text;
+        break;
+      }
+      permitted.push_back(!reply.is_error());
+    }
   }
-  return database_count_;
+  permitted_ = std::move(permitted);
+  return ok();
+}
+
+Status Target::check_database(uint64_t db) {
+  if (Status probed = probe_databases(); !probed) return probed;
+  if (db >= command::kDatabasesMax) {
+    return fail(
+        "the source uses database {}, but kvorum has at most {}; in Redis, move those keys to a "
+        "database below that with SWAPDB or MOVE",
+        db, command::kDatabasesMax);
+  }
+  if (db < permitted_.size()) {
+    if (permitted_[db]) return ok();
+    return fail("the source uses database {}; allow the user to select it in kvorum", db);
+  }
+  if (absence_ == command::errors::kNoDatabase) {
+    return fail("the source uses database {}; raise server.databases", db);
+  }
+  return fail("the source uses database {}; kvorum replied: {}", db, absence_);
+}
+
+Status Target::check_databases(const std::set<uint64_t>& databases) {
+  for (const uint64_t db : databases) {
+    if (Status usable = check_database(db); !usable) return usable;
+  }
+  return ok();
+}
+
+Result<std::set<uint64_t>> Target::used_databases() {
+  if (Status probed = probe_databases(); !probed) return tl::unexpected(probed.error());
+  std::set<uint64_t> used;
+  for (uint64_t db = 0; db < permitted_.size();) {
+    std::vector<uint64_t> asked;
+    Requests requests;
+    for (; db < permitted_.size() && requests.size() < kBatchRequestsMax; ++db) {
+      if (!permitted_[db]) continue;
+      asked.push_back(db);
+      requests.push_back({"SELECT", std::to_string(db)});
+      requests.push_back({"DBSIZE"});
+    }
+    const auto replies = read(requests);
+    const Status valid = replies.and_then(expect_no_error);
+    if (!valid) return tl::unexpected(valid.error());
+    for (size_t i = 0; i < asked.size(); ++i) {
+      if ((*replies)[2 * i + 1].integer != 0) used.insert(asked[i]);
+    }
+  }
+  return used;
 }
 
 Requests Target::clearing_requests() const {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -78,7 +79,11 @@ class Target {
   using VisitKeys = std::function<Status(const std::vector<std::string>& keys)>;
   Status scan(uint64_t db, const VisitKeys& visit);
   uint64_t db() const { return db_; }
-  Result<uint64_t> database_count();
+  // Fail if the user cannot select such a database. Only the first call sends requests.
+  Status check_database(uint64_t db);
+  Status check_databases(const std::set<uint64_t>& databases);
+  // The databases that the user can select, and that have keys.
+  Result<std::set<uint64_t>> used_databases();
 
  private:
   // The value of the state key; empty if there is none.
@@ -87,6 +92,7 @@ class Target {
   Status claim_now(ExistingData existing);
   Status try_claim(ExistingData existing);
   Result<bool> is_empty();
+  Status probe_databases();
   Requests clearing_requests() const;
   State next_state(const std::string& position);
   client::Expected<Replies> exchange(std::string_view requests, size_t count);
@@ -100,7 +106,9 @@ class Target {
   client::Remote client_;
   uint64_t db_;
   cli::Millis patience_;
-  uint64_t database_count_ = 0;  // 0: not known yet
+  std::vector<bool>
+      permitted_;        // by database, whether the user may select it; empty: not known yet
+  std::string absence_;  // the error for the first database that does not exist
   uint64_t request_bytes_max_ = uint64_t{64} << 20;
   bool all_databases_ = false;
   bool claim_deferred_ = false;

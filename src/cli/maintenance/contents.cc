@@ -169,7 +169,7 @@ void print_log(const std::string& folder, uint64_t first) {
 
 void print_keys(storage::View& view) {
   command::KeyStore keys(view);
-  for (uint32_t database = 0; database < command::kDatabases; ++database) {
+  for (const uint32_t database : keys.databases().in_use()) {
     keys.for_each(database, {}, [&](std::string_view key, const storage::Record& record) {
       print_key(database, key, keys.whole(record));
       return true;

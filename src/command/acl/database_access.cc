@@ -4,7 +4,6 @@
 
 #include "command/introspection/categories.h"
 #include "command/parse.h"
-#include "state/database.h"
 
 namespace kvorum::command::acl {
 namespace {
@@ -30,27 +29,24 @@ Args database_arguments(const CommandSpec& spec, Args args) {
 }  // namespace
 
 std::optional<Denial> check_databases(const Selector& selector, const CommandSpec& spec, Args args,
-                                      uint32_t selected) {
+                                      SelectedDatabase selected) {
   if (!selector.databases) return std::nullopt;
   for (const std::string_view arg : database_arguments(spec, args)) {
     const int64_t number = parse_integer(arg).value_or(-1);
-    if (number >= 0 && number < int64_t{kDatabases} &&
+    if (number >= 0 && static_cast<uint64_t>(number) < selected.count &&
         !selector.allows_database(static_cast<uint32_t>(number))) {
       return Denial{Denial::Reason::kDatabase, std::string(arg)};
     }
   }
-  const bool allowed = reaches_all_databases(spec)
-                           ? covers_databases(selector, Selector())
-                           : selector.allows_database(selected) || !reaches_selected_database(spec);
+  const bool allowed = !reaches_all_databases(spec) && (selector.allows_database(selected.number) ||
+                                                        !reaches_selected_database(spec));
   if (allowed) return std::nullopt;
   return Denial{Denial::Reason::kDatabase, std::string(spec.name)};
 }
 
 bool covers_databases(const Selector& now, const Selector& before) {
-  for (uint32_t database = 0; database < kDatabases; ++database) {
-    if (before.allows_database(database) && !now.allows_database(database)) return false;
-  }
-  return true;
+  return !now.databases ||
+         (before.databases && std::ranges::includes(*now.databases, *before.databases));
 }
 
 }  // namespace kvorum::command::acl

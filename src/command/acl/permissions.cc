@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <tuple>
 
-#include "command/acl/database_access.h"
 #include "command/introspection/categories.h"
 #include "command/introspection/key_specs.h"
 #include "command/parse.h"
@@ -86,7 +85,7 @@ std::optional<Denial> check_sort_options(const Patterns& allowed, const CommandS
 }
 
 std::optional<Denial> check_selector(const Selector& selector, const CommandSpec& spec, Args args,
-                                     uint32_t database) {
+                                     SelectedDatabase database) {
   if (auto denial = check_databases(selector, spec, args, database)) return denial;
   if (!allows_command(selector, spec, args))
     return Denial{Reason::kCommand, std::string(spec.name)};
@@ -137,7 +136,7 @@ std::string Denial::text(std::string_view user, bool detailed) const {
 }
 
 std::optional<Denial> check(const User& user, const CommandTable& table, const CommandSpec& spec,
-                            Args args, uint32_t database) {
+                            Args args, SelectedDatabase database) {
   // The table may have chosen a row that only reads, but rules are about the name that was sent.
   const CommandSpec& named =
       spec.name.ends_with("_ro") ? *table.find_name(shown_key(args[0])) : spec;
@@ -155,7 +154,11 @@ std::optional<Denial> check(const User& user, const CommandTable& table, const C
 
 ReadableKeys readable_keys(const User& user, const CommandTable& table) {
   const std::vector<const CommandSpec*> rows = table.all_rows();
-  ReadableKeys readable{std::vector<Patterns>(user.limits_databases() ? kDatabases : 1)};
+  ReadableKeys readable;
+  for (const Selector& selector : user.selectors) {
+    if (!selector.databases) continue;
+    for (const uint32_t database : *selector.databases) readable.in_named.try_emplace(database);
+  }
   for (const Selector& selector : user.selectors) {
     const auto reads_values = [&selector](const CommandSpec* spec) {
       if (!is_in_category(*spec, "@read") || !allows_command(selector, *spec, {})) return false;
@@ -163,8 +166,9 @@ ReadableKeys readable_keys(const User& user, const CommandTable& table) {
       return !keys.empty() && access_in(keys.front().flags) == kMayRead;
     };
     if (std::ranges::none_of(rows, reads_values)) continue;
-    for (uint32_t i = 0; i < readable.by_database.size(); ++i) {
-      if (selector.allows_database(i)) add_allowed(selector, kMayRead, readable.by_database[i]);
+    if (!selector.databases) add_allowed(selector, kMayRead, readable.elsewhere);
+    for (auto& [database, patterns] : readable.in_named) {
+      if (selector.allows_database(database)) add_allowed(selector, kMayRead, patterns);
     }
   }
   return readable;
@@ -181,10 +185,10 @@ Patterns keys_allowed_with(const User& user, const CommandSpec& spec, Access acc
 }
 
 bool reads_everything_with(const User& user, const CommandSpec& spec) {
-  for (uint32_t database = 0; database < kDatabases; ++database) {
-    if (!keys_allowed_with(user, spec, kMayRead, database).all) return false;
-  }
-  return true;
+  return std::ranges::any_of(user.selectors, [&spec](const Selector& selector) {
+    return !selector.databases && allows_command(selector, spec, {}) &&
+           selector.keys.contain("*", kMayRead);
+  });
 }
 
 bool covers(const Patterns& now, const Patterns& before) {
@@ -195,10 +199,11 @@ bool covers(const Patterns& now, const Patterns& before) {
 }
 
 bool covers(const ReadableKeys& now, const ReadableKeys& before) {
-  for (uint32_t i = 0; i < std::max(now.by_database.size(), before.by_database.size()); ++i) {
-    if (!covers(now.in(i), before.in(i))) return false;
-  }
-  return true;
+  const auto is_covered = [&now](const auto& named) {
+    return covers(now.in(named.first), named.second);
+  };
+  return covers(now.elsewhere, before.elsewhere) &&
+         std::ranges::all_of(before.in_named, is_covered);
 }
 
 bool covers(const User& now, const User& before, const CommandTable& table) {

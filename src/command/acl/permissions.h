@@ -1,29 +1,30 @@
 // What a user may do. check() decides this for every command, also in transactions and scripts.
 #pragma once
 
-#include <algorithm>
+#include <map>
 #include <optional>
-#include <vector>
 
+#include "command/acl/database_access.h"
 #include "command/acl/user.h"
 #include "state/denial.h"
 
 namespace kvorum::command::acl {
 
-// `spec` is what `table` has found for the call, whose keys are not qualified. `database` is the
-// selected one. nullopt: allowed.
+// `spec` is what `table` has found for the call, whose keys are not qualified. nullopt: allowed.
 std::optional<Denial> check(const User& user, const CommandTable& table, const CommandSpec& spec,
-                            Args args, uint32_t database);
+                            Args args, SelectedDatabase database);
 
 // The keys that the user can read with some command.
 struct ReadableKeys {
-  // Only one if it holds for all databases.
-  std::vector<Patterns> by_database = std::vector<Patterns>(1);
+  std::map<uint32_t, Patterns> in_named;  // in the databases that the user's rules name
+  Patterns elsewhere;
 
   const Patterns& in(uint32_t database) const {
-    return by_database[database < by_database.size() ? database : 0];
+    const auto found = in_named.find(database);
+    return found == in_named.end() ? elsewhere : found->second;
   }
-  bool all() const { return std::ranges::all_of(by_database, &Patterns::all); }
+  // What a user can read elsewhere, it can also read in the named databases.
+  bool all() const { return elsewhere.all; }
 };
 ReadableKeys readable_keys(const User& user, const CommandTable& table);
 // The keys that the user can read, or write, with one command.

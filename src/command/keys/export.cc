@@ -116,7 +116,7 @@ class KeyExport {
 }  // namespace
 
 void export_keys(Keyspace& keys, rdb::FileWriter& file) {
-  for (uint32_t database = 0; database < kDatabases; ++database) {
+  for (const uint32_t database : keys.keys().databases().in_use()) {
     if (keys.keys().counts(database).keys == 0) continue;
     file.database(database);
     keys.keys().for_each(database, {}, [&](std::string_view name, const storage::Record& record) {

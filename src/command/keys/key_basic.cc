@@ -49,31 +49,20 @@ void rename_to(Keyspace& keys, Args args, IfTargetExists policy, ReplyWriter& re
   refuse ? reply.integer(1) : reply.ok();
 }
 
-// The number of a database; nullopt: an error reply was written.
-std::optional<uint32_t> parse_database(std::string_view text, ReplyWriter& reply) {
-  const std::optional<int32_t> database = parse_int(text, reply);
-  if (!database) return std::nullopt;
-  if (*database >= 0 && *database < static_cast<int32_t>(kDatabases)) {
-    return static_cast<uint32_t>(*database);
-  }
-  reply.error(errors::kNoDatabase);
-  return std::nullopt;
-}
-
 struct CopyOptions {
   IfTargetExists policy = IfTargetExists::kRefuse;
   std::string target;
 };
 
 // nullopt: an error reply was written.
-std::optional<CopyOptions> parse_copy(Args args, ReplyWriter& reply) {
+std::optional<CopyOptions> parse_copy(Keyspace& keys, Args args, ReplyWriter& reply) {
   CopyOptions options;
   options.target = args[2];
   for (size_t i = 3; i < args.size(); ++i) {
     if (is_word(args[i], "replace")) {
       options.policy = IfTargetExists::kReplace;
     } else if (is_word(args[i], "db") && i + 1 < args.size()) {
-      const std::optional<uint32_t> database = parse_database(args[++i], reply);
+      const std::optional<uint32_t> database = parse_database(keys, args[++i], reply);
       if (!database) return std::nullopt;
       options.target = qualify(*database, shown_key(args[2]));
     } else {
@@ -127,17 +116,13 @@ void renamenx(Keyspace& keys, Args args, ReplyWriter& reply) {
 FeatureLevel copy_level(Args args) {
   for (size_t i = 3; i + 1 < args.size(); ++i) {
     const int64_t database = is_word(args[i], "db") ? parse_integer(args[i + 1]).value_or(0) : 0;
-    if (database > 0 && database < int64_t{kDatabases}) return kDataTypes;
+    if (database > 0 && database < int64_t{kLowDatabases}) return kDataTypes;
   }
   return {};
 }
 
-bool check_copy(Args args, ReplyWriter& reply) {
-  return parse_copy(args, reply).has_value();
-}
-
 void copy(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<CopyOptions> options = parse_copy(args, reply);
+  const std::optional<CopyOptions> options = parse_copy(keys, args, reply);
   if (!options) return;
   const std::optional<Record> source = keys.open_stored(args[1], Keyspace::Miss::kTold);
   if (!source) return reply.integer(0);
@@ -161,17 +146,11 @@ void copy(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.integer(1);
 }
 
-bool check_move(Args args, ReplyWriter& reply) {
-  const std::optional<uint32_t> database = parse_database(args[2], reply);
-  if (!database) return false;
-  if (*database != split_key(args[1]).database) return true;
-  reply.error(errors::kSameObject);
-  return false;
-}
-
 void move(Keyspace& keys, Args args, ReplyWriter& reply) {
-  if (!check_move(args, reply)) return;
-  const std::string to = qualify(*parse_database(args[2], reply), shown_key(args[1]));
+  const std::optional<uint32_t> database = parse_database(keys, args[2], reply);
+  if (!database) return;
+  if (*database == split_key(args[1]).database) return reply.error(errors::kSameObject);
+  const std::string to = qualify(*database, shown_key(args[1]));
   const std::optional<Record> source = keys.open_stored(args[1]);
   if (!source || keys.open_header(to)) return reply.integer(0);
   const KeyHeader header = source->header;
@@ -191,14 +170,16 @@ bool check_swapdb(Args args, ReplyWriter& reply) {
     reply.error(kInvalid[i]);
     return false;
   }
-  return parse_database(args[1], reply) && parse_database(args[2], reply);
+  return true;
 }
 
 void swapdb(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!check_swapdb(args, reply)) return;
-  const uint32_t first = *parse_database(args[1], reply);
-  const uint32_t second = *parse_database(args[2], reply);
-  if (first != second) keys.swap(first, second);
+  const std::optional<uint32_t> first = parse_database(keys, args[1], reply);
+  const std::optional<uint32_t> second =
+      first ? parse_database(keys, args[2], reply) : std::nullopt;
+  if (!second) return;
+  if (*first != *second) keys.swap(*first, *second);
   reply.ok();
 }
 
@@ -324,7 +305,6 @@ constexpr CommandSpec kKeyBasicRows[] = {
      .summary = "Copies the value and time to live of a key to another one",
      .syntax = "source destination [DB destination-db] [REPLACE]",
      .handler = Write{copy, copied_value},
-     .check = check_copy,
      .level_for = copy_level},
     {.name = "move",
      .arity = 3,
@@ -336,7 +316,6 @@ constexpr CommandSpec kKeyBasicRows[] = {
      .summary = "Moves a key to another database",
      .syntax = "key db:integer",
      .handler = Write{move},
-     .check = check_move,
      .level = kDataTypes},
     {.name = "swapdb",
      .arity = 3,

@@ -8,7 +8,6 @@
 #include "resp/decimal.h"
 #include "server/client/client_lines.h"
 #include "server/client/text.h"
-#include "state/database.h"
 
 namespace kvorum::server {
 
@@ -97,15 +96,16 @@ Result<std::string> parse_client_type(std::string_view word) {
   return type;
 }
 
-Result<std::string> parse_property(const ClientProperty& property, std::string_view value) {
+Result<std::string> parse_property(const ClientProperty& property, std::string_view value,
+                                   uint32_t databases) {
   const std::string_view name = property.name;
   const std::optional<int64_t> number = resp::parse_integer(value);
   if (name == "type") return parse_client_type(value);
   if (name == "id" && number.value_or(0) < 1) return fail("ERR client-id should be greater than 0");
   if (name == "db") {
     if (!number) return fail("ERR DB is not an integer or out of range");
-    if (static_cast<uint64_t>(*number) >= command::kDatabases) {
-      return fail("ERR DB number should be between 0 and {}", command::kDatabases - 1);
+    if (static_cast<uint64_t>(*number) >= databases) {
+      return fail("ERR DB number should be between 0 and {}", databases - 1);
     }
   }
   if (property.match == ClientProperty::Match::kAtLeast) {
@@ -122,7 +122,7 @@ Result<std::string> parse_property(const ClientProperty& property, std::string_v
 }  // namespace
 
 // As in Redis, an option that is repeated replaces the earlier one.
-Result<ClientFilter> ClientFilter::parse(command::Args options,
+Result<ClientFilter> ClientFilter::parse(command::Args options, uint32_t databases,
                                          const FunctionRef<bool(std::string_view)>& is_user) {
   ClientFilter filter;
   for (size_t i = 0; i < options.size();) {
@@ -140,7 +140,7 @@ Result<ClientFilter> ClientFilter::parse(command::Args options,
     std::set<std::string>& values = filter.conditions_[option];
     if (option != "not-id") values.clear();
     do {
-      const Result<std::string> value = parse_property(*property, options[i++]);
+      const Result<std::string> value = parse_property(*property, options[i++], databases);
       if (!value) return tl::unexpected(value.error());
       values.insert(*value);
     } while (property->name == "id" && i < options.size() && resp::parse_integer(options[i]));

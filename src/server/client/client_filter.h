@@ -20,7 +20,7 @@ namespace kvorum::server {
 class ClientFilter {
  public:
   // The error is a reply.
-  static Result<ClientFilter> parse(command::Args options,
+  static Result<ClientFilter> parse(command::Args options, uint32_t databases,
                                     const FunctionRef<bool(std::string_view)>& is_user);
 
   // `asks`: the session runs the command. SKIPME is left to the caller.

@@ -5,6 +5,7 @@
 #include "base/feature_level.h"
 #include "command/parse.h"
 #include "replica/members/feature_levels.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 
@@ -13,11 +14,13 @@ std::string select_refusal(const Config& config, const replica::NodeState& state
     return std::string(command::errors::kNoDatabase);
   }
   const bool known = replica::knows_level(state);
-  if (number == 0 || state.feature_level.load().has_databases()) return {};
+  const bool high = number >= int64_t{command::kLowDatabases};
+  const FeatureLevel needed = high ? kManyDatabases : kDataTypes;
+  if (number == 0 || state.feature_level.load().allows(needed)) return {};
   if (!known) return std::string(replica::kStillJoining);
   return fmt::format(
-      "ERR databases other than 0 need feature level {}: upgrade every member of the cluster first",
-      kDataTypes);
+      "ERR databases {} need feature level {}: upgrade every member of the cluster first",
+      high ? "above 15" : "other than 0", needed);
 }
 
 }  // namespace kvorum::server

@@ -305,7 +305,10 @@ std::optional<acl::Denial> Users::check(const Session& session, const command::C
                                         command::Args args, uint32_t database) const {
   const acl::User* user = session.account->restricted();
   if (user == nullptr) return std::nullopt;
-  std::optional<acl::Denial> denial = acl::check(*user, loop_.node().table, spec, args, database);
+  // At a low feature level, commands can name all low databases, whatever the option says.
+  const uint32_t databases = std::max(loop_.config().server.databases, command::kLowDatabases);
+  std::optional<acl::Denial> denial =
+      acl::check(*user, loop_.node().table, spec, args, {database, databases});
   const bool by_pattern = spec.name == "psubscribe";
   if (denial || (spec.name != "subscribe" && !by_pattern)) return denial;
   const bool has_database = std::ranges::any_of(user->selectors, [database](const auto& selector) {

@@ -93,7 +93,8 @@ bool share_one_host(const Topology& topology) {
 }
 
 Result<ClientFilter> parse_client_filter(ClientContext& client, Args options) {
-  return ClientFilter::parse(options, [&client](std::string_view name) {
+  const uint32_t databases = client.loop().config().server.databases;
+  return ClientFilter::parse(options, databases, [&client](std::string_view name) {
     return client.loop().users().find(name) != nullptr;
   });
 }

@@ -239,11 +239,9 @@ void cluster_section(Report& report) {
 }
 
 void keyspace_section(Report& report) {
-  for (size_t number = 0; number < report.request.databases.size(); ++number) {
-    const auto [keys, expiring] = report.request.databases[number];
-    if (keys == 0) continue;
+  for (const auto& [number, counts] : report.request.databases) {
     report.field(fmt::format("db{}", number),
-                 fmt::format("keys={},expires={},avg_ttl=0", keys, expiring));
+                 fmt::format("keys={},expires={},avg_ttl=0", counts.keys, counts.expiring));
   }
 }
 

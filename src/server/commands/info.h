@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/loop_stats.h"
@@ -18,8 +19,8 @@ namespace kvorum::server {
 struct InfoRequest {
   // Lower case: section names, "default", "all", "everything". Empty is "default".
   std::vector<std::string> sections;
-  std::vector<command::Databases::Counts> databases;  // by number
-  std::shared_ptr<const Topology> topology;           // only if shows_role()
+  std::vector<std::pair<uint32_t, command::Databases::Counts>> databases;  // those with keys
+  std::shared_ptr<const Topology> topology;                                // only if shows_role()
 };
 
 bool shows_role(const InfoRequest& request);

@@ -23,7 +23,7 @@ uint64_t keys_in_all_databases(LocalReader& reader) {
   static_cast<void>(reader.look([&count](const command::DataView& view) {
     const command::KeyStore keys(view);
     count = 0;
-    for (uint32_t i = 0; i < command::kDatabases; ++i) count += keys.counts(i).keys;
+    for (const uint32_t database : view.databases().in_use()) count += keys.counts(database).keys;
   }));
   return count;
 }

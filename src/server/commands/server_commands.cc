@@ -32,11 +32,14 @@ void info(ClientContext& client, Args args) {
   for (std::string_view arg : args.subspan(1)) request.sections.push_back(lower(arg));
   NodeServices& node = client.node();
   if (shows_role(request)) request.topology = client.loop().wind_down().show_role(client.session());
-  request.databases.resize(command::kDatabases);
   // Counts from a view that was lost are still good enough to show.
   static_cast<void>(client.loop().reader().look([&request](const command::DataView& view) {
     const command::KeyStore keys(view);
-    for (uint32_t i = 0; i < command::kDatabases; ++i) request.databases[i] = keys.counts(i);
+    request.databases.clear();
+    for (const uint32_t database : view.databases().in_use()) {
+      const command::Databases::Counts counts = keys.counts(database);
+      if (counts.keys != 0) request.databases.emplace_back(database, counts);
+    }
   }));
   Deferred deferred = client.defer();
   node.loops.gather<LoopStats>(

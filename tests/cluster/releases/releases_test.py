@@ -16,7 +16,7 @@ import harness  # noqa: E402
 import writes  # noqa: E402
 from content import OPTIONS, content  # noqa: E402
 from nodes import Cluster  # noqa: E402
-from upgrade_test import HOLD, LEVEL, status_of, wait_level  # noqa: E402
+from upgrade_test import HOLD, LEVEL, refusal, status_of, wait_level  # noqa: E402
 
 RELEASES = ["b9e1e32", "86fee3a", "394bd693"]
 
@@ -35,9 +35,16 @@ def raise_level(client):
 
 
 class Releases(unittest.TestCase):
-    def new_server(self):
-        server = harness.Server("kvorum", [*OPTIONS, *HOLD])
+    def new_server(self, *arguments):
+        server = harness.Server("kvorum", [*OPTIONS, *HOLD, *arguments])
         self.addCleanup(server.close)
+        return server
+
+    def at_level_9(self, *arguments):
+        """The node is not started yet."""
+        server = self.new_server(*arguments)
+        unpack("394bd693", "flushed", server.folder)
+        (server.folder / "flushed").rename(server.folder / "data")
         return server
 
     def check(self, client, level, expected):
@@ -60,6 +67,17 @@ class Releases(unittest.TestCase):
             client.call("FLUSHALL")
             self.assertEqual(client.call("EXISTS", *writes.MARKED, "old_s", "new_s"), 0)
             self.assertEqual(client.call("DBSIZE"), 0)
+
+    def test_more_than_sixteen_databases_wait_for_the_level(self):
+        server = self.at_level_9("--databases", "32").start()
+        with server.client() as client:
+            client.call("SET", "moved", 1)
+            self.assertIn("need feature level 10", refusal(client, "SELECT", 16))
+            self.assertIn("out of range", refusal(client, "MOVE", "moved", 16))
+            raise_level(client)
+            self.assertEqual(client.call("MOVE", "moved", 16), 1)
+        with server.restart().client() as client:
+            self.assertEqual(client.pipeline([("SELECT", 16), ("DBSIZE",)]), ["OK", 1])
 
     def test_a_killed_node_has_what_it_had(self):
         for release in RELEASES:
@@ -118,9 +136,7 @@ class Releases(unittest.TestCase):
                 client.call(*in_script, *command.split())
 
     def test_database_rules_and_authors_stay_out_of_the_log_until_their_level(self):
-        server = self.new_server()
-        unpack("394bd693", "flushed", server.folder)
-        (server.folder / "flushed").rename(server.folder / "data")
+        server = self.at_level_9()
         users, audit = server.folder / "users", server.folder / "audit"
         users.write_text("user limited db=1")
         server.arguments += ["--acl.file", users, "--audit.file", audit, "--audit.prefixes", "a/"]

@@ -120,7 +120,7 @@ void Accounts::check_permissions(raft::NodeId node, std::string_view stored, siz
   const acl::User user = acl::decode_user(stored);
   const auto allows = [&](std::string_view command, const std::string& key) {
     const std::string_view args[] = {command, key};
-    return !acl::check(user, table_, *table_.find(args), args, 0);
+    return !acl::check(user, table_, *table_.find(args), args, {});
   };
   if (!user.accepts(password_of(version)) || !allows("get", granted_key(version))) {
     world_.violated("n{} refuses {} what version {} allows", node, user.name, version);

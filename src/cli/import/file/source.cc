@@ -60,7 +60,7 @@ class FileSource final : public Source {
     progress.stop_unfinished();
     db_ = target.db();
     Loader loader(target, report, has_commands_);
-    Status status = loader.writer().check_database(last_db_);
+    Status status = target.check_database(last_db_);
     if (status && files_.format == Format::kZone) status = read_record_prefix(target);
     if (status) status = loader.begin();
     loader_ = &loader;

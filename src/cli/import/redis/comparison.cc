@@ -43,12 +43,11 @@ Result<uint64_t> Comparison::repair(Writer& writer) {
 Status Comparison::compare_all() {
   const auto used = server_.used_databases();
   if (!used) return tl::unexpected(used.error());
-  const auto count = target_.database_count();
-  if (!count) return tl::unexpected(count.error());
-  if (const auto beyond = used->lower_bound(*count); beyond != used->end()) {
-    return lacks_database(*beyond);
-  }
-  for (uint64_t db = 0; db < *count; ++db) {
+  if (Status fits = target_.check_databases(*used); !fits) return fits;
+  auto databases = target_.used_databases();
+  if (!databases) return tl::unexpected(databases.error());
+  databases->insert(used->begin(), used->end());
+  for (const uint64_t db : *databases) {
     const bool in_source = used->contains(db);
     Status status = target_.scan(db, [&](const Keys& keys) {
       return in_source ? compare_if_only_in_target(db, keys) : compare(db, keys, false);

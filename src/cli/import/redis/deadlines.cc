@@ -153,10 +153,10 @@ void postpone_deadlines(Request& command, Position& position) {
 }
 
 Status restore_deadlines(Target& target, Writer& writer, Progress& progress) {
-  const auto databases = target.database_count();
+  const auto databases = target.used_databases();
   if (!databases) return tl::unexpected(databases.error());
   uint64_t visited = 0;
-  for (uint64_t db = 0; db < *databases; ++db) {
+  for (const uint64_t db : *databases) {
     KeyReader reader(target, db);
     Status scanned = target.scan(db, [&](const std::vector<std::string>& keys) {
       visited += keys.size();

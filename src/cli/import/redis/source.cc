@@ -52,7 +52,9 @@ class RedisSource final : public Source {
  private:
   Status transfer_with(Target& target, Writer& writer, Progress& progress, Report& report) {
     if (redis_options_.source_lost) return finish_without_source(target, writer, progress, report);
-    if (Status fits = check_databases(writer); !fits) return fits;
+    const auto used = server_.used_databases();
+    if (!used) return tl::unexpected(used.error());
+    if (Status fits = target.check_databases(*used); !fits) return fits;
     Status status = redis_options_.scan ? scan_until_stopped(target, writer, progress)
                                         : replicate(target, writer, progress, report);
     if (!status || !writer.position().needs_repair) return status;
@@ -60,12 +62,6 @@ class RedisSource final : public Source {
     return Comparison(server_, upstream_, target, progress).repair(writer).map([&](uint64_t keys) {
       progress.show("last scan", fmt::format("{} keys differed", keys));
     });
-  }
-
-  Status check_databases(Writer& writer) {
-    const auto used = server_.used_databases();
-    if (!used) return tl::unexpected(used.error());
-    return used->empty() ? ok() : writer.check_database(*used->rbegin());
   }
 
   Status check_scan_allowed() {

@@ -3,7 +3,6 @@
 #include "cli/import/redis/contents.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
-#include "state/database.h"
 
 namespace kvorum::import::redis {
 
@@ -17,25 +16,8 @@ std::string subject_of(const Request& request) {
 
 }  // namespace
 
-tl::unexpected<Error> lacks_database(uint64_t db) {
-  if (db < command::kDatabases) {
-    return fail("the source uses database {}; raise server.databases", db);
-  }
-  return fail(
-      "the source uses database {}, but kvorum has at most {}; in Redis, move those keys to a "
-      "database below that with SWAPDB or MOVE",
-      db, command::kDatabases);
-}
-
-Status Writer::check_database(uint64_t db) {
-  const auto count = target_.database_count();
-  if (!count) return tl::unexpected(count.error());
-  if (db >= *count) return lacks_database(db);
-  return ok();
-}
-
 void Writer::add(uint64_t db, Request request, size_t extra_bytes) {
-  if (status_) status_ = check_database(db);
+  if (status_) status_ = target_.check_database(db);
   if (!status_) return;
   bytes_ += request_bytes(request) + extra_bytes;
   changes_.push_back({db, std::move(request), position_});

@@ -12,9 +12,6 @@
 
 namespace kvorum::import::redis {
 
-// The error for a database of the source that the target does not have.
-tl::unexpected<Error> lacks_database(uint64_t db);
-
 class Writer {
  public:
   Writer(Target& target, Position position) : target_(target), position_(std::move(position)) {}
@@ -31,8 +28,6 @@ class Writer {
   const Status& status() const { return status_; }
   // Whether a refusal may have gone unnoticed.
   bool has_lost_replies() const { return has_lost_replies_; }
-  // Fails if the target has no such database.
-  Status check_database(uint64_t db);
 
   // Reports something that was not written. It is a warning and asks for a repair, until
   // make_refusals_final() is called.

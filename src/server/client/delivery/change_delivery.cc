@@ -139,9 +139,8 @@ void ChangeDelivery::notify_keyspace(const command::HistoryEvent& event) {
 }
 
 void ChangeDelivery::notice_swaps(const command::Databases& databases) {
-  const auto before = spaces_;
-  for (uint32_t i = 0; i < command::kDatabases; ++i) spaces_[i] = databases.space_of(i);
-  if (spaces_ == before) return;
+  if (moved_spaces_ == databases.moved_spaces()) return;
+  moved_spaces_ = databases.moved_spaces();
   blocked_reads_.gap();
   blocked_writes_.gap();
 }

@@ -4,8 +4,8 @@
 // thread only.
 #pragma once
 
-#include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/clock.h"
@@ -67,8 +67,9 @@ class ChangeDelivery final : public WatchSink {
   BlockedReads& blocked_reads_;
   BlockedWrites& blocked_writes_;
   Monotonic progress_marked_at_{0};
-  std::array<uint32_t, command::kDatabases> spaces_{};  // of the databases (command/databases.h)
-  EventText text_;                                      // of the event delivered last
+  std::optional<command::Databases::ByNumber<uint32_t>>
+      moved_spaces_;  // as notice_swaps() last saw them
+  EventText text_;    // of the event delivered last
   // The same event as its last receiver got it. Others that watch by the same name get a copy.
   struct Frame {
     EventId id;
