@@ -63,6 +63,7 @@ bool is_executable(const CommandTable& table, std::string_view data) {
   if (identity && identity->incarnation > kIncarnationMax) return false;
   BatchReader reader(data);
   if (reader.value_bytes_max() > kValueBytesLimit) return false;
+  if (reader.work_limits().databases > kDatabasesMax) return false;
   BatchItem item;
   while (reader.next(item)) {
     const auto* command = std::get_if<BatchCommand>(&item);

@@ -47,6 +47,9 @@ TEST(Executable, IsNotWhatNoNodeCouldExecute) {
   BatchBuilder builder;
   builder.add_transaction({}, std::vector<std::vector<std::string>>{{"GET", "a"}, {"NOSUCH"}});
   EXPECT_FALSE(fits(builder.take()));
+  builder.set_work_limits({.databases = kDatabasesMax + 1});
+  builder.add(WordViews{"SWAPDB", "0", "65536"});
+  EXPECT_FALSE(fits(builder.take()));
   std::string last_incarnation = batch_of({"SET", "k", "v"});
   identify(last_incarnation, {raft::NodeId(1), UINT64_MAX, 1});
   EXPECT_FALSE(fits(last_incarnation));

@@ -6,8 +6,8 @@
 namespace kvorum::server {
 
 inline void allow_all_keys(Session& session) {
-  session.account =
-      std::make_shared<const Account>(Account{.readable = {{command::acl::Patterns{true, {}}}}});
+  session.account = std::make_shared<const Account>(
+      Account{.readable = {.in_named = {}, .elsewhere = {true, {}}}});
   session.authenticated = true;
 }
 

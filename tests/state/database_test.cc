@@ -176,10 +176,9 @@ TEST_P(DatabaseCommands, FlushallReachesHighOnesInAnySpace) {
   in(800, "FLUSHDB");
   for (const uint32_t database : {0U, 16U, 800U}) in(database, "SET a 1");
   EXPECT_EQ(in(0, "FLUSHALL"), "OK");
-  EXPECT_EQ(run.events(),
-            std::vector<std::string>({"flushed 8-0 a", "flushed 8-1 " + qualify(16, "a"),
-                                      "flushed 8-2 " + qualify(700, "large"),
-                                      "flushed 8-3 " + qualify(800, "a")}));
+  EXPECT_EQ(run.events(), std::vector<std::string>({"del 8-0 a", "del 8-1 " + qualify(16, "a"),
+                                                    "del 8-2 " + qualify(700, "large"),
+                                                    "del 8-3 " + qualify(800, "a")}));
   for (const uint32_t database : {0U, 16U, 700U, 800U}) EXPECT_EQ(in(database, "KEYS *"), "[]");
   for (int i = 0; i < 20; ++i) run.expire_due(100);
   EXPECT_EQ(run.applied().key_count, 0U);

@@ -106,8 +106,8 @@ class Target {
   client::Remote client_;
   uint64_t db_;
   cli::Millis patience_;
-  std::vector<bool>
-      permitted_;        // by database, whether the user may select it; empty: not known yet
+  // By database, whether the user may select it. Empty: not known yet.
+  std::vector<bool> permitted_;
   std::string absence_;  // the error for the first database that does not exist
   uint64_t request_bytes_max_ = uint64_t{64} << 20;
   bool all_databases_ = false;
