@@ -43,6 +43,24 @@ TEST_P(Scan, PagesThroughKeysOfOneRevision) {
   EXPECT_EQ(scan(page.cursor, "COUNT 3").keys, std::vector<std::string>({"d", "c", "b"}));
 }
 
+TEST_P(Scan, DoesNotPassOverTheKeysOfALargerDatabase) {
+  run("MSET a 1 d 1 c 1");
+  run("SET b 1");
+  Words many = {"MSET"};
+  for (int i = 0; i < 10'001; ++i) many.insert(many.end(), {std::to_string(i), "v"});
+  const Page first = scan("0", "COUNT 2");
+  run.run(in_database(1, many));
+  run("SET e 1");
+  run("SET a 2");
+  const Page second = scan(first.cursor, "COUNT 2");
+  EXPECT_EQ(second.keys, std::vector<std::string>({"d", "a"}));
+  EXPECT_EQ(second.cursor, "0");
+  const Page newest = scan("0", "COUNT 3");
+  EXPECT_EQ(newest.keys, std::vector<std::string>({"e", "b", "c"}));
+  EXPECT_EQ(newest.cursor, first.cursor);
+  EXPECT_EQ(run.run(in_database(2, {"SCAN", "0"})), "[\"0\", []]");
+}
+
 TEST_P(Scan, FiltersByPatternAndType) {
   run("MSET one 1 two 2 three 3");
   EXPECT_EQ(scan("0", "MATCH t* COUNT 100").keys.size(), 2U);

@@ -1,5 +1,7 @@
 #include <algorithm>
+#include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/glob.h"
@@ -69,6 +71,37 @@ class CursorForm {
   uint64_t whole_revision_;
 };
 
+// Whether a page takes less work if all keys of the database are sorted for it, than if the keys of
+// the other databases are passed over.
+bool is_small_share(Keyspace& keys, uint64_t count) {
+  constexpr uint64_t kSortedMax = 100'000;
+  constexpr uint64_t kVisitsPerSortedKey = 4;
+  const uint64_t all = keys.view().applied_state().key_count;
+  if (all <= kVisitedMin || !keys.feature_level().has_many_databases()) return false;
+  if (keys.keys().databases().recount_from() != nullptr) return false;
+  const uint64_t own = keys.keys().counts(keys.database()).keys;
+  return own <= kSortedMax && kVisitsPerSortedKey * own * own < std::min(count, own + 1) * all;
+}
+
+// Like KeyStore::for_each_created_before(), but reads only the selected database. False: this takes
+// too many steps.
+bool for_each_sorted_before(Keyspace& keys, std::optional<EventId> before,
+                            const KeyStore::VisitCreated& visit) {
+  std::vector<std::pair<EventId, std::string>> found;
+  bool whole = true;
+  keys.keys().for_each(keys.database(), {}, [&](std::string_view key, const Record& record) {
+    whole = keys.spend(steps_to_match(key));
+    if (!before || record.header.created < *before) found.emplace_back(record.header.created, key);
+    return whole;
+  });
+  if (!whole) return false;
+  std::sort(found.begin(), found.end(), std::greater<>());
+  for (const auto& [created, key] : found) {
+    if (!visit(created, key)) break;
+  }
+  return true;
+}
+
 // The cursor is the id at which the oldest key visited so far was created. The next page begins
 // with the keys created before it. A key keeps this id for as long as it exists, so it is visited
 // exactly once. The cursor only decreases, so newer keys are not visited.
@@ -80,7 +113,7 @@ ScanPage read_page(Keyspace& keys, uint64_t cursor, const ScanOptions& options) 
   uint64_t visited = 0;
   const uint64_t visited_max = std::max(options.count, kVisitedMin);
   const auto before = cursor == 0 ? std::nullopt : std::optional<EventId>(form.place_of(cursor));
-  keys.keys().for_each_created_before(keys.database(), before, [&](EventId created, auto key) {
+  const auto visit = [&](EventId created, std::optional<std::string_view> key) {
     const bool may_end =
         form.is_exact(oldest) ? created != oldest : created.revision != oldest.revision;
     const bool enough = page.keys.size() >= options.count || visited >= visited_max;
@@ -94,7 +127,12 @@ ScanPage read_page(Keyspace& keys, uint64_t cursor, const ScanOptions& options) 
     ++visited;
     if (key) page.keys.emplace_back(*key);
     return true;
-  });
+  };
+  if (!is_small_share(keys, options.count)) {
+    keys.keys().for_each_created_before(keys.database(), before, visit);
+  } else if (!for_each_sorted_before(keys, before, visit)) {
+    page.too_long = true;
+  }
   return page;
 }
 
