@@ -95,6 +95,9 @@ class Loading(Case):
                 (b"*2\r\n", ["--aof-load-truncated", "no"], "redis-check-aof"),
                 (of_module, [], "cannot be loaded completely"),
                 (harness.encode("SELECT", 40), [], "raise server.databases"),
+                (harness.encode("move", "a", 40), [], "raise server.databases"),
+                (harness.encode("SWAPDB", 40, 0), [], "raise server.databases"),
+                (harness.encode("COPY", "a", "b", "DB", 40), [], "raise server.databases"),
                 (harness.encode("SELECT", 70_000), ["--databases", "80000"], "SWAPDB"),
             ):
                 part.write_bytes(whole + tail)

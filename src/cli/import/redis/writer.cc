@@ -1,5 +1,6 @@
 #include "cli/import/redis/writer.h"
 
+#include "base/parse_number.h"
 #include "cli/import/redis/contents.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
@@ -14,10 +15,24 @@ std::string subject_of(const Request& request) {
   return request[request.size() > 1 ? 1 : 0];
 }
 
+// The databases that a command names besides the selected one. Redis logs only valid commands.
+std::set<uint64_t> databases_named_by(const Request& request) {
+  std::set<uint64_t> databases;
+  size_t first = request.size();
+  if (request[0] == "SWAPDB") first = 1;
+  if (request[0] == "MOVE") first = 2;
+  if (request[0] == "COPY") first = 3;
+  for (size_t i = first; i < request.size(); ++i) {
+    if (const auto number = parse_number<uint64_t>(request[i])) databases.insert(*number);
+  }
+  return databases;
+}
+
 }  // namespace
 
 void Writer::add(uint64_t db, Request request, size_t extra_bytes) {
   if (status_) status_ = target_.check_database(db);
+  if (status_) status_ = target_.check_databases(databases_named_by(request));
   if (!status_) return;
   bytes_ += request_bytes(request) + extra_bytes;
   changes_.push_back({db, std::move(request), position_});
