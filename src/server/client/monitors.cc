@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <memory>
 
+#include "command/parse.h"
 #include "command/qualified_command.h"
 #include "server/client/client_loop.h"
 #include "server/client/loop_group.h"
+#include "server/client/select.h"
 #include "server/session/authentication.h"
 #include "server/watch/event_text.h"
 
@@ -18,14 +20,29 @@ void Monitors::set(Session& session, bool on) {
   loop_.node.monitors.fetch_add(on ? 1 : uint32_t(-1));
 }
 
-void Monitors::show(const Session& session, const command::CommandSpec& spec, command::Args args) {
+void Monitors::show(const Session& session, uint32_t database, const command::CommandSpec& spec,
+                    command::Args args) {
   // Redis shows no administrative commands either: they may hold what not everyone should see.
   if ((spec.flags & (command::kFlagSkipMonitor | command::kFlagAdmin)) != 0 && !runs_script(spec))
     return;
   std::string from = session.address;
   // Redis shows "unix:<path>" here, and "<path>:0" in CLIENT LIST.
   if (from.ends_with(":0")) from = "unix:" + from.substr(0, from.size() - 2);
-  show(session.database, from, spec, args);
+  show(database, from, spec, args);
+}
+
+uint32_t Monitors::show_queued(const Session& session, uint32_t database,
+                               const std::vector<QueuedCommand>& commands) {
+  for (const QueuedCommand& queued : commands) {
+    const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+    if (queued.spec->role == command::Role::kSelect) {
+      const int64_t number = command::parse_integer(args[1]).value_or(-1);
+      const bool selects = select_refusal(loop_.config(), loop_.node.state, number).empty();
+      if (selects) database = static_cast<uint32_t>(number);
+    }
+    show(session, database, *queued.spec, args);
+  }
+  return database;
 }
 
 void Monitors::show(uint32_t database, std::string_view from, const command::CommandSpec& spec,

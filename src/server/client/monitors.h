@@ -18,7 +18,11 @@ class Monitors {
 
   void set(Session& session, bool on);
   // Shows a command to the monitors of all loops.
-  void show(const Session& session, const command::CommandSpec& spec, command::Args args);
+  void show(const Session& session, uint32_t database, const command::CommandSpec& spec,
+            command::Args args);
+  // Shows the commands of a transaction that began in `database`, and returns the one it ends in.
+  uint32_t show_queued(const Session& session, uint32_t database,
+                       const std::vector<QueuedCommand>& commands);
   void show(uint32_t database, std::string_view from, const command::CommandSpec& spec,
             command::Args args);
 

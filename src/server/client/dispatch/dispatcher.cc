@@ -328,13 +328,12 @@ Verdict Dispatcher::route(Session& session, const Call& call) {
 Verdict Dispatcher::route_shown(Session& session, const Call& call) {
   std::vector<QueuedCommand> queued;
   if (call.is(Role::kExec) && !session.transaction.broken) queued = session.transaction.commands;
+  const uint32_t before = session.database;
   Verdict verdict = route(session, call);
   if (verdict == Verdict::kWait) return verdict;
-  for (const QueuedCommand& command : queued) {
-    std::vector<std::string_view> args(command.args.begin(), command.args.end());
-    monitors_.show(session, *command.spec, args);
-  }
-  monitors_.show(session, *call.spec, call.args);
+  const uint32_t database =
+      queued.empty() ? session.database : monitors_.show_queued(session, before, queued);
+  monitors_.show(session, database, *call.spec, call.args);
   after_command(session, call);
   return verdict;
 }
