@@ -7,6 +7,7 @@
 #include "node/node.h"
 #include "node/process.h"
 #include "server/topology/topology_tracker.h"
+#include "state/key_store.h"
 
 namespace kvorum::server {
 
@@ -17,6 +18,19 @@ constexpr std::chrono::seconds kSilentStart{1};
 constexpr std::chrono::seconds kProgressPeriod{5};
 // Tells the service manager that the start takes at least another minute.
 constexpr std::string_view kMoreTime = "EXTEND_TIMEOUT_USEC=60000000";
+
+void warn_of_hidden_databases(storage::Store& store, const Config& config) {
+  const auto reader = store.new_reader();
+  const command::KeyStore keys(reader->begin());
+  uint32_t highest = 0;
+  for (const uint32_t database : keys.databases().in_use()) {
+    if (keys.counts(database).keys != 0) highest = database;
+  }
+  reader->end();
+  if (highest < config.server.databases) return;
+  log_warning("database {} has keys, but clients cannot select it: raise server.databases to {}",
+              highest, highest + 1);
+}
 
 }  // namespace
 
@@ -47,6 +61,7 @@ void Node::become_ready() {
   state_.loading.end();
   if (state_.loading.prepares() && !finish_preparation()) return;
   ready_timer_->cancel();
+  warn_of_hidden_databases(*store_, config_);
   open_to_clients();
   ready_.store(true);
   for (const auto& listener : listeners_) log_info("ready for clients on {}", listener->text());

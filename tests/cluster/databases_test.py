@@ -120,6 +120,25 @@ class Replies(unittest.TestCase):
             history = replies(server, [("SELECT", 256), ("XRANGE", "__watch__:*", "-", "+")])[1]
             self.assertEqual((history.count("'set'"), history.count("'256'")), (1, 1), history)
 
+    def test_monitor_follows_a_select_in_a_transaction(self):
+        harness.require_reference_redis()
+        commands = [("SELECT", 20), ("MULTI",), ("GET", "a"), ("SELECT", COUNT), ("SELECT", 30)]
+        commands += [("SET", "a", 1), ("EXEC",)]
+        shown = []
+        for kind in ("redis", "kvorum"):
+            with harness.running(kind, *MANY) as server, server.client() as monitor:
+                monitor.call("MONITOR")
+                replies(server, commands)
+                lines = [monitor.reply() for _ in commands]
+                shown.append([re.sub(r"^\S+ \[(\d+) \S+", r"\1", line) for line in lines])
+        self.assertEqual(*shown)
+
+    def test_a_node_warns_of_keys_that_it_cannot_select(self):
+        with harness.running("kvorum", *MANY) as server:
+            fill(server, [200])
+            server.arguments = []
+            self.assertIn("raise server.databases to 201", server.restart().whole_log())
+
     def test_rules_for_the_first_sixteen_do_not_reach_further(self):
         with harness.running("kvorum", *MANY) as server, server.client() as anna:
             allowed = ",".join(map(str, [*range(16), 200]))
