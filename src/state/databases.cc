@@ -50,10 +50,11 @@ SpaceCounts read_counts(ByteReader& reader) {
   SpaceCounts all;
   all.reserve(reader.rest().size() / kEntryBytesMin);
   while (reader.ok() && !reader.rest().empty()) {
-    auto& [space, counts] = all.emplace_back();
-    space = static_cast<uint32_t>(reader.varint());
+    const auto space = static_cast<uint32_t>(reader.varint());
+    Databases::Counts counts;
     counts.keys = reader.varint();
     counts.expiring = reader.varint();
+    all.emplace_back(space, counts);
   }
   CHECK(reader.ok(), "the record of the databases is damaged");
   return all;
