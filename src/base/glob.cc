@@ -175,6 +175,15 @@ size_t Glob::find_in_long(const Segment& segment, std::string_view text) const {
   return std::string_view::npos;
 }
 
+std::string literal_pattern(std::string_view key) {
+  std::string pattern;
+  for (const char byte : key) {
+    if (byte == '*' || byte == '?' || byte == '[' || byte == '\\') pattern += '\\';
+    pattern += byte;
+  }
+  return pattern;
+}
+
 LiteralPrefix literal_prefix(std::string_view pattern) {
   LiteralPrefix prefix;
   prefix.text.reserve(std::min(pattern.find_first_of("*?["), pattern.size()));

@@ -63,6 +63,9 @@ inline bool glob_match(std::string_view pattern, std::string_view text, bool ign
   return Glob(pattern, ignore_case).matches(text);
 }
 
+// The pattern that matches only `key`.
+std::string literal_pattern(std::string_view key);
+
 // The literal start of a pattern, where a search for matches can begin.
 struct LiteralPrefix {
   enum class Rest {

@@ -17,13 +17,4 @@ Event Event::parse(std::string_view channel, std::string_view message) {
   return event;
 }
 
-std::string literal_pattern(std::string_view key) {
-  std::string pattern;
-  for (const char byte : key) {
-    if (byte == '*' || byte == '?' || byte == '[' || byte == '\\') pattern += '\\';
-    pattern += byte;
-  }
-  return pattern;
-}
-
 }  // namespace kvorum::client

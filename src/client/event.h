@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/glob.h"
+
 namespace kvorum::client {
 
 // The channel of a change, and the name of a history, is this and the key.
@@ -29,8 +31,7 @@ struct Event {
   std::optional<std::string_view> value{};
 };
 
-// The glob that matches only this key, and the one for all keys that start with `prefix`.
-std::string literal_pattern(std::string_view key);
+// The glob for all keys that start with `prefix`.
 inline std::string prefix_pattern(std::string_view prefix) {
   return literal_pattern(prefix) + '*';
 }

@@ -1,6 +1,7 @@
 #include "state/database.h"
 
 #include "base/bytes.h"
+#include "base/glob.h"
 
 namespace kvorum::command {
 namespace {
@@ -22,6 +23,12 @@ QualifiedKey split_key(std::string_view qualified) {
   constexpr size_t kFront = kDatabaseMarker.size() + kNumberBytes;
   if (!is_qualified(qualified) || qualified.size() < kFront) return {0, qualified};
   return {get_u32_be(qualified.data() + kDatabaseMarker.size()), qualified.substr(kFront)};
+}
+
+std::string qualified_glob(std::string_view qualified) {
+  const std::string_view pattern = shown_key(qualified);
+  qualified.remove_suffix(pattern.size());
+  return literal_pattern(qualified).append(pattern);
 }
 
 bool is_well_formed(std::string_view qualified) {

@@ -41,5 +41,8 @@ QualifiedKey split_key(std::string_view qualified);
 inline std::string_view shown_key(std::string_view qualified) {
   return is_qualified(qualified) ? split_key(qualified).key : qualified;
 }
+// Turns a qualified pattern into a glob for qualified keys. The bytes of a database's number may
+// look like wildcards.
+std::string qualified_glob(std::string_view qualified);
 
 }  // namespace kvorum::command

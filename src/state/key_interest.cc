@@ -44,7 +44,7 @@ void KeyInterest::count_key(std::string_view key, int change) {
 
 void KeyInterest::count_glob(std::string_view glob, int change) {
   if (is_range(shown_key(glob))) return count_range(glob, change);
-  const LiteralPrefix prefix = literal_prefix(glob);
+  const LiteralPrefix prefix = literal_prefix(qualified_glob(glob));
   if (prefix.is_literal()) return count_key(prefix.text, change);
   if (prefix.text.empty()) return count_all(change);
   count_prefix(std::string_view(prefix.text).substr(0, kPrefixMax), change);

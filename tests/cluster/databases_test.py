@@ -17,6 +17,8 @@ from upgrade_test import refusal  # noqa: E402
 COUNT = 300
 MANY = ["--databases", str(COUNT)]
 EXISTING = [0, 1, 15, 16, 17, 255, 256, COUNT - 1]
+# Each byte of a database's number takes every value.
+OF_ALL_BYTES = sorted({byte << shift for byte in range(256) for shift in (0, 8)})
 OUT_OF_RANGE = "DB index is out of range"
 SELECT_AND_COUNT = (
     "local selected = redis.pcall('select', ARGV[1]) "
@@ -119,6 +121,29 @@ class Replies(unittest.TestCase):
             self.assertEqual(notified.message()[-1], b"key")
             history = replies(server, [("SELECT", 256), ("XRANGE", "__watch__:*", "-", "+")])[1]
             self.assertEqual((history.count("'set'"), history.count("'256'")), (1, 1), history)
+
+    def test_watches_and_histories_select_the_same_keys_in_every_database(self):
+        selections = {
+            "a/*": [b"a/1", b"a/22"],
+            "a/?": [b"a/1"],
+            "a/22": [b"a/22"],
+            "[a/2,b)": [b"a/22"],
+        }
+        writes = [("SET", key, 1) for key in ("b/a/1", "b/a/22", "a/1", "a/22", "end")]
+        with harness.running("kvorum", "--databases", "65536") as server:
+            writer = self.enterContext(server.client())
+            for database in OF_ALL_BYTES:
+                with server.client() as watching:
+                    watching.pipeline([("SELECT", database), ("SUBSCRIBE", "__watch__:end")])
+                    watching.pipeline([("PSUBSCRIBE", f"__watch__:{each}") for each in selections])
+                    writer.pipeline([("SELECT", database), *writes])
+                    watched = {each: [] for each in selections}
+                    while (message := watching.message())[0] == b"pmessage":
+                        selection, key = (name.removeprefix(b"__watch__:") for name in message[1:3])
+                        watched[selection.decode()].append(key)
+                self.assertEqual(watched, selections, database)
+                lengths = writer.pipeline([("XLEN", f"__watch__:{each}") for each in selections])
+                self.assertEqual(lengths, [len(keys) for keys in selections.values()], database)
 
     def test_monitor_follows_a_select_in_a_transaction(self):
         harness.require_reference_redis()

@@ -48,7 +48,7 @@ std::string utc_time(uint64_t time_ms) {
 
 Status list_versions(client::Remote& client, const std::string& key, bool prefix, uint32_t count,
                      Millis timeout) {
-  const std::string pattern = prefix ? client::prefix_pattern(key) : client::literal_pattern(key);
+  const std::string pattern = prefix ? client::prefix_pattern(key) : literal_pattern(key);
   const std::string asked = std::to_string(uint64_t{count} + 1);
   const auto versions = read_versions(
       client, {"XREVRANGE", history_name(pattern), "+", "-", "COUNT", asked, "WITHTIMES"}, timeout);
@@ -88,8 +88,8 @@ Result<Request> restoring_request(const std::string& key,
 
 Status restore_version(client::Remote& client, const std::string& key, EventId id, Millis timeout) {
   const auto versions = read_versions(client,
-                                      {"XRANGE", history_name(client::literal_pattern(key)),
-                                       id.to_string(), std::to_string(id.revision), "COUNT", "2"},
+                                      {"XRANGE", history_name(literal_pattern(key)), id.to_string(),
+                                       std::to_string(id.revision), "COUNT", "2"},
                                       timeout);
   if (!versions) return tl::unexpected(versions.error());
   if (versions->empty() || versions->front().id != id) {

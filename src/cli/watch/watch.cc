@@ -123,8 +123,7 @@ int run_watch(const Arguments& arguments) {
   if (!position) return flags.refuse(position.error().message);
   const Result<std::unique_ptr<Watcher>> watcher = make_watcher(options, *position);
   if (!watcher) return flags.refuse(watcher.error().message);
-  const std::string pattern =
-      options.copy ? client::literal_pattern(options.pattern) : options.pattern;
+  const std::string pattern = options.copy ? literal_pattern(options.pattern) : options.pattern;
   Feed feed(std::move(*client), client::Follower({pattern}, *position));
   return drive_watch(feed, **watcher);
 }

@@ -202,7 +202,7 @@ void Feed::fetch(const std::string& key) {
   ++attempt_->fetches;
   const std::optional<Settings::Place> place = settings_.place_of(key);
   const client::Request request =
-      limited(client::fetch_all(client::literal_pattern(key), 1), place && place->is_service);
+      limited(client::fetch_all(literal_pattern(key), 1), place && place->is_service);
   call(request, [this, key, asked = clock_.monotonic()](const resp::Value& reply) {
     const Result<client::Page> page = client::Page::parse(reply);
     if (!page) return abandon(client::Error{page.error()});

@@ -22,12 +22,17 @@ std::optional<KeyBounds> watched_range(std::string_view name, const Subscription
   return bounds ? std::optional(std::move(*bounds)) : std::nullopt;
 }
 
+// Likewise. The subscription is a pattern, but no range.
+std::string subscribed_glob(std::string_view name, const Subscription& subscription) {
+  return subscription.watch ? command::qualified_glob(name) : std::string(name);
+}
+
 }  // namespace
 
 bool is_compared(const Subscription& subscription) {
-  return subscription.kind == SubscriptionKind::kPattern &&
-         !watched_range(subscription.target, subscription) &&
-         PatternIndex::is_compared(subscription.watch ? subscription.target : subscription.name);
+  const std::string& name = subscription.watch ? subscription.target : subscription.name;
+  return subscription.kind == SubscriptionKind::kPattern && !watched_range(name, subscription) &&
+         PatternIndex::is_compared(subscribed_glob(name, subscription));
 }
 
 void remove_subscription(PatternIndex::Subscriptions& subscriptions, Subscription& subscription) {
@@ -51,15 +56,16 @@ void PatternIndex::add(std::string_view name, Subscription& subscription) {
     exact_[std::string(name)].push_back(&subscription);
     return;
   }
-  const LiteralPrefix prefix = literal_prefix(name);
+  const std::string glob = subscribed_glob(name, subscription);
+  const LiteralPrefix prefix = literal_prefix(glob);
   if (prefix.is_literal()) {
     exact_[prefix.text].push_back(&subscription);
     return;
   }
   const std::string_view begin = std::string_view(prefix.text).substr(0, kPrefixBytesMax);
   Matched& matched = patterns_[begin][std::string(name)];
-  if (matched.subscriptions.empty() && is_compared(name)) {
-    matched.glob = std::make_unique<const Glob>(name);
+  if (matched.subscriptions.empty() && is_compared(glob)) {
+    matched.glob = std::make_unique<const Glob>(glob);
   }
   matched.subscriptions.push_back(&subscription);
 }
@@ -69,7 +75,8 @@ void PatternIndex::remove(std::string_view name, Subscription& subscription) {
     return ranges_.remove(command::split_key(name).database, *range, subscription);
   }
   const bool pattern = subscription.kind == SubscriptionKind::kPattern;
-  const LiteralPrefix prefix = pattern ? literal_prefix(name) : LiteralPrefix{std::string(name)};
+  const LiteralPrefix prefix = pattern ? literal_prefix(subscribed_glob(name, subscription))
+                                       : LiteralPrefix{std::string(name)};
   if (prefix.is_literal()) {
     auto found = exact_.find(prefix.text);
     CHECK(found != exact_.end(), "a subscription is undone that was never made");
