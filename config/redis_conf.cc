@@ -19,11 +19,8 @@ namespace {
 
 // Nothing if the quotes are wrong, or the line is blank.
 std::optional<Directive> directive_in(std::string_view line, std::string place) {
-  if (line.find_first_of(std::string_view("\0\n", 2)) != std::string_view::npos) return {};
-  resp::RequestParser parser({.inline_bytes_max = kFileBytesMax});
-  const std::string request = fmt::format(" {}\n", line);
-  std::vector<std::string_view> words;
-  if (parser.next(request, words).status != resp::ParseStatus::kRequest) return {};
+  const std::vector<std::string> words = split_quoted(line);
+  if (words.empty()) return {};
   return Directive{to_lower(words.front()), {words.begin() + 1, words.end()}, std::move(place)};
 }
 
@@ -94,6 +91,15 @@ Argument take_argument(std::span<const char* const>& rest) {
 }
 
 }  // namespace
+
+std::vector<std::string> split_quoted(std::string_view line) {
+  if (line.find_first_of(std::string_view("\0\n", 2)) != std::string_view::npos) return {};
+  resp::RequestParser parser({.inline_bytes_max = kFileBytesMax});
+  const std::string request = fmt::format(" {}\n", line);
+  std::vector<std::string_view> words;
+  if (parser.next(request, words).status != resp::ParseStatus::kRequest) return {};
+  return {words.begin(), words.end()};
+}
 
 std::string Directive::text() const {
   return fmt::format("{}", fmt::join(values, " "));

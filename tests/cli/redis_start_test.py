@@ -55,7 +55,11 @@ class Case(unittest.TestCase):
 
 class Loading(Case):
     def test_the_files_are_loaded_once_and_stay_unchanged(self):
-        for options in (["--save", 60, 1, "--dbfilename", "a.db"], ["--appendonly", "yes"]):
+        for options in (
+            ["--save", 60, 1, "--dbfilename", "a.db"],
+            ["--appendonly", "yes"],
+            ["--appendonly", "yes", "--appendfilename", 'les\t"données".aof'],
+        ):
             with Server(*options, "--rename-command", "FLUSHALL", "") as server:
                 replies(server.start(), WRITES[:1] + [("SAVE",)] + WRITES[1:])
                 expected = replies(server, READS)
@@ -94,6 +98,7 @@ class Loading(Case):
                 (b"\0\0\0", [], "redis-check-aof"),
                 (b"*2\r\n", ["--aof-load-truncated", "no"], "redis-check-aof"),
                 (of_module, [], "cannot be loaded completely"),
+                (harness.encode("SET", "a" * 70_000 + "private", 1), [], "storage.max_key_bytes"),
                 (harness.encode("SELECT", 40), [], "raise server.databases"),
                 (harness.encode("move", "a", 40), [], "raise server.databases"),
                 (harness.encode("SWAPDB", 40, 0), [], "raise server.databases"),
@@ -179,6 +184,17 @@ class Options(Case):
             server.end_redis().start()
             self.assertEqual(server.whole_log().count("have no effect"), 1)
             self.assertEqual(server.call("CONFIG", "GET", "dir")[1], bytes(server.dir))
+
+    def test_the_tuning_of_files_and_replicas_is_set_as_in_redis(self):
+        commands = [
+            command
+            for name in ("stop-writes-on-bgsave-error", "no-appendfsync-on-rewrite", "repl-timeout")
+            for value in ("no", "90", "0")
+            for command in (("CONFIG", "GET", name), ("CONFIG", "SET", name, value))
+        ]
+        with Server() as server:
+            expected = repr(replies(server.start(), commands))
+            self.assertEqual(repr(replies(server.end_redis().start(), commands)), expected)
 
     def test_a_daemon_has_its_files_in_dir(self):
         def logs_to_a_new_file():

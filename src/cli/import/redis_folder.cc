@@ -52,8 +52,9 @@ Status load_into(Target& target, const std::string& path, const Config::Redis& o
   if (!status) return status;
   if (!report.clean()) {
     return fail(
-        "{} cannot be loaded completely ({}). To go on without such keys, move it out of {}, start "
-        "the node, and use 'kvorum import'",
+        "{} cannot be loaded completely ({}). If a key's name is too long, raise "
+        "storage.max_key_bytes. To go on without such keys, move the file out of {}, start the "
+        "node, and use 'kvorum import'",
         path, report.first_not_copied(), options.dir);
   }
   return target.release().map([&] { log_info("loaded {}: {}", path, report.summary()); });

@@ -8,7 +8,10 @@ namespace kvorum::import {
 void Report::not_copied(std::string_view name, std::string_view reason) {
   // The error for an unknown command quotes its arguments, and this may go to a node's log.
   reason = reason.substr(0, reason.find(", with args beginning with"));
-  const std::string finding = fmt::format("{}: {}", cli::printable(name), cli::printable(reason));
+  constexpr size_t kShownNameBytesMax = 1024;
+  const std::string finding =
+      fmt::format("{}{}: {}", cli::printable(name.substr(0, kShownNameBytesMax)),
+                  name.size() > kShownNameBytesMax ? "..." : "", cli::printable(reason));
   if (not_copied_++ == 0) first_not_copied_ = finding;
   cli::report("not copied: " + finding);
 }

@@ -42,13 +42,17 @@ bool is_newer_than_node(const std::filesystem::path& file, const Config& config)
   return false;
 }
 
-void tell_of_files_here(Config::Redis options) {
+void tell_of_files_here(const Config& config) {
+  Config::Redis options = config.redis;
   options.dir = ".";
   for (const bool appendonly : {true, false}) {
     options.appendonly = appendonly;
     const std::string file = import::file_that_redis_loads(options);
     if (file.empty()) continue;
-    return log_warning("{0} is not loaded without --dir. To copy it: kvorum import {0}", file);
+    return log_warning(
+        "{0} is not loaded without --dir. Run 'kvorum import {0}', or stop the node, move {1} "
+        "away, and add '--dir .{2}'",
+        file, config.node.data_dir, appendonly ? " --appendonly yes" : "");
   }
 }
 
@@ -90,7 +94,7 @@ Status prepare_like_redis(server::Node& node, bool has_yaml) {
   if (!config.redis.dir.empty()) {
     tell_of_unloaded_files(config, loads);
   } else if (config.node.data_dir == Config().node.data_dir && state.applied_index.load() == 0) {
-    tell_of_files_here(config.redis);
+    tell_of_files_here(config);
   }
 
   const RedisUsers users(config, node.services().initial_users);

@@ -3,14 +3,13 @@
 //   manifest = { "file" name "seq" number "type" ("b" | "i" | "h") { word word } LF }
 #include <strings.h>
 
-#include <iomanip>
-#include <sstream>
 #include <utility>
 
 #include "base/file_text.h"
 #include "base/parse_number.h"
 #include "cli/import/file/formats.h"
 #include "cli/printing.h"
+#include "config/redis_conf.h"
 #include "rdb/types.h"
 
 namespace kvorum::import {
@@ -154,10 +153,12 @@ Result<std::vector<std::string>> read_manifest(Input& input) {
     if (input.offset() > kManifestBytesMax) return fail("is too long for a manifest");
     const std::string_view text = without_blanks(without_byte_order_mark(**line));
     if (text.empty() || text.starts_with('#')) continue;
-    std::istringstream words{std::string(text)};
+    const std::vector<std::string> words = config::split_quoted(text);
     std::string name;
     std::string type;
-    for (std::string key, value; words >> key >> std::quoted(value);) {
+    for (size_t i = 0; i + 1 < words.size(); i += 2) {
+      const std::string& key = words[i];
+      const std::string& value = words[i + 1];
       const bool is_name = strcasecmp(key.c_str(), "file") == 0;
       if (is_name && !name.empty()) {
         return fail("names several files in line {}: end each of its lines with LF", number);
@@ -165,7 +166,7 @@ Result<std::vector<std::string>> read_manifest(Input& input) {
       if (is_name) name = value;
       if (strcasecmp(key.c_str(), "type") == 0) type = value;
     }
-    if (name.empty() || name.find('/') != std::string::npos ||
+    if (name.empty() || name.find_first_of(std::string_view("/\0", 2)) != std::string::npos ||
         (type != "b" && type != "i" && type != "h")) {
       return fail("is damaged in line {}: it must be `file <name> seq <n> type <b, i or h>`",
                   number);
