@@ -7,8 +7,10 @@
 #include <algorithm>
 #include <filesystem>
 #include <optional>
+#include <set>
 
 #include "base/file_text.h"
+#include "base/function_ref.h"
 #include "config/read_file.h"
 #include "config/text.h"
 #include "resp/request_parser.h"
@@ -41,6 +43,24 @@ const Option* option_set_by(const Directive& directive) {
   if (directive.name != "client-output-buffer-limit") return find_directive(directive.name);
   if (directive.values.size() != 4) return nullptr;
   return find_path("server.output_buffer_" + to_lower(directive.values.front()));
+}
+
+std::string without_directives(std::string_view text, FunctionRef<bool(const Directive&)> drops) {
+  std::string rest;
+  while (!text.empty()) {
+    const std::string_view line = take_line(text);
+    const std::optional<Directive> directive = directive_in(without_byte_order_mark(line), "");
+    if (!directive || !drops(*directive)) rest.append(line).append("\n");
+  }
+  return rest;
+}
+
+std::string user_line(const std::vector<std::string>& words) {
+  std::string line = "user";
+  for (const std::string& word : words) {
+    line.append(" ").append(split_quoted(word) == std::vector{word} ? word : quote(word));
+  }
+  return line;
 }
 
 // A flag with its values, or an argument that belongs to no flag.
@@ -129,14 +149,27 @@ Result<std::vector<Directive>> parse_redis_conf(std::string_view text, std::stri
 Result<std::string> edit_redis_conf(std::string_view text, std::string_view file_name,
                                     std::span<const Option* const> changed, const Config& config) {
   if (auto valid = parse_redis_conf(text, file_name); !valid) return tl::unexpected(valid.error());
-  std::string edited;
-  while (!text.empty()) {
-    const std::string_view line = take_line(text);
-    const std::optional<Directive> directive = directive_in(without_byte_order_mark(line), "");
-    if (directive && std::ranges::count(changed, option_set_by(*directive)) > 0) continue;
-    edited.append(line).append("\n");
-  }
+  std::string edited = without_directives(text, [changed](const Directive& directive) {
+    return std::ranges::count(changed, option_set_by(directive)) > 0;
+  });
   for (const Option* option : changed) edited.append(conf_line(*option, config)).append("\n");
+  return edited;
+}
+
+std::string edit_user_lines(std::string_view text, const UserLines& users, UserLines& configured) {
+  std::set<std::string> elsewhere;
+  for (const auto& user : configured) elsewhere.insert(user.front());
+  std::string edited = without_directives(text, [&elsewhere](const Directive& directive) {
+    if (directive.name != "user" || directive.values.empty()) return false;
+    elsewhere.erase(directive.values.front());
+    return true;
+  });
+  std::erase_if(configured, [&](const auto& user) { return !elsewhere.contains(user.front()); });
+  for (const auto& user : users) {
+    if (elsewhere.contains(user.front())) continue;
+    edited.append(user_line(user)).append("\n");
+    configured.push_back(user);
+  }
   return edited;
 }
 

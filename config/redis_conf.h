@@ -30,6 +30,13 @@ Result<std::vector<Directive>> parse_redis_conf(std::string_view text, std::stri
 Result<std::string> edit_redis_conf(std::string_view text, std::string_view file_name,
                                     std::span<const Option* const> changed, const Config& config);
 
+// The values of `user` directives: each a name and its rules.
+using UserLines = decltype(Config::Redis::users);
+
+// Returns `text` with lines for `users` instead of its `user` lines, and updates `configured`. A
+// configured user that `text` lacks gets no line, because a flag or an included file has one.
+std::string edit_user_lines(std::string_view text, const UserLines& users, UserLines& configured);
+
 // Whether the program has the name of Redis' or Valkey's server.
 bool is_named_like_redis(std::string_view program);
 

@@ -6,7 +6,6 @@
 #include "base/glob.h"
 #include "base/replace_file.h"
 #include "config/read_file.h"
-#include "config/redis_conf.h"
 #include "config/rewrite.h"
 #include "config/text.h"
 
@@ -113,17 +112,21 @@ Status RuntimeSettings::set(std::span<const Pair> pairs) {
   for (const Change& change : changes) {
     if (change.option->in_file()) changed_paths_.insert(change.option->path);
   }
+  publish(std::move(config));
+  if (observer_) observer_(*snapshot());
+  return ok();
+}
+
+void RuntimeSettings::publish(Config config) {
   const auto published = std::make_shared<const Config>(std::move(config));
   {
     std::lock_guard lock(config_mutex_);
     config_ = published;
   }
   version_.fetch_add(1, std::memory_order_release);
-  if (observer_) observer_(*published);
-  return ok();
 }
 
-Status RuntimeSettings::rewrite() {
+Status RuntimeSettings::rewrite(const std::optional<config::UserLines>& users) {
   if (file_.empty()) return fail("ERR The server is running without a config file");
   std::lock_guard changing(change_mutex_);
   auto failed = [](const Error& error) {
@@ -140,13 +143,19 @@ Status RuntimeSettings::rewrite() {
   }
   Result<std::string> text = config::read_file(file_);
   if (!text) return failed(text.error());
-  const std::shared_ptr<const Config> now = snapshot();
-  Result<std::string> edited = now->redis.has_conf
-                                   ? config::edit_redis_conf(*text, file_, changed, *now)
-                                   : config::edit_yaml(*text, file_, changed, *now);
+  Config now = *snapshot();
+  Result<std::string> edited = now.redis.has_conf
+                                   ? config::edit_redis_conf(*text, file_, changed, now)
+                                   : config::edit_yaml(*text, file_, changed, now);
   if (!edited) return failed(edited.error());
-  if (*edited == *text) return ok();
-  if (Status status = replace_file(file, *edited); !status) return failed(status.error());
+  if (users) edited = config::edit_user_lines(*edited, *users, now.redis.users);
+  if (edited->size() > config::kFileBytesMax) {
+    return failed(Error{
+        fmt::format("it would exceed {} bytes, which a start refuses", config::kFileBytesMax)});
+  }
+  const Status written = *edited == *text ? ok() : replace_file(file, *edited);
+  if (!written) return failed(written.error());
+  if (users) publish(std::move(now));
   return ok();
 }
 

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -18,6 +19,7 @@
 #include "base/result.h"
 #include "config/config.h"
 #include "config/options.h"
+#include "config/redis_conf.h"
 
 namespace kvorum {
 
@@ -46,8 +48,8 @@ class RuntimeSettings {
   Status set(std::span<const Pair> pairs);
   // CONFIG REWRITE: saves the options set since the start to the file and leaves the rest of it
   // unchanged. Atomic: after a crash, the file is either the old or the new one. The error is the
-  // complete reply.
-  Status rewrite();
+  // complete reply. `users` replace the `user` lines of a redis.conf.
+  Status rewrite(const std::optional<config::UserLines>& users = std::nullopt);
 
   // Call these before threads share this object.
   void observe(Observer observer) { observer_ = std::move(observer); }
@@ -61,6 +63,7 @@ class RuntimeSettings {
 
   Status parse(std::span<const Pair> pairs, Config& config, std::vector<Change>& changes) const;
   std::string_view blame(std::string_view sentence, const std::vector<Change>& changes) const;
+  void publish(Config config);
 
   const std::string file_;
   Observer observer_;

@@ -246,6 +246,63 @@ class Options(Case):
                 self.assertEqual(logins(), [False, True, False])
                 replies(server, [("ACL", "SETUSER", "added", "on", ">c"), ("ACL", "SAVE")])
 
+    def test_a_rewrite_saves_the_users_for_a_restore_and_for_redis(self):
+        def logins():
+            tried = [("web", "old"), ("gone", "a"), ("default", "b"), ("default", "a")]
+            tried += [("web", "new"), ("included", "a"), ("flag", "a"), ("o'brien", "a b")]
+            return [reply == "OK" for reply in replies(server, [("AUTH", *each) for each in tried])]
+
+        changes = [
+            ("ACL", "SETUSER", "web", "resetpass", ">new"),
+            ("ACL", "SETUSER", "o'brien", "on", ">a b", '~"*', "(~a +get)"),
+            ("ACL", "DELUSER", "gone"),
+        ]
+        for protection in ("requirepass a", "user default on >a ~* +@all"):
+            with Server(kind="kvorum") as server:
+                conf, more = server.folder / "redis.conf", server.folder / "more.conf"
+                more.write_text("user included on >a")
+                conf.write_text(f"include {more}\nuser web on >old\nuser gone on >a\n{protection}")
+                server.arguments = [str(conf), "--user", "flag", "on", ">a"]
+                commands = [("AUTH", "a"), *changes, *[("CONFIG", "REWRITE")] * 2, ("ACL", "LOAD")]
+                server.start()
+                harness.wait_until(lambda: "Ready to accept" in server.log(), "it has loaded")
+                self.assertEqual(replies(server, commands), ["OK"] * 3 + [1] + ["OK"] * 3)
+                expected = [False] * 3 + [True] * 5
+                self.assertEqual(logins(), expected)
+                (server.dir / "data/configured-users").unlink()  # which no backup has
+                for server.kind in ("kvorum", "redis"):
+                    server.restart()
+                    self.assertEqual(logins(), expected, server.kind)
+
+    def test_changes_after_the_users_were_saved_survive_a_restart(self):
+        for line, save in (("", ("CONFIG", "REWRITE")), ("aclfile users", ("ACL", "SAVE"))):
+            with Server(kind="kvorum") as server:
+                (server.dir / "users").touch()
+                (server.dir / "redis.conf").write_text(line)
+                server.arguments = [str(server.dir / "redis.conf")]
+                commands = [("ACL", "SETUSER", "web"), save, ("ACL", "DELUSER", "web")]
+                self.assertEqual(replies(server.start(), commands), ["OK", "OK", 1])
+                self.assertEqual(server.restart().call("ACL", "USERS"), [b"default"])
+
+    def test_no_change_succeeds_that_leaves_a_revoked_password_valid(self):
+        user, option = ("ACL", "SETUSER", "default"), ("CONFIG", "SET", "requirepass")
+        with Server("--requirepass", "a", kind="kvorum") as server:
+            client = self.enterContext(server.start().client())
+            harness.wait_until(lambda: "Ready to accept" in server.log(), "it has loaded")
+            client.call("AUTH", "a")
+            for command, answer, valid in (
+                ((*user, "resetpass", ">b"), "would stay valid", "a"),
+                ((*option, "b"), "^OK", "b"),
+                ((*user, ">c"), "^OK", "bc"),
+                ((*user, "<b"), "would stay valid", "bc"),
+                ((*option, "a"), "would stay valid", "bc"),
+                ((*option, ""), "^OK", "c"),
+                ((*user, "resetpass", ">a"), "^OK", "a"),
+            ):
+                self.assertRegex(str(client.pipeline([command])[0]), answer)
+                accepted = [each for each in "abc" if replies(server, [("AUTH", each)]) == ["OK"]]
+                self.assertEqual("".join(accepted), valid, command)
+
     def test_the_last_user_is_removed_beside_our_own_flags_but_not_by_yaml(self):
         with Server(kind="kvorum") as server:
             own = ["--data-dir", str(server.dir / "node")]

@@ -1,11 +1,7 @@
-//   <data>/configured-users = { name " " (hash | "unknown") LF }
 #include "cli/maintenance/redis_users.h"
 
-#include <filesystem>
-#include <fstream>
 #include <utility>
 
-#include "base/replace_file.h"
 #include "command/acl/user.h"
 
 namespace kvorum::maintenance {
@@ -13,26 +9,21 @@ namespace kvorum::maintenance {
 namespace acl = command::acl;
 
 RedisUsers::RedisUsers(const Config& config, acl::StoredUsers configured)
-    : path_(config.node.data_dir + "/configured-users"),
+    : folder_(config.node.data_dir),
       has_file_(!config.acl.file.empty()),
-      configured_(std::move(configured)) {
-  // After ACL SAVE, an edit may give the file the content that it had at the last start.
-  std::error_code error;
-  const auto edited = std::filesystem::last_write_time(config.acl.file, error).time_since_epoch();
-  const std::string time = has_file_ ? std::to_string(edited.count()) : "";
-  const std::string open = acl::encode(acl::open_user());
-  configured_.emplace(acl::kDefaultUser, open);
-  for (const auto& [name, user] : configured_) wanted_[name] = acl::hash_password(user + time);
-  std::ifstream file(path_);
-  were_applied_ = file.is_open();
-  for (std::string name, hash; file >> name >> hash;) applied_[name] = hash;
-  applied_.emplace(acl::kDefaultUser, acl::hash_password(open));
+      configured_(std::move(configured)),
+      wanted_(server::hashes_of_users(config, configured_)) {
+  configured_.emplace(acl::kDefaultUser, acl::encode(acl::open_user()));
+  const std::optional<server::UserHashes> applied = server::read_applied_users(folder_);
+  were_applied_ = applied.has_value();
+  applied_ = applied.value_or(server::hashes_of_users(Config(), {}));
 }
 
 Status RedisUsers::apply(client::Remote node) const {
   constexpr std::string_view kUnknown = "unknown";
   std::vector<client::Request> requests;
-  Hashes meanwhile = applied_;  // for a crash, after which the options may change again
+  // For a crash, after which the options may change again.
+  server::UserHashes meanwhile = applied_;
   for (auto& [name, hash] : meanwhile) {
     if (wanted_.contains(name)) continue;
     hash = kUnknown;
@@ -46,18 +37,12 @@ Status RedisUsers::apply(client::Remote node) const {
     requests.push_back(std::move(request));
   }
   if (has_file_) requests = {client::Request{"ACL", "LOAD"}};
-  if (Status saved = save(meanwhile); !saved) return saved;
+  if (Status saved = server::save_applied_users(folder_, meanwhile); !saved) return saved;
   for (const client::Request& request : requests) {
     const auto reply = node.call(request);
     if (!reply) return fail("can't apply the configured users: {}", reply.error().message);
   }
-  return save(wanted_);
-}
-
-Status RedisUsers::save(const Hashes& hashes) const {
-  std::string text;
-  for (const auto& [name, hash] : hashes) text += fmt::format("{} {}\n", name, hash);
-  return replace_file(path_, text);
+  return server::save_applied_users(folder_, wanted_);
 }
 
 }  // namespace kvorum::maintenance

@@ -2,12 +2,12 @@
 // lose its access here too. Changes that ACL commands have made stay until the options change.
 #pragma once
 
-#include <map>
 #include <string>
 
 #include "client/remote.h"
 #include "command/acl/stored_users.h"
 #include "config/config.h"
+#include "server/client/applied_users.h"
 
 namespace kvorum::maintenance {
 
@@ -23,16 +23,12 @@ class RedisUsers {
   Status apply(client::Remote node) const;
 
  private:
-  using Hashes = std::map<std::string, std::string>;  // by the name of the user
-
-  Status save(const Hashes& hashes) const;
-
-  std::string path_;
+  std::string folder_;
   bool has_file_;
   bool were_applied_ = false;
   command::acl::StoredUsers configured_;
-  Hashes wanted_;
-  Hashes applied_;
+  server::UserHashes wanted_;
+  server::UserHashes applied_;
 };
 
 }  // namespace kvorum::maintenance

@@ -32,7 +32,7 @@ namespace kvorum::server {
 //   <data>/promise    checked lines: for how long a run may have promised to defend a leader
 //   <data>/lag        checked lines, if any: by how much the cluster time was behind the clock
 //   <data>/loading    empty, from before `identity` until the files of Redis are loaded
-//   <data>/configured-users   text, if any: cli/maintenance/redis_users.cc
+//   <data>/configured-users   text, if any: server/client/applied_users.cc
 //   <data>/wal/       the write-ahead log
 //   <data>/store/     the state machine
 //   <data>/store.damaged/   the store that the last rebuild replaced; it may be removed

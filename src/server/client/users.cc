@@ -74,6 +74,13 @@ std::string database_rules_too_early() {
       acl::kDatabaseRules);
 }
 
+Status old_password_would_stay() {
+  return fail(
+      "ERR the old password would stay valid, because requirepass is separate from the passwords "
+      "of the default user. Run ACL SETUSER default >new, then CONFIG SET requirepass \"\", then "
+      "ACL SETUSER default resetpass >new");
+}
+
 // For PortPolicy::Login::kPassword. It may see no key.
 std::shared_ptr<const Account> make_port_account(const Config& config, std::string_view password) {
   auto account = std::make_shared<Account>();
@@ -359,6 +366,19 @@ void Users::note_denial(const Session& session, std::string_view user, const acl
 }
 
 // Changes
+
+Status Users::check_requirepass(std::string_view password) const {
+  if (!loop_.config().redis.replaced || password.empty()) return ok();
+  acl::User stored = acl::decode_user(stored_.find(acl::kDefaultUser)->second);
+  std::erase(stored.password_hashes, acl::hash_password(password));
+  return stored.password_hashes.empty() ? ok() : old_password_would_stay();
+}
+
+Status Users::check_passwords(const acl::User& changed) const {
+  const bool revokes = changed.name == acl::kDefaultUser && changed.enabled &&
+                       !requirepass_.empty() && !changed.accepts(requirepass_);
+  return revokes && loop_.config().redis.replaced ? old_password_would_stay() : ok();
+}
 
 bool Users::can_log(command::Args change) const {
   const FeatureLevel needed = level_of(*loop_.node().table.find(change), change);

@@ -59,6 +59,10 @@ class Users {
   void note_denial(const Session& session, std::string_view user,
                    const command::acl::Denial& denial, std::string_view context = {});
 
+  // In Redis, `requirepass` and the passwords of the default user replace each other. Here both
+  // hold, so a node in place of a Redis refuses a change that would leave a revoked one valid.
+  Status check_requirepass(std::string_view password) const;
+  Status check_passwords(const command::acl::User& changed) const;
   // Sends a command of command/acl/stored_users.h, and replies once it is applied.
   void change(ClientContext& client, std::string_view kind, const std::vector<std::string>& words);
 

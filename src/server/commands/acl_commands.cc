@@ -7,6 +7,7 @@
 #include "command/introspection/categories.h"
 #include "command/parse.h"
 #include "config/read_file.h"
+#include "server/client/applied_users.h"
 #include "server/client/client_loop.h"
 #include "server/client/configured_users.h"
 #include "server/client/dispatch/dispatcher.h"
@@ -51,6 +52,9 @@ void acl_setuser(ClientContext& client, Args args) {
       acl::changed_by(old != nullptr ? old->user : acl::User{.name = std::string(args[2])}, *rules,
                       client.session().port->prepares ? nullptr : &client.node().table);
   if (!user) return client.reply().error(user.error().message);
+  if (const Status holds = client.loop().users().check_passwords(*user); !holds) {
+    return client.reply().error(holds.error().message);
+  }
   std::vector<std::string> words = acl::without_passwords(*rules);
   words.insert(words.begin(), user->name);
   client.loop().users().change(client, "SET", words);
@@ -88,7 +92,8 @@ void acl_save(ClientContext& client, Args) {
         "ERR these users cannot be written as a file: it would exceed 1 MiB, or a pattern in a "
         "selector ends with ')'");
   }
-  const Status saved = replace_file(path, text);
+  Status saved = replace_file(path, text);
+  if (saved) saved = note_written_users(client.loop().config(), client.node().table);
   saved ? client.reply().ok() : client.reply().error("ERR " + saved.error().message);
 }
 

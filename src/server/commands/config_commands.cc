@@ -6,11 +6,14 @@
 #include <vector>
 
 #include "config/options.h"
+#include "server/client/applied_users.h"
 #include "server/client/auditing.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
+#include "server/client/configured_users.h"
 #include "server/client/loop_group.h"
+#include "server/client/text.h"
 #include "server/commands/command_rows.h"
 
 namespace kvorum::server {
@@ -43,7 +46,11 @@ void config_set(ClientContext& client, Args args) {
   if (args.size() % 2 != 0) return client.reply().error("ERR syntax error");
   std::vector<RuntimeSettings::Pair> pairs;
   for (size_t i = 2; i < args.size(); i += 2) pairs.emplace_back(args[i], args[i + 1]);
-  const Status status = client.node().settings.set(pairs);
+  Status status;
+  for (const auto& [name, value] : pairs) {
+    if (same_word(name, "requirepass")) status = client.loop().users().check_requirepass(value);
+  }
+  if (status) status = client.node().settings.set(pairs);
   std::set<const config::Option*> audited;
   for (const auto& [name, value] : pairs) {
     // An unknown name may be a misplaced secret.
@@ -57,8 +64,44 @@ void config_set(ClientContext& client, Args args) {
   write_status(status, client.reply());
 }
 
+// The default user keeps its line while `requirepass` is set, because a new line would replace
+// that.
+config::UserLines current_user_lines(const Users& users, const Config& config) {
+  namespace acl = command::acl;
+  const bool keeps_default = !config.server.requirepass.empty();
+  config::UserLines lines;
+  for (const auto& line : config.redis.users) {
+    if (keeps_default && line.front() == acl::kDefaultUser) lines.push_back(line);
+  }
+  for (const auto& [name, account] : users.all()) {
+    acl::Rules words = account->user.rules();
+    if (name == acl::kDefaultUser && (keeps_default || words == acl::open_user().rules())) continue;
+    words.insert(words.begin(), name);
+    lines.push_back(std::move(words));
+  }
+  return lines;
+}
+
+// As in Redis, a redis.conf also gets the users, unless they have a file of their own.
+Status rewrite_options(ClientContext& client) {
+  const NodeServices& node = client.node();
+  Users& users = client.loop().users();
+  Config config = *node.settings.snapshot();
+  if (!config.redis.has_conf || !config.acl.file.empty() || !users.knows_the_cluster()) {
+    return node.settings.rewrite();
+  }
+  users.refresh();
+  config.redis.users = current_user_lines(users, config);
+  if (const auto readable = read_configured_users(config, node.table); !readable) {
+    return fail("ERR Rewriting config file: a start would refuse {}", readable.error().message);
+  }
+  if (Status written = node.settings.rewrite(config.redis.users); !written) return written;
+  const Status noted = note_written_users(*node.settings.snapshot(), node.table);
+  return noted ? ok() : fail("ERR {}", noted.error().message);
+}
+
 void config_rewrite(ClientContext& client, Args args) {
-  const Status status = client.node().settings.rewrite();
+  const Status status = rewrite_options(client);
   audit_option(client, args, {}, status);
   write_status(status, client.reply());
 }
