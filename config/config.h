@@ -248,6 +248,7 @@ struct Config {
     uint64_t maxmemory = 0;
     bool names_users = false;            // with `user` or `aclfile`
     bool protects_default_user = false;  // their rules replace `requirepass`
+    bool ignores_requirepass = false;    // for that reason, although it was given
     bool users_get_all_channels = false;
     std::vector<std::vector<std::string>> users;  // each a name and its rules
     // Old and new names of commands, in lower case. An empty name disables the command.

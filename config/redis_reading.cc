@@ -59,7 +59,9 @@ void settle_users(RedisReading& reading) {
     }
     if (is_open) continue;
     config.redis.protects_default_user = true;
-    if (!config.server.requirepass.empty()) reading.without_effect.insert("requirepass");
+    if (config.server.requirepass.empty()) continue;
+    reading.without_effect.insert("requirepass");
+    config.redis.ignores_requirepass = true;
     config.server.requirepass.clear();
   }
 }

@@ -263,10 +263,11 @@ class Options(Case):
                 more.write_text("user included on >a")
                 conf.write_text(f"include {more}\nuser web on >old\nuser gone on >a\n{protection}")
                 server.arguments = [str(conf), "--user", "flag", "on", ">a"]
-                commands = [("AUTH", "a"), *changes, *[("CONFIG", "REWRITE")] * 2, ("ACL", "LOAD")]
+                commands = [("AUTH", "a"), *changes, *[("CONFIG", "REWRITE")] * 2]
                 server.start()
                 harness.wait_until(lambda: "Ready to accept" in server.log(), "it has loaded")
-                self.assertEqual(replies(server, commands), ["OK"] * 3 + [1] + ["OK"] * 3)
+                self.assertEqual(replies(server, commands), ["OK"] * 3 + [1] + ["OK"] * 2)
+                self.assertIn("ACL file", str(replies(server, [("AUTH", "a"), ("ACL", "LOAD")])[1]))
                 expected = [False] * 3 + [True] * 5
                 self.assertEqual(logins(), expected)
                 (server.dir / "data/configured-users").unlink()  # which no backup has
@@ -292,6 +293,8 @@ class Options(Case):
             client.call("AUTH", "a")
             for command, answer, valid in (
                 ((*user, "resetpass", ">b"), "would stay valid", "a"),
+                ((*user, "off", "resetpass", ">b"), "would stay valid", "a"),
+                ((*user, "nopass"), "would stay valid", "a"),
                 ((*option, "b"), "^OK", "b"),
                 ((*user, ">c"), "^OK", "bc"),
                 ((*user, "<b"), "would stay valid", "bc"),
@@ -302,6 +305,37 @@ class Options(Case):
                 self.assertRegex(str(client.pipeline([command])[0]), answer)
                 accepted = [each for each in "abc" if replies(server, [("AUTH", each)]) == ["OK"]]
                 self.assertEqual("".join(accepted), valid, command)
+            together = client.pipeline([(*option, "a"), (*user, "resetpass", ">b")])
+            self.assertIn("would stay valid", str(together[1]))
+
+    def test_saved_rules_of_the_default_user_leave_no_node_open_that_has_requirepass(self):
+        user, rewrite = ("ACL", "SETUSER", "default"), ("CONFIG", "REWRITE")
+        for line, save, valid in (("", rewrite, "b"), ("aclfile users", ("ACL", "SAVE"), "a")):
+            commands = [(*user, ">a"), save, (*user, "nopass")]
+            commands += [("CONFIG", "SET", "requirepass", "b"), rewrite]
+            for kind in ("redis", "kvorum"):
+                with Server(kind=kind) as server:
+                    (server.dir / "users").touch()
+                    (server.dir / "redis.conf").write_text(line)
+                    server.arguments = [str(server.dir / "redis.conf")]
+                    self.assertEqual(replies(server.start(), commands), ["OK"] * 5)
+                    refused, login = replies(server.restart(), [("GET", "a"), ("AUTH", valid)])
+                    self.assertRegex(str(refused), "^NOAUTH")
+                    self.assertEqual(login, "OK")
+
+    def test_a_rewrite_on_a_member_keeps_the_users_that_wait_for_acl_load(self):
+        peer_port = harness.free_port()
+        with Server("--peer-port", peer_port, kind="kvorum") as first:
+            replies(first.start(), [("ACL", "SETUSER", "old"), ("SET", "a", 1)])
+            conf = first.folder / "redis.conf"
+            conf.write_text("user new on >a\n")
+            join = ["--join", f"127.0.0.1:{peer_port}", "--peer-port", harness.free_port()]
+            with Server(conf, *join, kind="kvorum") as second:
+                second.start()
+                harness.wait_until(lambda: replies(second, [("GET", "a")]) == [b"1"], "it joins")
+                commands = [("CONFIG", "REWRITE"), ("ACL", "LOAD"), ("ACL", "USERS")]
+                self.assertEqual(replies(second, commands), ["OK", "OK", [b"default", b"new"]])
+                self.assertEqual(conf.read_text(), "user new on >a\n")
 
     def test_the_last_user_is_removed_beside_our_own_flags_but_not_by_yaml(self):
         with Server(kind="kvorum") as server:

@@ -31,15 +31,17 @@ void add_configured_password(acl::User& user, const Config& config, const std::s
   }
 }
 
-// A member does not apply the users of its redis.conf to the cluster. But if they protect the
-// default user, they have replaced `requirepass`, and so they override `nopass` in its place.
+bool has_cluster(const Config& config, const NodeServices& node) {
+  return node.state.has_peers.load() || !config.raft.join.empty();
+}
+
+// Configured rules that protect the default user replace `requirepass`, so they override `nopass`
+// in its place. They always do on a member, which does not apply them to the cluster.
 void add_configured_protection(acl::User& user, const Config& config, const NodeServices& node) {
-  const bool is_member = node.state.has_peers.load() || !config.raft.join.empty();
+  const bool overrides =
+      config.redis.ignores_requirepass || (config.redis.names_users && has_cluster(config, node));
   const auto configured = node.initial_users.find(acl::kDefaultUser);
-  if (!user.any_password || !is_member || !config.redis.names_users ||
-      configured == node.initial_users.end()) {
-    return;
-  }
+  if (!user.any_password || !overrides || configured == node.initial_users.end()) return;
   acl::User wanted = acl::decode_user(configured->second);
   user.enabled &= wanted.enabled;
   user.any_password = wanted.any_password;
@@ -78,7 +80,7 @@ Status old_password_would_stay() {
   return fail(
       "ERR the old password would stay valid, because requirepass is separate from the passwords "
       "of the default user. Run ACL SETUSER default >new, then CONFIG SET requirepass \"\", then "
-      "ACL SETUSER default resetpass >new");
+      "ACL SETUSER default resetpass >new. Also remove requirepass from the file or the flags");
 }
 
 // For PortPolicy::Login::kPassword. It may see no key.
@@ -138,11 +140,26 @@ std::shared_ptr<const Account> Users::make_account(std::string_view stored) cons
     account->permissions = acl::encode(in_scripts);
     account->script_user = std::move(in_scripts);
   }
-  if (user.name == acl::kDefaultUser) {
-    add_configured_protection(user, loop_.config(), loop_.node());
-    add_configured_password(user, loop_.config(), "server.requirepass", requirepass_);
-  }
+  apply_options(user, requirepass_);
   return account;
+}
+
+void Users::apply_options(acl::User& user, const std::string& requirepass) const {
+  if (user.name != acl::kDefaultUser) return;
+  add_configured_protection(user, loop_.config(), loop_.node());
+  add_configured_password(user, loop_.config(), "server.requirepass", requirepass);
+}
+
+acl::User Users::current(std::string_view name) const {
+  const auto found = stored_.find(name);
+  if (found == stored_.end()) return {.name = std::string(name)};
+  acl::User user = acl::decode_user(found->second);
+  apply_options(user, loop_.node().settings.snapshot()->server.requirepass);
+  return user;
+}
+
+bool Users::are_shared() const {
+  return has_cluster(loop_.config(), loop_.node());
 }
 
 void Users::update_sessions() {
@@ -375,9 +392,11 @@ Status Users::check_requirepass(std::string_view password) const {
 }
 
 Status Users::check_passwords(const acl::User& changed) const {
-  const bool revokes = changed.name == acl::kDefaultUser && changed.enabled &&
-                       !requirepass_.empty() && !changed.accepts(requirepass_);
-  return revokes && loop_.config().redis.replaced ? old_password_would_stay() : ok();
+  const Config& config = loop_.config();
+  const std::string& password = config.server.requirepass;
+  if (!config.redis.replaced || password.empty() || changed.name != acl::kDefaultUser) return ok();
+  const bool keeps = std::ranges::count(changed.password_hashes, acl::hash_password(password)) > 0;
+  return keeps ? ok() : old_password_would_stay();
 }
 
 bool Users::can_log(command::Args change) const {

@@ -28,6 +28,8 @@ class Users {
   bool knows_the_cluster() const;
   // Whether the accounts were made while the node was joining, and so are not the cluster's.
   bool are_preliminary() const { return preliminary_; }
+  // Whether the node has other members, or is to join them.
+  bool are_shared() const;
 
   using Accounts = std::map<std::string, std::shared_ptr<const Account>, std::less<>>;
   const Accounts& all() const { return accounts_; }
@@ -35,6 +37,8 @@ class Users {
   const command::acl::StoredUsers& stored() const { return stored_; }
   // Null if there is no such user.
   std::shared_ptr<const Account> find(std::string_view name) const;
+  // A new user if there is none. Unlike find(), it follows a CONFIG SET in the same pipeline.
+  command::acl::User current(std::string_view name) const;
   // Whether there is a password that the session could guess.
   bool are_protected(const Session& session) const;
 
@@ -68,6 +72,7 @@ class Users {
 
  private:
   std::shared_ptr<const Account> make_account(std::string_view stored) const;
+  void apply_options(command::acl::User& user, const std::string& requirepass) const;
   void update_sessions();
   void try_certificate(Session& session);
   void switch_account(Session& session, std::shared_ptr<const Account> account);

@@ -47,17 +47,17 @@ void acl_setuser(ClientContext& client, Args args) {
   if (!rules) return client.reply().error(rules.error().message);
   // Only here are names checked. All nodes apply the rules again, to the user as it is then.
   // Configured users may name the commands of modules, and were checked when they were read.
-  const std::shared_ptr<const Account> old = client.loop().users().find(args[2]);
-  const Result<acl::User> user =
-      acl::changed_by(old != nullptr ? old->user : acl::User{.name = std::string(args[2])}, *rules,
-                      client.session().port->prepares ? nullptr : &client.node().table);
+  const bool is_configured = client.session().port->prepares;
+  Users& users = client.loop().users();
+  const Result<acl::User> user = acl::changed_by(users.current(args[2]), *rules,
+                                                 is_configured ? nullptr : &client.node().table);
   if (!user) return client.reply().error(user.error().message);
-  if (const Status holds = client.loop().users().check_passwords(*user); !holds) {
+  if (const Status holds = is_configured ? ok() : users.check_passwords(*user); !holds) {
     return client.reply().error(holds.error().message);
   }
   std::vector<std::string> words = acl::without_passwords(*rules);
   words.insert(words.begin(), user->name);
-  client.loop().users().change(client, "SET", words);
+  users.change(client, "SET", words);
 }
 
 void acl_deluser(ClientContext& client, Args args) {
@@ -69,6 +69,10 @@ void acl_deluser(ClientContext& client, Args args) {
 }
 
 void acl_load(ClientContext& client, Args) {
+  // Only a member needs this for `user` lines, because its start does not apply them.
+  if (client.loop().config().acl.file.empty() && !client.loop().users().are_shared()) {
+    return client.reply().error(kNoUsersFile);
+  }
   const Result<acl::StoredUsers> users =
       read_configured_users(client.loop().config(), client.node().table);
   if (!users)

@@ -1,5 +1,6 @@
 // CONFIG GET, SET, RESETSTAT, REWRITE.
 
+#include <algorithm>
 #include <set>
 #include <string>
 #include <utility>
@@ -64,33 +65,37 @@ void config_set(ClientContext& client, Args args) {
   write_status(status, client.reply());
 }
 
-// The default user keeps its line while `requirepass` is set, because a new line would replace
-// that.
+// While `requirepass` is set, the default user gets no new line. It keeps an old one only with
+// `nopass`, because any other would replace `requirepass` at the next start.
 config::UserLines current_user_lines(const Users& users, const Config& config) {
   namespace acl = command::acl;
-  const bool keeps_default = !config.server.requirepass.empty();
+  const bool has_requirepass = !config.server.requirepass.empty();
+  const auto is_nopass = [](const std::string& rule) { return same_word(rule, "nopass"); };
   config::UserLines lines;
   for (const auto& line : config.redis.users) {
-    if (keeps_default && line.front() == acl::kDefaultUser) lines.push_back(line);
+    if (has_requirepass && line.front() == acl::kDefaultUser &&
+        std::ranges::any_of(line, is_nopass))
+      lines.push_back(line);
   }
-  for (const auto& [name, account] : users.all()) {
-    acl::Rules words = account->user.rules();
-    if (name == acl::kDefaultUser && (keeps_default || words == acl::open_user().rules())) continue;
+  for (const auto& [name, stored] : users.stored()) {
+    acl::Rules words = users.current(name).rules();
+    if (name == acl::kDefaultUser && (has_requirepass || words == acl::open_user().rules()))
+      continue;
     words.insert(words.begin(), name);
     lines.push_back(std::move(words));
   }
   return lines;
 }
 
-// As in Redis, a redis.conf also gets the users, unless they have a file of their own.
+// As in Redis, a redis.conf also gets the users, unless they have a file of their own. A member's
+// lines stay, because they may have edits that wait for ACL LOAD.
 Status rewrite_options(ClientContext& client) {
   const NodeServices& node = client.node();
-  Users& users = client.loop().users();
+  const Users& users = client.loop().users();
   Config config = *node.settings.snapshot();
-  if (!config.redis.has_conf || !config.acl.file.empty() || !users.knows_the_cluster()) {
-    return node.settings.rewrite();
-  }
-  users.refresh();
+  const bool writes_users = config.redis.has_conf && config.acl.file.empty() &&
+                            users.knows_the_cluster() && !users.are_shared();
+  if (!writes_users) return node.settings.rewrite();
   config.redis.users = current_user_lines(users, config);
   if (const auto readable = read_configured_users(config, node.table); !readable) {
     return fail("ERR Rewriting config file: a start would refuse {}", readable.error().message);
