@@ -13,7 +13,7 @@
 #include "base/function_ref.h"
 #include "config/read_file.h"
 #include "config/text.h"
-#include "resp/request_parser.h"
+#include "resp/quoting.h"
 
 namespace kvorum::config {
 
@@ -21,7 +21,7 @@ namespace {
 
 // Nothing if the quotes are wrong, or the line is blank.
 std::optional<Directive> directive_in(std::string_view line, std::string place) {
-  const std::vector<std::string> words = split_quoted(line);
+  const std::vector<std::string> words = resp::split_quoted(line);
   if (words.empty()) return {};
   return Directive{to_lower(words.front()), {words.begin() + 1, words.end()}, std::move(place)};
 }
@@ -53,14 +53,6 @@ std::string without_directives(std::string_view text, FunctionRef<bool(const Dir
     if (!directive || !drops(*directive)) rest.append(line).append("\n");
   }
   return rest;
-}
-
-std::string user_line(const std::vector<std::string>& words) {
-  std::string line = "user";
-  for (const std::string& word : words) {
-    line.append(" ").append(split_quoted(word) == std::vector{word} ? word : quote(word));
-  }
-  return line;
 }
 
 // A flag with its values, or an argument that belongs to no flag.
@@ -112,15 +104,6 @@ Argument take_argument(std::span<const char* const>& rest) {
 
 }  // namespace
 
-std::vector<std::string> split_quoted(std::string_view line) {
-  if (line.find_first_of(std::string_view("\0\n", 2)) != std::string_view::npos) return {};
-  resp::RequestParser parser({.inline_bytes_max = kFileBytesMax});
-  const std::string request = fmt::format(" {}\n", line);
-  std::vector<std::string_view> words;
-  if (parser.next(request, words).status != resp::ParseStatus::kRequest) return {};
-  return {words.begin(), words.end()};
-}
-
 std::string Directive::text() const {
   return fmt::format("{}", fmt::join(values, " "));
 }
@@ -167,7 +150,9 @@ std::string edit_user_lines(std::string_view text, const UserLines& users, UserL
   std::erase_if(configured, [&](const auto& user) { return !elsewhere.contains(user.front()); });
   for (const auto& user : users) {
     if (elsewhere.contains(user.front())) continue;
-    edited.append(user_line(user)).append("\n");
+    edited += "user";
+    for (const std::string& word : user) resp::append_word(edited.append(" "), word);
+    edited += '\n';
     configured.push_back(user);
   }
   return edited;

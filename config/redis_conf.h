@@ -11,9 +11,6 @@
 
 namespace kvorum::config {
 
-// The words of a line, without Redis' quotes and escapes. None if the quotes are wrong.
-std::vector<std::string> split_quoted(std::string_view line);
-
 struct Directive {
   std::string name;  // in lower case
   std::vector<std::string> values = {};

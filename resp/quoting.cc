@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "resp/request_parser.h"
+
 namespace kvorum::resp {
 namespace {
 
@@ -54,6 +56,15 @@ void append_word(std::string& out, std::string_view text) {
   } else {
     append_quoted(out, text);
   }
+}
+
+std::vector<std::string> split_quoted(std::string_view line) {
+  if (line.find_first_of(std::string_view("\0\n", 2)) != std::string_view::npos) return {};
+  const std::string request = fmt::format(" {}\n", line);
+  RequestParser parser({.inline_bytes_max = request.size()});
+  std::vector<std::string_view> words;
+  if (parser.next(request, words).status != ParseStatus::kRequest) return {};
+  return {words.begin(), words.end()};
 }
 
 }  // namespace kvorum::resp

@@ -9,8 +9,8 @@
 #include "base/parse_number.h"
 #include "cli/import/file/formats.h"
 #include "cli/printing.h"
-#include "config/redis_conf.h"
 #include "rdb/types.h"
+#include "resp/quoting.h"
 
 namespace kvorum::import {
 
@@ -153,7 +153,7 @@ Result<std::vector<std::string>> read_manifest(Input& input) {
     if (input.offset() > kManifestBytesMax) return fail("is too long for a manifest");
     const std::string_view text = without_blanks(without_byte_order_mark(**line));
     if (text.empty() || text.starts_with('#')) continue;
-    const std::vector<std::string> words = config::split_quoted(text);
+    const std::vector<std::string> words = resp::split_quoted(text);
     std::string name;
     std::string type;
     for (size_t i = 0; i + 1 < words.size(); i += 2) {
