@@ -12,6 +12,7 @@ import ssl
 import subprocess
 import sys
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "clients"))
 import certificates  # noqa: E402
@@ -322,6 +323,21 @@ class Options(Case):
                     refused, login = replies(server.restart(), [("GET", "a"), ("AUTH", valid)])
                     self.assertRegex(str(refused), "^NOAUTH")
                     self.assertEqual(login, "OK")
+
+    def test_users_that_are_saved_at_the_same_time_survive_a_restart(self):
+        for line, save in (("", ("CONFIG", "REWRITE")), ("aclfile users", ("ACL", "SAVE"))):
+            with Server(kind="kvorum") as server, ThreadPoolExecutor(8) as pool:
+                (server.dir / "users").touch()
+                (server.dir / "redis.conf").write_text(line)
+                server.arguments = [str(server.dir / "redis.conf"), "--server.io-threads", "8"]
+                server.start()
+                for turn in range(8):
+                    changes = [[("ACL", "SETUSER", f"u{n}", f"~a{turn}"), save] for n in range(8)]
+                    answers = list(pool.map(replies, [server] * 8, changes))
+                    self.assertEqual(answers, [["OK", "OK"]] * 8)
+                    replies(server, [("ACL", "SETUSER", f"u{n}", f"~b{turn}") for n in range(8)])
+                    users = replies(server, [("ACL", "LIST")])
+                    self.assertEqual(replies(server.restart(), [("ACL", "LIST")]), users)
 
     def test_a_rewrite_on_a_member_keeps_the_users_that_wait_for_acl_load(self):
         peer_port = harness.free_port()

@@ -16,6 +16,19 @@ namespace {
 
 constexpr const char* kAppliedUsersFile = "/configured-users";
 
+// Another thread may write newer users and their record meanwhile, so each save is checked.
+Status record_latest_users(const RuntimeSettings& settings, const command::CommandTable& table) {
+  for (UserHashes recorded;;) {
+    const auto config = settings.snapshot();
+    const Result<acl::StoredUsers> users = read_configured_users(*config, table);
+    if (!users) return fail("{}", users.error().message);
+    UserHashes latest = hashes_of_users(*config, *users);
+    if (latest == recorded) return ok();
+    if (Status saved = save_applied_users(config->node.data_dir, latest); !saved) return saved;
+    recorded = std::move(latest);
+  }
+}
+
 }  // namespace
 
 UserHashes hashes_of_users(const Config& config, acl::StoredUsers configured) {
@@ -43,11 +56,10 @@ Status save_applied_users(const std::string& folder, const UserHashes& hashes) {
   return replace_file(folder + kAppliedUsersFile, text);
 }
 
-Status note_written_users(const Config& config, const command::CommandTable& table) {
-  if (!config.redis.replaced && !config.redis.names_users) return ok();
-  const Status noted = read_configured_users(config, table).and_then([&](const auto& users) {
-    return save_applied_users(config.node.data_dir, hashes_of_users(config, users));
-  });
+Status note_written_users(const RuntimeSettings& settings, const command::CommandTable& table) {
+  const auto config = settings.snapshot();
+  if (!config->redis.replaced && !config->redis.names_users) return ok();
+  const Status noted = record_latest_users(settings, table);
   if (noted) return ok();
   return fail("the users were written, but a restart would undo later changes to them: {}",
               noted.error().message);

@@ -9,6 +9,7 @@
 #include "command/acl/stored_users.h"
 #include "command/table.h"
 #include "config/config.h"
+#include "config/runtime_settings.h"
 
 namespace kvorum::server {
 
@@ -21,6 +22,6 @@ std::optional<UserHashes> read_applied_users(const std::string& folder);
 Status save_applied_users(const std::string& folder, const UserHashes& hashes);
 
 // Call this after the node itself has written its users to acl.file or to its redis.conf.
-Status note_written_users(const Config& config, const command::CommandTable& table);
+Status note_written_users(const RuntimeSettings& settings, const command::CommandTable& table);
 
 }  // namespace kvorum::server

@@ -97,7 +97,7 @@ void acl_save(ClientContext& client, Args) {
         "selector ends with ')'");
   }
   Status saved = replace_file(path, text);
-  if (saved) saved = note_written_users(client.loop().config(), client.node().table);
+  if (saved) saved = note_written_users(client.node().settings, client.node().table);
   saved ? client.reply().ok() : client.reply().error("ERR " + saved.error().message);
 }
 

@@ -101,7 +101,7 @@ Status rewrite_options(ClientContext& client) {
     return fail("ERR Rewriting config file: a start would refuse {}", readable.error().message);
   }
   if (Status written = node.settings.rewrite(config.redis.users); !written) return written;
-  const Status noted = note_written_users(*node.settings.snapshot(), node.table);
+  const Status noted = note_written_users(node.settings, node.table);
   return noted ? ok() : fail("ERR {}", noted.error().message);
 }
 
