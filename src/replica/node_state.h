@@ -85,6 +85,9 @@ struct NodeState {
   std::atomic<int64_t> lease_until_ns{0};
   std::atomic<bool> leader{false};
   std::atomic<uint64_t> term{0};
+  // `term` while this node leads, otherwise 0. Also 0 during a transfer, because the successor may
+  // commit entries before this node hears of its election.
+  std::atomic<uint64_t> leads_term{0};
   std::atomic<uint64_t> commit_index{0};
   std::atomic<uint64_t> leader_id{0};  // 0: unknown
   std::atomic<bool> has_peers{false};  // the configuration has another member

@@ -41,6 +41,8 @@ void StatusPublisher::publish() {
   state_.leader.store(leads, std::memory_order_relaxed);
   state_.leads_pending_batches.store(leads && writes_.has_pending(), std::memory_order_relaxed);
   state_.term.store(core_.term().value(), std::memory_order_relaxed);
+  const bool transfers = core_.transfer_target() != raft::kNoNode;
+  state_.leads_term.store(leads && !transfers ? core_.term().value() : 0);
   state_.catch_up_index.store(core_.needed_from().value_or(raft::Index()).value(),
                               std::memory_order_relaxed);
   state_.level_held_back_by.store(administration_.level_held_back_by().value(),

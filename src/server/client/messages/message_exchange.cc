@@ -136,7 +136,7 @@ bool MessageExchange::try_forward(const ChannelMessage& message, bool ordered) {
   }
   const bool may_overtake_script =
       applied_index_.load() < node_.state.commit_index.load() || script_messages_.load() > 0;
-  if (!clear_ || may_overtake_script) return false;
+  if (!clear_ || may_overtake_script || leads_term_ != node_.state.leads_term.load()) return false;
   append_message(forwarded_, message);
   return true;
 }
@@ -181,11 +181,10 @@ void MessageExchange::step(bool with_members) {
 
 void MessageExchange::observe(uint64_t applied_index) {
   const replica::NodeState& state = node_.state;
-  // First, because a leader that steps down publishes its role before its new term.
-  const uint64_t term = state.term.load();
+  leads_term_ = state.leads_term.load();
   const bool knows_leader = state.leader_id.load() != 0;
   mesh_.observe({.now = node_.clock.monotonic(),
-                 .leads_term = state.leader.load() ? term : 0,
+                 .leads_term = leads_term_,
                  .commit_index = state.commit_index.load(),
                  .applied_index = applied_index,
                  .knows_leader = knows_leader,

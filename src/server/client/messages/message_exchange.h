@@ -104,7 +104,8 @@ class MessageExchange final : public Stage {
   std::vector<Input> inbox_;
   MessageMesh mesh_;
   MessageMesh::Output output_;
-  bool clear_ = false;  // see MessageMesh::is_clear()
+  bool clear_ = false;       // see MessageMesh::is_clear()
+  uint64_t leads_term_ = 0;  // as the mesh has last observed it
   std::string forwarded_;
   std::string broadcast_;  // the same below kOneOrder
   std::deque<std::shared_ptr<Publication>> undelivered_;

@@ -29,7 +29,7 @@ class MessageMesh {
   };
   struct Situation {
     Monotonic now{0};
-    uint64_t leads_term = 0;  // 0 unless this node is Raft's leader
+    uint64_t leads_term = 0;  // 0 unless this node is Raft's leader, with no transfer under way
     uint64_t commit_index = 0;
     // By the next advance(), add_script() has had the messages of all entries up to this one.
     uint64_t applied_index = 0;
