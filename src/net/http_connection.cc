@@ -244,7 +244,7 @@ bool HttpConnection::trusted() const {
 }
 
 void HttpConnection::evict() {
-  if (phase_ != Phase::kUploading) return close();
+  if (phase_ != Phase::kAsking && phase_ != Phase::kUploading) return close();
   parser_.discard_body();
   update_held(parser_.held_bytes());
   refuse(kEvictedUpload);

@@ -86,6 +86,16 @@ class Memory(WithPassword):
         wait_until(uploaded, "the uploads have made room", SECONDS)
         self.assertEqual(self.redis.call("STRLEN", "big"), MIB)
 
+    def test_uploads_that_are_evicted_during_their_login_are_told_why(self):
+        uploads = [self.raw() for _ in range(200)]
+        self.server.pause()
+        for upload in uploads:
+            upload.sendall(UPLOAD % HEADERS + bytes(60_000))
+        self.server.resume()
+        wait_until(lambda: len(readable(uploads)) >= 100, "half are evicted", SECONDS)
+        for upload in readable(uploads):
+            self.assertIn(b" 503 ", upload.recv(100))
+
     def test_ports_that_fit_alone_do_not_fit_together(self):
         echo = harness.encode("AUTH", "word") + b"*2\r\n$4\r\nECHO\r\n$3000000\r\n"
         self.connect(self.server.port, echo + bytes(5 * MIB // 2))
