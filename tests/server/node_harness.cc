@@ -68,6 +68,7 @@ NodeHarness::NodeHarness(uint32_t io_threads, const std::function<void(Config&)>
   config_.storage.min_free_bytes = 0;
   config_.log.level = LogLevel::kError;
   if (change) change(config_);
+  chooses_peer_port_ = config_.raft.peer_port == 0;
   start();
 }
 
@@ -81,6 +82,8 @@ void NodeHarness::start() {
   constexpr int kTriesMax = 20;
   for (int tries = 1; node_ == nullptr; ++tries) {
     config_.server.port = free_port();
+    // If its default peer port is taken, a node starts without one.
+    if (chooses_peer_port_) config_.raft.peer_port = free_port();
     Result<std::unique_ptr<Node>> opened = Node::open(config_, config_file());
     if (opened) {
       node_ = std::move(*opened);

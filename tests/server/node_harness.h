@@ -53,6 +53,7 @@ class NodeHarness {
  private:
   std::string folder_;
   Config config_;
+  bool chooses_peer_port_ = false;
   std::unique_ptr<Node> node_;
   std::thread thread_;
 };
