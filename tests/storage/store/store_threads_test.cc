@@ -66,6 +66,37 @@ void expect_sum(View& view) {
   EXPECT_EQ(sum, kAccounts * kEach);
 }
 
+// A short view is lost if a checkpoint comes before its first read from the engine. The next is
+// not.
+View& begin_with_engine(Reader& reader) {
+  View& view = reader.begin();
+  history_after(view);
+  history_before(view);
+  contents(view);
+  if (reader.consistent()) return view;
+  reader.end();
+  return reader.begin();
+}
+
+TEST(StoreThreads, TellAReaderThatACheckpointHasCutItsWalkShort) {
+  StoreFolder folder;
+  auto store = open_store(folder.path());
+  auto writer = store->new_writer();
+  fill_pairs(*writer);
+  std::mt19937_64 random(1);
+  ASSERT_TRUE(move(*writer, 2, random));
+  auto reader = store->new_reader();
+  View& view = reader->begin();
+  ASSERT_TRUE(move(*writer, 3, random));
+  ASSERT_TRUE(store->checkpoint());
+  EXPECT_EQ(history_after(view).size(), 1u);
+  EXPECT_TRUE(history_before(view).empty());
+  EXPECT_FALSE(reader->consistent());
+  reader->end();
+  expect_sum(reader->begin());
+  reader->end();
+}
+
 TEST(StoreThreads, ShowEveryReaderWholeTransactionsOnly) {
   const auto transactions = static_cast<uint64_t>(scaled(3000, 3000, 1000));
   StoreFolder folder;
@@ -88,7 +119,7 @@ TEST(StoreThreads, ShowEveryReaderWholeTransactionsOnly) {
     uint64_t last = 0;
     do {
       const uint64_t least = published.load();
-      View& view = reader->begin();
+      View& view = begin_with_engine(*reader);
       const uint64_t revision = view.applied_state().revision;
       EXPECT_GE(revision, least);  // a view taken later contains what was committed before
       EXPECT_GE(revision, last);
@@ -97,6 +128,7 @@ TEST(StoreThreads, ShowEveryReaderWholeTransactionsOnly) {
       const std::string key = account(random());
       EXPECT_EQ(balance(view, key), balance(view, key));
       EXPECT_EQ(view.applied_state().revision, revision);
+      EXPECT_TRUE(reader->consistent());
       reader->end();
     } while (writing.load());
   };
