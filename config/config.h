@@ -122,17 +122,36 @@ struct Config {
     uint64_t max_stale_ms = 10'000;
     bool serve_stale = false;
     uint32_t rate_limit = 1000;  // 0: none
+    std::vector<std::string> trusted_networks;
     std::vector<std::string> secondaries;
     std::string user = "default";
     std::string password;
     std::string tsig_key;
-    uint64_t cache_bytes = 0;  // 0: see dns_bytes_of()
+    std::string update_key;
+    std::vector<std::string> update_names;  // empty: all
+    uint64_t cache_bytes = 0;               // 0: see dns_bytes_of()
   } dns;
 
   struct Services {
     std::string prefix = "services/";
     InstanceRule instances = InstanceRule::kAuto;
+    uint64_t grace_ms = 10'000;
+    std::vector<std::string> check_networks;
+    std::string check_ca_file;
+    std::string user = "default";
+    std::string password;
   } services;
+
+  struct Consul {
+    uint16_t port = 0;  // 0: none
+    std::vector<std::string> bind = {"127.0.0.1", "-::1"};
+    std::vector<std::string> hosts;
+    bool tls = false;
+    uint32_t max_connections = 10'000;
+    std::string prefix = "consul/";
+    std::string datacenter = "dc1";
+    std::string node_name = "kvorum";
+  } consul;
 
   struct Node {
     std::string data_dir = "data";

@@ -38,15 +38,6 @@ void add_dns(Rows& rows) {
   add("dns.cache_bytes", bytes(FIELD(dns.cache_bytes), 0, kTiB),
       "Maximum memory for DNS records. Beyond it, the largest services are left out. 0 means half "
       "of storage.cache_bytes, but at least 256 MiB.");
-  add("services.prefix", text(FIELD(services.prefix)),
-      "Prefix of the keys that hold instances of services. It also counts with a leading slash.");
-  add("services.instances",
-      choice(FIELD(services.instances), {{"auto", static_cast<int64_t>(InstanceRule::kAuto)},
-                                         {"plain", static_cast<int64_t>(InstanceRule::kPlain)},
-                                         {"all", static_cast<int64_t>(InstanceRule::kAll)}}),
-      "Which keys are instances. all: every key that holds an address, a host, a URL or JSON with "
-      "a host. auto: the same without nested settings, such as web/config/database. plain: only "
-      "named instances with an address or host:port.");
 }
 
 }  // namespace kvorum::config

@@ -298,6 +298,49 @@ services:
   # instances with an address or host:port.
   #instances: auto
 
+  # Milliseconds that registrations get to renew after the cluster was unavailable. 0 lets them
+  # expire like other keys.
+  #grace_ms: 10000
+
+  # Networks to which HTTP and TCP checks may connect, such as 10.0.0.0/8. If there are none, these
+  # checks do not run.
+  #check_networks: []
+
+  # Certificate authorities that HTTPS checks trust. If empty, those of the system.
+  #check_ca_file: ""
+
+  # User as whom health checks and the Consul port read and maintain the registry.
+  #user: "default"
+
+  # Password of services.user. If empty, the default user logs in with server.requirepass.
+  #password: ""
+
+consul:
+  # Port for Consul's HTTP API, usually 8500. 0 disables it.
+  #port: 0
+
+  # Addresses of the Consul port, in the format of server.bind.
+  #bind: ["127.0.0.1", "-::1"]
+
+  # Host names under which browsers may use the Consul port, besides localhost and IP addresses.
+  #hosts: []
+
+  # Whether the Consul port speaks only HTTPS, with tls.cert_file, tls.key_file and
+  # http.auth_clients.
+  #tls: false
+
+  # Maximum number of simultaneous connections to the Consul port. Each blocking query needs one.
+  #max_connections: 10000
+
+  # Prefix of the keys that hold Consul's KV entries and sessions.
+  #prefix: "consul/"
+
+  # Name of the datacenter that the Consul port reports.
+  #datacenter: "dc1"
+
+  # Name of the one Consul agent as which all members appear.
+  #node_name: "kvorum"
+
 node:
   # Folder for the log and the data. Created if missing. Only one node can use it at a time.
   #data_dir: "data"

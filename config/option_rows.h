@@ -24,8 +24,10 @@ using Rows = std::vector<Option>;
 void add_audit(Rows& rows);
 void check_audit(const Config& config, std::vector<std::string>& errors);
 void add_command_log(Rows& rows);
+void add_consul(Rows& rows);
 void add_dns(Rows& rows);
 void add_http(Rows& rows);
+void add_services(Rows& rows);
 void add_tuning(Rows& rows);
 // After all others: it completes their rows, and ends with those that have no value.
 void add_redis_options(Rows& rows);

@@ -420,6 +420,8 @@ Rows make_rows() {
   add_sentinel(rows);
   add_http(rows);
   add_dns(rows);
+  add_services(rows);
+  add_consul(rows);
   add_consensus(rows);
   add_log_memory(rows);
   add_reads(rows);

@@ -1,0 +1,58 @@
+#include "config/option_rows.h"
+
+namespace kvorum::config {
+
+void add_services(Rows& rows) {
+  const auto add = [&rows](const char* name, Value value, const char* description) {
+    rows.push_back({name, name, "", kAtStart, std::move(value), description});
+  };
+  add("services.prefix", text(FIELD(services.prefix)),
+      "Prefix of the keys that hold instances of services. It also counts with a leading slash.");
+  add("services.instances",
+      choice(FIELD(services.instances), {{"auto", static_cast<int64_t>(InstanceRule::kAuto)},
+                                         {"plain", static_cast<int64_t>(InstanceRule::kPlain)},
+                                         {"all", static_cast<int64_t>(InstanceRule::kAll)}}),
+      "Which keys are instances. all: every key that holds an address, a host, a URL or JSON with "
+      "a host. auto: the same without nested settings, such as web/config/database. plain: only "
+      "named instances with an address or host:port.");
+  add("services.grace_ms", number(FIELD(services.grace_ms), 0, 3'600'000),
+      "Milliseconds that registrations get to renew after the cluster was unavailable. 0 lets "
+      "them expire like other keys.");
+  add("services.check_networks", list(FIELD(services.check_networks)),
+      "Networks to which HTTP and TCP checks may connect, such as 10.0.0.0/8. If there are none, "
+      "these checks do not run.");
+  add("services.check_ca_file", text(FIELD(services.check_ca_file)),
+      "Certificate authorities that HTTPS checks trust. If empty, those of the system.");
+  add("services.user", text(FIELD(services.user)),
+      "User as whom health checks and the Consul port read and maintain the registry.");
+  add("services.password", secret(FIELD(services.password)),
+      "Password of services.user. If empty, the default user logs in with server.requirepass.");
+}
+
+void add_consul(Rows& rows) {
+  rows.push_back({"consul.port", "consul.port", "consul-port", kAtStart,
+                  number(FIELD(consul.port), 0, 65535),
+                  "Port for Consul's HTTP API, usually 8500. 0 disables it."});
+  const auto add = [&rows](const char* name, Value value, const char* description) {
+    rows.push_back({name, name, "", kAtStart, std::move(value), description});
+  };
+  add("consul.bind", list(FIELD(consul.bind)),
+      "Addresses of the Consul port, in the format of server.bind.");
+  add("consul.hosts", list(FIELD(consul.hosts)),
+      "Host names under which browsers may use the Consul port, besides localhost and IP "
+      "addresses.");
+  add("consul.tls", yes_no(FIELD(consul.tls)),
+      "Whether the Consul port speaks only HTTPS, with tls.cert_file, tls.key_file and "
+      "http.auth_clients.");
+  add("consul.max_connections", number(FIELD(consul.max_connections), 1, 1'000'000),
+      "Maximum number of simultaneous connections to the Consul port. Each blocking query needs "
+      "one.");
+  add("consul.prefix", text(FIELD(consul.prefix)),
+      "Prefix of the keys that hold Consul's KV entries and sessions.");
+  add("consul.datacenter", text(FIELD(consul.datacenter)),
+      "Name of the datacenter that the Consul port reports.");
+  add("consul.node_name", text(FIELD(consul.node_name)),
+      "Name of the one Consul agent as which all members appear.");
+}
+
+}  // namespace kvorum::config
