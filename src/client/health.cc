@@ -1,0 +1,62 @@
+#include "client/health.h"
+
+#include <fmt/format.h>
+
+namespace kvorum::client {
+
+std::string subject_of(std::string_view path, std::string_view name) {
+  return name.empty() ? std::string(path) : fmt::format("{}/{}", path, name);
+}
+
+std::string leaf_of(const Check& check) {
+  std::string leaf;
+  for (const char c : check.id) {
+    if (c == '%' || c == '/' || (c == '_' && leaf.empty())) {
+      leaf += fmt::format("%{:02X}", static_cast<int>(c));
+    } else {
+      leaf += c;
+    }
+  }
+  return leaf;
+}
+
+std::optional<HealthPath> HealthPath::parse(std::string_view path) {
+  if (!path.starts_with(kHealthFolder)) return std::nullopt;
+  path.remove_prefix(kHealthFolder.size());
+  const size_t slash = path.rfind('/');
+  if (slash == std::string_view::npos) return std::nullopt;
+  return HealthPath{path.substr(0, slash), path.substr(slash + 1)};
+}
+
+std::string HealthPath::text() const {
+  return fmt::format("{}{}/{}", kHealthFolder, subject, leaf);
+}
+
+CheckState CheckState::of(const Check& check, std::optional<std::string_view> stored) {
+  if (!stored) {
+    return check.kind == Check::Kind::kTtl ? CheckState{Health::kCritical, "TTL expired"}
+                                           : CheckState{check.initial};
+  }
+  const size_t space = stored->find(' ');
+  const std::optional<Health> health = parse_health(stored->substr(0, space));
+  if (!health) return {Health::kCritical, "the state must begin with passing, warning or critical"};
+  if (space == std::string_view::npos) return {*health};
+  return {*health, stored->substr(space + 1, kOutputBytesMax)};
+}
+
+std::string CheckState::text() const {
+  if (output.empty()) return std::string(name_of(health));
+  return fmt::format("{} {}", name_of(health), output.substr(0, kOutputBytesMax));
+}
+
+CheckState health_of(const std::vector<Check>& checks, FindLeaf find) {
+  if (const auto reason = find(kMaintenanceLeaf)) return {Health::kCritical, *reason};
+  CheckState worst;
+  for (const Check& check : checks) {
+    const CheckState state = CheckState::of(check, find(leaf_of(check)));
+    if (state.health > worst.health) worst = state;
+  }
+  return worst;
+}
+
+}  // namespace kvorum::client
