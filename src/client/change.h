@@ -34,6 +34,7 @@ struct Change {
   bool is_member = false;  // the item is a member of a set, not a field
   // The value was too large to be sent. With kReplace, that is a whole collection.
   bool withheld = false;
+  uint64_t created = 0;  // the revision that created the key, if a Mirror has read it
 };
 
 Change change_of_event(const Event& event);

@@ -16,6 +16,7 @@ constexpr std::pair<std::string_view, ErrorKind> kKindByStart[] = {
     {"ERR backups are folders in ", ErrorKind::kOutsideBackupFolder},
     {"ERR ", ErrorKind::kInvalid},
     {"WRONGTYPE ", ErrorKind::kWrongType},
+    {"NOSCRIPT ", ErrorKind::kUnknownScript},
     {"NOAUTH ", ErrorKind::kUnauthenticated},
     {"WRONGPASS ", ErrorKind::kWrongPassword},
     {"NOPERM ", ErrorKind::kDenied},

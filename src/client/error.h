@@ -13,6 +13,7 @@ enum class ErrorKind : uint8_t {
   // Replies. error.cc has their wordings.
   kInvalid,
   kUnknownCommand,
+  kUnknownScript,
   kOutsideBackupFolder,
   kWrongType,
   kUnauthenticated,

@@ -275,7 +275,8 @@ void ClientLoop::reset(Session& session) {
   users_.admit(session);
   session.listing = Session::Listing::kNone;
   session.name.clear();
-  session.choose_consistency(config().reads.default_consistency, std::nullopt);
+  session.choose_consistency(session.port->consistency.value_or(config().reads.default_consistency),
+                             std::nullopt);
   session.reply_mode = ReplyMode::kOn;
   session.no_evict = false;
   session.no_touch = false;

@@ -30,6 +30,13 @@ void ping(ClientContext& client, Args args) {
     client.reply().bulk("pong");
     return client.reply().bulk(args.size() == 2 ? args[1] : "");
   }
+  if (session.port->ping_syncs) {
+    // As a task, it comes after the events that the applier has posted.
+    client.loop().post_task([slot = session.slot, id = session.id](ClientLoop& loop) {
+      Session* watcher = loop.sessions().find(slot, id);
+      if (watcher != nullptr) loop.subscribers().feed().mark_progress(*watcher, false);
+    });
+  }
   if (args.size() == 2) return client.reply().bulk(args[1]);
   client.reply().simple("PONG");
 }

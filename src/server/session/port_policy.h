@@ -39,6 +39,10 @@ struct PortPolicy {
   bool prepares = false;
   // When clients hold too much memory, it is closed as early as one that has not logged in.
   bool always_stranger = false;
+  // PING makes its watches send a `sync`, if other keys have changed since the last one.
+  bool ping_syncs = false;
+  // Replaces reads.default_consistency.
+  std::optional<Consistency> consistency = std::nullopt;
   // HELLO's mode, which then reports no role. Empty: server.mode.
   std::string_view mode = {};
 

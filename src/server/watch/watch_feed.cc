@@ -188,14 +188,15 @@ void WatchFeed::mark_start(Session& session) {
 }
 
 void WatchFeed::mark_progress(bool again) {
-  if (!started_ || behind_) return;
-  for (Session* session : sessions_) {
-    if (session->watcher.behind || !sink_.has_room(*session)) continue;
-    const EventId position = std::max(position_, session->watcher.position);
-    for (Subscription* subscription : session->watcher.marked) {
-      if (again) subscription->marked_through.reset();
-      mark(*subscription, position);
-    }
+  for (Session* session : sessions_) mark_progress(*session, again);
+}
+
+void WatchFeed::mark_progress(Session& session, bool again) {
+  if (!started_ || behind_ || session.watcher.behind || !sink_.has_room(session)) return;
+  const EventId position = std::max(position_, session.watcher.position);
+  for (Subscription* subscription : session.watcher.marked) {
+    if (again) subscription->marked_through.reset();
+    mark(*subscription, position);
   }
 }
 

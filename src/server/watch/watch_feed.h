@@ -77,6 +77,7 @@ class WatchFeed {
   // Tells marked watches how far they are. `again`: even if their position has not changed since
   // the last mark.
   void mark_progress(bool again);
+  void mark_progress(Session& session, bool again);
   // `state` has all that the cluster had committed at `complete_at`. An older watch that begins
   // beyond it has an id of another history. It gets a `lost` mark, and continues after `state`.
   void lose_foreign(const storage::AppliedState& state, Monotonic complete_at);

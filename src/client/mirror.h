@@ -1,0 +1,105 @@
+// Mirror: keeps its owner's copy of some keys current, as a client of its own node. One event loop.
+// Invariant: while is_ready(), and outside of the calls to Copy, the copy is the state at
+// revision(). After any error it loads everything again. Callbacks must not destroy it.
+// Its port must answer PING with a `sync` (PortPolicy::ping_syncs).
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/event_id.h"
+#include "client/change.h"
+#include "client/follower.h"
+#include "client/login_link.h"
+#include "net/timer.h"
+
+namespace kvorum::client {
+
+// The consistency levels, from the weakest.
+enum class Freshness : uint8_t { kEventual, kLease, kLinearizable };
+
+class Mirror final : private LocalLink::Owner {
+ public:
+  struct Source {
+    std::string prefix;
+    // Longer values are withheld. 0: nothing is loaded, and changes come without values.
+    size_t value_bytes_max = 0;
+    bool required = true;  // the user must be allowed to read it
+  };
+
+  class Copy {
+   public:
+    virtual ~Copy() = default;
+    virtual void clear() = 0;
+    // Only kSet and kRemove. Without a field, both also remove all fields and members of the key.
+    virtual void apply(const Change& change) = 0;
+    // The changes so far make a whole state. `loaded`: it is the first since clear().
+    virtual void commit(bool loaded) = 0;
+  };
+
+  using Warn = std::function<void(const Error&)>;
+  using CaughtUp = std::function<void(const Expected<void>&)>;
+
+  // `warn` gets each new reason for which the keys cannot be loaded.
+  Mirror(net::EventLoop& loop, LocalAccess access, std::vector<Source> sources, Copy& copy,
+         Warn warn);
+
+  bool is_ready() const { return ready_; }
+  uint64_t revision() const { return committed_.revision; }
+  // Calls `done` once the copy has all that a read at this level would see now.
+  void catch_up(Freshness level, CaughtUp done);
+
+ private:
+  using OnPage = std::function<void(const Page&)>;
+
+  void connect_link(net::Fd socket) override { access_.accept(std::move(socket)); }
+  void on_link_lost(const Error& error) override { abandon(error); }
+  void connect();
+  void begin();
+  void abandon(const Error& why);
+  void set_level(Freshness level);
+  void read(const Request& request, OnPage on_page);
+  void load(size_t source, const std::optional<std::string>& after_key);
+  void on_message(const resp::Value& message);
+  void enqueue(Change change);
+  void apply_pending();
+  void advance();
+  void start_round();
+  void ask_for_sync();
+
+  const LocalAccess access_;
+  const std::vector<Source> sources_;
+  Copy& copy_;
+  const Warn warn_;
+  LocalLink link_;
+  net::Timer retry_timer_;
+  net::Timer sync_timer_;
+  std::chrono::milliseconds retry_delay_{0};
+  std::string last_failure_;
+
+  // What belongs to one connection.
+  struct Attempt {
+    Follower follower{{}};
+    std::optional<Freshness> level;
+    size_t reads = 0;
+    EventId newest_read;  // the events up to here make all pages agree
+    std::optional<EventId> synced;
+    std::vector<Change> pending;
+    size_t pending_bytes = 0;
+    std::map<std::string, std::vector<Change>> replacements;  // for pending changes of kReplace
+    bool awaits_pong = false;
+  } attempt_;
+  bool ready_ = false;
+  EventId committed_;
+
+  // One read serves all who were waiting when it was sent.
+  std::vector<CaughtUp> next_round_;
+  Freshness next_level_ = Freshness::kEventual;
+  std::vector<CaughtUp> round_;
+  std::optional<EventId> round_needs_;
+};
+
+}  // namespace kvorum::client
