@@ -48,7 +48,9 @@ Status Certificates::configure(const Config& config) {
   std::array<std::optional<net::TlsOptions>, kUses> wanted;
   if (config.tls.port != 0) wanted[kClients] = server_tls(config.tls, config.tls.auth_clients);
   if (config.tls.peers) wanted[kPeers] = peer_tls(config.tls);
-  if (config.http.tls) wanted[kHttp] = server_tls(config.tls, config.http.auth_clients);
+  if (config.http.tls || config.consul.tls) {
+    wanted[kHttp] = server_tls(config.tls, config.http.auth_clients);
+  }
   const std::lock_guard lock(loading_);
   auto sources = sources_;
   Contexts contexts = current();

@@ -20,6 +20,7 @@
 #include "node/folder/recovered_log.h"
 #include "node/folder/stored_state.h"
 #include "node/peers/own_address.h"
+#include "node/ports/consul_port.h"
 #include "node/ports/descriptor_limits.h"
 #include "node/ports/dns_port.h"
 #include "node/ports/http_port.h"
@@ -118,6 +119,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   node->make_loops();
   if (Status s = node->open_http(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_dns(); !s) return tl::unexpected(s.error());
+  if (Status s = node->open_consul(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_audit_log(); !s) return tl::unexpected(s.error());
   node->services_->initial_users = std::move(*users);
   node->publish_settings(node->config_);
@@ -394,6 +396,7 @@ Status Node::run(bool handle_signals) {
   raft_->post(replica::RaftStage::Tick{});
   if (http_) http_->start();
   if (dns_) dns_->start();
+  if (consul_) consul_->start();
   control_.run();
   shut_down();
   if (handle_signals && begins_again()) exit_on_stop_signals();
@@ -480,6 +483,7 @@ void Node::shut_down() {
   look_timer_.reset();
   if (http_) http_->stop();
   if (dns_) dns_->stop();
+  if (consul_) consul_->stop();
   listeners_.clear();
   early_sockets_.clear();
   if (preparation_) preparation_->cancel();

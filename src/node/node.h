@@ -47,6 +47,7 @@
 namespace kvorum::server {
 
 class AuditLog;
+class ConsulPort;
 class DnsPort;
 class HttpPort;
 class SentinelPort;
@@ -94,6 +95,7 @@ class Node {
   Status open_storage();
   Status open_http();
   Status open_dns();
+  Status open_consul();
   Status first_configuration();
   Status begin_promises();
   void end_old_promises();
@@ -169,8 +171,9 @@ class Node {
   std::unique_ptr<NodeServices> services_;
   std::unique_ptr<AuditLog> audit_;  // null without audit.file
   std::unique_ptr<TopologyTracker> topology_;
-  std::unique_ptr<HttpPort> http_;  // null without http.port
-  std::unique_ptr<DnsPort> dns_;    // null without dns.port
+  std::unique_ptr<HttpPort> http_;      // null without http.port
+  std::unique_ptr<DnsPort> dns_;        // null without dns.port
+  std::unique_ptr<ConsulPort> consul_;  // null without consul.port
 
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   std::function<void()> on_tick_;

@@ -8,6 +8,7 @@
 #include "frontend/sentinel/sentinel_port.h"
 #include "node/node.h"
 #include "node/ports/admission.h"
+#include "node/ports/consul_port.h"
 #include "node/ports/dns_port.h"
 #include "node/ports/http_port.h"
 
@@ -68,6 +69,12 @@ Status Node::open_dns() {
   if (config_.dns.port == 0) return ok();
   dns_ = std::make_unique<DnsPort>(*services_);
   return dns_->listen();
+}
+
+Status Node::open_consul() {
+  if (config_.consul.port == 0) return ok();
+  consul_ = std::make_unique<ConsulPort>(*services_, certificates_);
+  return consul_->listen();
 }
 
 Status Node::open_http() {

@@ -116,6 +116,7 @@ Status check_ports_differ(const Config& config) {
                         {"sentinel.port", config.sentinel.port, config.server.bind},
                         {"raft.peer_port", config.raft.peer_port, config.server.bind},
                         {"http.port", config.http.port, config.http.bind},
+                        {"consul.port", config.consul.port, config.consul.bind},
                         {"dns.port", config.dns.port, config.dns.bind}};
   struct Listener {
     std::string_view option;
@@ -187,6 +188,7 @@ StartProblems check_start(const Config& config, bool has_data_dir_flag) {
     note(HttpPort::check(config.http));
     note(check_addresses("http.bind", config.http.bind));
   }
+  if (config.consul.port != 0) note(check_addresses("consul.bind", config.consul.bind));
   if (config.dns.port != 0) {
     note(dns::Settings::from(config));
     note(check_addresses("dns.bind", config.dns.bind));

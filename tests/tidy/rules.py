@@ -14,6 +14,7 @@ OPENING_COMMENT_LINES_MAX = 8
 SERVER = ["src/base", "config", "resp", "raft", "storage", "src/net", "src/state", "src/rdb"]
 SERVER += ["src/command", "src/script", "src/peer", "src/replica", "src/identity"]
 FRONT_ENDS = ["src/frontend/http", "src/frontend/dns", "src/frontend/sentinel"]
+FRONT_ENDS += ["src/frontend/consul"]
 CLIENT = ["src/base", "resp", "src/net", "src/client"]
 # A module's folder, and the folders and files that it may include beside its own. A module inside
 # another comes first.
@@ -42,6 +43,10 @@ MODULES = {
     "src/frontend/http": CLIENT,
     "src/frontend/dns": [*CLIENT, "config"],
     "src/frontend/sentinel": ["src/base", "config", "resp", "src/net", "src/command", "src/server"],
+    "src/frontend/consul": [
+        *[*CLIENT, "config"],
+        *["src/frontend/http/cross_site.h", "src/frontend/http/request_text.h"],
+    ],
     "src/node": [*SERVER, "src/client", "src/server", *FRONT_ENDS],
     "src/embedded": [
         *CLIENT,

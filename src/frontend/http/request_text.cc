@@ -15,6 +15,21 @@ namespace {
 constexpr std::string_view kBase64Digits =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
+bool is_alphanumeric_or(char c, std::string_view others) {
+  return std::isalnum(static_cast<uint8_t>(c)) != 0 || others.find(c) != std::string_view::npos;
+}
+
+std::string encode_escapes(std::string_view bytes) {
+  std::string text;
+  for (char c : bytes) {
+    text += is_alphanumeric_or(c, "-._/") ? std::string(1, c)
+                                          : fmt::format("%{:02X}", static_cast<uint8_t>(c));
+  }
+  return text;
+}
+
+}  // namespace
+
 std::optional<std::string> decode_base64(std::string_view text) {
   while (text.ends_with('=')) text.remove_suffix(1);
   std::string bytes;
@@ -32,7 +47,7 @@ std::optional<std::string> decode_base64(std::string_view text) {
   return bytes;
 }
 
-std::optional<std::string> decode_escapes(std::string_view text, char plus_means = ' ') {
+std::optional<std::string> decode_escapes(std::string_view text, char plus_means) {
   std::string bytes;
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] != '%') {
@@ -48,21 +63,6 @@ std::optional<std::string> decode_escapes(std::string_view text, char plus_means
   }
   return bytes;
 }
-
-bool is_alphanumeric_or(char c, std::string_view others) {
-  return std::isalnum(static_cast<uint8_t>(c)) != 0 || others.find(c) != std::string_view::npos;
-}
-
-std::string encode_escapes(std::string_view bytes) {
-  std::string text;
-  for (char c : bytes) {
-    text += is_alphanumeric_or(c, "-._/") ? std::string(1, c)
-                                          : fmt::format("%{:02X}", static_cast<uint8_t>(c));
-  }
-  return text;
-}
-
-}  // namespace
 
 std::optional<Credentials> parse_basic(std::string_view header) {
   if (lower_case(take_until(header, ' ')) != "basic") return std::nullopt;

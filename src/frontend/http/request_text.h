@@ -28,6 +28,8 @@ std::optional<std::string> path_argument(std::string_view path);
 
 bool is_utf8(std::string_view bytes);
 std::string encode_base64(std::string_view bytes);
+std::optional<std::string> decode_base64(std::string_view text);
+std::optional<std::string> decode_escapes(std::string_view text, char plus_means = ' ');
 
 std::string_view trimmed(std::string_view text);
 std::string lower_case(std::string_view text);

@@ -13,19 +13,27 @@ namespace {
 // An HTTP connection takes a socket and one end of a socket pair. The other end is a client.
 uint32_t room_for_clients(const Config& config) {
   const uint32_t http = config.http.port == 0 ? 0 : 2 * config.http.max_connections;
-  const uint32_t others = http + DnsPort::descriptors(config);
+  const uint32_t consul = config.consul.port == 0 ? 0 : config.consul.max_connections;
+  const uint32_t others = http + consul + DnsPort::descriptors(config);
   const uint32_t room = make_room_for_clients(config.server.max_clients + others);
   return room - std::min(room, others);
+}
+
+// Limits the connections of a port to one in `share` of all descriptors.
+void fit_connections(std::string_view option, uint32_t& connections, uint32_t share) {
+  const uint32_t room = make_room_for_clients(share * connections) / share;
+  if (room >= connections) return;
+  log_warning("{} has been reduced to {}; increase 'ulimit -n' for more", option, room);
+  connections = room;
 }
 
 }  // namespace
 
 void fit_http(Config& config) {
-  if (config.http.port == 0) return;
-  const uint32_t room = make_room_for_clients(4 * config.http.max_connections) / 4;
-  if (room >= config.http.max_connections) return;
-  log_warning("http.max_connections has been reduced to {}; increase 'ulimit -n' for more", room);
-  config.http.max_connections = room;
+  if (config.http.port != 0)
+    fit_connections("http.max_connections", config.http.max_connections, 4);
+  if (config.consul.port == 0) return;
+  fit_connections("consul.max_connections", config.consul.max_connections, 3);
 }
 
 void fit_clients(Config& config) {

@@ -5,6 +5,7 @@
 #include "base/logger.h"
 #include "base/secret_spellings.h"
 #include "frontend/dns/service.h"
+#include "node/ports/listening.h"
 #include "node/ports/port_memory.h"
 #include "server/client/loop_group.h"
 
@@ -25,17 +26,12 @@ Status DnsPort::listen() {
   if (!settings) return tl::unexpected(settings.error());
   service_ = std::make_unique<dns::Service>(static_cast<Backend&>(*this), std::move(*settings));
   memory_ = std::make_unique<PortMemory>(node_, "DNS", service_->loop(), service_->connections());
-  bool listens = false;
-  for (const std::string& host : options_.bind) {
-    const bool optional = host.starts_with('-');
-    const net::Address address{host.substr(optional ? 1 : 0), options_.port, {}};
-    Status opened = service_->listen(address);
-    if (!opened && !optional) return opened;
-    if (!opened) continue;
-    log_info("DNS at {}", address.text());
-    listens = true;
-  }
-  if (!listens) return fail("the DNS port has no address to listen on: check dns.bind");
+  const auto opened = listen_on(options_.bind, options_.port, [this](const net::Address& address) {
+    return service_->listen(address);
+  });
+  if (!opened) return tl::unexpected(opened.error());
+  if (opened->empty()) return fail("the DNS port has no address to listen on: check dns.bind");
+  for (const net::Address& address : *opened) log_info("DNS at {}", address.text());
   return ok();
 }
 

@@ -6,6 +6,7 @@
 #include "base/logger.h"
 #include "frontend/dns/audit.h"
 #include "node/ports/admission.h"
+#include "node/ports/listening.h"
 #include "node/raft_settings.h"
 #include "raft/configuration.h"
 #include "replica/members/readiness.h"
@@ -60,17 +61,14 @@ Status HttpPort::check(const Config::Http& options) {
 Status HttpPort::listen() {
   const Config::Http& options = config_->http;
   if (Status valid = check(options); !valid) return valid;
-  bool listens = false;
-  for (const std::string& host : options.bind) {
-    const bool optional = host.starts_with('-');
-    const net::Address address{host.substr(optional ? 1 : 0), options.port, {}};
-    Status opened = service_.listen(address);
-    if (!opened && !optional) return opened;
-    if (!opened) continue;
+  const auto opened = listen_on(options.bind, options.port, [this](const net::Address& address) {
+    return service_.listen(address);
+  });
+  if (!opened) return tl::unexpected(opened.error());
+  if (opened->empty()) return fail("the HTTP port has no address to listen on: check http.bind");
+  for (const net::Address& address : *opened) {
     log_info("dashboard and metrics at {}://{}", options.tls ? "https" : "http", address.text());
-    listens = true;
   }
-  if (!listens) return fail("the HTTP port has no address to listen on: check http.bind");
   return ok();
 }
 

@@ -1,0 +1,53 @@
+// Backend: what the Consul port needs from its node. Called on the port's thread; no call blocks.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/login_link.h"
+#include "net/address.h"
+
+namespace kvorum::consul {
+
+// What a user may see of the keys that the port holds in memory.
+struct Rights {
+  bool needs_password = true;
+  bool reads_all = false;
+  std::function<bool(std::string_view key)> may_read = [](std::string_view) { return false; };
+};
+
+struct Member {
+  std::string name;
+  net::Address address;  // for Redis clients
+  bool self = false;
+  bool leader = false;
+  bool voter = false;
+  bool down = false;
+};
+
+class Backend {
+ public:
+  // A link for reading has the level EVENTUAL, and one for writing LINEARIZABLE.
+  enum class Purpose : uint8_t { kReading, kWriting };
+
+  virtual ~Backend() = default;
+  // As services.user.
+  virtual client::LocalAccess own_access() = 0;
+  // Serves RESP on `socket` as if `client` had connected directly.
+  virtual void accept(net::Fd socket, const net::Endpoints& client, Purpose purpose) = 0;
+  // Calls `done` soon, on the port's thread.
+  virtual void find_rights(const std::string& user, std::function<void(Rights)> done) = 0;
+  // Changes whenever a login could have another result.
+  virtual uint64_t users_version() const = 0;
+  virtual std::vector<Member> members() const = 0;
+  virtual bool leads() const = 0;
+  virtual bool knows_leader() const = 0;
+  // How long ago this node had everything that its leader had committed.
+  virtual Monotonic staleness() const = 0;
+  virtual void warn(std::string_view message) = 0;
+};
+
+}  // namespace kvorum::consul

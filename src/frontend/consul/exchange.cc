@@ -1,0 +1,233 @@
+#include "frontend/consul/exchange.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "frontend/consul/json.h"
+#include "frontend/consul/unsupported.h"
+#include "frontend/http/cross_site.h"
+
+namespace kvorum::consul {
+
+using client::Freshness;
+using std::chrono::milliseconds;
+
+Exchange::Exchange(Context& context, net::HttpConnection& connection)
+    : context_(context), connection_(connection), timer_(context.loop, [this] { on_timer(); }) {}
+
+template <class Callback>
+auto Exchange::while_open(Callback callback) {
+  return [weak = weak_from_this(), then = std::move(callback)](const auto& result) {
+    const std::shared_ptr<Exchange> self = weak.lock();
+    if (!self || self->answered_) return;
+    result ? then(result) : self->refuse(result.error());
+  };
+}
+
+// Admission
+
+void Exchange::begin(net::HttpRequest http, bool is_head) {
+  if (http::is_cross_site(http)) return refuse(403, "Requests from other web sites are refused");
+  // Programs on other machines may know the cluster under any name.
+  const bool may_be_browser =
+      endpoints().peer_is_loopback || http.header("user-agent").starts_with("Mozilla/");
+  has_foreign_host_ =
+      may_be_browser && !http::is_own_host(http.header("host"), context_.config.consul.hosts);
+  Result<Request> parsed = Request::parse(std::move(http));
+  if (!parsed) return refuse(400, parsed.error().message);
+  request_ = std::move(*parsed);
+  if (!choose_route() || !check_scope()) return;
+  if (route_->kind == Route::Kind::kOpen && !is_head) return route_->serve(*this);
+  if (route_->kind == Route::Kind::kLocal) request_.consistency = Freshness::kEventual;
+  waits_until_ = context_.loop.now() + request_.wait;
+  set_deadline();
+  if (!is_head) return start_over();
+  log_in([this] {
+    timer_.cancel();
+    connection_.read_body(net::HttpConnection::Body::kKeep);
+  });
+}
+
+// The longest path wins, so that /v1/agent/service/register is no service's id.
+bool Exchange::choose_route() {
+  const std::string_view path = request_.path;
+  std::string_view longest;
+  for (const Route& route : context_.routes) {
+    const bool matches =
+        route.path.ends_with('/')
+            ? path.starts_with(route.path) || path == route.path.substr(0, route.path.size() - 1)
+            : path == route.path;
+    if (matches && route.path.size() > longest.size()) longest = route.path;
+  }
+  std::string allowed = "OPTIONS";
+  for (const Route& route : context_.routes) {
+    if (route.path != longest) continue;
+    if (route.method == request_.method) route_ = &route;
+    allowed.append(",").append(route.method);
+  }
+  if (route_ != nullptr) return true;
+  if (const std::string refusal = refusal_of_path(path); !refusal.empty()) {
+    refuse(501, refusal);
+  } else if (longest.empty()) {
+    refuse(404, "Invalid URL path: kvorum has no such route of Consul's API");
+  } else {
+    add_header("Allow", allowed);
+    refuse(405, fmt::format("method {} not allowed", request_.method));
+  }
+  return false;
+}
+
+bool Exchange::check_scope() {
+  const std::string_view datacenter = request_.get("dc");
+  if (!datacenter.empty() && datacenter != context_.config.consul.datacenter) {
+    refuse(500, "No path to datacenter: this cluster is only that of consul.datacenter");
+  } else if (!route_->filters && !request_.get("filter").empty()) {
+    refuse(400, "kvorum does not support ?filter on this route; filter the reply instead");
+  } else if (const std::string refusal = refusal_of_parameters(request_); !refusal.empty()) {
+    refuse(400, refusal);
+  }
+  return !answered_;
+}
+
+void Exchange::log_in(std::function<void()> then) {
+  const auto accepted = [this, next = std::move(then)](const auto& login) {
+    login_ = *login;
+    if (!has_foreign_host_ || rights().needs_password) return next();
+    refuse(403, "Unknown host name: add it to consul.hosts, or use an IP address or a password");
+  };
+  context_.logins.log_in(request_.token, endpoints(), while_open(accepted));
+}
+
+void Exchange::start_over() {
+  const bool needs_leader =
+      route_->kind == Route::Kind::kWrite ||
+      (request_.max_stale && context_.backend.staleness() > *request_.max_stale);
+  catch_up_and_serve(needs_leader ? std::max(request_.consistency, Freshness::kLease)
+                                  : request_.consistency);
+}
+
+// The login comes second, so that the users are as fresh as the keys.
+void Exchange::catch_up_and_serve(Freshness level) {
+  const auto serve = [this, level] {
+    if (!context_.mirror->is_ready()) return catch_up_and_serve(level);
+    if (std::exchange(has_place_, true) || connection_.take_place()) return route_->serve(*this);
+    refuse(429, "All of consul.max_connections are busy; try again, or raise it");
+  };
+  context_.mirror->catch_up(level, while_open([this, serve](const auto&) { log_in(serve); }));
+}
+
+std::string_view Exchange::argument() const {
+  const std::string_view path = request_.path;
+  return path.substr(std::min(path.size(), route_->path.size()));
+}
+
+// Calls
+
+client::LoginLink& Exchange::link() {
+  return route_->kind == Route::Kind::kWrite ? login_->writing : login_->reading;
+}
+
+client::LoginLink::Done Exchange::unless_failed(OnReply on_reply) {
+  return while_open([then = std::move(on_reply)](const auto& reply) { then(**reply); });
+}
+
+void Exchange::call(std::vector<client::Request> requests, OnReply on_last_reply) {
+  link().call(std::move(requests), unless_failed(std::move(on_last_reply)));
+}
+
+void Exchange::eval(const client::Script& script, const client::Request& keys,
+                    const client::Request& arguments, OnReply on_reply) {
+  link().eval(script, keys, arguments, unless_failed(std::move(on_reply)));
+}
+
+// Waiting
+
+// An index that the cluster has not reached is of another history. Any change ends that wait too.
+bool Exchange::blocks(uint64_t revision, const std::vector<Awaited>& awaited) {
+  const Monotonic left = waits_until_ - context_.loop.now();
+  uint64_t index = index_of(revision);
+  const bool is_reached = request_.index <= index_of(context_.mirror->revision());
+  const bool is_known =
+      index <= request_.index && (is_reached || revision <= blocked_at_.value_or(revision));
+  if (is_known && left.count() > 0) {
+    blocked_at_ = revision;
+    wait_id_ = context_.waits.add(awaited, [this] { wake(Freshness::kEventual); });
+    timer_.once(std::chrono::ceil<milliseconds>(left));
+    return true;
+  }
+  // Another node may have given a higher index for the same result.
+  if (is_reached) index = std::max(index, request_.index);
+  const bool is_stale = request_.consistency == Freshness::kEventual;
+  const auto contact = is_stale ? context_.backend.staleness() / milliseconds(1) : 0;
+  add_header("X-Consul-Index", std::to_string(index));
+  add_header("X-Consul-KnownLeader", context_.backend.knows_leader() ? "true" : "false");
+  add_header("X-Consul-LastContact", std::to_string(contact));
+  constexpr std::string_view kModes[] = {"stale", "leader", "consistent"};
+  add_header("X-Consul-Effective-Consistency", kModes[static_cast<size_t>(request_.consistency)]);
+  return false;
+}
+
+// After a change, the copies are newer than at the first read, so the leader is not asked again.
+void Exchange::wake(Freshness level) {
+  context_.waits.remove(std::exchange(wait_id_, 0));
+  set_deadline();
+  catch_up_and_serve(context_.backend.knows_leader() ? level : request_.consistency);
+}
+
+// A read may wait for the round before its own, and a write comes third.
+void Exchange::set_deadline() {
+  timer_.once(milliseconds(3 * context_.config.server.request_timeout_ms) + milliseconds(10'000));
+}
+
+void Exchange::on_timer() {
+  if (wait_id_ != 0) {
+    waits_until_ = {};
+    return wake(request_.consistency);
+  }
+  refuse(500, route_->kind == Route::Kind::kWrite
+                  ? "UNCERTAIN the request has timed out; check whether it took effect"
+                  : "TRYAGAIN the request has timed out; try another node");
+}
+
+// Replies
+
+void Exchange::add_header(std::string_view name, std::string_view value) {
+  connection_.add_header(name, value);
+}
+
+void Exchange::reply(int status, std::string_view type, std::string_view body) {
+  if (std::exchange(answered_, true)) return;
+  timer_.cancel();
+  context_.waits.remove(std::exchange(wait_id_, 0));
+  if (!type.empty()) add_header("Content-Type", type);
+  add_header("X-Content-Type-Options", "nosniff");
+  connection_.reply(status, body);
+  std::string().swap(request_.body);
+}
+
+void Exchange::reply_json(std::string_view json, int status) {
+  if (request_.has("pretty")) return reply(status, "application/json", indented(json));
+  reply(status, "application/json", json);
+}
+
+void Exchange::refuse(int status, std::string_view message) {
+  reply(status, "text/plain; charset=utf-8", message);
+}
+
+// Consul's clients retry after status 500, and look for the words at the start of these messages.
+void Exchange::refuse(const client::Error& error) {
+  using enum client::ErrorKind;
+  if (error.kind == kWrongPassword) {
+    refuse(403, "ACL not found: a token is user:password, or the password of the default user");
+  } else if (error.kind == kUnauthenticated) {
+    refuse(403, "Permission denied: send a token, which is user:password");
+  } else if (error.lacks_access() || error.kind == kProtectedMode) {
+    refuse(403, "Permission denied: " + error.message);
+  } else if (error.kind == kUnavailable && !context_.backend.knows_leader()) {
+    refuse(500, "No cluster leader");
+  } else {
+    refuse(500, error.message);
+  }
+}
+
+}  // namespace kvorum::consul

@@ -1,0 +1,83 @@
+// Exchange: one request from its route's point of view, on the port's thread. Its callbacks are not
+// called after it was answered or its client has left, so they may refer to it.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "frontend/consul/logins.h"
+#include "frontend/consul/part.h"
+#include "frontend/consul/request.h"
+#include "net/http_connection.h"
+
+namespace kvorum::consul {
+
+class Exchange final : public std::enable_shared_from_this<Exchange> {
+ public:
+  using OnReply = std::function<void(const resp::Value&)>;
+
+  Exchange(Context& context, net::HttpConnection& connection);
+  ~Exchange() { context_.waits.remove(wait_id_); }
+
+  // Serves the request. If `is_head` of an upload, it only lets the body be read.
+  void begin(net::HttpRequest http, bool is_head);
+
+  const Request& request() const { return request_; }
+  // The path after that of the route.
+  std::string_view argument() const;
+  const net::Endpoints& endpoints() const { return connection_.endpoints(); }
+  // Whatever is answered from memory must be checked with these.
+  const Rights& rights() const { return login_->rights; }
+
+  // These run as the token's user. After an error reply, they refuse the request.
+  void call(std::vector<client::Request> requests, OnReply on_last_reply);
+  void eval(const client::Script& script, const client::Request& keys,
+            const client::Request& arguments, OnReply on_reply);
+  // The same treatment for a call on another link.
+  client::LoginLink::Done unless_failed(OnReply on_reply);
+  // Serves the request again with fresh copies, as after a conflict with another write.
+  void start_over();
+
+  // For a route of kRead, before it replies. `revision` is at least that of the last change to the
+  // result, and at most that of the state which the result shows. If this returns true, the route
+  // must not reply: it is served again after a change to `awaited`, or when the time is up.
+  [[nodiscard]] bool blocks(uint64_t revision, const std::vector<Awaited>& awaited);
+
+  void add_header(std::string_view name, std::string_view value);
+  void reply(int status, std::string_view type, std::string_view body);
+  void reply_json(std::string_view json, int status = 200);
+  void reply_empty(int status = 200) { reply(status, {}, {}); }
+  void refuse(int status, std::string_view message);
+  void refuse(const client::Error& error);
+
+ private:
+  // Wraps a callback so that it is dropped if the exchange has ended.
+  template <class Callback>
+  auto while_open(Callback callback);
+  bool choose_route();
+  bool check_scope();
+  void log_in(std::function<void()> then);
+  void catch_up_and_serve(client::Freshness level);
+  void wake(client::Freshness level);
+  void set_deadline();
+  void on_timer();
+  client::LoginLink& link();
+
+  Context& context_;
+  net::HttpConnection& connection_;
+  Request request_;
+  const Route* route_ = nullptr;
+  std::shared_ptr<Login> login_;
+  net::Timer timer_;
+  bool has_foreign_host_ = false;
+  bool has_place_ = false;
+  bool answered_ = false;
+  Monotonic waits_until_{0};
+  std::optional<uint64_t> blocked_at_;  // the revision of the result that the client knows
+  uint64_t wait_id_ = 0;
+};
+
+}  // namespace kvorum::consul

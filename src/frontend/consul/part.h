@@ -1,0 +1,67 @@
+// Part: a group of routes with what they keep in memory, and the Context that all parts share. Used
+// by the port's thread.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "client/instance_details.h"
+#include "client/mirror.h"
+#include "config/config.h"
+#include "frontend/consul/backend.h"
+#include "frontend/consul/waits.h"
+
+namespace kvorum::consul {
+
+class Exchange;
+class Logins;
+
+struct Route {
+  enum class Kind : uint8_t {
+    kOpen,   // needs no login and no leader
+    kLocal,  // needs no leader
+    // Served when the copies are as fresh as the request demands, and again whenever it wakes.
+    kRead,
+    kWrite,  // served when the copies are at least as fresh as a LEASE read
+  };
+
+  std::string_view method;
+  std::string_view path;  // one that ends with a slash takes an argument
+  Kind kind = Kind::kRead;
+  std::function<void(Exchange&)> serve;
+  bool filters = false;  // otherwise ?filter is refused
+};
+
+// What sessions need to know of the registry.
+class NodeHealth {
+ public:
+  virtual ~NodeHealth() = default;
+  virtual bool has_node(std::string_view node) const = 0;
+  // Nothing if neither the node nor an instance on it has this check.
+  virtual std::optional<client::Health> health_of(std::string_view node,
+                                                  std::string_view check_id) const = 0;
+};
+
+struct Context {
+  const Config& config;
+  Backend& backend;
+  net::EventLoop& loop;
+  Logins& logins;
+  Waits& waits;
+  client::LoginLink& own_link;  // as services.user
+  // These are set before the thread starts.
+  client::Mirror* mirror = nullptr;
+  const NodeHealth* node_health = nullptr;
+  std::vector<Route> routes{};
+};
+
+// It gets the changes of all parts' sources. Queries wake after all parts have committed.
+class Part : public client::Mirror::Copy {
+ public:
+  virtual std::vector<client::Mirror::Source> sources() const = 0;
+  virtual std::vector<Route> routes() = 0;
+};
+
+}  // namespace kvorum::consul

@@ -1,0 +1,124 @@
+#include "frontend/consul/request.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <utility>
+
+#include "base/parse_number.h"
+#include "frontend/http/request_text.h"
+
+namespace kvorum::consul {
+
+namespace {
+
+constexpr std::chrono::milliseconds kWaitMax = std::chrono::minutes(10);
+
+Token token_of(const net::HttpRequest& http, std::string_view parameter) {
+  std::string_view text = parameter.empty() ? http.header("x-consul-token") : parameter;
+  if (text.empty()) {
+    std::string_view authorization = http.header("authorization");
+    if (const auto basic = http::parse_basic(authorization)) {
+      return {basic->user, basic->password, true};
+    }
+    if (http::lower_case(http::take_until(authorization, ' ')) == "bearer") {
+      text = http::trimmed(authorization);
+    }
+  }
+  Token token{.given = !text.empty()};
+  if (text.find(':') != std::string_view::npos) token.user = http::take_until(text, ':');
+  token.password = text;
+  return token;
+}
+
+Status read_consistency(Request& request) {
+  if (request.has("stale")) request.consistency = client::Freshness::kEventual;
+  if (const std::string_view text = request.get("max_stale"); !text.empty()) {
+    request.max_stale = parse_duration(text);
+    if (!request.max_stale) return fail("Invalid max_stale value; write it as 5s");
+    request.consistency = client::Freshness::kEventual;
+  }
+  if (!request.has("consistent")) return ok();
+  if (request.consistency == client::Freshness::kEventual) {
+    return fail("Cannot specify ?stale with ?consistent, conflicting semantics.");
+  }
+  request.consistency = client::Freshness::kLinearizable;
+  return ok();
+}
+
+Status read_blocking(Request& request) {
+  if (const std::string_view text = request.get("wait"); !text.empty()) {
+    const auto wait = parse_duration(text);
+    if (!wait) return fail("Invalid wait time");
+    if (wait->count() > 0) {
+      request.wait = std::min(std::chrono::ceil<std::chrono::milliseconds>(*wait), kWaitMax);
+    }
+  }
+  if (const std::string_view text = request.get("index"); !text.empty()) {
+    const auto index = parse_number<uint64_t>(text);
+    if (!index) return fail("Invalid index");
+    request.index = *index;
+  }
+  return ok();
+}
+
+}  // namespace
+
+std::optional<std::chrono::nanoseconds> parse_duration(std::string_view text) {
+  using Unit = std::pair<std::string_view, double>;
+  constexpr Unit kUnits[] = {{"ns", 1},  {"us", 1e3}, {"µs", 1e3},  {"ms", 1e6},
+                             {"s", 1e9}, {"m", 60e9}, {"h", 3600e9}};
+  constexpr std::string_view kDigits = "0123456789.";
+  constexpr double kNanosecondsMax = 9e18;
+  if (text == "0") return std::chrono::nanoseconds(0);
+  double total = 0;
+  do {
+    const std::string_view digits = text.substr(0, text.find_first_not_of(kDigits));
+    text.remove_prefix(digits.size());
+    const std::string_view name = text.substr(0, text.find_first_of(kDigits));
+    text.remove_prefix(name.size());
+    const Unit* unit = std::ranges::find(kUnits, name, &Unit::first);
+    double number = 0;
+    const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number);
+    if (error != std::errc() || end != digits.end() || unit == std::end(kUnits)) return {};
+    total += number * unit->second;
+  } while (!text.empty());
+  if (total > kNanosecondsMax) return std::nullopt;
+  return std::chrono::nanoseconds(std::llround(total));
+}
+
+Result<Request> Request::parse(net::HttpRequest http) {
+  const auto bad_escape = [] { return fail("Invalid escape in the URL; write % as %25"); };
+  Request request;
+  request.method = http.method;
+  request.body = std::move(http.body);
+  std::optional<std::string> path = http::decode_escapes(http.path, '+');
+  if (!path) return bad_escape();
+  request.path = std::move(*path);
+  for (std::string_view query = http.query; !query.empty();) {
+    std::string_view pair = http::take_until(query, '&');
+    auto name = http::decode_escapes(http::take_until(pair, '='));
+    auto value = http::decode_escapes(pair);
+    if (!name || !value) return bad_escape();
+    request.parameters.emplace(std::move(*name), std::move(*value));
+  }
+  request.token = token_of(http, request.get("token"));
+  if (Status valid = read_consistency(request); !valid) return tl::unexpected(valid.error());
+  if (Status valid = read_blocking(request); !valid) return tl::unexpected(valid.error());
+  return request;
+}
+
+std::string_view Request::get(std::string_view name) const {
+  const auto [first, end] = parameters.equal_range(name);
+  return first == end ? std::string_view() : first->second;
+}
+
+std::vector<std::string_view> Request::all(std::string_view name) const {
+  std::vector<std::string_view> values;
+  for (auto [each, end] = parameters.equal_range(name); each != end; ++each) {
+    values.emplace_back(each->second);
+  }
+  return values;
+}
+
+}  // namespace kvorum::consul

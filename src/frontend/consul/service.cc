@@ -1,0 +1,106 @@
+#include "frontend/consul/service.h"
+
+#include <pthread.h>
+
+#include <utility>
+
+#include "base/compartment.h"
+#include "frontend/consul/exchange.h"
+#include "frontend/consul/status_routes.h"
+
+namespace kvorum::consul {
+
+namespace {
+
+class ConsulConnection final : public net::HttpHandler {
+ public:
+  ConsulConnection(Context& context, net::HttpConnection& connection)
+      : context_(context), connection_(connection) {}
+
+ private:
+  void on_upload(const net::HttpRequest& head) override { next().begin(head, true); }
+  void on_request(net::HttpRequest request) override { next().begin(std::move(request), false); }
+  void on_stream_drained() override {}
+  size_t held_bytes() const override { return 0; }
+
+  Exchange& next() {
+    exchange_ = std::make_shared<Exchange>(context_, connection_);
+    return *exchange_;
+  }
+
+  Context& context_;
+  net::HttpConnection& connection_;
+  std::shared_ptr<Exchange> exchange_;
+};
+
+}  // namespace
+
+Service::Service(Backend& backend, const Config& config, net::HttpOptions options)
+    : logins_(loop_, backend),
+      own_link_(loop_, backend.own_access()),
+      context_{config, backend, loop_, logins_, waits_, own_link_},
+      server_(loop_, std::move(options), [this](net::HttpConnection& connection) {
+        return std::make_shared<ConsulConnection>(context_, connection);
+      }) {
+  context_.routes = status_routes(context_);
+  std::vector<client::Mirror::Source> sources;
+  for (const auto& part : parts_) {
+    std::ranges::move(part->routes(), std::back_inserter(context_.routes));
+    std::ranges::move(part->sources(), std::back_inserter(sources));
+  }
+  const auto warn = [&backend, &config](const client::Error& why) {
+    backend.warn(fmt::format(
+        "the Consul port answers 500 until services.user '{}' can read the keys {}* and {}*: {}",
+        config.services.user, config.services.prefix, config.consul.prefix, why.message));
+  };
+  context_.mirror = &mirror_.emplace(loop_, backend.own_access(), std::move(sources),
+                                     static_cast<Copy&>(*this), warn);
+  loop_.host(*this);
+  timer_.every(std::chrono::milliseconds(250));
+}
+
+void Service::start() {
+  thread_ = start_thread([this] { loop_.run(); });
+  pthread_setname_np(thread_.native_handle(), "consul");
+}
+
+void Service::stop() {
+  if (!thread_.joinable()) return;
+  loop_.stop();
+  thread_.join();
+  server_.close();
+}
+
+bool Service::drain() {
+  std::vector<Task> tasks;
+  if (!mailbox_.drain(tasks)) return false;
+  for (const Task& task : tasks) task();
+  return true;
+}
+
+void Service::clear() {
+  for (const auto& part : parts_) part->clear();
+  waits_.note_change_of_all();
+  waits_.wake();
+}
+
+void Service::apply(const client::Change& change) {
+  for (const auto& part : parts_) part->apply(change);
+}
+
+void Service::commit(bool loaded) {
+  for (const auto& part : parts_) part->commit(loaded);
+  if (loaded) waits_.note_change_of_all();
+  waits_.wake();
+}
+
+// The holder of a lock watches it with a blocking query. On a node that is cut off, that query must
+// fail before the session can expire.
+void Service::notice_isolation() {
+  const bool isolated = !context_.backend.knows_leader();
+  if (std::exchange(isolated_, isolated) || !isolated) return;
+  waits_.note_change_of_all();
+  waits_.wake();
+}
+
+}  // namespace kvorum::consul

@@ -1,0 +1,60 @@
+#include "frontend/consul/unsupported.h"
+
+#include <utility>
+
+namespace kvorum::consul {
+
+namespace {
+
+constexpr std::string_view kNoMesh = "service mesh";
+constexpr std::string_view kNoGossip = "gossip; manage members with the RAFT command";
+constexpr std::string_view kNoAcls = "ACL management; create users with ACL SETUSER";
+constexpr std::string_view kNoTenants = "namespaces, partitions and peering";
+
+constexpr std::pair<std::string_view, std::string_view> kUnsupportedPaths[] = {
+    {"/v1/acl", kNoAcls},
+    {"/v1/agent/connect", kNoMesh},
+    {"/v1/agent/force-leave", kNoGossip},
+    {"/v1/agent/join", kNoGossip},
+    {"/v1/agent/leave", kNoGossip},
+    {"/v1/agent/metrics", "telemetry; read /metrics on http.port"},
+    {"/v1/agent/token", kNoAcls},
+    {"/v1/catalog/connect", kNoMesh},
+    {"/v1/catalog/gateway-services", kNoMesh},
+    {"/v1/config", kNoMesh},
+    {"/v1/connect", kNoMesh},
+    {"/v1/coordinate", "gossip and its network coordinates"},
+    {"/v1/discovery-chain", kNoMesh},
+    {"/v1/event", "gossip and its events; watch a key instead"},
+    {"/v1/health/connect", kNoMesh},
+    {"/v1/health/ingress", kNoMesh},
+    {"/v1/namespace", kNoTenants},
+    {"/v1/operator", "operator API; use the RAFT command"},
+    {"/v1/partition", kNoTenants},
+    {"/v1/peering", kNoTenants},
+    {"/v1/query", "prepared queries; use /v1/health/service"},
+    {"/v1/snapshot", "snapshots; use kvorum backup"},
+    {"/ui", "web pages; the dashboard is on http.port"},
+};
+
+}  // namespace
+
+std::string refusal_of_path(std::string_view path) {
+  for (const auto& [prefix, feature] : kUnsupportedPaths) {
+    if (path.starts_with(prefix)) {
+      return fmt::format("kvorum does not support Consul's {}", feature);
+    }
+  }
+  return {};
+}
+
+std::string refusal_of_parameters(const Request& request) {
+  for (const std::string_view name : {"ns", "partition", "peer", "sameness-group"}) {
+    const std::string_view value = request.get(name);
+    if (value.empty() || value == "default") continue;
+    return fmt::format("kvorum does not support Consul's {}; remove ?{}", kNoTenants, name);
+  }
+  return {};
+}
+
+}  // namespace kvorum::consul

@@ -1,0 +1,127 @@
+#include "node/ports/consul_port.h"
+
+#include <utility>
+
+#include "base/logger.h"
+#include "frontend/consul/service.h"
+#include "node/certificates.h"
+#include "node/ports/admission.h"
+#include "node/ports/listening.h"
+#include "node/ports/port_memory.h"
+#include "node/ports/registry_access.h"
+#include "server/client/loop_group.h"
+#include "server/topology/topology.h"
+
+namespace kvorum::server {
+
+namespace {
+
+// As for watches: a user sees the keys that it can read with some command.
+consul::Rights rights_of(const std::shared_ptr<const Account>& account) {
+  if (account == nullptr || !account->user.enabled) return {};
+  return {!account->is_open(), account->readable.in(0).all, [account](std::string_view key) {
+            const command::acl::Patterns& readable = account->readable.in(0);
+            return readable.all || readable.allow(key, command::acl::kMayRead);
+          }};
+}
+
+}  // namespace
+
+ConsulPort::ConsulPort(NodeServices& node, const Certificates& certificates)
+    : node_(node), config_(node.settings.snapshot()) {
+  net::HttpOptions options;
+  options.connections_max = config_->consul.max_connections;
+  if (config_->consul.tls) options.tls = [&certificates] { return certificates.for_http(); };
+  service_ =
+      std::make_unique<consul::Service>(static_cast<Backend&>(*this), *config_, std::move(options));
+  memory_ = std::make_unique<PortMemory>(node, "Consul", service_->loop(), service_->connections());
+}
+
+ConsulPort::~ConsulPort() {
+  stop();
+}
+
+Status ConsulPort::listen() {
+  const Config::Consul& options = config_->consul;
+  const auto opened = listen_on(options.bind, options.port, [this](const net::Address& address) {
+    return service_->listen(address);
+  });
+  if (!opened) return tl::unexpected(opened.error());
+  if (opened->empty())
+    return fail("the Consul port has no address to listen on: check consul.bind");
+  for (const net::Address& address : *opened) {
+    log_info("Consul's API at {}://{}", options.tls ? "https" : "http", address.text());
+  }
+  return ok();
+}
+
+void ConsulPort::start() {
+  service_->start();
+}
+
+void ConsulPort::stop() {
+  service_->stop();
+}
+
+client::LocalAccess ConsulPort::own_access() {
+  return registry_access(node_, "consul");
+}
+
+void ConsulPort::accept(net::Fd socket, const net::Endpoints& client, Purpose purpose) {
+  static constexpr PortPolicy kReading{.consistency = Consistency::kEventual};
+  static constexpr PortPolicy kWriting{.consistency = Consistency::kLinearizable};
+  // The client loops do not run while the data are being replaced.
+  if (node_.state.rebuild_from.load() != 0) return;
+  LoopGroup& loops = node_.loops;
+  if (loops.clients().load() >= node_.settings.snapshot()->server.max_clients) {
+    loops.turned_away().fetch_add(1);
+    return turn_away(std::move(socket));
+  }
+  loops.clients().fetch_add(1);
+  loops.accept_relayed(std::move(socket), client,
+                       purpose == Purpose::kReading ? kReading : kWriting);
+}
+
+void ConsulPort::find_rights(const std::string& user, std::function<void(consul::Rights)> done) {
+  node_.loops.loop(0).post_task([this, user, then = std::move(done)](ClientLoop& loop) {
+    service_->post([then, rights = rights_of(loop.users().find(user))] { then(rights); });
+  });
+}
+
+uint64_t ConsulPort::users_version() const {
+  const replica::NodeState& state = node_.state;
+  return state.shared_version.load() + node_.settings.version() + (state.joining() ? 0 : 1);
+}
+
+std::vector<consul::Member> ConsulPort::members() const {
+  std::vector<consul::Member> members;
+  const std::shared_ptr<const Topology> topology = node_.topology();
+  if (topology == nullptr) return members;
+  for (const Topology::Member& member : topology->members) {
+    members.push_back({fmt::format("{}-{}", config_->consul.node_name, member.id), member.client,
+                       member.id == topology->self, member.id == topology->leader, member.voter,
+                       member.down});
+  }
+  return members;
+}
+
+bool ConsulPort::leads() const {
+  return node_.state.leader.load();
+}
+
+bool ConsulPort::knows_leader() const {
+  const std::chrono::milliseconds patience(1000 + 2 * config_->raft.election_timeout_ms);
+  return node_.state.leader_id.load() != 0 && staleness() < patience;
+}
+
+Monotonic ConsulPort::staleness() const {
+  const Monotonic now = node_.clock.monotonic();
+  if (now.count() < node_.state.lease_until_ns.load()) return Monotonic(0);
+  return node_.state.staleness(now).value_or(now);
+}
+
+void ConsulPort::warn(std::string_view message) {
+  log_warning("{}", message);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,46 @@
+// ConsulPort: connects src/frontend/consul to this node. The control loop calls its public
+// functions, and the port's thread calls the others.
+#pragma once
+
+#include <memory>
+
+#include "config/config.h"
+#include "frontend/consul/backend.h"
+
+namespace kvorum::consul {
+class Service;
+}
+
+namespace kvorum::server {
+
+class Certificates;
+class PortMemory;
+struct NodeServices;
+
+class ConsulPort final : private consul::Backend {
+ public:
+  ConsulPort(NodeServices& node, const Certificates& certificates);
+  ~ConsulPort() override;
+
+  Status listen();
+  void start();
+  void stop();
+
+ private:
+  client::LocalAccess own_access() override;
+  void accept(net::Fd socket, const net::Endpoints& client, Purpose purpose) override;
+  void find_rights(const std::string& user, std::function<void(consul::Rights)> done) override;
+  uint64_t users_version() const override;
+  std::vector<consul::Member> members() const override;
+  bool leads() const override;
+  bool knows_leader() const override;
+  Monotonic staleness() const override;
+  void warn(std::string_view message) override;
+
+  NodeServices& node_;
+  const std::shared_ptr<const Config> config_;
+  std::unique_ptr<consul::Service> service_;
+  std::unique_ptr<PortMemory> memory_;
+};
+
+}  // namespace kvorum::server

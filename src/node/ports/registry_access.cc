@@ -1,0 +1,33 @@
+#include "node/ports/registry_access.h"
+
+#include <utility>
+
+#include "base/secret_spellings.h"
+#include "server/client/loop_group.h"
+
+namespace kvorum::server {
+
+client::LocalAccess registry_access(NodeServices& node, const std::string& name) {
+  // It loads its pages while it is subscribed, and limits their size itself.
+  static constexpr PortPolicy kRegistry{.ping_syncs = true,
+                                        .consistency = Consistency::kLinearizable,
+                                        .output_limit = OutputBufferLimit{}};
+  // These few clients are admitted even beyond server.max_clients.
+  const auto accept = [&node, address = name + ":0"](net::Fd socket) {
+    // The client loops do not run while the data are being replaced.
+    if (node.state.rebuild_from.load() != 0) return;
+    node.loops.clients().fetch_add(1);
+    node.loops.accept_relayed(std::move(socket), {address, address, true}, kRegistry);
+  };
+  const auto hello = [&node, name] {
+    const std::shared_ptr<const Config> config = node.settings.snapshot();
+    const Config::Services& options = config->services;
+    const std::string password = options.password.empty() && options.user == "default"
+                                     ? config->server.requirepass
+                                     : std::string(whole_secret(options.password));
+    return client::Request{"HELLO", "3", "AUTH", options.user, password, "SETNAME", name};
+  };
+  return {accept, hello};
+}
+
+}  // namespace kvorum::server
