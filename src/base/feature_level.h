@@ -98,6 +98,10 @@ class FeatureLevel {
   constexpr bool has_many_databases() const { return number_ >= 10; }
   // An item of a batch may name its author, for the audit log.
   constexpr bool has_authors() const { return number_ >= 10; }
+  // Registrations get time to renew after an outage.
+  constexpr bool has_grace() const { return number_ >= 10; }
+  // The history records what a change has replaced.
+  constexpr bool has_previous_values() const { return number_ >= 10; }
 
  private:
   uint32_t number_ = 0;

@@ -21,6 +21,7 @@ constexpr uint8_t kWorkMark = 6;
 constexpr uint8_t kPermissionsMark = 7;
 constexpr uint8_t kChainMark = 8;
 constexpr uint8_t kAuthorMark = 9;
+constexpr uint8_t kKindGrace = 10;
 
 constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max, &WorkLimits::script_steps_max,
                                     &WorkLimits::script_bytes_max, &WorkLimits::key_bytes_max,
@@ -146,6 +147,14 @@ void BatchBuilder::add_history_policy(uint64_t max_bytes, uint64_t max_age_ms) {
   ++items_;
 }
 
+void BatchBuilder::add_grace(std::string_view prefix, uint32_t milliseconds) {
+  ByteWriter writer(body_);
+  writer.u8(kKindGrace);
+  writer.string(prefix);
+  writer.varint(milliseconds);
+  ++items_;
+}
+
 std::optional<BatchCheck> check_of(std::string_view data) {
   ByteReader reader(data);
   reader.varint();
@@ -241,6 +250,10 @@ bool BatchReader::next(BatchItem& item) {
       ok_ = reader_.ok();
       break;
     }
+    case kKindGrace:
+      item = BatchGrace{reader_.string(), static_cast<uint32_t>(reader_.varint())};
+      ok_ = reader_.ok();
+      break;
     default:
       ok_ = false;
   }

@@ -44,6 +44,9 @@ namespace kvorum::command {
 //   kind 5      check:           from:bytes most:varint
 //                                changes nothing: all nodes compare this slice of their state here;
 //                                since feature level 1
+//   kind 10     grace:           prefix:bytes milliseconds:varint
+//                                keys with the prefix live at least this long after the entry's
+//                                stamp (state/grace.h); since feature level 10
 //
 // value_bytes_max is the size up to which a value may grow (APPEND, SETRANGE). It is part of the
 // entry because a node's own configuration must not decide what a command does.
@@ -104,6 +107,7 @@ class BatchBuilder {
   void add_check(std::string_view from, uint64_t bytes_max);
   // See storage::HistoryState.
   void add_history_policy(uint64_t max_bytes, uint64_t max_age_ms);
+  void add_grace(std::string_view prefix, uint32_t milliseconds);
 
   size_t items() const { return items_; }
   size_t bytes() const { return body_.size(); }
@@ -139,8 +143,12 @@ struct BatchHistoryPolicy {
   uint64_t max_bytes = 0;
   uint64_t max_age_ms = 0;
 };
+struct BatchGrace {
+  std::string_view prefix;
+  uint32_t milliseconds = 0;
+};
 using BatchItem = std::variant<BatchCommand, BatchTransaction, BatchExpireDue, BatchNothing,
-                               BatchHistoryPolicy, BatchCheck>;
+                               BatchHistoryPolicy, BatchCheck, BatchGrace>;
 
 // nullopt if the batch is not a check.
 std::optional<BatchCheck> check_of(std::string_view data);

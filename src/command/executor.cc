@@ -14,6 +14,7 @@
 #include "state/collection/due_work.h"
 #include "state/collection/stored.h"
 #include "state/database.h"
+#include "state/grace.h"
 
 namespace kvorum::command {
 
@@ -327,6 +328,8 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
     history_.trim_more(due->most);
   } else if (auto* policy = std::get_if<BatchHistoryPolicy>(&item_)) {
     history_.set_policy(policy->max_bytes, policy->max_age_ms);
+  } else if (auto* grace = std::get_if<BatchGrace>(&item_)) {
+    extend_deadlines(keys, grace->prefix, keys.now() + grace->milliseconds);
   }
   return !keys.failed();
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "client/instance.h"
 #include "config/log_memory.h"
 #include "config/write_limits.h"
 #include "node/folder/data_folder.h"
@@ -24,6 +25,12 @@ replica::RaftStageOptions stage_options(const Config& config) {
   options.promotes_learners = !access_of(config).closed();
   options.disk_stall = std::chrono::milliseconds(config.raft.disk_stall_ms);
   options.check_interval = std::chrono::seconds(config.raft.check_interval_s);
+  options.grace = std::chrono::milliseconds(config.services.grace_ms);
+  options.grace_prefixes =
+      client::registry_prefixes(config.services.prefix, config.services.instances);
+  // Without a prefix, registrations cannot be told from other keys.
+  std::erase(options.grace_prefixes, "");
+  options.grace_prefixes.push_back(config.consul.prefix + "lease/");
   return options;
 }
 

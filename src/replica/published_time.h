@@ -52,6 +52,11 @@ class PublishedTime {
   // has.
   void new_term() { told_.store(0, std::memory_order_release); }
 
+  // for_reads() only applies to states that have this log index: see Grace.
+  static constexpr uint64_t kUndecided = UINT64_MAX;
+  uint64_t valid_from() const { return valid_from_.load(); }
+  void set_valid_from(uint64_t index) { valid_from_.store(index); }
+
   // By how much the cluster time is behind this node's wall clock. Until the time is known, this is
   // what the last incarnation has stored.
   uint64_t lag_ms() const { return lag_ms_.load(std::memory_order_relaxed); }
@@ -63,6 +68,7 @@ class PublishedTime {
 
   std::atomic<int64_t> offset_us_{0};
   std::atomic<uint64_t> lag_ms_{0};
+  std::atomic<uint64_t> valid_from_{0};
   std::atomic<bool> leads_{false};
   std::atomic<UnixMillis> told_{0};
   std::atomic<int64_t> floor_us_{0};  // what readers may have seen before the offset decreased

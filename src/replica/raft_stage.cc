@@ -22,7 +22,7 @@ RaftStage::RaftStage(raft::Core core, Incarnation incarnation, RaftStageOptions 
                      const Clock& clock, NodeState& state, ClientGateway& clients,
                      PeerGateway& peers, Waker& waker)
     : core_(std::move(core)),
-      options_(options),
+      options_(std::move(options)),
       clock_(clock),
       state_(state),
       peers_(peers),
@@ -50,6 +50,7 @@ RaftStage::RaftStage(raft::Core core, Incarnation incarnation, RaftStageOptions 
       links_(core_, state, peers),
       incarnations_(core_, incarnation, peers),
       writes_(core_, incarnation.number, options_, ticks_, large_, time_, clients, peers),
+      grace_(core_, options_, ticks_, state, time_, writes_.order()),
       upkeep_(core_, options_, state, time_, writes_.order()),
       polls_(core_, incarnation.number, ticks_, state, clients, peers),
       reads_(core_, options_, ticks_, clock, state, time_, polls_, clients),
@@ -85,9 +86,11 @@ bool RaftStage::drain() {
   // Every tick that is due is processed before later events. The lease relies on that.
   ticks_.advance(core_, clock_.monotonic());
   for (Message& message : inbox_) {
+    grace_.advance();
     std::visit([this](auto& content) { handle(content); }, message);
   }
   inbox_.clear();
+  grace_.advance();
   follow_leader();
   upkeep_.begin_to_lead();
   writes_.send();
@@ -114,6 +117,7 @@ void RaftStage::follow_leader() {
   known_leader_ = core_.leader();
   known_term_ = core_.term();
   time_.leader_changed();
+  grace_.advance();
   writes_.leader_changed();
   divergence_.leader_changed();
   upkeep_.leader_changed();
@@ -302,6 +306,7 @@ void RaftStage::handle(Checkpointed& message) {
 void RaftStage::handle(Tick&) {
   large_.tick();
   time_.advance();
+  grace_.advance();
   reads_.tick();
   upkeep_.propose();
   disk_handover_.advance(clock_.monotonic());

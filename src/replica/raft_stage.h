@@ -15,6 +15,7 @@
 #include "base/waker.h"
 #include "raft/core.h"
 #include "replica/consensus/cluster_time.h"
+#include "replica/consensus/grace.h"
 #include "replica/consensus/large_work.h"
 #include "replica/consensus/options.h"
 #include "replica/consensus/read_requests.h"
@@ -204,6 +205,7 @@ class RaftStage final : public Stage {
   MemberLinks links_;
   IncarnationGuard incarnations_;
   Writes writes_;
+  Grace grace_;
   Upkeep upkeep_;
   ReadPolls polls_;
   ReadRequests reads_;

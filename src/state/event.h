@@ -218,6 +218,7 @@ struct HistoryEvent {
   // Only for events read from a row; see history_values.h. A delta stands for the value.
   std::string_view delta = {};
   std::string_view snapshot = {};
+  std::string_view previous = {};  // see previous.h
   bool is_notice() const { return kind->number == 0; }
 };
 

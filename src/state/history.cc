@@ -16,6 +16,7 @@ constexpr uint64_t kKindFactor = 4;
 // No event has the kind 0.
 constexpr uint64_t kSnapshotFollows = 0;
 constexpr uint64_t kDeltaFollows = 1;
+constexpr uint64_t kPreviousFollows = 2;
 
 // Larger buffers are freed after use.
 constexpr size_t kBufferBytesKept = size_t{1} << 20;
@@ -34,7 +35,8 @@ bool HistoryRowWriter::is_next(EventId id) const {
 }
 
 void HistoryRowWriter::add(EventId id, const EventKind& kind, std::string_view key,
-                           std::optional<std::string_view> value, const StringChange& change) {
+                           std::optional<std::string_view> value, const StringChange& change,
+                           std::string_view previous) {
   CHECK(is_next(id) && kind.number != 0);
   if (empty()) first_ = id;
   last_ = id;
@@ -47,6 +49,10 @@ void HistoryRowWriter::add(EventId id, const EventKind& kind, std::string_view k
   if (!change.delta.empty()) {
     writer.varint(kDeltaFollows);
     writer.string(change.delta);
+  }
+  if (!previous.empty()) {
+    writer.varint(kPreviousFollows);
+    writer.string(previous);
   }
   last_head_ = buffer_.size();
   writer.varint(kind.number * kKindFactor + (value ? kHasValue : 0));
@@ -100,13 +106,17 @@ bool HistoryRowReader::next(HistoryEvent& event) {
 
 bool HistoryRowReader::read(HistoryEvent& event) {
   uint64_t head = reader_.varint();
-  event.snapshot = event.delta = {};
+  event.snapshot = event.delta = event.previous = {};
   if (head == kSnapshotFollows) {
     event.snapshot = reader_.string();
     head = reader_.varint();
   }
   if (head == kDeltaFollows) {
     event.delta = reader_.string();
+    head = reader_.varint();
+  }
+  if (head == kPreviousFollows) {
+    event.previous = reader_.string();
     head = reader_.varint();
   }
   event.id = next_;

@@ -2,10 +2,10 @@
 // consecutive events of one log entry. Their ids are not stored, but counted from the row's key.
 //
 //   row   = stamp:varint revisions:varint change:varint event+
-//   event = [0 snapshot:string] [1 delta:string] head:varint key:string [value:string]
+//   event = [0 snapshot:string] [1 delta:string] [2 previous:string] head:varint key:string value?
 //   head  = kind * 4, plus 2 if a value follows, plus 1 if it is the last event of its revision
 //
-// Snapshots and deltas exist since feature level 7: see history_values.h.
+// Snapshots and deltas exist since feature level 7 (history_values.h), previous.h since level 10.
 #pragma once
 
 #include <cstdint>
@@ -46,7 +46,8 @@ class HistoryRowWriter {
   // Whether the event with this id can be added next.
   bool is_next(EventId id) const;
   void add(EventId id, const EventKind& kind, std::string_view key,
-           std::optional<std::string_view> value, const StringChange& change = {});
+           std::optional<std::string_view> value, const StringChange& change = {},
+           std::string_view previous = {});
   // Marks the event that was added last as the last one of its revision.
   void end_revision();
   // Returns the row, which is valid until the next change.

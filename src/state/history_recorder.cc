@@ -12,6 +12,7 @@ namespace {
 
 // How many more rows an entry may remove than it appended.
 constexpr uint64_t kRowsTrimmedMore = 2;
+constexpr uint64_t kPreviousRoomMax = 32 << 20;
 
 }  // namespace
 
@@ -32,6 +33,11 @@ void HistoryRecorder::begin(storage::Transaction& transaction, UnixMillis stamp)
   bytes_appended_ = 0;
   snapshot_bytes_ = 0;
   rows_to_trim_ = 0;
+  previous_.clear();
+  if (previous_.capacity() > kHistoryRowBytes) previous_.shrink_to_fit();
+  previous_bytes_ = 0;
+  const bool has_previous = transaction.applied_state().configuration->level.has_previous_values();
+  previous_room_ = has_previous ? std::min(kPreviousRoomMax, state_.max_bytes / 2) : 0;
 }
 
 void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view key,
@@ -40,8 +46,8 @@ void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view
     CHECK(transaction_->failed(), "event {} does not follow {}", id, row_.last());
     return;
   }
-  const size_t bytes =
-      key.size() + (value ? value->size() : 0) + change.snapshot.size() + change.delta.size();
+  const size_t bytes = key.size() + (value ? value->size() : 0) + change.snapshot.size() +
+                       change.delta.size() + previous_.size();
   // The id of a row's first event is its key, so events that share an id (there are more changes
   // than an id can count) must be in the same row.
   if (!row_.empty() && row_.bytes() + bytes > kHistoryRowBytes && id != row_.last()) {
@@ -49,7 +55,8 @@ void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view
     if (is_full()) return leave_gap();
   }
   snapshot_bytes_ += change.snapshot.size();
-  row_.add(id, kind, key, value, change);
+  row_.add(id, kind, key, value, change, previous_);
+  previous_.clear();
 }
 
 void HistoryRecorder::append_row() {
@@ -69,6 +76,7 @@ void HistoryRecorder::append_row() {
 
 void HistoryRecorder::leave_gap() {
   recording_ = false;
+  previous_.clear();
   row_.clear();
 }
 

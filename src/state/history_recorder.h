@@ -12,6 +12,7 @@
 #include "base/event_id.h"
 #include "state/event.h"
 #include "state/history.h"
+#include "state/previous.h"
 #include "storage/store/store.h"
 
 namespace kvorum::command {
@@ -36,6 +37,20 @@ class HistoryRecorder {
            std::optional<std::string_view> value, const StringChange& change = {}) {
     if (recording_) record(id, kind, key, value, change);
   }
+  // For the next event. It is dropped unless its content fits into previous_room().
+  void note_previous(const Previous& previous) {
+    if (previous.content.size() >= previous_room()) return;
+    previous_.clear();
+    previous_.push_back(Previous::head(previous.kind, previous.had_deadline));
+    previous_.append(previous.content);
+    use_previous_room(previous_.size() + kPreviousFrameBytes);
+  }
+  // What is left for this entry or part. So a mass deletion does not displace the whole history.
+  uint64_t previous_room() const { return recording_ ? previous_room_ : 0; }
+  void use_previous_room(uint64_t bytes) {
+    previous_room_ -= std::min(bytes, previous_room_);
+    previous_bytes_ += bytes;
+  }
   // Whether readers may still get this event after the current revision.
   bool holds(EventId id) const { return recording_ && id > state_.floor; }
   // Does not record the changes of this revision.
@@ -51,12 +66,15 @@ class HistoryRecorder {
   void end();
 
  private:
+  static constexpr size_t kPreviousFrameBytes = 2;
+
   void record(EventId id, const EventKind& kind, std::string_view key,
               std::optional<std::string_view> value, const StringChange& change);
   void append_row();
   // Snapshots stand for the values of earlier events, so they only count beyond the history's size.
   bool is_full() const {
-    return bytes_appended_ > kHistoryEntryBytesMax + std::min(snapshot_bytes_, state_.max_bytes);
+    return bytes_appended_ >
+           kHistoryEntryBytesMax + previous_bytes_ + std::min(snapshot_bytes_, state_.max_bytes);
   }
   void trim();
   bool may_trim(EventId first, uint64_t removed, uint64_t freed) const;
@@ -65,11 +83,14 @@ class HistoryRecorder {
   UnixMillis stamp_ = 0;
   storage::HistoryState state_;
   HistoryRowWriter row_;
+  std::string previous_;
   bool recording_ = false;
   // For the current entry or part.
   uint64_t rows_appended_ = 0;
   uint64_t bytes_appended_ = 0;
   uint64_t snapshot_bytes_ = 0;
+  uint64_t previous_bytes_ = 0;
+  uint64_t previous_room_ = 0;
   EventId row_appended_;  // first event of the row appended last
   uint64_t rows_to_trim_ = 0;
 };

@@ -29,7 +29,8 @@ DeltaHead head_of_delta(std::string_view delta) {
   return read_delta_head(reader);
 }
 
-// Does or undoes a change. `value` has at least the size after it.
+}  // namespace
+
 void toggle_delta(std::string& value, std::string_view delta) {
   ByteReader reader(delta);
   read_delta_head(reader);
@@ -41,8 +42,6 @@ void toggle_delta(std::string& value, std::string_view delta) {
     xor_into(value.data() + offset, bytes);
   }
 }
-
-}  // namespace
 
 void begin_delta(std::string& out, const DeltaHead& head) {
   ByteWriter writer(out);

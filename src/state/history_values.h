@@ -32,6 +32,8 @@ void begin_delta(std::string& out, const DeltaHead& head);
 void begin_change(std::string& out, uint64_t offset, uint64_t bytes);
 void begin_snapshot(std::string& out, EventId body, EventId last_delta);
 
+// Does or undoes a change. `value` has at least the size after it.
+void toggle_delta(std::string& value, std::string_view delta);
 void xor_into(char* target, std::string_view bytes);
 
 class HistoryValues {

@@ -155,6 +155,8 @@ void Keyspace::put(std::string_view key, const Old& old, std::string_view value,
   CHECK(transaction_ != nullptr);
   if (!old && put.announce_new) announce_new(key);
   if (old && put.announce_new) announce_replaced(key, *old, put);
+  const bool is_string = put.type == storage::ValueType::kString;
+  note_replaced(key, old, put.deadline, is_string ? value : std::string_view());
   if (old) leave_value(keys_.stored_name(key), *old, Value::kRemoved);
   if (put.type == storage::ValueType::kHash) reschedule(key, 0, due_of(value));
   const EventId id = next_id();
@@ -164,7 +166,6 @@ void Keyspace::put(std::string_view key, const Old& old, std::string_view value,
   header.created = created_for(key, old, id);
   header.modified = last;
   header.deadline = put.deadline;
-  const bool is_string = put.type == storage::ValueType::kString;
   if (put.type == storage::kChunkedString ||
       (is_string && value.size() > kWholeRowBytesMax && feature_level().has_chunked_strings())) {
     put_long_string(key, header, value, id, put);
@@ -270,6 +271,9 @@ void Keyspace::leave_value(std::string_view stored_name, const KeyHeader& header
 void Keyspace::set_deadline(std::string_view key, const KeyHeader& old, UnixMillis deadline,
                             EventKind event) {
   CHECK(transaction_ != nullptr);
+  note_previous({Previous::Kind::kSame, old.deadline != 0});
+  // Expiry records nothing, so the first deadline stands for the removal.
+  if (old.deadline == 0) note_replaced(key, old);
   KeyHeader header = old;
   header.modified = next_id();
   header.deadline = deadline;
@@ -279,6 +283,11 @@ void Keyspace::set_deadline(std::string_view key, const KeyHeader& old, UnixMill
 
 void Keyspace::remove(std::string_view key, const KeyHeader& old, EventKind event, Value value) {
   CHECK(transaction_ != nullptr);
+  if (value == Value::kEmptied) {
+    note_previous({Previous::Kind::kMissing, old.deadline != 0});
+  } else {
+    note_replaced(key, old);
+  }
   leave_value(keys_.stored_name(key), old, value);
   if (atomic_) created_before_.try_emplace(std::string(key), old.created);
   keys_.erase(key);
@@ -320,7 +329,7 @@ bool Keyspace::tell_cleared(uint32_t database) {
   if (audit_ != nullptr) audit_->database_changed(coming_id(), "flushed", database);
   change_many(keys, [this, database] {
     keys_.for_each(database, {}, [&](std::string_view key, const Record& record) {
-      keep_for_history(record);
+      note_flushed(record);
       emit(next_id(), events::kFlushed, joined_qualified(database, key));
       return wants_events();
     });

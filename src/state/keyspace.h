@@ -146,11 +146,13 @@ class Keyspace {
   // the same command.
   EventId tell(const EventKind& event, std::string_view key,
                std::optional<std::string_view> detail);
+  // What the next change replaces.
+  void note_previous(const Previous& previous) { history_->note_previous(previous); }
   void set_deadline(std::string_view key, const storage::KeyHeader& old, UnixMillis deadline,
                     EventKind event);
   // The key must exist. With kMoved, the value is put under another name afterwards. kHidden is
-  // for remove_replaced(), which has no event.
-  enum class Value : uint8_t { kRemoved, kMoved, kHidden };
+  // for remove_replaced(), which has no event. kEmptied: its last element has just been removed.
+  enum class Value : uint8_t { kRemoved, kMoved, kHidden, kEmptied };
   void remove(std::string_view key, const storage::KeyHeader& old, EventKind event,
               Value value = Value::kRemoved);
   // Removes every key of all databases, or of one, due or not. Each is one change, in the order of
@@ -245,6 +247,12 @@ class Keyspace {
   void count_look(bool found, std::string_view key, Miss miss);
   bool wants_events() const { return events_ != nullptr || history_->recording(); }
   EventId created_for(std::string_view key, const Old& old, EventId id) const;
+
+  // In previous.cc. Call them before the value is changed.
+  void note_replaced(std::string_view key, const Old& old, UnixMillis new_deadline = 0,
+                     std::string_view new_string = {});
+  void note_flushed(const storage::Record& stored);
+  void note_content(const storage::Record& stored);
 
   // In keyspace_strings.cc.
   bool events_carry(uint64_t string_bytes) const;

@@ -200,6 +200,9 @@ void Keyspace::patch_long_string(std::string_view key, const StringValue& old,
   keys_.put(key, {storage::kChunkedString, id, created_for(key, old.header(), id), deadline},
             head_);
   weigh(key.size() + head_.size());
+  note_previous(old.exists() ? Previous{Previous::Kind::kPrefix, deadline != 0,
+                                        NumberBytes::varint(old.size())}
+                             : Previous{Previous::Kind::kMissing});
   history_->add(id, patches.event, key, std::nullopt, {snapshot_, delta_});
   snapshot_.clear();
   if (audit_ != nullptr) audit_->key_changed(id, patches.event, key);

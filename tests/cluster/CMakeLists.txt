@@ -35,6 +35,7 @@ kvorum_process_test(cluster.audit SCRIPT audit_test.py SECONDS 12 LABELS cluster
   IN_CI_WITH address thread)
 kvorum_process_test(cluster.certificate_login SCRIPT certificate_login_test.py LABELS cluster
   IN_CI_WITH address)
+kvorum_process_test(cluster.grace SCRIPT grace_test.py SECONDS 30 LABELS cluster long)
 kvorum_process_test(cluster.ranges SCRIPT ranges_test.py LABELS cluster IN_CI_WITH address)
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py SECONDS 6 LOAD 2 LABELS cluster
   IN_CI_WITH address)

@@ -82,6 +82,9 @@ void Simulation::choose_options() {
   stage.resend = std::chrono::milliseconds(300);
   stage.change_timeout = std::chrono::milliseconds(2000);
   stage.expire_batch_max = kExpireBatchMin;
+  // No key has this prefix, so the checkers see whether the grace disturbs any other deadline.
+  stage.grace = std::chrono::seconds(10);
+  stage.grace_prefixes = {"services/"};
   stage.history_bytes_max = world_.one_in(4) ? 0 : world_.chance(50) ? 2000 : 1 << 20;
   stage.history_age_max_ms = world_.one_in(4) ? 500 : 0;
   stage.check_interval = std::chrono::milliseconds(500);

@@ -71,6 +71,10 @@ struct ItemText {
   std::string operator()(const command::BatchHistoryPolicy& item) const {
     return fmt::format("keep {} bytes and {} ms of history", item.max_bytes, item.max_age_ms);
   }
+  std::string operator()(const command::BatchGrace& item) const {
+    return fmt::format("give keys under '{}' {} ms to renew", shortened(item.prefix),
+                       item.milliseconds);
+  }
   std::string operator()(const command::BatchCheck& item) const {
     return fmt::format("compare up to {} bytes of the members' state, from '{}'", item.bytes_max,
                        shortened(item.from));

@@ -3,6 +3,8 @@
 
 #include <chrono>
 #include <cstdint>
+#include <string>
+#include <vector>
 
 namespace kvorum::replica {
 
@@ -31,6 +33,9 @@ struct RaftStageOptions {
   std::chrono::milliseconds check_interval{0};
   // See raft::CoreOptions::disk_stall_ticks; 0: a leader with a slow disk stays.
   std::chrono::milliseconds disk_stall{0};
+  // The most time that keys with these prefixes get to renew after an outage; 0: none.
+  std::chrono::milliseconds grace{0};
+  std::vector<std::string> grace_prefixes{};
 };
 
 }  // namespace kvorum::replica

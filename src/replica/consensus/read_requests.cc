@@ -18,10 +18,18 @@ void ReadRequests::answer(uint64_t core_context, bool granted, raft::Index index
   if (found == pending_reads_.end()) return;
   const PendingRead read = *found;
   pending_reads_.erase(found);
+  index = with_grace(index);
   if (granted && !freshness_) freshness_ = {index, read.asked};
   if (!read.loop) return;
   clients_.read_granted(*read.loop, read.context, granted, index);
-  if (granted && read.lease) polls_.granted(*read.loop, read.context, index);
+  const bool has_time = state_.applied_index.load() >= state_.cluster_time.valid_from();
+  if (granted && read.lease && has_time) polls_.granted(*read.loop, read.context, index);
+}
+
+// A read needs the time, and so the entry from which the time applies.
+raft::Index ReadRequests::with_grace(raft::Index index) const {
+  const uint64_t valid_from = state_.cluster_time.valid_from();
+  return valid_from == PublishedTime::kUndecided ? index : std::max(index, raft::Index(valid_from));
 }
 
 void ReadRequests::linked(raft::NodeId peer) {
@@ -67,6 +75,7 @@ void ReadRequests::add_time(raft::Envelope& envelope) {
   if (reply == nullptr || !reply->granted || !time_.known()) return;
   if (core_.configuration().level.has_time_in_reads()) {
     reply->time = time_.now();
+    reply->index = with_grace(reply->index);
   } else {
     time_.tell(envelope.to);
   }
@@ -75,7 +84,10 @@ void ReadRequests::add_time(raft::Envelope& envelope) {
 void ReadRequests::take_time(const raft::Envelope& envelope) {
   const auto* reply = std::get_if<raft::ReadIndexReply>(&envelope.message);
   if (reply == nullptr || reply->time == 0) return;
-  if (envelope.from == core_.leader() && envelope.term == core_.term()) time_.follow(reply->time);
+  if (envelope.from != core_.leader() || envelope.term != core_.term()) return;
+  PublishedTime& published = state_.cluster_time;
+  published.set_valid_from(std::min(published.valid_from(), reply->index.value()));
+  time_.follow(reply->time);
 }
 
 }  // namespace kvorum::replica

@@ -18,7 +18,7 @@ namespace kvorum::replica {
 class ReadRequests {
  public:
   ReadRequests(raft::Core& core, const RaftStageOptions& options, const Ticks& ticks,
-               const Clock& clock, const NodeState& state, ClusterTime& time, ReadPolls& polls,
+               const Clock& clock, NodeState& state, ClusterTime& time, ReadPolls& polls,
                ClientGateway& clients)
       : core_(core),
         options_(options),
@@ -62,12 +62,13 @@ class ReadRequests {
 
   void ask_again(uint64_t waited_ticks_min);
   void ask_for_freshness();
+  raft::Index with_grace(raft::Index index) const;
 
   raft::Core& core_;
   const RaftStageOptions& options_;
   const Ticks& ticks_;
   const Clock& clock_;
-  const NodeState& state_;
+  NodeState& state_;
   ClusterTime& time_;
   ReadPolls& polls_;
   ClientGateway& clients_;

@@ -14,7 +14,8 @@ void StatusPublisher::publish() {
     ready_at_ = core_.commit_index();
   }
   const bool caught_up =
-      core_.leader_ready() && time_.known() && state_.applied_index.load() >= ready_at_.value();
+      core_.leader_ready() && time_.known() &&
+      state_.applied_index.load() >= std::max(ready_at_.value(), state_.cluster_time.valid_from());
   // The lease is counted in ticks from the sending of a round, so it never lasts longer than it
   // would on the clock itself.
   Monotonic lease_until{0};

@@ -28,8 +28,11 @@ const command::DataView& LocalReader::data_view() {
 }
 
 UnixMillis LocalReader::now(Monotonic at) const {
-  return std::max(state_.applied_stamp.load(std::memory_order_relaxed),
-                  state_.cluster_time.for_reads(at));
+  const UnixMillis logged = state_.applied_stamp.load(std::memory_order_acquire);
+  const UnixMillis told = state_.cluster_time.for_reads(at);
+  const uint64_t index = looks_ > 0 ? view_index_ : state_.applied_index.load();
+  if (index >= state_.cluster_time.valid_from()) return std::max(logged, told);
+  return looks_ > 0 ? view_->applied_state().stamp : logged;
 }
 
 void LocalReader::finish_turn() {

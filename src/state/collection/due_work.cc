@@ -17,8 +17,6 @@ namespace {
 constexpr char kDuePrefix = '\0';
 constexpr size_t kTimeBytes = 8;
 constexpr size_t kNameAt = 1 + kTimeBytes + 1;
-// As a deadline, 0 would mean never.
-constexpr UnixMillis kLongAgo = 1;
 
 UnixMillis time_of(std::string_view row) {
   return get_u64_be(row.data() + 1);

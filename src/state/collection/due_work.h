@@ -31,6 +31,8 @@ enum class DueWork : uint8_t {
 
 // The earliest time at which keys expire or other work is due; 0: never.
 UnixMillis first_due(storage::View& view);
+// Its result for work that has no deadline.
+inline constexpr UnixMillis kLongAgo = 1;
 
 inline constexpr UnixMillis kNeverDue = std::numeric_limits<UnixMillis>::max();
 // What nobody waits for is always due, but comes after what has a deadline: the rows of a large

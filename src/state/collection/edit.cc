@@ -13,7 +13,7 @@ void CollectionEdit::tell(const EventKind& event, std::optional<std::string_view
 void CollectionEdit::finish(std::string_view stored, bool empty) {
   if (!first_) return;
   if (!empty) return keys_.put_collection(key_, old_, stored, type_, *first_);
-  if (old_) keys_.remove(key_, *old_, events::kDel);
+  if (old_) keys_.remove(key_, *old_, events::kDel, Keyspace::Value::kEmptied);
 }
 
 }  // namespace kvorum::command

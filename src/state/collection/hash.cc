@@ -125,6 +125,7 @@ std::optional<HashField> HashEdit::open(std::string_view field) {
   if (!element) return std::nullopt;
   const HashField found = read_field(*element);
   if (!due(found)) return found;
+  note_previous(std::nullopt);
   tell(events::kHExpired, field, described(field));
   erase(field, found.deadline);
   return std::nullopt;
@@ -133,6 +134,7 @@ std::optional<HashField> HashEdit::open(std::string_view field) {
 bool HashEdit::set(std::string_view field, std::string_view value, UnixMillis deadline,
                    const EventKind& event) {
   const std::optional<HashField> old = open(field);
+  note_previous(old);
   store(field, {value, deadline}, old);
   tell(event, field, Joined(described(field), " ", value));
   return !old;
@@ -141,8 +143,16 @@ bool HashEdit::set(std::string_view field, std::string_view value, UnixMillis de
 void HashEdit::set_deadline(std::string_view field, UnixMillis deadline, const EventKind& event) {
   const std::optional<HashField> old = open(field);
   if (!old) return;
+  note_previous(old);
   store(field, {old->value, deadline}, old);
   tell(event, field, described(field));
+}
+
+void HashEdit::note_previous(const std::optional<HashField>& old) {
+  using enum Previous::Kind;
+  if (!old) return keys_.note_previous({kMissing});
+  keys_.note_previous(old->deadline == 0 ? Previous{kString, false, old->value}
+                                         : Previous{kUnrecorded, true});
 }
 
 void HashEdit::tell(const EventKind& event, std::string_view field, std::string_view detail) {
@@ -199,22 +209,24 @@ void HashEdit::erase(std::string_view field, UnixMillis deadline) {
 bool HashEdit::remove(std::string_view field, const EventKind& event) {
   const std::optional<HashField> old = open(field);
   if (!old) return false;
+  note_previous(old);
   erase(field, old->deadline);
   tell(event, field, described(field));
   return true;
 }
 
-std::vector<std::string> HashEdit::due_fields(uint64_t fields_max) {
+std::vector<std::string> HashEdit::fields_due_by(UnixMillis time, uint64_t fields_max) {
   std::vector<std::string> fields;
   if (!is_large()) {
     elements_.for_each([&](std::string_view member, std::string_view element) {
-      if (due(read_field(element))) fields.emplace_back(member);
+      const UnixMillis deadline = read_field(element).deadline;
+      if (deadline != 0 && deadline <= time) fields.emplace_back(member);
       return fields.size() < fields_max;
     });
     return fields;
   }
   elements_.body().for_each(kDeadlines, {}, [&](std::string_view row, std::string_view) {
-    if (get_u64_be(row.data()) > keys_.now()) return false;
+    if (get_u64_be(row.data()) > time) return false;
     fields.emplace_back(row.substr(kDeadlineBytes));
     return fields.size() < fields_max;
   });
@@ -222,7 +234,7 @@ std::vector<std::string> HashEdit::due_fields(uint64_t fields_max) {
 }
 
 uint64_t HashEdit::remove_due(uint64_t fields_max) {
-  const std::vector<std::string> fields = due_fields(fields_max);
+  const std::vector<std::string> fields = fields_due_by(keys_.now(), fields_max);
   for (const std::string& field : fields) open(field);
   return fields.size();
 }
@@ -244,15 +256,28 @@ UnixMillis HashEdit::earliest() {
   return first;
 }
 
+void HashEdit::reschedule() {
+  const UnixMillis due = earliest();
+  keys_.reschedule(key_, elements_.due(), due);
+  elements_.set_due(due);
+}
+
+std::string HashEdit::extend_deadlines(UnixMillis until) {
+  for (const std::string& field : fields_due_by(until - 1, count())) {
+    const std::optional<std::string_view> element = elements_.find(field);
+    if (!element) continue;
+    const HashField old = read_field(*element);
+    store(field, {old.value, until}, old);
+  }
+  reschedule();
+  return elements_.stored();
+}
+
 void HashEdit::finish() {
   if (!edit_.changed()) return;
   for (const std::string& notice : notices_) keys_.announce_fields(key_, notice);
   const bool empty = count() == 0;
-  if (deadlines_changed_ && !empty) {
-    const UnixMillis due = earliest();
-    keys_.reschedule(key_, elements_.due(), due);
-    elements_.set_due(due);
-  }
+  if (deadlines_changed_ && !empty) reschedule();
   edit_.finish(empty ? std::string() : elements_.stored(), empty);
 }
 

@@ -88,6 +88,9 @@ class HashEdit : public Hash {
   uint64_t remove_due(uint64_t fields_max);
 
   void finish();
+  // Instead of all other changes: no field expires before `until`. Tells of nothing, and returns
+  // what the key's row must hold.
+  std::string extend_deadlines(UnixMillis until);
 
  private:
   // `old` is what open() has just returned.
@@ -97,7 +100,9 @@ class HashEdit : public Hash {
   void index_all();
   void erase(std::string_view field, UnixMillis deadline);
   UnixMillis earliest();
-  std::vector<std::string> due_fields(uint64_t fields_max);
+  std::vector<std::string> fields_due_by(UnixMillis time, uint64_t fields_max);
+  void reschedule();
+  void note_previous(const std::optional<HashField>& old);
 
   const std::string_view key_;
   CollectionEdit edit_;

@@ -1,0 +1,72 @@
+#include "replica/consensus/grace.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "command/batch.h"
+#include "state/collection/due_work.h"
+
+namespace kvorum::replica {
+
+namespace {
+
+// A transfer of leadership is no outage, and neither is a leader's short delay.
+constexpr std::chrono::milliseconds kLeaderlessOutageMin{250};
+constexpr std::chrono::seconds kStalledOutageMin{1};
+// A client that doubles its pauses may return this much later than the cluster.
+constexpr int kGracePerOutage = 2;
+
+}  // namespace
+
+void Grace::advance() {
+  if (options_.grace.count() == 0) return;
+  if (std::exchange(term_, core_.term()) != core_.term()) {
+    const bool expected = core_.configuration().level.has_grace();
+    state_.cluster_time.set_valid_from(expected ? PublishedTime::kUndecided : 0);
+  }
+  if (core_.role() == raft::Role::kLeader) {
+    if (time_.known()) lead(ticks_.due_at(ticks_.now()));
+  } else if (const Monotonic current(state_.up_to_date_ns.load()); current.count() != 0) {
+    available_at_ = std::max(available_at_.value_or(current), current);
+  }
+}
+
+// A leader that still replays its log, or cannot write to it, serves nobody. If that takes long, a
+// second entry follows.
+void Grace::lead(Monotonic now) {
+  if (std::exchange(led_term_, term_) != term_) {
+    const Monotonic outage = outage_before(now);
+    const bool needed = outage >= kLeaderlessOutageMin;
+    const bool proposed = needed && propose(outage);
+    if (!proposed) state_.cluster_time.set_valid_from(0);
+    available_at_ = needed && !proposed ? now - outage : now;
+  } else if (order_.known() && !state_.log_blocked.load(std::memory_order_relaxed)) {
+    const Monotonic stall = now - available_at_.value_or(now);
+    const bool needed = stall >= kStalledOutageMin && core_.configuration().level.has_grace();
+    if (!needed || propose(stall)) available_at_ = now;
+  }
+}
+
+// The previous leader may have ended a long outage only for a moment. Overdue keys reveal that.
+Monotonic Grace::outage_before(Monotonic now) const {
+  if (!available_at_) return options_.grace + kLeaderlessOutageMin;
+  const UnixMillis first = state_.first_deadline.load(std::memory_order_relaxed);
+  const UnixMillis time = time_.now();
+  const uint64_t overdue_ms = first > command::kLongAgo && first < time ? time - first : 0;
+  const auto overdue = std::min(std::chrono::milliseconds(overdue_ms), options_.grace);
+  return std::max<Monotonic>(now - *available_at_, overdue);
+}
+
+bool Grace::propose(Monotonic outage) {
+  if (!core_.configuration().level.has_grace()) return false;
+  const Monotonic length = std::min<Monotonic>(options_.grace, kGracePerOutage * outage);
+  command::BatchBuilder batch(options_.value_bytes_max);
+  for (const std::string& prefix : options_.grace_prefixes) {
+    batch.add_grace(prefix, static_cast<uint32_t>(length / std::chrono::milliseconds(1)));
+  }
+  const auto id = core_.propose(batch.take(), time_.now());
+  if (id) state_.cluster_time.set_valid_from(id->index.value());
+  return id.has_value();
+}
+
+}  // namespace kvorum::replica

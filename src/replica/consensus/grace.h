@@ -1,0 +1,43 @@
+// Grace: after an outage, the leader's first entry gives registrations time to renew. Reads judge
+// deadlines by the log alone until they see that entry, so no registration looks expired before it.
+// Owned by the raft stage.
+#pragma once
+
+#include <optional>
+
+#include "raft/core.h"
+#include "replica/consensus/batch_order.h"
+#include "replica/consensus/cluster_time.h"
+#include "replica/consensus/ticks.h"
+#include "replica/node_state.h"
+
+namespace kvorum::replica {
+
+class Grace {
+ public:
+  Grace(raft::Core& core, const RaftStageOptions& options, const Ticks& ticks, NodeState& state,
+        const ClusterTime& time, const BatchOrder& order)
+      : core_(core), options_(options), ticks_(ticks), state_(state), time_(time), order_(order) {}
+
+  // Call this after anything that may change the term, the role or the time, before any proposal.
+  void advance();
+
+ private:
+  void lead(Monotonic now);
+  Monotonic outage_before(Monotonic now) const;
+  bool propose(Monotonic outage);
+
+  raft::Core& core_;
+  const RaftStageOptions& options_;
+  const Ticks& ticks_;
+  NodeState& state_;
+  const ClusterTime& time_;
+  const BatchOrder& order_;
+
+  raft::Term term_;
+  raft::Term led_term_;
+  // When clients could last renew, as far as this node knows. Nothing: before its start.
+  std::optional<Monotonic> available_at_;
+};
+
+}  // namespace kvorum::replica
