@@ -221,10 +221,66 @@ class ShortHistory(RollbackCase):
         self.roll_back(version)
         self.assertEqual(self.state(), before)
         version = self.run_all("HSET c/hash g 1")
+        before = self.state()
         self.run_all("MSET c/old 2 c/recent 2; HSET c/hash f 2")
+        self.roll_back(version)
+        self.assertEqual(self.state(), before)
+
+    def forget_history(self):
+        self.keep_history(0)
+        self.keep_history(64 << 20)
+        return self.newest()
+
+    def test_random_changes_of_settled_keys_are_undone(self):
+        chance = random.Random(SEED)
+        lasting = """SET K V; APPEND K V; SETRANGE K 1 V; SETBIT K 9 1; INCR K; DEL K; GETDEL K;
+            HSET K V V; HSET K V V V V; HSET K V V; HDEL K V V V; HINCRBY K V 1; MSET K V K V;
+            RENAME K K; COPY K K REPLACE"""
+        bad = f"""{lasting}; {lasting}; DELALL [c/1,c/3); FLUSHALL; EXPIRE K 999; PEXPIRE K 1;
+            SET K V EX 999"""
+        words = {
+            "K": lambda: f"c/{chance.randrange(8)}",
+            "V": lambda: chance.choice([1, 12, "", b'\0"a b"\xff\n', "long" * 700]),
+        }
+
+        def change(templates, count):
+            chosen = chance.choices(templates.split(";"), k=count)
+            self.client.pipeline(
+                [[words[w]() if w in words else w for w in each.split()] for each in chosen]
+            )
+
+        for _ in range(harness.sized(15, 300)):
+            change(lasting, 30)
+            version, before = self.forget_history(), self.state()
+            change(bad, 12)
+            self.roll_back(version)
+            self.assertEqual(self.state(), before, f"seed {SEED}")
+
+    def test_large_settled_values_come_back(self):
+        self.call("SET", "c/text", os.urandom(3 << 20))
+        self.call("HSET", "c/hash", *range(10_000))
+        version, before = self.forget_history(), self.state()
+        self.call("DEL", "c/text", "c/hash")
+        self.roll_back(version)
+        self.assertEqual(self.state(), before)
+
+    def test_one_change_of_one_key_is_undone_by_its_own_id(self):
+        good = self.run_all("HSET c/hash f 1 g 1; SET c/ab 1; SET c/a 1")
+        self.forget_history()
+        bad = self.run_all("MSET c/a 2 c/ab 2")
+        self.assertIn("--before", self.kvorum("rollback", "c/a", good, status=1))
+        self.kvorum("rollback", "c/a", bad, "--before")
+        self.assertEqual(self.call("MGET", "c/a", "c/ab"), [b"1", b"2"])
+        self.kvorum("rollback", "c/hash", self.run_all("HSET c/hash f 2 h 2"), "--before")
+        self.assertEqual(self.call("HGETALL", "c/hash"), [b"f", b"1", b"g", b"1"])
+
+    def test_a_settled_value_that_was_not_recorded_stops_everything(self):
+        self.run_all("SET c/brief 1 EX 9999; SADD c/set a; SET c/text 1")
+        version = self.forget_history()
+        self.run_all("MSET c/brief 2 c/set 2 c/text 2")
         errors = self.refused(version)
-        for key in ("c/old", "c/hash"):
-            self.assertIn(f"{key}: the history no longer has its old value", errors)
+        self.assertIn("c/brief: it had a time to live", errors)
+        self.assertIn("c/set: the history no longer has its old value", errors)
 
 
 if __name__ == "__main__":

@@ -19,11 +19,22 @@ client::Expected<void> read_history_pages(client::Remote& client, bool back,
                                           const TakeEntry& take) {
   size_t count = kHistoryPageEntries;
   bool start_taken = !back;
+  bool with_previous = !back;
   while (true) {
     const bool excludes = back && start_taken;
-    const auto reply = client.call({back ? "XREVRANGE" : "XRANGE", history_name(pattern),
-                                    (excludes ? "(" : "") + start.to_string(), back ? "-" : "+",
-                                    "COUNT", std::to_string(count)});
+    client::Request request{back ? "XREVRANGE" : "XRANGE",
+                            history_name(pattern),
+                            (excludes ? "(" : "") + start.to_string(),
+                            back ? "-" : "+",
+                            "COUNT",
+                            std::to_string(count)};
+    if (with_previous) request.emplace_back("WITHPREVIOUS");
+    const auto reply = client.call(request);
+    // Older nodes do not know the option.
+    if (!reply && reply.error().message == "ERR syntax error" &&
+        std::exchange(with_previous, false)) {
+      continue;
+    }
     // The values may be too large for one reply.
     if (!reply && reply.error().kind == client::ErrorKind::kInvalid && count > 2) {
       count /= 4;
@@ -40,6 +51,15 @@ client::Expected<void> read_history_pages(client::Remote& client, bool back,
     }
     if (entries->size() < count) return {};
   }
+}
+
+void read_previous(std::string_view name, const std::string& text,
+                   HistoryEntry::Previous& previous) {
+  if (name == "previous") previous.kind = text;
+  if (name == "previous-expires") previous.had_deadline = true;
+  if (name == "previous-field") previous.fields.emplace_back(text, "");
+  if (name != "previous-value") return;
+  (previous.fields.empty() ? previous.text : previous.fields.back().second) = text;
 }
 
 }  // namespace
@@ -63,6 +83,7 @@ Result<std::vector<HistoryEntry>> parse_history(const resp::Value& reply) {
       if (fields[i].text == "key") entry.key = text;
       if (fields[i].text == "time") entry.time_ms = parse_number<uint64_t>(text).value_or(0);
       if (fields[i].text == "value") entry.value = text;
+      read_previous(fields[i].text, text, entry.previous);
     }
   }
   return entries;

@@ -18,6 +18,13 @@ struct HistoryEntry {
   std::string key;
   uint64_t time_ms = 0;  // only WITHTIMES
   std::optional<std::string> value;
+  // Only WITHPREVIOUS.
+  struct Previous {
+    std::string kind;
+    bool had_deadline = false;
+    std::string text;
+    std::vector<std::pair<std::string, std::string>> fields;
+  } previous;
 };
 
 // The name of the stream with the changes of these keys.

@@ -23,7 +23,7 @@ class HistoryPlanner {
   HistoryPlanner(client::Remote& client, const PrefixRollback& rollback, EventId id)
       : client_(client),
         rollback_(rollback),
-        pattern_(client::prefix_pattern(rollback.prefix)),
+        pattern_(rollback.pattern()),
         target_{id.revision, std::numeric_limits<uint32_t>::max()},
         read_through_(target_) {}
 

@@ -47,6 +47,21 @@ struct KeyContent {
   bool expires = false;
 };
 
+// A collection may lack the elements that have not changed, because only differences are written.
+// So a key whose content has not changed at all counts as a hash without fields.
+KeyContent content_from(const ReplacedContent& replaced) {
+  using enum KeyContent::Type;
+  KeyContent content{
+      .type = kHash, .text = replaced.text, .expires = replaced.had_deadline.value_or(false)};
+  if (replaced.type == ReplacedContent::Type::kMissing) content.type = kMissing;
+  if (replaced.type == ReplacedContent::Type::kString) content.type = kString;
+  if (replaced.type == ReplacedContent::Type::kSet) content.type = kSet;
+  for (const auto& [name, value] : replaced.elements) {
+    if (value) content.elements.emplace(name, *value);
+  }
+  return content;
+}
+
 KeyPast::Step step_of(const HistoryEntry& entry) {
   const std::string id = entry.id.to_string();
   KeyPast::Step step{
@@ -104,6 +119,7 @@ Result<std::vector<client::Request>> commands_between(const std::string& key,
 
 void KeyPast::add_later(const HistoryEntry& entry) {
   Step step = step_of(entry);
+  replaced_.add(entry, step.change);
   if (!first_later_) first_later_ = entry.id;
   if (old_deadline_ == OldDeadline::kUntouched && !step.change.item.second) {
     // A plain SET removes a deadline without an event. Then the key neither has one nor expires.
@@ -152,6 +168,13 @@ Result<std::vector<client::Request>> KeyPast::restoring_commands(const std::stri
   using Type = KeyContent::Type;
   KeyContent then{.type = starts_missing_ ? Type::kMissing : Type::kCompacted};
   for (auto step = earlier_.rbegin(); step != earlier_.rend(); ++step) then.apply(*step);
+  const auto had_deadline = [] {
+    return fail("it had a time to live, which the history does not record");
+  };
+  if (then.type == Type::kCompacted || then.type == Type::kUnrecorded) {
+    if (replaced_.lost_deadline) return had_deadline();
+    if (replaced_.type != ReplacedContent::Type::kUnknown) then = content_from(replaced_);
+  }
   if (then.type == Type::kCompacted) return fail("the history no longer has its old value");
   if (then.type == Type::kUnrecorded) {
     return fail(
@@ -166,7 +189,7 @@ Result<std::vector<client::Request>> KeyPast::restoring_commands(const std::stri
   const bool keeps_deadline = deadline == OldDeadline::kUntouched;
   if (deadline == OldDeadline::kRemoved || (then.expires && !keeps_deadline) ||
       !then.expiring_fields.empty()) {
-    return fail("it had a time to live, which the history does not record");
+    return had_deadline();
   }
   KeyContent present = then;
   for (const Step& step : later_) present.apply(step);

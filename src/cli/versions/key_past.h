@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cli/versions/history.h"
+#include "cli/versions/replaced_content.h"
 #include "cli/versions/rollback_plan.h"
 #include "client/change.h"
 
@@ -44,6 +45,7 @@ class KeyPast {
   std::optional<EventId> first_later_;
   std::optional<EventId> created_;  // of the key that exists now
   OldDeadline old_deadline_ = OldDeadline::kUntouched;
+  ReplacedContent replaced_;   // stands in if the earlier changes do not tell
   std::vector<Step> later_;    // those that the present value depends on
   std::vector<Step> earlier_;  // newest first
   bool has_earlier_string_ = false;

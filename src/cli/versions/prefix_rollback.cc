@@ -57,9 +57,10 @@ Status print_plan(const RollbackPlan& plan, const PrefixRollback& rollback) {
   }
   if (plan.keys == 0 && rollback.prefix.ends_with('*'))
     report("a prefix is no pattern: leave out the *");
-  return print_line(fmt::format(
-      "{} {} {} under {} to {}", rollback.dry_run ? "would restore" : "restored", plan.keys,
-      plan.keys == 1 ? "key" : "keys", printable(rollback.prefix), rollback.moment));
+  return print_line(
+      fmt::format("{} {} {} {} {} to {}", rollback.dry_run ? "would restore" : "restored",
+                  plan.keys, plan.keys == 1 ? "key" : "keys", rollback.only_key ? "named" : "under",
+                  printable(rollback.prefix), rollback.moment));
 }
 
 }  // namespace

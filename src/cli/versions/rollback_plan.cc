@@ -45,8 +45,12 @@ client::Request condition_for(const KeyBounds& bounds, const KeyListing& listing
 
 }  // namespace
 
+std::string PrefixRollback::pattern() const {
+  return only_key ? literal_pattern(prefix) : client::prefix_pattern(prefix);
+}
+
 Expected<KeyListing> list_keys(client::Remote& client, const PrefixRollback& rollback) {
-  const std::string pattern = client::prefix_pattern(rollback.prefix);
+  const std::string pattern = rollback.pattern();
   KeyListing listing;
   std::optional<std::string> after;
   while (true) {
@@ -71,7 +75,8 @@ Expected<KeyListing> list_keys(client::Remote& client, const PrefixRollback& rol
 }
 
 RollbackPlan::RollbackPlan(const PrefixRollback& rollback, const KeyListing& listing) {
-  KeyBounds rest = KeySelection::of_glob(client::prefix_pattern(rollback.prefix)).bounds();
+  KeyBounds rest = KeySelection::of_glob(rollback.pattern()).bounds();
+  if (rollback.only_key) rest = {rollback.prefix, rollback.prefix + '\0'};
   for (const std::string& kept : std::set(rollback.kept.begin(), rollback.kept.end())) {
     if (kept > rest.from) conditions.push_back(condition_for({rest.from, kept}, listing));
     rest.from = kept + '\0';

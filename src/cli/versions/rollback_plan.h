@@ -16,8 +16,10 @@ namespace kvorum::cli {
 
 struct PrefixRollback {
   bool keeps(const std::string& key) const { return std::ranges::count(kept, key) > 0; }
+  std::string pattern() const;
 
   std::string prefix;
+  bool only_key = false;          // the prefix is a whole key
   std::string moment;             // as the user wrote it
   std::vector<std::string> kept;  // keys that stay as they are
   bool dry_run = false;

@@ -31,7 +31,10 @@ Result<std::vector<HistoryEntry>> read_versions(client::Remote& client, const Re
                                                 Millis timeout) {
   const auto reply = client.call_with_retries(range, now() + 2 * timeout);
   if (!reply && reply.error().kind == client::ErrorKind::kCompacted) {
-    return fail("this version is no longer in the history ({})", reply.error().message);
+    return fail(
+        "this version is no longer in the history ({}): use --before with the id of the change "
+        "that replaced it",
+        reply.error().message);
   }
   if (!reply) return tl::unexpected(reply.error());
   return parse_history(*reply);
@@ -93,7 +96,9 @@ Status restore_version(client::Remote& client, const std::string& key, EventId i
                                       timeout);
   if (!versions) return tl::unexpected(versions.error());
   if (versions->empty() || versions->front().id != id) {
-    return fail("the history contains no change {} of {}: see `kvorum log`", id, printable(key));
+    return fail(
+        "the history contains no change {} of {}: see `kvorum log`, or undo a change with --before",
+        id, printable(key));
   }
   const Result<Request> request = restoring_request(key, *versions);
   if (!request) return tl::unexpected(request.error());
@@ -137,6 +142,7 @@ int run_rollback(const Arguments& arguments, const ReadArchive& read) {
               "Restores a key, or all keys with a prefix, as they were after a change.");
   std::string key;
   bool prefix = false;
+  bool before = false;
   PrefixRollback rollback;
   std::vector<std::string> archives;  // a list, so that an empty name shows
   ClientOptions options;
@@ -145,7 +151,9 @@ int run_rollback(const Arguments& arguments, const ReadArchive& read) {
   flags.require("id", &rollback.moment,
                 "An id that `kvorum log` lists; with --archive also a time");
   flags.add("--prefix", &prefix, "Restore all keys that begin with the name, in one transaction");
-  flags.add("--dry-run", &rollback.dry_run, "With --prefix: only print what would change");
+  flags.add("--before", &before, "Restore the state before the change: undo it and all later ones");
+  flags.add("--dry-run", &rollback.dry_run,
+            "With --prefix or --before: only print what would change");
   flags.add("--keep", &rollback.kept, "With --prefix: leave this key as it is; may be repeated");
   flags.add("--archive", &archives,
             "With --prefix: take the old keys from this archive. Needs room for a copy of the data "
@@ -155,10 +163,16 @@ int run_rollback(const Arguments& arguments, const ReadArchive& read) {
   const std::string archive = archives.empty() ? "" : archives.front();
   if (archives.size() != (archive.empty() ? 0 : 1))
     return flags.refuse("--archive needs one folder");
-  if (!prefix && (rollback.dry_run || !rollback.kept.empty() || !archive.empty())) {
+  if (!prefix && ((rollback.dry_run && !before) || !rollback.kept.empty() || !archive.empty())) {
     return flags.refuse("--archive, --dry-run and --keep need --prefix");
   }
-  const std::optional<EventId> id = EventId::parse(rollback.moment);
+  std::optional<EventId> id = EventId::parse(rollback.moment);
+  if (before) {
+    if (!id || id->revision == 0)
+      return flags.refuse("--before needs an id that `kvorum log` lists");
+    id = EventId{id->revision - 1, 0};
+    rollback.moment = id->to_string();
+  }
   if (!id && archive.empty()) {
     return flags.refuse(
         fmt::format("'{}' is not an id such as 42-0; a time needs --archive", rollback.moment));
@@ -170,7 +184,10 @@ int run_rollback(const Arguments& arguments, const ReadArchive& read) {
   }
   Result<client::Remote> client = options.make_client();
   if (!client) return flags.refuse(client.error().message);
-  if (!prefix) return reported_exit_status(restore_version(*client, key, *id, options.timeout));
+  if (!prefix && !before) {
+    return reported_exit_status(restore_version(*client, key, *id, options.timeout));
+  }
+  rollback.only_key = !prefix;
   rollback.prefix = key;
   rollback.patience = 2 * options.timeout;
   const ArchiveQuery query{archive, rollback.moment, static_cast<uint32_t>(options.db), key, "", 0};

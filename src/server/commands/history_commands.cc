@@ -69,10 +69,14 @@ size_t reply_bytes_max(ClientContext& client) {
 }
 
 // Parses the options of XRANGE, and sets only what they name. False if an error was written.
-bool parse_range_options(ClientContext& client, Args options, int64_t& most, bool& with_times) {
+bool parse_range_options(ClientContext& client, Args options, int64_t& most, EntryExtras& extras) {
   for (size_t i = 0; i < options.size(); ++i) {
     if (same_word(options[i], "withtimes")) {
-      with_times = true;
+      extras.time = true;
+      continue;
+    }
+    if (same_word(options[i], "withprevious")) {
+      extras.previous = true;
       continue;
     }
     if (!same_word(options[i], "count") || i + 1 == options.size()) {
@@ -93,8 +97,8 @@ void range(ClientContext& client, Args args) {
   const Result<EventId> to = parse_range_end(args[kBack ? 2 : 3]);
   if (!to) return client.reply().error(to.error().message);
   int64_t most = std::numeric_limits<int64_t>::max();
-  bool with_times = false;
-  if (!parse_range_options(client, args.subspan(4), most, with_times)) return;
+  EntryExtras extras;
+  if (!parse_range_options(client, args.subspan(4), most, extras)) return;
   const std::optional<std::string> target = target_of(client, args[1]);
   if (!target) return;
   if (most <= 0) return client.reply().null_array();
@@ -105,7 +109,7 @@ void range(ClientContext& client, Args args) {
   client.loop().streams().start(
       client, std::move(scan),
       std::make_unique<RangeQuestion>(client.session(), *target, static_cast<uint64_t>(most),
-                                      reply_bytes_max(client), with_times));
+                                      reply_bytes_max(client), extras));
 }
 
 template <class Question>
@@ -268,10 +272,10 @@ constexpr CommandSpec kHistoryRows[] = {
      .handler = command::Local{xread}},
     local_row(kHistory, "xrange", -4, "5.0.0", kOfHistory,
               "Get the changes of keys in a range of ids",
-              "key start:string end:string [COUNT count] [WITHTIMES]", range<false>),
+              "key start:string end:string [COUNT count] [WITHTIMES] [WITHPREVIOUS]", range<false>),
     local_row(kHistory, "xrevrange", -4, "5.0.0", kOfHistory,
               "Get the changes of keys in a range of ids, the newest first",
-              "key end:string start:string [COUNT count] [WITHTIMES]", range<true>),
+              "key end:string start:string [COUNT count] [WITHTIMES] [WITHPREVIOUS]", range<true>),
     local_row(kHistory, "xlen", 2, "5.0.0", kOfHistory, "Count the changes of keys that are held",
               "key", xlen),
     local_row({"stream", "@read @stream @slow", command::kFlagReadOnly, {2, 2, 1}}, "xinfo|stream",

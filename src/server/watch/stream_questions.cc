@@ -4,24 +4,43 @@
 #include <utility>
 
 #include "state/database.h"
+#include "state/previous.h"
 
 namespace kvorum::server {
 
 namespace {
 
-void append_entry(const command::HistoryEvent& event, std::string& out, bool with_time = false) {
+std::vector<std::string_view> fields_of(const command::Previous& previous) {
+  using enum command::Previous::Kind;
+  constexpr std::string_view kNames[] = {"unrecorded", "missing", "string", "", "hash", "same"};
+  std::vector<std::string_view> fields{"previous", kNames[static_cast<size_t>(previous.kind)]};
+  if (previous.had_deadline) fields.insert(fields.end(), {"previous-expires", "1"});
+  if (previous.kind == kString) fields.insert(fields.end(), {"previous-value", previous.content});
+  if (previous.kind != kHash) return fields;
+  for (ByteReader reader(previous.content); reader.ok() && !reader.done();) {
+    fields.insert(fields.end(),
+                  {"previous-field", reader.string(), "previous-value", reader.string()});
+  }
+  return fields;
+}
+
+void append_entry(const command::HistoryEvent& event, std::string& out, EntryExtras extras = {}) {
+  std::string buffer;
+  std::vector<std::string_view> previous;
+  if (extras.previous) previous = fields_of(command::Previous::of(event, buffer));
   resp::ReplyWriter writer(out, resp::Protocol::kResp2);  // arrays are the same in both protocols
   writer.array(2);
   writer.bulk(event.id.to_string());
-  writer.array((event.value ? 6U : 4U) + (with_time ? 2U : 0U));
+  writer.array((event.value ? 6U : 4U) + (extras.time ? 2U : 0U) + previous.size());
   writer.bulk("event");
   writer.bulk(event.kind->name);
   writer.bulk("key");
   writer.bulk(command::shown_key(event.key));
-  if (with_time) {
+  if (extras.time) {
     writer.bulk("time");
     writer.bulk(std::to_string(event.stamp));
   }
+  for (const std::string_view text : previous) writer.bulk(text);
   if (!event.value) return;
   writer.bulk("value");
   writer.bulk(*event.value);
@@ -50,7 +69,7 @@ bool RangeQuestion::take(const command::HistoryEvent& event) {
   if (!keys_.have(event.key)) return true;
   too_large_ = entries_.size() >= bytes_max_;
   if (too_large_) return false;
-  append_entry(event, entries_, with_times_);
+  append_entry(event, entries_, extras_);
   return ++found_ < most_;
 }
 

@@ -42,14 +42,20 @@ class StreamQuestion {
   virtual void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const = 0;
 };
 
+// The optional fields of an entry. They come before its value.
+struct EntryExtras {
+  bool time = false;  // in Unix milliseconds
+  bool previous = false;
+};
+
 // XRANGE and XREVRANGE: up to `most` entries, in the order of the scan. If they take more than
 // `bytes_max`, the reply is an error, because a client could not tell a truncated range from a
-// complete one. `with_times` adds the field `time`, in Unix milliseconds, before the value.
+// complete one.
 class RangeQuestion final : public StreamQuestion {
  public:
   RangeQuestion(Session& session, std::string_view target, uint64_t most, size_t bytes_max,
-                bool with_times = false)
-      : keys_(session, target), most_(most), bytes_max_(bytes_max), with_times_(with_times) {}
+                EntryExtras extras = {})
+      : keys_(session, target), most_(most), bytes_max_(bytes_max), extras_(extras) {}
   bool take(const command::HistoryEvent& event) override;
   bool needs_value(std::string_view key) const override { return keys_.have(key); }
   void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const override;
@@ -58,7 +64,7 @@ class RangeQuestion final : public StreamQuestion {
   NamedKeys keys_;
   uint64_t most_;
   size_t bytes_max_;
-  bool with_times_;
+  EntryExtras extras_;
   size_t found_ = 0;
   bool too_large_ = false;
   std::string entries_;
