@@ -1,11 +1,8 @@
 #include "frontend/dns/records.h"
 
-#include <arpa/inet.h>
-
 #include <algorithm>
 #include <utility>
 
-#include "base/file_text.h"
 #include "client/instance.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/service_records.h"
@@ -14,74 +11,11 @@ namespace kvorum::dns {
 
 namespace {
 
-constexpr size_t kEntryBytesMax = 32'000;
-constexpr size_t kRecordsPerValueMax = 65'535;
-constexpr size_t kTextPartBytesMax = 255;
-
-struct RecordType {
-  std::string_view name;
-  uint16_t type;
-  bool keeps_case = false;
-};
-constexpr RecordType kRecordTypes[] = {
-    {"A", KNOT_RRTYPE_A},           {"AAAA", KNOT_RRTYPE_AAAA},
-    {"CNAME", KNOT_RRTYPE_CNAME},   {"TXT", KNOT_RRTYPE_TXT, true},
-    {"MX", KNOT_RRTYPE_MX},         {"SRV", KNOT_RRTYPE_SRV},
-    {"PTR", KNOT_RRTYPE_PTR},       {"NS", KNOT_RRTYPE_NS},
-    {"CAA", KNOT_RRTYPE_CAA, true}, {"SOA", KNOT_RRTYPE_SOA},
-    {"DS", KNOT_RRTYPE_DS},         {"SSHFP", KNOT_RRTYPE_SSHFP},
-    {"TLSA", KNOT_RRTYPE_TLSA},     {"NAPTR", KNOT_RRTYPE_NAPTR, true}};
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
-
-const RecordType* find_type(std::string_view name) {
-  const auto same = [](char capital, char c) { return c == capital || c == capital - 'A' + 'a'; };
-  const auto* found = std::ranges::find_if(kRecordTypes, [&](const RecordType& row) {
-    return std::ranges::equal(row.name, name, same);
-  });
-  return found == std::end(kRecordTypes) ? nullptr : found;
-}
-
-// Empty unless the line is only an address. That is the usual case, and needs no scanner.
-std::string address_data(uint16_t type, std::string_view text) {
-  const bool v4 = type == KNOT_RRTYPE_A;
-  if ((!v4 && type != KNOT_RRTYPE_AAAA) || text.find('\0') != std::string_view::npos) return {};
-  std::string data(v4 ? sizeof(in_addr) : sizeof(in6_addr), '\0');
-  if (inet_pton(v4 ? AF_INET : AF_INET6, std::string(text).c_str(), data.data()) != 1) return {};
-  return data;
-}
-
-std::string plain_text_data(std::string_view text) {
-  std::string data;
-  for (size_t at = 0; at < text.size(); at += kTextPartBytesMax) {
-    const std::string_view part = text.substr(at, kTextPartBytesMax);
-    data.append(1, static_cast<char>(part.size())).append(part);
-  }
-  return data;
-}
-
-// Whether quoted text follows, perhaps after a parenthesis and comments.
-bool begins_with_quote(std::string_view text) {
-  constexpr int kLinesMax = 16;
-  for (int lines = 0; !text.empty() && lines < kLinesMax; ++lines) {
-    const std::string_view line = take_line(text);
-    const size_t first = line.find_first_not_of(" \t\r(");
-    if (first != std::string_view::npos && line[first] != ';') return line[first] == '"';
-  }
-  return false;
-}
-
 // What `@` stands for. Empty if that is unknown.
-std::string origin_of(const Settings& settings, std::string_view owner, uint16_t type) {
-  if (type == KNOT_RRTYPE_SOA) return name_text(owner);
+std::string_view origin_of(const Settings& settings, std::string_view owner, uint16_t type) {
+  if (type == KNOT_RRTYPE_SOA) return owner;
   for (; !owner.empty(); owner = parent_of(owner)) {
-    if (std::ranges::count(settings.zones, owner) > 0) return name_text(owner);
+    if (std::ranges::count(settings.zones, owner) > 0) return owner;
   }
   return {};
 }
@@ -128,56 +62,15 @@ ParsedRecords RecordParser::parse_lines(std::string_view path, std::string_view 
   if (slash == std::string_view::npos) return {{}, "does not end with a type such as /A"};
   const std::string owner = wire_name(path.substr(0, slash));
   if (owner.empty()) return {{}, "has an invalid domain name"};
-  const RecordType* type = find_type(path.substr(slash + 1));
-  if (type == nullptr) return {{}, "has a type of record that kvorum does not serve"};
-  ParsedRecords parsed;
-  size_t number = 0;
-  const auto next_data = [&]() -> Result<std::string> {
-    const bool is_plain_text = type->type == KNOT_RRTYPE_TXT && !begins_with_quote(value);
-    const std::string_view line = without_blanks(take_line(value));
-    if (line.size() > kEntryBytesMax) return fail("it is longer than {} bytes", kEntryBytesMax);
-    if (is_plain_text || line.empty()) return plain_text_data(line);
-    if (std::string data = address_data(type->type, line); !data.empty()) return data;
-    const std::string origin = origin_of(settings_, owner, type->type);
-    EntryLines entry;
-    for (entry.add(line, origin); entry.is_open() && !value.empty(); ++number) {
-      entry.add(take_line(value), origin);
-    }
-    if (entry.is_open()) return fail("a parenthesis is not closed");
-    if (entry.has_at() && origin.empty()) return fail("@ needs its zone in dns.zones");
-    return parse_entry(type->name, type->type,
-                       type->keeps_case ? entry.text() : lower_case(entry.text()));
-  };
-  for (value = without_byte_order_mark(value); !value.empty();) {
-    if (parsed.records.size() == kRecordsPerValueMax) {
-      return {{}, fmt::format("has more than {} records", kRecordsPerValueMax)};
-    }
-    const size_t first_line = ++number;
-    Result<std::string> data = next_data();
-    if (data && !data->empty()) parsed.records.push_back({owner, type->type, std::move(*data)});
-    if (data || !parsed.problem.empty()) continue;
-    parsed.problem = fmt::format("has no valid {} record in line {}: {}", type->name, first_line,
-                                 data.error().message);
-  }
-  return parsed;
+  const std::optional<uint16_t> type = type_named(path.substr(slash + 1));
+  if (!type) return {{}, "has a type of record that kvorum does not serve"};
+  return lines_.parse(owner, *type, origin_of(settings_, owner, *type), value);
 }
 
-// Empty for a comment.
-Result<std::string> RecordParser::parse_entry(std::string_view type_name, uint16_t type,
-                                              const std::string& entry) {
-  if (without_blanks(entry).empty()) return std::string();
-  if (entry.size() > kEntryBytesMax) return fail("it is longer than {} bytes", kEntryBytesMax);
-  // The generic notation of RFC 3597 would let arbitrary bytes pass as names.
-  if (without_blanks(entry).starts_with("\\#")) return fail("the notation \\# is not supported");
-  auto record = scanner_.parse(fmt::format(". {} {}", type_name, entry));
-  if (!record) return tl::unexpected(record.error());
-  if (!*record || (*record)->type != type) return fail("it is incomplete");
-  return std::move((*record)->data);
-}
-
-std::string_view name_of_type(uint16_t type) {
-  const auto* found = std::ranges::find(kRecordTypes, type, &RecordType::type);
-  return found == std::end(kRecordTypes) ? std::string_view() : found->name;
+std::string record_key(std::string_view prefix, std::string_view owner, uint16_t type) {
+  std::string name = name_text(owner);
+  if (name.size() > 1) name.pop_back();
+  return fmt::format("{}{}/{}", prefix, name, name_of_type(type));
 }
 
 std::string name_text(std::string_view name) {

@@ -9,18 +9,10 @@
 #include <vector>
 
 #include "client/change.h"
+#include "frontend/dns/record_lines.h"
 #include "frontend/dns/settings.h"
-#include "frontend/dns/zone_scanner.h"
 
 namespace kvorum::dns {
-
-// The type of an instance's host name. It is served as a CNAME while its name has no other records.
-inline constexpr uint16_t kHostAlias = UINT16_MAX;
-
-struct ParsedRecords {
-  std::vector<Record> records;
-  std::string problem{};  // why something was skipped; continues a sentence about the key
-};
 
 // One thread.
 class RecordParser {
@@ -40,15 +32,14 @@ class RecordParser {
 
  private:
   ParsedRecords parse_lines(std::string_view path, std::string_view value);
-  Result<std::string> parse_entry(std::string_view type_name, uint16_t type,
-                                  const std::string& entry);
 
   const Settings& settings_;
-  ZoneScanner scanner_;
+  RecordLines lines_;
 };
 
-// As in a key, in capitals. Empty if records of this type are not served.
-std::string_view name_of_type(uint16_t type);
+// The usual key of these records; RecordLines::line_of() writes its value. Keys in another letter
+// case, or with the name's last dot, add to the same records.
+std::string record_key(std::string_view prefix, std::string_view owner, uint16_t type);
 
 // Empty if `text` is not a valid name.
 std::string wire_name(std::string_view text);

@@ -36,7 +36,7 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
   const std::string plain = is_plain ? literal : below(client::label_for(instance));
   if (plain.empty() && literal.empty()) return fail("has a name that is too long for DNS");
 
-  const auto [unused, type, data] = address_record(endpoint);
+  const auto [unused, type, data, ttl] = address_record(endpoint);
   std::vector<Record> records{{names->addresses, type, data}};
   if (!plain.empty()) records.push_back({plain, type, data});
   if (!is_plain && !literal.empty()) records.push_back({literal, type, data});

@@ -47,7 +47,7 @@ void emit_difference(const NameTree& tree, const NameNode& apex, uint64_t known,
   };
   std::map<std::tuple<std::string_view, uint16_t, std::string_view>, Span> changed;
   for (const JournalEntry& entry : tree.journal()) {
-    const auto& [owner, type, data] = entry.record;
+    const auto& [owner, type, data, ttl] = entry.record;
     if (entry.revision <= known || tree.closest(owner).apex() != &apex) continue;
     changed.try_emplace({owner, type, data}, Span{&entry, &entry}).first->second.last = &entry;
   }

@@ -26,23 +26,6 @@ bool is_directive(std::string_view entry, std::string_view name) {
   return entry.size() > name.size() && strncasecmp(entry.data(), name.data(), name.size()) == 0;
 }
 
-Result<std::string> data_text(Record& record) {
-  const auto size = static_cast<uint16_t>(record.data.size());
-  std::vector<uint16_t> storage(knot_rdata_size(size) / sizeof(uint16_t) + 1);
-  auto* data = reinterpret_cast<knot_rdata_t*>(storage.data());
-  knot_rdata_init(data, size, octets_of(record.data));
-  knot_rrset_t set;
-  knot_rrset_init(&set, reinterpret_cast<uint8_t*>(record.owner.data()), record.type, KNOT_CLASS_IN,
-                  0);
-  set.rrs = {1, static_cast<uint32_t>(knot_rdata_size(size)), data};
-  const knot_dump_style_t style{};
-  std::string text(size_t{5} * size + 256, '\0');
-  const int written = knot_rrset_txt_dump_data(&set, 0, text.data(), text.size(), &style);
-  if (written <= 0) return fail("the record's data are invalid");
-  text.resize(static_cast<size_t>(written));
-  return text;
-}
-
 }  // namespace
 
 bool ZoneRecord::has_name(std::string_view other) const {
@@ -140,7 +123,7 @@ Status ZoneFile::parse(const std::string& entry) {
   std::array<char, 32> type{};
   knot_rrtype_to_string(record.type, type.data(), type.size());
   if (name_of_type(record.type).empty()) return visit_.record({std::move(name), type.data(), {}});
-  return data_text(record).and_then([&](std::string value) {
+  return RecordLines().line_of(record.type, {}, record.data).and_then([&](std::string value) {
     return visit_.record({std::move(name), type.data(), std::move(value)});
   });
 }

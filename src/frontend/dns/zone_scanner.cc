@@ -8,6 +8,20 @@
 
 namespace kvorum::dns {
 
+std::vector<std::string_view> words_of_entry(std::string_view entry) {
+  constexpr std::string_view kBlanks = " \t\n";
+  std::vector<std::string_view> words;
+  for (size_t at = 0; (at = entry.find_first_not_of(kBlanks, at)) != std::string_view::npos;) {
+    const size_t first = at;
+    for (bool quoted = false; at < entry.size(); at += entry[at] == '\\' ? 2U : 1U) {
+      if (!quoted && kBlanks.find(entry[at]) != std::string_view::npos) break;
+      if (entry[at] == '"') quoted = !quoted;
+    }
+    words.push_back(entry.substr(first, at - first));
+  }
+  return words;
+}
+
 bool EntryLines::add(std::string_view line, std::string_view at) {
   const auto ends_word = [line](size_t i) {
     return i >= line.size() || std::string_view(" \t();").find(line[i]) != std::string_view::npos;

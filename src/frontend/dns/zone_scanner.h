@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 
@@ -18,7 +19,11 @@ struct Record {
   std::string owner;
   uint16_t type = 0;
   std::string data;
+  std::optional<uint32_t> ttl{};  // in seconds; nothing for dns.ttl
 };
+
+// Splits EntryLines::text() at the blanks that are neither quoted nor escaped.
+std::vector<std::string_view> words_of_entry(std::string_view entry);
 
 // Finds the end of an entry, which parentheses continue over several lines.
 class EntryLines {
