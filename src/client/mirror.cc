@@ -94,6 +94,7 @@ void Mirror::abandon(const Error& why) {
   Error error{{"TRYAGAIN this node cannot read the keys now; its log says why if that lasts"},
               ErrorKind::kUnavailable};
   if (why.is_temporary()) error = why;
+  for (const auto& each : std::exchange(reaching_, {})) each.second(tl::unexpected(error));
   for (auto* waiting : {&round_, &next_round_}) {
     for (const CaughtUp& done : std::exchange(*waiting, {})) done(tl::unexpected(error));
   }
@@ -198,6 +199,10 @@ void Mirror::advance() {
     last_failure_.clear();
     copy_.commit(!std::exchange(ready_, true));
   }
+  while (!reaching_.empty() && reaching_.begin()->first <= revision()) {
+    reaching_.extract(reaching_.begin()).mapped()({});
+  }
+  if (!reaching_.empty()) ask_for_sync();
   if (round_needs_) {
     if (committed_ < *round_needs_) return ask_for_sync();
     round_needs_.reset();
@@ -224,6 +229,12 @@ void Mirror::catch_up(Freshness level, CaughtUp done) {
   next_round_.push_back(std::move(done));
   next_level_ = std::max(next_level_, level);
   start_round();
+}
+
+void Mirror::reach(uint64_t revision, CaughtUp done) {
+  if (ready_ && revision <= committed_.revision) return done({});
+  reaching_.emplace(revision, std::move(done));
+  if (ready_) ask_for_sync();
 }
 
 void Mirror::start_round() {

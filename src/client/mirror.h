@@ -51,6 +51,8 @@ class Mirror final : private LocalLink::Owner {
   uint64_t revision() const { return committed_.revision; }
   // Calls `done` once the copy has all that a read at this level would see now.
   void catch_up(Freshness level, CaughtUp done);
+  // Calls `done` once the copy has a revision that a read on this node has seen. Needs no leader.
+  void reach(uint64_t revision, CaughtUp done);
 
  private:
   using OnPage = std::function<void(const Page&)>;
@@ -100,6 +102,7 @@ class Mirror final : private LocalLink::Owner {
   Freshness next_level_ = Freshness::kEventual;
   std::vector<CaughtUp> round_;
   std::optional<EventId> round_needs_;
+  std::multimap<uint64_t, CaughtUp> reaching_;
 };
 
 }  // namespace kvorum::client

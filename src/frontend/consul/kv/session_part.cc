@@ -1,0 +1,309 @@
+#include "frontend/consul/kv/session_part.h"
+
+#include <sys/random.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/check.h"
+#include "frontend/consul/exchange.h"
+#include "frontend/consul/kv/invalidator.h"
+#include "frontend/consul/kv/scripts.h"
+#include "frontend/consul/kv/session.h"
+#include "frontend/http/request_text.h"
+
+namespace kvorum::consul {
+
+namespace {
+
+// So many conditions are tested after each change of the registry, and more after a pause.
+constexpr size_t kPromptConditionsMax = 256;
+constexpr std::chrono::milliseconds kConditionsPause{100};
+
+// A session needs its node to exist, and each of its checks not to be critical.
+struct SessionCondition {
+  bool operator<(const SessionCondition& other) const {
+    return std::tie(node, check) < std::tie(other.node, other.check);
+  }
+
+  std::string node;  // empty for the agent
+  std::optional<std::string> check;
+};
+
+std::vector<SessionCondition> conditions_of(const Session& session) {
+  std::vector<SessionCondition> conditions;
+  if (!session.node.empty()) conditions.push_back({session.node, std::nullopt});
+  for (const auto* checks : {&session.node_checks, &session.service_checks}) {
+    for (const std::string& id : *checks) {
+      if (!session.node.empty() || id != Session::kAgentCheck)
+        conditions.push_back({session.node, id});
+    }
+  }
+  return conditions;
+}
+
+std::string random_session_id() {
+  std::array<uint16_t, 8> bits{};
+  CHECK(getrandom(bits.data(), sizeof(bits), 0) == sizeof(bits), "getrandom failed");
+  return fmt::format("{:04x}{:04x}-{:04x}-{:04x}-{:04x}-{:04x}{:04x}{:04x}", bits[0], bits[1],
+                     bits[2], bits[3], bits[4], bits[5], bits[6], bits[7]);
+}
+
+class SessionPart final : public Part {
+ public:
+  explicit SessionPart(Context& context) : context_(context) {}
+
+ private:
+  // Which of a session's keys exist.
+  struct Known {
+    std::optional<Session> session;
+    uint64_t revision = 0;
+    bool has_lease = false;
+    bool holds = false;
+  };
+
+  std::vector<client::Mirror::Source> sources() const override {
+    return {{records_, Session::kRecordBytesMax}, {leases_, 1}, {held_, 1}};
+  }
+  std::vector<Route> routes() override;
+  void clear() override;
+  void apply(const client::Change& change) override;
+  void commit(bool loaded) override;
+  void apply_record(const std::string& id, const client::Change& change);
+  Known& touch(const std::string& id);
+  Status test(const SessionCondition& condition) const;
+  void test_conditions();
+
+  void create(Exchange& exchange);
+  void destroy(Exchange& exchange);
+  void renew(Exchange& exchange);
+  void info(Exchange& exchange);
+  void list_all(Exchange& exchange) { list(exchange, std::nullopt); }
+  void list_of_node(Exchange& exchange);
+  void list(Exchange& exchange, const std::optional<std::string>& node);
+  const Known* find(const std::string& id) const;
+  std::string json_of(std::string_view id, const Known& known) const {
+    return known.session->reply(id, options_.node_name, known.revision);
+  }
+  bool is_agent(std::string_view node) const {
+    return http::lower_case(node) == http::lower_case(options_.node_name);
+  }
+
+  Context& context_;
+  const Config::Consul& options_ = context_.config.consul;
+  const std::string records_ = options_.prefix + "session/";
+  const std::string leases_ = options_.prefix + "lease/";
+  const std::string held_ = options_.prefix + "held/";
+  const std::string entries_ = options_.prefix + "kv/";
+  std::map<std::string, Known> known_;
+  std::set<std::string> touched_;  // since the last commit
+  std::map<SessionCondition, std::set<std::string>> dependents_;
+  bool conditions_changed_ = false;
+  uint64_t revision_ = 0;  // at least that of the last change of a record
+  net::Timer conditions_timer_{context_.loop, [this] { test_conditions(); }};
+  Invalidator invalidator_{context_, [this](const std::string& id) {
+                             return context_.mirror->is_ready() && !known_.contains(id);
+                           }};
+};
+
+// The copy
+
+void SessionPart::clear() {
+  known_.clear();
+  touched_.clear();
+  dependents_.clear();
+}
+
+SessionPart::Known& SessionPart::touch(const std::string& id) {
+  touched_.insert(id);
+  return known_[id];
+}
+
+void SessionPart::apply(const client::Change& change) {
+  const auto& [key, field] = change.item;
+  const bool exists = change.kind == client::Change::Kind::kSet || field.has_value();
+  if (key.starts_with(records_)) {
+    apply_record(key.substr(records_.size()), change);
+  } else if (key.starts_with(leases_)) {
+    touch(key.substr(leases_.size())).has_lease = exists;
+  } else if (key.starts_with(held_)) {
+    touch(key.substr(held_.size())).holds = exists;
+  } else if (!key.starts_with(entries_)) {
+    conditions_changed_ = true;
+  }
+}
+
+void SessionPart::apply_record(const std::string& id, const client::Change& change) {
+  Known& known = touch(id);
+  if (const std::optional<Session> old = std::exchange(known.session, std::nullopt)) {
+    for (const SessionCondition& condition : conditions_of(*old)) {
+      std::set<std::string>& ids = dependents_[condition];
+      ids.erase(id);
+      if (ids.empty()) dependents_.erase(condition);
+    }
+  }
+  known.revision = change.revision;
+  revision_ = std::max(revision_, change.revision);
+  context_.waits.note_change(change.item.first);
+  if (change.kind != client::Change::Kind::kSet || change.item.second || change.value.empty())
+    return;
+  Result<Session> session = Session::parse(change.value);
+  if (!session) return;
+  for (const SessionCondition& condition : conditions_of(*session)) {
+    dependents_[condition].insert(id);
+    conditions_changed_ = true;
+  }
+  known.session = std::move(*session);
+}
+
+void SessionPart::commit(bool loaded) {
+  if (loaded) revision_ = context_.mirror->revision();
+  for (const std::string& id : std::exchange(touched_, {})) {
+    const Known& known = known_.at(id);
+    if (!known.session && !known.has_lease && !known.holds) {
+      known_.erase(id);
+    } else if (!known.session || (!known.has_lease && known.session->lease_ms() != 0)) {
+      invalidator_.add(id, Invalidator::Cause::kLapsed);
+    }
+  }
+  if (!std::exchange(conditions_changed_, false)) return;
+  if (dependents_.size() <= kPromptConditionsMax) return test_conditions();
+  if (!conditions_timer_.armed()) conditions_timer_.once(kConditionsPause);
+}
+
+Status SessionPart::test(const SessionCondition& condition) const {
+  const NodeHealth* registry = context_.node_health;
+  const std::string& node = condition.node.empty() ? options_.node_name : condition.node;
+  if (!condition.check) {
+    if (registry != nullptr && registry->has_node(node)) return ok();
+    return fail("Missing node registration");
+  }
+  const auto health =
+      registry != nullptr ? registry->health_of(node, *condition.check) : std::nullopt;
+  if (!health) return fail("Missing check '{}' registration", *condition.check);
+  if (*health != client::Health::kCritical) return ok();
+  return fail("Check '{}' is in critical state", *condition.check);
+}
+
+void SessionPart::test_conditions() {
+  if (!context_.mirror->is_ready()) return;
+  std::erase_if(dependents_, [this](const auto& each) {
+    if (test(each.first)) return false;
+    for (const std::string& id : each.second)
+      invalidator_.add(id, Invalidator::Cause::kFailedCheck);
+    return true;
+  });
+}
+
+// The routes
+
+std::vector<Route> SessionPart::routes() {
+  using Serve = void (SessionPart::*)(Exchange&);
+  const auto route = [this](std::string_view method, std::string_view path, Serve serve,
+                            std::string_view argument = {}) {
+    return Route{method, path, method == "GET" ? Route::Kind::kRead : Route::Kind::kWrite,
+                 [this, serve, argument](Exchange& exchange) {
+                   if (argument.empty() || !exchange.argument().empty())
+                     return (this->*serve)(exchange);
+                   exchange.refuse(400, fmt::format("Missing {}", argument));
+                 }};
+  };
+  return {
+      route("PUT", "/v1/session/create", &SessionPart::create),
+      route("PUT", "/v1/session/destroy/", &SessionPart::destroy, "session"),
+      route("PUT", "/v1/session/renew/", &SessionPart::renew, "session"),
+      route("GET", "/v1/session/info/", &SessionPart::info, "session"),
+      route("GET", "/v1/session/node/", &SessionPart::list_of_node, "node name"),
+      route("GET", "/v1/session/list", &SessionPart::list_all),
+  };
+}
+
+const SessionPart::Known* SessionPart::find(const std::string& id) const {
+  const auto found = known_.find(id);
+  return found != known_.end() && found->second.session ? &found->second : nullptr;
+}
+
+// If a check fails before the record is written, commit() notices that.
+void SessionPart::create(Exchange& exchange) {
+  const std::string id = random_session_id();
+  if (!exchange.rights().may_read(records_ + id)) {
+    return exchange.refuse(403, fmt::format("Permission denied: sessions need {}*", records_));
+  }
+  Result<Session> session = Session::parse(exchange.request().body);
+  if (!session) return exchange.refuse(400, session.error().message);
+  if (const Status valid = session->validate(); !valid)
+    return exchange.refuse(500, valid.error().message);
+  if (is_agent(session->node)) session->node.clear();
+  const std::string record = session->record();
+  if (record.size() > Session::kRecordBytesMax) {
+    return exchange.refuse(413, fmt::format("A session's definition may have at most {} bytes",
+                                            Session::kRecordBytesMax));
+  }
+  for (const SessionCondition& condition : conditions_of(*session)) {
+    if (const Status met = test(condition); !met) return exchange.refuse(500, met.error().message);
+  }
+  exchange.eval(create_session_script(), {},
+                {options_.prefix, id, record, std::to_string(session->lease_ms())},
+                [&exchange, id](const resp::Value&) {
+                  exchange.reply_json(fmt::format(R"({{"ID":"{}"}})", id));
+                });
+}
+
+void SessionPart::destroy(Exchange& exchange) {
+  exchange.eval(end_session_script(), {},
+                {options_.prefix, std::string(exchange.argument()), "always"},
+                [&exchange](const resp::Value&) { exchange.reply_json("true"); });
+}
+
+void SessionPart::renew(Exchange& exchange) {
+  const std::string id(exchange.argument());
+  if (!exchange.rights().may_read(records_ + id)) {
+    return exchange.refuse(403, fmt::format("Permission denied: sessions need {}*", records_));
+  }
+  const auto not_found = [&exchange, id] {
+    exchange.refuse(404, fmt::format("Session id '{}' not found", id));
+  };
+  const Known* known = find(id);
+  if (known == nullptr) return not_found();
+  const std::string json = fmt::format("[{}]", json_of(id, *known));
+  if (known->session->lease_ms() == 0) return exchange.reply_json(json);
+  const std::string lease_ms = std::to_string(known->session->lease_ms());
+  exchange.call({{"RENEW", leases_ + id, lease_ms, lease_ms}},
+                [&exchange, json, not_found](const resp::Value& renewed) {
+                  renewed.integer == 1 ? exchange.reply_json(json) : not_found();
+                });
+}
+
+void SessionPart::info(Exchange& exchange) {
+  const std::string id(exchange.argument());
+  const Known* known = exchange.rights().may_read(records_ + id) ? find(id) : nullptr;
+  if (exchange.blocks(known != nullptr ? known->revision : revision_, {{records_ + id}})) return;
+  exchange.reply_json(known != nullptr ? fmt::format("[{}]", json_of(id, *known)) : "[]");
+}
+
+void SessionPart::list_of_node(Exchange& exchange) {
+  list(exchange, is_agent(exchange.argument()) ? "" : http::lower_case(exchange.argument()));
+}
+
+void SessionPart::list(Exchange& exchange, const std::optional<std::string>& node) {
+  if (exchange.blocks(revision_, {{records_, true}})) return;
+  std::string json = "[";
+  for (const auto& [id, known] : known_) {
+    if (!known.session || (node && http::lower_case(known.session->node) != *node)) continue;
+    if (!exchange.rights().may_read(records_ + id)) continue;
+    if (json.size() > 1) json += ',';
+    json += json_of(id, known);
+  }
+  exchange.reply_json(json += ']');
+}
+
+}  // namespace
+
+std::unique_ptr<Part> make_session_part(Context& context) {
+  return std::make_unique<SessionPart>(context);
+}
+
+}  // namespace kvorum::consul

@@ -1,0 +1,85 @@
+#include "frontend/consul/kv/writes.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "frontend/consul/json.h"
+#include "frontend/consul/kv/entry.h"
+#include "frontend/consul/kv/operation.h"
+#include "frontend/consul/kv/scripts.h"
+
+namespace kvorum::consul {
+
+namespace {
+
+constexpr size_t kKvOperationsMax = 128;
+
+void run_kv_operations(Exchange& exchange, const std::string& prefix,
+                       std::span<const KvOperation> operations, Exchange::OnReply on_reply) {
+  client::Request arguments{prefix};
+  for (const KvOperation& each : operations) {
+    arguments.insert(arguments.end(), {each.verb, each.name, each.value, std::to_string(each.flags),
+                                       std::to_string(each.index), each.session});
+  }
+  exchange.eval(kv_transaction_script(), {}, arguments, std::move(on_reply));
+}
+
+std::string transaction_errors(const std::vector<resp::Value>& errors) {
+  std::string json = R"({"Results":null,"Errors":[)";
+  for (const resp::Value& error : errors) {
+    if (json.back() != '[') json += ',';
+    json += fmt::format(R"({{"OpIndex":{},"What":)", error.elements[0].integer);
+    append_quoted(json, error.elements[1].text);
+    json += '}';
+  }
+  return json += ']';
+}
+
+std::string transaction_results(const client::Page& results) {
+  std::string json = R"({"Results":[)";
+  for (const client::Entry& result : results.entries) {
+    if (json.back() != '[') json += ',';
+    KvEntry::of(result, {})->append_json(json.append(R"({"KV":)"));
+    json += '}';
+  }
+  json += R"(],"Errors":null)";
+  return json;
+}
+
+}  // namespace
+
+void serve_kv_write(Exchange& exchange, const std::string& prefix) {
+  const Result<KvOperation> operation = KvOperation::of(exchange.request(), exchange.argument());
+  if (!operation) return exchange.refuse(400, operation.error().message);
+  run_kv_operations(exchange, prefix, {&*operation, 1}, [&exchange](const resp::Value& reply) {
+    const std::vector<resp::Value>& errors = reply.elements[0].elements;
+    if (errors.empty()) return exchange.reply_json("true");
+    const std::vector<resp::Value>& error = errors.front().elements;
+    error[2].integer == 1 ? exchange.reply_json("false") : exchange.refuse(500, error[1].text);
+  });
+}
+
+void serve_transaction(Exchange& exchange, const std::string& prefix) {
+  const auto operations = parse_transaction(exchange.request().body);
+  if (!operations) return exchange.refuse(400, operations.error().message);
+  if (operations->size() > kKvOperationsMax) {
+    return exchange.refuse(413, fmt::format("Transaction contains too many operations ({} > {})",
+                                            operations->size(), kKvOperationsMax));
+  }
+  const bool writes = std::ranges::any_of(*operations, &KvOperation::writes);
+  run_kv_operations(exchange, prefix, *operations, [&exchange, writes](const resp::Value& reply) {
+    const std::vector<resp::Value>& errors = reply.elements[0].elements;
+    const Result<client::Page> results = client::Page::parse(reply.elements[1]);
+    if (!results) return exchange.refuse(500, results.error().message);
+    std::string json = errors.empty() ? transaction_results(*results) : transaction_errors(errors);
+    if (!writes) {
+      json += R"(,"Index":0,"LastContact":0,"KnownLeader":true,"ConsistencyLevel":"")";
+      exchange.add_header("X-Consul-KnownLeader", "true");
+      exchange.add_header("X-Consul-LastContact", "0");
+    }
+    exchange.reply_json(json += '}', errors.empty() ? 200 : 409);
+  });
+}
+
+}  // namespace kvorum::consul
