@@ -26,7 +26,11 @@ void add_dns(Rows& rows) {
   add("dns.serve_stale", yes_no(FIELD(dns.serve_stale)),
       "Whether to keep answering beyond dns.max_stale.");
   add("dns.rate_limit", number(FIELD(dns.rate_limit), 0, 1'000'000'000),
-      "Maximum number of UDP answers per second to one network. 0 disables the limit.");
+      "Maximum number of UDP answers per second to one network that is not trusted. 0 disables the "
+      "limit.");
+  add("dns.trusted_networks", list(FIELD(dns.trusted_networks)),
+      "Networks without a rate limit, such as 10.0.0.0/8. If empty, loopback and private networks "
+      "are trusted, unless dns.rate_limit is below its default.");
   add("dns.secondaries", list(FIELD(dns.secondaries)),
       "Servers that may transfer zones and are notified of changes, as ip or ip:port.");
   add("dns.user", text(FIELD(dns.user)), "User as whom the DNS port reads its keys.");

@@ -269,8 +269,13 @@ dns:
   # Whether to keep answering beyond dns.max_stale.
   #serve_stale: false
 
-  # Maximum number of UDP answers per second to one network. 0 disables the limit.
+  # Maximum number of UDP answers per second to one network that is not trusted. 0 disables the
+  # limit.
   #rate_limit: 1000
+
+  # Networks without a rate limit, such as 10.0.0.0/8. If empty, loopback and private networks are
+  # trusted, unless dns.rate_limit is below its default.
+  #trusted_networks: []
 
   # Servers that may transfer zones and are notified of changes, as ip or ip:port.
   #secondaries: []

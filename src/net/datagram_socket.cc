@@ -1,6 +1,7 @@
 #include "net/datagram_socket.h"
 
 #include <event2/event.h>
+#include <linux/sock_diag.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -112,6 +113,13 @@ void DatagramSocket::flush() {
 
 bool DatagramSocket::send_to(const SocketAddress& peer, std::string_view bytes) {
   return sendto(fd_.get(), bytes.data(), bytes.size(), 0, peer.get(), peer.size) >= 0;
+}
+
+uint32_t DatagramSocket::dropped() const {
+  std::array<uint32_t, SK_MEMINFO_VARS> numbers{};
+  socklen_t size = sizeof numbers;
+  getsockopt(fd_.get(), SOL_SOCKET, SO_MEMINFO, numbers.data(), &size);
+  return numbers[SK_MEMINFO_DROPS];
 }
 
 }  // namespace kvorum::net

@@ -43,6 +43,8 @@ class DatagramSocket {
   void flush();
   // Sends immediately. Returns false if this socket cannot reach `peer`.
   bool send_to(const SocketAddress& peer, std::string_view bytes);
+  // How many datagrams the kernel has dropped, usually because the queue was full. Wraps around.
+  uint32_t dropped() const;
 
  private:
   static constexpr unsigned kBatch = 64;

@@ -68,7 +68,9 @@ Status Node::open_listeners() {
 Status Node::open_dns() {
   if (config_.dns.port == 0) return ok();
   dns_ = std::make_unique<DnsPort>(*services_);
-  return dns_->listen();
+  Status listening = dns_->listen();
+  if (listening && http_) http_->report(dns_->counters());
+  return listening;
 }
 
 Status Node::open_consul() {

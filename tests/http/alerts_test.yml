@@ -229,3 +229,26 @@ tests:
       - expr: count(ALERTS{alertname="KvorumCertificateExpires", alertstate="firing"})
         eval_time: 30m
         exp_samples: []
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_dns_dropped_total{reason="rate_limit"}', values: 0x27 900x9 900+600x30}
+      - {series: 'kvorum_dns_dropped_total{reason="overload"}', values: 0x27 900x9 900+600x30}
+    alert_rule_test:
+      - {alertname: KvorumDnsDropsQueries, eval_time: 29m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumDnsDropsQueries", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 2}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_dns_responses_total{rcode="SERVFAIL", instance="a"}', values: 0x27 900x9 900+600x30}
+      - {series: 'kvorum_dns_updates_total{rcode="SERVFAIL", instance="b"}', values: 0x27 900x9 900+600x30}
+      - {series: 'kvorum_dns_responses_total{rcode="NXDOMAIN", instance="c"}', values: 0x27 900x9 900+600x30}
+    alert_rule_test:
+      - {alertname: KvorumDnsFails, eval_time: 29m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumDnsFails", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 2}]

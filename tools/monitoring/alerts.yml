@@ -167,3 +167,21 @@ groups:
         annotations:
           summary: "The certificate for {{ $labels.use }} on {{ $labels.instance }} has less than 14 days left"
           description: Renew the certificate. The node needs no restart; see docs/operations/tls.md.
+
+      - alert: KvorumDnsDropsQueries
+        expr: rate(kvorum_dns_dropped_total[2m]) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} drops DNS queries ({{ $labels.reason }})"
+          description: For rate_limit, the log names a sender; list your resolvers in dns.trusted_networks. For overload, spread the queries over more nodes.
+
+      - alert: KvorumDnsFails
+        expr: >-
+          rate(kvorum_dns_responses_total{rcode="SERVFAIL"}[2m]) > 0
+          or rate(kvorum_dns_updates_total{rcode="SERVFAIL"}[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} answers DNS requests with SERVFAIL"
+          description: The node has no leader, dns.user lacks a permission, or the records exceed dns.cache_bytes. Read its log.

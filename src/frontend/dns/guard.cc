@@ -73,7 +73,6 @@ void Guard::count_answer(const net::SocketAddress& peer, size_t bytes, Monotonic
 }
 
 Guard::Verdict Guard::admit(const net::SocketAddress& peer, Monotonic now) {
-  if (answers_per_second_ == 0) return Verdict::kAnswer;
   Bucket& bucket = bucket_of(peer, now);
   if (++bucket.queries <= answers_per_second_) return Verdict::kAnswer;
   return bucket.queries % 2 == 0 ? Verdict::kChallenge : Verdict::kDrop;

@@ -28,21 +28,24 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
   using Verdict = Guard::Verdict;
   if (request.bytes.size() < KNOT_WIRE_HEADER_SIZE || knot_wire_get_qr(octets_of(request.bytes)))
     return true;
+  if (request.deferrals == 0)
+    (request.tcp ? counters_->tcp_requests : counters_->udp_requests).add();
+  const uint8_t opcode = knot_wire_get_opcode(octets_of(request.bytes));
   const bool parsed = query_.parse(request.bytes);
   edns_ = parsed && knot_pkt_has_edns(query_.packet());
   options_.clear();
   const Cookie cookie = edns_ ? guard_.check_cookie(query_, request.peer, options_) : Cookie::kNone;
-  const bool exempt = request.tcp || cookie == Cookie::kValid || request.deferrals > 0;
-  const Verdict verdict = exempt ? Verdict::kAnswer : guard_.admit(request.peer, now);
+  const uint16_t signature_error = signer_.check_request(query_, parsed);
+  const bool exempt = request.tcp || cookie == Cookie::kValid || signer_.has_valid_request() ||
+                      !settings_.is_rate_limited(request.peer);
+  const Verdict verdict = exempt || request.deferrals > 0 ? Verdict::kAnswer : admit(request, now);
   if (verdict == Verdict::kDrop) return true;
 
-  const uint16_t signature_error = signer_.check_request(query_, parsed);
   begin(request);
   uint16_t code = KNOT_RCODE_NOERROR;
   if (!parsed || cookie == Cookie::kMalformed) {
     // RFC 8906 3.1.4: the format of an unknown opcode is unknown too.
-    const bool is_query = knot_wire_get_opcode(octets_of(request.bytes)) == KNOT_OPCODE_QUERY;
-    code = is_query ? KNOT_RCODE_FORMERR : KNOT_RCODE_NOTIMPL;
+    code = opcode == KNOT_OPCODE_QUERY ? KNOT_RCODE_FORMERR : KNOT_RCODE_NOTIMPL;
   } else if (signature_error != 0) {
     note_refusal(request, signature_error);
     code = KNOT_RCODE_NOTAUTH;
@@ -66,10 +69,20 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
   }
   const size_t before = out.size();
   finish(request, code, out);
-  if (!request.tcp && cookie != Cookie::kValid && verdict == Verdict::kAnswer) {
+  (opcode == KNOT_OPCODE_UPDATE ? counters_->updates : counters_->responses)[code].add();
+  if (!exempt && verdict == Verdict::kAnswer) {
     guard_.count_answer(request.peer, out.size() - before, now);
   }
   return true;
+}
+
+Guard::Verdict Responder::admit(const Request& request, Monotonic now) {
+  const Guard::Verdict verdict = guard_.admit(request.peer, now);
+  if (verdict == Guard::Verdict::kAnswer) return verdict;
+  last_limited_ = request.peer;
+  counters_->limited.add();
+  if (verdict == Guard::Verdict::kDrop) counters_->dropped_by_limit.add();
+  return verdict;
 }
 
 void Responder::note_refusal(const Request& request, uint16_t signature_error) {
@@ -79,8 +92,7 @@ void Responder::note_refusal(const Request& request, uint16_t signature_error) {
     why = "its key's name or algorithm is not dns.tsig_key's";
   if (signature_error == KNOT_RCODE_BADSIG) why = "its key's secret is not that of dns.tsig_key";
   if (signature_error == KNOT_RCODE_BADTIME) why = "its clock differs by over 5 minutes";
-  const std::string peer = request.peer.text();
-  refusal_ = fmt::format("DNS refused the secondary {}: {}", peer.substr(0, peer.rfind(':')), why);
+  refusal_ = fmt::format("DNS refused the secondary {}: {}", ip_text(request.peer), why);
 }
 
 void Responder::begin(const Request& request) {
@@ -129,6 +141,7 @@ uint16_t Responder::transfer(const Request& request, const NameTree& tree, std::
   const bool follows = known && (*known == tree.serial() || is_newer(tree.serial(), *known));
   const uint32_t serial = follows ? tree.serial() : step_for(request).value_or(tree.serial());
   if (request.tcp && query_.type() != KNOT_RRTYPE_SOA) {
+    (query_.type() == KNOT_RRTYPE_AXFR ? counters_->axfr : counters_->ixfr).add();
     transfer_zone(settings_, tree, *apex, serial, known, emit);
   } else {  // For IXFR, the SOA alone tells the secondary to use TCP (RFC 1995 2).
     emit(apex->name, KNOT_RRTYPE_SOA, false, tree.soa(*apex, serial));

@@ -1,10 +1,12 @@
 // Responder: turns the bytes of a query into the bytes of its reply, without I/O.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "frontend/dns/counters.h"
 #include "frontend/dns/guard.h"
 #include "frontend/dns/lookup.h"
 #include "frontend/dns/serial_steps.h"
@@ -34,8 +36,11 @@ class Responder {
   bool respond(const Request& request, Catalog* catalog, Monotonic now, std::string& out);
   // Why a secondary was last refused for its signature, if one was since the last call.
   std::string take_refusal() { return std::exchange(refusal_, {}); }
+  const std::shared_ptr<Counters>& counters() const { return counters_; }
+  const net::SocketAddress& last_limited() const { return last_limited_; }
 
  private:
+  Guard::Verdict admit(const Request& request, Monotonic now);
   void note_refusal(const Request& request, uint16_t signature_error);
   void begin(const Request& request);
   void finish(const Request& request, uint16_t code, std::string& out);
@@ -44,7 +49,9 @@ class Responder {
 
   const Settings& settings_;
   const SerialSteps* steps_;
+  const std::shared_ptr<Counters> counters_ = std::make_shared<Counters>();
   Guard guard_;
+  net::SocketAddress last_limited_;
   Query query_;
   Message message_;
   Lookup lookup_;

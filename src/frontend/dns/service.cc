@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kTickPeriod{200};
 constexpr std::chrono::seconds kRefusalWarningPeriod{10};
+constexpr std::chrono::seconds kDropWarningPeriod{60};
 constexpr size_t kDeferredMax = 4096;
 
 }  // namespace
@@ -85,6 +86,8 @@ void Service::answer(net::DatagramSocket& socket, const net::ReturnPath& path,
   } else if (deferred_.size() < kDeferredMax) {
     deferred_.push_back(
         {&socket, path, std::string(request.bytes), request.arrived, request.deferrals + 1});
+  } else {
+    responder_.counters()->dropped_by_overload.add();
   }
 }
 
@@ -98,7 +101,34 @@ void Service::retry_deferred() {
   feed_.start_checks();
 }
 
+void Service::report_drops() {
+  Counters& counters = *responder_.counters();
+  uint32_t kernel_drops = 0;
+  for (const net::DatagramSocket& socket : sockets_) kernel_drops += socket.dropped();
+  counters.dropped_by_overload.add(kernel_drops - kernel_drops_);
+  kernel_drops_ = kernel_drops;
+  const uint64_t limited = counters.limited.get() - logged_limited_;
+  const uint64_t overload = counters.dropped_by_overload.get() - logged_overload_;
+  if (limited + overload == 0 || loop_.now() < next_drop_warning_) return;
+  next_drop_warning_ = loop_.now() + kDropWarningPeriod;
+  logged_limited_ += limited;
+  logged_overload_ += overload;
+  if (limited > 0) {
+    backend_.warn(fmt::format(
+        "DNS dropped or truncated {} answers beyond dns.rate_limit, most recently to {}; "
+        "if that is your resolver, list it in dns.trusted_networks",
+        limited, ip_text(responder_.last_limited())));
+  }
+  if (overload > 0) {
+    backend_.warn(
+        fmt::format("DNS dropped {} queries that arrived faster than it could answer; "
+                    "spread them over more nodes, or raise the sysctl net.core.rmem_max for bursts",
+                    overload));
+  }
+}
+
 void Service::tick() {
+  report_drops();
   tcp_.close_idle();
   if (const std::string refusal = responder_.take_refusal();
       !refusal.empty() && loop_.now() >= next_refusal_warning_) {

@@ -28,6 +28,7 @@ class Service {
 
   net::EventLoop& loop() { return loop_; }
   net::MemoryHolders& connections() { return tcp_; }
+  std::shared_ptr<const Counters> counters() const { return responder_.counters(); }
 
  private:
   struct Deferred {
@@ -43,6 +44,7 @@ class Service {
   void answer(net::DatagramSocket& socket, const net::ReturnPath& path, const Request& request,
               Monotonic now);
   void retry_deferred();
+  void report_drops();
   void tick();
 
   Backend& backend_;
@@ -60,6 +62,10 @@ class Service {
   std::vector<Deferred> deferred_;
   std::string reply_;
   Monotonic next_refusal_warning_{0};
+  Monotonic next_drop_warning_{0};
+  uint32_t kernel_drops_ = 0;
+  uint64_t logged_limited_ = 0;
+  uint64_t logged_overload_ = 0;
   std::thread thread_;
 };
 

@@ -20,6 +20,16 @@ constexpr uint32_t kRefreshSeconds = 60;
 constexpr uint32_t kRetrySeconds = 5;
 constexpr uint32_t kExpireSeconds = 86'400;
 
+// By default, the addresses that the internet does not route: a reply to them reaches no stranger.
+// An operator who has tightened the limit gets no exceptions without asking for them.
+std::vector<std::string> trusted_networks_in(const Config::Dns& options) {
+  if (!options.trusted_networks.empty() || options.rate_limit < Config::Dns().rate_limit) {
+    return options.trusted_networks;
+  }
+  return {"127.0.0.0/8",    "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10",
+          "169.254.0.0/16", "::1",        "fc00::/7",      "fe80::/10"};
+}
+
 }  // namespace
 
 Result<Settings> Settings::from(const Config& config) {
@@ -51,6 +61,11 @@ Result<Settings> Settings::from(const Config& config) {
       return fail("dns.secondaries: write '{}' as ip or ip:port", text);
     settings.secondaries.push_back(resolved->front());
   }
+  for (const std::string& text : trusted_networks_in(config.dns)) {
+    const Result<net::IpNetwork> network = net::IpNetwork::parse(text);
+    if (!network) return fail("dns.trusted_networks: {}", network.error().message);
+    settings.trusted_networks.push_back(*network);
+  }
   if (config.dns.tsig_key.empty()) return settings;
   const std::string key(whole_secret(config.dns.tsig_key));
   return TsigKey::parse(key).map([&](std::shared_ptr<const TsigKey> parsed) {
@@ -80,6 +95,16 @@ std::vector<std::string> Settings::patterns() const {
 
 bool Settings::is_secondary(const net::SocketAddress& peer) const {
   return std::ranges::find(secondaries, ip_of(peer), ip_of) != secondaries.end();
+}
+
+bool Settings::is_rate_limited(const net::SocketAddress& peer) const {
+  const auto has_peer = [&](const net::IpNetwork& network) { return network.contains(peer.get()); };
+  return options.rate_limit != 0 && std::ranges::none_of(trusted_networks, has_peer);
+}
+
+std::string ip_text(const net::SocketAddress& address) {
+  const std::string text = address.text();
+  return text.substr(0, text.rfind(':'));
 }
 
 std::string_view ip_of(const net::SocketAddress& address) {

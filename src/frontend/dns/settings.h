@@ -9,6 +9,7 @@
 
 #include "config/config.h"
 #include "net/address.h"
+#include "net/ip_network.h"
 
 namespace kvorum::dns {
 
@@ -22,6 +23,7 @@ struct Settings {
 
   static Result<Settings> from(const Config& config);
   bool is_secondary(const net::SocketAddress& peer) const;
+  bool is_rate_limited(const net::SocketAddress& peer) const;
   // The longest prefix decides. Nothing if the key has none.
   std::optional<Place> place_of(std::string_view key) const;
   // Of all keys that DNS serves. Those with records come last.
@@ -34,11 +36,13 @@ struct Settings {
   std::string nameserver;
   std::string default_soa;
   std::vector<std::string> zones;  // including the domain
+  std::vector<net::IpNetwork> trusted_networks;
   std::vector<net::SocketAddress> secondaries;
   std::shared_ptr<const TsigKey> key;  // may be null
 };
 
 // The 4 or 16 bytes of the IP address.
 std::string_view ip_of(const net::SocketAddress& address);
+std::string ip_text(const net::SocketAddress& address);
 
 }  // namespace kvorum::dns

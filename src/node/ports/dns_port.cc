@@ -43,7 +43,11 @@ void DnsPort::stop() {
   if (service_) service_->stop();
 }
 
-// This one client is admitted even beyond server.max_clients.
+std::shared_ptr<const dns::Counters> DnsPort::counters() const {
+  return service_->counters();
+}
+
+// The port's own links are admitted even beyond server.max_clients.
 void DnsPort::accept(net::Fd socket) {
   // The client loops do not run while the data are being replaced.
   if (node_.state.rebuild_from.load() != 0) return;

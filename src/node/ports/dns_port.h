@@ -11,7 +11,8 @@
 
 namespace kvorum::dns {
 class Service;
-}
+struct Counters;
+}  // namespace kvorum::dns
 
 namespace kvorum::server {
 
@@ -29,6 +30,8 @@ class DnsPort final : private dns::Backend {
   Status listen();
   void start();
   void stop();
+  // After listen().
+  std::shared_ptr<const dns::Counters> counters() const;
 
  private:
   void accept(net::Fd socket) override;

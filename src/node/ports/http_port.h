@@ -21,6 +21,8 @@ class HttpPort final : private http::Backend {
 
   static Status check(const Config::Http& options);
   Status listen();
+  // Before start().
+  void report(std::shared_ptr<const dns::Counters> counters) { samples_.dns = std::move(counters); }
   void start() { service_.start(); }
   void stop() { service_.stop(); }
   // Call this regularly. It samples the raft stage, and shows that the control loop is alive.

@@ -159,6 +159,28 @@ void error_metrics(http::MetricsText& out, const LoopStats& stats) {
   for (const auto& [word, count] : counts) out.sample(http::label("error", word), count);
 }
 
+void dns_metrics(http::MetricsText& out, const dns::Counters& counters) {
+  const auto by_code = [&out](const dns::Counters::ByCode& counts) {
+    for (const dns::ResponseCode& code : dns::kResponseCodes) {
+      out.sample(http::label("rcode", code.name), counts[code.number].get());
+    }
+  };
+  out.begin("dns_requests_total", "counter", "DNS queries and updates received.");
+  out.sample(http::label("transport", "udp"), counters.udp_requests.get());
+  out.sample(http::label("transport", "tcp"), counters.tcp_requests.get());
+  out.begin("dns_responses_total", "counter", "Responses to DNS queries.");
+  by_code(counters.responses);
+  out.begin("dns_updates_total", "counter", "Responses to dynamic updates.");
+  by_code(counters.updates);
+  out.counter("dns_limited_total", counters.limited.get(), "DNS requests beyond the rate limit.");
+  out.begin("dns_dropped_total", "counter", "DNS requests that got no response.");
+  out.sample(http::label("reason", "rate_limit"), counters.dropped_by_limit.get());
+  out.sample(http::label("reason", "overload"), counters.dropped_by_overload.get());
+  out.begin("dns_transfers_total", "counter", "Zone transfers, by the type of their request.");
+  out.sample(http::label("type", "AXFR"), counters.axfr.get());
+  out.sample(http::label("type", "IXFR"), counters.ixfr.get());
+}
+
 void duration_metrics(http::MetricsText& out, const replica::NodeState& state,
                       const LoopStats& stats) {
   const auto add = [&](std::string_view name, const DurationHistogram& times, const char* help) {
@@ -189,6 +211,7 @@ std::string metrics_text(const NodeServices& node, const Config& config,
   archive_metrics(out, node);
   client_metrics(out, config, samples.loops);
   error_metrics(out, samples.loops);
+  dns_metrics(out, *samples.dns);
   duration_metrics(out, node.state, samples.loops);
   return out.text();
 }

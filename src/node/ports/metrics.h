@@ -1,9 +1,11 @@
 // The node's metrics, as listed in docs/reference/metrics.md. Writing them waits for nothing.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "frontend/dns/counters.h"
 #include "node/certificates.h"
 #include "raft/core.h"
 #include "server/loop_stats.h"
@@ -18,6 +20,7 @@ struct MetricSamples {
   UnixMillis raft_time = 0;  // the cluster time of that sample
   storage::StoreStats store;
   std::vector<Certificates::Expiry> certificates;
+  std::shared_ptr<const kvorum::dns::Counters> dns = std::make_shared<kvorum::dns::Counters>();
   uint64_t unresponsive_parts = 0;
   bool ready = false;
 };
