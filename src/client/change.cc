@@ -136,7 +136,11 @@ std::vector<Change> changes_of_entry(const Entry& entry, uint64_t revision, Mono
 
 Monotonic deadline_after(Monotonic asked, int64_t ttl_ms) {
   constexpr int64_t kTtlMsMax = int64_t{1} << 42;  // still fits as nanoseconds
-  return asked + std::chrono::milliseconds(std::min(ttl_ms, kTtlMsMax));
+  // The node rounds its time down to milliseconds, and a follower's estimate of the cluster time
+  // jumps when a note from the leader was faster than the last. That time may also run 1 % fast.
+  constexpr int64_t kMarginMs = 20;
+  const int64_t certain_ms = ttl_ms - ttl_ms / 100 - kMarginMs;
+  return asked + std::chrono::milliseconds(std::clamp<int64_t>(certain_ms, 0, kTtlMsMax));
 }
 
 uint64_t revision_of(std::string_view event_id) {

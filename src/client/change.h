@@ -40,6 +40,7 @@ struct Change {
 Change change_of_event(const Event& event);
 // The changes that create a key from its entry, which was requested at `asked`.
 std::vector<Change> changes_of_entry(const Entry& entry, uint64_t revision, Monotonic asked);
+// Until when an item certainly lives. Only the node can tell whether it has expired after that.
 Monotonic deadline_after(Monotonic asked, int64_t ttl_ms);
 uint64_t revision_of(std::string_view event_id);
 
