@@ -16,6 +16,7 @@ try:
     import dns.opcode
     import dns.query
     import dns.rcode
+    import dns.reversename
     import dns.tsig
     import dns.zone
 except ImportError:

@@ -162,6 +162,23 @@ def follow_with_signatures(secondary):
             secondary.wait(f"0.web.{DOMAIN}", "A", ["10.0.0.2"])
 
 
+def follow_an_import(secondary):
+    """The secondary has the zone from its former primary, with a date as the serial."""
+    flags = ["--dns.secondaries", f"{HOST}:{secondary.port}"]
+    with lookups.serving(*flags) as (server, client, primary):
+        file = server.folder / "zone"
+        file.write_text(STALE_ZONE.format(name="example.com", serial=2026010101))
+        zone = ZONE.format(name="example.com", host=HOST, port=primary.port) + "  zonefile: zone\n"
+        command = lookups.nsd_command(server.folder, secondary.port, zone)
+        with lookups.program(server.folder / "nsd.log", *command):
+            secondary.wait("host-2.example.com", "A", ["10.9.9.9"])
+            nodes = f"{HOST}:{server.port}"
+            subprocess.run([harness.binary(), "import", file, "--nodes", nodes], check=True)
+            for address in ("10.0.5.1", "10.0.5.2"):
+                client.call("SET", "dns.host-2.example.com/A", address)
+                secondary.wait("host-2.example.com", "A", [address])
+
+
 def main():
     harness.require_program(lookups.NSD)
     checks, secondary = harness.Checks(), Secondary(lookups.free_port())
@@ -185,6 +202,7 @@ def main():
         lead_back(server, primary, secondary)
         check_new_member(checks, server, primary, peer_port)
     follow_with_signatures(secondary)
+    follow_an_import(secondary)
     return checks.finish()
 
 

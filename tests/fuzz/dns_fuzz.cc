@@ -51,6 +51,19 @@ void ask(Responder& responder, Catalog& catalog, Request request) {
   }
 }
 
+// What an update or an import writes must be read as the same record.
+void check_lines(const Settings& settings, const Change& change) {
+  static RecordParser parser(settings);
+  static RecordLines lines;
+  for (Record& record : parser.parse(change).records) {
+    const Result<std::string> line = lines.line_of(record.type, record.ttl, record.data);
+    if (!line) continue;
+    record.rank = Rank::kOwn;
+    const std::string key = record_key(settings.options.record_prefix, record.owner, record.type);
+    CHECK(parser.parse(key, "", *line).records == std::vector{record});
+  }
+}
+
 void run(std::string_view input) {
   static const Settings settings = fuzzed_settings();
   static Responder responder(settings);
@@ -60,7 +73,9 @@ void run(std::string_view input) {
   for (std::string_view events = take_until(input, '|'); !events.empty();) {
     std::string_view event = take_until(events, ';');
     keys.emplace_back(take_until(event, ' '));
-    catalog.apply(change_of(keys.back(), event));
+    const Change change = change_of(keys.back(), event);
+    catalog.apply(change);
+    check_lines(settings, change);
   }
   for (const bool tcp : {false, true}) {
     ask(responder, catalog, {input, settings.secondaries[0], tcp, std::chrono::seconds(1)});

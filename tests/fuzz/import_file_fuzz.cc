@@ -19,13 +19,9 @@ bool read_zone_into(Input& input, Found& found) {
     found.push_back(std::move(text));
     return found.size() < 1000 ? ok() : fail("enough");
   };
-  const auto record = [&](const dns::ZoneRecord& each) {
-    return note(each.name + each.type + each.value);
-  };
-  const auto include = [&](const std::string& path, const std::string& origin) {
-    return note(path + origin);
-  };
-  dns::ZoneFile zone("", {record, include});
+  const auto record = [&](const dns::ZoneRecord& each) { return note(each.key("") + each.value); };
+  const auto include = [&](const std::string& path, dns::ZoneFile&) { return note(path); };
+  dns::ZoneFile zone("", true, {record, include});
   for (auto line = input.line(4096); line && *line; line = input.line(4096)) {
     if (!zone.add(**line)) return false;
   }

@@ -216,7 +216,7 @@ class Files(WatchCase):
             "q A 192.0.2.2\n$GENERATE 1-3/2 pc-${9,3,x} 60 IN A 10.0.0.$\n  TXT t\n"
             '$generate 26-26 ${0,5,n} MX "$ mail$"\n'
         )
-        self.kvorum("import", "zones/main")
+        self.kvorum("import", "zones/main", "--ignore-ttls")
         records = {key.decode(): self.call("SMEMBERS", key) for key in self.call("KEYS", "*")}
         wanted = {
             "dns.h.example.com/A": [b"192.0.2.1"],
@@ -246,9 +246,8 @@ class Files(WatchCase):
         for origin in [], ["--origin", "example.net"]:
             self.load(b"example.net 60 IN SOA ns.example.net. a 1 2 3 4 5", "--replace", *origin)
             self.assertEqual(self.call("KEYS", "*"), [b"dns.example.net/SOA"])
-        errors = self.load(relative, "--merge", "--origin", "example.org", status=1)
-        self.assertIn("1 records of the type HINFO", errors)
-        self.assertEqual(self.call("SMEMBERS", "dns.www.example.org/A"), [b"192.0.2.1"])
+        self.load(relative, "--merge", "--origin", "example.org")
+        self.assertEqual(self.call("SMEMBERS", "dns.www.example.org/A"), [b"192.0.2.1 ttl=60"])
 
 
 if __name__ == "__main__":

@@ -56,7 +56,7 @@ MODULES = {
     "src/cli/import": [
         *CLIENT,
         *["config/read_file.h", "src/rdb", "src/state", "src/command", "src/cli"],
-        *["src/frontend/dns/zone_file.h", "config/config.h"],
+        *["src/frontend/dns/zone_file.h", "src/frontend/dns/zone_review.h", "config/config.h"],
     ],
     "src/cli/maintenance": [
         *[*SERVER, "src/client", "src/server", "src/node", "src/cli"],

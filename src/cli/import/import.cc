@@ -36,6 +36,8 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
   flags.add("--replace", &options.replace, "Delete the data that the target already has");
   flags.add("--merge", &options.file.merge, "File: keep the target's keys that the file lacks");
   flags.add("--origin", &options.file.origin, "Zone file: its zone, if the file does not name it");
+  flags.add("--ignore-ttls", &options.file.ignore_ttls,
+            "Zone file: serve its records with dns.ttl");
   flags.add("--no-verify", &options.no_verify, "Do not compare both sides at the end");
   flags.add("--patience", &source.timeout, "How long either side may be unavailable");
   flags.add("--scan", &options.redis.scan, "Redis: copy with SCAN and DUMP instead of PSYNC");
@@ -113,6 +115,9 @@ Status check_combination(const ImportOptions& options) {
   const RedisOptions& redis = options.redis;
   if (is_url(options.source.location) && (options.file.merge || !options.file.origin.empty())) {
     return fail("--merge and --origin need a file");
+  }
+  if (is_url(options.source.location) && options.file.ignore_ttls) {
+    return fail("--ignore-ttls is for a zone file");
   }
   if (options.file.merge && options.replace) return fail("choose either --merge or --replace");
   if (!is_redis_url(options.source.location)) {

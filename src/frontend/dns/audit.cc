@@ -1,5 +1,6 @@
 #include "frontend/dns/audit.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "frontend/dns/knot.h"
@@ -17,9 +18,15 @@ struct AuditJudge {
     if (change.withheld && change.kind == client::Change::Kind::kReplace) return {};
     ParsedRecords parsed = parser.parse(change);
     if (!parsed.problem.empty() || parsed.records.empty()) return std::move(parsed.problem);
-    if (settings.place_of(change.item.first)->is_service) return {};
-    // The keys of a name follow each other.
+    if (settings.place_of(change.item.first)->is_service) {
+      return client::InstanceDetails::of(change.value).problem;
+    }
     const Record& record = parsed.records.front();
+    if (may_accompany_alias(record.type)) return {};
+    if (record.type == KNOT_RRTYPE_CNAME && std::ranges::count(settings.zones, record.owner) > 0) {
+      return "is a CNAME at the top of a zone; write A and AAAA records instead";
+    }
+    // The keys of a name follow each other.
     if (std::exchange(owner, record.owner) != record.owner) has_alias = has_other = false;
     (record.type == KNOT_RRTYPE_CNAME ? has_alias : has_other) = true;
     if (!has_alias || !has_other) return {};

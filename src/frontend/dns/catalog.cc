@@ -2,21 +2,39 @@
 
 #include <algorithm>
 
+#include "client/instance.h"
+
 namespace kvorum::dns {
 
 namespace {
 
 constexpr size_t kSourceOverheadBytes = 320;
+constexpr size_t kMemberOverheadBytes = 128;
 
 size_t bytes_of(const Source& source) {
   return kSourceOverheadBytes + source.own.key.size() + source.own.field->size() +
-         source.value.size();
+         source.value.size() + (source.is_member ? kMemberOverheadBytes : 0);
 }
 
 void reset_deadline(Lifetime& lifetime, Monotonic deadline) {
   lifetime.deadline = deadline;
   lifetime.checked_at = {};
   lifetime.missing = false;
+}
+
+// Without the output, which may be long.
+std::string bare_state(std::string_view value) {
+  return std::string(client::name_of(client::CheckState::of({}, value).health));
+}
+
+// _web._tcp.example for _web._tag.example. Empty for other names.
+std::string without_tag(std::string_view name) {
+  if (name.size() < 2 || name[1] != '_') return {};
+  for (std::string_view rest = parent_of(name); rest.size() > 1; rest = parent_of(rest)) {
+    if (rest[1] != '_') continue;
+    return fmt::format("{}\4_tcp{}", name.substr(0, name.size() - rest.size()), parent_of(rest));
+  }
+  return {};
 }
 
 }  // namespace
@@ -30,6 +48,18 @@ std::string Catalog::apply(const Change& change) {
     may_fit_again_ |= change.revision != 0 && (change.kind == kRemove || replaces_all);
     return {};
   }
+  const std::optional<RecordParser::State> state = parser_.state_of(change.item.first);
+  if (!state) return update(change);
+  if (state->path.leaf == client::kLastFailureLeaf || change.item.second) return {};
+  update(change);
+  if (change.kind == kSet || change.kind == kRemove) {
+    for (Source* instance : instances_of(*state)) judge_again(*instance);
+  }
+  return {};
+}
+
+std::string Catalog::update(const Change& change) {
+  using enum Change::Kind;
   if (change.kind == kSet) return set(change);
   if (change.kind == kRemove) remove(change.item);
   if (change.kind == kExpire) set_deadline(change.item, change.deadline);
@@ -42,7 +72,7 @@ std::string Catalog::apply(const Change& change) {
 std::optional<std::string> Catalog::leave_out_largest() {
   // This also limits how often all keys are visited.
   constexpr size_t kShareMin = 16;
-  std::map<std::string_view, size_t> weights;
+  std::map<std::string, size_t> weights;
   for (const auto& [name, key] : keys_) {
     size_t& weight = weights[parser_.group_of(name)];
     for (const auto& [field, source] : key.sources) weight += source.weight;
@@ -57,20 +87,28 @@ std::optional<std::string> Catalog::leave_out_largest() {
   return group;
 }
 
-void Catalog::leave_out(std::string_view group) {
+void Catalog::leave_out(const std::string& group) {
   groups_left_out_.emplace(group);
   const std::optional<Settings::Place> place = settings_.place_of(group);
   for (std::string& name : parser_.names_of(group)) {
     names_left_out_[std::move(name)] |= place->is_service;
   }
-  for (auto at = keys_.lower_bound(group); at != keys_.end() && at->first.starts_with(group);) {
-    const std::string key = (at++)->first;
-    if (parser_.group_of(key) == group) remove({key, std::nullopt});
-  }
+  const auto remove_from = [&](const std::string& start) {
+    for (auto at = keys_.lower_bound(start); at != keys_.end() && at->first.starts_with(start);) {
+      const std::string key = (at++)->first;
+      if (parser_.group_of(key) == group) remove({key, std::nullopt});
+    }
+  };
+  remove_from(group);
+  if (!place || !place->is_service) return;
+  remove_from(std::string(group).insert(group.size() - place->path.size(), client::kHealthFolder));
 }
 
 bool Catalog::is_left_out(std::string_view name) const {
-  for (bool below = false; !names_left_out_.empty() && !name.empty(); below = true) {
+  if (names_left_out_.empty()) return false;
+  const auto ports = names_left_out_.find(without_tag(name));
+  if (ports != names_left_out_.end() && ports->second) return true;
+  for (bool below = false; !name.empty(); below = true) {
     const auto found = names_left_out_.find(name);
     if (found != names_left_out_.end() && (!below || found->second)) return true;
     name = parent_of(name);
@@ -84,7 +122,7 @@ std::string Catalog::set(const Change& change) {
   key.lifetime.key = name;
   // A string may overwrite a collection.
   while (!item.second && !key.sources.empty() && !key.sources.rbegin()->first.empty()) {
-    retract(key.sources.rbegin()->second);
+    forget(key.sources.rbegin()->second);
     key.sources.erase(std::prev(key.sources.end()));
   }
   const auto [found, added] = key.sources.try_emplace(item.second.value_or(""));
@@ -97,9 +135,14 @@ std::string Catalog::set(const Change& change) {
   Lifetime& lifetime = item.second ? source.own : key.lifetime;
   if (lifetime.expires) reset_deadline(lifetime, {});
   if (!added && !source.value.empty() && source.value == change.value) return {};
-  if (!added) retract(source);
-  ParsedRecords parsed = parser_.parse(change);
+  if (!added) forget(source);
+  ParsedRecords parsed = parser_.parse(change, [&](const client::InstanceDetails& details) {
+    source.is_member = change.is_member;
+    if (source.is_member) members_.emplace(states_folder(source), &source);
+    return source.health = judge(source, details);
+  });
   std::string value = parsed.records.empty() ? std::string() : change.value;
+  if (parser_.state_of(name)) value = bare_state(change.value);
   source.value.swap(value);
   publish(source, parsed.records);
   return std::move(parsed.problem);
@@ -108,7 +151,7 @@ std::string Catalog::set(const Change& change) {
 void Catalog::remove(const Item& item) {
   const auto key = keys_.find(item.first);
   if (key == keys_.end()) return;
-  for (const Source* source : sources_of(item)) retract(*source);
+  for (Source* source : sources_of(item)) forget(*source);
   if (item.second) {
     key->second.sources.erase(*item.second);
   } else {
@@ -126,9 +169,7 @@ void Catalog::set_deadline(const Item& item, Monotonic deadline) {
   const auto sources = settings_.secondaries.empty() ? std::vector<Source*>() : sources_of(item);
   for (const Source* source : sources) retract(*source);
   lifetime->expires = expires;
-  for (Source* source : sources) {
-    publish(*source, parser_.parse(source->own.key, *source->own.field, source->value).records);
-  }
+  for (Source* source : sources) publish(*source, records_of(*source, source->health));
 }
 
 Lifetime* Catalog::lifetime_of(const Item& item) {
@@ -149,9 +190,14 @@ std::vector<Source*> Catalog::sources_of(const Item& item) {
 }
 
 void Catalog::publish(Source& source, const std::vector<Record>& records) {
-  constexpr size_t kRecordWeight = 240;
+  constexpr size_t kRecordWeight = 160;
   source.weight = bytes_of(source);
   bytes_ += source.weight;
+  if (source.health == client::Health::kCritical) return;
+  source.ttl = kTtlMax;
+  for (const Record& record : records) {
+    source.ttl = std::min(source.ttl, record.ttl.value_or(settings_.options.ttl_s));
+  }
   for (const Record& record : records) {
     tree_.add(record, source);
     source.weight += kRecordWeight + record.data.size();
@@ -160,8 +206,92 @@ void Catalog::publish(Source& source, const std::vector<Record>& records) {
 
 void Catalog::retract(const Source& source) {
   bytes_ -= bytes_of(source);
-  const auto parsed = parser_.parse(source.own.key, *source.own.field, source.value);
-  for (const Record& record : parsed.records) tree_.remove(record, source);
+  const std::vector<Record> records = records_of(source, source.health);
+  for (auto at = records.rbegin(); at != records.rend(); ++at) tree_.remove(*at, source);
+}
+
+void Catalog::forget(Source& source) {
+  retract(source);
+  if (source.is_member) members_.erase({states_folder(source), &source});
+  source.is_member = false;
+  source.heartbeats.reset();
+}
+
+std::vector<Record> Catalog::records_of(const Source& source, client::Health health) {
+  if (health == client::Health::kCritical) return {};
+  const auto as_given = [health](const client::InstanceDetails&) { return health; };
+  return parser_.parse(source.own.key, *source.own.field, source.value, as_given).records;
+}
+
+std::string Catalog::states_folder(const Source& instance) const {
+  const std::string_view key = instance.own.key;
+  const std::string_view path = settings_.place_of(key)->path;
+  const std::string& field = *instance.own.field;
+  const std::string subject = client::subject_of(
+      path, instance.is_member
+                ? client::default_instance_name(client::parse_endpoint(field).value())
+                : field);
+  return std::string(key.substr(0, key.size() - path.size())) +
+         client::HealthPath{subject, {}}.text();
+}
+
+client::Health Catalog::judge(Source& instance, const client::InstanceDetails& details) {
+  const std::string folder = states_folder(instance);
+  const auto state_at = [&](std::string_view leaf) -> const Source* {
+    const auto key = keys_.find(std::string(folder).append(leaf));
+    return key == keys_.end() || !parser_.state_of(key->first) ? nullptr
+                                                               : &key->second.sources.at("");
+  };
+  if (instance.heartbeats) instance.heartbeats->clear();
+  for (const client::Check& check : details.checks) {
+    if (check.kind != client::Check::Kind::kTtl) continue;
+    if (!instance.heartbeats)
+      instance.heartbeats = std::make_unique<std::vector<const Lifetime*>>();
+    if (const Source* state = state_at(client::leaf_of(check))) {
+      instance.heartbeats->push_back(state->of_key);
+    }
+  }
+  const auto value_at = [&](std::string_view leaf) -> std::optional<std::string_view> {
+    if (const Source* state = state_at(leaf)) return state->value;
+    return std::nullopt;
+  };
+  return client::health_of(details.checks, value_at).health;
+}
+
+std::vector<Source*> Catalog::instances_of(const RecordParser::State& state) {
+  const std::string_view subject = state.path.subject;
+  std::vector<Source*> instances;
+  if (subject.starts_with(client::kHealthFolder)) return instances;
+  const auto consider = [&](std::string_view path, std::string_view field) {
+    const auto key = keys_.find(std::string(state.prefix).append(path));
+    if (key == keys_.end() || !settings_.place_of(key->first)->is_service) return;
+    const auto source = key->second.sources.find(std::string(field));
+    if (source == key->second.sources.end() || source->second.value.empty()) return;
+    instances.push_back(&source->second);
+  };
+  consider(subject, {});
+  // The key of a hash is the name of its service, perhaps with a slash.
+  if (const size_t slash = subject.find('/'); slash != std::string_view::npos) {
+    const std::string_view rest = subject.substr(slash + 1);
+    consider(subject.substr(0, slash), rest);
+    if (rest.starts_with('/')) consider(subject.substr(0, slash + 1), rest.substr(1));
+  }
+  const std::string folder = std::string(state.prefix) + client::HealthPath{subject, {}}.text();
+  for (auto at = members_.lower_bound({folder, nullptr});
+       at != members_.end() && at->first == folder; ++at) {
+    instances.push_back(at->second);
+  }
+  return instances;
+}
+
+void Catalog::judge_again(Source& instance) {
+  const client::Health health = judge(instance, client::InstanceDetails::of(instance.value));
+  if (health == instance.health) return;
+  const std::vector<Record> records = records_of(instance, health);
+  const bool differs = records != records_of(instance, instance.health);
+  if (differs) retract(instance);
+  instance.health = health;
+  if (differs) publish(instance, records);
 }
 
 void Catalog::request_check(const Lifetime& lifetime) {

@@ -1,6 +1,7 @@
 // Catalog: a copy of the keys under both prefixes, and the tree of their records. Only changes add
 // and remove records. Checks of deadlines merely hide them, because a renewal may still be on its
 // way to this node. When memory runs out, the largest group (records.h) is left out.
+// The states of checks are sources without records. Their changes add and remove their instance.
 #pragma once
 
 #include <map>
@@ -45,17 +46,30 @@ class Catalog {
   };
 
   std::string set(const Change& change);
-  void leave_out(std::string_view group);
+  std::string update(const Change& change);
+  void leave_out(const std::string& group);
   void remove(const Item& item);
   void set_deadline(const Item& item, Monotonic deadline);
   Lifetime* lifetime_of(const Item& item);
   std::vector<Source*> sources_of(const Item& item);
   void publish(Source& source, const std::vector<Record>& records);
   void retract(const Source& source);
+  // Before the source is erased, or gets another value.
+  void forget(Source& source);
+  std::vector<Record> records_of(const Source& source, client::Health health);
+
+  // The beginning of the keys of an instance's states.
+  std::string states_folder(const Source& instance) const;
+  // Also points the instance to the states of its TTL checks.
+  client::Health judge(Source& instance, const client::InstanceDetails& details);
+  std::vector<Source*> instances_of(const RecordParser::State& state);
+  void judge_again(Source& instance);
 
   const Settings& settings_;
   RecordParser parser_;
   std::map<std::string, Key, std::less<>> keys_;
+  // By states_folder(), which does not tell the name of a member.
+  std::set<std::pair<std::string, Source*>> members_;
   NameTree tree_;
   std::set<Item> checks_;
   size_t bytes_ = 0;

@@ -8,14 +8,12 @@ namespace kvorum::dns {
 
 namespace {
 
-constexpr size_t kAliasesMax = 8;
 constexpr size_t kRecordHeaderBytes = 12;
 constexpr std::chrono::seconds kCheckAgeMax{1};
 
-// Names in the data of other types may be compressed.
+// Names in the data of the oldest types may be compressed (RFC 3597 4).
 size_t record_bytes_min(uint16_t type, std::string_view data) {
-  const bool compressed =
-      type == KNOT_RRTYPE_MX || type == KNOT_RRTYPE_NS || type == KNOT_RRTYPE_PTR;
+  const bool compressed = type >= KNOT_RRTYPE_NS && type <= KNOT_RRTYPE_MX;
   return kRecordHeaderBytes + (compressed ? 0 : data.size());
 }
 
@@ -48,46 +46,95 @@ Lookup::Place Lookup::locate(std::string_view name) const {
   Place place{&closest, closest.apex()};
   if (closest.name.size() != name.size())
     place.node = tree.find(std::string("\1*").append(closest.name));
-  if (place.apex == nullptr) return place;
-  for (const NameNode* node = &closest; node != place.apex; node = node->parent) {
-    if (node->sets.contains(KNOT_RRTYPE_NS)) place.delegation = node;
+  // The highest delegation or DNAME decides. Outside the zones, a name stands alone.
+  for (const NameNode* node = &closest;; node = node->parent) {
+    const bool is_top = node == place.apex || place.apex == nullptr;
+    if (node->diverts && !is_top && node->sets.contains(KNOT_RRTYPE_NS)) {
+      place.delegation = node;
+      place.redirection = nullptr;
+    } else if (node->diverts && node->name.size() < name.size() &&
+               node->sets.contains(KNOT_RRTYPE_DNAME)) {
+      place.redirection = node;
+    }
+    if (is_top) return place;
   }
-  return place;
 }
 
 uint16_t Lookup::follow(std::string_view name, uint16_t type) {
-  while (aliases_.size() < kAliasesMax && std::ranges::count(aliases_, name) == 0) {
-    if (catalog_->is_left_out(name)) return KNOT_RCODE_SERVFAIL;
-    const auto [node, apex, delegation] = locate(name);
-    if (apex == nullptr && (node == nullptr || node->sets.empty())) {
-      return aliases_.empty() ? KNOT_RCODE_REFUSED : KNOT_RCODE_NOERROR;
-    }
-    // RFC 4035 3.1.4.1: the parent answers for DS.
-    if (delegation != nullptr && (type != KNOT_RRTYPE_DS || delegation->name != name)) {
-      message_.begin_authority();
-      refers_ = add_set(delegation->name, *delegation, KNOT_RRTYPE_NS);
-      break;
-    }
-    message_.set_authoritative();
-    if (node == nullptr) {
-      add_negative(apex->name, *apex);
-      return KNOT_RCODE_NXDOMAIN;
-    }
-    if (!add_alias(name, *node)) {
-      if (add_answer(name, *node, type)) break;
-      apex != nullptr ? add_negative(apex->name, *apex) : add_negative(name, *node);
-      break;
-    }
-    if (type == KNOT_RRTYPE_CNAME || type == KNOT_RRTYPE_ANY) break;
-    aliases_.push_back(std::exchange(name, live_.front()));
+  if (catalog_->is_left_out(name)) return KNOT_RCODE_SERVFAIL;
+  const auto [node, apex, delegation, redirection] = locate(name);
+  if (redirection != nullptr && add_set(redirection->name, *redirection, KNOT_RRTYPE_DNAME)) {
+    return redirect(name, *redirection, type);
   }
+  if (apex == nullptr && (node == nullptr || node->sets.empty())) {
+    return add_reverse(name, type) || !aliases_.empty() ? KNOT_RCODE_NOERROR : KNOT_RCODE_REFUSED;
+  }
+  // RFC 4035 3.1.4.1: the parent answers for DS.
+  if (delegation != nullptr && (type != KNOT_RRTYPE_DS || delegation->name != name)) {
+    message_.begin_authority();
+    refers_ = add_set(delegation->name, *delegation, KNOT_RRTYPE_NS);
+    return KNOT_RCODE_NOERROR;
+  }
+  message_.set_authoritative();
+  if (node == nullptr) {
+    add_negative(apex->name, *apex);
+    return KNOT_RCODE_NXDOMAIN;
+  }
+  if (add_alias(name, *node, type)) return follow_alias(name, live_.front(), type);
+  if (add_answer(name, *node, type)) return KNOT_RCODE_NOERROR;
+  const NameNode* zone =
+      type == KNOT_RRTYPE_DS && node->parent != nullptr ? node->parent->apex() : nullptr;
+  if (zone == nullptr) zone = apex;
+  zone != nullptr ? add_negative(zone->name, *zone) : add_negative(name, *node);
   return KNOT_RCODE_NOERROR;
 }
 
-bool Lookup::add_alias(std::string_view name, const NameNode& node) {
+uint16_t Lookup::follow_alias(std::string_view name, std::string_view target, uint16_t type) {
+  aliases_.push_back(name);
+  if (type == KNOT_RRTYPE_CNAME || type == KNOT_RRTYPE_ANY || aliases_.size() == kAliasesMax ||
+      std::ranges::count(aliases_, target) > 0) {
+    return KNOT_RCODE_NOERROR;
+  }
+  return follow(target, type);
+}
+
+// RFC 6672 3.2
+uint16_t Lookup::redirect(std::string_view name, const NameNode& owner, uint16_t type) {
+  message_.set_authoritative();
+  std::string& target = redirected_[aliases_.size()];
+  target.assign(name.substr(0, name.size() - owner.name.size())).append(live_.front());
+  if (target.size() > KNOT_DNAME_MAXLEN) return KNOT_RCODE_YXDOMAIN;
+  message_.add(name, KNOT_RRTYPE_CNAME, live_ttl_, target);
+  if (is_at_or_below(live_.front(), owner.name)) return KNOT_RCODE_NOERROR;  // a loop
+  return follow_alias(name, target, type);
+}
+
+bool Lookup::add_reverse(std::string_view name, uint16_t type) {
+  const NameTree& tree = catalog_->tree();
+  std::set<std::string_view> targets;
+  uint32_t ttl = kTtlMax;
+  tree.reverse().find(name, [&](const Source& source, std::string_view target) {
+    if (const std::optional<uint32_t> left = ttl_of(source, source.ttl)) {
+      ttl = std::min(ttl, *left);
+      targets.insert(target);
+    }
+    return targets.size() * kRecordHeaderBytes <= message_.room();
+  });
+  if (targets.empty()) return false;
+  message_.set_authoritative();
+  if (type == KNOT_RRTYPE_PTR || type == KNOT_RRTYPE_ANY) {
+    for (const std::string_view target : targets) message_.add(name, KNOT_RRTYPE_PTR, ttl, target);
+  } else {
+    add_negative(name, tree.closest(name));
+  }
+  return true;
+}
+
+bool Lookup::add_alias(std::string_view name, const NameNode& node, uint16_t asked) {
   const uint16_t type = node.alias_type();
+  if (type == 0 || (may_accompany_alias(asked) && node.sets.contains(asked))) return false;
   if (type == kHostAlias) answered_ = node.find(type);
-  return type != 0 && add_set(name, node, type);
+  return add_set(name, node, type);
 }
 
 bool Lookup::add_answer(std::string_view name, const NameNode& node, uint16_t type) {
@@ -100,7 +147,7 @@ bool Lookup::add_answer(std::string_view name, const NameNode& node, uint16_t ty
   if (answered_ == nullptr) answered_ = set;
   if (type == KNOT_RRTYPE_SOA && node.is_apex()) {
     const NameTree& tree = catalog_->tree();
-    const auto left = set != nullptr ? ttl_of(set->members.begin()->second) : ttl;
+    const auto left = set != nullptr ? ttl_of(set->members.begin()->second, set->ttl()) : ttl;
     message_.add(name, type, left.value_or(0), tree.soa(node, tree.serial()));
     return true;
   }
@@ -116,15 +163,15 @@ bool Lookup::add_set(std::string_view owner, const NameNode& node, uint16_t type
   if (set == nullptr) return false;
   if (type == kHostAlias) type = KNOT_RRTYPE_CNAME;
   live_.clear();
-  uint32_t ttl = settings_.options.ttl_s;
+  uint32_t ttl = set->ttl();
   size_t bytes = 0;
   auto member = set->first;
   for (size_t left = set->members.size(); left > 0 && bytes <= message_.room(); --left) {
-    if (const std::optional<uint32_t> remaining = ttl_of(member->second)) {
+    if (const std::optional<uint32_t> remaining = ttl_of(member->second, set->ttl())) {
       ttl = std::min(ttl, *remaining);
       live_.emplace_back(member->first);
       bytes += record_bytes_min(type, member->first);
-      if (type == KNOT_RRTYPE_CNAME) break;
+      if (type == KNOT_RRTYPE_CNAME || type == KNOT_RRTYPE_DNAME) break;
     }
     member = set->after(member);
   }
@@ -132,6 +179,7 @@ bool Lookup::add_set(std::string_view owner, const NameNode& node, uint16_t type
     message_.add(owner, type, ttl, data);
     if (const auto target = target_of(type, data); !target.empty()) targets_.push_back(target);
   }
+  live_ttl_ = ttl;
   return !live_.empty();
 }
 
@@ -141,7 +189,7 @@ void Lookup::add_negative(std::string_view zone, const NameNode& apex) {
   const std::string soa = tree.soa(apex, tree.serial());
   const uint32_t minimum = knot_wire_read_u32(octets_of(soa) + soa.size() - sizeof(uint32_t));
   message_.begin_authority();
-  message_.add(zone, KNOT_RRTYPE_SOA, std::min(minimum, settings_.options.ttl_s), soa);
+  message_.add(zone, KNOT_RRTYPE_SOA, std::min(minimum, tree.soa_ttl(apex)), soa);
 }
 
 void Lookup::add_addresses() {
@@ -157,17 +205,24 @@ void Lookup::add_addresses() {
   }
 }
 
-std::optional<uint32_t> Lookup::ttl_of(const std::set<const Source*>& sources) {
+std::optional<uint32_t> Lookup::ttl_of(const Sources& sources, uint32_t longest) {
   std::optional<uint32_t> ttl;
-  for (const Source* source : sources) {
-    ttl = std::max(ttl, std::min(ttl_of(*source->of_key), ttl_of(source->own)));
-    if (ttl > 0U) break;
-  }
+  sources.any_of([&](const Source* source) {
+    ttl = std::max(ttl, ttl_of(*source, longest));
+    return ttl > 0U || ttl == longest;
+  });
   return ttl;
 }
 
-std::optional<uint32_t> Lookup::ttl_of(const Lifetime& lifetime) {
-  const uint32_t longest = settings_.options.ttl_s;
+std::optional<uint32_t> Lookup::ttl_of(const Source& source, uint32_t longest) {
+  if (!source.expires()) return longest;
+  auto ttl = std::min(ttl_of(*source.of_key, longest), ttl_of(source.own, longest));
+  if (!source.heartbeats) return ttl;
+  for (const Lifetime* state : *source.heartbeats) ttl = std::min(ttl, ttl_of(*state, longest));
+  return ttl;
+}
+
+std::optional<uint32_t> Lookup::ttl_of(const Lifetime& lifetime, uint32_t longest) {
   if (lifetime.deadline > now_) {
     const auto left = std::chrono::floor<std::chrono::seconds>(lifetime.deadline - now_).count();
     if (left >= longest) return longest;

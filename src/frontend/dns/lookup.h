@@ -1,7 +1,9 @@
 // Lookup: fills the sections of an answer, following RFC 1034 4.3.2 and, for wildcards, RFC 4592.
 #pragma once
 
+#include <array>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -26,22 +28,30 @@ class Lookup {
   void rotate();
 
  private:
+  static constexpr size_t kAliasesMax = 8;
+
   struct Place {
     const NameNode* node = nullptr;  // the name or its wildcard
     const NameNode* apex = nullptr;
     const NameNode* delegation = nullptr;
+    const NameNode* redirection = nullptr;  // has a DNAME
   };
 
   Place locate(std::string_view name) const;
   uint16_t follow(std::string_view name, uint16_t type);
-  bool add_alias(std::string_view name, const NameNode& node);
+  // These two follow a CNAME or DNAME that has just been added.
+  uint16_t follow_alias(std::string_view name, std::string_view target, uint16_t type);
+  uint16_t redirect(std::string_view name, const NameNode& owner, uint16_t type);
+  bool add_reverse(std::string_view name, uint16_t type);
+  bool add_alias(std::string_view name, const NameNode& node, uint16_t asked);
   bool add_answer(std::string_view name, const NameNode& node, uint16_t type);
   bool add_set(std::string_view owner, const NameNode& node, uint16_t type);
   void add_negative(std::string_view zone, const NameNode& apex);
   void add_addresses();
   // Nothing if it has expired.
-  std::optional<uint32_t> ttl_of(const std::set<const Source*>& sources);
-  std::optional<uint32_t> ttl_of(const Lifetime& lifetime);
+  std::optional<uint32_t> ttl_of(const Sources& sources, uint32_t longest);
+  std::optional<uint32_t> ttl_of(const Source& source, uint32_t longest);
+  std::optional<uint32_t> ttl_of(const Lifetime& lifetime, uint32_t longest);
 
   const Settings& settings_;
   Message& message_;
@@ -52,8 +62,10 @@ class Lookup {
   bool refers_ = false;  // the answer is a referral
   const RecordSet* answered_ = nullptr;
   std::vector<std::string_view> live_;  // the data of the last set
+  uint32_t live_ttl_ = 0;
   std::vector<std::string_view> targets_;
   std::vector<std::string_view> aliases_;
+  std::array<std::string, kAliasesMax> redirected_;  // the names that DNAMEs have produced
 };
 
 }  // namespace kvorum::dns

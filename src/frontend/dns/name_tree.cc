@@ -8,8 +8,8 @@ namespace kvorum::dns {
 
 namespace {
 
-constexpr size_t kNameOverheadBytes = 240;
-constexpr size_t kRecordOverheadBytes = 160;
+constexpr size_t kNameOverheadBytes = 320;
+constexpr size_t kRecordOverheadBytes = 80;
 constexpr size_t kJournalBytesMax = 4 << 20;
 constexpr size_t kSoaNumbersBytes = 20;
 
@@ -20,17 +20,54 @@ size_t bytes_of(const JournalEntry& entry) {
 // Whether a change of this type can also hide, reveal or move other records.
 bool affects_others(const NameNode& node, uint16_t type) {
   if (type == KNOT_RRTYPE_SOA || type == KNOT_RRTYPE_NS) return true;
-  if (node.sets.contains(kHostAlias)) return true;
+  if (type == KNOT_RRTYPE_DNAME || node.is_redirected()) return true;
+  if (node.sets.contains(kHostAlias) || (type == KNOT_RRTYPE_DS && node.is_apex())) return true;
   const RecordSet* alias = node.find(KNOT_RRTYPE_CNAME);
   return alias != nullptr && (node.is_apex() || node.sets.size() > 1 || alias->members.size() > 1);
 }
 
-// The zone above `apex` has its NS records, and the addresses that they point to.
+// The zone above `apex` has its NS and DS records, and the addresses that they point to.
 bool concerns_parent(const NameNode& apex, const NameNode& node, uint16_t type) {
-  if (type == KNOT_RRTYPE_SOA || type == KNOT_RRTYPE_NS) return &node == &apex;
+  if (type == KNOT_RRTYPE_SOA || type == KNOT_RRTYPE_NS || type == KNOT_RRTYPE_DS) {
+    return &node == &apex;
+  }
   const RecordSet* servers = apex.find(KNOT_RRTYPE_NS);
   return (type == KNOT_RRTYPE_A || type == KNOT_RRTYPE_AAAA) && servers != nullptr &&
          servers->members.contains(std::string(node.name));
+}
+
+// Served or not.
+RecordSet* set_of_rank(NameNode& node, uint16_t type, Rank rank) {
+  const auto served = node.sets.find(type);
+  if (served != node.sets.end() && served->second.rank == rank) return &served->second;
+  if (!node.outranked) return nullptr;
+  for (auto& [its_type, set] : *node.outranked) {
+    if (its_type == type && set.rank == rank) return &set;
+  }
+  return nullptr;
+}
+
+// SRV records wait for an address, because they would displace the CNAME for a host name.
+bool deserves_serving(NameNode& node, uint16_t type, Rank rank) {
+  const auto has = [&](uint16_t wanted, Rank of) {
+    return set_of_rank(node, wanted, of) != nullptr;
+  };
+  const auto has_address = [&](Rank of) {
+    return has(KNOT_RRTYPE_A, of) || has(KNOT_RRTYPE_AAAA, of);
+  };
+  const auto is_own = [](const auto& row) { return row.second.rank == Rank::kOwn; };
+  if (rank == Rank::kOwn) return true;
+  if (rank == Rank::kBesideAddresses) return has_address(Rank::kOwn) && !has(type, Rank::kOwn);
+  if (std::ranges::any_of(node.sets, is_own) ||
+      (node.outranked && std::ranges::any_of(*node.outranked, is_own))) {
+    return false;
+  }
+  return type != KNOT_RRTYPE_SRV || has_address(rank) || !has(kHostAlias, rank);
+}
+
+std::multimap<uint16_t, RecordSet>& outranked_sets(NameNode& node) {
+  if (!node.outranked) node.outranked = std::make_unique<std::multimap<uint16_t, RecordSet>>();
+  return *node.outranked;
 }
 
 }  // namespace
@@ -54,6 +91,14 @@ const NameNode* NameNode::apex() const {
   const NameNode* node = this;
   while (node != nullptr && !node->is_apex()) node = node->parent;
   return node;
+}
+
+bool NameNode::is_redirected() const {
+  for (const NameNode* node = this; node->parent != nullptr && !node->is_apex();) {
+    node = node->parent;
+    if (node->diverts && node->sets.contains(KNOT_RRTYPE_DNAME)) return true;
+  }
+  return false;
 }
 
 NameTree::NameTree(const Settings& settings)
@@ -83,7 +128,7 @@ NameNode& NameTree::create(std::string_view name) {
 
 // The domain is always configured, so this never removes the root.
 void NameTree::prune(NameNode* node) {
-  while (node->sets.empty() && node->children == 0 && !node->configured) {
+  while (node->sets.empty() && !node->outranked && node->children == 0 && !node->configured) {
     bytes_ -= kNameOverheadBytes + node->name.size();
     const auto unused = nodes_.find(node->name);
     node = node->parent;
@@ -92,51 +137,92 @@ void NameTree::prune(NameNode* node) {
   }
 }
 
+RecordSet& NameTree::create_set(NameNode& node, const Record& record) {
+  if (RecordSet* known = set_of_rank(node, record.type, record.rank)) return *known;
+  RecordSet& set = outranked_sets(node).emplace(record.type, RecordSet())->second;
+  set.rank = record.rank;
+  rank_sets(node);
+  return set;
+}
+
+// A set keeps its address when it moves between the maps.
+void NameTree::rank_sets(NameNode& node) {
+  const auto move_sets = [&](auto& from, auto& to, bool deserving) {
+    for (auto next = from.begin(); next != from.end();) {
+      const auto row = next++;
+      if (deserves_serving(node, row->first, row->second.rank) != deserving) continue;
+      if (!row->second.members.empty()) note_change(node, row->first, std::nullopt);
+      to.insert(from.extract(row));
+    }
+  };
+  auto& outranked = outranked_sets(node);
+  move_sets(node.sets, outranked, false);
+  move_sets(outranked, node.sets, true);
+  if (outranked.empty()) node.outranked.reset();
+  node.diverts = node.sets.contains(KNOT_RRTYPE_NS) || node.sets.contains(KNOT_RRTYPE_DNAME);
+}
+
 void NameTree::add(const Record& record, const Source& source) {
+  if (record.rank == Rank::kReverse)
+    return reverse_.add(record.owner, source, nodes_.at(record.data).name);
   NameNode& node = create(record.owner);
-  RecordSet& set = node.sets[record.type];
+  RecordSet& set = create_set(node, record);
   const auto [member, added] = set.members.try_emplace(record.data);
+  if (member->second.contains(&source)) return;
   if (set.members.size() == 1) set.first = member;
-  const bool expired_before = set.expiring > 0;
+  const uint32_t ttl_before = set.transferred_ttl();
   set.expiring -= all_expire(member->second) ? 1U : 0U;
-  if (member->second.insert(&source).second) bytes_ += kRecordOverheadBytes + record.data.size();
+  member->second.insert(&source);
   set.expiring += all_expire(member->second) ? 1U : 0U;
-  const bool expires = set.expiring > 0;
-  if (expires != expired_before && (!added || set.members.size() > 1)) {
+  set.ttls.insert(source.ttl);
+  bytes_ += kRecordOverheadBytes + record.data.size();
+  if (node.find(record.type) != &set) return;
+  const uint32_t ttl = set.transferred_ttl();
+  if (ttl != ttl_before && (!added || set.members.size() > 1)) {
     note_change(node, record.type, std::nullopt);
   } else if (added) {
-    note_change(node, record.type, JournalEntry{revision_, record, true, expires});
+    note_change(node, record.type, JournalEntry{revision_, record, true, ttl});
   }
 }
 
-bool NameTree::all_expire(const std::set<const Source*>& sources) const {
+bool NameTree::all_expire(const Sources& sources) const {
   return !settings_.secondaries.empty() && !sources.empty() &&
-         std::ranges::all_of(sources, &Source::expires);
+         !sources.any_of([](const Source* source) { return !source->expires(); });
 }
 
 // The record is already gone if its source lists it twice.
 void NameTree::remove(const Record& record, const Source& source) {
+  if (record.rank == Rank::kReverse) return reverse_.remove(record.owner, source);
   const auto found = nodes_.find(record.owner);
-  if (found == nodes_.end() || !found->second.sets.contains(record.type)) return;
+  if (found == nodes_.end()) return;
   NameNode& node = found->second;
-  RecordSet& set = node.sets[record.type];
-  const auto member = set.members.find(record.data);
-  if (member == set.members.end() || !member->second.contains(&source)) return;
-  const bool expired_before = set.expiring > 0;
-  set.expiring -= all_expire(member->second) ? 1U : 0U;
+  RecordSet* const set = set_of_rank(node, record.type, record.rank);
+  if (set == nullptr) return;
+  const auto member = set->members.find(record.data);
+  if (member == set->members.end() || !member->second.contains(&source)) return;
+  const uint32_t ttl_before = set->transferred_ttl();
+  set->expiring -= all_expire(member->second) ? 1U : 0U;
   member->second.erase(&source);
-  set.expiring += all_expire(member->second) ? 1U : 0U;
+  set->expiring += all_expire(member->second) ? 1U : 0U;
+  set->ttls.erase(source.ttl);
   bytes_ -= kRecordOverheadBytes + record.data.size();
   const bool gone = member->second.empty();
-  if ((set.expiring > 0) != expired_before && (!gone || set.members.size() > 1)) {
+  const bool served = node.find(record.type) == set;
+  if (served && set->transferred_ttl() != ttl_before && (!gone || set->members.size() > 1)) {
     note_change(node, record.type, std::nullopt);
-  } else if (gone) {
-    note_change(node, record.type, JournalEntry{revision_, record, false, expired_before});
+  } else if (served && gone) {
+    note_change(node, record.type, JournalEntry{revision_, record, false, ttl_before});
   }
   if (!gone) return;
-  if (set.first == member) set.first = set.after(member);
-  set.members.erase(member);
-  if (set.members.empty()) node.sets.erase(record.type);
+  if (set->first == member) set->first = set->after(member);
+  set->members.erase(member);
+  if (!set->members.empty()) return;
+  if (served) {
+    node.sets.erase(record.type);
+  } else {
+    std::erase_if(*node.outranked, [](const auto& row) { return row.second.members.empty(); });
+  }
+  rank_sets(node);
   prune(&node);
 }
 
@@ -178,6 +264,18 @@ std::string NameTree::soa(const NameNode& apex, uint32_t serial) const {
   std::string data = own != nullptr ? own->members.begin()->first : settings_.default_soa;
   knot_wire_write_u32(reinterpret_cast<uint8_t*>(&data[data.size() - kSoaNumbersBytes]), serial);
   return data;
+}
+
+uint32_t NameTree::soa_ttl(const NameNode& apex) const {
+  const RecordSet* own = apex.find(KNOT_RRTYPE_SOA);
+  return own != nullptr ? own->ttl() : settings_.options.ttl_s;
+}
+
+uint32_t NameTree::stored_serial(const NameNode& apex) {
+  const RecordSet* own = apex.find(KNOT_RRTYPE_SOA);
+  if (own == nullptr) return 0;
+  const std::string& data = own->members.begin()->first;
+  return knot_wire_read_u32(octets_of(data) + data.size() - kSoaNumbersBytes);
 }
 
 }  // namespace kvorum::dns

@@ -5,30 +5,18 @@
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
 
+#include "frontend/dns/record_set.h"
 #include "frontend/dns/records.h"
-#include "frontend/dns/source.h"
+#include "frontend/dns/reverse_index.h"
 
 namespace kvorum::dns {
-
-struct RecordSet {
-  // The same data may come from several sources, such as two instances on one host.
-  using Members = std::map<std::string, std::set<const Source*>>;
-
-  Members members;                        // never empty
-  mutable Members::const_iterator first;  // of the next answer
-  // Members whose sources all expire. Only counted if there are secondaries.
-  size_t expiring = 0;
-
-  Members::const_iterator after(Members::const_iterator member) const {
-    return ++member == members.end() ? members.begin() : member;
-  }
-};
 
 struct NameNode {
   const RecordSet* find(uint16_t type) const;
@@ -37,12 +25,16 @@ struct NameNode {
   uint16_t alias_type() const;
   // Null outside the zones.
   const NameNode* apex() const;
+  // Whether a DNAME above it in its zone hides it.
+  bool is_redirected() const;
 
   std::string_view name;
   NameNode* parent = nullptr;
-  std::map<uint16_t, RecordSet> sets;
+  std::map<uint16_t, RecordSet> sets;                             // those that are served
+  std::unique_ptr<std::multimap<uint16_t, RecordSet>> outranked;  // never empty
   uint32_t children = 0;
   bool configured = false;
+  bool diverts = false;  // it has NS or DNAME records
 };
 
 // RFC 1982: serials wrap around.
@@ -54,7 +46,7 @@ struct JournalEntry {
   uint64_t revision = 0;
   Record record;
   bool added = false;
-  bool expires = false;  // a record of its set does, so all have the TTL 0 (RFC 2181 5.2)
+  uint32_t ttl = 0;  // as it is transferred
 };
 
 class NameTree {
@@ -73,6 +65,7 @@ class NameTree {
   // Ends the initial load.
   void start_journal(uint64_t revision);
   void set_serial_offset(uint32_t offset) { serial_offset_ = offset; }
+  // Remove the records of a source in the reverse order.
   void add(const Record& record, const Source& source);
   void remove(const Record& record, const Source& source);
 
@@ -80,8 +73,12 @@ class NameTree {
   // The name itself or its nearest ancestor that exists.
   const NameNode& closest(std::string_view name) const;
   const Nodes& nodes() const { return nodes_; }
+  const ReverseIndex& reverse() const { return reverse_; }
   // The data of the zone's own or generated SOA record, with this serial.
   std::string soa(const NameNode& apex, uint32_t serial) const;
+  uint32_t soa_ttl(const NameNode& apex) const;
+  // The serial in the value of the zone's SOA key, or 0.
+  static uint32_t stored_serial(const NameNode& apex);
 
   // Of the newest change.
   uint64_t revision() const { return changed_; }
@@ -94,17 +91,21 @@ class NameTree {
   uint64_t journal_floor() const { return journal_floor_; }
   std::set<std::string> take_changed_zones() { return std::exchange(changed_zones_, {}); }
   // An estimate, without the journal.
-  size_t bytes() const { return bytes_; }
+  size_t bytes() const { return bytes_ + reverse_.bytes(); }
 
  private:
   NameNode& create(std::string_view name);
   void prune(NameNode* node);
+  RecordSet& create_set(NameNode& node, const Record& record);
+  // Decides which sets are served, after one was created or emptied.
+  void rank_sets(NameNode& node);
   // Without an entry, the change is more than the journal can tell.
   void note_change(const NameNode& node, uint16_t type, std::optional<JournalEntry> entry);
-  bool all_expire(const std::set<const Source*>& sources) const;
+  bool all_expire(const Sources& sources) const;
 
   const Settings& settings_;
   Nodes nodes_;
+  ReverseIndex reverse_;
   size_t bytes_ = 0;
   uint64_t revision_ = 0;
   uint64_t changed_ = 0;

@@ -112,15 +112,13 @@ Result<std::optional<Record>> RecordLines::parse_entry(uint16_t type, std::strin
 
 Result<std::string> RecordLines::parse_data(uint16_t type, std::string_view text) {
   if (text.ends_with('\n')) text.remove_suffix(1);
-  auto record = scanner_.parse(fmt::format(". TYPE{} {}\n", type, text));
-  if (!record) return tl::unexpected(record.error());
-  if (!*record || (*record)->type != type) return fail("it is incomplete");
-  std::string& data = (*record)->data;
+  Result<std::string> data = scanner_.data_of(fmt::format(". TYPE{} {}\n", type, text));
+  if (!data) return data;
   const bool is_generic = without_blanks(text).starts_with("\\#");
-  if (!make_canonical(type, data) || (is_generic && !data_text(type, data))) {
+  if (!make_canonical(type, *data) || (is_generic && !data_text(type, *data))) {
     return fail("its data do not fit its type");
   }
-  return std::move(data);
+  return data;
 }
 
 Result<std::string> RecordLines::line_of(uint16_t type, std::optional<uint32_t> ttl,

@@ -23,17 +23,17 @@ std::string_view origin_of(const Settings& settings, std::string_view owner, uin
 }  // namespace
 
 ParsedRecords RecordParser::parse(std::string_view key, std::string_view field,
-                                  std::string_view value) {
+                                  std::string_view value, const JudgeHealth& judge) {
   const std::optional<Settings::Place> place = settings_.place_of(key);
   if (!place) return {};
   if (!place->is_service) return parse_lines(place->path, value);
-  return parse_instance(settings_, place->path, field, value);
+  return parse_instance(settings_, place->path, field, value, judge);
 }
 
-ParsedRecords RecordParser::parse(const client::Change& change) {
+ParsedRecords RecordParser::parse(const client::Change& change, const JudgeHealth& judge) {
   const auto& [key, field] = change.item;
   if (change.kind == client::Change::Kind::kSet && !change.withheld) {
-    return parse(key, field.value_or(""), change.value);
+    return parse(key, field.value_or(""), change.value, judge);
   }
   const std::optional<Settings::Place> place = settings_.place_of(key);
   if (!place || (place->is_service && client::is_index(place->path))) return {};
@@ -42,10 +42,22 @@ ParsedRecords RecordParser::parse(const client::Change& change) {
   return {{}, "is not a string, a hash or a set"};
 }
 
-std::string_view RecordParser::group_of(std::string_view key) const {
+std::optional<RecordParser::State> RecordParser::state_of(std::string_view key) const {
   const std::optional<Settings::Place> place = settings_.place_of(key);
-  if (!place || !place->is_service) return key;
-  return key.substr(0, key.find('/', key.size() - place->path.size()));
+  if (!place || !place->is_service) return std::nullopt;
+  const std::optional<client::HealthPath> path = client::HealthPath::parse(place->path);
+  if (!path) return std::nullopt;
+  return State{key.substr(0, key.size() - place->path.size()), *path};
+}
+
+std::string RecordParser::group_of(std::string_view key) const {
+  if (const std::optional<State> state = state_of(key)) {
+    const std::string_view subject = state->path.subject;
+    return std::string(state->prefix).append(subject.substr(0, subject.find('/')));
+  }
+  const std::optional<Settings::Place> place = settings_.place_of(key);
+  if (!place || !place->is_service) return std::string(key);
+  return std::string(key.substr(0, key.find('/', key.size() - place->path.size())));
 }
 
 std::vector<std::string> RecordParser::names_of(std::string_view group) const {

@@ -3,16 +3,21 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/change.h"
+#include "client/health.h"
 #include "frontend/dns/record_lines.h"
 #include "frontend/dns/settings.h"
 
 namespace kvorum::dns {
+
+// Called once for a valid instance. The result chooses the weight of its records.
+using JudgeHealth = std::function<client::Health(const client::InstanceDetails& details)>;
 
 // One thread.
 class RecordParser {
@@ -20,13 +25,20 @@ class RecordParser {
   explicit RecordParser(const Settings& settings) : settings_(settings) {}
 
   // `field` is the field of a hash or the member of a set, and empty for a string.
-  ParsedRecords parse(std::string_view key, std::string_view field, std::string_view value);
+  ParsedRecords parse(std::string_view key, std::string_view field, std::string_view value,
+                      const JudgeHealth& judge = {});
   // The same for a change that sets a value, or tells of one that is not available.
-  ParsedRecords parse(const client::Change& change);
+  ParsedRecords parse(const client::Change& change, const JudgeHealth& judge = {});
 
-  // A group is the keys of one service under one prefix, or one key with records. Its name is a
-  // part of `key`.
-  std::string_view group_of(std::string_view key) const;
+  struct State {
+    std::string_view prefix;
+    client::HealthPath path;
+  };
+  // Nothing unless the key holds a part of an instance's health.
+  std::optional<State> state_of(std::string_view key) const;
+
+  // A group is the instances and states of one service under one prefix, or one key with records.
+  std::string group_of(std::string_view key) const;
   // The names that the records of a group are at, or for a service also below.
   std::vector<std::string> names_of(std::string_view group) const;
 

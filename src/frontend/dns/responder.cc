@@ -128,14 +128,14 @@ uint16_t Responder::transfer(const Request& request, const NameTree& tree, std::
   }
   const NameNode* apex = tree.find(query_.name());
   if (apex == nullptr || !apex->is_apex()) return KNOT_RCODE_NOTAUTH;
-  const auto emit = [&](std::string_view owner, uint16_t type, bool expires,
+  const auto emit = [&](std::string_view owner, uint16_t type, uint32_t ttl,
                         std::string_view data) {
     if (message_.size() > kTransferMessageBytes) {
       finish(request, KNOT_RCODE_NOERROR, out);
       begin(request);
     }
     message_.set_authoritative();
-    message_.add(owner, type, expires ? 0 : settings_.options.ttl_s, data);
+    message_.add(owner, type, ttl, data);
   };
   const std::optional<uint32_t> known = query_.known_serial();
   const bool follows = known && (*known == tree.serial() || is_newer(tree.serial(), *known));
@@ -144,7 +144,7 @@ uint16_t Responder::transfer(const Request& request, const NameTree& tree, std::
     (query_.type() == KNOT_RRTYPE_AXFR ? counters_->axfr : counters_->ixfr).add();
     transfer_zone(settings_, tree, *apex, serial, known, emit);
   } else {  // For IXFR, the SOA alone tells the secondary to use TCP (RFC 1995 2).
-    emit(apex->name, KNOT_RRTYPE_SOA, false, tree.soa(*apex, serial));
+    emit(apex->name, KNOT_RRTYPE_SOA, tree.soa_ttl(*apex), tree.soa(*apex, serial));
   }
   return KNOT_RCODE_NOERROR;
 }

@@ -10,11 +10,14 @@ namespace {
 constexpr uint64_t kRecoveredRevisionMin = uint64_t{1} << 42;
 constexpr std::chrono::seconds kAskAfter{1};
 constexpr std::chrono::seconds kAskSilentAfter{5};
+constexpr unsigned kQuestionsBeforeWarning = 4;
 
 }  // namespace
 
 void SerialSteps::zone_changed(const NameTree& tree, const Recipient& recipient, Monotonic now) {
-  if (tree.revision() < kRecoveredRevisionMin) return;
+  const NameNode* apex = tree.find(recipient.first);
+  const bool has_moved_here = apex != nullptr && NameTree::stored_serial(*apex) != 0;
+  if (!has_moved_here && tree.revision() < kRecoveredRevisionMin) return;
   inquiries_.try_emplace(recipient, Inquiry{now + kAskAfter});
 }
 
@@ -32,6 +35,12 @@ std::vector<Recipient> SerialSteps::advance(const NameTree& tree, Monotonic now,
     if (!stepping && inquiry.step) changed.push_back(recipient);
     if (inquiry.due <= now) {
       inquiry.due = now + (inquiry.serial ? kAskAfter : kAskSilentAfter);
+      if (++inquiry.questions == kQuestionsBeforeWarning && !inquiry.serial) {
+        backend_.warn(fmt::format(
+            "the DNS secondary {} does not tell its serial of {}; if that is ahead of {}, let it "
+            "answer this node's queries, or force a transfer there",
+            settings_.secondaries[recipient.second].text(), name_text(apex->name), tree.serial()));
+      }
       inquiry.id = ++last_id_;
       message_.begin_soa_query(recipient.first, inquiry.id);
       send(settings_.secondaries[recipient.second], message_.finish(KNOT_RCODE_NOERROR));
@@ -48,11 +57,13 @@ bool SerialSteps::judge(const NameTree& tree, const Recipient& recipient, Inquir
   // It may have its serial from a member that is ahead of this one.
   const std::optional<uint64_t> newest = backend_.revision_after(inquiry.seen_at);
   if (!newest) return true;
-  if (theirs - tree.serial() <= *newest - tree.revision()) return false;
+  const bool is_imported = theirs == NameTree::stored_serial(*tree.find(recipient.first));
+  if (!is_imported && theirs - tree.serial() <= *newest - tree.revision()) return false;
   if (!inquiry.step) {
-    backend_.warn(fmt::format(
-        "the DNS secondary {} has the serial {} from before a recovery: leading it to {}",
-        settings_.secondaries[recipient.second].text(), theirs, tree.serial()));
+    backend_.warn(
+        fmt::format("the DNS secondary {} has the serial {} from before a recovery or an import: "
+                    "leading it to {}",
+                    settings_.secondaries[recipient.second].text(), theirs, tree.serial()));
   }
   inquiry.step = theirs + (tree.serial() - theirs) / 2;
   return true;

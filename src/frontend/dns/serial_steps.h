@@ -1,8 +1,8 @@
-// SerialSteps: brings back secondaries that hold a serial from before a restore which looks newer
-// than ours, and so would ignore this cluster. After a change, each secondary is asked for its
-// serial. One that is ahead is offered the zone with a serial halfway around the circle, from which
-// ours is newer again (RFC 1982 7). Only recovered clusters do this: a cluster that was founded by
-// mistake must not replace what the secondaries have.
+// SerialSteps: brings back secondaries that hold a serial from before a restore or an import which
+// looks newer than ours, and so would ignore this cluster. After a change, each secondary is asked
+// for its serial. One that is ahead is offered the zone with a serial halfway around the circle,
+// from which ours is newer again (RFC 1982 7). This needs a recovered cluster, or an SOA key with a
+// serial: a cluster that was founded by mistake must not replace what the secondaries have.
 #pragma once
 
 #include <functional>
@@ -42,6 +42,7 @@ class SerialSteps {
     std::optional<uint32_t> serial = {};  // the secondary's
     Monotonic seen_at{0};                 // when it first answered with that
     std::optional<uint32_t> step = {};
+    unsigned questions = 0;
   };
 
   // Returns false if the secondary needs no step.

@@ -2,8 +2,11 @@
 
 #include <arpa/inet.h>
 
+#include <algorithm>
+
 #include "client/instance.h"
 #include "frontend/dns/knot.h"
+#include "frontend/dns/reverse_index.h"
 
 namespace kvorum::dns {
 
@@ -19,8 +22,26 @@ Record address_record(const Endpoint& endpoint) {
   return {{}, static_cast<uint16_t>(v4 ? KNOT_RRTYPE_A : KNOT_RRTYPE_AAAA), std::move(data)};
 }
 
+Record pointer_record(const Settings& settings, const Record& address, const std::string& target) {
+  const std::string owner = reverse_name(address.data);
+  const bool in_zone = std::ranges::any_of(
+      settings.zones, [&](const std::string& zone) { return is_at_or_below(owner, zone); });
+  return {owner, KNOT_RRTYPE_PTR, target, {}, in_zone ? Rank::kSpare : Rank::kReverse};
+}
+
+Record port_record(const client::InstanceDetails& details, client::Health health, uint16_t port,
+                   const std::string& target) {
+  const bool warns = health == client::Health::kWarning;
+  const uint16_t weight = warns ? details.warning_weight.value_or(details.weight) : details.weight;
+  return {
+      {}, KNOT_RRTYPE_SRV, wire_u16(details.priority) + wire_u16(weight) + wire_u16(port) + target};
+}
+
+// An address comes before the records that depend on it.
 Result<std::vector<Record>> records_of(const Settings& settings, const client::InstanceName& name,
-                                       const Endpoint& endpoint) {
+                                       const Endpoint& endpoint,
+                                       const client::InstanceDetails& details,
+                                       const JudgeHealth& judge) {
   const std::string& domain = settings.options.domain;
   const Result<ServiceNames> names = ServiceNames::of(name.service, domain);
   if (!names) return tl::unexpected(names.error());
@@ -36,15 +57,35 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
   const std::string plain = is_plain ? literal : below(client::label_for(instance));
   if (plain.empty() && literal.empty()) return fail("has a name that is too long for DNS");
 
-  const auto [unused, type, data, ttl] = address_record(endpoint);
-  std::vector<Record> records{{names->addresses, type, data}};
-  if (!plain.empty()) records.push_back({plain, type, data});
-  if (!is_plain && !literal.empty()) records.push_back({literal, type, data});
-  if (type == kHostAlias && settings.instances == InstanceRule::kPlain) records.clear();
-  if (endpoint.port == 0) return records;
-  const std::string& target = type == kHostAlias ? data : plain.empty() ? literal : plain;
-  records.push_back({names->ports, KNOT_RRTYPE_SRV,
-                     wire_u16(1) + wire_u16(1) + wire_u16(endpoint.port) + target});
+  std::vector<Record> records;
+  const auto add = [&](const std::string& owner, const Record& record, Rank rank) {
+    if (owner.empty() || (record.type == KNOT_RRTYPE_SRV && endpoint.port == 0)) return;
+    records.push_back({owner, record.type, record.data, details.ttl_s, rank});
+  };
+  const Record address = address_record(endpoint);
+  const bool is_host = address.type == kHostAlias;
+  const std::string& target = is_host ? address.data : plain.empty() ? literal : plain;
+  const client::Health health = judge ? judge(details) : client::Health::kPassing;
+  const Record port = port_record(details, health, endpoint.port, target);
+  if (!is_host || settings.instances != InstanceRule::kPlain) {
+    add(names->addresses, address, Rank::kOwn);
+    add(plain, address, Rank::kOwn);
+    if (!is_plain) add(literal, address, Rank::kOwn);
+  }
+  add(names->ports, port, Rank::kOwn);
+  if (settings.instances != InstanceRule::kPlain)
+    add(names->addresses, port, Rank::kBesideAddresses);
+  for (const std::string& tag : details.tags) {
+    // Programs also keep settings in tags, such as traefik.enable=true.
+    if (!client::is_plain_name(tag)) continue;
+    const std::string tagged = below(tag);
+    add(tagged, address, Rank::kSpare);
+    add(tagged, port, Rank::kSpare);
+    add(wire_name(fmt::format("_{}._{}.{}", name.service, tag, domain)), port, Rank::kSpare);
+  }
+  if (!is_host) {
+    records.emplace_back(pointer_record(settings, address, target)).ttl = details.ttl_s;
+  }
   return records;
 }
 
@@ -63,7 +104,9 @@ Result<ServiceNames> ServiceNames::of(std::string_view service, std::string_view
 }
 
 ParsedRecords parse_instance(const Settings& settings, std::string_view path,
-                             std::string_view field, std::string_view value) {
+                             std::string_view field, std::string_view value,
+                             const JudgeHealth& judge) {
+  if (path.starts_with(client::kHealthFolder)) return {};
   const Result<Endpoint> endpoint = client::parse_endpoint(value);
   const bool has_address =
       endpoint && (endpoint->port != 0 || endpoint->kind != Endpoint::Kind::kName);
@@ -71,7 +114,7 @@ ParsedRecords parse_instance(const Settings& settings, std::string_view path,
   auto records = client::InstanceName::of(path, field).and_then([&](const auto& name) {
     return endpoint.and_then([&](const Endpoint& where) {
       return client::check_instance(settings.instances, path, field, value, where).and_then([&] {
-        return records_of(settings, name, where);
+        return records_of(settings, name, where, client::InstanceDetails::of(value), judge);
       });
     });
   });

@@ -18,6 +18,7 @@ struct ServiceNames {
 
 // `path` is the key without its prefix.
 ParsedRecords parse_instance(const Settings& settings, std::string_view path,
-                             std::string_view field, std::string_view value);
+                             std::string_view field, std::string_view value,
+                             const JudgeHealth& judge);
 
 }  // namespace kvorum::dns

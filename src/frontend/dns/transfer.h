@@ -10,7 +10,7 @@
 namespace kvorum::dns {
 
 using EmitRecord =
-    std::function<void(std::string_view owner, uint16_t type, bool expires, std::string_view data)>;
+    std::function<void(std::string_view owner, uint16_t type, uint32_t ttl, std::string_view data)>;
 
 // Emits the changes after `known_serial` if the journal has them, and otherwise the whole zone.
 // `serial` is the tree's, or a step towards it (serial_steps.h).

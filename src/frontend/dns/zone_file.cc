@@ -1,131 +1,181 @@
 #include "frontend/dns/zone_file.h"
 
-#include <strings.h>
-
-#include <array>
 #include <utility>
 #include <vector>
 
 #include "base/file_text.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/records.h"
+#include "frontend/dns/zone_dialect.h"
 #include "frontend/dns/zone_generator.h"
 
 namespace kvorum::dns {
 
-namespace {
-
-// Stands in for an unknown origin, so that its use shows in the result.
-constexpr std::string_view kUnknownLabel = "no-origin-is-known";
-
-bool lacks_origin(const std::string& name) {
-  return name.find(kUnknownLabel) != std::string::npos;
-}
-
-bool is_directive(std::string_view entry, std::string_view name) {
-  return entry.size() > name.size() && strncasecmp(entry.data(), name.data(), name.size()) == 0;
-}
-
-}  // namespace
-
 bool ZoneRecord::has_name(std::string_view other) const {
-  return wire_name(name) == wire_name(other);
+  return owner == wire_name(other);
+}
+
+bool ZoneRecord::is_soa() const {
+  return type == KNOT_RRTYPE_SOA;
+}
+
+std::string ZoneRecord::name() const {
+  return name_text(owner);
+}
+
+std::string ZoneRecord::key(std::string_view prefix) const {
+  return record_key(prefix, owner, type);
 }
 
 bool ZoneFile::is_recognised(std::string_view start) {
   // The first entry may be the damaged one.
   constexpr int kEntriesMax = 8;
   start = without_byte_order_mark(start);
-  ZoneScanner scanner("example.");
+  const auto is_read = [](const ZoneRecord& record) -> Status {
+    return record.problem.empty() ? ok() : fail("{}", record.problem);
+  };
+  ZoneFile zone("example", false, {is_read, {}});
   for (int entries = 0; entries < kEntriesMax && !start.empty();) {
     EntryLines entry;
     while (!entry.add(take_line(start)) && !start.empty()) continue;
-    if (without_blanks(entry.text()).empty()) continue;
+    const std::vector<std::string_view> words = words_of_entry(entry.text());
+    if (words.empty()) continue;
     ++entries;
     for (const std::string_view name : {"$ORIGIN", "$TTL", "$INCLUDE", "$GENERATE"}) {
-      if (is_directive(entry.text(), name)) return true;
+      if (is_keyword(words.front(), name)) return true;
     }
-    if (const auto record = scanner.parse(entry.text()); record && *record) return true;
+    if (zone.parse(entry.text())) return true;
   }
   return false;
 }
 
-ZoneFile::ZoneFile(const std::string& origin, Visitor visit)
+ZoneFile::ZoneFile(std::string_view origin, bool keeps_ttls, Visitor visit)
     : visit_(std::move(visit)),
-      scanner_(std::make_unique<ZoneScanner>(origin.empty() ? std::string(kUnknownLabel) : origin)),
-      has_origin_(!origin.empty()) {}
+      keeps_ttls_(keeps_ttls),
+      at_{wire_name(origin)},
+      has_invalid_origin_(!origin.empty() && at_.origin.empty()) {}
 
 Status ZoneFile::add(std::string_view line) {
-  if (++line_ == 1) line = without_byte_order_mark(line);
-  if (!entry_.is_open()) entry_line_ = line_;
+  ++at_.line;
+  if (has_invalid_origin_) return fail("{}: the origin is not a domain name", at_.line);
+  if (!entry_.is_open()) at_.entry_line = at_.line;
   if (entry_.text().size() + line.size() > kEntryBytesMax) {
-    return fail("{}: the entry is longer than {} bytes; is a parenthesis not closed?", entry_line_,
-                kEntryBytesMax);
+    return fail("{}: the entry is longer than {} bytes; is a parenthesis not closed?",
+                at_.entry_line, kEntryBytesMax);
   }
-  if (!entry_.add(line)) return ok();
+  // Files that were joined have marks in the middle.
+  if (!entry_.add(without_byte_order_mark(line))) return ok();
   const Status taken = take(std::exchange(entry_, {}).text());
-  return taken ? ok() : fail("{}: {}", entry_line_, taken.error().message);
+  return taken ? ok() : fail("{}: {}", at_.entry_line, taken.error().message);
 }
 
 Status ZoneFile::end() const {
-  if (entry_.is_open()) return fail("{}: a parenthesis is not closed", entry_line_);
+  if (entry_.is_open()) return fail("{}: a parenthesis is not closed", at_.entry_line);
   return ok();
 }
 
 Status ZoneFile::take(const std::string& entry) {
-  constexpr std::string_view kGenerate = "$GENERATE";
   if (without_blanks(entry).empty()) return ok();
-  if (is_directive(entry, kGenerate)) {
-    // The last owner stays what it was.
-    auto outer = std::exchange(scanner_, std::make_unique<ZoneScanner>(scanner_->origin()));
-    Status generated = generate_entries(std::string_view(entry).substr(kGenerate.size()),
+  if (!entry.starts_with('$')) return parse(entry);
+  const std::vector<std::string_view> words = words_of_entry(entry);
+  const std::string_view directive = words.front();
+  if (is_keyword(directive, "$INCLUDE")) return include(Words(words).subspan(1));
+  if (is_keyword(directive, "$GENERATE")) {
+    std::string owner = at_.owner;
+    Status generated = generate_entries(std::string_view(entry).substr(directive.size()),
                                         [this](const std::string& each) { return parse(each); });
-    scanner_ = std::move(outer);
+    at_.owner = std::move(owner);
     return generated;
   }
-  if (is_directive(entry, "$INCLUDE")) {
-    return scanner_->parse_include(entry).and_then([this](const ZoneScanner::Include& file) {
-      return visit_.include(file.path, lacks_origin(file.origin) ? "" : file.origin);
+  if (is_keyword(directive, "$ORIGIN")) {
+    if (words.size() != 2) return fail("$ORIGIN needs one name");
+    if (at_.origin.empty() && !unquoted(words[1]).ends_with('.')) {
+      return fail("the first $ORIGIN is relative; end it with a dot, or add --origin");
+    }
+    return read_zone_name(words[1], at_.origin).map([this](std::string name) {
+      at_.origin = std::move(name);
     });
   }
-  has_origin_ |= is_directive(entry, "$ORIGIN");
-  return parse(entry);
+  if (is_keyword(directive, "$TTL")) {
+    default_ttl_ = words.size() == 2 ? read_zone_seconds(words[1]) : std::nullopt;
+    return default_ttl_ ? ok() : fail("$TTL needs a time such as 3600 or 1h");
+  }
+  if (is_keyword(directive, "$DATE")) return ok();
+  return fail("the directive is not $ORIGIN, $TTL, $INCLUDE or $GENERATE");
 }
 
+Status ZoneFile::include(Words arguments) {
+  if (arguments.empty() || arguments.size() > 2) {
+    return fail("$INCLUDE needs the name of a file, and perhaps an origin");
+  }
+  const Result<std::string> origin =
+      arguments.size() == 2 ? read_zone_name(arguments[1], at_.origin) : at_.origin;
+  if (!origin) return tl::unexpected(origin.error());
+  Position outer = std::exchange(at_, Position{*origin, at_.owner});
+  Status read = visit_.include(std::string(unquoted(arguments[0])), *this);
+  at_ = std::move(outer);
+  return read;
+}
+
+//   entry = [owner] blank {ttl | class} type data
 Status ZoneFile::parse(const std::string& entry) {
-  auto parsed = scanner_->parse(entry);
-  if (!parsed) return tl::unexpected(parsed.error());
-  if (!*parsed) return ok();
-  Record& record = **parsed;
-  knot_dname_to_lower(reinterpret_cast<uint8_t*>(record.owner.data()));
-  std::string name = name_text(record.owner);
-  // Some providers export the zone's name without its last dot in the SOA record.
-  const std::string typed = entry.substr(0, entry.find_first_of(" \t"));
-  if (record.type == KNOT_RRTYPE_SOA && typed.find('.') != std::string::npos &&
-      !typed.ends_with('.') && !lacks_origin(typed) &&
-      (lacks_origin(name) || record.owner == wire_name(typed + '.' + typed))) {
-    doubled_zone_ = wire_name(typed + '.' + typed);
-    return parse(typed + '.' + entry.substr(typed.size()));
+  const std::vector<std::string_view> words = words_of_entry(entry);
+  const bool has_owner = !words.empty() && words.front().data() == entry.data();
+  std::optional<uint32_t> ttl;
+  size_t next = has_owner ? 1 : 0;
+  for (; next < words.size(); ++next) {
+    if (is_keyword(words[next], "IN") || is_keyword(words[next], "CLASS1")) continue;
+    if (ttl) break;
+    ttl = read_zone_seconds(words[next]);
+    if (!ttl) break;
   }
-  if (!has_origin_ && record.type == KNOT_RRTYPE_SOA && !lacks_origin(name)) {
-    scanner_ = std::make_unique<ZoneScanner>(name);
-    has_origin_ = true;
-    return parse(entry);
+  const auto type = next < words.size() ? read_zone_type(words[next]) : std::nullopt;
+  if (!type) return fail("word {} must be a TTL, the class IN, or a type of record", next + 1);
+  if (Status set = has_owner ? set_owner(words.front(), *type) : ok(); !set) return set;
+  if (at_.owner.empty()) return fail("the first record has no name; remove the blanks before it");
+  auto read = read_zone_data(scanner_, *type, Words(words).subspan(next + 1), at_.origin);
+  if (!read) return tl::unexpected(read.error());
+  ttl = choose_ttl(ttl, *type, read->value_or(""));
+  ZoneRecord record{at_.owner, *type};
+  if (!*read) {
+    record.problem = fmt::format("write {} records as \\# <length> <hex>", words[next]);
+    return visit_.record(record);
   }
-  if (lacks_origin(name) || lacks_origin(record.data)) {
-    return fail("the file does not say which zone its relative names belong to; add --origin");
-  }
-  if (!doubled_zone_.empty() &&
-      (record.owner + record.data).find(doubled_zone_) != std::string::npos) {
+  if (!doubled_zone_.empty() && (at_.owner + **read).find(doubled_zone_) != std::string::npos) {
     return fail("a whole name lacks its last dot, so the zone would be appended to it");
   }
-  if (name.size() > 1) name.pop_back();
-  std::array<char, 32> type{};
-  knot_rrtype_to_string(record.type, type.data(), type.size());
-  if (name_of_type(record.type).empty()) return visit_.record({std::move(name), type.data(), {}});
-  return RecordLines().line_of(record.type, {}, record.data).and_then([&](std::string value) {
-    return visit_.record({std::move(name), type.data(), std::move(value)});
+  Result<std::string> line = lines_.line_of(*type, ttl, std::move(**read));
+  if (line) {
+    record.value = std::move(*line);
+  } else {
+    record.problem = line.error().message;
+  }
+  return visit_.record(record);
+}
+
+Status ZoneFile::set_owner(std::string_view word, uint16_t type) {
+  std::string typed(word);
+  // Some providers export the zone's name without its last dot in the SOA record.
+  if (type == KNOT_RRTYPE_SOA && typed.find('.') != std::string::npos && !typed.ends_with('.') &&
+      (at_.origin.empty() || at_.origin == wire_name(typed))) {
+    typed += '.';
+    doubled_zone_ = wire_name(typed + typed);
+  }
+  return read_zone_name(typed, at_.origin).map([&](std::string name) {
+    at_.owner = std::move(name);
+    if (type == KNOT_RRTYPE_SOA && at_.origin.empty()) at_.origin = at_.owner;
   });
+}
+
+// $TTL (RFC 2308 4), or else the last TTL (RFC 1035 5.1), or else the last number of the SOA.
+std::optional<uint32_t> ZoneFile::choose_ttl(std::optional<uint32_t> own, uint16_t type,
+                                             std::string_view data) {
+  if (!keeps_ttls_) return std::nullopt;
+  if (own) return last_ttl_ = own;
+  if (!default_ttl_ && !last_ttl_ && type == KNOT_RRTYPE_SOA && data.size() > sizeof(uint32_t)) {
+    default_ttl_ = knot_wire_read_u32(octets_of(data) + data.size() - sizeof(uint32_t));
+  }
+  return default_ttl_ ? default_ttl_ : last_ttl_;
 }
 
 }  // namespace kvorum::dns

@@ -1,5 +1,5 @@
-// ZoneScanner: parses the notation of zone files (RFC 1035 5.1) with libknot, entry by entry. It
-// keeps the origin and the last owner between entries. One thread.
+// The notation of zone files (RFC 1035 5.1): entries, their words, and their data, which libknot
+// parses. One thread.
 #pragma once
 
 #include <cstdint>
@@ -15,11 +15,22 @@ struct zs_scanner;
 
 namespace kvorum::dns {
 
+// Records that are derived from instances give way to those that a key names directly.
+enum class Rank : uint8_t {
+  kOwn,
+  kBesideAddresses,  // served if its name has own addresses, and no own records of its type
+  kSpare,            // served if its name has no own records
+  kReverse,          // a spare PTR record outside the zones
+};
+
 struct Record {
+  bool operator==(const Record&) const = default;
+
   std::string owner;
   uint16_t type = 0;
   std::string data;
   std::optional<uint32_t> ttl{};  // in seconds; nothing for dns.ttl
+  Rank rank = Rank::kOwn;
 };
 
 // Splits EntryLines::text() at the blanks that are neither quoted nor escaped.
@@ -46,28 +57,17 @@ class EntryLines {
 
 class ZoneScanner {
  public:
-  explicit ZoneScanner(std::string origin = ".");
+  ZoneScanner();
   ~ZoneScanner();
   ZoneScanner(const ZoneScanner&) = delete;
   ZoneScanner& operator=(const ZoneScanner&) = delete;
 
-  // Nothing for a directive or an empty entry. After an error, the first origin applies again.
-  Result<std::optional<Record>> parse(const std::string& entry);
-
-  struct Include {
-    std::string path;
-    std::string origin;  // of that file
-  };
-  Result<Include> parse_include(const std::string& entry);
-  // For the next entry.
-  std::string origin() const;
+  // `entry` is a whole record with its line feed. All names are absolute.
+  Result<std::string> data_of(const std::string& entry);
 
  private:
-  // The state of the scanner after the entry.
-  Result<int> scan(const std::string& entry);
   void close();
 
-  const std::string origin_;
   std::unique_ptr<zs_scanner> scanner_;  // made when it is needed
 };
 

@@ -41,7 +41,13 @@ EDITS = (
     Edit([SECOND], "clients/users_test.py", "    def test_a_script_pays_for_its_checks(self):\n",
          "    def test_a_script_pays_for_its_checks(self):\n"
          "        self.admin.call('CONFIG', 'SET', 'scripts.max_steps', 20_000_000)\n"),
+    Edit([THIRD], "import/files_test.py", '"import", "zones/main"',
+         '"import", "zones/main", "--ignore-ttls"'),
+    Edit([THIRD], "import/files_test.py", '"example.org", status=1',
+         '"example.org", "--ignore-ttls"'),
 
+    # DNS serves more types of records.
+    Edit([THIRD], "import/files_test.py", 'self.assertIn("1 records of the type HINFO"', "#"),
     # There are more commands and feature levels, and values may be larger.
     without([SECOND], "docs/docs_test.py", "the_page_of_commands"),
     Edit([SECOND], "clients/command_table_test.py",

@@ -4,18 +4,16 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <map>
-#include <unordered_set>
 #include <utility>
 
 #include "base/parse_number.h"
 #include "cli/import/etcd/source.h"
 #include "cli/import/file/files.h"
 #include "cli/import/file/loader.h"
+#include "cli/import/file/zone_copy.h"
 #include "cli/import/memory.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
-#include "frontend/dns/zone_file.h"
 #include "rdb/codec.h"
 
 namespace kvorum::import {
@@ -54,40 +52,30 @@ class FileSource final : public Source {
     if (fills_all_databases() && target.db() != 0) {
       return fail("all databases of Redis are copied; omit --db");
     }
-    if (files_.format == Format::kZone && target.db() != 0) {
-      return fail("DNS serves only database 0; omit --db");
-    }
     progress.stop_unfinished();
     db_ = target.db();
     Loader loader(target, report, has_commands_);
+    ZoneCopy zone(review_, loader, report, options_.merge);
+    const bool is_zone = files_.format == Format::kZone;
     Status status = target.check_database(last_db_);
-    if (status && files_.format == Format::kZone) status = read_record_prefix(target);
+    if (status && is_zone) status = zone.begin(target);
     if (status) status = loader.begin();
     loader_ = &loader;
+    zone_ = &zone;
     if (status) status = read_all(progress);
     loader_ = nullptr;
+    zone_ = nullptr;
+    if (status && is_zone) zone.add_soa_records();
     if (status) status = loader.finish(progress);
     if (!status) return status;
-    for (const auto& [type, count] : records_left_out_) {
-      report.not_copied(fmt::format("{} records of the type {}", count, type), "kvorum lacks it");
-    }
     if (flagged_ > 0) cli::report(fmt::format("the flags of {} keys are not kept", flagged_));
-    if (files_.format == Format::kZone) cli::report("all records get the TTL of dns.ttl");
-    return ok();
+    return is_zone ? zone.report_conflicts(target) : ok();
   }
 
   // The file has been checked, and the target has confirmed each write.
   Status verify(Target&, Progress&, Report&) override { return ok(); }
 
  private:
-  Status read_record_prefix(Target& target) {
-    return target.read({{"CONFIG", "GET", "dns.record_prefix"}})
-        .map([this](const Replies& replies) {
-          const Replies& pair = replies.front().elements;
-          prefix_ = pair.size() == 2 ? pair[1].text : "dns.";
-        });
-  }
-
   Status read_all(Progress& progress) {
     progress_ = &progress;
     entries_ = earlier_bytes_ = 0;
@@ -112,7 +100,7 @@ class FileSource final : public Source {
   Status read_part(Input& input, bool is_last) {
     if (files_.format == Format::kRedis) return read_redis(input, is_last);
     if (files_.format == Format::kConsul) return read_consul(input);
-    return read_zone(input, options_.origin, 0);
+    return read_zone(input);
   }
 
   // Keeps the failures that are not the file's.
@@ -182,18 +170,25 @@ class FileSource final : public Source {
                 prefix_.empty() ? "" : " that begins with " + cli::printable(prefix_));
   }
 
-  Status read_zone(Input& input, const std::string& origin, int depth) {
+  Status read_zone(Input& input) {
     const auto record = [this](const dns::ZoneRecord& each) -> Status {
-      if (each.type == "SOA" && !options_.origin.empty() && !each.has_name(options_.origin)) {
-        return fail("the SOA record is at {}, which is not --origin", cli::printable(each.name));
+      if (each.is_soa() && !options_.origin.empty() && !each.has_name(options_.origin)) {
+        return fail("the SOA record is at {}, which is not --origin", cli::printable(each.name()));
       }
-      if (loader_ != nullptr) add_record(each);
+      zone_ != nullptr ? zone_->add(each) : review_.note(each);
       return count_entry();
     };
-    const auto include = [this, depth](const std::string& path, const std::string& its_origin) {
-      return read_included(path, its_origin, depth + 1);
+    int depth = 0;
+    const auto include = [&](const std::string& path, dns::ZoneFile& outer) {
+      Status read = read_included(path, outer, ++depth);
+      --depth;
+      return read;
     };
-    dns::ZoneFile zone(origin, {record, include});
+    dns::ZoneFile zone(options_.origin, !options_.ignore_ttls, {record, include});
+    return read_lines(input, zone);
+  }
+
+  static Status read_lines(Input& input, dns::ZoneFile& zone) {
     while (true) {
       const auto line = input.line(dns::ZoneFile::kEntryBytesMax);
       if (!line) return fail(" {}", line.error().message);
@@ -202,31 +197,20 @@ class FileSource final : public Source {
     }
   }
 
-  Status read_included(const std::string& path, const std::string& origin, int depth) {
+  Status read_included(const std::string& path, dns::ZoneFile& zone, int depth) {
     constexpr int kDepthMax = 16;
     if (depth > kDepthMax)
       return fail("{} includes itself, or lies too deep", cli::printable(path));
     const Result<std::string> opened = files_.open_included(path, options_.spool_dir);
     Result<Input> input = opened.and_then(Input::open);
     if (!input) return fail("{}", cli::printable(input.error().message));
-    const Status read = read_zone(*input, origin, depth);
+    const Status read = read_lines(*input, zone);
     return read ? ok() : fail("{}:{}", cli::printable(path), read.error().message);
-  }
-
-  // The records of a name and type may be anywhere in the file, so they form a set.
-  void add_record(const dns::ZoneRecord& record) {
-    if (record.value.empty()) {
-      ++records_left_out_[record.type];
-      return;
-    }
-    const std::string key = fmt::format("{}{}/{}", prefix_, record.name, record.type);
-    if (options_.merge && replaced_.insert(key).second) loader_->writer().add(db_, {"DEL", key});
-    loader_->add_member(db_, key, record.value);
   }
 
   Files files_;
   const FileOptions options_;
-  std::string prefix_;  // of the keys to copy from Consul, or of those for records
+  const std::string prefix_;  // of the keys to copy from Consul
 
   // What the check has found.
   bool has_checksums_ = true;
@@ -234,8 +218,10 @@ class FileSource final : public Source {
   bool has_commands_ = false;
   uint64_t last_db_ = 0;
   uint64_t commands_end_ = UINT64_MAX;  // in the last part
+  dns::ZoneReview review_;
 
   Loader* loader_ = nullptr;  // null during the check
+  ZoneCopy* zone_ = nullptr;  // likewise
   Progress* progress_ = nullptr;
   Status stopped_;
   uint64_t db_ = 0;
@@ -243,8 +229,6 @@ class FileSource final : public Source {
   uint64_t all_bytes_ = 1;
   uint64_t earlier_bytes_ = 0;  // of the parts before the current one
   uint64_t flagged_ = 0;
-  std::map<std::string, uint64_t> records_left_out_;
-  std::unordered_set<std::string> replaced_;
 };
 
 }  // namespace
@@ -261,6 +245,9 @@ Result<std::unique_ptr<Source>> open_file_source(const SourceOptions& options,
   const Format format = files->format;
   if (!file_options.origin.empty() && format != Format::kZone) {
     return fail("--origin is for a zone file, and {} is none", path);
+  }
+  if (file_options.ignore_ttls && format != Format::kZone) {
+    return fail("--ignore-ttls is for a zone file, and {} is none", path);
   }
   if (!prefix.empty() && format != Format::kEtcd && format != Format::kConsul) {
     return fail("?prefix= is only for etcd and Consul");
