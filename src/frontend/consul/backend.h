@@ -14,9 +14,15 @@ namespace kvorum::consul {
 
 // What a user may see of the keys that the port holds in memory.
 struct Rights {
+  struct Area {
+    std::string prefix;
+    bool is_whole = false;  // all keys with the prefix are readable
+  };
+
   bool needs_password = true;
   bool reads_all = false;
   std::function<bool(std::string_view key)> may_read = [](std::string_view) { return false; };
+  std::vector<Area> areas{};  // unless reads_all, each readable key is in one of these
 };
 
 struct Member {

@@ -142,17 +142,22 @@ void Exchange::eval(const client::Script& script, const client::Request& keys,
 
 // Waiting
 
+bool Exchange::waits_for(const std::vector<Awaited>& awaited) {
+  const Monotonic left = waits_until_ - context_.loop.now();
+  if (left.count() <= 0) return false;
+  wait_id_ = context_.waits.add(awaited, [this] { wake(Freshness::kEventual); });
+  timer_.once(std::chrono::ceil<milliseconds>(left));
+  return true;
+}
+
 // An index that the cluster has not reached is of another history. Any change ends that wait too.
 bool Exchange::blocks(uint64_t revision, const std::vector<Awaited>& awaited) {
-  const Monotonic left = waits_until_ - context_.loop.now();
   uint64_t index = index_of(revision);
   const bool is_reached = request_.index <= index_of(context_.mirror->revision());
   const bool is_known =
       index <= request_.index && (is_reached || revision <= blocked_at_.value_or(revision));
-  if (is_known && left.count() > 0) {
+  if (is_known && waits_for(awaited)) {
     blocked_at_ = revision;
-    wait_id_ = context_.waits.add(awaited, [this] { wake(Freshness::kEventual); });
-    timer_.once(std::chrono::ceil<milliseconds>(left));
     return true;
   }
   // Another node may have given a higher index for the same result.

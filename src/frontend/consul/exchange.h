@@ -45,6 +45,8 @@ class Exchange final : public std::enable_shared_from_this<Exchange> {
   // result, and at most that of the state which the result shows. If this returns true, the route
   // must not reply: it is served again after a change to `awaited`, or when the time is up.
   [[nodiscard]] bool blocks(uint64_t revision, const std::vector<Awaited>& awaited);
+  // The same for a result that the client is known to have. False once the time is up.
+  [[nodiscard]] bool waits_for(const std::vector<Awaited>& awaited);
 
   void add_header(std::string_view name, std::string_view value);
   void reply(int status, std::string_view type, std::string_view body);

@@ -102,6 +102,7 @@ Result<Request> Request::parse(net::HttpRequest http) {
     if (!name || !value) return bad_escape();
     request.parameters.emplace(std::move(*name), std::move(*value));
   }
+  request.wants_text = http.header("accept").starts_with("text/plain");
   request.token = token_of(http, request.get("token"));
   if (Status valid = read_consistency(request); !valid) return tl::unexpected(valid.error());
   if (Status valid = read_blocking(request); !valid) return tl::unexpected(valid.error());

@@ -47,6 +47,7 @@ struct Request {
   std::multimap<std::string, std::string, std::less<>> parameters;
   std::string body;
   Token token;
+  bool wants_text = false;  // by its header Accept
   client::Freshness consistency = client::Freshness::kLease;
   std::optional<std::chrono::nanoseconds> max_stale;
   uint64_t index = 0;  // of a blocking query

@@ -8,6 +8,7 @@
 #include "frontend/consul/exchange.h"
 #include "frontend/consul/kv/kv_part.h"
 #include "frontend/consul/kv/session_part.h"
+#include "frontend/consul/registry/registry.h"
 #include "frontend/consul/status_routes.h"
 
 namespace kvorum::consul {
@@ -45,6 +46,7 @@ Service::Service(Backend& backend, const Config& config, net::HttpOptions option
         return std::make_shared<ConsulConnection>(context_, connection);
       }) {
   context_.routes = status_routes(context_);
+  parts_.push_back(registry::make_part(context_));
   parts_.push_back(make_kv_part(context_));
   parts_.push_back(make_session_part(context_));  // after the registry
   std::vector<client::Mirror::Source> sources;

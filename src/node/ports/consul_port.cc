@@ -19,10 +19,17 @@ namespace {
 // As for watches: a user sees the keys that it can read with some command.
 consul::Rights rights_of(const std::shared_ptr<const Account>& account) {
   if (account == nullptr || !account->user.enabled) return {};
-  return {!account->is_open(), account->readable.in(0).all, [account](std::string_view key) {
-            const command::acl::Patterns& readable = account->readable.in(0);
-            return readable.all || readable.allow(key, command::acl::kMayRead);
-          }};
+  consul::Rights rights{!account->is_open(), account->readable.in(0).all,
+                        [account](std::string_view key) {
+                          const command::acl::Patterns& readable = account->readable.in(0);
+                          return readable.all || readable.allow(key, command::acl::kMayRead);
+                        }};
+  for (const command::acl::Pattern& pattern : account->readable.in(0).some) {
+    if ((pattern.access & command::acl::kMayRead) == 0) continue;
+    const LiteralPrefix start = literal_prefix(pattern.text);
+    rights.areas.push_back({start.text, start.is_prefix()});
+  }
+  return rights;
 }
 
 }  // namespace

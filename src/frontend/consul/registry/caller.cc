@@ -1,0 +1,56 @@
+#include "frontend/consul/registry/caller.h"
+
+#include <algorithm>
+
+#include "frontend/consul/logins.h"
+
+namespace kvorum::consul::registry {
+
+Caller::Caller(const Index& all, const Rights& granted, const net::Endpoints& endpoints)
+    : index(all),
+      rights(granted),
+      host(host_of(endpoints)),
+      is_remote(!endpoints.peer_is_loopback) {
+  if (rights.reads_all) return;
+  for (const std::string& prefix : index.prefixes()) {
+    const auto covers = [&](const Rights::Area& area) {
+      return area.is_whole && prefix.starts_with(area.prefix);
+    };
+    const bool is_used = prefix == index.prefixes().front() || index.has_under(prefix);
+    if (is_used && std::ranges::none_of(rights.areas, covers)) sees_all_ = false;
+  }
+}
+
+bool Caller::sees(const Node& node) const {
+  return node.is_common || (node.record != nullptr && sees(*node.record)) ||
+         std::ranges::any_of(node.instances, [&](const auto& each) { return sees(*each.second); });
+}
+
+bool Caller::sees_state(const Record& record, std::string_view leaf) const {
+  return sees_all_ || rights.may_read(record.key_of(leaf));
+}
+
+std::string_view Caller::own_node() const {
+  return is_remote ? host : index.config().consul.node_name;
+}
+
+std::vector<const Node*> Caller::agent_nodes() const {
+  const Node* own = index.node(own_node());
+  const Node* common = index.node(index.config().consul.node_name);
+  if (own == nullptr || own == common) return {common};
+  return {own, common};
+}
+
+std::vector<const Record*> Caller::find(const std::vector<const Node*>& nodes,
+                                        RecordsById Node::*list, std::string_view id) const {
+  std::vector<const Record*> found;
+  for (const Node* node : nodes) {
+    if (node == nullptr || !found.empty()) continue;
+    for (auto [each, end] = (node->*list).equal_range(id); each != end; ++each) {
+      if (sees(*each->second)) found.push_back(each->second);
+    }
+  }
+  return found;
+}
+
+}  // namespace kvorum::consul::registry

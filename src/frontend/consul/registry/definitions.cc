@@ -1,0 +1,345 @@
+#include "frontend/consul/registry/definitions.h"
+
+#include <algorithm>
+
+#include "client/instance.h"
+#include "frontend/consul/registry/record.h"
+#include "frontend/http/request_text.h"
+
+namespace kvorum::consul::registry {
+
+namespace {
+
+constexpr size_t kNameBytesMax = 1024;
+// More would not fit into a value anyway.
+constexpr size_t kChecksMax = 512;
+constexpr uint64_t kUint16Max = 65'535;
+// Consul's own bounds and default.
+constexpr uint64_t kIntervalMsMin = 1000;
+constexpr uint64_t kDeregisterMsMin = 60'000;
+constexpr uint64_t kTimeoutMsDefault = 10'000;
+
+constexpr std::string_view kUnsupportedChecks[] = {
+    "Args", "ScriptArgs", "Script",    "DockerContainerID", "GRPC",     "H2PING",
+    "UDP",  "OSService",  "AliasNode", "AliasService",      "TCPUseTLS"};
+
+// Clients send the fields that they do not use as empty values.
+bool is_given(const Json* value) {
+  if (value == nullptr || value->empty()) return false;
+  if (value->is_string()) return !value->get_ref<const std::string&>().empty();
+  if (value->is_boolean()) return value->get<bool>();
+  return !value->is_number() || value->get<double>() != 0;
+}
+
+void put_if_given(Json::object_t& object, const char* name, Json value) {
+  if (is_given(&value)) object[name] = std::move(value);
+}
+
+Json headers_in(const Fields& fields) {
+  const Json* headers = fields.find("Header");
+  if (!is_given(headers)) return {};
+  const auto is_text = [](const Json& value) { return value.is_string(); };
+  for (const Json& values : *headers) {
+    const bool are_texts = values.is_array() && std::all_of(values.begin(), values.end(), is_text);
+    if (!headers->is_object() || !are_texts) fields.reject("Header", "an object of string lists");
+  }
+  return *headers;
+}
+
+// 0 if it is missing.
+uint64_t milliseconds_in(const Fields& fields, std::string_view name) {
+  constexpr uint64_t kMsMax = uint64_t{1} << 40;
+  const auto time = fields.duration(name).value_or(std::chrono::nanoseconds(0));
+  const auto rounded = std::chrono::ceil<std::chrono::milliseconds>(time);
+  return std::min(static_cast<uint64_t>(rounded.count()), kMsMax);
+}
+
+}  // namespace
+
+std::optional<bool> flag_of(const Request& request, std::string_view name) {
+  const std::string value = http::lower_case(request.get(name));
+  if (value.empty()) return request.has(name);
+  if (value == "1" || value == "t" || value == "true") return true;
+  if (value == "0" || value == "f" || value == "false") return false;
+  return std::nullopt;
+}
+
+void Definitions::reject(std::string_view why) {
+  if (error_.empty()) error_ = why;
+}
+
+std::string Definitions::name_in(const Fields& fields, std::string_view field,
+                                 std::string otherwise) {
+  std::string name = fields.text(field);
+  if (name.size() > kNameBytesMax) {
+    fields.reject(field, fmt::format("at most {} bytes long", kNameBytesMax));
+    name.clear();
+  }
+  return name.empty() ? std::move(otherwise) : std::move(name);
+}
+
+Json Definitions::strings_in(const Fields& fields, std::string_view field) {
+  const Json* object = fields.find(field);
+  if (object == nullptr) return {};
+  const auto is_text = [](const Json& value) { return value.is_string(); };
+  if (object->is_object() && std::all_of(object->begin(), object->end(), is_text)) return *object;
+  fields.reject(field, "an object of strings");
+  return {};
+}
+
+// Services and nodes
+
+void Definitions::refuse_mesh(const Fields& fields) {
+  const std::string kind = fields.text("Kind");
+  bool is_mesh = !kind.empty() && kind != "typical";
+  if (const Json* object = fields.find("Connect")) {
+    const Fields connect(*object, error_);
+    is_mesh = is_mesh || connect.flag("Native") || connect.find("SidecarService") != nullptr;
+  }
+  if (is_mesh) reject("kvorum does not support Consul's service mesh; remove Kind and Connect");
+  for (const std::string_view name : {"Namespace", "Partition", "PeerName", "SocketPath"}) {
+    const std::string value = fields.text(name);
+    if (value.empty() || value == "default") continue;
+    reject(fmt::format("kvorum does not support {}; remove it", name));
+  }
+}
+
+Json Definitions::tagged_addresses_in(const Fields& fields) {
+  Json all;
+  const Json* given = fields.find("TaggedAddresses");
+  if (given == nullptr) return all;
+  if (!given->is_object()) fields.reject("TaggedAddresses", "an object");
+  for (const auto& [tag, object] : given->items()) {
+    const Fields one(object, error_);
+    all[tag]["Address"] = one.text("Address");
+    all[tag]["Port"] = one.number("Port", kUint16Max).value_or(0);
+  }
+  return all;
+}
+
+ServiceDefinition Definitions::service(const Fields& fields, std::string_view name_field) {
+  ServiceDefinition service;
+  service.name = name_in(fields, name_field);
+  if (service.name.empty()) reject("Missing service name");
+  service.id = name_in(fields, "ID", service.name);
+  service.address = fields.text("Address");
+  if (service.address == "0.0.0.0" || service.address == "::" || service.address == "[::]") {
+    reject("Invalid service address");
+  }
+  refuse_mesh(fields);
+  Json::object_t& stored = service.stored;
+  put_if_given(stored, "port", fields.number("Port", kUint16Max).value_or(0));
+  put_if_given(stored, "tags", fields.texts("Tags"));
+  put_if_given(stored, "meta", strings_in(fields, "Meta"));
+  if (const Json* object = fields.find("Weights")) {
+    const Fields weights(*object, error_);
+    if (const uint64_t passing = weights.number("Passing", kUint16Max).value_or(0); passing > 0) {
+      stored["weight"] = passing;
+      stored["warning_weight"] = weights.number("Warning", kUint16Max).value_or(0);
+    }
+  }
+  Json::object_t own;
+  put_if_given(own, "node_address", service.address.empty());
+  put_if_given(own, "tag_override", fields.flag("EnableTagOverride"));
+  put_if_given(own, "tagged_addresses", tagged_addresses_in(fields));
+  stored["consul"] = std::move(own);
+  return service;
+}
+
+ServiceDefinition Definitions::agent_service(const Fields& body) {
+  ServiceDefinition definition = service(body, "Name");
+  if (body.find("Weights") != nullptr && !definition.stored.contains("weight")) {
+    reject("Invalid Weights: Passing must be greater than 0");
+  }
+  return definition;
+}
+
+// Go's client sends weights of 0 here if the program has set none.
+ServiceDefinition Definitions::catalog_service(const Fields& service) {
+  ServiceDefinition definition = this->service(service, "Service");
+  definition.stored["consul"]["catalog"] = true;
+  return definition;
+}
+
+Json::object_t Definitions::catalog_node(const Fields& body) {
+  refuse_mesh(body);
+  Json::object_t own;
+  put_if_given(own, "id", body.text("ID"));
+  put_if_given(own, "address", body.text("Address"));
+  put_if_given(own, "tagged_addresses", strings_in(body, "TaggedAddresses"));
+  Json::object_t stored;
+  put_if_given(stored, "meta", strings_in(body, "NodeMeta"));
+  stored["consul"] = std::move(own);
+  return stored;
+}
+
+// Checks
+
+std::vector<const Json*> Definitions::check_objects(const Fields& body) {
+  std::vector<const Json*> objects;
+  const auto add = [&](const Json& object) {
+    const auto has_value = [](const Json& member) { return is_given(&member); };
+    if (std::any_of(object.begin(), object.end(), has_value)) objects.push_back(&object);
+  };
+  if (const Json* one = body.find("Check")) add(*one);
+  const Json* list = body.find("Checks");
+  if (list == nullptr) return objects;
+  if (list->is_array() && list->size() <= kChecksMax) {
+    for (const Json& object : *list) add(object);
+  } else {
+    body.reject("Checks", fmt::format("a list of at most {} checks", kChecksMax));
+  }
+  return objects;
+}
+
+CheckDefinition Definitions::any_check(const Fields& fields, const std::string& id,
+                                       std::string name) {
+  CheckDefinition check{id, name_in(fields, "ServiceID"), fields.text("Status"), {}};
+  if (id.empty()) reject("Missing check name");
+  if (id == kNodeMaintenance || id.starts_with(kServiceMaintenance)) {
+    reject("This check ID is reserved; use the routes for maintenance");
+  }
+  if (check.state.empty()) check.state = "critical";
+  if (!client::parse_health(check.state)) {
+    reject("Status for checks must be 'passing', 'warning' or 'critical'");
+  }
+  check.stored["id"] = id;
+  put_if_given(check.stored, "name", std::move(name));
+  put_if_given(check.stored, "notes", fields.text("Notes"));
+  return check;
+}
+
+std::string Definitions::target_of(std::string target) const {
+  const auto endpoint = client::parse_endpoint(target);
+  if (localhost_.empty() || !endpoint) return target;
+  const std::string& host = endpoint->host;
+  const bool is_ipv4 = endpoint->kind == client::Endpoint::Kind::kIpv4;
+  const bool is_local = is_ipv4 ? host.starts_with("127.") || host == "0.0.0.0"
+                                : host == "::1" || http::lower_case(host) == "localhost";
+  const auto in_url = [](std::string_view name) {
+    return name.find(':') == std::string_view::npos ? std::string(name) : fmt::format("[{}]", name);
+  };
+  const size_t path = target.find_first_of("/?#", endpoint->scheme.size() + 3);
+  const size_t at = target.rfind(in_url(host), path);
+  if (is_local && at != std::string::npos) {
+    target.replace(at, in_url(host).size(), in_url(localhost_));
+  }
+  return target;
+}
+
+void Definitions::read_http(const Fields& fields, Json::object_t& stored) {
+  const std::string url = fields.text("HTTP");
+  const std::string lower = http::lower_case(url);
+  if (!lower.starts_with("http://") && !lower.starts_with("https://")) {
+    reject("Invalid check: HTTP must be a URL that begins with http:// or https://");
+  }
+  stored["http"] = target_of(url);
+  put_if_given(stored, "method", fields.text("Method"));
+  put_if_given(stored, "body", fields.text("Body"));
+  put_if_given(stored, "tls_server_name", fields.text("TLSServerName"));
+  put_if_given(stored, "tls_skip_verify", fields.flag("TLSSkipVerify"));
+  put_if_given(stored, "headers", headers_in(fields));
+}
+
+void Definitions::read_probe(const Fields& fields, CheckDefinition& check) {
+  Json::object_t& stored = check.stored;
+  if (std::string address = fields.text("TCP"); address.empty()) {
+    read_http(fields, stored);
+  } else {
+    if (address.starts_with(':')) address = fmt::format("localhost{}", address);
+    const auto endpoint = client::parse_endpoint(address);
+    if (!endpoint || endpoint->port == 0) reject("Invalid check: TCP must be host:port");
+    stored["tcp"] = target_of(address);
+  }
+  const uint64_t interval_ms = milliseconds_in(fields, "Interval");
+  if (interval_ms == 0) reject("Invalid check: Interval must be > 0 for HTTP or TCP checks");
+  const uint64_t timeout_ms = milliseconds_in(fields, "Timeout");
+  stored["interval_ms"] = std::max(interval_ms, kIntervalMsMin);
+  stored["timeout_ms"] = timeout_ms > 0 ? timeout_ms : kTimeoutMsDefault;
+  stored["initial"] = check.state;
+  const auto count = [&](const char* name) { return fields.number(name, kUint16Max).value_or(0); };
+  put_if_given(stored, "passes", count("SuccessBeforePassing"));
+  put_if_given(stored, "failures", count("FailuresBeforeCritical"));
+  put_if_given(stored, "failures_to_warn", count("FailuresBeforeWarning"));
+  if (!allows_probes_) {
+    reject("HTTP and TCP checks are off; list their networks in services.check_networks");
+  }
+}
+
+void Definitions::read_kind(const Fields& fields, CheckDefinition& check) {
+  for (const std::string_view name : kUnsupportedChecks) {
+    if (!is_given(fields.find(name))) continue;
+    reject(fmt::format("kvorum does not support checks with {}; use HTTP, TCP or TTL", name));
+  }
+  const uint64_t ttl_ms = milliseconds_in(fields, "TTL");
+  const bool kinds[] = {ttl_ms > 0, !fields.text("HTTP").empty(), !fields.text("TCP").empty()};
+  if (std::ranges::count(kinds, true) != 1) {
+    reject("Invalid check: it needs exactly one of HTTP, TCP and TTL");
+  } else if (ttl_ms > 0) {
+    check.stored["ttl_ms"] = ttl_ms;
+  } else {
+    read_probe(fields, check);
+  }
+  const uint64_t after_ms = milliseconds_in(fields, "DeregisterCriticalServiceAfter");
+  if (after_ms > 0 && !check.service_id.empty()) {
+    check.stored["deregister_after_ms"] = std::max(after_ms, kDeregisterMsMin);
+  }
+}
+
+std::vector<CheckDefinition> Definitions::checks_of(const ServiceDefinition& service,
+                                                    const Fields& body) {
+  std::vector<CheckDefinition> checks;
+  const std::vector<const Json*> objects = check_objects(body);
+  for (const Json* object : objects) {
+    const Fields fields(*object, error_);
+    std::string id = fmt::format("service:{}", service.id);
+    if (objects.size() > 1) id += fmt::format(":{}", checks.size() + 1);
+    const std::string name = fmt::format("Service '{}' check", service.name);
+    checks.push_back(
+        any_check(fields, name_in(fields, "CheckID", id), name_in(fields, "Name", name)));
+    checks.back().service_id = service.id;
+    read_kind(fields, checks.back());
+  }
+  return checks;
+}
+
+CheckDefinition Definitions::agent_check(const Fields& body) {
+  const std::string name = name_in(body, "Name");
+  if (name.empty()) reject("Missing check name");
+  const std::string id = name_in(body, "ID", name_in(body, "CheckID", name));
+  CheckDefinition check = any_check(body, id, name);
+  read_kind(body, check);
+  return check;
+}
+
+// As in Consul, nobody runs these checks. Their definition is kept for external monitors.
+std::vector<CheckDefinition> Definitions::catalog_checks(const Fields& body) {
+  std::vector<CheckDefinition> checks;
+  for (const Json* object : check_objects(body)) {
+    const Fields fields(*object, error_);
+    const std::string name = name_in(fields, "Name");
+    CheckDefinition check = any_check(fields, name_in(fields, "CheckID", name), name);
+    const std::string output = fields.text("Output");
+    if (!output.empty()) check.state.append(1, ' ').append(output, 0, client::kOutputBytesMax);
+    check.stored["external"] = true;
+    check.stored["initial"] = "critical";
+    if (const Json* given = fields.find("Definition")) {
+      // A member of the wrong type would make the reply unreadable for all typed clients.
+      const Fields from(*given, error_);
+      Json::object_t definition;
+      for (const char* member : {"HTTP", "TCP", "Method", "Body", "TLSServerName"}) {
+        put_if_given(definition, member, from.text(member));
+      }
+      for (const char* member : {"Interval", "Timeout", "DeregisterCriticalServiceAfter"}) {
+        if (milliseconds_in(from, member) > 0) definition[member] = *from.find(member);
+      }
+      put_if_given(definition, "TLSSkipVerify", from.flag("TLSSkipVerify"));
+      put_if_given(definition, "Header", headers_in(from));
+      put_if_given(check.stored, "definition", std::move(definition));
+    }
+    checks.push_back(std::move(check));
+  }
+  return checks;
+}
+
+}  // namespace kvorum::consul::registry

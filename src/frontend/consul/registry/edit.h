@@ -1,0 +1,57 @@
+// Edit: collects the changes of one request, and turns them into commands. No I/O.
+// The commands depend on the index, so they come with the values that the keys must still have.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/login_link.h"
+#include "frontend/consul/registry/definitions.h"
+#include "frontend/consul/registry/index.h"
+
+namespace kvorum::consul::registry {
+
+struct Plan {
+  ByName<std::string> expected;  // an empty value: the key must not exist
+  std::vector<client::Request> commands;
+  // If this RENEW returns 1, nothing else is needed.
+  std::optional<client::Request> renewal;
+};
+
+// The next value of an instance or a node.
+struct Draft {
+  const Record* origin = nullptr;  // its checks keep their states; it may have another key
+  Json::object_t stored;           // without the checks
+  ByName<CheckDefinition> checks;  // those taken from the origin have no first state
+  bool ends_maintenance = false;
+};
+
+class Edit {
+ public:
+  explicit Edit(const Index& index) : index_(index) {}
+
+  // A new draft is a copy of the key, or else of `moved`.
+  Draft& draft(std::string_view key, const Record* moved = nullptr);
+  void remove(const Record& record);
+  bool removes(const Record& record) const { return removed_.contains(&record); }
+  // These fail if the record has changed, so that they leave no state without its instance.
+  void set_state(const Record& record, std::string_view leaf, std::string value, uint64_t ttl_ms);
+  void remove_state(const Record& record, std::string_view leaf);
+  void set(std::string key, std::string value, uint64_t ttl_ms = 0);
+
+  // The error is the body of a reply with status 400.
+  Result<Plan> finish();
+
+ private:
+  void expect(const Record& record);
+  Status write_value(const std::string& key, const Draft& draft);
+  void write_states(const std::string& key, const Draft& draft);
+
+  const Index& index_;
+  ByName<Draft> drafts_;
+  std::set<const Record*> removed_;
+  Plan plan_;
+};
+
+}  // namespace kvorum::consul::registry

@@ -1,0 +1,74 @@
+// Renderer: appends the elements of one reply to its text, without a JSON tree. No I/O.
+// It leaves out the metadata, notes and outputs whose keys the caller may not read.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/function_ref.h"
+#include "frontend/consul/registry/caller.h"
+
+namespace kvorum::consul::registry {
+
+// A stored check, serfHealth or maintenance.
+struct ShownCheck {
+  std::string_view node;
+  const Record* owner;  // null for serfHealth
+  const RecordCheck& check;
+  client::CheckState state;
+};
+using VisitCheck = FunctionRef<void(const ShownCheck&)>;
+
+void visit_checks(const Record& record, VisitCheck visit);
+// Without those of its instances.
+void visit_checks(const Node& node, VisitCheck visit);
+
+class Renderer {
+ public:
+  // `own_host` is the address of the common node.
+  Renderer(const Caller& caller, std::string own_host)
+      : caller_(caller), own_host_(std::move(own_host)) {}
+
+  // Adds a comma unless a list or object has just begun.
+  void separate();
+  void name(std::string_view text);
+  void node(const Node& node);
+  void service(const Record& instance);
+  void agent_service(const Record& instance);
+  void check(const ShownCheck& shown);
+  // The list of the checks of an instance and of its node.
+  void checks(const Record& instance);
+  void catalog_entry(const Record& instance);
+  void health_entry(const Record& instance);
+
+  const Node& node_of(const Record& record);
+  std::string_view meta_of(const Node& node) const;
+
+  std::string out;
+
+ private:
+  // Each appends `head`, and then the value.
+  void raw(std::string_view head, std::string_view json) { out.append(head).append(json); }
+  void text(std::string_view head, std::string_view value);
+  void number(std::string_view head, uint64_t value);
+  void tags(std::string_view head, const Record* instance);
+  void address(std::string_view head, const Record& instance);
+  void tagged_addresses(std::string_view head, const Record& instance);
+  void weights(std::string_view head, const Record& instance);
+
+  std::string_view address_of(const Node& node) const;
+  void begin_node(const Node& node);
+  void begin_service(const Record& instance, std::string_view no_meta);
+  void end_with_indexes(const Record* record, const StoredState* state = nullptr);
+
+  const Caller& caller_;
+  const std::string own_host_;
+  // Most instances of a reply are on the same node as the one before.
+  const Node* last_node_ = nullptr;
+  const Node* begun_node_ = nullptr;
+  std::string node_beginning_;
+  const Node* checked_node_ = nullptr;
+  std::string node_checks_;
+};
+
+}  // namespace kvorum::consul::registry

@@ -1,0 +1,341 @@
+#include "frontend/consul/registry/updates.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+
+namespace kvorum::consul::registry {
+
+namespace {
+
+using Nodes = std::vector<const Node*>;
+
+class Update {
+ public:
+  Update(const Caller& caller, const Request& request, std::string_view argument, const Json& body)
+      : caller_(caller), request_(request), argument_(argument), body_(body, refusal_.message) {}
+
+  void register_service();
+  void deregister_service() { remove_service(caller_.agent_nodes(), argument_); }
+  void service_maintenance();
+  void node_maintenance();
+  void register_check();
+  void deregister_check() { remove_check(caller_.agent_nodes(), argument_); }
+  void pass_check() { report({client::Health::kPassing, request_.get("note")}); }
+  void warn_check() { report({client::Health::kWarning, request_.get("note")}); }
+  void fail_check() { report({client::Health::kCritical, request_.get("note")}); }
+  void update_check();
+  void catalog_register();
+  void catalog_deregister();
+
+  tl::expected<Plan, Refusal> finish();
+
+ private:
+  bool is_refused() const { return !refusal_.message.empty(); }
+  void refuse(int status, std::string message) {
+    if (!is_refused()) refusal_ = {status, std::move(message)};
+  }
+  std::vector<const Record*> find(const Nodes& nodes, RecordsById Node::*list, std::string_view id);
+  Draft& draft_of(const Record& record);
+  Draft& put_service(const ServiceDefinition& service, std::string_view node, std::string_view host,
+                     const Nodes& former_nodes);
+  void put_check(Draft& owner, std::string_view node, CheckDefinition check);
+  void attach_check(const Nodes& nodes, std::string_view own_node, CheckDefinition check);
+  void remove_service(const Nodes& nodes, std::string_view id);
+  void remove_check(const Nodes& nodes, std::string_view id);
+  void report(const client::CheckState& state);
+  std::optional<std::string> maintenance_reason();
+  void set_maintenance(const Record& record, const std::optional<std::string>& reason);
+  std::string catalog_node_name();
+  std::string put_node(const std::string& name);
+
+  const Caller& caller_;
+  const Index& index_ = caller_.index;
+  const Config& config_ = index_.config();
+  const Request& request_;
+  const std::string_view argument_;
+  Refusal refusal_;
+  const Fields body_;
+  Definitions definitions_{refusal_.message, !config_.services.check_networks.empty(),
+                           caller_.is_remote ? std::string_view(caller_.host) : ""};
+  Edit edit_{index_};
+  std::optional<client::Request> renewal_;
+};
+
+tl::expected<Plan, Refusal> Update::finish() {
+  if (is_refused()) return tl::unexpected(refusal_);
+  Result<Plan> plan = edit_.finish();
+  if (!plan) return tl::unexpected(Refusal{400, plan.error().message});
+  plan->renewal = std::move(renewal_);
+  return std::move(*plan);
+}
+
+std::vector<const Record*> Update::find(const Nodes& nodes, RecordsById Node::*list,
+                                        std::string_view id) {
+  std::vector<const Record*> found = caller_.find(nodes, list, id);
+  const auto has_it = [&](const Node* node) { return node && (node->*list).contains(id); };
+  if (found.empty() && std::ranges::any_of(nodes, has_it)) {
+    refuse(403, "Permission denied: this user may not read the key that has this ID");
+  }
+  return found;
+}
+
+// The program that owns such a value renews it by comparing it.
+Draft& Update::draft_of(const Record& record) {
+  if (!record.is_registered) {
+    refuse(400, fmt::format("A Redis client wrote {}; change the checks in its value", record.key));
+  }
+  return edit_.draft(record.key);
+}
+
+// Services
+
+// An id that returns with another name or node replaces its earlier key.
+Draft& Update::put_service(const ServiceDefinition& service, std::string_view node,
+                           std::string_view host, const Nodes& former_nodes) {
+  if (config_.services.instances == InstanceRule::kPlain) {
+    refuse(400, "Registrations are stored as JSON; set services.instances to auto or all");
+  }
+  const std::string key = instance_key(config_, service.name, service.id, node);
+  const Record* moved = nullptr;
+  for (const Node* former : former_nodes) {
+    for (const Record* record : find({former}, &Node::instances, service.id)) {
+      if (record->key == key) continue;
+      edit_.remove(*record);
+      moved = record;
+    }
+  }
+  Draft& draft = edit_.draft(key, moved);
+  draft.stored = service.stored;
+  draft.stored["host"] = service.address.empty() ? std::string(host) : service.address;
+  return draft;
+}
+
+void Update::register_service() {
+  const ServiceDefinition service = definitions_.agent_service(body_);
+  std::vector<CheckDefinition> checks = definitions_.checks_of(service, body_);
+  const std::optional<bool> replaces = flag_of(request_, "replace-existing-checks");
+  if (!replaces) return refuse(400, "Invalid value for ?replace-existing-checks");
+  if (is_refused()) return;
+  const bool is_own = service.address.empty();
+  const std::string_view node = is_own ? caller_.own_node() : config_.consul.node_name;
+  const Nodes former = is_own ? Nodes{index_.node(node)} : caller_.agent_nodes();
+  Draft& draft = put_service(service, node, caller_.host, former);
+  if (*replaces) draft.checks.clear();
+  draft.ends_maintenance = *replaces;
+  for (CheckDefinition& check : checks) put_check(draft, node, std::move(check));
+}
+
+void Update::remove_service(const Nodes& nodes, std::string_view id) {
+  for (const Record* record : find(nodes, &Node::instances, id)) edit_.remove(*record);
+}
+
+// Checks
+
+// A node has each check once, so the check leaves its former owner.
+void Update::put_check(Draft& owner, std::string_view node, CheckDefinition check) {
+  const std::string id = check.id;
+  const bool is_on_agent = node == config_.consul.node_name || !check.stored.contains("external");
+  if (id == kSerfCheck && is_on_agent) return refuse(400, "The check ID serfHealth is reserved");
+  for (const Record* former : find({index_.node(node)}, &Node::check_owners, id)) {
+    if (!edit_.removes(*former)) draft_of(*former).checks.erase(id);
+  }
+  owner.checks[id] = std::move(check);
+}
+
+void Update::attach_check(const Nodes& nodes, std::string_view own_node, CheckDefinition check) {
+  if (check.service_id.empty()) {
+    Draft& node = edit_.draft(node_key(config_, own_node));
+    return put_check(node, own_node, std::move(check));
+  }
+  const auto owners = find(nodes, &Node::instances, check.service_id);
+  if (owners.empty()) {
+    return refuse(500, fmt::format(R"(ServiceID "{}" does not exist)", check.service_id));
+  }
+  put_check(draft_of(*owners.front()), owners.front()->node, std::move(check));
+}
+
+void Update::register_check() {
+  attach_check(caller_.agent_nodes(), caller_.own_node(), definitions_.agent_check(body_));
+}
+
+void Update::remove_check(const Nodes& nodes, std::string_view id) {
+  if (id.starts_with(kServiceMaintenance)) {
+    id.remove_prefix(kServiceMaintenance.size());
+    for (const Record* record : find(nodes, &Node::instances, id)) set_maintenance(*record, {});
+  } else if (id == kNodeMaintenance) {
+    if (const Record* record = nodes.front()->record) set_maintenance(*record, {});
+  } else {
+    for (const Record* owner : find(nodes, &Node::check_owners, id)) {
+      draft_of(*owner).checks.erase(std::string(id));
+    }
+  }
+}
+
+void Update::report(const client::CheckState& state) {
+  auto owners = find(caller_.agent_nodes(), &Node::check_owners, argument_);
+  std::erase_if(owners, [&](const Record* owner) { return owner->check(argument_)->ttl_ms == 0; });
+  // Some clients look for these words, and then register again.
+  if (owners.empty()) {
+    return refuse(500, fmt::format(R"(CheckID "{}" does not have associated TTL)", argument_));
+  }
+  const std::string value = state.text();
+  for (const Record* owner : owners) {
+    const RecordCheck& check = *owner->check(argument_);
+    edit_.set_state(*owner, check.leaf, value, check.ttl_ms);
+    if (owners.size() == 1 && check.stored != nullptr && check.stored->value == value) {
+      renewal_ = {"RENEW", owner->key_of(check.leaf), value, std::to_string(check.ttl_ms)};
+    }
+  }
+}
+
+void Update::update_check() {
+  const std::string status = body_.text("Status");
+  const std::string output = body_.text("Output");
+  const std::optional<client::Health> health = client::parse_health(status);
+  if (!health) return refuse(400, fmt::format("Invalid check status: '{}'", status));
+  report({*health, output});
+}
+
+// Maintenance
+
+// Nothing ends the maintenance.
+std::optional<std::string> Update::maintenance_reason() {
+  const std::optional<bool> enable = flag_of(request_, "enable");
+  if (request_.get("enable").empty()) refuse(400, "Missing value for enable");
+  if (!enable) refuse(400, "Invalid value for enable; write true or false");
+  if (!enable.value_or(false)) return std::nullopt;
+  const std::string_view reason = request_.get("reason").substr(0, client::kOutputBytesMax);
+  return std::string(reason.empty() ? "Maintenance mode is enabled" : reason);
+}
+
+void Update::set_maintenance(const Record& record, const std::optional<std::string>& reason) {
+  if (reason) return edit_.set_state(record, client::kMaintenanceLeaf, *reason, 0);
+  edit_.remove_state(record, client::kMaintenanceLeaf);
+}
+
+void Update::service_maintenance() {
+  const std::optional<std::string> reason = maintenance_reason();
+  const auto found = find(caller_.agent_nodes(), &Node::instances, argument_);
+  if (found.empty()) refuse(404, fmt::format(R"(No service registered with ID "{}")", argument_));
+  for (const Record* record : found) set_maintenance(*record, reason);
+}
+
+void Update::node_maintenance() {
+  const std::optional<std::string> reason = maintenance_reason();
+  const std::string key = node_key(config_, caller_.own_node());
+  if (const Record* record = index_.string_at(key)) return set_maintenance(*record, reason);
+  if (!reason) return;
+  edit_.draft(key);
+  edit_.set(state_key(key, config_.services.prefix.size(), client::kMaintenanceLeaf), *reason);
+}
+
+// The catalog
+
+std::string Update::catalog_node_name() {
+  const std::string datacenter = body_.text("Datacenter");
+  if (!datacenter.empty() && datacenter != config_.consul.datacenter) {
+    refuse(500, "No path to datacenter: this cluster is only that of consul.datacenter");
+  }
+  std::string name = definitions_.name_in(body_, "Node");
+  if (name.empty()) refuse(400, "Must provide node");
+  return name;
+}
+
+// Returns the node's address, which its instances without an address follow.
+std::string Update::put_node(const std::string& name) {
+  const Node* node = index_.node(name);
+  std::string address = body_.text("Address");
+  if (node != nullptr && body_.flag("SkipNodeUpdate")) {
+    if (!node->is_agent()) return std::string(node->record->address);
+    return node->is_common ? caller_.host : name;
+  }
+  if (address.empty()) refuse(400, "Must provide address, or SkipNodeUpdate for an existing node");
+  edit_.draft(node_key(config_, name)).stored = definitions_.catalog_node(body_);
+  if (node == nullptr || (node->record && node->record->address == address)) return address;
+  for (const auto& [id, instance] : node->instances) {
+    if (instance->has_node_address) draft_of(*instance).stored["host"] = address;
+  }
+  return address;
+}
+
+void Update::catalog_register() {
+  const std::string name = catalog_node_name();
+  const Nodes nodes{index_.node(name)};
+  const std::string address = put_node(name);
+  ServiceDefinition service;
+  Draft* draft = nullptr;
+  if (const Json* object = body_.find("Service")) {
+    service = definitions_.catalog_service(Fields(*object, refusal_.message));
+    draft = &put_service(service, name, address, nodes);
+  }
+  for (CheckDefinition& check : definitions_.catalog_checks(body_)) {
+    if (draft != nullptr && check.service_id == service.id) {
+      put_check(*draft, name, std::move(check));
+    } else {
+      attach_check(nodes, name, std::move(check));
+    }
+  }
+}
+
+void Update::catalog_deregister() {
+  const Node* node = index_.node(catalog_node_name());
+  const std::string service_id = body_.text("ServiceID");
+  const std::string check_id = body_.text("CheckID");
+  if (node == nullptr) return;
+  if (!service_id.empty()) return remove_service({node}, service_id);
+  if (!check_id.empty()) return remove_check({node}, check_id);
+  // Consul's agent would register its services again, but here they would be lost.
+  if (node->is_common) return refuse(400, "This node is the cluster; give a ServiceID or CheckID");
+  if (node->record != nullptr) edit_.remove(*node->record);
+  for (const auto& [id, instance] : node->instances) remove_service({node}, id);
+}
+
+struct UpdateRow {
+  std::string_view path;
+  void (Update::*plan)();
+  bool has_body = false;
+};
+
+constexpr UpdateRow kUpdateRows[] = {
+    {"/v1/agent/service/register", &Update::register_service, true},
+    {"/v1/agent/service/deregister/", &Update::deregister_service},
+    {"/v1/agent/service/maintenance/", &Update::service_maintenance},
+    {"/v1/agent/maintenance", &Update::node_maintenance},
+    {"/v1/agent/check/register", &Update::register_check, true},
+    {"/v1/agent/check/deregister/", &Update::deregister_check},
+    {"/v1/agent/check/pass/", &Update::pass_check},
+    {"/v1/agent/check/warn/", &Update::warn_check},
+    {"/v1/agent/check/fail/", &Update::fail_check},
+    {"/v1/agent/check/update/", &Update::update_check, true},
+    {"/v1/catalog/register", &Update::catalog_register, true},
+    {"/v1/catalog/deregister", &Update::catalog_deregister, true},
+};
+
+}  // namespace
+
+std::vector<std::string_view> update_paths() {
+  std::vector<std::string_view> paths;
+  for (const UpdateRow& row : kUpdateRows) paths.push_back(row.path);
+  return paths;
+}
+
+tl::expected<Plan, Refusal> plan_update(std::string_view path, const Caller& caller,
+                                        const Request& request) {
+  const UpdateRow* row = std::ranges::find(kUpdateRows, path, &UpdateRow::path);
+  CHECK(row != std::end(kUpdateRows));
+  const auto argument =
+      std::string_view(request.path).substr(std::min(path.size(), request.path.size()));
+  if (path.ends_with('/') && argument.empty()) return tl::unexpected(Refusal{400, "Missing ID"});
+  if (request.body.size() > kDefinitionBytesMax) {
+    return tl::unexpected(
+        Refusal{413, fmt::format("The body is longer than {} bytes", kDefinitionBytesMax)});
+  }
+  const Result<Json> body = parse_json(row->has_body ? std::string_view(request.body) : "null");
+  if (!body) return tl::unexpected(Refusal{400, body.error().message});
+  Update update(caller, request, argument, *body);
+  (update.*row->plan)();
+  return update.finish();
+}
+
+}  // namespace kvorum::consul::registry
