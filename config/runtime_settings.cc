@@ -52,8 +52,13 @@ std::vector<std::pair<std::string, std::string>> RuntimeSettings::get(
       continue;
     }
     const Glob glob(pattern, true);
+    // Wider patterns list each option once, under its usual name.
+    const bool wants_nested = config::to_lower(pattern).starts_with("raft.watch");
     for (const Option& option : config::options()) {
       if (glob.matches(option.config_name)) add(option, option.config_name);
+      if (!wants_nested) continue;
+      const std::string nested = fmt::format("raft.{}", option.path);
+      if (glob.matches(nested)) add(option, nested);
     }
   }
   return found;

@@ -192,12 +192,21 @@ class Start(WatchCase):
         flags = ["--port", self.server.port, "--data-dir", self.server.folder / "data"]
         self.assertEqual(self.node(*flags, "--check-config").stdout, "ok\n")
 
+    def test_put_and_delete_point_to_set_and_del_except_in_scripts(self):
+        for name in ("PUT", "delete"):
+            with self.assertRaisesRegex(harness.ReplyError, "^ERR unknown command .*SET.*DEL"):
+                self.call(name, "k")
+            self.assertNotIn(b"SET", self.call("EVAL", f"return redis.pcall('{name}').err", 0))
+
     def test_consistency_and_watch_options_have_their_other_names(self):
         for name in ("LinearizableRead", "LeaseRead", "EventualConsistency"):
             self.call("CLIENT", "CONSISTENCY", name)
             self.assertTrue(name.upper().encode().startswith(self.call("CLIENT", "CONSISTENCY")))
         self.call("CONFIG", "SET", "raft.watch.progress_interval_ms", 4321)
         self.assertEqual(self.call("CONFIG", "GET", "watch.progress_interval_ms")[1], b"4321")
+        nested = self.call("CONFIG", "GET", "raft.watch.*")
+        self.assertEqual(nested[nested.index(b"raft.watch.progress_interval_ms") + 1], b"4321")
+        self.assertNotIn(b"raft.watch.enabled", self.call("CONFIG", "GET", "raft.*"))
         printed = self.node("--raft.watch.event_queue_size", 7, "--print-config").stdout
         self.assertIn("  event_queue_size: 7\n", printed)
 

@@ -43,6 +43,12 @@ std::string subscriber_refusal(const CommandSpec& spec) {
       spec.name.substr(0, spec.name.find('|')));
 }
 
+// For the names that other stores use. Not in the command table, whose errors scripts can log.
+std::string_view advice_for_unknown(std::string_view name) {
+  const bool is_foreign = same_word(name, "put") || same_word(name, "delete");
+  return is_foreign ? "(use SET to write a key, and DEL to delete one)" : "";
+}
+
 // A web page can make a browser send a POST request to this port, which must not run any command.
 // As in Redis, the first line of such a request ends the connection.
 bool is_http(std::string_view name) {
@@ -167,6 +173,9 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   const command::CommandTable& table =
       session.port->serves_data() ? node_.table : *session.port->own_commands;
   std::string error = table.refusal(call.spec, call.args);
+  if (call.spec == nullptr && !call.args.empty() && session.port->serves_data()) {
+    error += advice_for_unknown(call.args[0]);
+  }
   if (!error.empty()) return error;
   const CommandSpec& spec = *call.spec;
   if (!has_flag(spec, command::kFlagNoAuth) && must_authenticate(session)) {
