@@ -9,6 +9,8 @@
 #include <cstring>
 #include <filesystem>
 
+#include "base/file_access.h"
+
 namespace kvorum {
 
 namespace {
@@ -45,9 +47,7 @@ Status fill_like(int fd, const std::string& path, const std::string& target,
                  std::string_view text) {
   struct stat info {};
   if (lstat(target.c_str(), &info) == 0 && S_ISREG(info.st_mode)) {
-    if (fchmod(fd, info.st_mode & 07777) != 0) return system_failure(path);
-    // Only root may change the owner. Otherwise the file belongs to the current user.
-    (void)!fchown(fd, info.st_uid, info.st_gid);
+    if (!copy_access(target, info, fd).mode) return fail("{}: cannot set its permissions", path);
   }
   if (Status status = write_all(fd, text, path); !status) return status;
   if (fsync(fd) != 0) return system_failure(path);

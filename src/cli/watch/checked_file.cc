@@ -45,11 +45,16 @@ Result<std::optional<std::string>> read_if_present(const std::string& path) {
   return text;
 }
 
-CheckedFile::CheckedFile(CheckedFileOptions options) : options_(std::move(options)) {
+CheckedFile::CheckedFile(CheckedFileOptions options)
+    : options_(std::move(options)), given_path_(options_.path) {
+  locate();
+}
+
+void CheckedFile::locate() {
   std::error_code error;
-  std::filesystem::path path = std::filesystem::canonical(options_.path, error);
-  if (error) path = options_.path;
-  options_.path = path.string();
+  options_.path = real_output_path(given_path_);
+  std::filesystem::path path = options_.path;
+  shares_folder_ = false;
   journal_ = path.replace_filename("." + path.filename().string() + ".kvorum").string();
   if (is_replaceable(journal_) || !std::filesystem::exists(options_.path, error)) return;
   // A container's file system may be read-only, except for a few mounts.
@@ -79,6 +84,7 @@ Status CheckedFile::recover() {
 
 Status CheckedFile::update(const std::string& text) {
   if (Status status = recover(); !status) return status;
+  locate();  // a link may point elsewhere by now
   const auto old_text = read_if_present(options_.path);
   if (!old_text) return tl::unexpected(old_text.error());
   // While only --exec is being repeated, do not expose the same bad text again and again.
@@ -109,9 +115,11 @@ Status CheckedFile::replace(const std::optional<std::string>& old_text, const st
 }
 
 Status CheckedFile::put_back(const std::optional<std::string>& old_text) {
-  Status status =
-      old_text ? write_output_file(options_.path, *old_text) : remove_if_present(options_.path);
-  if (!status) return status;
+  if (const auto present = read_if_present(options_.path); !present || *present != old_text) {
+    Status status =
+        old_text ? write_output_file(options_.path, *old_text) : remove_if_present(options_.path);
+    if (!status) return status;
+  }
   return exec_due_ ? replace_file(journal_, kJournalExec) : remove_if_present(journal_);
 }
 

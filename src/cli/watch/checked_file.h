@@ -31,13 +31,17 @@ class CheckedFile {
   Status recover();
   // A failed check is reported, but is not a failure. After a failure, call this again.
   Status update(const std::string& text);
+  // Whether the check refused the last new text.
+  bool rejected() const { return rejected_.has_value(); }
 
  private:
+  void locate();
   Status replace(const std::optional<std::string>& old_text, const std::string& text);
   Status put_back(const std::optional<std::string>& old_text);
   Status run(const std::string& line, bool may_start_programs) const;
 
-  CheckedFileOptions options_;
+  CheckedFileOptions options_;  // with the real path
+  std::string given_path_;
   std::string journal_;
   bool shares_folder_ = false;  // the journal is where others can write
   bool exec_due_ = false;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <filesystem>
 #include <utility>
 
 #include "base/file_text.h"
@@ -36,6 +37,7 @@ class Consumer : public Watcher {
     values_ = std::move(*values);
     has_read_ = unconfirmed_ = true;
     outdated_ = false;
+    if (options_.once) deliver_now();
     return ok();
   }
 
@@ -69,6 +71,12 @@ class Consumer : public Watcher {
   virtual std::vector<std::string> expected(const KeyValues& values) const = 0;
 
   const WatchOptions& options() const { return options_; }
+  // Reads, checks and delivers the keys as at the start.
+  void start_over() {
+    has_read_ = false;
+    wants_to_read_ = true;
+    deliver_at_ = latest_ = kNever;
+  }
   void report_once(const std::string& message) {
     if (std::exchange(reported_, message) != message && !message.empty()) report(message);
   }
@@ -92,10 +100,31 @@ class Consumer : public Watcher {
   std::string reported_;
 };
 
+Result<Template> load_template(const WatchOptions& options) {
+  const auto source = read_if_present(options.template_file);
+  if (!source) return tl::unexpected(source.error());
+  if (!*source) return fail("the template {} does not exist", options.template_file);
+  if (is_utf16(**source)) return fail("{} is UTF-16; save it as UTF-8", options.template_file);
+  Result<Template> parsed = options.lenient
+                                ? Template::parse_leniently(**source, options.services_prefix)
+                                : Template::parse(without_byte_order_mark(**source),
+                                                  options.pattern, options.services_prefix);
+  if (!parsed) return fail("{}:{}", options.template_file, parsed.error().message);
+  for (const std::string& warning : parsed->warnings()) {
+    report(fmt::format("{}:{}", options.template_file, warning));
+  }
+  return parsed;
+}
+
 class FileWatcher final : public Consumer {
  public:
   FileWatcher(const WatchOptions& options, Template parsed, CheckedFile file)
       : Consumer(options), template_(std::move(parsed)), file_(std::move(file)) {}
+
+  void take_signal(int number) override {
+    if (number == SIGHUP) return reload();
+    if (asks_to_stop(number)) finish(options().once ? 128 + number : 0);
+  }
 
   void maintain() override {
     Consumer::maintain();
@@ -107,9 +136,22 @@ class FileWatcher final : public Consumer {
   static constexpr Millis kPauseMin{500};
   static constexpr Millis kPauseMax{30000};
 
+  void reload() {
+    start_over();
+    report_once("");
+    std::error_code ignored;
+    // A pipe can be read only once.
+    if (std::filesystem::is_other(options().template_file, ignored)) return;
+    Result<Template> parsed = load_template(options());
+    if (!parsed) return report(parsed.error().message + ". The previous template stays in use");
+    template_ = std::move(*parsed);
+    report(fmt::format("read {} again", options().template_file));
+  }
+
   void deliver(const KeyValues& values) override {
     Result<std::string> text = template_.render(values);
     if (!text) {
+      if (options().once) finish(1);
       return report_once(fmt::format("{}, so {} stays as it was; --lenient renders it anyway",
                                      text.error().message, options().file.path));
     }
@@ -136,13 +178,14 @@ class FileWatcher final : public Consumer {
   void update() {
     retry_at_ = kNever;
     const Status status = file_.update(text_);
+    if (options().once) return status ? finish(file_.rejected() ? 1 : 0) : give_up(status.error());
     if (status) return;
     report(fmt::format("{}; trying again in {} ms", status.error().message, pause_.count()));
     retry_at_ = now() + pause_;
     pause_ = std::min(pause_ * 2, kPauseMax);
   }
 
-  const Template template_;
+  Template template_;
   CheckedFile file_;
   std::string text_;
   Millis pause_ = kPauseMin;
@@ -154,6 +197,7 @@ class ProgramWatcher final : public Consumer {
   using Consumer::Consumer;
 
   void take_signal(int number) override {
+    if (!child_ && number == SIGHUP) return;
     if (!child_) return Watcher::take_signal(number);
     child_->signal(number);
     if (asks_to_stop(number)) finish(child_->wait(now() + options().grace).value_or(128 + SIGKILL));
@@ -211,17 +255,8 @@ class ProgramWatcher final : public Consumer {
 Result<std::unique_ptr<Watcher>> make_file_watcher(const WatchOptions& options) {
   CheckedFile file(options.file);
   if (const Status status = file.recover(); !status) return tl::unexpected(status.error());
-  const auto source = read_if_present(options.template_file);
-  if (!source) return tl::unexpected(source.error());
-  if (!*source) return fail("the template {} does not exist", options.template_file);
-  if (is_utf16(**source)) return fail("{} is UTF-16; save it as UTF-8", options.template_file);
-  Result<Template> parsed =
-      options.lenient ? Template::parse_leniently(**source)
-                      : Template::parse(without_byte_order_mark(**source), options.pattern);
-  if (!parsed) return fail("{}:{}", options.template_file, parsed.error().message);
-  for (const std::string& warning : parsed->warnings()) {
-    report(fmt::format("{}:{}", options.template_file, warning));
-  }
+  Result<Template> parsed = load_template(options);
+  if (!parsed) return tl::unexpected(parsed.error());
   return std::make_unique<FileWatcher>(options, std::move(*parsed), std::move(file));
 }
 

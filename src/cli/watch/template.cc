@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <kainjow/mustache.hpp>
 #include <map>
+#include <span>
 #include <vector>
 
 #include "base/file_text.h"
 #include "base/glob.h"
 #include "base/parse_number.h"
 #include "cli/printing.h"
+#include "cli/watch/healthy_instances.h"
 
 namespace kvorum::cli {
 
@@ -17,6 +19,9 @@ namespace {
 constexpr size_t kTemplateBytesMax = 4 << 20;
 constexpr size_t kSectionsMax = 256;
 constexpr size_t kTagWarningsMax = 20;
+constexpr std::string_view kHealthyLoop = "healthy ";
+constexpr std::string_view kInstanceTags[] = {"address", "host",   "port", "priority",
+                                              "weight",  "health", "tags"};
 
 using TagKind = kainjow::mustache::tag_type;
 using TemplatePart = kainjow::mustache::component<std::string>;
@@ -34,10 +39,44 @@ TagData tag_data(const KeyValue& value) {
   return list;
 }
 
+TagData tag_data(const HealthyInstance& instance) {
+  const client::InstanceDetails& details = instance.details;
+  TagData item("key", TagData(instance.key));
+  item.set("name", instance.name);
+  item.set("value", instance.value);
+  item.set("address", instance.endpoint.text());
+  item.set("host", instance.endpoint.host);
+  item.set("port", instance.endpoint.port == 0 ? TagData(false)
+                                               : TagData(std::to_string(instance.endpoint.port)));
+  item.set("priority", std::to_string(details.priority));
+  const bool warns = instance.health == client::Health::kWarning;
+  item.set("weight", std::to_string(warns ? details.warning_weight.value_or(details.weight)
+                                          : details.weight));
+  item.set("health", std::string(client::name_of(instance.health)));
+  TagData tags(TagData::type::list);
+  for (const std::string& tag : details.tags) {
+    tags.push_back(TagData("value", TagData(tag)));
+    item.set(fmt::format("tags[{}]", tag), tag);
+  }
+  item.set("tags", tags);
+  for (const auto& [name, text] : details.meta) item.set(fmt::format("meta[{}]", name), text);
+  return item;
+}
+
+bool is_instance_tag(std::string_view name) {
+  return std::ranges::count(kInstanceTags, name) > 0 || name.starts_with("tags[") ||
+         name.starts_with("meta[");
+}
+
+bool is_text_tag(TagKind kind) {
+  return kind == TagKind::variable || kind == TagKind::unescaped_variable;
+}
+
 // Resolves the names in tags. The library's own context would split keys at their dots.
 class KeyContext final : public kainjow::mustache::basic_context<std::string> {
  public:
-  explicit KeyContext(const KeyValues& values) : keys_(values.keys) {}
+  KeyContext(const KeyValues& values, const std::vector<std::string>& registries)
+      : values_(values), keys_(values.keys), registries_(registries) {}
 
   void push(const TagData* data) override { sections_.insert(sections_.begin(), data); }
   void pop() override { sections_.erase(sections_.begin()); }
@@ -52,10 +91,44 @@ class KeyContext final : public kainjow::mustache::basic_context<std::string> {
     return &resolved_.at(name);
   }
 
+  // Visits the tags as rendering does. Fails where a loop would show a collection as a blank.
+  Status check_loops(const TemplatePart& parent) {
+    for (const TemplatePart& part : parent.children) {
+      const auto& tag = part.tag;
+      if (tag.is_section_begin()) {
+        if (Status valid = check_section(part); !valid) return valid;
+      } else if (is_text_tag(tag.type) && (tag.name == "value" || tag.name == ".")) {
+        const TagData* key = get("key");
+        if (!get(tag.name)->is_list() || !key->is_string()) continue;
+        const auto found = keys_.find(key->string_value());
+        if (found == keys_.end() || found->second.type == "string") continue;
+        return fail("{} is a {}, which its tag cannot show", printable(found->first),
+                    found->second.type);
+      }
+    }
+    return ok();
+  }
+
  private:
+  Status check_section(const TemplatePart& section) {
+    const TagData* data = get(section.tag.name);
+    const bool is_missing = data->is_false() || data->is_empty_list();
+    if (is_missing != (section.tag.type == TagKind::section_begin_inverted)) return ok();
+    const auto items = data->is_non_empty_list() ? std::span<const TagData>(data->list_value())
+                                                 : std::span<const TagData>(data, 1);
+    for (const TagData& item : items) {
+      push(&item);
+      Status valid = check_loops(section);
+      pop();
+      if (!valid) return valid;
+    }
+    return ok();
+  }
+
   TagData resolve(const std::string& name) const {
     if (name.ends_with('*')) return keys_under(name.substr(0, name.size() - 1));
     if (const auto key = keys_.find(name); key != keys_.end()) return tag_data(key->second);
+    if (name.starts_with(kHealthyLoop)) return instances_of(name.substr(kHealthyLoop.size()));
     const size_t bracket = name.rfind('[');
     if (bracket == std::string::npos || !name.ends_with(']')) return false;
     const auto hash = keys_.find(name.substr(0, bracket));
@@ -65,10 +138,31 @@ class KeyContext final : public kainjow::mustache::basic_context<std::string> {
     return field == fields.end() ? TagData(false) : TagData(field->second);
   }
 
+  TagData instances_of(const std::string& service) const {
+    TagData list(TagData::type::list);
+    for (const std::string& registry : registries_) {
+      for (const HealthyInstance& instance : healthy_instances(values_, registry, service)) {
+        list.push_back(tag_data(instance));
+      }
+    }
+    return list;
+  }
+
+  // Consul's folders are no entries. Nor is the registry's bookkeeping, unless the loop names it.
+  bool is_entry(std::string_view key, const KeyValue& value, std::string_view loop_prefix) const {
+    if (key.ends_with('/') && value.type == "string" && value.text.empty()) return false;
+    return std::ranges::none_of(registries_, [&](const std::string& registry) {
+      if (loop_prefix.size() > registry.size() || !key.starts_with(registry)) return false;
+      const std::string_view path = key.substr(registry.size());
+      return path.starts_with(client::kHealthFolder) || path.starts_with(client::kNodesFolder);
+    });
+  }
+
   TagData keys_under(const std::string& prefix) const {
     TagData list(TagData::type::list);
     for (auto key = keys_.lower_bound(prefix); key != keys_.end(); ++key) {
       if (!key->first.starts_with(prefix)) break;
+      if (!is_entry(key->first, key->second, prefix)) continue;
       TagData item("key", TagData(key->first));
       item.set("name", key->first.substr(prefix.size()));
       item.set("value", tag_data(key->second));
@@ -77,7 +171,9 @@ class KeyContext final : public kainjow::mustache::basic_context<std::string> {
     return list;
   }
 
+  const KeyValues& values_;
   const std::map<std::string, KeyValue>& keys_;
+  const std::vector<std::string>& registries_;
   std::vector<const TagData*> sections_;             // the innermost first
   mutable std::map<std::string, TagData> resolved_;  // owns what get() has returned
 };
@@ -166,6 +262,7 @@ class TagCheck {
   struct Scope {
     bool keys = false;
     bool elements = false;
+    bool instances = false;
     bool watched = false;  // a watched key decides whether this part appears
   };
 
@@ -190,6 +287,7 @@ class TagCheck {
       inner.watched |= *origin == Origin::kWatched;
       if (tag.type == TagKind::section_begin) {
         (tag.name.ends_with('*') ? inner.keys : inner.elements) = true;
+        if (tag.name.starts_with(kHealthyLoop)) inner.keys = inner.instances = true;
       }
       if (Status valid = check_children(part, inner); !valid) return valid;
     }
@@ -197,7 +295,7 @@ class TagCheck {
   }
 
   Result<Origin> check_tag(const std::string& name, TagKind kind, Scope scope) {
-    const bool shows_text = kind == TagKind::variable || kind == TagKind::unescaped_variable;
+    const bool shows_text = is_text_tag(kind);
     if (kind == TagKind::partial) return fail("includes a file, which is not supported");
     if (is_go_action(name)) {
       return fail("is for confd or consul-template; this is Mustache, where a key is {}",
@@ -206,6 +304,15 @@ class TagCheck {
     if ((name == "value" || name == ".") && (scope.keys || scope.elements)) return Origin::kLoop;
     if ((name == "key" || name == "name") && scope.keys) return Origin::kLoop;
     if (name == "field" && scope.elements) return Origin::kLoop;
+    if (scope.instances && is_instance_tag(name)) {
+      if (name == "tags" && shows_text)
+        return fail("is a list, so it needs a section: begin it with #");
+      return Origin::kLoop;
+    }
+    if (name.starts_with(kHealthyLoop) && !shows_text) {
+      Result<Origin> origin = check_service(name.substr(kHealthyLoop.size()));
+      if (origin || !glob_.matches(name)) return origin;
+    }
     if (name.ends_with('*')) return check_loop(name.substr(0, name.size() - 1), shows_text);
     const size_t bracket = name.ends_with(']') ? name.rfind('[') : std::string::npos;
     const std::string hash = name.substr(0, bracket);
@@ -216,6 +323,22 @@ class TagCheck {
     if (key != name) result_.hash_keys_.emplace(key, name);
     uses_keys_ |= shows_text;
     return Origin::kWatched;
+  }
+
+  // Without the states of their checks, failed instances would look healthy.
+  Result<Origin> check_service(const std::string& service) {
+    if (service.find_first_of("/* ") != std::string::npos) {
+      return fail("needs only the name of a service, as in 'healthy web'");
+    }
+    for (const std::string& registry : result_.registries_) {
+      const std::string instances = fmt::format("{}{}/", registry, service);
+      const std::string states = registry + client::HealthPath{service, ""}.text();
+      if (!glob_.matches(instances + "a") || !glob_.matches(states + "a/1")) continue;
+      result_.prefixes_.insert({instances, states});
+      return Origin::kWatched;
+    }
+    return fail("needs the instances and their health: watch '{}*', or set --services-prefix",
+                printable(result_.registries_[0]));
   }
 
   Result<Origin> check_loop(const std::string& prefix, bool shows_text) {
@@ -235,7 +358,8 @@ class TagCheck {
   bool uses_keys_ = false;                 // the text depends on a watched key
 };
 
-Result<Template> Template::parse(std::string_view source, const std::string& pattern) {
+Result<Template> Template::parse(std::string_view source, const std::string& pattern,
+                                 const std::string& services_prefix) {
   constexpr std::string_view kAdvice = "--lenient renders it anyway";
   if (source.size() > kTemplateBytesMax) {
     return fail("1: the template is larger than {} bytes; {}", kTemplateBytesMax, kAdvice);
@@ -245,16 +369,19 @@ Result<Template> Template::parse(std::string_view source, const std::string& pat
   if (!root) return tl::unexpected(root.error());
   Template result;
   result.source_ = source;
+  result.registries_ = client::registry_prefixes(services_prefix);
   if (const Status valid = TagCheck(result, pattern).check(*root); !valid) {
     return fail("{}; {}", valid.error().message, kAdvice);
   }
   return result;
 }
 
-Result<Template> Template::parse_leniently(std::string_view source) {
+Result<Template> Template::parse_leniently(std::string_view source,
+                                           const std::string& services_prefix) {
   if (const auto root = template_parts(source); !root) return tl::unexpected(root.error());
   Template result;
   result.source_ = source;
+  result.registries_ = client::registry_prefixes(services_prefix);
   return result;
 }
 
@@ -276,7 +403,11 @@ Result<std::string> Template::render(const KeyValues& values) const {
   }
   kainjow::mustache::mustache parsed(source_);
   parsed.set_custom_escape([](const std::string& text) { return text; });
-  KeyContext context(values);
+  KeyContext context(values, registries_);
+  if (!prefixes_.empty()) {
+    const Status valid = context.check_loops(template_parts(source_).value());
+    if (!valid) return tl::unexpected(valid.error());
+  }
   return parsed.render(context);
 }
 

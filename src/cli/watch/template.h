@@ -16,9 +16,11 @@ class Template {
  public:
   // Refuses a template that is for another program, or for other keys than those of `pattern`.
   // Errors and warnings begin with the number of a line.
-  static Result<Template> parse(std::string_view source, const std::string& pattern);
+  static Result<Template> parse(std::string_view source, const std::string& pattern,
+                                const std::string& services_prefix);
   // Checks only the syntax. Such a template lists no keys, and rendering it never fails.
-  static Result<Template> parse_leniently(std::string_view source);
+  static Result<Template> parse_leniently(std::string_view source,
+                                          const std::string& services_prefix);
 
   // About tags outside the pattern, which count as missing.
   const std::vector<std::string>& warnings() const { return warnings_; }
@@ -37,6 +39,7 @@ class Template {
   friend class TagCheck;
 
   std::string source_;
+  std::vector<std::string> registries_;  // the spellings of the registry's prefix
   std::vector<std::string> warnings_;
   std::set<std::string> keys_;
   std::set<std::string> text_keys_;                          // those that are shown as a whole

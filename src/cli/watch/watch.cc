@@ -15,6 +15,8 @@ namespace kvorum::cli {
 namespace {
 
 constexpr Millis kWatchReconnectPause{200};
+// How long --once tries to read the keys. Enough for an election.
+constexpr Millis kOncePatience{10000};
 
 void add_watch_flags(Flags& flags, WatchOptions& options) {
   flags.require("pattern", &options.pattern, "The keys to watch, such as 'conf/*' or '[a,b)'");
@@ -25,6 +27,8 @@ void add_watch_flags(Flags& flags, WatchOptions& options) {
   flags.add("--copy", &options.copy, "Print the whole value of one key whenever it changes");
   flags.add("--template", &options.template_file, "Render this Mustache template");
   flags.add("--to", &options.file.path, "The file to render");
+  flags.add("--once", &options.once, "Render the file once, and exit with 1 if that fails");
+  flags.add("--services-prefix", &options.services_prefix, "Where a template finds the registry");
   flags.add("--check", &options.file.check, "Shell command that must accept the new file");
   flags.add("--exec", &options.file.exec, "Shell command to run after the file has changed");
   flags.add("--command-timeout", &options.file.timeout, "Time limit for --check and for --exec");
@@ -54,6 +58,7 @@ Status validate_watch(const WatchOptions& options) {
   if (!renders && !(options.file.check.empty() && options.file.exec.empty())) {
     return fail("--check and --exec need --template");
   }
+  if (options.once && !renders) return fail("--once needs --template");
   if (options.env == options.command.empty()) {
     return fail("--env and a program after -- need each other");
   }
@@ -79,18 +84,21 @@ Result<std::unique_ptr<Watcher>> make_watcher(const WatchOptions& options,
 }
 
 Status advance_watch(Feed& feed, Watcher& watcher) {
-  if (!feed.subscribed()) return watcher.begin(feed).and_then([&] { return feed.subscribe(); });
+  if (!feed.subscribed()) {
+    return watcher.begin(feed).and_then(
+        [&] { return watcher.exit_status() ? ok() : feed.subscribe(); });
+  }
   if (watcher.wants_to_read()) return feed.unsubscribe();
   const Result<std::optional<client::Event>> event = feed.next();
   if (!event) return tl::unexpected(event.error());
   return *event ? watcher.take(feed, **event) : ok();
 }
 
-int drive_watch(Feed& feed, Watcher& watcher) {
+int drive_watch(Feed& feed, Watcher& watcher, Deadline give_up_at) {
   Signals signals;
   while (!watcher.exit_status()) {
     const Status status = advance_watch(feed, watcher);
-    if (!status && !feed.recover(status.error())) return 1;
+    if (!status && (!feed.recover(status.error()) || now() >= give_up_at)) return 1;
     if (watcher.exit_status()) break;
     const Deadline due = status ? feed.due() : now() + kWatchReconnectPause;
     wait_readable({feed.fd(), signals.fd(), watcher.fd()}, std::min(due, watcher.due()));
@@ -125,7 +133,7 @@ int run_watch(const Arguments& arguments) {
   if (!watcher) return flags.refuse(watcher.error().message);
   const std::string pattern = options.copy ? literal_pattern(options.pattern) : options.pattern;
   Feed feed(std::move(*client), client::Follower({pattern}, *position));
-  return drive_watch(feed, **watcher);
+  return drive_watch(feed, **watcher, options.once ? now() + kOncePatience : kNever);
 }
 
 }  // namespace kvorum::cli

@@ -20,6 +20,8 @@ struct WatchOptions {
   std::string state_file;
   bool copy = false;
   std::string template_file;
+  std::string services_prefix = "services/";
+  bool once = false;
   bool lenient = false;
   CheckedFileOptions file;
   bool env = false;
