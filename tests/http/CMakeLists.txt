@@ -5,6 +5,7 @@ kvorum_process_test(http.routes SCRIPT http_test.py SECONDS 12 LABELS http
   IN_CI_WITH address thread)
 kvorum_process_test(http.readiness SCRIPT readiness_test.py SECONDS 18 LABELS http long)
 kvorum_process_test(http.kv SCRIPT kv_test.py LABELS http IN_CI_WITH address thread)
+kvorum_process_test(http.services SCRIPT services_test.py LABELS http IN_CI_WITH address)
 kvorum_process_test(http.framing SCRIPT framing_test.py LABELS http IN_CI_WITH address)
 kvorum_process_test(http.limits SCRIPT limits_test.py SECONDS 9 LABELS http IN_CI_WITH address)
 # The dashboard (dashboard_test.js) and the files in tools/monitoring are the same in every build.

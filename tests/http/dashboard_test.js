@@ -128,6 +128,49 @@ async function boundsTheFeed() {
   await page.locator('#keys').getByText(first, {exact: true}).waitFor({state: 'detached'});
 }
 
+const follow = (name) => page.getByRole('link', {name, exact: true}).first().click();
+
+async function showsServicesAndTheirHealth() {
+  const checks = [{external: true, name: MARKUP}];
+  const value = JSON.stringify({host: 'h:80', tags: ['v2', MARKUP], meta: {zone: MARKUP}, checks});
+  await redis.mset({
+    [`services/${MARKUP}/${MARKUP}`]: value,
+    [`services/_health/${MARKUP}/${MARKUP}/1`]: `critical refused ${MARKUP}`,
+    [`services/${MARKUP}/b`]: 'b.example:80',
+    [`services/${MARKUP}/c`]: '{"host":"c.example:80","weight":"high"}',
+    'services/jobs/a': JSON.stringify({host: 'h:1', checks: [{ttl_ms: 1000}]}),
+  });
+  await redis.hset('services/größe', Array.from({length: 120}, (_, i) => [i, `h${i}:1`]).flat());
+  await follow('Services');
+  await see('#services tr:has-text("2 passing1 critical")', `refused ${MARKUP}`);
+  await see('#services tr:has-text("jobs")', 'TTL expired');
+  assert.equal(await page.locator('#services tbody tr').count(), 3);
+  assert.equal(await page.locator('img').count(), 0);
+  await screenshots('services');
+  await follow(MARKUP);
+  await see('#services [data-title=Checks]', `critical${MARKUP} EXTERNALrefused ${MARKUP}`);
+  await see('#services', '"weight" that is ignored');
+  await redis.mset({
+    [`services/_health/${MARKUP}/${MARKUP}/1`]: 'passing',
+    [`services/_health/${MARKUP}/${MARKUP}/_last_failure`]: `${Date.now()} was ${MARKUP}`,
+    [`services/_health/${MARKUP}/b/_maintenance`]: 'new disk',
+  });
+  await see('#services tr:has-text("passing again")', `was ${MARKUP}`);
+  assert.equal(await page.locator('img').count(), 0);
+  await screenshots('instances');
+  await page.check('#services [name=failing]');
+  await see('#services tr:only-child', /maintenance.*new disk/);
+  await page.uncheck('#services [name=failing]');
+  await page.goBack();
+  await follow('größe');
+  await press('#services', 'Next');
+  await see('#services', '51–100 of 120 instances');
+  await page.fill('#services [name=pattern]', 'h117');
+  await press('#services', 'Find');
+  await see('#services tr:only-child', 'h117:1');
+  await follow('Cluster');
+}
+
 async function runsActionsAfterConfirmation() {
   await press(row(nodes[1]), 'Remove');
   await press('#confirm', 'Cancel');
@@ -164,6 +207,9 @@ async function reportsOutagesAndRecovers() {
   await press('#keys', 'state');
   await see('#key', /may be out of date.*failed over/s);
   await screenshots('no-leader');
+  await follow('Services');
+  await see('#services', /may be out of date.*120 passing/s);
+  await follow('Cluster');
   redis.disconnect();
   await ask('kill', 0);
   await see('#verdict', 'This node does not answer');
@@ -177,7 +223,7 @@ async function reportsOutagesAndRecovers() {
 }
 
 async function limitsARestrictedUser() {
-  const rules = ['~app:*', '&*', '+@read', '+@pubsub', '+@connection', '+info'];
+  const rules = ['~app:*', '~services/jobs/*', '&*', '+@read', '+@pubsub', '+@connection', '+info'];
   await redis.acl('SETUSER', 'viewer', 'on', '>sésame', ...rules);
   await redis.acl('SETUSER', 'default', 'resetpass', '>secret');
   await page.fill('#login [name=user]', 'viewer');
@@ -195,14 +241,16 @@ async function limitsARestrictedUser() {
   assert.doesNotMatch(await page.textContent('#changes'), /private/);
   await act('#members', 'Back up');
   await see('#outcome.bad', 'No permission');
+  await follow('Services');
+  await see('#services tr:only-child', 'jobs1unknown');
   await press('header', 'Log out');
   await see('#login', 'Password');
 }
 
 const STEPS = [
   showsMembersAndPlots, browsesEveryType, watchesExactlyOneBinaryKey, boundsTheFeed,
-  runsActionsAfterConfirmation, followsATransferAndAFailOver, reportsOutagesAndRecovers,
-  limitsARestrictedUser,
+  showsServicesAndTheirHealth, runsActionsAfterConfirmation, followsATransferAndAFailOver,
+  reportsOutagesAndRecovers, limitsARestrictedUser,
 ];
 
 async function main() {

@@ -1,4 +1,4 @@
-// A page with a plain EventSource shows every change once while its node, the leader, is killed.
+// Each form of watch gives an EventSource every change once, though its node, the leader, dies.
 // event_source_test.py runs this file and owns the nodes.
 'use strict';
 
@@ -13,6 +13,11 @@ const {chromium} = require('playwright-core');
 const WAIT_MS = 90000;
 const answers = readline.createInterface({input: process.stdin})[Symbol.asyncIterator]();
 const written = [];
+// From now, and from an id. Each has its own origin, which a browser gives only six connections.
+const FORMS = [
+  '/watch/last?db=0', '/watch/conf/*?db=0', '/watch/[conf/,conf0)?db=0', '/watch?prefix=conf/',
+  '/watch?from=conf/&to=conf0', '/api/events?pattern=conf/*',
+];
 
 async function ask(...words) {
   console.log(`@${words.join(' ')}`);
@@ -36,44 +41,66 @@ async function writeSome(node) {
     written.push(`größe ${written.length}`);
     await create(node, `conf/${written.length}`, written.at(-1));
   }
+  // The cluster has a leader now, so one attempt is enough.
+  const options = {method: 'PUT', body: written.at(-1)};
+  assert.equal((await fetch(`http://127.0.0.1:${node.http}/kv/last`, options)).status, 204);
 }
 
-function showChanges() {
-  new EventSource('/watch/conf/*?after=0-0').onmessage = (message) => {
-    const {event, value} = JSON.parse(message.data);
-    if (event === 'sync') return;
-    document.body.appendChild(document.createElement('li')).textContent = value;
-  };
+// Runs in the page, until both watches have begun.
+function showChanges(form) {
+  return Promise.all([form, `${form}&after=0-0`].map((url) => new Promise((resolve, reject) => {
+    const list = document.body.appendChild(document.createElement('ul'));
+    const source = new EventSource(url);
+    source.onerror = () => source.readyState === EventSource.CLOSED && reject(new Error(url));
+    source.onmessage = (message) => {
+      const {event, value} = JSON.parse(message.data);
+      if (event === 'sync') return resolve();
+      list.appendChild(document.createElement('li')).textContent = value;
+    };
+  })));
 }
 
-async function showsEverything(page, when) {
-  await page.getByText(written.at(-1), {exact: true}).first().waitFor();
-  assert.deepEqual(await page.locator('li').allTextContents(), written);
+async function showsEverything(pages, when) {
+  for (const [form, page] of pages) {
+    const expected = written.filter((_, i) => !form.includes('last') || i % 5 === 4)
+        .map((text) => Buffer.from(text).toString(form.startsWith('/api') ? 'latin1' : 'utf8'));
+    for (const list of [0, 1]) {
+      const items = page.locator('ul').nth(list).locator('li');
+      await items.nth(expected.length - 1).waitFor();
+      assert.deepEqual(await items.allTextContents(), expected, form);
+    }
+  }
   console.log(`ok   every change is shown once ${when}`);
 }
 
-async function check(page, nodes) {
+async function check(context, nodes) {
   const leader = nodes[await ask('leader')];
   const survivor = nodes.find((node) => node !== leader);
   let target = leader;
-  const balancer = net.createServer((socket) => {
-    pipeline(socket, net.connect(target.http, '127.0.0.1'), socket, () => {});
-  });
-  await once(balancer.listen(0, '127.0.0.1'), 'listening');
-  const origin = `http://127.0.0.1:${balancer.address().port}`;
-  await page.goto(`${origin}/health`);
-  await page.evaluate(showChanges);
+  const pages = new Map();
+  for (const form of FORMS) {
+    const balancer = net.createServer((socket) => {
+      pipeline(socket, net.connect(target.http, '127.0.0.1'), socket, () => {});
+    });
+    await once(balancer.listen(0, '127.0.0.1'), 'listening');
+    const tab = await context.newPage();
+    await tab.goto(`http://127.0.0.1:${balancer.address().port}/health`);
+    await tab.evaluate(showChanges, form);
+    pages.set(form, tab);
+  }
   await writeSome(survivor);
-  await showsEverything(page, 'before the fail-over');
+  await showsEverything(pages, 'before the fail-over');
 
   await ask('kill', leader.index);
   await writeSome(survivor);  // The page can only get these from the history.
   target = survivor;
-  await showsEverything(page, 'after reconnecting');
+  await showsEverything(pages, 'after reconnecting');
   await writeSome(survivor);
-  await showsEverything(page, 'after the fail-over');
+  await showsEverything(pages, 'after the fail-over');
 
   await create(survivor, 'page.html', '<!doctype html><script>alert(1)</script>');
+  const page = pages.get(FORMS[0]);
+  const {origin} = new URL(page.url());
   const navigation = assert.rejects(page.goto(`${origin}/kv/page.html`));
   await Promise.all([page.waitForEvent('download'), navigation]);
   console.log('ok   a stored page is downloaded, not shown');
@@ -85,9 +112,9 @@ async function main() {
   const args = ['--disable-gpu', '--disable-quic', '--disable-background-networking'];
   const browser = await chromium.launch({executablePath: process.argv[2], args});
   try {
-    const page = await browser.newPage();
-    page.setDefaultTimeout(WAIT_MS);
-    await check(page, nodes);
+    const context = await browser.newContext();
+    context.setDefaultTimeout(WAIT_MS);
+    await check(context, nodes);
   } finally {
     await browser.close();
   }

@@ -214,6 +214,8 @@ class Full(WithNode):
     def test_an_event_source_is_told_to_retry_when_the_node_is_full(self):
         self.redis.call("CONFIG", "SET", "maxclients", 1)
         wait_until(lambda: Web(self.port).ask("/kv/x").status >= 500, "a refusal", SECONDS)
+        for path in ("/watch?prefix=a", "/api/events"):
+            self.assertEqual(Web(self.port).ask(path, headers=EVENT_SOURCE).status, 200)
         reply = self.web.ask("/watch/*", headers=EVENT_SOURCE)
         self.assertEqual(reply.status, 200)
         self.assertRegex(reply.body, rb'^retry: \d+\n\n: {"error"')

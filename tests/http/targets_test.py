@@ -18,6 +18,9 @@ scrape_configs:
         target_label: job
       - source_labels: [__meta_kvorum_instance]
         target_label: instance
+      - source_labels: [__meta_kvorum_tags, __meta_kvorum_metadata_a_b, __meta_kvorum_health]
+        regex: ".*,canary,.*;c;critical"
+        action: drop
 """
 
 
@@ -53,6 +56,9 @@ def main():
             redis.call("PEXPIRE", "services/web/a", 1)
             redis.call("SET", "services/web/c", address)
             eventually("one is replaced", lambda: set(targets(port)) == {"web/c", "db/b"})
+            value = json.dumps({"host": address, "tags": ["canary"], "meta": {"a-b": "c", "é": ""}})
+            redis.call("MSET", "services/web/c", value, "services/_health/web/c/_maintenance", "")
+            eventually("one is dropped by its labels", lambda: set(targets(port)) == {"db/b"})
 
 
 if __name__ == "__main__":

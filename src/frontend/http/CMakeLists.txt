@@ -12,8 +12,8 @@ set_source_files_properties(${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 
 kvorum_module(kvorum_http
   SOURCES api.cc client.cc conditions.cc cross_site.cc discovery.cc json.cc key_route.cc listings.cc
-    metrics_text.cc node_calls.cc request_text.cc routes.cc service.cc
-    watch_routes.cc ${embedded}
+    metrics_text.cc node_calls.cc registry_scan.cc request_text.cc routes.cc service.cc
+    service_pages.cc watch_routes.cc ${embedded}
   DEPENDS kvorum_base kvorum_resp kvorum_net kvorum_client
 )
 target_link_libraries(kvorum_http PRIVATE nlohmann_json::nlohmann_json)

@@ -60,11 +60,11 @@ void Client::on_link_lost(const client::Error& error) {
 
 const Route* Client::choose_route(const net::HttpRequest& request) {
   writes_ = request.method == "PUT" || request.method == "DELETE";
-  accepts_events_ = request.path.starts_with("/watch/") &&
-                    request.header("accept").find(kEventStream) != std::string_view::npos;
   // The dashboard has its own form, and a browser would add its prompt.
   challenges_ = !request.path.starts_with("/api/");
   const Route* route = find_route(request.path);
+  accepts_events_ = route != nullptr && route->streams &&
+                    lower_case(request.header("accept")).find(kEventStream) != std::string::npos;
   if (route == nullptr) {
     refuse(404, "ERR no such route");
     return nullptr;

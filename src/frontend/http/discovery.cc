@@ -1,135 +1,114 @@
 #include "frontend/http/discovery.h"
 
 #include <algorithm>
+#include <cctype>
 #include <map>
 #include <memory>
 #include <set>
 
-#include "client/instance.h"
 #include "frontend/http/node_calls.h"
+#include "frontend/http/registry_scan.h"
 
 namespace kvorum::http {
 
 namespace {
 
-constexpr size_t kTargetsPerPage = 1000;
 constexpr size_t kTargetBytesMax = 32 << 20;
+// With the labels of tags, metadata and health, the list may be this many times as long.
+constexpr size_t kLabelledBytesFactor = 4;
+
+std::string label_name(std::string name) {
+  std::ranges::replace_if(
+      name, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
+  return name;
+}
+
+// Each label begins with a comma.
+std::string detail_labels(const ScannedInstance& instance) {
+  const client::InstanceDetails& details = instance.details;
+  std::map<std::string, std::string> labels;
+  if (!details.tags.empty()) labels["tags"] = fmt::format(",{},", fmt::join(details.tags, ","));
+  for (const auto& [name, text] : details.meta) labels["metadata_" + label_name(name)] = text;
+  if (!details.checks.empty() || instance.health != client::Health::kPassing) {
+    labels["health"] = client::name_of(instance.health);
+  }
+  std::string json;
+  for (const auto& [name, text] : labels) {
+    json += fmt::format(R"(,"__meta_kvorum_{}":{})", name, json_text(text));
+  }
+  return json;
+}
 
 // A service that is too large is left out, so that the others stay discoverable.
-class TargetList {
+class TargetList final : public RegistryScan {
  public:
-  TargetList(const Backend& backend, std::optional<std::string> only_service)
-      : rule_(backend.instance_rule()),
-        prefixes_(client::registry_prefixes(backend.services_prefix(), rule_)),
-        only_service_(std::move(only_service)),
-        pages_(patterns()) {}
-
-  bool done() const { return pages_.has_all_pages(); }
-  size_t bytes() const { return bytes_; }
-  size_t services_left_out() const { return left_out_.size(); }
-  bool is_of_one_service() const { return only_service_.has_value(); }
-  // No service is large enough to be the cause.
-  bool overflows() const { return bytes_ > kTargetBytesMax; }
-
-  Command request() const {
-    return client::limited(pages_.page_request(kTargetsPerPage), client::kPageBytesMax,
-                           client::kInstanceBytesMax);
-  }
-
-  void take(const resp::Value& reply) {
-    const Result<client::Page> page = pages_.take_page(reply);
-    for (const client::Entry& key : page.value().entries) {
-      const size_t prefix =
-          (key.key.starts_with(prefixes_[0]) ? prefixes_[0] : prefixes_[1]).size();
-      add_key(std::string_view(key.key).substr(prefix), key);
-    }
-  }
-
-  std::string json() const {
-    std::string items;
-    for (const auto& [service, targets] : services_) append_item(items, targets);
-    return fmt::format("[{}]", items);
-  }
+  using RegistryScan::RegistryScan;
 
  private:
-  std::vector<std::string> patterns() const {
-    std::vector<std::string> all;
-    for (const std::string& prefix : prefixes_) {
-      all.push_back(client::prefix_pattern(prefix + only_service_.value_or("")));
-    }
-    return all;
-  }
+  struct Targets {
+    std::string json;
+    size_t charge = 0;  // towards kTargetBytesMax
+  };
 
-  void add_key(std::string_view path, const client::Entry& key) {
-    const std::string service(path.substr(0, path.find('/')));
-    if (service != only_service_.value_or(service) || left_out_.contains(service)) return;
-    if (key.type == "string") return add_instance(path, {}, key.value.text);
-    const bool is_hash = key.type == "hash";
-    const bool is_set = key.type == "set" && rule_ != InstanceRule::kPlain;
-    const bool has_instances = (is_hash || is_set) && path.size() <= service.size() + 1;
-    if (!has_instances) return;
-    if (key.value.is_null() && !client::is_index(path)) return leave_out(service);
-    for (const resp::Value& element : key.value.elements) {
-      if (!is_hash) add_instance(path, element.text, element.text);
-      if (is_hash) add_instance(path, client::Field(element).name, client::Field(element).value);
-    }
+  size_t bytes() const override { return bytes_; }
+  // No service is large enough to be the cause.
+  bool overflows() const { return charge_ > kTargetBytesMax; }
+  bool has_failed() const override {
+    return overflows() || (!left_out_.empty() && is_of_one_service());
   }
 
   // Skips malformed instances, because one of them could make Prometheus reject the whole list.
-  void add_instance(std::string_view path, std::string_view field, std::string_view value) {
-    const Result<client::InstanceName> name = client::InstanceName::of(path, field);
-    const Result<client::Endpoint> endpoint = client::parse_endpoint(value);
-    if (!name || !endpoint || endpoint->port == 0 || overflows()) return;
-    if (!client::check_instance(rule_, path, field, value, *endpoint)) return;
-    const std::string service(name->service);
-    if (!is_utf8(service) || !is_utf8(name->instance) || left_out_.contains(service)) return;
-    const std::string instance = name->instance.empty() ? client::default_instance_name(*endpoint)
-                                                        : std::string(name->instance);
-    std::string& targets = services_[service];
-    bytes_ -= targets.size();
-    append_item(targets,
-                fmt::format(R"({{"targets":[{}],"labels":{{"__meta_kvorum_service":{},)"
-                            R"("__meta_kvorum_instance":{}{}}}}})",
-                            json_text(endpoint->text()), json_text(service), json_text(instance),
-                            endpoint->scheme == "https" ? R"(,"__scheme__":"https")" : ""));
-    bytes_ += targets.size();
+  void add(ScannedInstance instance) override {
+    if (instance.endpoint.port == 0 || overflows() || left_out_.contains(instance.service)) return;
+    if (!is_utf8(instance.service) || !is_utf8(instance.name)) return;
+    const std::string labels = detail_labels(instance);
+    const std::string item = fmt::format(
+        R"({{"targets":[{}],"labels":{{"__meta_kvorum_service":{},)"
+        R"("__meta_kvorum_instance":{}{}{}}}}},)",
+        json_text(instance.endpoint.text()), json_text(instance.service), json_text(instance.name),
+        instance.endpoint.scheme == "https" ? R"(,"__scheme__":"https")" : "", labels);
+    const size_t charge = std::max(item.size() - labels.size(), item.size() / kLabelledBytesFactor);
+    Targets& targets = services_[instance.service];
+    targets.json += item;
+    targets.charge += charge;
+    bytes_ += item.size();
+    charge_ += charge;
     if (!overflows()) return;
-    const auto size_of = [](const auto& row) { return row.second.size(); };
-    const auto& [largest, text] = *std::ranges::max_element(services_, {}, size_of);
-    if (text.size() > kTargetBytesMax / 8) leave_out(largest);
+    const auto charge_of = [](const auto& row) { return row.second.charge; };
+    const auto largest = std::ranges::max_element(services_, {}, charge_of);
+    if (largest->second.charge > kTargetBytesMax / 8) leave_out(largest->first);
   }
 
-  void leave_out(const std::string& service) {
+  void leave_out(const std::string& service) override {
     const auto found = services_.find(*left_out_.insert(service).first);
     if (found == services_.end()) return;
-    bytes_ -= found->second.size();
+    bytes_ -= found->second.json.size();
+    charge_ -= found->second.charge;
     services_.erase(found);
   }
 
-  const InstanceRule rule_;
-  const std::vector<std::string> prefixes_;
-  const std::optional<std::string> only_service_;
-  client::Follower pages_;
-  std::map<std::string, std::string> services_;  // the targets of each, as JSON
+  void answer() override {
+    if (has_failed()) {
+      return visitor().refuse(502, is_of_one_service()
+                                       ? "ERR the service has too many targets"
+                                       : "ERR too many targets; use ?service=<name>");
+    }
+    if (!left_out_.empty())
+      visitor().add_header("Kvorum-Left-Out", std::to_string(left_out_.size()).c_str());
+    std::string json = "[";
+    json.reserve(bytes_ + 2);
+    for (const auto& [service, targets] : services_) json += targets.json;
+    services_.clear();
+    if (json.ends_with(',')) json.pop_back();
+    json += ']';
+    visitor().reply(200, "application/json", json);
+  }
+
+  std::map<std::string, Targets> services_;
   std::set<std::string> left_out_;
   size_t bytes_ = 0;
+  size_t charge_ = 0;
 };
-
-void collect_targets(Client& client, const std::shared_ptr<TargetList>& list) {
-  call_all(client, {list->request()}, [&client, list](const Replies& replies) {
-    list->take(replies[0]);
-    client.note_collected(list->bytes());
-    const size_t left_out = list->services_left_out();
-    if (list->overflows() || (left_out > 0 && list->is_of_one_service())) {
-      return client.refuse(502, list->is_of_one_service()
-                                    ? "ERR the service has too many targets"
-                                    : "ERR too many targets; use ?service=<name>");
-    }
-    if (!list->done()) return collect_targets(client, list);
-    if (left_out > 0) client.add_header("Kvorum-Left-Out", std::to_string(left_out).c_str());
-    client.reply(200, "application/json", list->json());
-  });
-}
 
 void collect_skipped(Client& client, const std::shared_ptr<client::Audit>& audit) {
   call_all(client, {audit->request()}, [&client, audit](const Replies& replies) {
@@ -152,8 +131,7 @@ void collect_skipped(Client& client, const std::shared_ptr<client::Audit>& audit
 
 void serve_prometheus_targets(Client& client, const net::HttpRequest& request) {
   apply_query(client, request.query, {"service"}, [&client](const Query& query) {
-    collect_targets(client,
-                    std::make_shared<TargetList>(client.backend(), parameter(query, "service")));
+    std::make_shared<TargetList>(client, parameter(query, "service"))->read();
   });
 }
 

@@ -6,6 +6,7 @@
 #include "frontend/http/discovery.h"
 #include "frontend/http/key_route.h"
 #include "frontend/http/listings.h"
+#include "frontend/http/service_pages.h"
 #include "frontend/http/watch_routes.h"
 
 namespace kvorum::http {
@@ -54,11 +55,13 @@ constexpr Route kRoutes[] = {
     {"/dashboard.css", "GET, HEAD", Access::kOwnHost, serve_style},
     {"/dashboard.js", "GET, HEAD", Access::kOwnHost, serve_script},
     {"/api/commands", "POST", Access::kLogin, serve_commands},
-    {"/api/events", "GET", Access::kLogin, serve_events},
+    {"/api/events", "GET", Access::kLogin, serve_events, true},
+    {"/api/services", "GET, HEAD", Access::kLogin, serve_services},
+    {"/api/instances", "GET, HEAD", Access::kLogin, serve_instances},
     {"/kv", "GET, HEAD, DELETE", Access::kLogin, serve_key_list},
     {"/kv/*", "GET, HEAD, PUT, DELETE", Access::kLogin, serve_key},
-    {"/watch", "GET", Access::kLogin, serve_selected_watch},
-    {"/watch/*", "GET", Access::kLogin, serve_watch},
+    {"/watch", "GET", Access::kLogin, serve_selected_watch, true},
+    {"/watch/*", "GET", Access::kLogin, serve_watch, true},
     {"/sd/prometheus", "GET, HEAD", Access::kLogin, serve_prometheus_targets},
     {"/sd/skipped", "GET, HEAD", Access::kLogin, serve_skipped_keys},
 };

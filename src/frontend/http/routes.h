@@ -22,6 +22,7 @@ struct Route {
   Access access;
   // The request is only valid during the call. The reply may follow later.
   void (*serve)(Client& client, const net::HttpRequest& request);
+  bool streams = false;  // it can answer with server-sent events
 };
 
 // Null if there is none.

@@ -156,11 +156,13 @@ void serve_selected_watch(Client& client, const net::HttpRequest& request) {
 }
 
 void serve_events(Client& client, const net::HttpRequest& request) {
-  apply_query(client, request.query, {"pattern", "after"}, [&client](const Query& query) {
-    const std::string after = parameter(query, "after").value_or("now");
+  const std::string last(request.header("last-event-id"));
+  apply_query(client, request.query, {"pattern", "after"}, [&client, last](const Query& query) {
+    const std::string after = last.empty() ? parameter(query, "after").value_or("now") : last;
     if (!check_start(client, after)) return;
     const std::string pattern = parameter(query, "pattern").value_or("*");
-    EventStream{client, client::Follower({pattern}, after), json_string}.start();
+    EventStream{client, client::Follower({pattern}, after), json_string, client.accepts_events()}
+        .start();
   });
 }
 

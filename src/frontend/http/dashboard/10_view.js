@@ -73,6 +73,8 @@ function toBytes(text) {
 
 const hex = (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0');
 
+const percentEncoded = (bytes) => bytes.replace(/\W/g, (byte) => `%${hex(byte)}`);
+
 // Decodes UTF-8. Binary data and invisible characters become \xNN.
 function readable(bytes, limit = CELL_BYTES_MAX) {
   const escaped = (raw) => raw.replace(/[^ -~]/g, (byte) => `\\x${hex(byte)}`);

@@ -10,8 +10,7 @@ class Feed {
   // `onChange` is called, at a limited rate, whenever the watched keys may have changed.
   constructor(panel, db, pattern, onChange = () => {}) {
     Object.assign(this, {panel, onChange, rows: [], after: '', stopped: false});
-    const encoded = pattern.replace(/\W/g, (byte) => `%${hex(byte)}`);
-    this.path = `api/events?db=${db}&pattern=${encoded}`;
+    this.path = `api/events?db=${db}&pattern=${percentEncoded(pattern)}`;
     panel.note('');
     panel.show();
     this.run();

@@ -8,3 +8,4 @@ startSlowCommands();
 startSkippedKeys();
 startChanges();
 startKeys();
+startServices();
