@@ -2,6 +2,7 @@
 """`kvorum register` with real nodes and real child processes."""
 
 import contextlib
+import json
 import os
 import pathlib
 import signal
@@ -195,6 +196,100 @@ class Register(unittest.TestCase):
         process.terminate()
         self.expect_exit(process, 0)
         self.assertEqual(self.call("GET", KEY), b"successor")
+
+    def start_registered(self, *arguments, **options):
+        before = self.text("log").count(": registered")
+        process = self.start(*arguments, **options)
+        until(lambda: self.text("log").count(": registered") > before, "it is registered")
+        return process
+
+    def stop(self, process):
+        process.terminate()
+        self.expect_exit(process, 0)
+
+    def least_user(self):
+        self.call("ACL", "SETUSER", "least", *f"on nopass ~{KEY} +set +renew +delifeq".split())
+        return ["--user", "least"]
+
+    def expect_only_the_last_to_remove(self, first, last):
+        change = self.call("FETCH", KEY)[1][0][2]
+        self.stop(first)
+        self.assertEqual([key[2] for key in self.call("FETCH", KEY)[1]], [change])
+        self.stop(last)
+        self.assertIsNone(self.call("GET", KEY))
+
+    def test_of_two_processes_with_one_value_the_last_removes_the_key(self):
+        for user in ([], self.least_user()):
+            for order in (1, -1):
+                both = [self.start_registered(*INSTANCE, *PATIENT, *user) for _ in range(2)]
+                self.expect_only_the_last_to_remove(*both[::order])
+
+    def test_a_successor_elsewhere_with_the_same_value_is_kept(self):
+        old = self.start_registered(*INSTANCE, *PATIENT)
+        # With other --nodes, they do not find each other on this machine.
+        new = self.start_registered(*INSTANCE, *PATIENT, host="localhost")
+        self.expect_only_the_last_to_remove(old, new)
+
+    def test_a_killed_predecessor_does_not_prevent_the_removal(self):
+        old = self.start_registered(*INSTANCE, *PATIENT)
+        old.kill()
+        old.wait()
+        self.stop(self.start_registered(*INSTANCE, *PATIENT))
+        self.assertIsNone(self.call("GET", KEY))
+
+    def test_a_key_that_a_predecessor_removes_returns_before_the_next_renewal(self):
+        self.call("SET", KEY, ADDRESS)
+        self.start_registered(*INSTANCE, *PATIENT, *self.least_user())
+        self.call("DEL", KEY)
+        self.wait_value(ADDRESS)
+
+    def test_a_replaced_process_waits_until_the_key_is_free(self):
+        self.start_registered(*INSTANCE, "--ttl", "3s", *self.least_user())
+        new = self.start("web/a", "10.0.0.2:80", *PATIENT)
+        until(lambda: "waiting until the key is free" in self.text("log"), "the old one waits")
+        self.assertEqual(self.call("GET", KEY), b"10.0.0.2:80")
+        self.stop(new)
+        self.wait_value(ADDRESS)
+
+    def test_after_an_outage_it_does_not_wait_for_the_next_renewal(self):
+        self.call("SET", KEY, ADDRESS)  # as a successor, it renews soon despite its long TTL
+        self.start_registered(*INSTANCE, "--ttl", "1h", "--timeout", "500ms")
+        self.server.pause()
+        self.addCleanup(self.server.resume)
+        until(lambda: self.text("log").endswith("no reply in time\n"), "a renewal fails")
+        self.server.resume()
+        until(lambda: self.text("log").endswith(": registered\n"), "it is renewed")
+
+    def test_flags_build_the_json_value(self):
+        flags = "--tag a --tag [b,c] --meta v=1=\" --priority 0 --weight 7 --probe-http /up"
+        flags += " --probe-tcp --probe-interval 2s --probe-failures 3"
+        settings = {"interval_ms": 2000, "failures": 3}
+        details = {"tags": ["a", "[b,c]"], "meta": {"v": '1="'}, "priority": 0, "weight": 7}
+        details["checks"] = [{"http": "/up", **settings}, {"tcp": True, **settings}]
+        port = self.server.port
+        for value, members in {
+            f"127.0.0.1:{port}": {"host": "127.0.0.1", "port": port},
+            f"https://localhost:{port}/v1": {"host": f"https://localhost:{port}/v1", "port": port},
+            '{"Addr":"localhost:%d","own":1}' % port: {"Addr": f"localhost:{port}", "own": 1},
+        }.items():
+            process = self.start_registered(*flags.split(), "web/a", value, *PATIENT)
+            self.assertEqual(json.loads(self.call("GET", KEY)), {**members, **details})
+            self.stop(process)
+
+    def test_mistakes_in_details_are_explained(self):
+        for arguments, message in {
+            "h:1 --meta v": "<name>=<text>",
+            "h:1 --weight 65536": "0 to 65535",
+            "h:1 --probe-http health": "such as /health",
+            "h:1 --probe-passes 2": "need --probe-http",
+            "h:1 --probe-tcp --probe-failures 0": "from 1 to",
+            "h:1 --tag \udcff": "UTF-8",
+            "h:1 --tag " + "x" * 17000: "exceed",
+            "h.example --probe-tcp": "with a port",
+            "up --tag a": "single word",
+            '{"host":"h:1","Tags":[]} --tag a': "remove one",
+        }.items():
+            self.expect_exit(self.start("web/a", *arguments.split()), 2, message)
 
     def test_it_moves_past_a_dead_node_and_a_hanging_one(self):
         with Cluster(3, proxied=False) as cluster, socket.create_server(("127.0.0.1", 0)) as mute:

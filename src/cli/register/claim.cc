@@ -17,8 +17,10 @@ namespace kvorum::cli {
 namespace {
 
 constexpr int kRenewalsPerTtl = 4;
-// After a failure, and between looks at a lock that has another owner.
+// After a failure, and between looks at a key that has another owner.
 constexpr Millis kClaimPauseMax{250};
+// How long a process that has replaced a registration looks at it more often.
+constexpr Millis kDeployOverlap{60'000};
 
 Deadline after_short_pause(Millis ttl) {
   return now() + std::min(kClaimPauseMax, ttl / 20);
@@ -56,6 +58,7 @@ Claim::Claim(client::Remote client, ClaimTerms terms, Doorbell& changed)
     : terms_(std::move(terms)),
       changed_(changed),
       client_(std::move(client)),
+      twins_(fmt::format("{}\n{}\n{}", terms_.cluster, terms_.key, terms_.value)),
       thread_([this] { run(); }) {}
 
 Claim::~Claim() {
@@ -76,7 +79,8 @@ void Claim::run() {
   while (finish_by_.load() == kNever && !denied_) {
     const Deadline next = step(wanted_, kNever);
     changed_.ring();
-    wait_readable({instructed_.fd()}, next);
+    wait_readable({instructed_.fd(), twins_.fd()}, next);
+    if (twins_.take_handover()) own_change_id_.clear();
     instructed_.clear();
   }
   while (may_exist_ && !denied_ && now() < finish_by_.load()) {
@@ -104,18 +108,63 @@ Result<Deadline> Claim::keep_registered() {
   const auto renewed = renew();
   if (!renewed) return tl::unexpected(renewed.error());
   may_exist_ = true;
+  twins_.join();
   // A key that was already there may have a longer TTL or none, which RENEW would keep.
-  if (!*renewed || !ever_held_) {
+  if (!*renewed || !registered_) {
     if (!wanted_ || finish_by_.load() != kNever) return now();
-    // GET makes it an error to replace a key of another type, such as a hash of instances.
-    const auto set =
-        call({"SET", terms_.key, terms_.value, "GET", "PX", std::to_string(terms_.ttl.count())});
-    if (!set) return tl::unexpected(set.error());
+    const Result<bool> written = write_registration(*renewed);
+    if (!written) return tl::unexpected(written.error());
+    if (!*written) {
+      report_once("another value has replaced ours; waiting until the key is free");
+      return after_short_pause(terms_.ttl);
+    }
     last_report_.clear();
   }
+  const bool is_first = !std::exchange(ever_held_, true);
+  const Deadline next = sent + terms_.ttl / kRenewalsPerTtl;
+  if (own_change_id_.empty()) own_change_id_ = fetch_change_id(next).value_or("");
   report_once("registered");
-  if (!std::exchange(ever_held_, true) && terms_.is_for_dns) check_prefix();
-  return sent + terms_.ttl / kRenewalsPerTtl;
+  if (is_first && terms_.is_for_dns) check_prefix();
+  return now() < overlap_until_ ? std::min(next, now() + kClaimPauseMax) : next;
+}
+
+// Only the first write replaces another value. Later, such a value is a successor's.
+Result<bool> Claim::write_registration(bool has_our_value) {
+  registered_ = false;
+  own_change_id_.clear();
+  // GET makes it an error to replace a key of another type, such as a hash of instances.
+  Request set{"SET", terms_.key, terms_.value, "GET", "PX", std::to_string(terms_.ttl.count())};
+  if (ever_held_ && has_our_value) set.insert(set.end(), {"IFEQ", terms_.value});
+  if (ever_held_ && !has_our_value) set.emplace_back("NX");
+  const auto old = call(set);
+  if (!old) return tl::unexpected(old.error());
+  if (!ever_held_ && !old->is_null()) overlap_until_ = now() + kDeployOverlap;
+  registered_ = !ever_held_ || (has_our_value ? old->text == terms_.value : old->is_null());
+  return registered_;
+}
+
+Result<std::string> Claim::fetch_change_id(Deadline deadline) {
+  if (!may_fetch_) return std::string();
+  const auto reply = client_.call(client::fetch(terms_.key), deadline);
+  if (!reply) {
+    may_fetch_ = reply.error().kind != client::ErrorKind::kDenied;
+    if (may_fetch_) return tl::unexpected(reply.error());
+    return std::string();
+  }
+  const Result<client::Page> page = client::Page::parse(*reply);
+  if (!page || page->entries.empty()) return std::string();
+  const client::Entry& key = page->entries[0];
+  return key.value.text == terms_.value && key.ttl_ms >= 0 ? key.id : std::string();
+}
+
+// A twin on another machine shows only by its SET, because a renewal is not a change.
+Result<bool> Claim::leave_to_twin(Deadline deadline) {
+  registered_ = false;
+  if (twins_.leave()) own_change_id_.clear();
+  if (twins_.hand_over()) return true;
+  if (own_change_id_.empty()) return false;
+  return fetch_change_id(deadline).map(
+      [this](const std::string& id) { return !id.empty() && id != own_change_id_; });
 }
 
 // A user without CONFIG cannot tell.
@@ -175,6 +224,13 @@ Result<Deadline> Claim::extend_lock() {
 
 Result<Deadline> Claim::remove(Deadline deadline) {
   if (!may_exist_) return kNever;
+  const Result<bool> left = terms_.is_lock ? Result<bool>(false) : leave_to_twin(deadline);
+  if (!left) return tl::unexpected(left.error());
+  if (*left) {
+    may_exist_ = false;
+    report_once("left to another process that has registered the same value");
+    return kNever;
+  }
   const auto removed = call({"DELIFEQ", terms_.key, terms_.value}, deadline);
   if (!removed) return tl::unexpected(removed.error());
   may_exist_ = false;

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "cli/client_options.h"
+#include "cli/register/twins.h"
 #include "net/fd.h"
 
 namespace kvorum::cli {
@@ -31,8 +32,9 @@ struct ClaimTerms {
   std::string value;  // for a lock, unique to this Claim
   Millis ttl;
   Millis removal_timeout;
-  bool is_lock;  // a lock waits for another owner; a registration replaces it
+  bool is_lock;  // a lock waits for another owner; a registration replaces it once
   bool is_for_dns = false;
+  std::string cluster{};  // the same for processes that use the same nodes and database
 };
 
 class Claim {
@@ -63,6 +65,12 @@ class Claim {
   Result<Deadline> extend_lock();
   Result<Deadline> remove(Deadline deadline);
 
+  // False if a successor has the key.
+  Result<bool> write_registration(bool has_our_value);
+  // The id of the key's last change. Empty unless it has our value, expires, and may be fetched.
+  Result<std::string> fetch_change_id(Deadline deadline);
+  // Whether another process keeps the key alive with the same value.
+  Result<bool> leave_to_twin(Deadline deadline);
   void check_prefix();
   // False if the key does not have our value.
   Result<bool> renew();
@@ -84,6 +92,11 @@ class Claim {
   client::Remote client_;
   bool may_exist_ = false;  // set before a write is sent, because its reply can get lost
   bool ever_held_ = false;
+  bool registered_ = false;
+  Twins twins_;
+  std::string own_change_id_;  // of our SET; empty if unknown
+  bool may_fetch_ = true;
+  Deadline overlap_until_{0};  // a predecessor may still remove the key
   std::string last_report_;
 
   std::thread thread_;

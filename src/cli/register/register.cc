@@ -1,6 +1,7 @@
 // The command line of `kvorum register`.
 
 #include "cli/init.h"
+#include "cli/register/detail_flags.h"
 #include "cli/register/registrar.h"
 #include "cli/register/registration.h"
 #include "cli/subcommands.h"
@@ -36,6 +37,8 @@ Status choose_key(RegisterOptions& options) {
     if (!chosen.warning.empty()) {
       report(chosen.warning + ". Add --verbatim if only watches are to find it");
     }
+    const std::string problem = client::InstanceDetails::of(options.value).problem;
+    if (!problem.empty()) report("the value " + problem);
     if (is_registry) options.key = std::move(chosen.key);
     options.is_for_dns = is_registry && chosen.warning.empty();
   }
@@ -64,7 +67,12 @@ int run_register(const Arguments& arguments) {
   RegisterOptions options;
   Flags flags("register", "Keeps a service registered while it is running and healthy.");
   add_register_flags(flags, options);
+  DetailFlags details;
+  details.add_to(flags);
   if (const auto status = flags.parse(arguments)) return *status;
+  const Result<std::string> value = details.apply_to(options.value);
+  if (!value) return flags.refuse(value.error().message);
+  options.value = *value;
   const Status valid =
       check_register_options(options).and_then([&] { return choose_key(options); });
   if (!valid) return flags.refuse(valid.error().message);

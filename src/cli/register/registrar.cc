@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <climits>
 #include <csignal>
+#include <set>
+#include <sstream>
 
 #include "base/check.h"
 #include "cli/subcommands.h"
@@ -33,6 +35,13 @@ Millis removal_timeout(const RegisterOptions& options) {
   return std::min(options.ttl, 3 * options.client.timeout);
 }
 
+std::string cluster_identity(const ClientOptions& options) {
+  std::set<std::string> nodes;
+  std::istringstream list(options.nodes);
+  for (std::string node; std::getline(list, node, ',');) nodes.insert(node);
+  return fmt::format("{}/{}", fmt::join(nodes, ","), options.db);
+}
+
 }  // namespace
 
 Status Registrar::prepare() {
@@ -51,9 +60,13 @@ Status Registrar::open_claim(std::optional<Claim>& claim, std::string key, std::
   impatient.timeout = std::min(impatient.timeout, options_.ttl / 6);
   auto client = impatient.make_client();
   if (!client) return tl::unexpected(client.error());
-  ClaimTerms terms{std::move(key), std::move(value),
-                   options_.ttl,   removal_timeout(options_),
-                   is_lock,        !is_lock && options_.is_for_dns};
+  ClaimTerms terms{std::move(key),
+                   std::move(value),
+                   options_.ttl,
+                   removal_timeout(options_),
+                   is_lock,
+                   !is_lock && options_.is_for_dns,
+                   cluster_identity(options_.client)};
   claim.emplace(std::move(*client), std::move(terms), news_);
   return ok();
 }
