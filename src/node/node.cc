@@ -12,6 +12,7 @@
 #include "base/lasting_memory.h"
 #include "base/logger.h"
 #include "base/replace_file.h"
+#include "checks/checker.h"
 #include "config/log_memory.h"
 #include "frontend/sentinel/sentinel_port.h"
 #include "net/signals.h"
@@ -120,6 +121,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (Status s = node->open_http(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_dns(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_consul(); !s) return tl::unexpected(s.error());
+  if (Status s = node->open_checker(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_audit_log(); !s) return tl::unexpected(s.error());
   node->services_->initial_users = std::move(*users);
   node->publish_settings(node->config_);
@@ -397,6 +399,7 @@ Status Node::run(bool handle_signals) {
   if (http_) http_->start();
   if (dns_) dns_->start();
   if (consul_) consul_->start();
+  if (checker_) checker_->start();
   control_.run();
   shut_down();
   if (handle_signals && begins_again()) exit_on_stop_signals();
@@ -484,6 +487,7 @@ void Node::shut_down() {
   if (http_) http_->stop();
   if (dns_) dns_->stop();
   if (consul_) consul_->stop();
+  if (checker_) checker_->stop();
   listeners_.clear();
   early_sockets_.clear();
   if (preparation_) preparation_->cancel();

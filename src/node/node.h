@@ -44,6 +44,10 @@
 #include "server/node_services.h"
 #include "storage/store/store.h"
 
+namespace kvorum::checks {
+class Checker;
+}
+
 namespace kvorum::server {
 
 class AuditLog;
@@ -96,6 +100,7 @@ class Node {
   Status open_http();
   Status open_dns();
   Status open_consul();
+  Status open_checker();
   Status first_configuration();
   Status begin_promises();
   void end_old_promises();
@@ -174,6 +179,8 @@ class Node {
   std::unique_ptr<HttpPort> http_;      // null without http.port
   std::unique_ptr<DnsPort> dns_;        // null without dns.port
   std::unique_ptr<ConsulPort> consul_;  // null without consul.port
+  // Null without services.check_networks and consul.port.
+  std::unique_ptr<checks::Checker> checker_;
 
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   std::function<void()> on_tick_;

@@ -5,12 +5,15 @@
 #include <utility>
 
 #include "base/logger.h"
+#include "checks/checker.h"
 #include "frontend/sentinel/sentinel_port.h"
 #include "node/node.h"
 #include "node/ports/admission.h"
 #include "node/ports/consul_port.h"
+#include "node/ports/descriptor_limits.h"
 #include "node/ports/dns_port.h"
 #include "node/ports/http_port.h"
+#include "node/ports/registry_access.h"
 
 namespace kvorum::server {
 
@@ -77,6 +80,17 @@ Status Node::open_consul() {
   if (config_.consul.port == 0) return ok();
   consul_ = std::make_unique<ConsulPort>(*services_, certificates_);
   return consul_->listen();
+}
+
+Status Node::open_checker() {
+  if (!checks::Settings::wants_checker(config_)) return ok();
+  Result<checks::Settings> settings = checks::Settings::from(config_.services);
+  if (!settings) return tl::unexpected(settings.error());
+  settings->probes_max = room_for_probes(config_);
+  checks::Checker::Node node{registry_access(*services_, "checks"),
+                             [&state = services_->state] { return state.leads_term.load(); }};
+  checker_ = std::make_unique<checks::Checker>(std::move(*settings), std::move(node));
+  return ok();
 }
 
 Status Node::open_http() {

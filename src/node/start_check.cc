@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "checks/settings.h"
 #include "config/text.h"
 #include "frontend/dns/settings.h"
 #include "net/address.h"
@@ -181,6 +182,7 @@ StartProblems check_start(const Config& config, bool has_data_dir_flag) {
   note(read_configured_users(config, table));
   note(check_renamed(config.redis, table));
   note(check_ports_differ(config));
+  if (checks::Settings::wants_checker(config)) note(checks::Settings::from(config.services));
   if (config.server.port != 0 || config.tls.port != 0 || peer_port_of(config) != 0) {
     note(check_addresses("server.bind", config.server.bind, needs_tcp(config)));
   }

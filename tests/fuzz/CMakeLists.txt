@@ -13,7 +13,7 @@ if(KVORUM_FUZZ)
   endif()
   # The modules under test report their coverage to libFuzzer. Only parsers also report what they
   # compare, because that would slow down all other tests of this tree.
-  foreach(module resp config rdb peer client http dns import cli)
+  foreach(module resp config rdb peer client checks http dns import cli)
     target_compile_options(kvorum_${module} PRIVATE -fsanitize=fuzzer-no-link)
   endforeach()
   foreach(module base storage net state command replica)
@@ -59,6 +59,7 @@ kvorum_fuzz(wal_fuzz SOURCES wal_fuzz.cc DEPENDS kvorum_fault_file_system MUTATI
 kvorum_fuzz(peer_fuzz SOURCES peer_fuzz.cc DEPENDS kvorum_peer MUTATIONS 5000)
 kvorum_fuzz(users_fuzz SOURCES users_fuzz.cc DEPENDS command_testing MUTATIONS 5000)
 kvorum_fuzz(rdb_fuzz SOURCES rdb_fuzz.cc DEPENDS command_testing MUTATIONS 5000)
+kvorum_fuzz(instance_fuzz SOURCES instance_fuzz.cc DEPENDS kvorum_checks MUTATIONS 2000)
 kvorum_fuzz(http_fuzz SOURCES http_fuzz.cc DEPENDS kvorum_http MUTATIONS 2000)
 kvorum_fuzz(dns_fuzz SOURCES dns_fuzz.cc DEPENDS kvorum_dns MUTATIONS 2000)
 kvorum_fuzz(redis_import_fuzz SOURCES redis_import_fuzz.cc DEPENDS kvorum_import MUTATIONS 2000)

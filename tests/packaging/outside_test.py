@@ -28,7 +28,7 @@ def package(checks, folder):
     root = folder / "root"
     run("dpkg-deb", "--raw-extract", built, root)
     depends = run("dpkg-deb", "--field", built, "Depends")
-    for name in ("adduser", "libwiredtiger", "libknot", "libssl"):
+    for name in ("adduser", "libwiredtiger", "libcurl", "libknot", "libssl"):
         checks.contains(f"it depends on {name}", depends, name)
     scripts = {path.name for path in (root / "DEBIAN").iterdir()}
     checks.equal("its scripts", {"conffiles", "postinst", "prerm", "postrm"} - scripts, set())

@@ -39,6 +39,7 @@ MODULES = {
     ],
     "src/identity": ["src/base", "raft", "src/peer/ask_error.h", "src/replica/members"],
     "src/client": ["src/base", "resp", "src/net"],
+    "src/checks": [*CLIENT, "config"],
     "src/server": SERVER,
     "src/frontend/http": CLIENT,
     "src/frontend/dns": [*CLIENT, "config"],
@@ -47,7 +48,7 @@ MODULES = {
         *[*CLIENT, "config"],
         *["src/frontend/http/cross_site.h", "src/frontend/http/request_text.h"],
     ],
-    "src/node": [*SERVER, "src/client", "src/server", *FRONT_ENDS],
+    "src/node": [*SERVER, "src/client", "src/checks", "src/server", *FRONT_ENDS],
     "src/embedded": [
         *CLIENT,
         *["config", "storage/store/store.h", "src/state", "src/command", "src/replica"],
@@ -83,6 +84,7 @@ LIBRARIES = [
     ("WiredTiger", re.compile(r"<wiredtiger|\bWT_\w+|\bwiredtiger_\w+"), "storage"),
     ("hiredis", re.compile(r"<hiredis/|\bredis(Reader|Context|Format)\w*"), "src/peer"),
     ("libknot", re.compile(r"<libknot/|<libzscanner/|\bknot_\w+\("), "src/frontend/dns"),
+    ("libcurl", re.compile(r"<curl/|\bcurl_\w+\("), "src/checks"),
     ("Lua", re.compile(r"<lua|\bluaL?_\w+\("), "src/script"),
     ("yaml-cpp", re.compile(r"<yaml-cpp/|\bYAML::"), "config"),
 ]

@@ -4,10 +4,10 @@ include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 
 # The shared library is linked with `-z defs`, which fails if one of these lists is incomplete.
-set(modules embedded node sentinel dns http server client identity replica peer script command state
-  rdb net storage raft config resp base)
+set(modules embedded node consul sentinel dns http server checks client identity replica peer script
+  command state rdb net storage raft config resp base)
 pkg_check_modules(NEEDED REQUIRED wiredtiger hiredis spdlog fmt yaml-cpp mpfr libknot libzscanner
-  libevent libssl libcrypto liblz4)
+  libcurl libevent libssl libcrypto liblz4)
 set(needed ${NEEDED_LDFLAGS} -lstdc++ -lm)
 list(TRANSFORM CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES PREPEND -L OUTPUT_VARIABLE implicit)
 list(REMOVE_ITEM needed ${implicit})

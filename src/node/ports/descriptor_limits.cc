@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logger.h"
+#include "checks/settings.h"
 #include "node/ports/admission.h"
 #include "node/ports/dns_port.h"
 
@@ -14,7 +15,7 @@ namespace {
 uint32_t room_for_clients(const Config& config) {
   const uint32_t http = config.http.port == 0 ? 0 : 2 * config.http.max_connections;
   const uint32_t consul = config.consul.port == 0 ? 0 : config.consul.max_connections;
-  const uint32_t others = http + consul + DnsPort::descriptors(config);
+  const uint32_t others = http + consul + DnsPort::descriptors(config) + room_for_probes(config);
   const uint32_t room = make_room_for_clients(config.server.max_clients + others);
   return room - std::min(room, others);
 }
@@ -34,6 +35,11 @@ void fit_http(Config& config) {
     fit_connections("http.max_connections", config.http.max_connections, 4);
   if (config.consul.port == 0) return;
   fit_connections("consul.max_connections", config.consul.max_connections, 3);
+}
+
+uint32_t room_for_probes(const Config& config) {
+  if (config.services.check_networks.empty()) return 0;
+  return make_room_for_clients(8 * checks::kProbesMax) / 8;
 }
 
 void fit_clients(Config& config) {

@@ -1,0 +1,52 @@
+// Prober: runs single HTTP and TCP probes with libcurl on an event loop. The checker's thread.
+// Invariant: a probe has at most one socket, and only to an address that the settings allow.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+
+#include "checks/host_names.h"
+#include "checks/settings.h"
+#include "checks/target.h"
+#include "net/socket_watch.h"
+
+namespace kvorum::checks {
+
+class Prober {
+ public:
+  // Without `health`, the trouble was this node's own. It must not call the Prober.
+  using Done =
+      std::function<void(uint64_t id, std::optional<client::Health> health, std::string output)>;
+
+  // Before the first Prober is created.
+  static Status prepare_library();
+
+  Prober(net::EventLoop& loop, const Settings& settings, HostNames& names, Done done);
+  ~Prober();
+
+  // `target` must stay until the probe is done, which may be at once, or cancelled.
+  void start(uint64_t id, const Target& target);
+  void cancel(uint64_t id);
+
+ private:
+  class Transfer;
+  struct Multi;
+
+  void act(int socket, int events);
+  void watch(int socket, int what, Transfer* transfer);
+
+  net::EventLoop& loop_;
+  const Settings& settings_;
+  HostNames& names_;
+  const Done done_;
+  // In this order, because libcurl calls back while its handles are destroyed.
+  net::Timer timer_;
+  std::unordered_map<int, net::SocketWatch> watches_;
+  std::unique_ptr<Multi> multi_;
+  std::unordered_map<uint64_t, std::unique_ptr<Transfer>> transfers_;
+};
+
+}  // namespace kvorum::checks

@@ -1,0 +1,7 @@
+kvorum_test(checks_test SOURCES registry_test.cc DEPENDS kvorum_checks)
+if(NOT TARGET kvorum)
+  return()
+endif()
+kvorum_process_test(checks.probes SCRIPT probes_test.py SECONDS 18 LABELS checks long
+  IN_CI_WITH address thread)
+kvorum_process_test(checks.faults SCRIPT faults_test.py SECONDS 20 LABELS checks long)
