@@ -33,12 +33,18 @@ void add_dns(Rows& rows) {
       "are trusted, unless dns.rate_limit is below its default.");
   add("dns.secondaries", list(FIELD(dns.secondaries)),
       "Servers that may transfer zones and are notified of changes, as ip or ip:port.");
-  add("dns.user", text(FIELD(dns.user)), "User as whom the DNS port reads its keys.");
+  add("dns.user", text(FIELD(dns.user)), "User as whom the DNS port reads and updates its keys.");
   add("dns.password", secret(FIELD(dns.password)),
       "Password of dns.user. If empty, the default user logs in with server.requirepass.");
   add("dns.tsig_key", secret(FIELD(dns.tsig_key)),
       "Key that signs transfers and NOTIFY, as [algorithm:]name:secret with the secret in base64. "
       "With it, unsigned transfers are refused.");
+  add("dns.update_key", secret(FIELD(dns.update_key)),
+      "Key that dynamic updates must be signed with, in the format of dns.tsig_key. Without it, "
+      "updates are refused.");
+  add("dns.update_names", list(FIELD(dns.update_names)),
+      "Records that dynamic updates may change, as name or name/type, where one label may be *. "
+      "If empty, all may be changed.");
   add("dns.cache_bytes", bytes(FIELD(dns.cache_bytes), 0, kTiB),
       "Maximum memory for DNS records. Beyond it, the largest services are left out. 0 means half "
       "of storage.cache_bytes, but at least 256 MiB.");

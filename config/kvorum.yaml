@@ -280,7 +280,7 @@ dns:
   # Servers that may transfer zones and are notified of changes, as ip or ip:port.
   #secondaries: []
 
-  # User as whom the DNS port reads its keys.
+  # User as whom the DNS port reads and updates its keys.
   #user: "default"
 
   # Password of dns.user. If empty, the default user logs in with server.requirepass.
@@ -289,6 +289,14 @@ dns:
   # Key that signs transfers and NOTIFY, as [algorithm:]name:secret with the secret in base64. With
   # it, unsigned transfers are refused.
   #tsig_key: ""
+
+  # Key that dynamic updates must be signed with, in the format of dns.tsig_key. Without it, updates
+  # are refused.
+  #update_key: ""
+
+  # Records that dynamic updates may change, as name or name/type, where one label may be *. If
+  # empty, all may be changed.
+  #update_names: []
 
   # Maximum memory for DNS records. Beyond it, the largest services are left out. 0 means half of
   # storage.cache_bytes, but at least 256 MiB.

@@ -7,6 +7,8 @@ kvorum_process_test(dns.limits SCRIPT limits_test.py LABELS dns IN_CI_WITH threa
 kvorum_process_test(dns.registry SCRIPT registry_test.py SECONDS 8 LABELS dns long
   IN_CI_WITH address)
 kvorum_process_test(dns.zones SCRIPT zones_test.py SECONDS 3 LABELS dns IN_CI_WITH address)
+kvorum_process_test(dns.updates SCRIPT updates_test.py SECONDS 20 LABELS dns long
+  IN_CI_WITH address thread)
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(dns.haproxy SCRIPT haproxy_test.py LABELS dns long)
   kvorum_process_test(dns.nsd SCRIPT nsd_test.py SECONDS 18 LABELS dns long)

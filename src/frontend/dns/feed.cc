@@ -16,8 +16,6 @@ constexpr std::chrono::seconds kSilenceMax{30};
 constexpr size_t kWarningsPerProbeMax = 20;
 constexpr size_t kLoggedBytesMax = 300;
 constexpr size_t kKeysPerPage = 1000;
-// As in events.
-constexpr size_t kRecordValueBytesMax = 8 << 20;
 
 // The reply of PTTL, or of HPTTL for one field. A field is also missing if its key changed type.
 int64_t ttl_in(const resp::Value& reply) {
@@ -59,9 +57,8 @@ void Feed::connect() {
   const std::string& records = settings_.options.record_prefix;
   attempt_ = Attempt{client::Follower(settings_.patterns()), clock_.monotonic()};
   catalog_ = std::make_shared<Catalog>(settings_);
-  const client::Request hello{
-      "HELLO",   "3",  "AUTH", settings_.options.user, backend_.password(verbatim_password_),
-      "SETNAME", "dns"};
+  const client::Request hello{"HELLO",    "3",       "AUTH", settings_.options.user,
+                              password(), "SETNAME", "dns"};
   link_.call({&hello, 1}, [this](const resp::Value& reply) {
     if (!reply.is_error()) return;
     const client::Error error = client::classify(reply.text);
@@ -238,6 +235,8 @@ void Feed::commit() {
   }
   retry_delay_ = {};
   last_failure_.clear();
+  revision_ = client::revision_of(attempt_->follower.position());
+  if (on_progress_) on_progress_();
 }
 
 void Feed::apply(const Change& change) {

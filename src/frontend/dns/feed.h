@@ -26,6 +26,11 @@ class Feed final : private client::LocalLink::Owner {
   Catalog* catalog() { return loaded_ || loop_.now() < served_until_ ? served_.get() : nullptr; }
   // Sends the checks that answers have requested, unless a round is still running.
   void start_checks();
+  // The catalog has all changes up to this revision. `callback` is called when it may have grown.
+  uint64_t revision() const { return revision_; }
+  void on_progress(std::function<void()> callback) { on_progress_ = std::move(callback); }
+  // Of dns.user.
+  std::string password() const { return backend_.password(verbatim_password_); }
 
  private:
   void connect_link(net::Fd socket) override { backend_.accept(std::move(socket)); }
@@ -54,6 +59,8 @@ class Feed final : private client::LocalLink::Owner {
   const Settings& settings_;
   Backend& backend_;
   const std::function<void()> on_checked_;
+  std::function<void()> on_progress_;
+  uint64_t revision_ = 0;
   SystemClock clock_;
   client::LocalLink link_;
   net::Timer timer_;

@@ -17,6 +17,9 @@
 
 namespace kvorum::dns {
 
+// As in events.
+inline constexpr size_t kRecordValueBytesMax = 8 << 20;
+
 struct ParsedRecords {
   std::vector<Record> records;
   std::string problem{};  // why something was skipped; continues a sentence about the key
@@ -30,11 +33,11 @@ class RecordLines {
   // The line, without a line end, that parse() reads as this record. `data` may come from a
   // stranger. Fails if the data are invalid for their type, or too long.
   Result<std::string> line_of(uint16_t type, std::optional<uint32_t> ttl, std::string data);
-
- private:
   // Removes an entry from `value`. Nothing for a comment. The record has no owner.
   Result<std::optional<Record>> take_entry(uint16_t type, std::string_view origin,
                                            std::string_view& value);
+
+ private:
   Result<std::optional<Record>> parse_entry(uint16_t type, std::string_view entry);
   Result<std::string> parse_data(uint16_t type, std::string_view text);
 

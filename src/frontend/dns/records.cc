@@ -9,9 +9,6 @@
 
 namespace kvorum::dns {
 
-namespace {
-
-// What `@` stands for. Empty if that is unknown.
 std::string_view origin_of(const Settings& settings, std::string_view owner, uint16_t type) {
   if (type == KNOT_RRTYPE_SOA) return owner;
   for (; !owner.empty(); owner = parent_of(owner)) {
@@ -19,8 +16,6 @@ std::string_view origin_of(const Settings& settings, std::string_view owner, uin
   }
   return {};
 }
-
-}  // namespace
 
 ParsedRecords RecordParser::parse(std::string_view key, std::string_view field,
                                   std::string_view value, const JudgeHealth& judge) {

@@ -53,6 +53,9 @@ class RecordParser {
 // case, or with the name's last dot, add to the same records.
 std::string record_key(std::string_view prefix, std::string_view owner, uint16_t type);
 
+// What `@` stands for in the value of these records. Empty if that is unknown.
+std::string_view origin_of(const Settings& settings, std::string_view owner, uint16_t type);
+
 // Empty if `text` is not a valid name.
 std::string wire_name(std::string_view text);
 // With the last dot.

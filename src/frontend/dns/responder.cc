@@ -14,11 +14,21 @@ constexpr unsigned kDeferralsMax = 4;
 // Compression cannot point further, and the longest record still fits behind this.
 constexpr size_t kTransferMessageBytes = 16'000;
 
-uint16_t objection_to(const knot_pkt_t* query) {
+uint16_t objection_to(const knot_pkt_t* query, bool is_update) {
   if (query->opt_rr != nullptr && knot_edns_get_version(query->opt_rr) != 0)
     return KNOT_RCODE_BADVERS;
-  if (knot_wire_get_opcode(query->wire) != KNOT_OPCODE_QUERY) return KNOT_RCODE_NOTIMPL;
+  if (knot_wire_get_opcode(query->wire) != KNOT_OPCODE_QUERY && !is_update)
+    return KNOT_RCODE_NOTIMPL;
   return knot_pkt_qclass(query) == KNOT_CLASS_IN ? KNOT_RCODE_NOERROR : KNOT_RCODE_REFUSED;
+}
+
+// Without an error, the request is unsigned or has the other key.
+std::string signature_problem(uint16_t error, std::string_view option) {
+  if (error == KNOT_RCODE_BADKEY)
+    return fmt::format("its key's name or algorithm is not {}'s", option);
+  if (error == KNOT_RCODE_BADSIG) return fmt::format("its key's secret is not that of {}", option);
+  if (error == KNOT_RCODE_BADTIME) return "its clock differs by over 5 minutes";
+  return fmt::format("it did not sign its request with {}", option);
 }
 
 }  // namespace
@@ -28,9 +38,10 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
   using Verdict = Guard::Verdict;
   if (request.bytes.size() < KNOT_WIRE_HEADER_SIZE || knot_wire_get_qr(octets_of(request.bytes)))
     return true;
-  if (request.deferrals == 0)
+  if (request.deferrals == 0 && !request.update_code)
     (request.tcp ? counters_->tcp_requests : counters_->udp_requests).add();
   const uint8_t opcode = knot_wire_get_opcode(octets_of(request.bytes));
+  const bool is_update = opcode == KNOT_OPCODE_UPDATE && settings_.update_key;
   const bool parsed = query_.parse(request.bytes);
   edns_ = parsed && knot_pkt_has_edns(query_.packet());
   options_.clear();
@@ -45,16 +56,21 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
   uint16_t code = KNOT_RCODE_NOERROR;
   if (!parsed || cookie == Cookie::kMalformed) {
     // RFC 8906 3.1.4: the format of an unknown opcode is unknown too.
-    code = opcode == KNOT_OPCODE_QUERY ? KNOT_RCODE_FORMERR : KNOT_RCODE_NOTIMPL;
+    code = opcode == KNOT_OPCODE_QUERY || is_update ? KNOT_RCODE_FORMERR : KNOT_RCODE_NOTIMPL;
+    if (is_update) note_failed_update(request.peer, "it is malformed, or too long for UDP");
   } else if (signature_error != 0) {
     note_refusal(request, signature_error);
     code = KNOT_RCODE_NOTAUTH;
-  } else if (const uint16_t objection = objection_to(query_.packet())) {
+  } else if (const uint16_t objection = objection_to(query_.packet(), is_update)) {
     code = objection;
   } else if (verdict == Verdict::kChallenge && cookie == Cookie::kUnverified) {
     code = KNOT_RCODE_BADCOOKIE;
   } else if (verdict == Verdict::kChallenge) {
     message_.set_truncated();
+  } else if (is_update) {
+    const std::optional<uint16_t> outcome = update(request);
+    if (!outcome) return false;
+    code = *outcome;
   } else if (catalog == nullptr) {
     code = KNOT_RCODE_SERVFAIL;
   } else if (query_.type() == KNOT_RRTYPE_AXFR || query_.type() == KNOT_RRTYPE_IXFR ||
@@ -85,14 +101,37 @@ Guard::Verdict Responder::admit(const Request& request, Monotonic now) {
   return verdict;
 }
 
+std::optional<uint16_t> Responder::update(const Request& request) {
+  if (request.update_code) return request.update_code;
+  if (!signer_.is_signed_with(*settings_.update_key)) {
+    note_refusal(request, 0);
+    return KNOT_RCODE_REFUSED;
+  }
+  tl::expected<Update, Refusal> parsed = Update::parse(query_, settings_);
+  if (!parsed) {
+    note_failed_update(request.peer, parsed.error().why);
+    return parsed.error().code;
+  }
+  update_ = std::move(*parsed);
+  return std::nullopt;
+}
+
+void Responder::note_failed_update(const net::SocketAddress& peer, std::string_view why) {
+  refusal_ = fmt::format("a DNS update from {} failed: {}", ip_text(peer), why);
+}
+
 void Responder::note_refusal(const Request& request, uint16_t signature_error) {
-  if (!settings_.is_secondary(request.peer)) return;
-  std::string_view why = "it did not sign its request with dns.tsig_key";
-  if (signature_error == KNOT_RCODE_BADKEY)
-    why = "its key's name or algorithm is not dns.tsig_key's";
-  if (signature_error == KNOT_RCODE_BADSIG) why = "its key's secret is not that of dns.tsig_key";
-  if (signature_error == KNOT_RCODE_BADTIME) why = "its clock differs by over 5 minutes";
-  refusal_ = fmt::format("DNS refused the secondary {}: {}", ip_text(request.peer), why);
+  if (knot_wire_get_opcode(octets_of(request.bytes)) == KNOT_OPCODE_UPDATE) {
+    note_failed_update(request.peer, settings_.update_key
+                                         ? signature_problem(signature_error, "dns.update_key")
+                                         : "set dns.update_key to allow updates");
+  } else if (settings_.is_secondary(request.peer)) {
+    refusal_ = fmt::format("DNS refused the secondary {}: {}", ip_text(request.peer),
+                           signature_problem(signature_error, "dns.tsig_key"));
+  } else if (settings_.update_key) {  // certbot signs its search for the zone
+    refusal_ = fmt::format("DNS refused a query from {}: {}", ip_text(request.peer),
+                           signature_problem(signature_error, "dns.update_key"));
+  }
 }
 
 void Responder::begin(const Request& request) {
@@ -122,7 +161,8 @@ std::optional<uint32_t> Responder::step_for(const Request& request) const {
 uint16_t Responder::transfer(const Request& request, const NameTree& tree, std::string& out) {
   if (!settings_.is_secondary(request.peer)) return KNOT_RCODE_REFUSED;
   if (!request.tcp && query_.type() == KNOT_RRTYPE_AXFR) return KNOT_RCODE_REFUSED;
-  if (settings_.key && !signer_.has_valid_request() && query_.type() != KNOT_RRTYPE_SOA) {
+  if (settings_.key && !signer_.is_signed_with(*settings_.key) &&
+      query_.type() != KNOT_RRTYPE_SOA) {
     note_refusal(request, 0);
     return KNOT_RCODE_REFUSED;
   }

@@ -11,6 +11,7 @@
 #include "frontend/dns/lookup.h"
 #include "frontend/dns/serial_steps.h"
 #include "frontend/dns/tsig.h"
+#include "frontend/dns/update.h"
 
 namespace kvorum::dns {
 
@@ -20,6 +21,7 @@ struct Request {
   bool tcp = false;
   Monotonic arrived{0};
   unsigned deferrals = 0;
+  std::optional<uint16_t> update_code{};  // the outcome, once the update has been executed
 };
 
 class Responder {
@@ -29,12 +31,15 @@ class Responder {
         steps_(steps),
         guard_(settings.options.rate_limit),
         lookup_(settings, message_),
-        signer_(settings.key.get()) {}
+        signer_(settings.key.get(), settings.update_key.get()) {}
 
   // Appends the reply, if any, to `out`; for TCP, each message follows its length. Returns false to
   // defer the request until the catalog's checks are done. Without a catalog, queries get SERVFAIL.
   bool respond(const Request& request, Catalog* catalog, Monotonic now, std::string& out);
-  // Why a secondary was last refused for its signature, if one was since the last call.
+  // If the deferred request is an update: execute this, and repeat the request with the outcome.
+  std::optional<Update> take_update() { return std::exchange(update_, std::nullopt); }
+  void note_failed_update(const net::SocketAddress& peer, std::string_view why);
+  // Why a secondary or an update was last refused, if one was since the last call.
   std::string take_refusal() { return std::exchange(refusal_, {}); }
   const std::shared_ptr<Counters>& counters() const { return counters_; }
   const net::SocketAddress& last_limited() const { return last_limited_; }
@@ -42,6 +47,8 @@ class Responder {
  private:
   Guard::Verdict admit(const Request& request, Monotonic now);
   void note_refusal(const Request& request, uint16_t signature_error);
+  // Nothing if the update has yet to be executed.
+  std::optional<uint16_t> update(const Request& request);
   void begin(const Request& request);
   void finish(const Request& request, uint16_t code, std::string& out);
   std::optional<uint32_t> step_for(const Request& request) const;
@@ -56,6 +63,7 @@ class Responder {
   Message message_;
   Lookup lookup_;
   Signer signer_;
+  std::optional<Update> update_;
   std::string refusal_;
   std::string signed_;
   bool edns_ = false;

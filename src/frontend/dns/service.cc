@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include "base/compartment.h"
+#include "frontend/dns/knot.h"
 
 namespace kvorum::dns {
 
@@ -19,15 +20,13 @@ Service::Service(Backend& backend, Settings settings)
     : backend_(backend),
       settings_(std::move(settings)),
       feed_(loop_, settings_, backend, [this] { retry_deferred(); }),
+      updater_(loop_, settings_, backend, feed_),
       steps_(settings_, backend),
       responder_(settings_, &steps_),
       notifier_(settings_, steps_),
       tcp_(loop_, settings_.options.cache_bytes,
-           [this](const Request& request, std::string& out) {
-             const Monotonic now = clock_.monotonic();
-             const bool done = responder_.respond(request, usable_catalog(now), now, out);
-             feed_.start_checks();
-             return done;
+           [this](const Request& request, uint64_t client, std::string& out) {
+             return answer_tcp(request, client, out);
            }),
       timer_(loop_, [this] { tick(); }) {
   timer_.every(kTickPeriod);
@@ -83,12 +82,44 @@ void Service::answer(net::DatagramSocket& socket, const net::ReturnPath& path,
   reply_.clear();
   if (responder_.respond(request, usable_catalog(now), now, reply_)) {
     if (!reply_.empty()) socket.reply(path, reply_);
+  } else if (std::optional<Update> update = responder_.take_update()) {
+    const auto done = [this, &socket, path, now,
+                       bytes = std::string(request.bytes)](uint16_t code) {
+      answer(socket, path, {bytes, path.peer, false, now, 0, code}, clock_.monotonic());
+      socket.flush();
+    };
+    // The sender will repeat it. SERVFAIL would be wrong if an earlier copy is waiting.
+    if (!submit(std::move(*update), path.peer, done))
+      responder_.counters()->dropped_by_overload.add();
   } else if (deferred_.size() < kDeferredMax) {
     deferred_.push_back(
         {&socket, path, std::string(request.bytes), request.arrived, request.deferrals + 1});
   } else {
     responder_.counters()->dropped_by_overload.add();
   }
+}
+
+TcpClients::Progress Service::answer_tcp(Request request, uint64_t client, std::string& out) {
+  const Monotonic now = clock_.monotonic();
+  const bool answered = responder_.respond(request, usable_catalog(now), now, out);
+  feed_.start_checks();
+  if (answered) return TcpClients::Progress::kAnswered;
+  std::optional<Update> update = responder_.take_update();
+  if (!update) return TcpClients::Progress::kDeferred;
+  const auto done = [this, client](uint16_t code) { tcp_.finish_update(client, code); };
+  if (submit(std::move(*update), request.peer, done)) return TcpClients::Progress::kUpdating;
+  responder_.note_failed_update(request.peer, "too many updates are waiting");
+  request.update_code = KNOT_RCODE_SERVFAIL;
+  return answer_tcp(request, client, out);
+}
+
+bool Service::submit(Update update, const net::SocketAddress& peer,
+                     std::function<void(uint16_t)> done) {
+  auto finish = [this, peer, then = std::move(done)](uint16_t code, std::string_view why) {
+    if (!why.empty()) responder_.note_failed_update(peer, why);
+    then(code);
+  };
+  return updater_.submit(std::move(update), std::move(finish));
 }
 
 void Service::retry_deferred() {
@@ -129,6 +160,7 @@ void Service::report_drops() {
 
 void Service::tick() {
   report_drops();
+  updater_.wake();
   tcp_.close_idle();
   if (const std::string refusal = responder_.take_refusal();
       !refusal.empty() && loop_.now() >= next_refusal_warning_) {

@@ -10,6 +10,7 @@
 #include "frontend/dns/feed.h"
 #include "frontend/dns/notifier.h"
 #include "frontend/dns/tcp_clients.h"
+#include "frontend/dns/updater.h"
 #include "net/datagram_socket.h"
 #include "net/listener.h"
 
@@ -43,6 +44,9 @@ class Service {
   void receive(net::DatagramSocket& socket, std::span<const net::Datagram> batch);
   void answer(net::DatagramSocket& socket, const net::ReturnPath& path, const Request& request,
               Monotonic now);
+  TcpClients::Progress answer_tcp(Request request, uint64_t client, std::string& out);
+  // False if the queue is full.
+  bool submit(Update update, const net::SocketAddress& peer, std::function<void(uint16_t)> done);
   void retry_deferred();
   void report_drops();
   void tick();
@@ -52,6 +56,7 @@ class Service {
   SystemClock clock_;
   net::EventLoop loop_;
   Feed feed_;
+  Updater updater_;
   SerialSteps steps_;
   Responder responder_;
   Notifier notifier_;

@@ -30,6 +30,45 @@ std::vector<std::string> trusted_networks_in(const Config::Dns& options) {
           "169.254.0.0/16", "::1",        "fc00::/7",      "fe80::/10"};
 }
 
+std::optional<Settings::Grant> parse_grant(std::string_view text) {
+  const size_t slash = text.rfind('/');
+  const std::string name = wire_name(text.substr(0, slash));
+  Settings::Grant grant{std::nullopt, name, std::nullopt};
+  if (slash != std::string_view::npos) grant.type = type_named(text.substr(slash + 1));
+  if (name.empty() || (slash != std::string_view::npos && !grant.type)) return std::nullopt;
+  for (std::string_view rest = name; !rest.empty(); rest = parent_of(rest)) {
+    if (!rest.starts_with("\1*")) continue;
+    grant.head = name.substr(0, name.size() - rest.size());
+    grant.tail = parent_of(rest);
+  }
+  if (std::ranges::count(text, '*') != (grant.head ? 1 : 0)) return std::nullopt;
+  return grant;
+}
+
+Status read_keys_and_grants(const Config::Dns& options, Settings& settings) {
+  for (const std::string& text : options.update_names) {
+    const std::optional<Settings::Grant> grant = parse_grant(text);
+    if (!grant) {
+      return fail("dns.update_names: write '{}' as name or name/type, where one label may be *",
+                  text);
+    }
+    settings.grants.push_back(*grant);
+  }
+  const std::string transfers(whole_secret(options.tsig_key));
+  const std::string updates(whole_secret(options.update_key));
+  if (!options.tsig_key.empty()) {
+    const auto key = TsigKey::parse("dns.tsig_key", transfers);
+    if (!key) return tl::unexpected(key.error());
+    settings.key = *key;
+  }
+  if (!options.update_key.empty()) {
+    const auto key = TsigKey::parse("dns.update_key", updates);
+    if (!key) return tl::unexpected(key.error());
+    settings.update_key = settings.key && settings.key->equals(**key) ? settings.key : *key;
+  }
+  return ok();
+}
+
 }  // namespace
 
 Result<Settings> Settings::from(const Config& config) {
@@ -66,12 +105,18 @@ Result<Settings> Settings::from(const Config& config) {
     if (!network) return fail("dns.trusted_networks: {}", network.error().message);
     settings.trusted_networks.push_back(*network);
   }
-  if (config.dns.tsig_key.empty()) return settings;
-  const std::string key(whole_secret(config.dns.tsig_key));
-  return TsigKey::parse(key).map([&](std::shared_ptr<const TsigKey> parsed) {
-    settings.key = std::move(parsed);
-    return settings;
-  });
+  if (Status s = read_keys_and_grants(config.dns, settings); !s) return tl::unexpected(s.error());
+  return settings;
+}
+
+bool Settings::may_update(std::string_view name, uint16_t type) const {
+  const auto allows = [&](const Grant& grant) {
+    if (grant.type && *grant.type != type) return false;
+    if (!grant.head) return name == grant.tail;
+    return name.size() > grant.head->size() + grant.tail.size() && name.starts_with(*grant.head) &&
+           is_at_or_below(name, grant.tail);
+  };
+  return grants.empty() || std::ranges::any_of(grants, allows);
 }
 
 std::optional<Settings::Place> Settings::place_of(std::string_view name) const {

@@ -21,9 +21,17 @@ struct Settings {
     std::string_view path;  // the key without its prefix
   };
 
+  // An entry of dns.update_names.
+  struct Grant {
+    std::optional<std::string> head;  // the labels before its `*`, if it has one
+    std::string tail;
+    std::optional<uint16_t> type;
+  };
+
   static Result<Settings> from(const Config& config);
   bool is_secondary(const net::SocketAddress& peer) const;
   bool is_rate_limited(const net::SocketAddress& peer) const;
+  bool may_update(std::string_view name, uint16_t type) const;
   // The longest prefix decides. Nothing if the key has none.
   std::optional<Place> place_of(std::string_view key) const;
   // Of all keys that DNS serves. Those with records come last.
@@ -38,7 +46,9 @@ struct Settings {
   std::vector<std::string> zones;  // including the domain
   std::vector<net::IpNetwork> trusted_networks;
   std::vector<net::SocketAddress> secondaries;
-  std::shared_ptr<const TsigKey> key;  // may be null
+  std::shared_ptr<const TsigKey> key;         // may be null
+  std::shared_ptr<const TsigKey> update_key;  // may be null, or the same
+  std::vector<Grant> grants;
 };
 
 // The 4 or 16 bytes of the IP address.

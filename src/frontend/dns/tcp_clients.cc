@@ -35,10 +35,15 @@ size_t TcpClients::on_input(net::Connection& connection, std::string_view input)
     if (rest.size() < kLengthBytes + size) break;
     Client& client = clients_.at(&connection);
     if (client.deferrals == 0) client.arrived = clock_.monotonic();
-    const Request request{rest.substr(kLengthBytes, size), client.peer, true, client.arrived,
-                          client.deferrals};
-    if (!respond_(request, connection.out())) {
-      ++client.deferrals;
+    const Request request{rest.substr(kLengthBytes, size),
+                          client.peer,
+                          true,
+                          client.arrived,
+                          client.deferrals,
+                          std::exchange(client.update_code, std::nullopt)};
+    const Progress progress = respond_(request, client.id, connection.out());
+    if (progress != Progress::kAnswered) {
+      if (progress == Progress::kDeferred) ++client.deferrals;
       connection.pause_reading();
       break;
     }
@@ -67,6 +72,14 @@ bool TcpClients::on_input_end(net::Connection& connection) {
 void TcpClients::retry_deferred() {
   for (const auto& [connection, client] : clients_) {
     if (client.deferrals > 0) connection->resume_reading();
+  }
+}
+
+void TcpClients::finish_update(uint64_t id, uint16_t code) {
+  for (auto& [connection, client] : clients_) {
+    if (client.id != id) continue;
+    client.update_code = code;
+    return connection->resume_reading();
   }
 }
 

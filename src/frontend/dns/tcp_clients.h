@@ -14,14 +14,16 @@ namespace kvorum::dns {
 class TcpClients final : public net::MemoryHolders, private net::ConnectionHandler {
  public:
   static constexpr uint32_t kConnectionsMax = 128;
-  // See Responder::respond.
-  using Respond = std::function<bool(const Request&, std::string& out)>;
+  enum class Progress : uint8_t { kAnswered, kDeferred, kUpdating };
+  // See Responder::respond. After kUpdating, the client waits for finish_update().
+  using Respond = std::function<Progress(const Request&, uint64_t client, std::string& out)>;
 
   TcpClients(net::EventLoop& loop, size_t output_bytes_max, Respond respond)
       : loop_(loop), output_bytes_max_(output_bytes_max), respond_(std::move(respond)) {}
 
   void accept(net::Fd socket);
   void retry_deferred();
+  void finish_update(uint64_t id, uint16_t code);
   void close_idle();
   void close_all();
 
@@ -35,6 +37,7 @@ class TcpClients final : public net::MemoryHolders, private net::ConnectionHandl
     Monotonic arrived{0};  // of the last complete query
     unsigned deferrals = 0;
     uint64_t id = 0;
+    std::optional<uint16_t> update_code{};
   };
 
   size_t on_input(net::Connection& connection, std::string_view input) override;

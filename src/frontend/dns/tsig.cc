@@ -29,7 +29,8 @@ TsigKey::~TsigKey() {
   knot_tsig_key_deinit(&native_->key);
 }
 
-Result<std::shared_ptr<const TsigKey>> TsigKey::parse(const std::string& text) {
+Result<std::shared_ptr<const TsigKey>> TsigKey::parse(std::string_view option,
+                                                      const std::string& text) {
   const size_t last = text.rfind(':');
   const size_t first = text.find(':');
   const std::string algorithm = first == last ? "hmac-sha256" : text.substr(0, first);
@@ -39,9 +40,16 @@ Result<std::shared_ptr<const TsigKey>> TsigKey::parse(const std::string& text) {
       knot_tsig_key_init(&key->native_->key, algorithm.c_str(),
                          text.substr(name_at, last - name_at).c_str(),
                          text.substr(last + 1).c_str()) != KNOT_EOK) {
-    return fail("dns.tsig_key must be written as hmac-sha256:<name>:<secret in base64>");
+    return fail("{} must be written as hmac-sha256:<name>:<secret in base64>", option);
   }
   return key;
+}
+
+bool TsigKey::equals(const TsigKey& other) const {
+  const knot_tsig_key_t& a = native_->key;
+  const knot_tsig_key_t& b = other.native_->key;
+  return a.algorithm == b.algorithm && knot_dname_is_equal(a.name, b.name) &&
+         view_of(a.secret.data, a.secret.size) == view_of(b.secret.data, b.secret.size);
 }
 
 uint16_t Signer::check_request(const Query& request, bool well_formed) {
@@ -50,9 +58,15 @@ uint16_t Signer::check_request(const Query& request, bool well_formed) {
   has_replied_ = false;
   error_ = 0;
   if (request_ == nullptr) return 0;
-  const int result = key_ == nullptr ? KNOT_TSIG_EBADKEY
-                                     : knot_tsig_server_check(packet->tsig_rr, packet->wire,
-                                                              packet->size, &key_->native_->key);
+  int result = KNOT_TSIG_EBADKEY;
+  for (const TsigKey* key : keys_) {
+    if (key == nullptr || result == KNOT_EOK || result == KNOT_TSIG_EBADTIME) continue;
+    const int checked =
+        knot_tsig_server_check(packet->tsig_rr, packet->wire, packet->size, &key->native_->key);
+    if (checked == KNOT_TSIG_EBADKEY) continue;
+    result = checked;
+    key_ = key;
+  }
   if (result != KNOT_EOK) error_ = KNOT_RCODE_BADSIG;
   if (result == KNOT_TSIG_EBADKEY) error_ = KNOT_RCODE_BADKEY;
   if (result == KNOT_TSIG_EBADTIME) error_ = KNOT_RCODE_BADTIME;
