@@ -35,7 +35,7 @@ function serviceRow(service, known) {
     link(`#/services/${percentEncoded(name)}`, code(name)),
     service.left_out ? 'many' : String(passing + warning + critical),
     known ? counts : healthBadge('unknown'),
-    known && worst ? failureCell(worst, readable(worst.name)) : [],
+    known && worst ? failureCell(worst, `instance ${readable(worst.name)}`) : [],
   ];
 }
 
