@@ -53,7 +53,7 @@ class Zones(WithSecondary):
             ((), "@ CNAME host.test.", "top of a zone"),
             ((), f"w A {ONE}\nw CNAME ns", "would hide it"),
             ((), "w CNAME a\nw CNAME b", "only one CNAME"),
-            ((), f"w WKS {ONE} 6 25", "write WKS records as"),
+            ((), "w TXT" + f" {'x' * 250}" * 200, "longer than"),
             ((), f"w CNAME ns\nw RRSIG {SIGNATURE}", "not signed"),
             (("W.@./cname", "old.test"), f"w A {ONE}", "this CNAME hides"),
             (("w.@/A", ONE), "w CNAME ns", "the file has a CNAME"),

@@ -80,7 +80,7 @@ bool make_canonical(uint16_t type, std::string& data) {
 
 std::optional<std::string> data_text(uint16_t type, std::string_view data) {
   if (knot_get_rdata_descriptor(type)->type_name == nullptr || type == KNOT_RRTYPE_NULL ||
-      (type == KNOT_RRTYPE_APL && data.empty())) {
+      type == KNOT_RRTYPE_SIG || (type == KNOT_RRTYPE_APL && data.empty())) {
     return generic_text(data);
   }
   if (data.empty()) return std::nullopt;

@@ -8,57 +8,15 @@
 #include "base/parse_number.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/records.h"
+#include "frontend/dns/zone_rare_types.h"
 
 namespace kvorum::dns {
 
 namespace {
 
-// A type that libknot does not know. `like` has the same notation and layout, if any type has.
-struct ForeignType {
-  std::string_view name;
-  uint16_t type;
-  std::string_view like{};
-};
-constexpr ForeignType kForeignTypes[] = {{"MD", 3, "PTR"},
-                                         {"MF", 4, "PTR"},
-                                         {"MB", 7, "PTR"},
-                                         {"MG", 8, "PTR"},
-                                         {"MR", 9, "PTR"},
-                                         {"WKS", 11},
-                                         {"X25", 19, "TXT"},
-                                         {"ISDN", 20, "TXT"},
-                                         {"NSAP", 22},
-                                         {"NSAP-PTR", 23, "PTR"},
-                                         {"SIG", 24, "RRSIG"},
-                                         {"PX", 26},
-                                         {"GPOS", 27, "TXT"},
-                                         {"NXT", 30},
-                                         {"EID", 31},
-                                         {"NIMLOC", 32},
-                                         {"ATMA", 34},
-                                         {"A6", 38},
-                                         {"SINK", 40},
-                                         {"HIP", 55},
-                                         {"NINFO", 56, "TXT"},
-                                         {"RKEY", 57, "DNSKEY"},
-                                         {"TALINK", 58, "RP"},
-                                         {"DSYNC", 66},
-                                         {"HHIT", 67, "DHCID"},
-                                         {"BRID", 68, "DHCID"},
-                                         {"UINFO", 100},
-                                         {"UID", 101},
-                                         {"GID", 102},
-                                         {"UNSPEC", 103},
-                                         {"AVC", 258, "TXT"},
-                                         {"DOA", 259},
-                                         {"AMTRELAY", 260},
-                                         {"RESINFO", 261, "TXT"},
-                                         {"WALLET", 262, "TXT"},
-                                         {"TA", 32768, "DS"},
-                                         {"DLV", 32769, "DS"}};
-
 // A letter for each word of the data. The last letter also applies to all further words.
-//   n name   s string   t type   d digest type   p parameter   b part of one binary field   - other
+//   n name   s string   t type   d algorithm or digest   p parameter   f decimal fraction
+//   g groups of hexadecimal digits   b part of one binary field   - other
 struct Notation {
   std::string_view type;
   std::string_view fields;
@@ -69,15 +27,18 @@ constexpr Notation kNotations[] = {
     {"AFSDB", "-n"},     {"RT", "-n"},          {"KX", "-n"},           {"LP", "-n"},
     {"SRV", "---n"},     {"NAPTR", "--sssn"},   {"SVCB", "-np"},        {"HTTPS", "-np"},
     {"TXT", "s"},        {"SPF", "s"},          {"HINFO", "s"},         {"CAA", "-s"},
-    {"URI", "--s"},      {"DS", "--db"},        {"CDS", "--db"},        {"SSHFP", "--b"},
-    {"TLSA", "---b"},    {"SMIMEA", "---b"},    {"KEY", "---b"},        {"DNSKEY", "---b"},
-    {"CDNSKEY", "---b"}, {"CERT", "---b"},      {"ZONEMD", "---b"},     {"DHCID", "b"},
-    {"OPENPGPKEY", "b"}, {"IPSECKEY", "----b"}, {"RRSIG", "t------nb"}, {"NSEC", "nt"},
-    {"NSEC3", "-----t"}, {"CSYNC", "--t"}};
+    {"URI", "--s"},      {"DS", "-ddb"},        {"CDS", "-ddb"},        {"SSHFP", "--b"},
+    {"TLSA", "---b"},    {"SMIMEA", "---b"},    {"KEY", "--db"},        {"DNSKEY", "--db"},
+    {"CDNSKEY", "--db"}, {"CERT", "--db"},      {"ZONEMD", "---b"},     {"DHCID", "b"},
+    {"OPENPGPKEY", "b"}, {"IPSECKEY", "----b"}, {"RRSIG", "td-----nb"}, {"NSEC", "nt"},
+    {"NSEC3", "-----t"}, {"CSYNC", "--t"},      {"LOC", "f"},           {"NID", "-g"},
+    {"L64", "-g"},       {"EUI48", "g"},        {"EUI64", "g"}};
 
 constexpr std::pair<std::string_view, std::string_view> kMnemonics[] = {
-    {"SHA-1", "1"},   {"SHA1", "1"},   {"SHA-256", "2"},    {"SHA256", "2"},  {"GOST", "3"},
-    {"SHA-384", "4"}, {"SHA384", "4"}, {"dohpath", "key7"}, {"ohttp", "key8"}};
+    {"SHA-1", "1"},        {"SHA1", "1"},     {"SHA-256", "2"},   {"SHA256", "2"},
+    {"GOST", "3"},         {"SHA-384", "4"},  {"SHA384", "4"},    {"NSEC3DSA", "6"},
+    {"NSEC3RSASHA1", "7"}, {"ECCGOST", "12"}, {"ECDSA256", "13"}, {"ECDSA384", "14"},
+    {"dohpath", "key7"},   {"ohttp", "key8"}};
 
 std::string_view fields_of(std::string_view type, std::span<const std::string_view> words) {
   if (type == "IPSECKEY" && words.size() > 1 && words[1] == "3") return "---nb";
@@ -99,10 +60,53 @@ std::string strict_strings(std::string_view word) {
       text += quoted ? "\" " : " \"";
       quoted = !quoted;
     } else {
-      text.append(escaped ? "\\" : "").push_back(word[at]);
+      text.append(escaped && byte != '#' ? "\\" : "").push_back(word[at]);
     }
   }
   return text;
+}
+
+template <class Convert>
+std::string with_each_part(std::string_view word, char separator, Convert convert) {
+  std::string text;
+  for (size_t end = 0; (end = word.find(separator)) != std::string_view::npos;) {
+    text.append(convert(word.substr(0, end))).push_back(separator);
+    word.remove_prefix(end + 1);
+  }
+  return text + convert(word);
+}
+
+std::string without_mnemonic(std::string_view word) {
+  constexpr std::string_view kMandatory = "mandatory=";
+  const auto number_of = [](std::string_view text) {
+    for (const auto& [name, number] : kMnemonics) {
+      if (is_keyword(text, name)) return std::string(number);
+    }
+    return std::string(text);
+  };
+  if (word.starts_with(kMandatory)) {
+    return std::string(kMandatory) +
+           with_each_part(unquoted(word.substr(kMandatory.size())), ',', number_of);
+  }
+  const std::string_view name = word.substr(0, word.find('='));
+  return number_of(name).append(word.substr(name.size()));
+}
+
+// With digits on both sides of the point, and no plus sign.
+std::string strict_fraction(std::string_view word) {
+  std::string text(word.substr(word.starts_with('+') ? 1 : 0));
+  const size_t point = text.find('.');
+  if (point == std::string::npos) return text;
+  if (text.ends_with('.') || text.ends_with(".m")) text.insert(point + 1, "0");
+  if (point == 0 || text.starts_with("-.")) text.insert(point, "0");
+  return text;
+}
+
+std::string padded_groups(std::string_view word) {
+  const bool has_bytes = word.find('-') != std::string_view::npos;
+  return with_each_part(word, has_bytes ? '-' : ':', [&](std::string_view group) {
+    return group.empty() ? std::string() : fmt::format("{:0>{}}", group, has_bytes ? 2 : 4);
+  });
 }
 
 Result<std::string> strict_word(char field, std::string_view word, std::string_view origin) {
@@ -110,23 +114,19 @@ Result<std::string> strict_word(char field, std::string_view word, std::string_v
   if (field == 's') return strict_strings(word);
   if (field == 't') {
     if (const auto type = read_zone_type(word)) return fmt::format("TYPE{}", *type);
-  } else if (field == 'd' || field == 'p') {
-    for (const auto& [name, number] : kMnemonics) {
-      if (!is_keyword(word.substr(0, word.find('=')), name)) continue;
-      return fmt::format("{}{}", number, word.substr(name.size()));
-    }
   }
+  if (field == 'd' || field == 'p') return without_mnemonic(word);
+  if (field == 'f') return strict_fraction(word);
+  if (field == 'g') return padded_groups(word);
   return std::string(word);
 }
 
-bool ends_with_root(std::string_view name) {
-  if (!name.ends_with('.')) return false;
-  name.remove_suffix(1);
-  const size_t backslashes = name.size() - (name.find_last_not_of('\\') + 1);
-  return backslashes % 2 == 0;
-}
-
 }  // namespace
+
+bool ends_with_escape(std::string_view text) {
+  const size_t backslashes = text.size() - (text.find_last_not_of('\\') + 1);
+  return backslashes % 2 == 1;
+}
 
 bool is_keyword(std::string_view word, std::string_view keyword) {
   return word.size() == keyword.size() &&
@@ -142,7 +142,7 @@ Result<std::string> read_zone_name(std::string_view word, std::string_view origi
   word = unquoted(word);
   std::string name = wire_name(word == "@" ? "." : word);
   if (name.empty()) return fail("a name has an empty or too long label, or an invalid escape");
-  if (ends_with_root(word)) return name;
+  if (word.ends_with('.') && !ends_with_escape(word.substr(0, word.size() - 1))) return name;
   if (origin.empty()) {
     return fail("the file does not say which zone its relative names belong to; add --origin");
   }
@@ -168,20 +168,20 @@ std::optional<uint32_t> read_zone_seconds(std::string_view word) {
 
 std::optional<uint16_t> read_zone_type(std::string_view word) {
   if (const auto type = type_named(word)) return type;
-  for (const ForeignType& foreign : kForeignTypes) {
-    if (is_keyword(word, foreign.name)) return foreign.type;
+  for (const RareType& rare : rare_types()) {
+    if (is_keyword(word, rare.name)) return rare.type;
   }
   return std::nullopt;
 }
 
-Result<std::optional<std::string>> read_zone_data(ZoneScanner& scanner, uint16_t type,
-                                                  std::span<const std::string_view> words,
-                                                  std::string_view origin) {
-  const bool is_generic = !words.empty() && words.front() == "\\#";
-  const auto* foreign = std::ranges::find(kForeignTypes, type, &ForeignType::type);
-  std::string read_as = is_generic ? fmt::format("TYPE{}", type) : name_of_type(type);
-  if (!is_generic && foreign != std::end(kForeignTypes)) read_as = foreign->like;
-  if (read_as.empty()) return std::nullopt;
+Result<std::string> read_zone_data(ZoneScanner& scanner, uint16_t type,
+                                   std::span<const std::string_view> words,
+                                   std::string_view origin) {
+  const bool is_generic = words.size() > 1 && words.front() == "\\#";
+  for (const RareType& rare : rare_types()) {
+    if (rare.type == type && !is_generic) return read_rare_data(scanner, rare, words, origin);
+  }
+  const std::string read_as = is_generic ? fmt::format("TYPE{}", type) : name_of_type(type);
   const std::string_view fields = is_generic ? "--b" : fields_of(read_as, words);
   std::string entry = ". " + read_as;
   for (size_t i = 0; i < words.size(); ++i) {
@@ -190,9 +190,7 @@ Result<std::optional<std::string>> read_zone_data(ZoneScanner& scanner, uint16_t
     if (!word) return tl::unexpected(word.error());
     entry.append(field == 'b' && i >= fields.size() ? "" : " ").append(*word);
   }
-  Result<std::string> data = scanner.data_of(entry + '\n');
-  if (!data) return tl::unexpected(data.error());
-  return std::optional(std::move(*data));
+  return scanner.data_of(entry + '\n');
 }
 
 }  // namespace kvorum::dns

@@ -1,5 +1,6 @@
 #include "frontend/dns/zone_file.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -31,10 +32,7 @@ bool ZoneFile::is_recognised(std::string_view start) {
   // The first entry may be the damaged one.
   constexpr int kEntriesMax = 8;
   start = without_byte_order_mark(start);
-  const auto is_read = [](const ZoneRecord& record) -> Status {
-    return record.problem.empty() ? ok() : fail("{}", record.problem);
-  };
-  ZoneFile zone("example", false, {is_read, {}});
+  ZoneFile zone("example", false, {[](const ZoneRecord&) { return ok(); }, {}});
   for (int entries = 0; entries < kEntriesMax && !start.empty();) {
     EntryLines entry;
     while (!entry.add(take_line(start)) && !start.empty()) continue;
@@ -58,18 +56,38 @@ ZoneFile::ZoneFile(std::string_view origin, bool keeps_ttls, Visitor visit)
 Status ZoneFile::add(std::string_view line) {
   ++at_.line;
   if (has_invalid_origin_) return fail("{}: the origin is not a domain name", at_.line);
-  if (!entry_.is_open()) at_.entry_line = at_.line;
-  if (entry_.text().size() + line.size() > kEntryBytesMax) {
+  if (!entry_.is_open() && continued_.empty()) at_.entry_line = at_.line;
+  if (entry_.text().size() + continued_.size() + line.size() > kEntryBytesMax) {
     return fail("{}: the entry is longer than {} bytes; is a parenthesis not closed?",
                 at_.entry_line, kEntryBytesMax);
   }
   // Files that were joined have marks in the middle.
-  if (!entry_.add(without_byte_order_mark(line))) return ok();
+  if (!extend_entry(without_byte_order_mark(line))) return ok();
   const Status taken = take(std::exchange(entry_, {}).text());
   return taken ? ok() : fail("{}: {}", at_.entry_line, taken.error().message);
 }
 
+bool ZoneFile::extend_entry(std::string_view line) {
+  // A parenthesis before the owner is no blank.
+  if (!entry_.is_open() && continued_.empty() && line.starts_with('(')) {
+    entry_.open();
+    line.remove_prefix(std::min(line.find_first_not_of(kBlanks, 1), line.size()));
+  }
+  const std::string_view text = without_trailing_blanks(line);
+  continued_ += text;
+  if (ends_with_escape(text)) {
+    const char escaped =
+        text.size() < line.size() && line[text.size()] != '\r' ? line[text.size()] : '\n';
+    continued_ += fmt::format("{:03}", int{escaped});
+    EntryLines trial;
+    trial.add(continued_);
+    if (escaped == '\n' && trial.is_quoted()) return false;
+  }
+  return entry_.add(std::exchange(continued_, {}));
+}
+
 Status ZoneFile::end() const {
+  if (!continued_.empty()) return fail("{}: a string is not closed", at_.entry_line);
   if (entry_.is_open()) return fail("{}: a parenthesis is not closed", at_.entry_line);
   return ok();
 }
@@ -119,7 +137,7 @@ Status ZoneFile::include(Words arguments) {
 
 //   entry = [owner] blank {ttl | class} type data
 Status ZoneFile::parse(const std::string& entry) {
-  const std::vector<std::string_view> words = words_of_entry(entry);
+  std::vector<std::string_view> words = words_of_entry(entry);
   const bool has_owner = !words.empty() && words.front().data() == entry.data();
   std::optional<uint32_t> ttl;
   size_t next = has_owner ? 1 : 0;
@@ -129,22 +147,27 @@ Status ZoneFile::parse(const std::string& entry) {
     ttl = read_zone_seconds(words[next]);
     if (!ttl) break;
   }
+  // A string may touch the type.
+  if (const size_t quote = next < words.size() ? words[next].find('"') : std::string::npos;
+      quote != std::string::npos) {
+    words.insert(words.begin() + static_cast<ptrdiff_t>(next), words[next].substr(0, quote));
+    words[next + 1].remove_prefix(quote);
+  }
   const auto type = next < words.size() ? read_zone_type(words[next]) : std::nullopt;
   if (!type) return fail("word {} must be a TTL, the class IN, or a type of record", next + 1);
   if (Status set = has_owner ? set_owner(words.front(), *type) : ok(); !set) return set;
   if (at_.owner.empty()) return fail("the first record has no name; remove the blanks before it");
   auto read = read_zone_data(scanner_, *type, Words(words).subspan(next + 1), at_.origin);
   if (!read) return tl::unexpected(read.error());
-  ttl = choose_ttl(ttl, *type, read->value_or(""));
+  ttl = choose_ttl(ttl, *type, *read);
   ZoneRecord record{at_.owner, *type};
-  if (!*read) {
-    record.problem = fmt::format("write {} records as \\# <length> <hex>", words[next]);
-    return visit_.record(record);
-  }
-  if (!doubled_zone_.empty() && (at_.owner + **read).find(doubled_zone_) != std::string::npos) {
+  if (!doubled_zone_.empty() && (at_.owner + *read).find(doubled_zone_) != std::string::npos) {
     return fail("a whole name lacks its last dot, so the zone would be appended to it");
   }
-  Result<std::string> line = lines_.line_of(*type, ttl, std::move(**read));
+  if (!make_canonical(*type, *read) || !data_text(*type, *read)) {
+    return fail("the record's data do not fit its type");
+  }
+  Result<std::string> line = lines_.line_of(*type, ttl, std::move(*read));
   if (line) {
     record.value = std::move(*line);
   } else {

@@ -56,6 +56,8 @@ class ZoneFile {
     uint64_t entry_line = 0;
   };
 
+  // Returns whether the entry is complete.
+  bool extend_entry(std::string_view line);
   Status take(const std::string& entry);
   Status include(Words arguments);
   Status parse(const std::string& entry);
@@ -68,6 +70,7 @@ class ZoneFile {
   ZoneScanner scanner_;
   RecordLines lines_;
   EntryLines entry_;
+  std::string continued_;  // lines that end with a backslash inside a string
   Position at_;
   const bool has_invalid_origin_;
   std::optional<uint32_t> default_ttl_;

@@ -42,7 +42,9 @@ class EntryLines {
   // Appends a line without its line end. An `@` that stands alone becomes `at`, unless that is
   // empty. Returns whether the entry is complete.
   bool add(std::string_view line, std::string_view at = {});
+  void open() { ++depth_; }
   bool is_open() const { return depth_ > 0; }
+  bool is_quoted() const { return quoted_; }
   bool has_at() const { return has_at_; }
   // On one line, without comments and parentheses. So the scanner keeps nothing of an entry that
   // has more words than its record.
