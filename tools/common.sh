@@ -65,7 +65,8 @@ apt_install() {
   fi
   apt_get install -y --no-install-recommends "$@" || status=$?
   if [[ $denied == yes ]]; then as_root rm -f $policy; fi
-  for service in redis-server etcd haproxy nsd nutcracker pdns prometheus{,-redis-exporter}; do
+  for service in redis-server etcd haproxy nsd nutcracker patroni pdns postgresql \
+    prometheus{,-redis-exporter}; do
     package=" $service(-server)? "
     if [[ $status -eq 0 && " $* " =~ $package && -d /run/systemd/system ]]; then
       as_root systemctl disable --quiet "$service"

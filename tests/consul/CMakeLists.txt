@@ -1,3 +1,16 @@
 if(NOT TARGET kvorum)
   return()
 endif()
+kvorum_process_test(consul.kv SCRIPT kv_test.py SECONDS 15 LABELS consul long
+  IN_CI_WITH address thread)
+kvorum_process_test(consul.kv_libraries SCRIPT kv_libraries_test.py SECONDS 10 LABELS consul long)
+if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(consul.kv_libraries_control SCRIPT kv_libraries_test.py
+    ARGUMENTS --real-consul LABELS consul release)
+  kvorum_process_test(consul.kv_comparison SCRIPT kv_comparison_test.py SECONDS 40
+    LABELS consul release)
+  kvorum_process_test(consul.command SCRIPT consul_command_test.py SECONDS 15 LABELS consul release)
+  kvorum_process_test(consul.command_control SCRIPT consul_command_test.py
+    ARGUMENTS --real-consul SECONDS 10 LABELS consul release)
+  kvorum_process_test(consul.patroni SCRIPT patroni_test.py SECONDS 80 LABELS consul release)
+endif()

@@ -35,7 +35,7 @@ sys.path.insert(0, str(ROOT / "tests/clients"))
 import harness  # noqa: E402
 
 BLOCK_SECONDS = 60
-SHOWN_PORTS = [6379, 6380, *range(7001, 7007), 8600, *range(9001, 9004), 9379]
+SHOWN_PORTS = [6379, 6380, *range(7001, 7007), 8500, 8600, *range(9001, 9004), 9379]
 PR_SET_CHILD_SUBREAPER = 36
 NODE_MODULES = os.environ.get("KVORUM_NODE_MODULES", str(ROOT / "build/clients/node_modules"))
 PROGRAMS = {"python": [sys.executable, "-"], "js": ["node", "-"]}

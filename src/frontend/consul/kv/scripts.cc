@@ -72,6 +72,12 @@ local is_single = #ARGV == 7
 local changed = {}  -- by name; false if deleted
 local probes = {}
 
+-- This SET changes nothing, but fails if the key or the value exceeds a limit of the store.
+local function probe(key, value)
+  need('SET', key, '')
+  probes[#probes + 1] = {'SET', key, value, fetch(key) and 'NX' or 'XX'}
+end
+
 local function pattern_of(name)
   return ((folder .. name):gsub('[%*%?%[\\]', '\\%0'))
 end
@@ -132,8 +138,7 @@ local function store(op, old, lock_index, session)
     plan('HSET', key, 'value', op.value, 'flags', op.flags, 'lock_index', lock_index,
          'session', session)
   end
-  -- This SET changes nothing, but fails if the key or value exceeds a limit of the store.
-  if #steps > 1 then probes[#probes + 1] = {'SET', key, op.value, fetch(key) and 'NX' or 'XX'} end
+  if #steps > 1 then probe(key, op.value) end
   steps[#steps].after = function()
     local row = redis.call('FETCHALL', pattern_of(op.name), 'NOVALUES', 'WITHCREATED')[2][1]
     if row then entry.modified, entry.created = row[3], row[6] end
@@ -201,6 +206,7 @@ function verbs.lock(op, old)
     if is_held(old) then return about(op, 'failed to lock key @, lock is already held') end
     lock_index = lock_index + 1
   end
+  probe(prefix .. 'delay/' .. op.name, '')
   plan('SADD', prefix .. 'held/' .. op.session, op.name)
   show(store(op, old, lock_index, op.session))
 end
@@ -304,7 +310,7 @@ if not prepare(function() return for_each_operation(admit) and for_each_operatio
   return redis.error_reply(denial)
 end
 if #errors > 0 then return {errors, {'0-0', {}}} end
-for _, probe in ipairs(probes) do redis.call(unpack(probe)) end
+for _, command in ipairs(probes) do redis.call(unpack(command)) end
 carry_out()
 for at, result in ipairs(results) do
   local entry = result[1]

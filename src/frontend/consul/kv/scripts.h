@@ -1,6 +1,5 @@
 // The Lua scripts that change KV entries and sessions. Each takes consul.prefix as its first
 // argument, and changes nothing unless its user may make all of its changes. Any thread.
-//
 // The keys after that prefix:
 //   "kv/" name     an entry (entry.h). Its field "session" alone says who holds its lock
 //   "session/" id  the record of a session (session.h)

@@ -1,0 +1,71 @@
+"""What the tests of KV entries and sessions share."""
+
+import base64
+import contextlib
+import sys
+import unittest
+
+from agents import LOCAL_CHECKS, harness, real_consul, three_nodes
+
+
+def operation(verb, key, value=b"", **fields):
+    return {"KV": {"Verb": verb, "Key": key, "Value": base64.b64encode(value).decode(), **fields}}
+
+
+def new_session(agent, token=None, **fields):
+    reply = agent.put("/v1/session/create", {"LockDelay": "0s", **fields}, token=token)
+    assert reply.status == 200, reply.body
+    return reply.json["ID"]
+
+
+def entry(agent, key):
+    """Empty unless the agent answers with one."""
+    reply = agent.get(f"/v1/kv/{key}")
+    return reply.json[0] if reply.status == 200 else {}
+
+
+def until(condition, what):
+    return harness.wait_until(condition, what, 120, 0.05)
+
+
+class FailOverCase(unittest.TestCase):
+    """Runs on three nodes, or with --real-consul as a control run. `first` and `second` are agents
+    that survive fail_over()."""
+
+    real = False
+
+    @classmethod
+    def setUpClass(cls):
+        if cls.real:
+            cls.first = cls.second = cls.enterClassContext(real_consul())
+        else:
+            cls.cluster, cls.agents = cls.enterClassContext(three_nodes(*LOCAL_CHECKS))
+
+    def setUp(self):
+        if self.real:
+            return
+        self.cluster.restore()
+        self.victim = self.cluster.wait_leader()
+        self.first, self.second = (a for node, a in self.agents.items() if node is not self.victim)
+        self.wait_served()
+
+    def fail_over(self):
+        if self.real:
+            return
+        self.cluster.make_leader(self.victim)
+        self.victim.kill()
+        self.cluster.wait_leader()
+        self.wait_served()
+
+    def wait_served(self):
+        def served():
+            with contextlib.suppress(OSError):
+                agents = (self.first, self.second)
+                return all(agent.get("/v1/session/list").status == 200 for agent in agents)
+
+        until(served, "both agents answer")
+
+
+def main():
+    FailOverCase.real = "--real-consul" in sys.argv
+    unittest.main(argv=[word for word in sys.argv if word != "--real-consul"])
