@@ -14,3 +14,5 @@ if(NOT KVORUM_SANITIZE)
     ARGUMENTS --real-consul SECONDS 10 LABELS consul release)
   kvorum_process_test(consul.patroni SCRIPT patroni_test.py SECONDS 80 LABELS consul release)
 endif()
+kvorum_process_test(consul.port SCRIPT port_test.py SECONDS 12 LABELS consul long
+  IN_CI_WITH address thread)
