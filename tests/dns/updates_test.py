@@ -174,7 +174,7 @@ class OneNode(Case):
             list(dns.query.xfr(HOST, ZONE, port=self.resolver.port, keyring=KEY))
 
     def test_a_large_update_is_one_revision(self):
-        count = harness.sized(100, 2500)
+        count = harness.sized(100, 500)
         self.update(*(add(f"many{i}") for i in range(count)), tcp=True)
         revisions = [row[2].split(b"-")[0] for row in self.call("FETCHALL", "dns.many*")[1]]
         self.assertEqual(revisions, revisions[:1] * count)

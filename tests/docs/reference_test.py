@@ -25,6 +25,7 @@ SUBCOMMANDS = ("register", "watch", "log", "rollback", "import", "backup", "chec
 SUBCOMMANDS += ("events", "takeover")
 OTHER_PROGRAMS = {
     "redis-check-aof": "--fix",
+    "certbot": "--dns-rfc2136 --dns-rfc2136-credentials",
     "cmake": "--build --install --preset --target",
     "curl": "--data-binary",
     "docker": "--volumes",
