@@ -4,7 +4,7 @@ target_compile_options(kvorum_test_options INTERFACE -Wno-sign-conversion)
 set(modules base resp config raft storage net command state rdb script peer replica identity client
   server node fuzz tidy sim clients programs cluster
   topology hostile http dns cli import maintenance embedded docs benchmarks packaging kubernetes
-  checks process)
+  checks consul process)
 if(KVORUM_SANITIZE MATCHES thread)
   list(REMOVE_ITEM modules resp config state rdb script identity fuzz sim)  # no thread there, nothing to find
 endif()
