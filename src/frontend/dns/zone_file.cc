@@ -74,13 +74,14 @@ bool ZoneFile::extend_entry(std::string_view line) {
     line.remove_prefix(std::min(line.find_first_not_of(kBlanks, 1), line.size()));
   }
   const std::string_view text = without_trailing_blanks(line);
+  const bool within_string = !continued_.empty();
   continued_ += text;
   if (ends_with_escape(text)) {
     const char escaped =
         text.size() < line.size() && line[text.size()] != '\r' ? line[text.size()] : '\n';
     continued_ += fmt::format("{:03}", int{escaped});
     EntryLines trial;
-    trial.add(continued_);
+    trial.add(std::string(within_string ? "\"" : "").append(text));
     if (escaped == '\n' && trial.is_quoted()) return false;
   }
   return entry_.add(std::exchange(continued_, {}));
