@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "cli/import/progress.h"
 #include "cli/import/redis/writer.h"
 #include "rdb/file_reader.h"
 
