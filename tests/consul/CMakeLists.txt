@@ -16,3 +16,14 @@ if(NOT KVORUM_SANITIZE)
 endif()
 kvorum_process_test(consul.port SCRIPT port_test.py SECONDS 12 LABELS consul long
   IN_CI_WITH address thread)
+
+kvorum_test(consul_remote_callers_test SOURCES remote_callers_test.cc DEPENDS kvorum_consul)
+kvorum_process_test(consul.registry SCRIPT registry_test.py LABELS consul IN_CI_WITH address thread)
+kvorum_process_test(consul.registry_failover SCRIPT registry_failover_test.py SECONDS 10
+  LABELS consul long)
+if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(consul.registry_compare SCRIPT registry_compare_test.py SECONDS 10
+    LABELS consul long release)
+  kvorum_process_test(consul.discovery SCRIPT discovery_test.py SECONDS 45
+    LABELS consul long release)
+endif()

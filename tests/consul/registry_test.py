@@ -173,7 +173,7 @@ class Querying(Case):
         self.assertEqual(web.result().json[0]["Checks"][0]["Notes"], "kernel")
         health = "/v1/agent/health/service/name/web"
         reply = self.agent.get(health, headers={"Accept": "text/plain"})
-        self.assertEqual((reply.status, reply.body), (503, b"critical"))
+        self.assertEqual((reply.status, reply.body), (503, b"maintenance"))
         put(self.agent, "/v1/agent/maintenance?enable=false")
         self.assertEqual(self.agent.get(health).status, 200)
 

@@ -63,6 +63,7 @@ kvorum_fuzz(instance_fuzz SOURCES instance_fuzz.cc DEPENDS kvorum_checks MUTATIO
 kvorum_fuzz(http_fuzz SOURCES http_fuzz.cc DEPENDS kvorum_http MUTATIONS 2000)
 kvorum_fuzz(dns_fuzz SOURCES dns_fuzz.cc DEPENDS kvorum_dns MUTATIONS 2000)
 kvorum_fuzz(dns_update_fuzz SOURCES dns_update_fuzz.cc DEPENDS kvorum_dns MUTATIONS 2000)
+kvorum_fuzz(consul_fuzz SOURCES consul_fuzz.cc DEPENDS kvorum_consul MUTATIONS 1000)
 kvorum_fuzz(redis_import_fuzz SOURCES redis_import_fuzz.cc DEPENDS kvorum_import MUTATIONS 2000)
 kvorum_fuzz(etcd_snapshot_fuzz SOURCES etcd_snapshot_fuzz.cc DEPENDS kvorum_import MUTATIONS 2000)
 kvorum_fuzz(import_file_fuzz SOURCES import_file_fuzz.cc DEPENDS kvorum_import MUTATIONS 1000)

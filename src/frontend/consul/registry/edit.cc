@@ -1,6 +1,7 @@
 #include "frontend/consul/registry/edit.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "client/instance.h"
 

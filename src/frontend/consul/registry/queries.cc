@@ -15,7 +15,13 @@ namespace kvorum::consul::registry {
 
 namespace {
 
-using client::Health;
+// client::Health, and what is worse.
+enum class Verdict : uint8_t { kPassing, kWarning, kCritical, kMaintenance };
+
+std::string_view verdict_name(Verdict verdict) {
+  if (verdict == Verdict::kMaintenance) return "maintenance";
+  return client::name_of(static_cast<client::Health>(verdict));
+}
 
 // One attempt to answer a request.
 class Query {
@@ -50,8 +56,8 @@ class Query {
   void visit_visible_checks(const Node& node, VisitCheck visit) const;
   ByName<ServiceSummary> selected_summary();
   void node_with_services(bool by_id);
-  Health add_agent_health(const Record& instance);
-  void finish_agent_health(std::optional<Health> health, std::string_view not_found);
+  Verdict add_agent_health(const Record& instance);
+  void finish_agent_health(std::optional<Verdict> health, std::string_view not_found);
 
   const Index& index_;
   Exchange& exchange_;
@@ -280,33 +286,31 @@ void Query::agent_checks() {
   finish("}");
 }
 
-Health Query::add_agent_health(const Record& instance) {
-  Health worst = Health::kPassing;
-  bool in_maintenance = false;
+Verdict Query::add_agent_health(const Record& instance) {
+  Verdict worst = Verdict::kPassing;
   out_ += R"({"Service":)";
   render_.agent_service(instance);
   out_ += R"(,"Checks":[)";
   for (const Record* record : {&instance, render_.node_of(instance).record}) {
     if (record == nullptr) continue;
-    in_maintenance = in_maintenance || record->maintenance != nullptr;
+    if (record->maintenance != nullptr) worst = Verdict::kMaintenance;
     visit_checks(*record, [&](const ShownCheck& shown) {
-      worst = std::max(worst, shown.state.health);
+      worst = std::max(worst, static_cast<Verdict>(shown.state.health));
       add_check(shown);
     });
   }
-  out_ += fmt::format(R"(],"AggregatedStatus":"{}"}})",
-                      in_maintenance ? "maintenance" : client::name_of(worst));
+  out_ += fmt::format(R"(],"AggregatedStatus":"{}"}})", verdict_name(worst));
   return worst;
 }
 
-void Query::finish_agent_health(std::optional<Health> health, std::string_view not_found) {
-  constexpr int kStatuses[] = {200, 429, 503};
+void Query::finish_agent_health(std::optional<Verdict> health, std::string_view not_found) {
+  constexpr int kStatuses[] = {200, 429, 503, 503};
   const int status = health ? kStatuses[static_cast<size_t>(*health)] : 404;
-  if (health) exchange_.add_header("X-Consul-Reason", client::name_of(*health));
+  if (health) exchange_.add_header("X-Consul-Reason", verdict_name(*health));
   const Request& request = exchange_.request();
   const bool as_text = request.has("format") ? request.get("format") == "text" : request.wants_text;
   if (!as_text) return exchange_.reply_json(out_, status);
-  exchange_.reply(status, "text/plain", health ? client::name_of(*health) : not_found);
+  exchange_.reply(status, "text/plain", health ? verdict_name(*health) : not_found);
 }
 
 void Query::agent_health_by_id() {
@@ -317,7 +321,7 @@ void Query::agent_health_by_id() {
 }
 
 void Query::agent_health_by_name() {
-  Health worst = Health::kPassing;
+  Verdict worst = Verdict::kPassing;
   bool found = false;
   out_ += '[';
   for (const Node* node : caller_.agent_nodes()) {

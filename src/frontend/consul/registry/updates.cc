@@ -199,7 +199,7 @@ void Update::update_check() {
 
 // Maintenance
 
-// Nothing ends the maintenance.
+// No reason means that the maintenance ends.
 std::optional<std::string> Update::maintenance_reason() {
   const std::optional<bool> enable = flag_of(request_, "enable");
   if (request_.get("enable").empty()) refuse(400, "Missing value for enable");
@@ -226,6 +226,10 @@ void Update::node_maintenance() {
   const std::string key = node_key(config_, caller_.own_node());
   if (const Record* record = index_.string_at(key)) return set_maintenance(*record, reason);
   if (!reason) return;
+  // The caller means its own machine. The common node would take all services with it.
+  if (index_.node(caller_.own_node()) == nullptr) {
+    return refuse(400, "This host has no node; use /v1/agent/service/maintenance/<id>");
+  }
   edit_.draft(key);
   edit_.set(state_key(key, config_.services.prefix.size(), client::kMaintenanceLeaf), *reason);
 }

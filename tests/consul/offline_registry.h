@@ -1,0 +1,52 @@
+// OfflineRegistry: plans updates and applies them to an index, without a node or a socket.
+#pragma once
+
+#include "frontend/consul/registry/updates.h"
+
+namespace kvorum::consul::registry {
+
+struct OfflineRegistry {
+  OfflineRegistry() { config.services.check_networks = {"127.0.0.0/8"}; }
+
+  Caller caller(const std::string& host) const {
+    return {index, rights, {host + ":1", "", host == "127.0.0.1"}};
+  }
+
+  void set(const std::string& key, const std::string& value) {
+    index.apply({client::Change::Kind::kSet, ++revision, {key, std::nullopt}, value});
+  }
+
+  tl::expected<Plan, Refusal> put(const std::string& host, std::string_view url,
+                                  std::string_view body = {}) {
+    net::HttpRequest http;
+    http.path = url.substr(0, url.find('?'));
+    http.query = url.substr(std::min(http.path.size() + 1, url.size()));
+    http.body = body;
+    const Result<Request> request = Request::parse(std::move(http));
+    for (const std::string_view path : update_paths()) {
+      if (!request || !request->path.starts_with(path)) continue;
+      auto plan = plan_update(path, caller(host), *request);
+      if (plan) run(*plan);
+      return plan;
+    }
+    return tl::unexpected(Refusal{404, "no route"});
+  }
+
+  void run(const Plan& plan) {
+    for (const client::Request& command : plan.commands) {
+      if (command[0] == "SET") {
+        set(command[1], command[2]);
+      } else {
+        index.apply({client::Change::Kind::kRemove, ++revision, {command[1], std::nullopt}});
+      }
+    }
+  }
+
+  Config config;
+  Waits waits;
+  Index index{config, waits};
+  Rights rights{.reads_all = true};
+  uint64_t revision = 0;
+};
+
+}  // namespace kvorum::consul::registry

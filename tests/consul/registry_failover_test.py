@@ -1,0 +1,70 @@
+#!/usr/bin/python3
+"""python3-consul's agent, catalog and health on three nodes, while the leader is killed."""
+
+import concurrent.futures
+import unittest
+
+from agents import LOCAL_CHECKS, harness, three_nodes
+from registrations import eventually, kill_leader, web_server
+
+try:
+    import consul
+except ImportError:
+    harness.missing("python3-consul")
+
+
+def passing(client, **options):
+    entries = client.health.service("web", passing=True, **options)[1]
+    return [entry["Service"]["ID"] for entry in entries]
+
+
+def follow(client, index):
+    """A blocking query may fail during an election."""
+    while True:
+        try:
+            return passing(client, index=index, wait="60s")
+        except consul.ConsulException:
+            continue
+
+
+class Failover(unittest.TestCase):
+    def test_all_members_are_one_agent(self):
+        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())
+        page = self.enterContext(web_server("b"))
+        cluster, agents = self.enterContext(three_nodes(*LOCAL_CHECKS))
+        clients = {node: consul.Consul(port=agent.port) for node, agent in agents.items()}
+        for client in clients.values():
+            self.addCleanup(client.http.session.close)
+        first, second, third = clients.values()
+        probe = consul.Check.http(f"http://127.0.0.1:{page.server_port}/health", "1s")
+        first.agent.service.register("web", "a", port=80, tags=["x"], check=consul.Check.ttl("9m"))
+        self.assertEqual(passing(third), [])
+        second.agent.check.ttl_pass("service:a")
+        self.assertEqual(passing(third, tag="x"), ["a"])
+        second.agent.service.register("web", "b", port=81, check=probe)
+        third.catalog.register("n", "127.0.0.2", service={"Service": "db", "Port": 5432})
+        eventually(lambda: passing(first), ["a", "b"])
+        db_index, [db] = first.catalog.service("db")
+        self.assertEqual((db["Address"], db["ServicePort"]), ("127.0.0.2", 5432))
+
+        survivor = cluster.follower()
+        client = clients[survivor]
+        waiting = pool.submit(follow, client, first.health.service("web")[0])
+        killed = kill_leader(cluster, but=survivor)
+        self.assertEqual(passing(client), ["a", "b"])
+        page.health = 500
+        self.assertEqual(waiting.result(), ["a"])
+        client.agent.service.deregister("b")
+        client.catalog.deregister("n")
+
+        killed.start()
+        agents[killed].wait_ready("/v1/catalog/services")
+        index, instances = clients[killed].catalog.service("db", index=db_index, wait="60s")
+        self.assertEqual(instances, [])
+        self.assertGreater(int(index), int(db_index))
+        self.assertEqual(clients[killed].catalog.services()[1], {"web": ["x"]})
+        self.assertEqual(clients[killed].agent.checks(), client.agent.checks())
+
+
+if __name__ == "__main__":
+    unittest.main()
