@@ -20,7 +20,8 @@ class Case(unittest.TestCase):
         self.pages = {name: self.enterContext(web_server(name)) for name in "ab"}
         self.program = Agent(harness.free_port(), None)
 
-    def start(self, *command):
+    def start(self, variable, *arguments):
+        command = [os.environ.get(variable) or harness.skip(f"{variable} is not set"), *arguments]
         process = subprocess.Popen(command, cwd=self.folder, preexec_fn=harness.die_with_parent)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
@@ -37,7 +38,6 @@ class Prometheus(Case):
         return {tuple(target["discoveredLabels"][name] for name in names) for target in active}
 
     def test_targets_with_tags_follow_the_registry(self):
-        harness.require_program("prometheus")
         a, b = (f"127.0.0.1:{page.server_port}" for page in self.pages.values())
         self.register("a", Tags=["metrics", "eu"], Check=PASSING)
         self.register("b")
@@ -45,7 +45,7 @@ class Prometheus(Case):
         settings = {"scrape_configs": [{"job_name": "all", "consul_sd_configs": [source]}]}
         (self.folder / "settings.yml").write_text(json.dumps(settings))
         self.start(
-            "prometheus",
+            "KVORUM_PROMETHEUS",  # Debian 12 builds it without consul_sd_configs
             "--config.file=settings.yml",
             "--storage.tsdb.path=data",
             f"--web.listen-address={self.program.address}",
@@ -70,7 +70,7 @@ class Traefik(Case):
             check = {"HTTP": f"http://127.0.0.1:{page.server_port}/health", "Interval": "1s"}
             self.register(name, Tags=tags, Check=check)
         self.start(
-            os.environ.get("KVORUM_TRAEFIK") or harness.skip("KVORUM_TRAEFIK is not set"),
+            "KVORUM_TRAEFIK",
             "--global.checkNewVersion=false",
             "--global.sendAnonymousUsage=false",
             f"--entryPoints.web.address={self.program.address}",

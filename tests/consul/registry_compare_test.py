@@ -59,6 +59,7 @@ READS = """agent/services agent/checks agent/service/a agent/health/service/id/a
     catalog/node-services/kvorum health/service/web health/service/web?passing
     health/service/web?node-meta=rack:1 health/service/none health/service/ health/checks/web
     health/node/kvorum health/node/n health/state/any health/state/critical""".split()
+READS += ["agent/check/pass/service:a", "agent/service/deregister/a"]  # these need PUT
 READS += ["health/service/web?filter=" + quote(text) for text in FILTERS]
 # Counters, and what Consul registers about itself.
 IGNORED = {"CreateIndex", "ModifyIndex", "ContentHash", "consul", "consul-network-segment"}

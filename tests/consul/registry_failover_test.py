@@ -18,6 +18,11 @@ def passing(client, **options):
     return [entry["Service"]["ID"] for entry in entries]
 
 
+def put(client, path):
+    """Version 0.7 sends these with GET, which Consul refuses too."""
+    assert client.http.put(consul.base.CB.bool(), path)
+
+
 def follow(client, index):
     """A blocking query may fail during an election."""
     while True:
@@ -39,7 +44,7 @@ class Failover(unittest.TestCase):
         probe = consul.Check.http(f"http://127.0.0.1:{page.server_port}/health", "1s")
         first.agent.service.register("web", "a", port=80, tags=["x"], check=consul.Check.ttl("9m"))
         self.assertEqual(passing(third), [])
-        second.agent.check.ttl_pass("service:a")
+        put(second, "/v1/agent/check/pass/service:a")
         self.assertEqual(passing(third, tag="x"), ["a"])
         second.agent.service.register("web", "b", port=81, check=probe)
         third.catalog.register("n", "127.0.0.2", service={"Service": "db", "Port": 5432})
@@ -54,7 +59,7 @@ class Failover(unittest.TestCase):
         self.assertEqual(passing(client), ["a", "b"])
         page.health = 500
         self.assertEqual(waiting.result(), ["a"])
-        client.agent.service.deregister("b")
+        put(client, "/v1/agent/service/deregister/b")
         client.catalog.deregister("n")
 
         killed.start()
