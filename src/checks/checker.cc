@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/compartment.h"
@@ -50,10 +51,14 @@ class Checker::Term {
     schedule_.tick();
     if (in_round_ || !mirror_.is_ready() || clock_.monotonic() < rests_until_) return;
     findings_ = schedule_.take_findings();
+    // Without work, the copy has all own writes, so good news can be counted at once.
+    const auto failures =
+        std::ranges::count(findings_, client::Health::kCritical, &Schedule::Finding::health);
+    if (failures == 0 && !registry_.has_work()) count(true);
     if (findings_.empty() && !registry_.has_work()) return;
     in_round_ = true;
     mirror_.catch_up(client::Freshness::kLinearizable,
-                     [this](const auto& heard) { count(heard && lasts()); });
+                     [this](const auto& heard) { on_caught_up(heard && lasts()); });
   }
 
  private:
@@ -62,6 +67,11 @@ class Checker::Term {
       if (!schedule_.settle(finding, confirmed)) continue;
       registry_.count(finding.id, {finding.health, finding.output});
     }
+    findings_.clear();
+  }
+
+  void on_caught_up(bool confirmed) {
+    count(confirmed);
     in_round_ = false;
     if (confirmed) write();
   }

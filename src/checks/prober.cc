@@ -3,6 +3,7 @@
 #include <curl/curl.h>
 
 #include <cerrno>
+#include <cstddef>
 #include <cstring>
 #include <utility>
 
@@ -15,7 +16,7 @@ using client::Health;
 namespace {
 
 // For the headers and the body together. The rest of a body is not read.
-constexpr size_t kResponseBytesMax = 256 << 10;
+constexpr size_t kResponseBytesMax = size_t{256} << 10;
 constexpr long kReceiveBufferBytes = 4096;
 constexpr long kAuthoritiesAreFreshS = 300;
 
@@ -176,7 +177,9 @@ class Prober::Transfer {
     Transfer& transfer = *static_cast<Transfer*>(self);
     net::SocketAddress address;
     address.size = std::min<socklen_t>(to->addrlen, sizeof address.storage);
-    std::memcpy(&address.storage, &to->addr, address.size);
+    // The address is longer than the type of its member.
+    const char* bytes = reinterpret_cast<const char*>(to) + offsetof(curl_sockaddr, addr);
+    std::memcpy(&address.storage, bytes, address.size);
     transfer.refused_ = !transfer.prober_.settings_.allows(address);
     if (transfer.refused_) return CURL_SOCKET_BAD;
     const int fd = socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);

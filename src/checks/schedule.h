@@ -33,8 +33,8 @@ class Schedule final : public Probes {
   Monotonic last_stall();
   // Their jobs rest until settle().
   std::vector<Finding> take_findings() { return std::exchange(findings_, {}); }
-  // `confirmed`: this node has heard from a majority since the finding. Returns whether the finding
-  // counts. If not, the probe is repeated.
+  // `confirmed`: it is no failure, or this node has heard from a majority since. Returns whether
+  // the finding counts. If not, the probe is repeated.
   bool settle(const Finding& finding, bool confirmed);
 
  private:

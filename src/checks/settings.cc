@@ -23,8 +23,10 @@ bool has_certificates(const std::string& path) {
 
 // Linux connects to loopback instead of an unspecified address.
 net::SocketAddress destination_of(const net::SocketAddress& address) {
-  for (const auto& [any, loopback] : {std::pair("0.0.0.0", "127.0.0.1"), std::pair("::", "::1")}) {
-    if (!net::IpNetwork::parse(any)->contains(address.get())) continue;
+  static const std::pair<net::IpNetwork, const char*> kUnspecified[] = {
+      {*net::IpNetwork::parse("0.0.0.0"), "127.0.0.1"}, {*net::IpNetwork::parse("::"), "::1"}};
+  for (const auto& [any, loopback] : kUnspecified) {
+    if (!any.contains(address.get())) continue;
     const auto found = net::resolve({loopback, 0, {}}, true);
     return found ? found->front() : net::SocketAddress{};
   }

@@ -11,6 +11,7 @@ import unittest.mock
 
 from targets import ALLOWED, FENCE, Registry, Target, harness, mute_port, wait
 
+import agents
 import certificates
 
 # As in docs/guides/health-checks.md.
@@ -202,6 +203,14 @@ class Options(unittest.TestCase):
             client.call("SET", "services/b", web.instance(ttl_ms=1, deregister_after_ms=300))
             Registry(client).wait_keys("services/a")
             self.assertEqual(web.connections, 0)
+
+    def test_a_check_from_the_consul_port_begins_critical_and_then_passes(self):
+        with Target(500) as web, agents.one_node(*ALLOWED) as agent:
+            check = {"HTTP": web.url, "Interval": "1s"}
+            agent.put("/v1/agent/service/register", {"Name": "web", "Port": 1, "Check": check})
+            wait(lambda: b": 500" in agent.get("/v1/health/state/critical").body, "it has a reason")
+            web.reply = 200
+            wait(lambda: agent.get("/v1/health/service/web?passing").json, "it passes")
 
     def test_a_name_is_judged_by_its_addresses(self):
         flags = ["--services.check_networks", "127.0.0.2"]

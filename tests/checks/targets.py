@@ -9,8 +9,8 @@ import socketserver
 import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from nodes import harness  # noqa: E402
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "consul"))
+from agents import harness  # noqa: E402
 
 ALLOWED = ["--services.check_networks", "127.0.0.1/32"]
 FENCE = "services/_health/_checker"
