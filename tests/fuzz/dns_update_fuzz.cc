@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "frontend/dns/update_values.h"
+#include "frontend/dns/updates/update_values.h"
 
 namespace kvorum::dns {
 namespace {

@@ -11,7 +11,7 @@
 #include "frontend/dns/lookup.h"
 #include "frontend/dns/serial_steps.h"
 #include "frontend/dns/tsig.h"
-#include "frontend/dns/update.h"
+#include "frontend/dns/updates/update.h"
 
 namespace kvorum::dns {
 

@@ -10,7 +10,7 @@
 #include "frontend/dns/feed.h"
 #include "frontend/dns/notifier.h"
 #include "frontend/dns/tcp_clients.h"
-#include "frontend/dns/updater.h"
+#include "frontend/dns/updates/updater.h"
 #include "net/datagram_socket.h"
 #include "net/listener.h"
 

@@ -1,4 +1,4 @@
-#include "frontend/dns/update_search.h"
+#include "frontend/dns/updates/update_search.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "base/event_id.h"
 #include "client/event.h"
 #include "frontend/dns/records.h"
-#include "frontend/dns/update_values.h"
+#include "frontend/dns/updates/update_values.h"
 
 namespace kvorum::dns {
 

@@ -1,4 +1,4 @@
-#include "frontend/dns/update.h"
+#include "frontend/dns/updates/update.h"
 
 #include <algorithm>
 

@@ -12,8 +12,8 @@
 
 #include "client/login_link.h"
 #include "frontend/dns/feed.h"
-#include "frontend/dns/update_search.h"
-#include "frontend/dns/update_values.h"
+#include "frontend/dns/updates/update_search.h"
+#include "frontend/dns/updates/update_values.h"
 
 namespace kvorum::dns {
 

@@ -9,7 +9,7 @@
 
 #include "client/fetch.h"
 #include "frontend/dns/records.h"
-#include "frontend/dns/update.h"
+#include "frontend/dns/updates/update.h"
 
 namespace kvorum::dns {
 

@@ -1,4 +1,4 @@
-#include "frontend/dns/update_values.h"
+#include "frontend/dns/updates/update_values.h"
 
 #include <algorithm>
 #include <utility>

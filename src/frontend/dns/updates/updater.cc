@@ -1,4 +1,4 @@
-#include "frontend/dns/updater.h"
+#include "frontend/dns/updates/updater.h"
 
 #include <algorithm>
 #include <utility>
