@@ -426,6 +426,9 @@ Index Core::configuration_index() const {
 Index Core::first_index() const {
   return impl_->first_index();
 }
+Index Core::last_index() const {
+  return impl_->last_index();
+}
 std::optional<Index> Core::needed_from() const {
   return impl_->needed_from();
 }

@@ -226,6 +226,7 @@ class Core {
   Index configuration_index() const;
   // The first index still in memory.
   Index first_index() const;
+  Index last_index() const;
   // From here on, the log's files should be kept for peers that get a snapshot or catch up after
   // it.
   std::optional<Index> needed_from() const;

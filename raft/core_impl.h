@@ -58,6 +58,7 @@ class Core::Impl {
   const Configuration& configuration() const { return configurations_.current(); }
   Index configuration_index() const { return configurations_.current_index(); }
   Index first_index() const { return log_.first_index(); }
+  Index last_index() const { return log_.last_index(); }
   std::optional<Index> needed_from() const;
   bool disk_stalls() const;
   NodeId transfer_target() const { return lead_.transfer_target; }

@@ -35,7 +35,6 @@ kvorum_process_test(cluster.audit SCRIPT audit_test.py SECONDS 12 LABELS cluster
   IN_CI_WITH address thread)
 kvorum_process_test(cluster.certificate_login SCRIPT certificate_login_test.py LABELS cluster
   IN_CI_WITH address)
-kvorum_process_test(cluster.grace SCRIPT grace_test.py SECONDS 30 LABELS cluster long)
 kvorum_process_test(cluster.ranges SCRIPT ranges_test.py LABELS cluster IN_CI_WITH address)
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py SECONDS 6 LOAD 2 LABELS cluster
   IN_CI_WITH address)
@@ -71,6 +70,9 @@ set(fault_libraries KVORUM_DISK_LIBRARY=$<TARGET_FILE:disk_faults>
   KVORUM_CLOCK_LIBRARY=$<TARGET_FILE:clock_faults>)
 add_executable(damage_store damage_store.cc)
 target_link_libraries(damage_store PRIVATE kvorum_options kvorum_storage)
+
+kvorum_process_test(cluster.grace SCRIPT grace_test.py SECONDS 30 LABELS cluster long
+  ENVIRONMENT ${fault_libraries})
 
 foreach(commit b9e1e32 86fee3a 394bd693)
   kvorum_process_test(cluster.programs_of_${commit} SCRIPT releases/programs_test.py

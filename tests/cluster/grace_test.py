@@ -90,6 +90,18 @@ class Grace(unittest.TestCase):
                 start()
                 self.assert_survived(server, after)
 
+    def test_the_disk_hangs_while_a_renewal_waits(self):
+        with Cluster(size=1, arguments=LONG_GRACE, proxied=False, faulty_disks=True) as cluster:
+            node = cluster.wait_leader()
+            after = register(node)
+            with node.client() as client:
+                node.disk.hang()
+                client.send("RENEW", STRINGS[0], "10.0.0.1:80", TTL_MS + 100)
+                outlast_ttl()
+                node.disk.well()
+                client.reply()
+            self.assert_survived(node, after)
+
     def test_what_is_not_renewed_expires_after_the_grace(self):
         with harness.running("kvorum", "--services.grace_ms", str(TTL_MS + 500)) as server:
             register(server)

@@ -38,13 +38,31 @@ void Grace::lead(Monotonic now) {
     const Monotonic outage = outage_before(now);
     const bool needed = outage >= kLeaderlessOutageMin;
     const bool proposed = needed && propose(outage);
-    if (!proposed) state_.cluster_time.set_valid_from(0);
+    state_.cluster_time.set_valid_from(proposed ? proposed_.value() : 0);
+    pending_.reset();
     available_at_ = needed && !proposed ? now - outage : now;
   } else if (order_.known() && !state_.log_blocked.load(std::memory_order_relaxed)) {
     const Monotonic stall = now - available_at_.value_or(now);
     const bool needed = stall >= kStalledOutageMin && core_.configuration().level.has_grace();
-    if (!needed || propose(stall)) available_at_ = now;
+    if (needed && !propose(stall)) return;
+    if (needed) state_.cluster_time.set_valid_from(proposed_.value());
+    available_at_ = now;
+    watch_commits(now);
   }
+}
+
+// While the disks hang, clients wait for their last renewal, and expiries line up in the log. So
+// the grace must be logged during the stall. Reads do not wait for it, because they need no disk.
+void Grace::watch_commits(Monotonic now) {
+  if (pending_ && pending_->index <= core_.commit_index()) pending_.reset();
+  if (!pending_) {
+    const raft::Index last = core_.last_index();
+    if (last <= core_.commit_index() || last == proposed_) return;
+    pending_ = {last, now, now + kStalledOutageMin};
+  }
+  const Monotonic stall = now - pending_->since;
+  if (now < pending_->next_grace || !propose(stall)) return;
+  pending_->next_grace = now + std::max<Monotonic>(length_for(stall) / 2, kLeaderlessOutageMin);
 }
 
 // The previous leader may have ended a long outage only for a moment. Overdue keys reveal that.
@@ -57,15 +75,19 @@ Monotonic Grace::outage_before(Monotonic now) const {
   return std::max<Monotonic>(now - *available_at_, overdue);
 }
 
+Monotonic Grace::length_for(Monotonic outage) const {
+  return std::min<Monotonic>(options_.grace, kGracePerOutage * outage);
+}
+
 bool Grace::propose(Monotonic outage) {
   if (!core_.configuration().level.has_grace()) return false;
-  const Monotonic length = std::min<Monotonic>(options_.grace, kGracePerOutage * outage);
+  const Monotonic length = length_for(outage);
   command::BatchBuilder batch(options_.value_bytes_max);
   for (const std::string& prefix : options_.grace_prefixes) {
     batch.add_grace(prefix, static_cast<uint32_t>(length / std::chrono::milliseconds(1)));
   }
   const auto id = core_.propose(batch.take(), time_.now());
-  if (id) state_.cluster_time.set_valid_from(id->index.value());
+  if (id) proposed_ = id->index;
   return id.has_value();
 }
 

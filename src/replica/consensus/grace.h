@@ -23,8 +23,17 @@ class Grace {
   void advance();
 
  private:
+  // An entry that is not committed yet.
+  struct Pending {
+    raft::Index index;
+    Monotonic since;
+    Monotonic next_grace;
+  };
+
   void lead(Monotonic now);
+  void watch_commits(Monotonic now);
   Monotonic outage_before(Monotonic now) const;
+  Monotonic length_for(Monotonic outage) const;
   bool propose(Monotonic outage);
 
   raft::Core& core_;
@@ -38,6 +47,8 @@ class Grace {
   raft::Term led_term_;
   // When clients could last renew, as far as this node knows. Nothing: before its start.
   std::optional<Monotonic> available_at_;
+  raft::Index proposed_;  // the last grace
+  std::optional<Pending> pending_;
 };
 
 }  // namespace kvorum::replica
