@@ -17,6 +17,7 @@ namespace {
 constexpr std::chrono::milliseconds kLeaderTick{20};
 constexpr std::chrono::milliseconds kFollowerTick{100};
 constexpr std::chrono::milliseconds kDelayAfterError{500};
+constexpr std::chrono::seconds kDelayAfterRefusal{5};
 constexpr std::chrono::minutes kWarningPeriod{1};
 
 std::vector<client::Mirror::Source> sources_of(const Settings& settings) {
@@ -88,7 +89,11 @@ class Checker::Term {
   void on_written(const client::LoginLink::Outcome& outcome) {
     const bool ran = outcome && (*outcome)->elements.size() == plans_.size();
     for (size_t i = 0; i < plans_.size(); ++i) {
-      registry_.on_written(plans_[i].subject, ran && (*outcome)->elements[i].integer == 1);
+      const bool executed = ran && (*outcome)->elements[i].integer == 1;
+      const std::string error = ran ? (*outcome)->elements[i].text : "";
+      if (!error.empty()) report("write", client::classify(error));
+      registry_.on_written(plans_[i].subject, executed,
+                           error.empty() ? Monotonic(0) : kDelayAfterRefusal);
     }
     in_round_ = false;
     if (outcome) return;

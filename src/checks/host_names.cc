@@ -59,14 +59,13 @@ void HostNames::cancel(const std::string& host, uint64_t waiter) {
 void HostNames::on_resolved(const std::string& host, const net::Resolver::Addresses& addresses) {
   Answer answer = addresses ? answer_of(*addresses) : Answer{{}, addresses.error().message};
   const auto failed_with = [&](int code) { return answer.error.ends_with(gai_strerror(code)); };
+  // An outage of the name servers says nothing about the instance.
   // Without descriptors, getaddrinfo() may also claim that the name does not exist.
   answer.is_local_trouble =
-      !addresses && (failed_with(EAI_SYSTEM) || failed_with(EAI_MEMORY) ||
+      !addresses && (failed_with(EAI_AGAIN) || failed_with(EAI_SYSTEM) || failed_with(EAI_MEMORY) ||
                      !net::Fd(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0)).valid());
   Known& known = known_[host];
-  // An outage of the name servers says nothing about the instance.
-  const bool is_outage = answer.is_local_trouble || failed_with(EAI_AGAIN);
-  if (!is_outage || known.answer.addresses.empty()) known.answer = std::move(answer);
+  if (!answer.is_local_trouble || known.answer.addresses.empty()) known.answer = std::move(answer);
   known.at = loop_.now();
   const auto lookup = lookups_.extract(host);
   for (const auto& [waiter, done] : lookup.mapped()) done(known.answer);

@@ -38,13 +38,17 @@ function steps.srem(key, name) return call('SREM', key, name) end
 local fence, seen, wanted = ARGV[1], ARGV[2], ARGV[3]
 if not steps.unchanged(fence) or (seen ~= '' and not text(fence)) then return {} end
 if wanted ~= seen then steps[wanted == '' and 'del' or 'set'](fence, '', wanted) end
+local function run(first, last)
+  for i = first, last, 4 do
+    if not steps[ARGV[i]](ARGV[i + 1], ARGV[i + 2], ARGV[i + 3]) then return 0 end
+  end
+  return 1
+end
 local done, at = {}, 5
 while ARGV[at] do
-  local holds, last = true, at + 4 * tonumber(ARGV[at])
-  for i = at + 1, last, 4 do
-    holds = holds and steps[ARGV[i]](ARGV[i + 1], ARGV[i + 2], ARGV[i + 3])
-  end
-  done[#done + 1] = holds and 1 or 0
+  local last = at + 4 * tonumber(ARGV[at])
+  local _, result = pcall(run, at + 1, last)
+  done[#done + 1] = type(result) == 'table' and result.err or result
   at = last + 1
 end
 return done

@@ -46,8 +46,8 @@ struct Fence {
   std::string wanted;
 };
 
-// Replies with 1 for each plan that it has executed and 0 for each other. The reply is empty if the
-// fence has changed.
+// Replies with 1 for each plan that it has executed, 0 if a condition has failed, or the text of
+// its error. The reply is empty if the fence has changed.
 std::string_view plan_script();
 std::vector<std::string> plan_arguments(const Fence& fence, uint64_t revision,
                                         const std::vector<Plan>& plans);

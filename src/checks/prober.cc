@@ -20,17 +20,6 @@ constexpr size_t kResponseBytesMax = size_t{256} << 10;
 constexpr long kReceiveBufferBytes = 4096;
 constexpr long kAuthoritiesAreFreshS = 300;
 
-class CurlList {
- public:
-  void add(const std::string& line) {
-    list_.reset(curl_slist_append(list_.release(), line.c_str()));
-  }
-  curl_slist* get() const { return list_.get(); }
-
- private:
-  std::unique_ptr<curl_slist, void (*)(curl_slist*)> list_{nullptr, curl_slist_free_all};
-};
-
 Health health_of_status(long status) {
   if (status == 429) return Health::kWarning;
   return status / 100 == 2 ? Health::kPassing : Health::kCritical;
@@ -41,6 +30,17 @@ bool is_shortage(int error) {
 }
 
 }  // namespace
+
+class CurlList {
+ public:
+  void add(const std::string& line) {
+    list_.reset(curl_slist_append(list_.release(), line.c_str()));
+  }
+  curl_slist* get() const { return list_.get(); }
+
+ private:
+  std::unique_ptr<curl_slist, void (*)(curl_slist*)> list_{nullptr, curl_slist_free_all};
+};
 
 struct Prober::Multi {
   ~Multi() { curl_multi_cleanup(handle); }

@@ -158,11 +158,11 @@ std::vector<Plan> Registry::take_plans(Monotonic last_stall) {
   return plans;
 }
 
-void Registry::on_written(const std::string& subject, bool executed) {
+void Registry::on_written(const std::string& subject, bool executed, Monotonic extra_delay) {
   const auto found = subjects_.find(subject);
   if (found == subjects_.end()) return;
   if (!executed) found->second.subject.on_plan_failed();
-  requeue(*found, executed ? Monotonic(0) : clock_.monotonic() + kConflictDelay);
+  requeue(*found, executed ? Monotonic(0) : clock_.monotonic() + kConflictDelay + extra_delay);
 }
 
 }  // namespace kvorum::checks

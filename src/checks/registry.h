@@ -39,7 +39,7 @@ class Registry final : public client::Mirror::Copy, private Subject::Context {
   const Fence& fence() const { return fence_; }
   // As many as fit into one write. Their subjects rest until on_written().
   std::vector<Plan> take_plans(Monotonic last_stall);
-  void on_written(const std::string& subject, bool executed);
+  void on_written(const std::string& subject, bool executed, Monotonic extra_delay = {});
 
  private:
   struct Tracked {

@@ -50,6 +50,13 @@ class OneNode(unittest.TestCase):
             self.target.reply = status
             self.assertEqual(self.result(), f"{state} HTTP GET {self.target.url}: {status}")
 
+    def test_a_state_that_cannot_be_written_holds_up_no_other(self):
+        with harness.running("kvorum", *ALLOWED, "--storage.max_key_bytes", "1024") as server:
+            registry = Registry(self.enterContext(server.client()))
+            registry.call("SET", "services/bad/a", self.target.instance(id="x" * 1020))
+            wait(lambda: "cannot write" in server.log(), "the leader warns")
+            self.assertRegex(registry.first_state(self.target.instance()), "^passing")
+
     def test_only_a_change_of_state_is_written(self):
         self.call("SET", "services/web/a", self.target.instance())
         self.registry.wait_state("web/a", "passing")
