@@ -276,10 +276,13 @@ class ShortHistory(RollbackCase):
 
     def test_a_settled_value_that_was_not_recorded_stops_everything(self):
         self.run_all("SET c/brief 1 EX 9999; SADD c/set a; SET c/text 1")
-        version = self.forget_history()
-        self.run_all("MSET c/brief 2 c/set 2 c/text 2")
+        self.run_all("SET c/longer 1 EX 9999")
+        self.forget_history()
+        version = self.run_all("APPEND c/longer 1")
+        self.run_all("MSET c/longer 2 c/brief 2 c/set 2 c/text 2")
         errors = self.refused(version)
         self.assertIn("c/brief: it had a time to live", errors)
+        self.assertIn("c/longer: it had a time to live", errors)
         self.assertIn("c/set: the history no longer has its old value", errors)
 
 

@@ -175,6 +175,7 @@ Result<std::vector<client::Request>> KeyPast::restoring_commands(const std::stri
     if (replaced_.lost_deadline) return had_deadline();
     if (replaced_.type != ReplacedContent::Type::kUnknown) then = content_from(replaced_);
   }
+  then.expires |= replaced_.had_deadline.value_or(false);
   if (then.type == Type::kCompacted) return fail("the history no longer has its old value");
   if (then.type == Type::kUnrecorded) {
     return fail(
