@@ -50,6 +50,19 @@ def listed(zone):
 
 
 class Instances(WithSecondary):
+    def test_an_instance_is_no_healthier_than_its_node(self):
+        self.write("MSET", "services/web/a@n", ONE, "services/web/b", TWO)
+        for step, served in (
+            (["SET", "services/_nodes/n", json.dumps({"checks": HEARTBEAT})], [TWO]),
+            (["SET", "services/web/a@n", THREE], [TWO]),
+            (["SET", "services/_health/_nodes/n/1", "passing"], [TWO, THREE]),
+            (["SET", "services/_nodes/kvorum", "{}"], [TWO, THREE]),
+            (["SET", "services/_health/_nodes/kvorum/_maintenance", "why"], [THREE]),
+            (["DEL", "services/_nodes/kvorum", "services/_health/_nodes/n/1"], [TWO]),
+        ):
+            self.write(*step)
+            self.resolver.wait(WEB, "A", served)
+
     def test_every_form_of_instance_follows_its_states(self):
         value = instance(ONE, checks=[{"id": "a/b", "external": True}])
         for command, folder in (

@@ -37,6 +37,13 @@ std::string without_tag(std::string_view name) {
   return {};
 }
 
+// key = prefix service "/" id "@" node. Empty for the common node.
+std::string_view named_node_of(const Source& instance) {
+  const std::string_view key = instance.own.key;
+  const size_t mark = key.find_last_of("@/");
+  return mark != std::string_view::npos && key[mark] == '@' ? key.substr(mark + 1) : "";
+}
+
 }  // namespace
 
 std::string Catalog::apply(const Change& change) {
@@ -49,11 +56,18 @@ std::string Catalog::apply(const Change& change) {
     return {};
   }
   const std::optional<RecordParser::State> state = parser_.state_of(change.item.first);
-  if (!state) return update(change);
+  if (!state) {
+    update_node(change);
+    return update(change);
+  }
   if (state->path.leaf == client::kLastFailureLeaf || change.item.second) return {};
   update(change);
   if (change.kind == kSet || change.kind == kRemove) {
     for (Source* instance : instances_of(*state)) judge_again(*instance);
+    if (const std::string_view subject = state->path.subject;
+        subject.starts_with(client::kNodesFolder)) {
+      judge_node(std::string(subject.substr(client::kNodesFolder.size())));
+    }
   }
   return {};
 }
@@ -139,6 +153,8 @@ std::string Catalog::set(const Change& change) {
   ParsedRecords parsed = parser_.parse(change, [&](const client::InstanceDetails& details) {
     source.is_member = change.is_member;
     if (source.is_member) members_.emplace(states_folder(source), &source);
+    if (const auto node = named_node_of(source); !node.empty())
+      on_named_nodes_.emplace(node, &source);
     return source.health = judge(source, details);
   });
   std::string value = parsed.records.empty() ? std::string() : change.value;
@@ -213,6 +229,7 @@ void Catalog::retract(const Source& source) {
 void Catalog::forget(Source& source) {
   retract(source);
   if (source.is_member) members_.erase({states_folder(source), &source});
+  on_named_nodes_.erase({named_node_of(source), &source});
   source.is_member = false;
   source.heartbeats.reset();
 }
@@ -237,25 +254,72 @@ std::string Catalog::states_folder(const Source& instance) const {
 
 client::Health Catalog::judge(Source& instance, const client::InstanceDetails& details) {
   const std::string folder = states_folder(instance);
-  const auto state_at = [&](std::string_view leaf) -> const Source* {
-    const auto key = keys_.find(std::string(folder).append(leaf));
-    return key == keys_.end() || !parser_.state_of(key->first) ? nullptr
-                                                               : &key->second.sources.at("");
-  };
   if (instance.heartbeats) instance.heartbeats->clear();
   for (const client::Check& check : details.checks) {
     if (check.kind != client::Check::Kind::kTtl) continue;
     if (!instance.heartbeats)
       instance.heartbeats = std::make_unique<std::vector<const Lifetime*>>();
-    if (const Source* state = state_at(client::leaf_of(check))) {
+    if (const Source* state = state_at(folder, client::leaf_of(check))) {
       instance.heartbeats->push_back(state->of_key);
     }
   }
+  const client::Health own = health_in(folder, details.checks);
+  const std::string_view named = named_node_of(instance);
+  const auto node = unhealthy_nodes_.find(named.empty() ? settings_.common_node : named);
+  return node == unhealthy_nodes_.end() ? own : std::max(own, node->second);
+}
+
+const Source* Catalog::state_at(const std::string& folder, std::string_view leaf) const {
+  const auto key = keys_.find(std::string(folder).append(leaf));
+  return key == keys_.end() || !parser_.state_of(key->first) ? nullptr
+                                                             : &key->second.sources.at("");
+}
+
+client::Health Catalog::health_in(const std::string& folder,
+                                  const std::vector<client::Check>& checks) const {
   const auto value_at = [&](std::string_view leaf) -> std::optional<std::string_view> {
-    if (const Source* state = state_at(leaf)) return state->value;
+    if (const Source* state = state_at(folder, leaf)) return state->value;
     return std::nullopt;
   };
-  return client::health_of(details.checks, value_at).health;
+  return client::health_of(checks, value_at).health;
+}
+
+void Catalog::update_node(const Change& change) {
+  const std::string_view key = change.item.first;
+  const std::string& prefix = settings_.service_prefixes.front();
+  if (!key.starts_with(prefix) || !key.substr(prefix.size()).starts_with(client::kNodesFolder))
+    return;
+  const std::string name(key.substr(prefix.size() + client::kNodesFolder.size()));
+  if (change.kind == Change::Kind::kRemove) node_checks_.erase(name);
+  if (change.kind == Change::Kind::kSet && !change.item.second) {
+    node_checks_[name] = client::InstanceDetails::of(change.value).checks;
+  }
+  judge_node(name);
+}
+
+void Catalog::judge_node(const std::string& name) {
+  using enum client::Health;
+  const std::string subject = std::string(client::kNodesFolder) + name;
+  const std::string folder =
+      settings_.service_prefixes.front() + client::HealthPath{subject, {}}.text();
+  const auto checks = node_checks_.find(name);
+  const client::Health health =
+      checks == node_checks_.end() ? kPassing : health_in(folder, checks->second);
+  const client::Health before = std::exchange(unhealthy_nodes_[name], health);
+  if (health == kPassing) unhealthy_nodes_.erase(name);
+  if (health == before) return;
+  for (auto at = on_named_nodes_.lower_bound({name, nullptr});
+       at != on_named_nodes_.end() && at->first == name; ++at) {
+    judge_again(*at->second);
+  }
+  if (name != settings_.common_node) return;
+  for (auto& [key, content] : keys_) {
+    const std::optional<Settings::Place> place = settings_.place_of(key);
+    if (!place || !place->is_service || parser_.state_of(key)) continue;
+    for (auto& [field, source] : content.sources) {
+      if (!source.value.empty()) judge_again(source);
+    }
+  }
 }
 
 std::vector<Source*> Catalog::instances_of(const RecordParser::State& state) {

@@ -64,12 +64,21 @@ class Catalog {
   client::Health judge(Source& instance, const client::InstanceDetails& details);
   std::vector<Source*> instances_of(const RecordParser::State& state);
   void judge_again(Source& instance);
+  const Source* state_at(const std::string& folder, std::string_view leaf) const;
+  client::Health health_in(const std::string& folder,
+                           const std::vector<client::Check>& checks) const;
+  void update_node(const Change& change);
+  void judge_node(const std::string& name);
 
   const Settings& settings_;
   RecordParser parser_;
   std::map<std::string, Key, std::less<>> keys_;
   // By states_folder(), which does not tell the name of a member.
   std::set<std::pair<std::string, Source*>> members_;
+  // The nodes of Consul's catalog. An instance is no healthier than its node.
+  std::map<std::string, std::vector<client::Check>> node_checks_;
+  std::map<std::string, client::Health, std::less<>> unhealthy_nodes_;
+  std::set<std::pair<std::string_view, Source*>> on_named_nodes_;
   NameTree tree_;
   std::set<Item> checks_;
   size_t bytes_ = 0;

@@ -77,6 +77,7 @@ Result<Settings> Settings::from(const Config& config) {
   settings.options.cache_bytes = dns_bytes_of(config);
   settings.service_prefixes =
       client::registry_prefixes(config.services.prefix, config.services.instances);
+  settings.common_node = config.consul.node_name;
   settings.instances = config.services.instances;
   settings.domain = wire_name(config.dns.domain);
   if (settings.domain.empty()) return fail("dns.domain must be a domain name");

@@ -40,6 +40,7 @@ struct Settings {
   Config::Dns options;
   std::vector<std::string> service_prefixes;  // the configured one first
   InstanceRule instances = InstanceRule::kAuto;
+  std::string common_node;  // of the instances whose keys name no node
   std::string domain;
   std::string nameserver;
   std::string default_soa;
