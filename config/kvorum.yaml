@@ -351,7 +351,7 @@ consul:
   # Name of the datacenter that the Consul port reports.
   #datacenter: "dc1"
 
-  # Name of the one Consul agent as which all members appear.
+  # Name of the one Consul agent as which all members appear. Give them all the same.
   #node_name: "kvorum"
 
 node:

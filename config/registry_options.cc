@@ -52,7 +52,7 @@ void add_consul(Rows& rows) {
   add("consul.datacenter", text(FIELD(consul.datacenter)),
       "Name of the datacenter that the Consul port reports.");
   add("consul.node_name", text(FIELD(consul.node_name)),
-      "Name of the one Consul agent as which all members appear.");
+      "Name of the one Consul agent as which all members appear. Give them all the same.");
 }
 
 }  // namespace kvorum::config

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What all routes of the Consul port share: tokens, consistency, blocking and refusals."""
 
+import itertools
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -83,6 +84,34 @@ class OneNode(unittest.TestCase):
         self.call("CLIENT", "KILL", "TYPE", "pubsub")
         self.call("FLUSHALL")
         harness.wait_until(lambda: self.agent.get(WEB).body == b"[]", "it has loaded again")
+
+    def test_a_heartbeat_counts_even_if_a_full_disk_refuses_its_output(self):
+        self.start()
+        check = {"CheckID": "c", "TTL": "1h", "Status": "passing"}
+        self.agent.put("/v1/agent/service/register", {"Name": "web", "Check": check})
+        state = "services/_health/web/web/c"
+        self.assertEqual(self.call("EXPIRE", state, 600), 1)
+        self.call("CONFIG", "SET", "storage.min_free_bytes", 1 << 40)
+        notes = itertools.count()
+        harness.wait_until(
+            lambda: b"NOSPACE" in self.agent.put(f"/v1/kv/k{next(notes)}", b"v").body, "it is full"
+        )
+        self.agent.put("/v1/agent/check/pass/c?note=new")
+        self.assertGreater(self.call("TTL", state), 600)
+
+    def test_a_session_keeps_its_checks_under_another_node_name(self):
+        self.start()
+        check = {"TTL": "1h", "Status": "passing"}
+        self.agent.put("/v1/agent/check/register", {"Name": "c", **check})
+        self.agent.put("/v1/agent/service/register", {"Name": "web", "Check": check})
+        session = self.agent.put("/v1/session/create", {"Checks": ["c", "service:web"]}).json["ID"]
+        self.agent.server.arguments += ["--consul.node_name", "other"]
+        self.agent.server.restart()
+        path = f"/v1/session/info/{session}"
+        index = self.agent.wait_ready().get(path).index
+        self.assertEqual(len(self.agent.get(f"{path}?index={index}&wait=1s").json), 1)
+        self.agent.put("/v1/agent/check/fail/service:web")
+        harness.wait_until(lambda: not self.agent.get(path).json, "the session ends")
 
 
 class ThreeNodes(unittest.TestCase):

@@ -51,6 +51,8 @@ class Backend {
   virtual std::vector<Member> members() const = 0;
   virtual bool leads() const = 0;
   virtual bool knows_leader() const = 0;
+  // It has been without a leader for longer than an election takes.
+  virtual bool is_cut_off() const = 0;
   // How long ago this node had everything that its leader had committed.
   virtual Monotonic staleness() const = 0;
   virtual void warn(std::string_view message) = 0;

@@ -175,8 +175,11 @@ bool Exchange::blocks(uint64_t revision, const std::vector<Awaited>& awaited) {
 // After a change, the copies are newer than at the first read, so the leader is not asked again.
 void Exchange::wake(Freshness level) {
   context_.waits.remove(std::exchange(wait_id_, 0));
+  if (request_.consistency != Freshness::kEventual && context_.backend.is_cut_off()) {
+    return refuse(500, "No cluster leader");
+  }
   set_deadline();
-  catch_up_and_serve(context_.backend.knows_leader() ? level : request_.consistency);
+  catch_up_and_serve(level);
 }
 
 // A read may wait for the round before its own, and a write comes third.

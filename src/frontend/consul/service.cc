@@ -103,7 +103,7 @@ void Service::commit(bool loaded) {
 // The holder of a lock watches it with a blocking query. On a node that is cut off, that query must
 // fail before the session can expire.
 void Service::notice_isolation() {
-  const bool isolated = !context_.backend.knows_leader();
+  const bool isolated = context_.backend.is_cut_off();
   if (std::exchange(isolated_, isolated) || !isolated) return;
   waits_.note_change_of_all();
   waits_.wake();

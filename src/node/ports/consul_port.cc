@@ -117,8 +117,13 @@ bool ConsulPort::leads() const {
 }
 
 bool ConsulPort::knows_leader() const {
-  const std::chrono::milliseconds patience(1000 + 2 * config_->raft.election_timeout_ms);
-  return node_.state.leader_id.load() != 0 && staleness() < patience;
+  return node_.state.leader_id.load() != 0 && !is_cut_off();
+}
+
+bool ConsulPort::is_cut_off() const {
+  const std::chrono::milliseconds patience(1000 + 4 * config_->raft.election_timeout_ms);
+  const Monotonic occupied_at(node_.state.occupied_ns.load());
+  return std::min(staleness(), node_.clock.monotonic() - occupied_at) > patience;
 }
 
 Monotonic ConsulPort::staleness() const {

@@ -34,6 +34,7 @@ class ConsulPort final : private consul::Backend {
   std::vector<consul::Member> members() const override;
   bool leads() const override;
   bool knows_leader() const override;
+  bool is_cut_off() const override;
   Monotonic staleness() const override;
   void warn(std::string_view message) override;
 

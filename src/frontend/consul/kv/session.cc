@@ -55,6 +55,11 @@ Result<Session> Session::parse(std::string_view json) {
     for (const Json& check : *checks)
       session.service_checks.push_back(Fields(check, error).text("ID"));
   }
+  if (const Json* nodes = fields.find("CheckNodes")) {
+    for (const auto& [id, owner] : nodes->items()) {
+      if (owner.is_string()) session.check_nodes[id] = owner.get<std::string>();
+    }
+  }
   if (!error.empty()) return fail("{}", error);
   return session;
 }
@@ -81,6 +86,7 @@ int64_t Session::lease_ms() const {
 std::string Session::record() const {
   Json json = session_fields(*this);
   json["LockDelay"] = fmt::format("{}ns", lock_delay.count());
+  for (const auto& [id, owner] : check_nodes) json["CheckNodes"][id] = owner;
   json["lease_ms"] = lease_ms();
   json["delay_ms"] = std::chrono::ceil<std::chrono::milliseconds>(lock_delay).count();
   return text_of(json);

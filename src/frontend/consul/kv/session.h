@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,8 @@ struct Session {
   std::chrono::nanoseconds lock_delay = std::chrono::seconds(15);
   std::vector<std::string> node_checks;
   std::vector<std::string> service_checks;
+  // For a session of the agent: the node on which each check was found at its creation.
+  std::map<std::string, std::string> check_nodes;
 };
 
 }  // namespace kvorum::consul

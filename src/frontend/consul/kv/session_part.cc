@@ -26,11 +26,12 @@ constexpr std::chrono::milliseconds kConditionsPause{100};
 // A session needs its node to exist, and each of its checks not to be critical.
 struct SessionCondition {
   bool operator<(const SessionCondition& other) const {
-    return std::tie(node, check) < std::tie(other.node, other.check);
+    return std::tie(node, check, of_agent) < std::tie(other.node, other.check, other.of_agent);
   }
 
   std::string node;  // empty for the agent
   std::optional<std::string> check;
+  bool of_agent = false;
 };
 
 std::vector<SessionCondition> conditions_of(const Session& session) {
@@ -38,8 +39,10 @@ std::vector<SessionCondition> conditions_of(const Session& session) {
   if (!session.node.empty()) conditions.push_back({session.node, std::nullopt});
   for (const auto* checks : {&session.node_checks, &session.service_checks}) {
     for (const std::string& id : *checks) {
-      if (!session.node.empty() || id != Session::kAgentCheck)
-        conditions.push_back({session.node, id});
+      if (session.node.empty() && id == Session::kAgentCheck) continue;
+      const auto owner = session.check_nodes.find(id);
+      conditions.push_back({owner != session.check_nodes.end() ? owner->second : session.node, id,
+                            session.node.empty()});
     }
   }
   return conditions;
@@ -77,6 +80,7 @@ class SessionPart final : public Part {
   Status test(const SessionCondition& condition) const;
   void test_conditions();
 
+  void locate_checks(Session& session, const net::Endpoints& caller) const;
   void create(Exchange& exchange);
   void destroy(Exchange& exchange);
   void renew(Exchange& exchange);
@@ -175,14 +179,16 @@ void SessionPart::commit(bool loaded) {
 }
 
 Status SessionPart::test(const SessionCondition& condition) const {
-  const NodeHealth* registry = context_.node_health;
+  const NodeHealth& registry = *context_.node_health;
   const std::string& node = condition.node.empty() ? options_.node_name : condition.node;
   if (!condition.check) {
-    if (registry != nullptr && registry->has_node(node)) return ok();
+    if (registry.has_node(node)) return ok();
     return fail("Missing node registration");
   }
-  const auto health =
-      registry != nullptr ? registry->health_of(node, *condition.check) : std::nullopt;
+  std::optional<client::Health> health = registry.health_of(node, *condition.check);
+  // A member with another consul.node_name has the agent's instances under its own name.
+  if (!health && condition.of_agent)
+    health = registry.health_of(options_.node_name, *condition.check);
   if (!health) return fail("Missing check '{}' registration", *condition.check);
   if (*health != client::Health::kCritical) return ok();
   return fail("Check '{}' is in critical state", *condition.check);
@@ -226,6 +232,18 @@ const SessionPart::Known* SessionPart::find(const std::string& id) const {
   return found != known_.end() && found->second.session ? &found->second : nullptr;
 }
 
+// As in the agent's routes, the node of a caller on another machine comes first.
+void SessionPart::locate_checks(Session& session, const net::Endpoints& caller) const {
+  session.check_nodes.clear();
+  if (!session.node.empty()) return;
+  const std::string host = host_of(caller);
+  for (const SessionCondition& condition : conditions_of(session)) {
+    const std::string id = condition.check.value_or("");
+    const bool is_own = !caller.peer_is_loopback && context_.node_health->health_of(host, id);
+    session.check_nodes[id] = is_own ? host : options_.node_name;
+  }
+}
+
 // If a check fails before the record is written, commit() notices that.
 void SessionPart::create(Exchange& exchange) {
   const std::string id = random_session_id();
@@ -237,6 +255,7 @@ void SessionPart::create(Exchange& exchange) {
   if (const Status valid = session->validate(); !valid)
     return exchange.refuse(500, valid.error().message);
   if (is_agent(session->node)) session->node.clear();
+  locate_checks(*session, exchange.endpoints());
   const std::string record = session->record();
   if (record.size() > Session::kRecordBytesMax) {
     return exchange.refuse(413, fmt::format("A session's definition may have at most {} bytes",

@@ -15,8 +15,9 @@ namespace kvorum::consul::registry {
 struct Plan {
   ByName<std::string> expected;  // an empty value: the key must not exist
   std::vector<client::Request> commands;
-  // If this RENEW returns 1, nothing else is needed.
+  // Comes first. If this RENEW returns 1, only a new output is left to write.
   std::optional<client::Request> renewal;
+  bool has_new_output = false;
 };
 
 // The next value of an instance or a node.

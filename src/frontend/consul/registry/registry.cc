@@ -97,7 +97,8 @@ void Registry::update(Exchange& exchange, std::string_view path) const {
   std::vector<client::Request> renewal(1, *plan->renewal);
   exchange.call(std::move(renewal),
                 [this, &exchange, otherwise = std::move(*plan)](const resp::Value& renewed) {
-                  renewed.integer == 1 ? confirm(exchange) : execute(exchange, otherwise);
+                  if (renewed.integer == 1 && !otherwise.has_new_output) return confirm(exchange);
+                  execute(exchange, otherwise);
                 });
 }
 

@@ -60,6 +60,7 @@ class Update {
                            caller_.is_remote ? std::string_view(caller_.host) : ""};
   Edit edit_{index_};
   std::optional<client::Request> renewal_;
+  bool has_new_output_ = false;
 };
 
 tl::expected<Plan, Refusal> Update::finish() {
@@ -67,6 +68,7 @@ tl::expected<Plan, Refusal> Update::finish() {
   Result<Plan> plan = edit_.finish();
   if (!plan) return tl::unexpected(Refusal{400, plan.error().message});
   plan->renewal = std::move(renewal_);
+  plan->has_new_output = has_new_output_;
   return std::move(*plan);
 }
 
@@ -183,8 +185,11 @@ void Update::report(const client::CheckState& state) {
   for (const Record* owner : owners) {
     const RecordCheck& check = *owner->check(argument_);
     edit_.set_state(*owner, check.leaf, value, check.ttl_ms);
-    if (owners.size() == 1 && check.stored != nullptr && check.stored->value == value) {
-      renewal_ = {"RENEW", owner->key_of(check.leaf), value, std::to_string(check.ttl_ms)};
+    // A nearly full disk refuses a new output, but not the renewal.
+    if (owners.size() == 1 && check.stored != nullptr && check.state().health == state.health) {
+      renewal_ = {"RENEW", owner->key_of(check.leaf), check.stored->value,
+                  std::to_string(check.ttl_ms)};
+      has_new_output_ = check.stored->value != value;
     }
   }
 }
