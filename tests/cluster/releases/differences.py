@@ -46,6 +46,8 @@ EDITS = (
     Edit([THIRD], "import/files_test.py", '"example.org", status=1',
          '"example.org", "--ignore-ttls"'),
 
+    # A rollback restores values that are older than the history.
+    without([THIRD], "cli/rollback_test.py", "only_what_is_needed"),
     # DNS serves more types of records.
     Edit([THIRD], "import/files_test.py", 'self.assertIn("1 records of the type HINFO"', "#"),
     # There are more commands and feature levels, and values may be larger.
