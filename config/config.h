@@ -151,6 +151,7 @@ struct Config {
     std::string prefix = "consul/";
     std::string datacenter = "dc1";
     std::string node_name = "kvorum";
+    bool shared_agent = false;
   } consul;
 
   struct Node {

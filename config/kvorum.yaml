@@ -351,8 +351,13 @@ consul:
   # Name of the datacenter that the Consul port reports.
   #datacenter: "dc1"
 
-  # Name of the one Consul agent as which all members appear. Give them all the same.
+  # Name of the common node, which has the instances of loopback callers and of Redis clients. Give
+  # all members the same.
   #node_name: "kvorum"
+
+  # Whether callers on other machines register on the common node too, instead of on a node for
+  # their IP address. Set it behind a proxy.
+  #shared_agent: false
 
 node:
   # Folder for the log and the data. Created if missing. Only one node can use it at a time.

@@ -52,7 +52,11 @@ void add_consul(Rows& rows) {
   add("consul.datacenter", text(FIELD(consul.datacenter)),
       "Name of the datacenter that the Consul port reports.");
   add("consul.node_name", text(FIELD(consul.node_name)),
-      "Name of the one Consul agent as which all members appear. Give them all the same.");
+      "Name of the common node, which has the instances of loopback callers and of Redis clients. "
+      "Give all members the same.");
+  add("consul.shared_agent", yes_no(FIELD(consul.shared_agent)),
+      "Whether callers on other machines register on the common node too, instead of on a node for "
+      "their IP address. Set it behind a proxy.");
 }
 
 }  // namespace kvorum::config

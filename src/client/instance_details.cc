@@ -14,8 +14,6 @@ namespace kvorum::client {
 namespace {
 
 constexpr std::string_view kHealthNames[] = {"passing", "warning", "critical"};
-// Down to the values of a check's header.
-constexpr int kDetailsDepthMax = 5;
 constexpr uint64_t kCheckMsMax = uint64_t{1} << 40;
 
 // Reads the members of an object, whose names may have any letter case.
@@ -186,10 +184,8 @@ InstanceDetails InstanceDetails::of(std::string_view value) {
   if (value.size() > kInstanceBytesMax) return details;
   value = without_blanks(without_byte_order_mark(value));
   if (!value.starts_with('{')) return details;
-  const auto is_shallow = [](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
-    return depth <= kDetailsDepthMax;
-  };
-  const nlohmann::json object = nlohmann::json::parse(value, is_shallow, false);
+  // Parsing and freeing do not recurse, so no depth can exhaust the stack.
+  const nlohmann::json object = nlohmann::json::parse(value, nullptr, false);
   if (!object.is_object()) return details;
   const Members members(object, details.problem);
   details.tags = members.texts("tags");

@@ -91,7 +91,7 @@ void Mirror::abandon(const Error& why) {
   retry_timer_.once(retry_delay_);
   round_needs_.reset();
   // Those who wait must not take this user's lack of access for their own.
-  Error error{{"TRYAGAIN this node cannot read the keys now; its log says why if that lasts"},
+  Error error{{"TRYAGAIN this node cannot read the keys now; try another, or see its log"},
               ErrorKind::kUnavailable};
   if (why.is_temporary()) error = why;
   for (const auto& each : std::exchange(reaching_, {})) each.second(tl::unexpected(error));

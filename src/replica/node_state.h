@@ -73,6 +73,9 @@ struct NodeState {
   bool joining() const { return joining_id.load() != 0; }
   // Set by the node at its start.
   Loading loading;
+  // Written by these ports: they are reading their keys for the first time.
+  std::atomic<bool> consul_loading{false};
+  std::atomic<bool> dns_loading{false};
   // See storage::HistoryState. Only for display: the parts of an id may be from different moments.
   std::atomic<uint64_t> history_max_bytes{0};
   std::atomic<uint64_t> history_bytes{0};

@@ -5,7 +5,7 @@ import itertools
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from agents import harness, one_node, three_nodes
+from agents import Agent, harness, one_node, three_nodes
 
 WEB = "/v1/catalog/service/web"
 
@@ -112,6 +112,17 @@ class OneNode(unittest.TestCase):
         self.assertEqual(len(self.agent.get(f"{path}?index={index}&wait=1s").json), 1)
         self.agent.put("/v1/agent/check/fail/service:web")
         harness.wait_until(lambda: not self.agent.get(path).json, "the session ends")
+
+    def test_readiness_and_the_grace_wait_for_the_registry_to_load(self):
+        http = Agent(harness.free_port(), None)
+        self.start("--http.port", str(http.port), "--services.grace_ms", "4000")
+        for service in range(harness.sized(10, 1000)):
+            value = '{"host":"10.0.0.1","port":80,"tags":["a","b"]}'
+            self.call("MSET", *(w for i in range(1000) for w in (f"services/{service}/{i}", value)))
+        session = self.agent.put("/v1/session/create", {"TTL": "2s"}).json["ID"]
+        self.agent.server.restart()
+        harness.wait_until(lambda: http.get("/ready").status == 200, "it is ready", pause=0.02)
+        self.assertEqual(self.agent.put(f"/v1/session/renew/{session}").status, 200)
 
 
 class ThreeNodes(unittest.TestCase):

@@ -31,7 +31,15 @@ TEST_F(RemoteCallers, KeepTheirOwnInstancesUnderOneId) {
   EXPECT_NE(index.string_at("services/web/web@192.0.2.1"), nullptr);
 }
 
-TEST_F(RemoteCallers, ShareInstancesThatHaveAnAddress) {
+TEST_F(RemoteCallers, CannotRemoveEachOthersInstancesThroughTheAgent) {
+  ASSERT_TRUE(put(kOne, kRegister, R"({"Name":"web","Address":"one.example"})"));
+  ASSERT_TRUE(put(kTwo, kRegister, R"({"Name":"web","Address":"two.example"})"));
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(put(kTwo, "/v1/agent/service/deregister/web"));
+  EXPECT_EQ(passing_hosts(), "one.example");
+}
+
+TEST_F(RemoteCallers, CanShareOneAgent) {
+  config.consul.shared_agent = true;
   ASSERT_TRUE(put(kOne, kRegister, R"({"Name":"web","Check":{"TTL":"1s"}})"));
   ASSERT_TRUE(put(kOne, kRegister, R"({"Name":"web","Address":"web.example"})"));
   ASSERT_TRUE(put(kTwo, "/v1/agent/check/pass/service:web"));
@@ -51,7 +59,6 @@ TEST_F(RemoteCallers, MeanThemselvesByLocalhost) {
 }
 
 TEST_F(RemoteCallers, PutOnlyTheirOwnNodeIntoMaintenance) {
-  EXPECT_FALSE(put(kOne, "/v1/agent/maintenance?enable=true"));
   ASSERT_TRUE(put(kOne, kRegister, R"({"Name":"web"})"));
   ASSERT_TRUE(put(kOne, "/v1/agent/maintenance?enable=true"));
   ASSERT_EQ(index.failing().size(), 1U);

@@ -16,6 +16,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto session = consul::Session::parse(body);
   if (!session || !session->validate()) return 0;
   const auto stored = consul::Session::parse(session->record());
-  CHECK(stored && stored->reply("id", "agent", 1) == session->reply("id", "agent", 1));
+  CHECK(stored && stored->reply("id", 1) == session->reply("id", 1));
   return 0;
 }

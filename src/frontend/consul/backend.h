@@ -55,6 +55,8 @@ class Backend {
   virtual bool is_cut_off() const = 0;
   // How long ago this node had everything that its leader had committed.
   virtual Monotonic staleness() const = 0;
+  // The keys are loaded, or cannot be until an operator acts.
+  virtual void end_loading() = 0;
   virtual void warn(std::string_view message) = 0;
 };
 

@@ -12,6 +12,9 @@ namespace kvorum::consul {
 using client::Freshness;
 using std::chrono::milliseconds;
 
+// A large registry takes longer to load, and a heartbeat should go to another member meanwhile.
+constexpr milliseconds kLoadPatience{2000};
+
 Exchange::Exchange(Context& context, net::HttpConnection& connection)
     : context_(context), connection_(connection), timer_(context.loop, [this] { on_timer(); }) {}
 
@@ -113,7 +116,12 @@ void Exchange::catch_up_and_serve(Freshness level) {
     if (std::exchange(has_place_, true) || connection_.take_place()) return route_->serve(*this);
     refuse(429, "All of consul.max_connections are busy; try again, or raise it");
   };
-  context_.mirror->catch_up(level, while_open([this, serve](const auto&) { log_in(serve); }));
+  awaits_load_ = !context_.mirror->is_ready();
+  if (awaits_load_) timer_.once(kLoadPatience);
+  context_.mirror->catch_up(level, while_open([this, serve](const auto&) {
+                              if (std::exchange(awaits_load_, false)) set_deadline();
+                              log_in(serve);
+                            }));
 }
 
 std::string_view Exchange::argument() const {
@@ -191,6 +199,10 @@ void Exchange::on_timer() {
   if (wait_id_ != 0) {
     waits_until_ = {};
     return wake(request_.consistency);
+  }
+  if (awaits_load_) {
+    return refuse({{"LOADING this node is reading the registry; try another"},
+                   client::ErrorKind::kUnavailable});
   }
   refuse(500, route_->kind == Route::Kind::kWrite
                   ? "UNCERTAIN the request has timed out; check whether it took effect"

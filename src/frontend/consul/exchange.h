@@ -76,6 +76,7 @@ class Exchange final : public std::enable_shared_from_this<Exchange> {
   net::Timer timer_;
   bool has_foreign_host_ = false;
   bool has_place_ = false;
+  bool awaits_load_ = false;
   bool answered_ = false;
   Monotonic waits_until_{0};
   std::optional<uint64_t> blocked_at_;  // the revision of the result that the client knows

@@ -55,6 +55,7 @@ Service::Service(Backend& backend, const Config& config, net::HttpOptions option
     std::ranges::move(part->sources(), std::back_inserter(sources));
   }
   const auto warn = [&backend, &config](const client::Error& why) {
+    backend.end_loading();
     backend.warn(fmt::format(
         "the Consul port answers 500 until services.user '{}' can read the keys {}* and {}*: {}",
         config.services.user, config.services.prefix, config.consul.prefix, why.message));
@@ -87,7 +88,7 @@ bool Service::drain() {
 void Service::clear() {
   for (const auto& part : parts_) part->clear();
   waits_.note_change_of_all();
-  waits_.wake();
+  wake_some();
 }
 
 void Service::apply(const client::Change& change) {
@@ -96,8 +97,21 @@ void Service::apply(const client::Change& change) {
 
 void Service::commit(bool loaded) {
   for (const auto& part : parts_) part->commit(loaded);
-  if (loaded) waits_.note_change_of_all();
-  waits_.wake();
+  if (loaded) {
+    context_.backend.end_loading();
+    waits_.note_change_of_all();
+  }
+  wake_some();
+}
+
+// The watchers of a large service must not hold up heartbeats.
+void Service::wake_some() {
+  constexpr std::chrono::milliseconds kTurnTime{5};
+  const SystemClock clock;
+  const Monotonic end = clock.monotonic() + kTurnTime;
+  while (waits_.wake_next()) {
+    if (clock.monotonic() > end) return wake_timer_.once({});
+  }
 }
 
 // The holder of a lock watches it with a blocking query. On a node that is cut off, that query must
@@ -106,7 +120,7 @@ void Service::notice_isolation() {
   const bool isolated = context_.backend.is_cut_off();
   if (std::exchange(isolated_, isolated) || !isolated) return;
   waits_.note_change_of_all();
-  waits_.wake();
+  wake_some();
 }
 
 }  // namespace kvorum::consul

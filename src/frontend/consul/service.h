@@ -38,6 +38,7 @@ class Service final : private Stage, private client::Mirror::Copy {
   void clear() override;
   void apply(const client::Change& change) override;
   void commit(bool loaded) override;
+  void wake_some();
   void notice_isolation();
 
   net::EventLoop loop_;
@@ -50,6 +51,7 @@ class Service final : private Stage, private client::Mirror::Copy {
   std::optional<client::Mirror> mirror_;
   net::HttpServer server_;
   net::Timer timer_{loop_, [this] { notice_isolation(); }};
+  net::Timer wake_timer_{loop_, [this] { wake_some(); }};
   bool isolated_ = false;
   std::thread thread_;
 };

@@ -47,19 +47,21 @@ Json all_members(const Context& context) {
   return all;
 }
 
-Json agent_description(const Context& context) {
+Json agent_description(const Context& context, const net::Endpoints& caller) {
   const Config::Consul& options = context.config.consul;
+  const std::string name = agent_name_of(options, caller);
   Json self;
   Json& config = self["Config"];
   config["Datacenter"] = config["PrimaryDatacenter"] = options.datacenter;
-  config["NodeName"] = options.node_name;
-  config["NodeID"] = node_id_of(options.node_name);
+  config["NodeName"] = name;
+  config["NodeID"] = node_id_of(name);
   config["Server"] = true;
   config["Version"] = kApiVersion;
   config["Revision"] = "kvorum-" KVORUM_VERSION;
   self["DebugConfig"] = config;
-  const net::Address address{own_host(context.backend), context.config.server.port, {}};
-  self["Member"] = member_json(context, {options.node_name, address});
+  const net::Address address{
+      name == options.node_name ? own_host(context.backend) : name, context.config.server.port, {}};
+  self["Member"] = member_json(context, {name, address});
   self["Stats"]["consul"]["leader"] = context.backend.leads() ? "true" : "false";
   self["Stats"]["consul"]["leader_addr"] = leader_address(context);
   self["Coord"] = nullptr;
@@ -72,6 +74,10 @@ Json datacenters(const Context& context) {
 }
 
 }  // namespace
+
+std::string agent_name_of(const Config::Consul& options, const net::Endpoints& caller) {
+  return caller.peer_is_loopback || options.shared_agent ? options.node_name : host_of(caller);
+}
 
 std::string node_id_of(std::string_view node_name) {
   std::string id = fmt::format("{:016x}", sip_hash({}, node_name));
@@ -93,10 +99,13 @@ std::vector<Route> status_routes(Context& context) {
                    exchange.reply_json(text_of(describe(context)));
                  }};
   };
+  const auto describe_agent = [&context](Exchange& exchange) {
+    exchange.reply_json(text_of(agent_description(context, exchange.endpoints())));
+  };
   return {route("/v1/status/leader", Route::Kind::kOpen, leader_address),
           route("/v1/status/peers", Route::Kind::kOpen, voter_addresses),
           route("/v1/catalog/datacenters", Route::Kind::kOpen, datacenters),
-          route("/v1/agent/self", Route::Kind::kLocal, agent_description),
+          {"GET", "/v1/agent/self", Route::Kind::kLocal, describe_agent},
           route("/v1/agent/members", Route::Kind::kLocal, all_members)};
 }
 

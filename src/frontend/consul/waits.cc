@@ -54,10 +54,12 @@ void Waits::note_change_of_all() {
   }
 }
 
-void Waits::wake() {
-  for (const uint64_t id : std::exchange(due_, {})) {
-    if (auto woken = waiters_.extract(id)) woken.mapped().wake();
-  }
+bool Waits::wake_next() {
+  if (due_.empty()) return false;
+  const auto woken = waiters_.extract(due_.front());
+  due_.pop_front();
+  if (woken) woken.mapped().wake();
+  return true;
 }
 
 }  // namespace kvorum::consul

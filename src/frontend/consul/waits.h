@@ -2,6 +2,7 @@
 // that it wakes. Each part of the port chooses its own names. Used by the port's thread.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -27,8 +28,8 @@ class Waits {
 
   void note_change(std::string_view name);
   void note_change_of_all();
-  // Wakes those that the noted changes concern.
-  void wake();
+  // Wakes one of those that the noted changes concern. False if none is left.
+  bool wake_next();
 
  private:
   struct Waiter {
@@ -44,7 +45,7 @@ class Waits {
   Index names_;
   Index prefixes_;
   std::multiset<size_t> prefix_lengths_;
-  std::vector<uint64_t> due_;  // these are in no index
+  std::deque<uint64_t> due_;  // these are in no index
   uint64_t last_id_ = 0;
 };
 

@@ -106,6 +106,7 @@ void Feed::abandon(const client::Error& why) {
                : "it can load its records";
     backend_.warn(fmt::format("DNS answers SERVFAIL until {}: {}", until, why.message));
   }
+  if (!why.is_temporary()) backend_.end_loading();
   last_failure_ = why.message;
   disconnect();
 }
@@ -231,6 +232,7 @@ void Feed::commit() {
   loaded_ = true;
   if (served_ != catalog_) {
     served_ = catalog_;
+    backend_.end_loading();
     on_checked_();
   }
   retry_delay_ = {};

@@ -49,6 +49,7 @@ ConsulPort::~ConsulPort() {
 }
 
 Status ConsulPort::listen() {
+  node_.state.consul_loading.store(true);
   const Config::Consul& options = config_->consul;
   const auto opened = listen_on(options.bind, options.port, [this](const net::Address& address) {
     return service_->listen(address);
@@ -130,6 +131,10 @@ Monotonic ConsulPort::staleness() const {
   const Monotonic now = node_.clock.monotonic();
   if (now.count() < node_.state.lease_until_ns.load()) return Monotonic(0);
   return node_.state.staleness(now).value_or(now);
+}
+
+void ConsulPort::end_loading() {
+  node_.state.consul_loading.store(false);
 }
 
 void ConsulPort::warn(std::string_view message) {

@@ -22,6 +22,7 @@ DnsPort::~DnsPort() {
 }
 
 Status DnsPort::listen() {
+  node_.state.dns_loading.store(true);
   Result<dns::Settings> settings = dns::Settings::from(*node_.settings.snapshot());
   if (!settings) return tl::unexpected(settings.error());
   service_ = std::make_unique<dns::Service>(static_cast<Backend&>(*this), std::move(*settings));
@@ -78,6 +79,10 @@ uint32_t DnsPort::serial_offset() const {
 std::optional<uint64_t> DnsPort::revision_after(Monotonic time) const {
   if (node_.state.up_to_date_ns.load() <= time.count()) return std::nullopt;
   return node_.state.revision.load();
+}
+
+void DnsPort::end_loading() {
+  node_.state.dns_loading.store(false);
 }
 
 void DnsPort::warn(std::string_view message) {

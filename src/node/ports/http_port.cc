@@ -118,11 +118,13 @@ http::Health HttpPort::health() const {
   const bool serves = alive && serving_.load() && !state.joining();
   const bool read_replica = raft::is_replica(samples_.raft.configuration, samples_.raft.id);
   const bool leads = state.leader.load();
-  return {.alive = alive,
-          .ready = serves && in_place_ && current,
-          .ready_for_eventual_reads = serves && in_place_ && (current || read_replica),
-          .leader = serves && current && leads,
-          .replica = serves && current && !leads};
+  const bool ports_serve = !state.consul_loading.load() && !state.dns_loading.load();
+  return {
+      .alive = alive,
+      .ready = serves && in_place_ && current && ports_serve,
+      .ready_for_eventual_reads = serves && in_place_ && ((current && ports_serve) || read_replica),
+      .leader = serves && current && leads,
+      .replica = serves && current && !leads};
 }
 
 void HttpPort::scrape(Scraped done) {

@@ -48,6 +48,13 @@ void Grace::lead(Monotonic now) {
     if (needed) state_.cluster_time.set_valid_from(proposed_.value());
     available_at_ = now;
     watch_commits(now);
+    // After a start, heartbeats through Consul's API wait until that port has read the registry.
+    const bool runs_out =
+        now - proposed_at_ >= std::max<Monotonic>(options_.grace / 4, kLeaderlessOutageMin);
+    if (runs_out && state_.consul_loading.load() &&
+        state_.applied_index.load() >= proposed_.value()) {
+      propose(options_.grace);
+    }
   }
 }
 
@@ -87,8 +94,10 @@ bool Grace::propose(Monotonic outage) {
     batch.add_grace(prefix, static_cast<uint32_t>(length / std::chrono::milliseconds(1)));
   }
   const auto id = core_.propose(batch.take(), time_.now());
-  if (id) proposed_ = id->index;
-  return id.has_value();
+  if (!id) return false;
+  proposed_ = id->index;
+  proposed_at_ = ticks_.due_at(ticks_.now());
+  return true;
 }
 
 }  // namespace kvorum::replica

@@ -48,6 +48,7 @@ class Grace {
   // When clients could last renew, as far as this node knows. Nothing: before its start.
   std::optional<Monotonic> available_at_;
   raft::Index proposed_;  // the last grace
+  Monotonic proposed_at_{0};
   std::optional<Pending> pending_;
 };
 

@@ -42,6 +42,7 @@ Result<Session> Session::parse(std::string_view json) {
   Session session;
   session.name = fields.text("Name");
   session.node = fields.text("Node");
+  session.agent = fields.text("Agent");
   session.ttl = fields.text("TTL");
   if (const std::string given = fields.text("Behavior"); !given.empty()) session.behavior = given;
   session.lock_delay = lock_delay_in(fields).value_or(session.lock_delay);
@@ -54,11 +55,6 @@ Result<Session> Session::parse(std::string_view json) {
     if (!checks->is_array()) fields.reject("ServiceChecks", "a list of objects with an ID");
     for (const Json& check : *checks)
       session.service_checks.push_back(Fields(check, error).text("ID"));
-  }
-  if (const Json* nodes = fields.find("CheckNodes")) {
-    for (const auto& [id, owner] : nodes->items()) {
-      if (owner.is_string()) session.check_nodes[id] = owner.get<std::string>();
-    }
   }
   if (!error.empty()) return fail("{}", error);
   return session;
@@ -86,16 +82,16 @@ int64_t Session::lease_ms() const {
 std::string Session::record() const {
   Json json = session_fields(*this);
   json["LockDelay"] = fmt::format("{}ns", lock_delay.count());
-  for (const auto& [id, owner] : check_nodes) json["CheckNodes"][id] = owner;
+  json["Agent"] = agent;
   json["lease_ms"] = lease_ms();
   json["delay_ms"] = std::chrono::ceil<std::chrono::milliseconds>(lock_delay).count();
   return text_of(json);
 }
 
-std::string Session::reply(std::string_view id, std::string_view agent, uint64_t revision) const {
+std::string Session::reply(std::string_view id, uint64_t revision) const {
   Json json = session_fields(*this);
   json["ID"] = id;
-  if (node.empty()) json["Node"] = agent;
+  json["Node"] = node_name();
   json["LockDelay"] = lock_delay.count();
   json["CreateIndex"] = index_of(revision);
   json["ModifyIndex"] = index_of(revision);

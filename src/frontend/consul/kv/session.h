@@ -5,7 +5,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,19 +22,19 @@ struct Session {
   // The error is the body of a reply with status 500, as in Consul.
   Status validate() const;
   std::string record() const;
-  std::string reply(std::string_view id, std::string_view agent, uint64_t revision) const;
+  std::string reply(std::string_view id, uint64_t revision) const;
   // How long it lives without a renewal; 0 is indefinitely.
   int64_t lease_ms() const;
+  const std::string& node_name() const { return node.empty() ? agent : node; }
 
   std::string name;
-  std::string node;  // empty for the agent, whose name may change
+  std::string node;  // empty for an agent's node, which need not be in the catalog
   std::string behavior = "release";
   std::string ttl;
   std::chrono::nanoseconds lock_delay = std::chrono::seconds(15);
   std::vector<std::string> node_checks;
   std::vector<std::string> service_checks;
-  // For a session of the agent: the node on which each check was found at its creation.
-  std::map<std::string, std::string> check_nodes;
+  std::string agent;  // without `node`: that of its creator's agent, which has its checks
 };
 
 }  // namespace kvorum::consul

@@ -13,6 +13,7 @@
 #include "frontend/consul/kv/invalidator.h"
 #include "frontend/consul/kv/scripts.h"
 #include "frontend/consul/kv/session.h"
+#include "frontend/consul/status_routes.h"
 #include "frontend/http/request_text.h"
 
 namespace kvorum::consul {
@@ -26,23 +27,25 @@ constexpr std::chrono::milliseconds kConditionsPause{100};
 // A session needs its node to exist, and each of its checks not to be critical.
 struct SessionCondition {
   bool operator<(const SessionCondition& other) const {
-    return std::tie(node, check, of_agent) < std::tie(other.node, other.check, other.of_agent);
+    return std::tie(node, check, on_common_node) <
+           std::tie(other.node, other.check, other.on_common_node);
   }
 
-  std::string node;  // empty for the agent
+  std::string node;
   std::optional<std::string> check;
-  bool of_agent = false;
+  bool on_common_node = false;
 };
 
 std::vector<SessionCondition> conditions_of(const Session& session) {
   std::vector<SessionCondition> conditions;
+  // The other agents are named after their addresses.
+  const bool is_on_common_node =
+      session.node.empty() && !net::resolve({session.agent, 0, {}}, true);
   if (!session.node.empty()) conditions.push_back({session.node, std::nullopt});
   for (const auto* checks : {&session.node_checks, &session.service_checks}) {
     for (const std::string& id : *checks) {
       if (session.node.empty() && id == Session::kAgentCheck) continue;
-      const auto owner = session.check_nodes.find(id);
-      conditions.push_back({owner != session.check_nodes.end() ? owner->second : session.node, id,
-                            session.node.empty()});
+      conditions.push_back({session.node_name(), id, is_on_common_node});
     }
   }
   return conditions;
@@ -80,7 +83,6 @@ class SessionPart final : public Part {
   Status test(const SessionCondition& condition) const;
   void test_conditions();
 
-  void locate_checks(Session& session, const net::Endpoints& caller) const;
   void create(Exchange& exchange);
   void destroy(Exchange& exchange);
   void renew(Exchange& exchange);
@@ -90,9 +92,9 @@ class SessionPart final : public Part {
   void list(Exchange& exchange, const std::optional<std::string>& node);
   const Known* find(const std::string& id) const;
   std::string json_of(std::string_view id, const Known& known) const {
-    return known.session->reply(id, options_.node_name, known.revision);
+    return known.session->reply(id, known.revision);
   }
-  bool is_agent(std::string_view node) const {
+  bool is_common(std::string_view node) const {
     return http::lower_case(node) == http::lower_case(options_.node_name);
   }
 
@@ -180,14 +182,14 @@ void SessionPart::commit(bool loaded) {
 
 Status SessionPart::test(const SessionCondition& condition) const {
   const NodeHealth& registry = *context_.node_health;
-  const std::string& node = condition.node.empty() ? options_.node_name : condition.node;
+  const std::string& node = condition.node;
   if (!condition.check) {
     if (registry.has_node(node)) return ok();
     return fail("Missing node registration");
   }
   std::optional<client::Health> health = registry.health_of(node, *condition.check);
-  // A member with another consul.node_name has the agent's instances under its own name.
-  if (!health && condition.of_agent)
+  // A member with another consul.node_name has that node's instances under its own name.
+  if (!health && condition.on_common_node)
     health = registry.health_of(options_.node_name, *condition.check);
   if (!health) return fail("Missing check '{}' registration", *condition.check);
   if (*health != client::Health::kCritical) return ok();
@@ -232,18 +234,6 @@ const SessionPart::Known* SessionPart::find(const std::string& id) const {
   return found != known_.end() && found->second.session ? &found->second : nullptr;
 }
 
-// As in the agent's routes, the node of a caller on another machine comes first.
-void SessionPart::locate_checks(Session& session, const net::Endpoints& caller) const {
-  session.check_nodes.clear();
-  if (!session.node.empty()) return;
-  const std::string host = host_of(caller);
-  for (const SessionCondition& condition : conditions_of(session)) {
-    const std::string id = condition.check.value_or("");
-    const bool is_own = !caller.peer_is_loopback && context_.node_health->health_of(host, id);
-    session.check_nodes[id] = is_own ? host : options_.node_name;
-  }
-}
-
 // If a check fails before the record is written, commit() notices that.
 void SessionPart::create(Exchange& exchange) {
   const std::string id = random_session_id();
@@ -254,8 +244,9 @@ void SessionPart::create(Exchange& exchange) {
   if (!session) return exchange.refuse(400, session.error().message);
   if (const Status valid = session->validate(); !valid)
     return exchange.refuse(500, valid.error().message);
-  if (is_agent(session->node)) session->node.clear();
-  locate_checks(*session, exchange.endpoints());
+  const std::string agent = agent_name_of(options_, exchange.endpoints());
+  session->agent = is_common(session->node) ? options_.node_name : agent;
+  if (is_common(session->node) || session->node == agent) session->node.clear();
   const std::string record = session->record();
   if (record.size() > Session::kRecordBytesMax) {
     return exchange.refuse(413, fmt::format("A session's definition may have at most {} bytes",
@@ -304,14 +295,14 @@ void SessionPart::info(Exchange& exchange) {
 }
 
 void SessionPart::list_of_node(Exchange& exchange) {
-  list(exchange, is_agent(exchange.argument()) ? "" : http::lower_case(exchange.argument()));
+  list(exchange, http::lower_case(exchange.argument()));
 }
 
 void SessionPart::list(Exchange& exchange, const std::optional<std::string>& node) {
   if (exchange.blocks(revision_, {{records_, true}})) return;
   std::string json = "[";
   for (const auto& [id, known] : known_) {
-    if (!known.session || (node && http::lower_case(known.session->node) != *node)) continue;
+    if (!known.session || (node && http::lower_case(known.session->node_name()) != *node)) continue;
     if (!exchange.rights().may_read(records_ + id)) continue;
     if (json.size() > 1) json += ',';
     json += json_of(id, known);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "frontend/consul/logins.h"
+#include "frontend/consul/status_routes.h"
 
 namespace kvorum::consul::registry {
 
@@ -10,6 +11,7 @@ Caller::Caller(const Index& all, const Rights& granted, const net::Endpoints& en
     : index(all),
       rights(granted),
       host(host_of(endpoints)),
+      agent_name(agent_name_of(all.config().consul, endpoints)),
       is_remote(!endpoints.peer_is_loopback) {
   if (rights.reads_all) return;
   for (const std::string& prefix : index.prefixes()) {
@@ -30,25 +32,12 @@ bool Caller::sees_state(const Record& record, std::string_view leaf) const {
   return sees_all_ || rights.may_read(record.key_of(leaf));
 }
 
-std::string_view Caller::own_node() const {
-  return is_remote ? host : index.config().consul.node_name;
-}
-
-std::vector<const Node*> Caller::agent_nodes() const {
-  const Node* own = index.node(own_node());
-  const Node* common = index.node(index.config().consul.node_name);
-  if (own == nullptr || own == common) return {common};
-  return {own, common};
-}
-
-std::vector<const Record*> Caller::find(const std::vector<const Node*>& nodes,
-                                        RecordsById Node::*list, std::string_view id) const {
+std::vector<const Record*> Caller::find(const Node* node, RecordsById Node::*list,
+                                        std::string_view id) const {
   std::vector<const Record*> found;
-  for (const Node* node : nodes) {
-    if (node == nullptr || !found.empty()) continue;
-    for (auto [each, end] = (node->*list).equal_range(id); each != end; ++each) {
-      if (sees(*each->second)) found.push_back(each->second);
-    }
+  if (node == nullptr) return {};
+  for (auto [each, end] = (node->*list).equal_range(id); each != end; ++each) {
+    if (sees(*each->second)) found.push_back(each->second);
   }
   return found;
 }

@@ -19,17 +19,16 @@ class Caller {
   bool sees(const Node& node) const;
   bool sees_state(const Record& record, std::string_view leaf) const;
 
-  // With Consul, a program on another machine would have an agent and a node of its own.
-  std::string_view own_node() const;
-  // The nodes that the routes of the agent show: the caller's own, then the common one.
-  std::vector<const Node*> agent_nodes() const;
-  // The visible records with this id, from the first of the nodes that has any.
-  std::vector<const Record*> find(const std::vector<const Node*>& nodes, RecordsById Node::*list,
+  // What the routes of the agent work on. Null until something is registered there.
+  const Node* agent_node() const { return index.node(agent_name); }
+  // The visible records with this id. `node` may be null.
+  std::vector<const Record*> find(const Node* node, RecordsById Node::*list,
                                   std::string_view id) const;
 
   const Index& index;
   const Rights& rights;
   const std::string host;
+  const std::string agent_name;
   const bool is_remote;
 
  private:

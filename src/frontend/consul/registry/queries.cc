@@ -256,7 +256,7 @@ void Query::health_state() {
 
 void Query::agent_services() {
   out_ += '{';
-  for (const Node* node : caller_.agent_nodes()) {
+  if (const Node* node = caller_.agent_node()) {
     for (const auto& each : node->instances) {
       if (caller_.sees(*each.second)) add([&] { render_.agent_service(*each.second); }, each.first);
     }
@@ -265,7 +265,7 @@ void Query::agent_services() {
 }
 
 void Query::agent_service() {
-  const auto found = caller_.find(caller_.agent_nodes(), &Node::instances, argument_);
+  const auto found = caller_.find(caller_.agent_node(), &Node::instances, argument_);
   if (found.empty()) return exchange_.refuse(404, fmt::format("unknown service ID: {}", argument_));
   render_.agent_service(*found.front());
   const std::string hash = fmt::format("{:016x}", sip_hash({}, out_));
@@ -278,7 +278,7 @@ void Query::agent_service() {
 
 void Query::agent_checks() {
   out_ += '{';
-  for (const Node* node : caller_.agent_nodes()) {
+  if (const Node* node = caller_.agent_node()) {
     visit_visible_checks(*node, [this](const ShownCheck& shown) {
       if (shown.owner != nullptr) add([&] { render_.check(shown); }, shown.check.id);
     });
@@ -314,7 +314,7 @@ void Query::finish_agent_health(std::optional<Verdict> health, std::string_view 
 }
 
 void Query::agent_health_by_id() {
-  const auto found = caller_.find(caller_.agent_nodes(), &Node::instances, argument_);
+  const auto found = caller_.find(caller_.agent_node(), &Node::instances, argument_);
   if (!found.empty()) return finish_agent_health(add_agent_health(*found.front()), {});
   out_ += R"({"AggregatedStatus":"critical","Service":null,"Checks":null})";
   finish_agent_health(std::nullopt, fmt::format("ServiceId {} not found", argument_));
@@ -324,8 +324,7 @@ void Query::agent_health_by_name() {
   Verdict worst = Verdict::kPassing;
   bool found = false;
   out_ += '[';
-  for (const Node* node : caller_.agent_nodes()) {
-    if (found) break;
+  if (const Node* node = caller_.agent_node()) {
     for (const Record* instance : index_.instances_of(argument_)) {
       if (instance->node != node->name || !caller_.sees(*instance)) continue;
       render_.separate();

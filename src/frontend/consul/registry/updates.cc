@@ -8,19 +8,17 @@ namespace kvorum::consul::registry {
 
 namespace {
 
-using Nodes = std::vector<const Node*>;
-
 class Update {
  public:
   Update(const Caller& caller, const Request& request, std::string_view argument, const Json& body)
       : caller_(caller), request_(request), argument_(argument), body_(body, refusal_.message) {}
 
   void register_service();
-  void deregister_service() { remove_service(caller_.agent_nodes(), argument_); }
+  void deregister_service() { remove_service(caller_.agent_node(), argument_); }
   void service_maintenance();
   void node_maintenance();
   void register_check();
-  void deregister_check() { remove_check(caller_.agent_nodes(), argument_); }
+  void deregister_check() { remove_check(caller_.agent_node(), argument_); }
   void pass_check() { report({client::Health::kPassing, request_.get("note")}); }
   void warn_check() { report({client::Health::kWarning, request_.get("note")}); }
   void fail_check() { report({client::Health::kCritical, request_.get("note")}); }
@@ -35,14 +33,14 @@ class Update {
   void refuse(int status, std::string message) {
     if (!is_refused()) refusal_ = {status, std::move(message)};
   }
-  std::vector<const Record*> find(const Nodes& nodes, RecordsById Node::*list, std::string_view id);
+  std::vector<const Record*> find(const Node* node, RecordsById Node::*list, std::string_view id);
   Draft& draft_of(const Record& record);
-  Draft& put_service(const ServiceDefinition& service, std::string_view node, std::string_view host,
-                     const Nodes& former_nodes);
+  Draft& put_service(const ServiceDefinition& service, std::string_view node,
+                     std::string_view host);
   void put_check(Draft& owner, std::string_view node, CheckDefinition check);
-  void attach_check(const Nodes& nodes, std::string_view own_node, CheckDefinition check);
-  void remove_service(const Nodes& nodes, std::string_view id);
-  void remove_check(const Nodes& nodes, std::string_view id);
+  void attach_check(std::string_view own_node, CheckDefinition check);
+  void remove_service(const Node* node, std::string_view id);
+  void remove_check(const Node* node, std::string_view id);
   void report(const client::CheckState& state);
   std::optional<std::string> maintenance_reason();
   void set_maintenance(const Record& record, const std::optional<std::string>& reason);
@@ -72,11 +70,10 @@ tl::expected<Plan, Refusal> Update::finish() {
   return std::move(*plan);
 }
 
-std::vector<const Record*> Update::find(const Nodes& nodes, RecordsById Node::*list,
+std::vector<const Record*> Update::find(const Node* node, RecordsById Node::*list,
                                         std::string_view id) {
-  std::vector<const Record*> found = caller_.find(nodes, list, id);
-  const auto has_it = [&](const Node* node) { return node && (node->*list).contains(id); };
-  if (found.empty() && std::ranges::any_of(nodes, has_it)) {
+  std::vector<const Record*> found = caller_.find(node, list, id);
+  if (found.empty() && node != nullptr && (node->*list).contains(id)) {
     refuse(403, "Permission denied: this user may not read the key that has this ID");
   }
   return found;
@@ -92,20 +89,18 @@ Draft& Update::draft_of(const Record& record) {
 
 // Services
 
-// An id that returns with another name or node replaces its earlier key.
+// An id that returns with another name replaces its earlier key.
 Draft& Update::put_service(const ServiceDefinition& service, std::string_view node,
-                           std::string_view host, const Nodes& former_nodes) {
+                           std::string_view host) {
   if (config_.services.instances == InstanceRule::kPlain) {
     refuse(400, "Registrations are stored as JSON; set services.instances to auto or all");
   }
   const std::string key = instance_key(config_, service.name, service.id, node);
   const Record* moved = nullptr;
-  for (const Node* former : former_nodes) {
-    for (const Record* record : find({former}, &Node::instances, service.id)) {
-      if (record->key == key) continue;
-      edit_.remove(*record);
-      moved = record;
-    }
+  for (const Record* record : find(index_.node(node), &Node::instances, service.id)) {
+    if (record->key == key) continue;
+    edit_.remove(*record);
+    moved = record;
   }
   Draft& draft = edit_.draft(key, moved);
   draft.stored = service.stored;
@@ -119,17 +114,15 @@ void Update::register_service() {
   const std::optional<bool> replaces = flag_of(request_, "replace-existing-checks");
   if (!replaces) return refuse(400, "Invalid value for ?replace-existing-checks");
   if (is_refused()) return;
-  const bool is_own = service.address.empty();
-  const std::string_view node = is_own ? caller_.own_node() : config_.consul.node_name;
-  const Nodes former = is_own ? Nodes{index_.node(node)} : caller_.agent_nodes();
-  Draft& draft = put_service(service, node, caller_.host, former);
+  const std::string_view node = caller_.agent_name;
+  Draft& draft = put_service(service, node, caller_.host);
   if (*replaces) draft.checks.clear();
   draft.ends_maintenance = *replaces;
   for (CheckDefinition& check : checks) put_check(draft, node, std::move(check));
 }
 
-void Update::remove_service(const Nodes& nodes, std::string_view id) {
-  for (const Record* record : find(nodes, &Node::instances, id)) edit_.remove(*record);
+void Update::remove_service(const Node* node, std::string_view id) {
+  for (const Record* record : find(node, &Node::instances, id)) edit_.remove(*record);
 }
 
 // Checks
@@ -139,18 +132,18 @@ void Update::put_check(Draft& owner, std::string_view node, CheckDefinition chec
   const std::string id = check.id;
   const bool is_on_agent = node == config_.consul.node_name || !check.stored.contains("external");
   if (id == kSerfCheck && is_on_agent) return refuse(400, "The check ID serfHealth is reserved");
-  for (const Record* former : find({index_.node(node)}, &Node::check_owners, id)) {
+  for (const Record* former : find(index_.node(node), &Node::check_owners, id)) {
     if (!edit_.removes(*former)) draft_of(*former).checks.erase(id);
   }
   owner.checks[id] = std::move(check);
 }
 
-void Update::attach_check(const Nodes& nodes, std::string_view own_node, CheckDefinition check) {
+void Update::attach_check(std::string_view own_node, CheckDefinition check) {
   if (check.service_id.empty()) {
     Draft& node = edit_.draft(node_key(config_, own_node));
     return put_check(node, own_node, std::move(check));
   }
-  const auto owners = find(nodes, &Node::instances, check.service_id);
+  const auto owners = find(index_.node(own_node), &Node::instances, check.service_id);
   if (owners.empty()) {
     return refuse(500, fmt::format(R"(ServiceID "{}" does not exist)", check.service_id));
   }
@@ -158,24 +151,24 @@ void Update::attach_check(const Nodes& nodes, std::string_view own_node, CheckDe
 }
 
 void Update::register_check() {
-  attach_check(caller_.agent_nodes(), caller_.own_node(), definitions_.agent_check(body_));
+  attach_check(caller_.agent_name, definitions_.agent_check(body_));
 }
 
-void Update::remove_check(const Nodes& nodes, std::string_view id) {
+void Update::remove_check(const Node* node, std::string_view id) {
   if (id.starts_with(kServiceMaintenance)) {
     id.remove_prefix(kServiceMaintenance.size());
-    for (const Record* record : find(nodes, &Node::instances, id)) set_maintenance(*record, {});
+    for (const Record* record : find(node, &Node::instances, id)) set_maintenance(*record, {});
   } else if (id == kNodeMaintenance) {
-    if (const Record* record = nodes.front()->record) set_maintenance(*record, {});
+    if (node != nullptr && node->record != nullptr) set_maintenance(*node->record, {});
   } else {
-    for (const Record* owner : find(nodes, &Node::check_owners, id)) {
+    for (const Record* owner : find(node, &Node::check_owners, id)) {
       draft_of(*owner).checks.erase(std::string(id));
     }
   }
 }
 
 void Update::report(const client::CheckState& state) {
-  auto owners = find(caller_.agent_nodes(), &Node::check_owners, argument_);
+  auto owners = find(caller_.agent_node(), &Node::check_owners, argument_);
   std::erase_if(owners, [&](const Record* owner) { return owner->check(argument_)->ttl_ms == 0; });
   // Some clients look for these words, and then register again.
   if (owners.empty()) {
@@ -221,20 +214,16 @@ void Update::set_maintenance(const Record& record, const std::optional<std::stri
 
 void Update::service_maintenance() {
   const std::optional<std::string> reason = maintenance_reason();
-  const auto found = find(caller_.agent_nodes(), &Node::instances, argument_);
+  const auto found = find(caller_.agent_node(), &Node::instances, argument_);
   if (found.empty()) refuse(404, fmt::format(R"(No service registered with ID "{}")", argument_));
   for (const Record* record : found) set_maintenance(*record, reason);
 }
 
 void Update::node_maintenance() {
   const std::optional<std::string> reason = maintenance_reason();
-  const std::string key = node_key(config_, caller_.own_node());
+  const std::string key = node_key(config_, caller_.agent_name);
   if (const Record* record = index_.string_at(key)) return set_maintenance(*record, reason);
   if (!reason) return;
-  // The caller means its own machine. The common node would take all services with it.
-  if (index_.node(caller_.own_node()) == nullptr) {
-    return refuse(400, "This host has no node; use /v1/agent/service/maintenance/<id>");
-  }
   edit_.draft(key);
   edit_.set(state_key(key, config_.services.prefix.size(), client::kMaintenanceLeaf), *reason);
 }
@@ -270,19 +259,18 @@ std::string Update::put_node(const std::string& name) {
 
 void Update::catalog_register() {
   const std::string name = catalog_node_name();
-  const Nodes nodes{index_.node(name)};
   const std::string address = put_node(name);
   ServiceDefinition service;
   Draft* draft = nullptr;
   if (const Json* object = body_.find("Service")) {
     service = definitions_.catalog_service(Fields(*object, refusal_.message));
-    draft = &put_service(service, name, address, nodes);
+    draft = &put_service(service, name, address);
   }
   for (CheckDefinition& check : definitions_.catalog_checks(body_)) {
     if (draft != nullptr && check.service_id == service.id) {
       put_check(*draft, name, std::move(check));
     } else {
-      attach_check(nodes, name, std::move(check));
+      attach_check(name, std::move(check));
     }
   }
 }
@@ -292,12 +280,12 @@ void Update::catalog_deregister() {
   const std::string service_id = body_.text("ServiceID");
   const std::string check_id = body_.text("CheckID");
   if (node == nullptr) return;
-  if (!service_id.empty()) return remove_service({node}, service_id);
-  if (!check_id.empty()) return remove_check({node}, check_id);
+  if (!service_id.empty()) return remove_service(node, service_id);
+  if (!check_id.empty()) return remove_check(node, check_id);
   // Consul's agent would register its services again, but here they would be lost.
   if (node->is_common) return refuse(400, "This node is the cluster; give a ServiceID or CheckID");
   if (node->record != nullptr) edit_.remove(*node->record);
-  for (const auto& [id, instance] : node->instances) remove_service({node}, id);
+  for (const auto& [id, instance] : node->instances) remove_service(node, id);
 }
 
 struct UpdateRow {
