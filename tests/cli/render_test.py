@@ -62,6 +62,7 @@ class Rendering(RenderCase):
     def test_a_loop_has_no_blank_entries(self):
         self.call("MSET", "conf/", "", "conf/sub/", "", "conf/a", "1")
         loop = "{{#conf/*}}%s;{{/conf/*}}"
+        self.assertEqual(self.once(loop % "{{name}}"), "a;sub/;")
         self.assertEqual(self.once(loop % "{{value}}"), "1;")
         for command, *rest in (("RPUSH", 2), ("SADD", 2), ("HSET", "f", 2)):
             self.call("DEL", "conf/b")
@@ -91,6 +92,12 @@ class Rendering(RenderCase):
         self.wait_for("conf", "<a [::1]:1 2xyyz;>")
         self.call("SET", "conf/_health/web/a/1", "critical down")
         self.wait_for("conf", "<none>")
+
+    def test_labels_and_weights_suit_load_balancers(self):
+        idle = json.dumps({"host": "h", "port": 2, "weight": 0})
+        self.call("MSET", "conf/web/a@n", "h:1", "conf/web/b", idle, "conf/web/c", "h:3")
+        text = self.once("{{#healthy web}}{{label}};{{/healthy web}}", "--services-prefix", "conf/")
+        self.assertRegex(text, r"^a-n-\w+;c;$")
 
     def test_health_that_cannot_be_read_is_not_taken_for_good(self):
         self.call("SET", "services/web/a", "h:1")

@@ -25,7 +25,10 @@ std::vector<HealthyInstance> healthy_instances(const KeyValues& values, const st
     };
     client::InstanceDetails details = client::InstanceDetails::of(value);
     const client::Health health = client::health_of(details.checks, find).health;
-    if (health == client::Health::kCritical) return;
+    if (health == client::Health::kWarning) {
+      details.weight = details.warning_weight.value_or(details.weight);
+    }
+    if (health == client::Health::kCritical || details.weight == 0) return;
     instances.push_back({key, name->instance.empty() ? default_name : std::string(name->instance),
                          value, *endpoint, std::move(details), health});
   };

@@ -15,11 +15,11 @@ struct HealthyInstance {
   std::string name;
   std::string value;
   client::Endpoint endpoint;
-  client::InstanceDetails details;
+  client::InstanceDetails details;  // with the weight for its health
   client::Health health;
 };
 
-// The instances of a service that are not critical, under one spelling of the registry's prefix.
+// The instances of a service that take traffic, under one spelling of the registry's prefix.
 std::vector<HealthyInstance> healthy_instances(const KeyValues& values, const std::string& prefix,
                                                const std::string& service);
 

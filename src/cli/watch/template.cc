@@ -21,7 +21,7 @@ constexpr size_t kSectionsMax = 256;
 constexpr size_t kTagWarningsMax = 20;
 constexpr std::string_view kHealthyLoop = "healthy ";
 constexpr std::string_view kInstanceTags[] = {"address", "host",   "port", "priority",
-                                              "weight",  "health", "tags"};
+                                              "weight",  "health", "tags", "label"};
 
 using TagKind = kainjow::mustache::tag_type;
 using TemplatePart = kainjow::mustache::component<std::string>;
@@ -43,15 +43,15 @@ TagData tag_data(const HealthyInstance& instance) {
   const client::InstanceDetails& details = instance.details;
   TagData item("key", TagData(instance.key));
   item.set("name", instance.name);
+  item.set("label",
+           client::is_plain_name(instance.name) ? instance.name : client::label_for(instance.name));
   item.set("value", instance.value);
   item.set("address", instance.endpoint.text());
   item.set("host", instance.endpoint.host);
   item.set("port", instance.endpoint.port == 0 ? TagData(false)
                                                : TagData(std::to_string(instance.endpoint.port)));
   item.set("priority", std::to_string(details.priority));
-  const bool warns = instance.health == client::Health::kWarning;
-  item.set("weight", std::to_string(warns ? details.warning_weight.value_or(details.weight)
-                                          : details.weight));
+  item.set("weight", std::to_string(details.weight));
   item.set("health", std::string(client::name_of(instance.health)));
   TagData tags(TagData::type::list);
   for (const std::string& tag : details.tags) {
@@ -72,11 +72,17 @@ bool is_text_tag(TagKind kind) {
   return kind == TagKind::variable || kind == TagKind::unescaped_variable;
 }
 
+bool shows_loop_values(const TemplatePart& part) {
+  const bool is_value = part.tag.name == "value" || part.tag.name == ".";
+  return (is_text_tag(part.tag.type) && is_value) ||
+         std::ranges::any_of(part.children, shows_loop_values);
+}
+
 // Resolves the names in tags. The library's own context would split keys at their dots.
 class KeyContext final : public kainjow::mustache::basic_context<std::string> {
  public:
-  KeyContext(const KeyValues& values, const std::vector<std::string>& registries)
-      : values_(values), keys_(values.keys), registries_(registries) {}
+  KeyContext(const KeyValues& values, const std::vector<std::string>& registries, bool shows_values)
+      : values_(values), keys_(values.keys), registries_(registries), shows_values_(shows_values) {}
 
   void push(const TagData* data) override { sections_.insert(sections_.begin(), data); }
   void pop() override { sections_.erase(sections_.begin()); }
@@ -148,9 +154,10 @@ class KeyContext final : public kainjow::mustache::basic_context<std::string> {
     return list;
   }
 
-  // Consul's folders are no entries. Nor is the registry's bookkeeping, unless the loop names it.
+  // Consul's folders would be blank entries. The registry's bookkeeping needs a loop that names it.
   bool is_entry(std::string_view key, const KeyValue& value, std::string_view loop_prefix) const {
-    if (key.ends_with('/') && value.type == "string" && value.text.empty()) return false;
+    const bool is_folder = key.ends_with('/') && value.type == "string" && value.text.empty();
+    if (is_folder && (shows_values_ || key == loop_prefix)) return false;
     return std::ranges::none_of(registries_, [&](const std::string& registry) {
       if (loop_prefix.size() > registry.size() || !key.starts_with(registry)) return false;
       const std::string_view path = key.substr(registry.size());
@@ -174,6 +181,7 @@ class KeyContext final : public kainjow::mustache::basic_context<std::string> {
   const KeyValues& values_;
   const std::map<std::string, KeyValue>& keys_;
   const std::vector<std::string>& registries_;
+  const bool shows_values_;
   std::vector<const TagData*> sections_;             // the innermost first
   mutable std::map<std::string, TagData> resolved_;  // owns what get() has returned
 };
@@ -403,9 +411,10 @@ Result<std::string> Template::render(const KeyValues& values) const {
   }
   kainjow::mustache::mustache parsed(source_);
   parsed.set_custom_escape([](const std::string& text) { return text; });
-  KeyContext context(values, registries_);
+  const TemplatePart root = template_parts(source_).value();
+  KeyContext context(values, registries_, shows_loop_values(root));
   if (!prefixes_.empty()) {
-    const Status valid = context.check_loops(template_parts(source_).value());
+    const Status valid = context.check_loops(root);
     if (!valid) return tl::unexpected(valid.error());
   }
   return parsed.render(context);
