@@ -195,6 +195,8 @@ InstanceDetails InstanceDetails::of(std::string_view value) {
   details.warning_weight = members.number<uint16_t>("warning_weight", 0);
   details.ttl_s = members.number<uint32_t>("ttl", 0, std::numeric_limits<int32_t>::max());
   details.checks = checks_in(members, details.problem);
+  const auto consul = object.find("consul");
+  details.from_consul = consul != object.end() && consul->is_object();
   return details;
 }
 

@@ -64,6 +64,7 @@ struct InstanceDetails {
   std::optional<uint16_t> warning_weight;
   std::optional<uint32_t> ttl_s;  // of its DNS records
   std::vector<Check> checks;
+  bool from_consul = false;  // registered through that API, so its node's checks count too
   // The first member that was ignored. It continues a sentence about the value.
   std::string problem;
 };

@@ -113,6 +113,15 @@ class OneNode(unittest.TestCase):
         self.agent.put("/v1/agent/check/fail/service:web")
         harness.wait_until(lambda: not self.agent.get(path).json, "the session ends")
 
+    def test_a_check_of_the_common_node_spares_the_instances_of_redis_clients(self):
+        self.start()
+        self.call("SET", "services/web/a", "10.0.0.1:80")
+        self.agent.put("/v1/agent/service/register", {"Name": "web", "Port": 81})
+        self.agent.put("/v1/agent/check/register", {"Name": "cron", "TTL": "1h"})
+        [entry] = self.agent.get("/v1/health/service/web?passing").json
+        self.assertEqual(entry["Service"]["Port"], 80)
+        self.assertEqual([check["Status"] for check in entry["Checks"]], ["passing"])
+
     def test_readiness_and_the_grace_wait_for_the_registry_to_load(self):
         http = Agent(harness.free_port(), None)
         self.start("--http.port", str(http.port), "--services.grace_ms", "4000")

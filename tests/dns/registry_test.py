@@ -51,10 +51,12 @@ def listed(zone):
 
 class Instances(WithSecondary):
     def test_an_instance_is_no_healthier_than_its_node(self):
-        self.write("MSET", "services/web/a@n", ONE, "services/web/b", TWO)
+        one, two, three = (instance(host, consul={}) for host in (ONE, TWO, THREE))
+        self.write("MSET", "services/db/a@n", ONE, "services/db/b", TWO)
+        self.write("MSET", "services/web/a@n", one, "services/web/b", two)
         for step, served in (
             (["SET", "services/_nodes/n", json.dumps({"checks": HEARTBEAT})], [TWO]),
-            (["SET", "services/web/a@n", THREE], [TWO]),
+            (["SET", "services/web/a@n", three], [TWO]),
             (["SET", "services/_health/_nodes/n/1", "passing"], [TWO, THREE]),
             (["SET", "services/_nodes/kvorum", "{}"], [TWO, THREE]),
             (["SET", "services/_health/_nodes/kvorum/_maintenance", "why"], [THREE]),
@@ -62,6 +64,7 @@ class Instances(WithSecondary):
         ):
             self.write(*step)
             self.resolver.wait(WEB, "A", served)
+            self.expect(f"db.{DOMAIN}", "A", [ONE, TWO])
 
     def test_every_form_of_instance_follows_its_states(self):
         value = instance(ONE, checks=[{"id": "a/b", "external": True}])

@@ -91,6 +91,9 @@ std::optional<std::string> Catalog::leave_out_largest() {
     size_t& weight = weights[parser_.group_of(name)];
     for (const auto& [field, source] : key.sources) weight += source.weight;
   }
+  // Other services depend on the nodes.
+  weights.erase(
+      parser_.group_of(settings_.service_prefixes.front() + std::string(client::kNodesFolder)));
   const auto largest =
       std::ranges::max_element(weights, {}, [](const auto& row) { return row.second; });
   if (largest == weights.end() || largest->second < settings_.options.cache_bytes / kShareMin) {
@@ -264,6 +267,7 @@ client::Health Catalog::judge(Source& instance, const client::InstanceDetails& d
     }
   }
   const client::Health own = health_in(folder, details.checks);
+  if (!details.from_consul) return own;
   const std::string_view named = named_node_of(instance);
   const auto node = unhealthy_nodes_.find(named.empty() ? settings_.common_node : named);
   return node == unhealthy_nodes_.end() ? own : std::max(own, node->second);

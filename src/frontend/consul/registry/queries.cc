@@ -50,6 +50,10 @@ class Query {
   void finish(std::string_view end) { exchange_.reply_json(out_.append(end)); }
   bool selects(const Node& node) const { return node_meta_.accepts(render_.meta_of(node)); }
   bool selects(const Record& record);
+  // The checks of the common node say nothing about what Redis clients have written.
+  const Record* node_record_of(const Record& instance) {
+    return instance.is_registered ? render_.node_of(instance).record : nullptr;
+  }
   // Appends an element of a list, or a member of an object, if the filter accepts it.
   void add(FunctionRef<void()> render, std::optional<std::string_view> name = std::nullopt);
   void add_check(const ShownCheck& shown);
@@ -202,7 +206,7 @@ void Query::health_service() {
   if (!only_passing) return exchange_.refuse(400, "Invalid value for ?passing");
   if (blocks(service_topic(argument_))) return;
   const auto passes = [this](const Record& instance) {
-    const Record* node = render_.node_of(instance).record;
+    const Record* node = node_record_of(instance);
     return instance.is_passing() && (node == nullptr || node->is_passing());
   };
   out_ += '[';
@@ -291,7 +295,7 @@ Verdict Query::add_agent_health(const Record& instance) {
   out_ += R"({"Service":)";
   render_.agent_service(instance);
   out_ += R"(,"Checks":[)";
-  for (const Record* record : {&instance, render_.node_of(instance).record}) {
+  for (const Record* record : {&instance, node_record_of(instance)}) {
     if (record == nullptr) continue;
     if (record->maintenance != nullptr) worst = Verdict::kMaintenance;
     visit_checks(*record, [&](const ShownCheck& shown) {

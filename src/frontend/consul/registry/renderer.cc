@@ -36,7 +36,10 @@ void visit_checks(const Record& record, VisitCheck visit) {
 
 void visit_checks(const Node& node, VisitCheck visit) {
   if (node.record != nullptr) visit_checks(*node.record, visit);
-  if (!node.is_agent()) return;
+  if (node.is_agent()) visit_agent_check(node, visit);
+}
+
+void visit_agent_check(const Node& node, VisitCheck visit) {
   const RecordCheck serf{.id = kSerfCheck, .name = "Serf Health Status"};
   visit({node.name, nullptr, serf, {client::Health::kPassing, "Agent alive and reachable"}});
 }
@@ -228,7 +231,9 @@ void Renderer::checks(const Record& instance) {
   };
   out += '[';
   const Node& home = node_of(instance);
-  if (std::exchange(checked_node_, &home) == &home) {
+  if (!instance.is_registered) {
+    visit_agent_check(home, append);
+  } else if (std::exchange(checked_node_, &home) == &home) {
     out += node_checks_;
   } else {
     const size_t start = out.size();

@@ -22,6 +22,7 @@ using VisitCheck = FunctionRef<void(const ShownCheck&)>;
 void visit_checks(const Record& record, VisitCheck visit);
 // Without those of its instances.
 void visit_checks(const Node& node, VisitCheck visit);
+void visit_agent_check(const Node& node, VisitCheck visit);
 
 class Renderer {
  public:
