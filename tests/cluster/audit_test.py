@@ -175,8 +175,11 @@ class OneNode(unittest.TestCase):
         client = self.start("--audit.queue-bytes", "64KiB")
         for _ in range(30):
             client.pipeline([("INCR", "c/n")] * 100)
-        client.call("ACL", "SETUSER", "late")
+        # From here on, the writer takes nothing from the queue, so the user meets a full one.
         self.wait_for_metric("kvorum_audit_failing 1")
+        for _ in range(15):
+            client.pipeline([("INCR", "c/n")] * 100)
+        client.call("ACL", "SETUSER", "late")
 
         def is_complete():
             with contextlib.suppress(BlockingIOError):
@@ -185,7 +188,7 @@ class OneNode(unittest.TestCase):
 
         harness.wait_until(is_complete, "the user and the gap are written")
         dropped = sum(int(gap.split()[0]) for gap in gaps(parse(text)))
-        self.assertEqual(len(fields(parse(text), "key")) + dropped, 3000)
+        self.assertEqual(len(fields(parse(text), "key")) + dropped, 4500)
         self.wait_for_metric(f"kvorum_audit_dropped_total {dropped}")
         self.assertIn("the audit log drops records", self.server.whole_log())
 
