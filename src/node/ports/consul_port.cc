@@ -5,10 +5,10 @@
 #include "base/logger.h"
 #include "frontend/consul/service.h"
 #include "node/certificates.h"
-#include "node/ports/admission.h"
 #include "node/ports/listening.h"
 #include "node/ports/port_memory.h"
 #include "node/ports/registry_access.h"
+#include "node/ports/relayed_clients.h"
 #include "server/client/loop_group.h"
 #include "server/topology/topology.h"
 
@@ -78,16 +78,9 @@ client::LocalAccess ConsulPort::own_access() {
 void ConsulPort::accept(net::Fd socket, const net::Endpoints& client, Purpose purpose) {
   static constexpr PortPolicy kReading{.consistency = Consistency::kEventual};
   static constexpr PortPolicy kWriting{.consistency = Consistency::kLinearizable};
-  // The client loops do not run while the data are being replaced.
-  if (node_.state.rebuild_from.load() != 0) return;
-  LoopGroup& loops = node_.loops;
-  if (loops.clients().load() >= node_.settings.snapshot()->server.max_clients) {
-    loops.turned_away().fetch_add(1);
-    return turn_away(std::move(socket));
-  }
-  loops.clients().fetch_add(1);
-  loops.accept_relayed(std::move(socket), client,
-                       purpose == Purpose::kReading ? kReading : kWriting);
+  admit_relayed(node_, std::move(socket), client,
+                purpose == Purpose::kReading ? kReading : kWriting,
+                node_.settings.snapshot()->server.max_clients);
 }
 
 void ConsulPort::find_rights(const std::string& user, std::function<void(consul::Rights)> done) {

@@ -7,6 +7,7 @@
 #include "frontend/dns/service.h"
 #include "node/ports/listening.h"
 #include "node/ports/port_memory.h"
+#include "node/ports/relayed_clients.h"
 #include "server/client/loop_group.h"
 
 namespace kvorum::server {
@@ -50,12 +51,9 @@ std::shared_ptr<const dns::Counters> DnsPort::counters() const {
 
 // The port's own links are admitted even beyond server.max_clients.
 void DnsPort::accept(net::Fd socket) {
-  // The client loops do not run while the data are being replaced.
-  if (node_.state.rebuild_from.load() != 0) return;
-  node_.loops.clients().fetch_add(1);
   // It loads its pages while it is subscribed, and limits their size itself.
   static constexpr PortPolicy kDnsFeed{.output_limit = OutputBufferLimit{}};
-  node_.loops.accept_relayed(std::move(socket), {"dns:0", "dns:0", true}, kDnsFeed);
+  admit_relayed(node_, std::move(socket), {"dns:0", "dns:0", true}, kDnsFeed);
 }
 
 std::string DnsPort::password(bool verbatim) const {

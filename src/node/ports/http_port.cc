@@ -5,8 +5,8 @@
 
 #include "base/logger.h"
 #include "frontend/dns/audit.h"
-#include "node/ports/admission.h"
 #include "node/ports/listening.h"
+#include "node/ports/relayed_clients.h"
 #include "node/raft_settings.h"
 #include "raft/configuration.h"
 #include "replica/members/readiness.h"
@@ -174,15 +174,7 @@ bool HttpPort::needs_connection(const std::vector<std::string>& words) const {
 }
 
 void HttpPort::accept(net::Fd socket, const net::Endpoints& client) {
-  // The client loops do not run while the data are being replaced.
-  if (node_.state.rebuild_from.load() != 0) return;
-  LoopGroup& loops = node_.loops;
-  if (loops.clients().load() >= config_->server.max_clients) {
-    loops.turned_away().fetch_add(1);
-    return turn_away(std::move(socket));
-  }
-  loops.clients().fetch_add(1);
-  loops.accept_relayed(std::move(socket), client, kDataPort);
+  admit_relayed(node_, std::move(socket), client, kDataPort, config_->server.max_clients);
 }
 
 }  // namespace kvorum::server

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/secret_spellings.h"
+#include "node/ports/relayed_clients.h"
 #include "server/client/loop_group.h"
 
 namespace kvorum::server {
@@ -14,10 +15,7 @@ client::LocalAccess registry_access(NodeServices& node, const std::string& name)
                                         .output_limit = OutputBufferLimit{}};
   // These few clients are admitted even beyond server.max_clients.
   const auto accept = [&node, address = name + ":0"](net::Fd socket) {
-    // The client loops do not run while the data are being replaced.
-    if (node.state.rebuild_from.load() != 0) return;
-    node.loops.clients().fetch_add(1);
-    node.loops.accept_relayed(std::move(socket), {address, address, true}, kRegistry);
+    admit_relayed(node, std::move(socket), {address, address, true}, kRegistry);
   };
   const auto hello = [&node, name] {
     const std::shared_ptr<const Config> config = node.settings.snapshot();
