@@ -5,9 +5,7 @@ namespace kvorum::config {
 void add_dns(Rows& rows) {
   rows.push_back({"dns.port", "dns.port", "dns-port", kAtStart, number(FIELD(dns.port), 0, 65535),
                   "UDP and TCP port for DNS queries. 0 disables it."});
-  const auto add = [&rows](const char* name, Value value, const char* description) {
-    rows.push_back({name, name, "", kAtStart, std::move(value), description});
-  };
+  const auto add = start_option_adder(rows);
   add("dns.bind", list(FIELD(dns.bind)),
       "Addresses of the DNS port, in the format of server.bind.");
   add("dns.record_prefix", text(FIELD(dns.record_prefix)),
@@ -33,7 +31,8 @@ void add_dns(Rows& rows) {
       "are trusted, unless dns.rate_limit is below its default.");
   add("dns.secondaries", list(FIELD(dns.secondaries)),
       "Servers that may transfer zones and are notified of changes, as ip or ip:port.");
-  add("dns.user", text(FIELD(dns.user)), "User as whom the DNS port reads and updates its keys.");
+  add("dns.user", text(FIELD(dns.user)),
+      "The DNS port logs in as this user to read and update its keys.");
   add("dns.password", secret(FIELD(dns.password)),
       "Password of dns.user. If empty, the default user logs in with server.requirepass.");
   add("dns.tsig_key", secret(FIELD(dns.tsig_key)),

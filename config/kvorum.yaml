@@ -280,7 +280,7 @@ dns:
   # Servers that may transfer zones and are notified of changes, as ip or ip:port.
   #secondaries: []
 
-  # User as whom the DNS port reads and updates its keys.
+  # The DNS port logs in as this user to read and update its keys.
   #user: "default"
 
   # Password of dns.user. If empty, the default user logs in with server.requirepass.
@@ -322,7 +322,7 @@ services:
   # Certificate authorities that HTTPS checks trust. If empty, those of the system.
   #check_ca_file: ""
 
-  # User as whom health checks and the Consul port read and maintain the registry.
+  # Health checks and the Consul port log in as this user to maintain the registry.
   #user: "default"
 
   # Password of services.user. If empty, the default user logs in with server.requirepass.

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <utility>
 #include <vector>
 
 #include "config/options.h"
@@ -20,6 +21,13 @@ inline constexpr Change kAtRunTime = Change::kAtRunTime;
 #define FIELD(member) ([](auto& config) -> decltype(auto) { return (config.member); })
 
 using Rows = std::vector<Option>;
+
+// For options that have one name, and that only a start can set.
+inline auto start_option_adder(Rows& rows) {
+  return [&rows](const char* name, Value value, const char* description) {
+    rows.push_back({name, name, "", kAtStart, std::move(value), description});
+  };
+}
 
 void add_audit(Rows& rows);
 void check_audit(const Config& config, std::vector<std::string>& errors);

@@ -3,9 +3,7 @@
 namespace kvorum::config {
 
 void add_services(Rows& rows) {
-  const auto add = [&rows](const char* name, Value value, const char* description) {
-    rows.push_back({name, name, "", kAtStart, std::move(value), description});
-  };
+  const auto add = start_option_adder(rows);
   add("services.prefix", text(FIELD(services.prefix)),
       "Prefix of the keys that hold instances of services. It also counts with a leading slash.");
   add("services.instances",
@@ -24,7 +22,7 @@ void add_services(Rows& rows) {
   add("services.check_ca_file", text(FIELD(services.check_ca_file)),
       "Certificate authorities that HTTPS checks trust. If empty, those of the system.");
   add("services.user", text(FIELD(services.user)),
-      "User as whom health checks and the Consul port read and maintain the registry.");
+      "Health checks and the Consul port log in as this user to maintain the registry.");
   add("services.password", secret(FIELD(services.password)),
       "Password of services.user. If empty, the default user logs in with server.requirepass.");
 }
@@ -33,9 +31,7 @@ void add_consul(Rows& rows) {
   rows.push_back({"consul.port", "consul.port", "consul-port", kAtStart,
                   number(FIELD(consul.port), 0, 65535),
                   "Port for Consul's HTTP API, usually 8500. 0 disables it."});
-  const auto add = [&rows](const char* name, Value value, const char* description) {
-    rows.push_back({name, name, "", kAtStart, std::move(value), description});
-  };
+  const auto add = start_option_adder(rows);
   add("consul.bind", list(FIELD(consul.bind)),
       "Addresses of the Consul port, in the format of server.bind.");
   add("consul.hosts", list(FIELD(consul.hosts)),
