@@ -248,6 +248,7 @@ class Files(WatchCase):
             self.assertEqual(self.call("KEYS", "*"), [b"dns.example.net/SOA"])
         self.load(relative, "--merge", "--origin", "example.org")
         self.assertEqual(self.call("SMEMBERS", "dns.www.example.org/A"), [b"192.0.2.1 ttl=60"])
+        self.assertEqual(self.call("SMEMBERS", "dns.www.example.org/HINFO"), [b'"a" "b" ttl=60'])
 
 
 if __name__ == "__main__":
