@@ -140,7 +140,7 @@ void MessageMesh::publish(std::string messages) {
 void MessageMesh::forward(std::string_view messages) {
   const BundleId id = send_bundle(messages, false);
   order_.note_delivered(id, now());
-  if (!is_replica_) send_release(clear_term_, id);
+  if (clear_term_ != 0) send_release(clear_term_, id);
 }
 
 void MessageMesh::add_script(Bundle bundle) {
@@ -396,7 +396,7 @@ void MessageMesh::advance(Output& output) {
     if (!arrivals || !order_.has_passed(*arrivals)) break;
     flushes_.pop_front();
   }
-  clear_term_ = term_;
+  clear_term_ = is_replica_ ? 0 : term_;
   write_packets(output);
 }
 

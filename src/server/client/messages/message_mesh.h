@@ -130,7 +130,7 @@ class MessageMesh {
   std::optional<Flush> settling_;  // begins with each term
   uint64_t commit_index_ = 0;      // the highest that any member has told
   uint64_t settled_index_ = 0;     // that index when this term had settled
-  uint64_t clear_term_ = 0;        // `term_` at the last advance()
+  uint64_t clear_term_ = 0;        // `term_` at the last advance(); 0: it was a replica then
 
   uint64_t last_bundle_ = 0;
   std::deque<Spreading> spreading_;
