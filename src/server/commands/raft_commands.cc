@@ -288,7 +288,7 @@ void help(ClientContext& client, Args) {
       "    the data folder. 'kvorum restore' makes a new cluster from it. If node.backup_dir is",
       "    not set, a client on the node's machine may also give any path outside the data folder.",
       "ARCHIVE FORGET <name>",
-      "    Keep no more log for an archive that is given up, and drop its metric. The other forms",
+      "    Stop keeping the log for a retired archive, and drop its metric. The other forms",
       "    of ARCHIVE serve 'kvorum backup --archive'.",
       "HELP",
       "    Print this help.",
