@@ -131,6 +131,8 @@ class PlainFileSystem(unittest.TestCase):
                 client.call("SETRANGE", "k", capped.SMALL - 1, "x")
                 self.assertEqual(client.call("BITOP", "NOT", "k", "k"), capped.SMALL)
                 node.kill()
+                for call in ("O_TMPFILE", "fallocate"):
+                    self.assertIn(f"plain_files: no {call}", node.log())
                 for folder in ("data", "data/store"):
                     (node.folder / folder / "kvorum-memory-a1B2c3").touch()
                 self.assertEqual(node.start().call("GETRANGE", "k", 0, 0), b"\xff")
