@@ -204,6 +204,7 @@ Status Node::open_storage() {
   replay_reader_ = std::make_unique<replica::ReplayReader>(*store_, state_,
                                                            entries_up_to(recovered, replayed_to_));
   make_stages(std::move(recovered), *incarnation);
+  if (!rebuilds()) raft_->recall(state.proposers);
   return ok();
 }
 

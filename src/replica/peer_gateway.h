@@ -25,6 +25,8 @@ class PeerGateway {
   virtual void send_snapshot(const raft::Member& peer, raft::Index at_least) = 0;
   // This node executed its own removal from the cluster.
   virtual void removed() = 0;
+  // Stores in the data folder why no node may run on it again, and returns when that is durable.
+  virtual void forbid_restart(const std::string& /*why*/) {}
   // This node's state differs from the majority's; `how` says where. It must restart and get a
   // snapshot.
   virtual void diverged(std::string how) = 0;

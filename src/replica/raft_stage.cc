@@ -170,7 +170,7 @@ void RaftStage::handle(Linked& message) {
   writes_.linked(message.peer);
   reads_.linked(message.peer);
   administration_.linked(message.peer);
-  incarnations_.introduce(message.peer, writes_.order().executed());
+  incarnations_.introduce(message.peer);
 }
 
 void RaftStage::handle(Change& message) {
@@ -261,7 +261,7 @@ bool RaftStage::can_execute(const peer::Message& message) const {
 }
 
 void RaftStage::from_peer(raft::NodeId, raft::Envelope& envelope) {
-  incarnations_.check_entries(envelope);
+  incarnations_.check_message(envelope);
   reads_.take_time(envelope);
   core_.step(std::move(envelope));
 }

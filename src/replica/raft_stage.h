@@ -49,6 +49,8 @@ class RaftStage final : public Stage {
   void attach(LogWriter& log_writer, Applier& applier);
   // Without it, a member that falls behind during its snapshot gets another one.
   void attach(LogReader& log_reader) { log_reader_ = &log_reader; }
+  // The proposers in the store at the start. Call this before the stage runs.
+  void recall(std::span<const storage::Proposer> stored) { incarnations_.check_executed(stored); }
 
   // Messages. Any thread may post them.
 

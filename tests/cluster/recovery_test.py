@@ -176,10 +176,49 @@ class OldCopies(RecoveryCase):
         self.put_back(cluster, node)
         leader = cluster.wait_leader(among=cluster.nodes)
         leader.kill()
-        for _ in range(10):  # a supervisor starts it again and again
+        for _ in range(10):  # each start raises the copy's incarnation
             node.launch()
             cluster.wait_refused(node, "a19", b"19")
+            (data_of(node) / "stopped").unlink()
         self.assertIsNone(cluster.leader(among=cluster.nodes))
+        leader.start()
+        self.assertEqual(self.get(leader, "a0", "a19"), [b"0", b"19"])
+
+    def test_a_member_that_was_restarted_recognizes_an_old_copy(self):
+        cluster = self.cluster(3)
+        node = cluster.follower()
+        self.put_back(cluster, node)
+        leader = cluster.wait_leader(among=cluster.nodes)
+        (witness,) = [other for other in cluster.nodes if other not in (node, leader)]
+        leader.kill()
+        term = witness.status()["term"]
+        witness.stop()  # with a checkpoint, so it has no entries to replay
+        witness.launch()
+        node.launch()
+        cluster.wait_refused(node, "a19", b"19")
+        self.assertEqual(witness.status()["term"], term, "the old copy has voted")
+
+    def test_a_disk_snapshot_stays_refused_when_the_member_that_knew_is_gone(self):
+        cluster = self.cluster(3)
+        leader = cluster.wait_leader()
+        node, behind = [other for other in cluster.nodes if other is not leader]
+        node.pause()
+        shutil.copytree(data_of(node), node.folder / "copy")
+        node.resume()
+        behind.kill()
+        cluster.make_leader(leader)
+        self.put(leader, "a", 20)
+        node.kill()
+        shutil.rmtree(data_of(node))
+        (node.folder / "copy").rename(data_of(node))
+        harness.wait_until(lambda: leader.status()["role"] != "leader", "the leader steps down")
+        node.launch()
+        cluster.wait_refused(node, "a19", b"19")
+        leader.kill()
+        behind.launch()
+        node.launch()
+        self.assertEqual(node.process.wait(ENDED_SECONDS), REMOVED_STATUS)
+        self.assertIn("stopped exists", node.log())
         leader.start()
         self.assertEqual(self.get(leader, "a0", "a19"), [b"0", b"19"])
 

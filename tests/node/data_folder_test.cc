@@ -113,6 +113,16 @@ TEST_F(DataFolderFixture, GoesOnBehindAnOlderVersion) {
   EXPECT_EQ(folder->begin_incarnation(0)->previous, incarnation->number + 1);
 }
 
+TEST_F(DataFolderFixture, KnowsTheRunOfAnOlderVersionAfterAnInterruptedStart) {
+  auto folder = DataFolder::open(path);
+  const uint64_t complete = folder->begin_incarnation(0)->number;
+  ASSERT_TRUE(folder->begin_incarnation(complete).has_value());
+  const std::string older = std::to_string(complete + 1);
+  write("session", older + " " + fmt::format("{:08x}\n", crc32c(older)));
+  const replica::KnownIncarnations known(folder->node(), *folder->begin_incarnation(complete));
+  EXPECT_FALSE(known.forgotten(complete + 1));
+}
+
 TEST_F(DataFolderFixture, RefusesADamagedRun) {
   auto folder = DataFolder::open(path);
   ASSERT_TRUE(folder->begin_incarnation(8).has_value());

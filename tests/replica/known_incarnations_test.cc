@@ -15,8 +15,7 @@ constexpr raft::NodeId kOtherNode(2);
 
 // Records that a batch of this incarnation was executed.
 void learn(KnownIncarnations& known, const KnownIncarnations& node) {
-  const storage::Proposer executed[] = {{kSelf, node.own().number, 1, raft::Index(9)}};
-  known.learn(executed);
+  known.learn({kSelf, node.own().number, 1, raft::Index(9)});
 }
 
 // Returns why a member at `term`, whose log ends at `last`, must end because of `note`.
@@ -78,8 +77,7 @@ TEST(KnownIncarnations, ARunOnACopyOfAFolderDoesNotStopTheNode) {
 
 TEST(KnownIncarnations, TheReplicatedStateRemembersIncarnations) {
   KnownIncarnations other(kOtherNode, {7, 0});
-  const storage::Proposer executed[] = {{kSelf, 20, 1, raft::Index(9)}};
-  other.learn(executed);
+  other.learn({kSelf, 20, 1, raft::Index(9)});
   KnownIncarnations restored(kSelf, {15, 10});
   EXPECT_NE(answer(restored, other.note_for(kSelf, raft::Term(), raft::Index()), 0, 0), "");
 }

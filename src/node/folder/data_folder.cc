@@ -325,6 +325,10 @@ Result<replica::Incarnation> DataFolder::last_incarnation() const {
     const std::string_view text = **session;
     const uint64_t number = parse_number<uint64_t>(text.substr(0, text.find(' '))).value_or(0);
     if (text != session_text(number)) return damaged(session_path);
+    // After a crash between the writes of the two files, an older version may have counted on.
+    if (number < last.number && !std::ranges::binary_search(last.series, number)) {
+      last.series.clear();
+    }
     last.number = std::max(last.number, number);
   }
   return last;

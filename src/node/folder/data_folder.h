@@ -27,8 +27,8 @@ namespace kvorum::server {
 //   <data>/audit-position   how far the audit log is complete: node/audit/audit_writer.cc
 //   <data>/diverged   text, only while the state must be replaced: how it differs from the others'
 //   <data>/damaged, <data>/damage-known   text, only while the store is damaged: damage_note.h
-//   <data>/stopped    text, only if the node founded a second cluster by mistake, or its cluster
-//                     was given up: why it must not run
+//   <data>/stopped    text, only if the node founded a second cluster by mistake, its cluster
+//                     was given up, or the folder is an old copy: why it must not run
 //   <data>/promise    checked lines: for how long a run may have promised to defend a leader
 //   <data>/lag        checked lines, if any: by how much the cluster time was behind the clock
 //   <data>/loading    empty, from before `identity` until the files of Redis are loaded

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/damage.h"
 #include "base/logger.h"
+#include "base/replace_file.h"
 #include "config/log_memory.h"
 #include "node/peers/own_address.h"
 #include "node/raft_settings.h"
@@ -57,6 +58,7 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   if (!network) return tl::unexpected(network.error());
   peers->network_ = std::move(*network);
   peers->self_ = advertised_member(config, folder.node(), peers->network_->port());
+  peers->stopped_path_ = path_of(folder.path(), identity::Save::File::kStopped);
   const bool has_credentials = !config.raft.secret.empty() || config.tls.peers;
   peers->identity_ = std::make_unique<IdentityHost>(
       identity::Options{peers->self_, listed, random_u64(), folder.path(), has_credentials},
@@ -157,6 +159,14 @@ void Peers::set_users_required(bool required) {
   log_warning(
       "clients need a user, but members need no secret: no node may join, and a program that "
       "reaches the peer port can pose as a member. Set raft.secret or tls.peers on all nodes");
+}
+
+void Peers::forbid_restart(const std::string& why) {
+  const std::string text =
+      fmt::format("{}. No node starts on this folder while {} exists\n", why, stopped_path_);
+  if (const Status saved = replace_file(stopped_path_, text); !saved) {
+    log_error("{}", saved.error().message);
+  }
 }
 
 void Peers::members_changed(const std::vector<raft::Member>& members) {

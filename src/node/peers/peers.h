@@ -88,6 +88,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   void members_changed(const std::vector<raft::Member>& members) override;
   void send_snapshot(const raft::Member& member, raft::Index at_least) override;
   void removed() override { identity_->tell(&identity::Core::removed); }
+  void forbid_restart(const std::string& why) override;
   void diverged(std::string how) override { on_diverged_(std::move(how)); }
   void rebuilt() override { on_rebuilt_(); }
 
@@ -124,6 +125,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   SurveyNote on_survey_note_;
   MessageHeard on_published_;
   raft::Member self_;
+  std::string stopped_path_;
   Asker asker_;
   Published<Members> members_;
   std::unique_ptr<peer::Network> network_;

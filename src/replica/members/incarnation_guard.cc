@@ -1,5 +1,6 @@
 #include "replica/members/incarnation_guard.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
@@ -10,36 +11,52 @@ namespace kvorum::replica {
 
 // A node that comes back must learn immediately what it may have forgotten: before it votes, and
 // before it answers a client.
-void IncarnationGuard::introduce(raft::NodeId peer, std::span<const storage::Proposer> proposers) {
-  incarnations_.learn(proposers);
-  raft::Index acknowledged;
-  if (core_.role() == raft::Role::kLeader) {
-    for (const raft::PeerStatus& progress : core_.status().progress) {
-      if (progress.id == peer) acknowledged = progress.match;
-    }
-  }
-  peers_.send(peer, peer::Request{0, incarnations_.note_for(peer, core_.term(), acknowledged)});
+void IncarnationGuard::introduce(raft::NodeId peer) {
+  const Acknowledged& acknowledged = met_[peer];
+  const raft::Index index = std::min(acknowledged.index, core_.status().last.index);
+  peers_.send(peer, peer::Request{0, incarnations_.note_for(peer, acknowledged.term, index)});
 }
 
-void IncarnationGuard::check_entries(const raft::Envelope& envelope) const {
-  const auto* append = std::get_if<raft::AppendRequest>(&envelope.message);
-  if (append == nullptr) return;
-  for (const raft::EntryPtr& entry : append->entries) {
+// A link may come up before the log has been replayed, so a peer is told again.
+void IncarnationGuard::check_executed(std::span<const storage::Proposer> proposers) {
+  for (const storage::Proposer& proposer : proposers) {
+    if (proposer.node == self_) {
+      if (incarnations_.forgotten(proposer.incarnation)) end(explain_old_folder(self_));
+    } else if (incarnations_.learn(proposer) && met_.contains(proposer.node)) {
+      introduce(proposer.node);
+    }
+  }
+}
+
+void IncarnationGuard::check_message(const raft::Envelope& envelope) {
+  if (const auto* append = std::get_if<raft::AppendRequest>(&envelope.message)) {
+    return check_entries(*append);
+  }
+  const auto* reply = std::get_if<raft::AppendReply>(&envelope.message);
+  if (reply == nullptr || !reply->accepted || reply->match == raft::Index()) return;
+  if (envelope.term != core_.term()) return;
+  Acknowledged& known = met_[envelope.from];
+  known = std::max(known, Acknowledged{envelope.term, reply->match});
+}
+
+void IncarnationGuard::check_entries(const raft::AppendRequest& append) const {
+  for (const raft::EntryPtr& entry : append.entries) {
     if (entry == nullptr || entry->kind != raft::EntryKind::kCommands) continue;
     const std::optional<command::BatchIdentity> identity = command::identity_of(entry->data);
     if (!identity || identity->node != self_) continue;
-    if (incarnations_.forgotten(identity->incarnation)) die(explain_old_folder(identity->node));
+    if (incarnations_.forgotten(identity->incarnation)) end(explain_old_folder(self_));
   }
-}
-
-void IncarnationGuard::check_executed(const std::vector<storage::Proposer>& proposers) const {
-  const storage::Proposer* own = storage::find_proposer(proposers, self_);
-  if (own != nullptr && incarnations_.forgotten(own->incarnation)) die(explain_old_folder(self_));
 }
 
 void IncarnationGuard::check_note(const IncarnationNote& note) const {
   const std::string why = incarnations_.why_end(note, core_.term(), core_.status().last.index);
-  if (!why.empty()) die(why);
+  if (!why.empty()) end(why);
+}
+
+// The only member that knows may be gone when a supervisor starts this node again.
+void IncarnationGuard::end(const std::string& why) const {
+  peers_.forbid_restart(why);
+  die(why);
 }
 
 }  // namespace kvorum::replica

@@ -3,8 +3,9 @@
 // members find this out. Owned by the raft stage.
 #pragma once
 
+#include <map>
 #include <span>
-#include <vector>
+#include <string>
 
 #include "raft/core.h"
 #include "replica/members/known_incarnations.h"
@@ -17,19 +18,30 @@ class IncarnationGuard {
   IncarnationGuard(const raft::Core& core, const Incarnation& own, PeerGateway& peers)
       : core_(core), peers_(peers), self_(core.status().id), incarnations_(self_, own) {}
 
-  // Called when the link to `peer` is new. `proposers` is what the state machine remembers.
-  void introduce(raft::NodeId peer, std::span<const storage::Proposer> proposers);
-
-  // Must be called before the entries are acknowledged.
-  void check_entries(const raft::Envelope& envelope) const;
-  void check_executed(const std::vector<storage::Proposer>& proposers) const;
+  // Called when the link to `peer` is new.
+  void introduce(raft::NodeId peer);
+  // Called with what the state machine remembers: at the start, and whenever it has advanced.
+  void check_executed(std::span<const storage::Proposer> proposers);
+  // Must be called before the core gets the message.
+  void check_message(const raft::Envelope& envelope);
   void check_note(const IncarnationNote& note) const;
 
  private:
+  // What a peer has acknowledged to this node. It is kept after this node has stopped leading.
+  struct Acknowledged {
+    raft::Term term{};
+    raft::Index index{};
+    auto operator<=>(const Acknowledged&) const = default;
+  };
+
+  void check_entries(const raft::AppendRequest& append) const;
+  [[noreturn]] void end(const std::string& why) const;
+
   const raft::Core& core_;
   PeerGateway& peers_;
   const raft::NodeId self_;
   KnownIncarnations incarnations_;
+  std::map<raft::NodeId, Acknowledged> met_;  // each peer that this node has had a link to
 };
 
 }  // namespace kvorum::replica

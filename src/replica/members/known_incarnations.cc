@@ -72,11 +72,11 @@ std::string KnownIncarnations::why_end(const IncarnationNote& note, raft::Term t
   return forgotten(known) || lost_term || lost_entries ? explain_old_folder(self_) : std::string();
 }
 
-void KnownIncarnations::learn(std::span<const storage::Proposer> proposers) {
-  for (const storage::Proposer& proposer : proposers) {
-    uint64_t& newest = newest_[proposer.node];
-    newest = std::max(newest, proposer.incarnation);
-  }
+bool KnownIncarnations::learn(const storage::Proposer& proposer) {
+  uint64_t& newest = newest_[proposer.node];
+  if (proposer.incarnation <= newest) return false;
+  newest = proposer.incarnation;
+  return true;
 }
 
 }  // namespace kvorum::replica

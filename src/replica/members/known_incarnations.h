@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <map>
-#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,10 +30,11 @@ struct Incarnation {
   Incarnation next(uint64_t executed, uint64_t step) const;
 };
 
-// Members send each other this one-way note whenever a link is established:
+// Members send each other this one-way note whenever a link is established, and whenever they
+// learn of a newer incarnation of the receiver:
 //   "run" <the sender's> <the newest known of the receiver, or 0> <term> <index>
-// If the sender leads in that term, the receiver has acknowledged the log up to that index in it.
-// Otherwise the index is 0. Later versions may add words.
+// In that term, the receiver has acknowledged the log up to that index to the sender. The index is
+// 0 if the sender has not led. Later versions may add words.
 using IncarnationNote = std::vector<std::string>;
 bool is_incarnation_note(const IncarnationNote& words);
 
@@ -45,7 +45,8 @@ class KnownIncarnations {
   const Incarnation& own() const { return own_; }
   // The replicated state records whose batches were executed. Only those incarnations count: anyone
   // can start a copy of a folder, and that must not stop the node that the cluster relies on.
-  void learn(std::span<const storage::Proposer> proposers);
+  // Returns whether the incarnation is newer than the known one.
+  bool learn(const storage::Proposer& proposer);
 
   IncarnationNote note_for(raft::NodeId peer, raft::Term term, raft::Index acknowledged) const;
   // Returns why this node must end, according to a peer's note; empty if it need not. `term` and

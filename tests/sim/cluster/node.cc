@@ -212,6 +212,7 @@ void Node::open_stages() {
   stages->log_reader =
       std::make_unique<replica::LogReader>(disk_, "wal", *stages->raft, wakers_[kLog], 3000);
   stages->raft->attach(*stages->log_reader);
+  if (!diverged_) stages->raft->recall(applied.proposers);
   stages->log_writer->attach(*stages->raft, *stages->applier);
   stages->applier->attach(*stages->raft, *stages->log_writer, *stages->snapshotter);
   stages->snapshotter->attach(*stages->raft, *stages->log_writer);
