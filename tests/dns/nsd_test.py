@@ -38,6 +38,10 @@ class Secondary(lookups.Resolver):
 
         return lookups.wait(reply, "NSD answers")
 
+    def wait_like(self, primary, *question):
+        """After a transfer, NSD's old process answers beside the new one for a short time."""
+        self.wait(*question, primary.outcome(*question))
+
 
 def transfer_sizes(log):
     pattern = r"zone example\.com\.? received update to serial .* of (\d+) bytes"
@@ -52,7 +56,7 @@ def follow_records(checks, client, primary, secondary, log):
     secondary.wait("host-1.example.com", "A", "NXDOMAIN")
     client.call("SADD", "dns.*.example.com/MX", "10 host-2.example.com.")
     secondary.wait("any.example.com", "MX", ["10 host-2.example.com."])
-    checks.equal("the serials agree", *(r.serial("example.com") for r in (secondary, primary)))
+    secondary.wait_like(primary, "example.com", "SOA")
     lookups.wait(lambda: len(transfer_sizes(log)) >= 4, "NSD logs four transfers")
     full, *later = transfer_sizes(log)
     checks.that("later transfers are incremental", max(later) * 5 < full, (full, later))
@@ -79,7 +83,7 @@ def recover(server, *arguments):
     server.start()
 
 
-def follow_recoveries(checks, server, primary, secondary):
+def follow_recoveries(server, primary, secondary):
     def back_up(name):
         with server.client() as client:
             client.call("RAFT", "BACKUP", name)
@@ -96,7 +100,7 @@ def follow_recoveries(checks, server, primary, secondary):
         primary.wait_ready()
         secondary.wait("host-2.example.com", "A", [restored])
         move("10.0.2.9")
-        checks.equal("the serials agree", *(r.serial("example.com") for r in (secondary, primary)))
+        secondary.wait_like(primary, "example.com", "SOA")
 
     move("10.0.2.1")
     older = back_up("older")
@@ -193,12 +197,11 @@ def main():
         with lookups.program(log, *command):
             follow_records(checks, client, primary, secondary, log)
             follow_services(client, secondary)
-            query = f"_web._tcp.{DOMAIN}", "SRV"
-            checks.equal("SRV records agree", secondary.outcome(*query), primary.outcome(*query))
+            secondary.wait_like(primary, f"_web._tcp.{DOMAIN}", "SRV")
             with server.restart().client() as again:
                 again.call("SET", "dns.host-2.example.com/A", "10.0.0.9")
             secondary.wait("host-2.example.com", "A", ["10.0.0.9"])
-            follow_recoveries(checks, server, primary, secondary)
+            follow_recoveries(server, primary, secondary)
         lead_back(server, primary, secondary)
         check_new_member(checks, server, primary, peer_port)
     follow_with_signatures(secondary)

@@ -113,6 +113,11 @@ EDITS = (
     # The test compares the nodes while a key has expired on only one of them.
     Edit([SECOND], "programs/libraries_test.py", '"the last lock expires")\n',
          '"the last lock expires")\n    client.call("DEL", "abandoned")\n'),
+    # The test overlooks that NSD's old process still answers for a short time after a transfer.
+    Edit([SECOND, THIRD], "dns/nsd_test.py",
+         'checks.equal("SRV records agree", secondary.outcome(*query),', "secondary.wait(*query,"),
+    Edit([SECOND, THIRD], "dns/nsd_test.py", 'checks.equal("the serials agree", ',
+         'secondary.wait("example.com", "SOA", primary.outcome("example.com", "SOA"))  # '),
     # The test draws its commands from the server's list, which has SWAPDB and DELALL.
     Edit([SECOND], "hostile/sessions_test.py", '"FLUSHDB", ', '"FLUSHDB", "DELALL", '),
     Edit([SECOND], "hostile/sessions_test.py", 'client.call("GET", "kept")',
