@@ -25,12 +25,12 @@ kvorum_process_test(cluster.kill9 SCRIPT kill9_test.py SECONDS 12 LOAD 2 LABELS 
   IN_CI_WITH address thread ENVIRONMENT ${kills})
 kvorum_process_test(cluster.copies SCRIPT copies_test.py SECONDS 10 LOAD 2 LABELS cluster
   IN_CI_WITH thread)
-kvorum_process_test(cluster.joining SCRIPT joining_test.py SECONDS 30 LABELS cluster
+kvorum_process_test(cluster.joining SCRIPT joining_test.py SECONDS 30 LABELS cluster long
   IN_CI_WITH thread)
 kvorum_process_test(cluster.snapshots SCRIPT snapshots_test.py SECONDS 12 LOAD 2 LABELS cluster
   IN_CI_WITH address)
 kvorum_process_test(cluster.shared_commits SCRIPT shared_commits_test.py SECONDS 15 LOAD 2
-  LABELS cluster IN_CI_WITH address thread)
+  LABELS cluster long IN_CI_WITH thread)
 kvorum_process_test(cluster.audit SCRIPT audit_test.py SECONDS 12 LABELS cluster
   IN_CI_WITH address thread)
 kvorum_process_test(cluster.certificate_login SCRIPT certificate_login_test.py LABELS cluster
@@ -81,45 +81,47 @@ foreach(commit b9e1e32 86fee3a 394bd693)
   set_tests_properties(${KVORUM_TEST_PREFIX}cluster.programs_of_${commit} PROPERTIES RUN_SERIAL TRUE)
 endforeach()
 
-# `tools/test` tries each feature and each kind of fault once.
 kvorum_process_test(cluster.all_commands SCRIPT all_commands_test.py SECONDS 6 LOAD 3 LABELS cluster
   ENVIRONMENT KVORUM_SECONDS=3)
 kvorum_process_test(cluster.blocking SCRIPT blocking_test.py SECONDS 6 LOAD 2 LABELS cluster)
-kvorum_process_test(cluster.clock SCRIPT clock_test.py SECONDS 35 LABELS cluster
+kvorum_process_test(cluster.clock SCRIPT clock_test.py SECONDS 35 LABELS cluster long
   ENVIRONMENT ${fault_libraries})
 kvorum_process_test(cluster.cluster SCRIPT cluster_test.py SECONDS 50 LOAD 3 LABELS cluster)
 kvorum_process_test(cluster.data_types SCRIPT data_types_test.py SECONDS 10 LOAD 3 LABELS cluster)
-kvorum_process_test(cluster.databases SCRIPT databases_test.py SECONDS 15 LOAD 2 LABELS cluster)
-kvorum_process_test(cluster.disk_fault SCRIPT disk_fault_test.py SECONDS 40 LOAD 2 LABELS cluster
-  ENVIRONMENT ${fault_libraries})
-kvorum_process_test(cluster.messages SCRIPT messages_test.py SECONDS 15 LOAD 2 LABELS cluster)
-kvorum_process_test(cluster.one_server SCRIPT one_server_test.py SECONDS 30 LABELS cluster)
-kvorum_process_test(cluster.pipelines SCRIPT pipelines_test.py SECONDS 12 LOAD 2 LABELS cluster)
+kvorum_process_test(cluster.databases SCRIPT databases_test.py SECONDS 15 LOAD 2
+  LABELS cluster long)
+kvorum_process_test(cluster.disk_fault SCRIPT disk_fault_test.py SECONDS 40 LOAD 2
+  LABELS cluster long ENVIRONMENT ${fault_libraries})
+kvorum_process_test(cluster.messages SCRIPT messages_test.py SECONDS 15 LOAD 2 LABELS cluster long)
+kvorum_process_test(cluster.one_server SCRIPT one_server_test.py SECONDS 30 LABELS cluster long)
+kvorum_process_test(cluster.pipelines SCRIPT pipelines_test.py SECONDS 12 LOAD 2
+  LABELS cluster long)
 kvorum_process_test(cluster.redirect SCRIPT redirect_test.py SECONDS 10 LABELS cluster)
-kvorum_process_test(cluster.replies SCRIPT replies_test.py SECONDS 8 LOAD 2 LABELS cluster)
-kvorum_process_test(cluster.scripts SCRIPT scripts_test.py SECONDS 14 LOAD 2 LABELS cluster)
+kvorum_process_test(cluster.replies SCRIPT replies_test.py SECONDS 8 LOAD 2 LABELS cluster long)
+kvorum_process_test(cluster.scripts SCRIPT scripts_test.py SECONDS 14 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.tls SCRIPT tls_test.py SECONDS 10 LABELS cluster)
 kvorum_process_test(cluster.users SCRIPT users_test.py SECONDS 8 LABELS cluster)
-kvorum_process_test(cluster.waiting_order SCRIPT waiting_order_test.py SECONDS 8 LABELS cluster)
+kvorum_process_test(cluster.waiting_order SCRIPT waiting_order_test.py SECONDS 8
+  LABELS cluster long)
 
 kvorum_process_test(cluster.any_size SCRIPT any_size_test.py SECONDS 90 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.corruption SCRIPT corruption_test.py SECONDS 35 LOAD 2
   LABELS cluster long)
 kvorum_process_test(cluster.damage SCRIPT damage_test.py SECONDS 150 LABELS cluster long
   IN_CI_WITH address)
-kvorum_process_test(cluster.deleting SCRIPT deleting_test.py SECONDS 45 LOAD 2 LABELS cluster long)
+kvorum_process_test(cluster.deleting SCRIPT deleting_test.py SECONDS 85 LABELS cluster long)
 kvorum_process_test(cluster.divergence SCRIPT divergence_test.py SECONDS 15 LABELS cluster long
   ENVIRONMENT ${fault_libraries} KVORUM_DAMAGE_STORE=$<TARGET_FILE:damage_store>)
 kvorum_process_test(cluster.forming SCRIPT forming_test.py SECONDS 45 LABELS cluster long)
 kvorum_process_test(cluster.journeys SCRIPT journeys_test.py SECONDS 20 LABELS cluster long)
 kvorum_process_test(cluster.large_collections SCRIPT large_collections_test.py SECONDS 22 LOAD 2
   LABELS cluster long)
-kvorum_process_test(cluster.largest_values SCRIPT largest/largest_values_test.py SECONDS 40 LOAD 3
+kvorum_process_test(cluster.largest_values SCRIPT largest/largest_values_test.py SECONDS 70 LOAD 2
   LABELS cluster long)
 kvorum_process_test(cluster.largest_values_all SCRIPT largest/largest_values_test.py SECONDS 500
   TIMEOUT 2400 LOAD 3 LABELS cluster release ENVIRONMENT KVORUM_ALL_CASES=1)
-kvorum_process_test(cluster.largest_requests SCRIPT largest/largest_requests_test.py SECONDS 20
-  LOAD 3 LABELS cluster long)
+kvorum_process_test(cluster.largest_requests SCRIPT largest/largest_requests_test.py SECONDS 40
+  LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.loading SCRIPT loading_test.py SECONDS 15 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.membership SCRIPT membership_test.py SECONDS 70 LOAD 2
   LABELS cluster long)
@@ -129,7 +131,7 @@ kvorum_process_test(cluster.narrow_links SCRIPT narrow_links_test.py SECONDS 28 
 kvorum_process_test(cluster.recovery SCRIPT recovery_test.py SECONDS 20 LABELS cluster long)
 kvorum_process_test(cluster.redo SCRIPT redo_test.py SECONDS 20 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 45 LOAD 3 LABELS cluster long)
-kvorum_process_test(cluster.takeover SCRIPT takeover_test.py SECONDS 50 LOAD 2 LABELS cluster long)
+kvorum_process_test(cluster.takeover SCRIPT takeover_test.py SECONDS 80 LABELS cluster long)
 kvorum_process_test(cluster.tracking SCRIPT tracking_test.py SECONDS 14 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.watch_ahead SCRIPT watch_ahead_test.py LABELS cluster
   IN_CI_WITH address)

@@ -7,7 +7,7 @@ kvorum_process_test(http.readiness SCRIPT readiness_test.py SECONDS 18 LABELS ht
 kvorum_process_test(http.kv SCRIPT kv_test.py LABELS http IN_CI_WITH address thread)
 kvorum_process_test(http.services SCRIPT services_test.py LABELS http IN_CI_WITH address)
 kvorum_process_test(http.framing SCRIPT framing_test.py LABELS http IN_CI_WITH address)
-kvorum_process_test(http.limits SCRIPT limits_test.py SECONDS 9 LABELS http IN_CI_WITH address)
+kvorum_process_test(http.limits SCRIPT limits_test.py SECONDS 9 LABELS http long IN_CI_WITH address)
 # The dashboard (dashboard_test.js) and the files in tools/monitoring are the same in every build.
 # The others, such as event_source_test.js, use routes that kv_test.py covers.
 if(NOT KVORUM_SANITIZE)

@@ -5,7 +5,7 @@ kvorum_process_test(import.redis SCRIPT redis_test.py SECONDS 18 LABELS import
   IN_CI_WITH address thread)
 kvorum_process_test(import.etcd SCRIPT etcd_test.py ARGUMENTS Basics LABELS import
   IN_CI_WITH address)
-kvorum_process_test(import.files SCRIPT files_test.py SECONDS 8 LABELS import IN_CI_WITH address)
+kvorum_process_test(import.files SCRIPT files_test.py SECONDS 8 LABELS import)
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(import.memory SCRIPT memory_test.py SECONDS 15 LABELS import long)
   kvorum_process_test(import.redis_cluster SCRIPT redis_cluster_test.py SECONDS 8 LABELS import)

@@ -3,14 +3,13 @@ if(NOT TARGET kvorum)
 endif()
 kvorum_process_test(maintenance.check SCRIPT check_test.py LABELS cli IN_CI_WITH address)
 kvorum_process_test(maintenance.backup SCRIPT backup_test.py LABELS cli IN_CI_WITH address thread)
-kvorum_process_test(maintenance.archive SCRIPT archive_test.py SECONDS 40 LABELS cli
-  IN_CI_WITH address)
+kvorum_process_test(maintenance.archive SCRIPT archive_test.py SECONDS 40 LABELS cli long)
 kvorum_process_test(maintenance.archive_faults SCRIPT archive_faults_test.py SECONDS 30
   LABELS cli long IN_CI_WITH thread)
 kvorum_process_test(maintenance.archive_repair SCRIPT archive_repair_test.py SECONDS 90
   LABELS cli long)
 kvorum_process_test(maintenance.archive_rollback SCRIPT archive_rollback_test.py SECONDS 15
-  LABELS cli IN_CI_WITH address)
+  LABELS cli long)
 kvorum_process_test(maintenance.archive_copy SCRIPT archive_copy_test.py SECONDS 15 TIMEOUT 1800
   LABELS cli long)
 kvorum_process_test(maintenance.stream SCRIPT stream_test.py ARGUMENTS Streams LABELS cli

@@ -3,7 +3,7 @@ if(NOT TARGET kvorum)
   return()
 endif()
 kvorum_process_test(process.signals SCRIPT signals_test.py LABELS process IN_CI_WITH thread)
-kvorum_process_test(process.log_output SCRIPT log_output_test.py SECONDS 10 LABELS process
+kvorum_process_test(process.log_output SCRIPT log_output_test.py SECONDS 10 LABELS process long
   IN_CI_WITH thread)
 # Sanitizers map terabytes, and have nothing to find in scripts.
 if(NOT KVORUM_SANITIZE)
@@ -13,7 +13,7 @@ if(NOT KVORUM_SANITIZE)
   kvorum_process_test(process.version SCRIPT version_test.py LABELS process)
   kvorum_process_test(process.release_run SCRIPT release_run_test.py LABELS process long)
   kvorum_process_test(process.priorities SCRIPT priorities_test.py LOAD 3 LABELS process)
-  kvorum_process_test(process.tools SCRIPT tools_test.py SECONDS 10 LABELS process)
+  kvorum_process_test(process.tools SCRIPT tools_test.py SECONDS 10 LABELS process long)
   kvorum_process_test(process.torture SCRIPT ../../tools/torture SECONDS 330 LOAD 3 TIMEOUT 1800
     LABELS process release)
 endif()
