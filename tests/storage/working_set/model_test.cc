@@ -245,7 +245,8 @@ TEST_P(WorkingSetModel, AgreesWithAMap) {
     if (below(4) == 0) below(2) == 0 ? transact() : read();
     if (below(16) == 0) set_->cut_changes();
   });
-  for (int step = 0; step < scaled(2000, 150, 80) && !HasFailure(); ++step) {
+  const int steps = scaled(kSanitized ? 400 : 2000, 150, 80);
+  for (int step = 0; step < steps && !HasFailure(); ++step) {
     const size_t choice = below(100);
     if (choice < 50) {
       transact();
