@@ -184,6 +184,7 @@ class Prober::Transfer {
     if (transfer.refused_) return CURL_SOCKET_BAD;
     const int fd = socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
     if (fd < 0 && is_shortage(errno)) transfer.note_trouble(net::errno_text(errno));
+    transfer.socket_ = fd;
     return fd;
   }
 
@@ -225,7 +226,8 @@ class Prober::Transfer {
 
   void release() {
     if (easy_ == nullptr) return;
-    curl_multi_remove_handle(prober_.multi_->handle, easy_);
+    prober_.without_watch(socket_,
+                          [this] { curl_multi_remove_handle(prober_.multi_->handle, easy_); });
     curl_easy_cleanup(std::exchange(easy_, nullptr));
   }
 
@@ -236,6 +238,7 @@ class Prober::Transfer {
   CurlList headers_;
   CurlList route_;
   CURL* easy_ = nullptr;
+  int socket_ = -1;  // the last one that was opened; libcurl closes it
   bool configured_ = true;
   std::vector<std::string> addresses_;
   size_t tried_ = 0;
@@ -291,17 +294,29 @@ void Prober::watch(int socket, int what, Transfer* transfer) {
   if (what == CURL_POLL_REMOVE) return;
   using Events = net::SocketWatch::Events;
   const Events wanted{(what & CURL_POLL_IN) != 0, (what & CURL_POLL_OUT) != 0};
-  const auto added = watches_.try_emplace(socket, loop_, socket, wanted, [this, socket](Events is) {
+  Watch& added = watches_[socket];
+  added.what = what;
+  added.events.emplace(loop_, socket, wanted, [this, socket](Events is) {
     act(socket, (is.read ? CURL_CSELECT_IN : 0) | (is.write ? CURL_CSELECT_OUT : 0));
   });
-  if (!added.first->second.is_active() && transfer != nullptr) {
+  if (!added.events->is_active() && transfer != nullptr) {
     transfer->note_trouble("the kernel cannot watch more sockets");
   }
 }
 
+// libcurl 7.88 closes a connecting socket before it ends the watch. By then, another thread may
+// have opened a file with that number. So the watch pauses during a call that may close its socket.
+void Prober::without_watch(int socket, const std::function<void()>& call) {
+  auto found = watches_.find(socket);
+  if (found != watches_.end()) found->second.events.reset();
+  call();
+  found = watches_.find(socket);
+  if (found != watches_.end() && !found->second.events) watch(socket, found->second.what, nullptr);
+}
+
 void Prober::act(int socket, int events) {
   int count = 0;
-  curl_multi_socket_action(multi_->handle, socket, events, &count);
+  without_watch(socket, [&] { curl_multi_socket_action(multi_->handle, socket, events, &count); });
   while (const CURLMsg* message = curl_multi_info_read(multi_->handle, &count)) {
     if (message->msg != CURLMSG_DONE) continue;
     Transfer::of(message->easy_handle)->on_ended(message->data.result);

@@ -34,9 +34,14 @@ class Prober {
  private:
   class Transfer;
   struct Multi;
+  struct Watch {
+    int what = 0;  // as libcurl has asked for it
+    std::optional<net::SocketWatch> events;
+  };
 
   void act(int socket, int events);
   void watch(int socket, int what, Transfer* transfer);
+  void without_watch(int socket, const std::function<void()>& call);
 
   net::EventLoop& loop_;
   const Settings& settings_;
@@ -44,7 +49,7 @@ class Prober {
   const Done done_;
   // In this order, because libcurl calls back while its handles are destroyed.
   net::Timer timer_;
-  std::unordered_map<int, net::SocketWatch> watches_;
+  std::unordered_map<int, Watch> watches_;
   std::unique_ptr<Multi> multi_;
   std::unordered_map<uint64_t, std::unique_ptr<Transfer>> transfers_;
 };

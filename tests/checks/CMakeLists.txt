@@ -4,4 +4,5 @@ if(NOT TARGET kvorum)
 endif()
 kvorum_process_test(checks.probes SCRIPT probes_test.py SECONDS 18 LABELS checks long
   IN_CI_WITH address thread)
-kvorum_process_test(checks.faults SCRIPT faults_test.py SECONDS 20 LABELS checks long)
+kvorum_process_test(checks.faults SCRIPT faults_test.py SECONDS 20 LABELS checks long
+  IN_CI_WITH thread)
