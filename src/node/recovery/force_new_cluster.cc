@@ -204,7 +204,7 @@ Result<std::string> force_new_cluster(const Config& config, const command::Comma
   if (!survivor) return tl::unexpected(survivor.error());
   DataFolder& folder = survivor->folder;
   TakeoverPlan alone{folder.cluster(), folder.node(), "", {folder.node()}};
-  // The folder knows of a better cluster, which must not be stopped for this one.
+  // The folder knows of a cluster with newer data, which must not be stopped for this one.
   std::error_code error;
   if (!std::filesystem::exists(path_of(folder.path(), identity::Save::File::kStopped), error)) {
     alone.decided_at = SystemClock().wall_ms();
@@ -212,12 +212,15 @@ Result<std::string> force_new_cluster(const Config& config, const command::Comma
   Result<std::string> history =
       LeavingFolder(folder, config, table, used).leave(alone, identity::Origin::kForced);
   if (!history) return history;
+  const std::string_view old_cluster =
+      alone.decided_at != 0 ? "It stops the old cluster as soon as they meet. If you go on with "
+                              "the old cluster after all, do not start this node."
+                            : "Its folder had the file 'stopped', so it might not stop the old "
+                              "cluster. Make sure that clients write to only one cluster.";
   return fmt::format(
-      "{}Node {} is now the only member of the new cluster {}. Start it as before.\n"
-      "It stops the old cluster as soon as they meet. If you go on with the old cluster after all, "
-      "do not start this node.\n"
+      "{}Node {} is now the only member of the new cluster {}. Start it as before.\n{}\n"
       "The other members rejoin with empty data folders and --join.\n{}",
-      survivor->report.text(), folder.node(), folder.cluster(), *history);
+      survivor->report.text(), folder.node(), folder.cluster(), old_cluster, *history);
 }
 
 }  // namespace kvorum::server
