@@ -221,8 +221,10 @@ class OldCopies(RecoveryCase):
         self.assertIn("stopped exists", node.log())
         leader.start()
         self.assertEqual(self.get(leader, "a0", "a19"), [b"0", b"19"])
+        leader.kill()
+        behind.kill()
         forced = tool("force-new-cluster", "--data-dir", data_of(node), "--yes")
-        self.assertIn("might not stop the old cluster", forced.stdout)
+        self.assertIn("might not stop the old cluster", forced.stdout, forced.stderr)
 
     def test_a_folder_put_back_from_an_old_copy_is_noticed_before_it_answers(self):
         cluster = self.cluster(3)
