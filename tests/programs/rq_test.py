@@ -35,6 +35,11 @@ def burst(checks, queue, worker, processes):
     checks.equal("a deleted job", (queue.count, queue.failed_job_registry.count), (0, 0))
 
 
+def has_blocked_client(connection):
+    connection.connection_pool.disconnect()  # in a cluster, the next one may reach another node
+    return connection.info("clients")["blocked_clients"] > 0
+
+
 def scheduled(checks, queue, worker, processes):
     """A worker that waits for jobs, and queues scheduled ones when they are due."""
     job = queue.enqueue(rq_jobs.add, 20, 1)
@@ -46,6 +51,8 @@ def scheduled(checks, queue, worker, processes):
         lambda: later.result == 31, "the scheduled job's result", programs.WAIT_SECONDS, 0.05
     )
     checks.equal("one worker is registered", rq.Worker.count(queue=queue), 1)
+    # RQ 1.13 can lose a signal that arrives between two jobs, also with Redis.
+    harness.wait_until(lambda: has_blocked_client(queue.connection), "the worker waits for a job")
     process.terminate()
     checks.equal("the exit code after a signal", process.wait(programs.WAIT_SECONDS), 0)
     checks.equal("no worker is registered", rq.Worker.count(queue=queue), 0)
