@@ -40,7 +40,9 @@ class Secondary(lookups.Resolver):
 
     def wait_like(self, primary, *question):
         """After a transfer, NSD's old process answers beside the new one for a short time."""
-        self.wait(*question, primary.outcome(*question))
+        records = primary.outcome(*question)
+        assert isinstance(records, list) and records, f"the primary answers {records}"
+        self.wait(*question, records)
 
 
 def transfer_sizes(log):
