@@ -39,6 +39,9 @@ bool is_engine_file(const std::string& name) {
 
 // The engine's first file. It leads to all others.
 constexpr std::string_view kTurtle = "WiredTiger.turtle";
+// The engine writes this file and renames it to kTurtle. If a start finds it without kTurtle, the
+// engine renames it even if it is incomplete.
+constexpr std::string_view kNextTurtle = "WiredTiger.turtle.set";
 
 // What the turtle file says about the engine's metadata. nullopt if only the beginning of the file
 // was written: the creation of the store was interrupted there, and the engine can't open it.
@@ -133,6 +136,7 @@ Result<bool> examine_store_folder(const std::string& folder) {
 
 void remove_incomplete_creation(const std::string& folder) {
   std::error_code missing;
+  fs::remove(fs::path(folder) / kNextTurtle, missing);
   fs::remove(fs::path(folder) / kTurtle, missing);
 }
 

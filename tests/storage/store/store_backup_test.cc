@@ -164,6 +164,12 @@ TEST_F(CrashDuringACopy, DiffersFromACopyWhoseFirstOpeningWasInterrupted) {
   expect_keys(copy_, 1);
 }
 
+TEST_F(CrashDuringACopy, DiffersFromACopyWhoseTurtleFileWasNotRenamedYet) {
+  std::ofstream(copy_ / "WiredTiger.wt") << "not checkpointed";
+  std::ofstream(copy_ / "WiredTiger.turtle.set") << "";
+  expect_keys(copy_, 1);
+}
+
 TEST(BackupSource, KeepsOneCopyHoweverManyCheckpointsFollow) {
   StoreFolder folder;
   auto store = open_store(folder.path());

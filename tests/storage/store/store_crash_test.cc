@@ -200,6 +200,17 @@ TEST(StoreCrash, OpensAFolderWhoseFirstFileIsIncomplete) {
   }
 }
 
+TEST(StoreCrash, OpensAFolderWhoseFirstFileWasNotRenamedYet) {
+  for (std::string_view written : {"", "WiredTiger version string\nWiredTiger 3.2.1\n"}) {
+    StoreFolder folder;
+    std::filesystem::create_directories(folder.path());
+    std::ofstream(folder.path() + "/WiredTiger.turtle.set") << written;
+    auto store = Store::open({.folder = folder.path(), .cache_bytes = 16 << 20});
+    ASSERT_TRUE(store) << store.error().message;
+    expect_state_of(**store, 0);
+  }
+}
+
 TEST(StoreCrash, OpensWhereverTheFirstOpenWasKilled) {
   int killed = 0;
   for (int events = 1; events <= 60; events += 3) {
