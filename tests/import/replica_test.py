@@ -39,6 +39,11 @@ class Case(unittest.TestCase):
         run(self.master, "SET late 1")
         await_info(self.replica, "master_link_status:down")
 
+    def attach(self):
+        """SYNC stays refused. A replica whose PSYNC has just failed would fall back to it, and
+        would lose its replication offset."""
+        run(self.master, "ACL SETUSER default +psync")
+
     def start(self, *flags, redis=None, url=None):
         self.importer = Importer(redis or self.replica, [self.node], *flags, url=url)
         self.addCleanup(self.importer.kill)
@@ -76,7 +81,7 @@ class Replica(Case):
         self.start("--scan").says("following")
         self.detach()
         self.says("without its master")
-        run(self.master, "ACL SETUSER default +@all")
+        self.attach()
         self.stops(0)
         self.assertEqual(differences(self.master, self.node), [])
 
@@ -85,7 +90,7 @@ class Replica(Case):
         self.detach()
         self.importer.stop()
         self.says(f"follows 127.0.0.1:{self.replica.port}, a replica without")
-        run(self.master, "ACL SETUSER default +@all")
+        self.attach()
         self.ends(0)
         self.assertEqual(differences(self.master, self.node), [])
 
