@@ -7,12 +7,7 @@ kvorum_process_test(cli.render SCRIPT render_test.py SECONDS 13 LABELS cli long)
 kvorum_process_test(cli.rollback SCRIPT rollback_test.py LABELS cli)
 kvorum_process_test(cli.start SCRIPT start_test.py LABELS cli long)
 kvorum_process_test(cli.credentials SCRIPT credentials_test.py SECONDS 12 LABELS cli long)
-set(size)
-if(KVORUM_SANITIZE)  # each load of the full size would take minutes
-  set(size KVORUM_FULL_SIZE=0)
-endif()
-kvorum_process_test(cli.redis_start SCRIPT redis_start_test.py SECONDS 20 LABELS cli long
-  ENVIRONMENT ${size})
+kvorum_process_test(cli.redis_start SCRIPT redis_start_test.py SECONDS 20 LABELS cli long)
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(cli.container SCRIPT container_test.py LABELS cli)
   kvorum_process_test(cli.nginx SCRIPT nginx_test.py LABELS cli long)

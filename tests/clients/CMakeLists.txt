@@ -32,6 +32,7 @@ function(kvorum_process_test name)
   endif()
   if(KVORUM_SANITIZE)
     math(EXPR ARG_SECONDS "2 * ${ARG_SECONDS}")
+    list(APPEND ARG_ENVIRONMENT KVORUM_FULL_SIZE=0)  # a single load would take minutes
     string(REGEX MATCH "address|thread" sanitizer ${KVORUM_SANITIZE})
     if(NOT sanitizer IN_LIST ARG_IN_CI_WITH)
       list(APPEND ARG_LABELS release)
