@@ -11,6 +11,7 @@ import sys
 
 import lookups
 from lookups import DOMAIN, HOST, harness
+from nsd_reload import wait_for_reload
 
 ZONE = """zone:
   name: {name}
@@ -38,12 +39,6 @@ class Secondary(lookups.Resolver):
 
         return lookups.wait(reply, "NSD answers")
 
-    def wait_like(self, primary, *question):
-        """After a transfer, NSD's old process answers beside the new one for a short time."""
-        records = primary.outcome(*question)
-        assert isinstance(records, list) and records, f"the primary answers {records}"
-        self.wait(*question, records)
-
 
 def transfer_sizes(log):
     pattern = r"zone example\.com\.? received update to serial .* of (\d+) bytes"
@@ -58,7 +53,8 @@ def follow_records(checks, client, primary, secondary, log):
     secondary.wait("host-1.example.com", "A", "NXDOMAIN")
     client.call("SADD", "dns.*.example.com/MX", "10 host-2.example.com.")
     secondary.wait("any.example.com", "MX", ["10 host-2.example.com."])
-    secondary.wait_like(primary, "example.com", "SOA")
+    wait_for_reload(secondary)
+    checks.equal("the serials agree", *(r.serial("example.com") for r in (secondary, primary)))
     lookups.wait(lambda: len(transfer_sizes(log)) >= 4, "NSD logs four transfers")
     full, *later = transfer_sizes(log)
     checks.that("later transfers are incremental", max(later) * 5 < full, (full, later))
@@ -85,7 +81,7 @@ def recover(server, *arguments):
     server.start()
 
 
-def follow_recoveries(server, primary, secondary):
+def follow_recoveries(checks, server, primary, secondary):
     def back_up(name):
         with server.client() as client:
             client.call("RAFT", "BACKUP", name)
@@ -102,7 +98,8 @@ def follow_recoveries(server, primary, secondary):
         primary.wait_ready()
         secondary.wait("host-2.example.com", "A", [restored])
         move("10.0.2.9")
-        secondary.wait_like(primary, "example.com", "SOA")
+        wait_for_reload(secondary)
+        checks.equal("the serials agree", *(r.serial("example.com") for r in (secondary, primary)))
 
     move("10.0.2.1")
     older = back_up("older")
@@ -199,11 +196,13 @@ def main():
         with lookups.program(log, *command):
             follow_records(checks, client, primary, secondary, log)
             follow_services(client, secondary)
-            secondary.wait_like(primary, f"_web._tcp.{DOMAIN}", "SRV")
+            query = f"_web._tcp.{DOMAIN}", "SRV"
+            wait_for_reload(secondary)
+            checks.equal("SRV records agree", secondary.outcome(*query), primary.outcome(*query))
             with server.restart().client() as again:
                 again.call("SET", "dns.host-2.example.com/A", "10.0.0.9")
             secondary.wait("host-2.example.com", "A", ["10.0.0.9"])
-            follow_recoveries(server, primary, secondary)
+            follow_recoveries(checks, server, primary, secondary)
         lead_back(server, primary, secondary)
         check_new_member(checks, server, primary, peer_port)
     follow_with_signatures(secondary)

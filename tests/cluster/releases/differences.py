@@ -6,8 +6,10 @@ defect of the server. Differences that users can notice belong in docs/operation
 """
 
 import collections
+import pathlib
 
 FIRST, SECOND, THIRD = ALL = ("b9e1e32", "86fee3a", "394bd693")
+NSD_RELOAD = pathlib.Path(__file__).resolve().parents[2] / "dns/nsd_reload.py"
 
 # Replaces each `old` in a file below tests/. The rest of that test runs unchanged.
 Edit = collections.namedtuple("Edit", "commits file old new")
@@ -114,10 +116,9 @@ EDITS = (
     Edit([SECOND], "programs/libraries_test.py", '"the last lock expires")\n',
          '"the last lock expires")\n    client.call("DEL", "abandoned")\n'),
     # The test overlooks that NSD's old process still answers for a short time after a transfer.
-    Edit([SECOND, THIRD], "dns/nsd_test.py",
-         'checks.equal("SRV records agree", secondary.outcome(*query),', "secondary.wait(*query,"),
-    Edit([SECOND, THIRD], "dns/nsd_test.py", 'checks.equal("the serials agree", ',
-         'secondary.wait("example.com", "SOA", primary.outcome("example.com", "SOA"))  # '),
+    Edit([SECOND, THIRD], "dns/nsd_test.py", "import lookups\n", NSD_RELOAD.read_text()),
+    *(Edit([SECOND, THIRD], "dns/nsd_test.py", check, f"wait_for_reload(secondary); {check}")
+      for check in ('checks.equal("SRV records agree"', 'checks.equal("the serials agree"')),
     # The test draws its commands from the server's list, which has SWAPDB and DELALL.
     Edit([SECOND], "hostile/sessions_test.py", '"FLUSHDB", ', '"FLUSHDB", "DELALL", '),
     Edit([SECOND], "hostile/sessions_test.py", 'client.call("GET", "kept")',

@@ -1,0 +1,15 @@
+"""After a transfer, NSD's old server process answers beside the new one for a short time.
+The tests of earlier releases load this file too (cluster/releases/differences.py)."""
+
+import subprocess
+
+import lookups
+
+
+def wait_for_reload(secondary):
+    """Call this after the new process has answered. Returns when the old one no longer listens."""
+    listeners = ["ss", "--listening", "--udp", "--processes", f"sport = :{secondary.port}"]
+    lookups.wait(
+        lambda: subprocess.check_output(listeners).count(b'"nsd: server') == 1,
+        "NSD has one server process",
+    )
