@@ -4,6 +4,7 @@ disk in three does not slow down the writes of the others. A node whose disk fai
 immediately; the others continue, and nothing acknowledged is lost."""
 
 import pathlib
+import re
 import select
 import sys
 import time
@@ -201,7 +202,8 @@ class DiskFaults(unittest.TestCase):
             self.assertEqual(node.process.returncode, 1)
             said = node.log().splitlines()[-1]
             self.assertIn("kvorum: fatal: write-ahead log: ", said)
-            self.assertIn(f"{node.folder}/data/wal/", said)
+            # It names a segment, or the folder if the fault meets the start of a segment.
+            self.assertRegex(said, re.escape(f"{node.folder}/data/wal") + "[/:]")
             self.assertIn("Input/output error", said)
             others = [each for each in self.cluster.nodes if each is not node]
             self.cluster.wait_leader(among=others)
