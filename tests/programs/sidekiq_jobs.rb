@@ -17,6 +17,18 @@ if Sidekiq.server?
   end
 end
 
+# Sidekiq leaves its heartbeat running at the exit, so a last beat could register the process again.
+module NoBeatWhileStopping
+  def ❤
+    super unless stopping?
+  end
+end
+
+if Sidekiq.server?
+  require "sidekiq/launcher"
+  Sidekiq::Launcher.prepend(NoBeatWhileStopping)
+end
+
 class Append
   include Sidekiq::Worker
 
