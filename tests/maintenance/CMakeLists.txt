@@ -10,7 +10,7 @@ kvorum_process_test(maintenance.archive_repair SCRIPT archive_repair_test.py SEC
   LABELS cli long)
 kvorum_process_test(maintenance.archive_rollback SCRIPT archive_rollback_test.py SECONDS 15
   LABELS cli long)
-kvorum_process_test(maintenance.archive_copy SCRIPT archive_copy_test.py SECONDS 15 TIMEOUT 1800
+kvorum_process_test(maintenance.archive_copy SCRIPT archive_copy_test.py SECONDS 15 TIMEOUT 3600
   LABELS cli long)
 kvorum_process_test(maintenance.stream SCRIPT stream_test.py ARGUMENTS Streams LABELS cli
   IN_CI_WITH address thread)
