@@ -115,7 +115,7 @@ class Takeover(SitesCase):
 
     def test_a_crash_at_any_moment_gives_one_cluster_with_all_data(self):
         delays = (0.0, 0.03, 0.1, 0.3)
-        for delay in delays if harness.FULL_SIZE else [random.choice(delays)]:
+        for delay in harness.sized([random.choice(delays)], delays):
             with self.subTest(delay=delay), Cluster(0) as cluster:
                 cluster.start_sites(1, 3)
                 east, west = cluster.at("east"), cluster.at("west")
