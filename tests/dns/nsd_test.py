@@ -198,7 +198,9 @@ def main():
             follow_services(client, secondary)
             query = f"_web._tcp.{DOMAIN}", "SRV"
             wait_for_reload(secondary)
-            checks.equal("SRV records agree", secondary.outcome(*query), primary.outcome(*query))
+            records = primary.outcome(*query)
+            assert isinstance(records, list) and records, f"the primary answers {records}"
+            checks.equal("SRV records agree", secondary.outcome(*query), records)
             with server.restart().client() as again:
                 again.call("SET", "dns.host-2.example.com/A", "10.0.0.9")
             secondary.wait("host-2.example.com", "A", ["10.0.0.9"])
