@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <filesystem>
 #include <vector>
 
 #include "storage/store/store_folder.h"
@@ -126,10 +127,11 @@ void RedoFiles::break_chain() {
 
 bool RedoFiles::try_write(const ChangeSet& changes) {
   const uint64_t bytes = bytes_.load();
-  if (bytes > kRedoBytesMax || free_store_bytes(folder_) < kRedoFreeBytesMin + 4 * bytes ||
-      !make_folder(folder_)) {
+  if (bytes > kRedoBytesMax || free_store_bytes(folder_) < kRedoFreeBytesMin + 4 * bytes) {
     return false;
   }
+  std::error_code error;
+  if (!std::filesystem::is_directory(folder_, error) && !make_folder(folder_)) return false;
   const std::string path = fmt::format("{}/{:016x}{}", folder_, next_number_++, kRedoSuffix);
   const std::optional<RedoSize> size = write_redo_file(path, changes, kRedoFileBytesMax);
   if (!size) return false;

@@ -54,6 +54,21 @@ std::optional<std::string> metadata_description(const fs::path& folder) {
   return std::nullopt;
 }
 
+// Syncs the entries that lead to an existing folder, up to the root of its file system. Errors are
+// ignored: these folders may belong to others, and a sandbox may forbid opening them.
+void sync_ancestors(const fs::path& folder) {
+  std::error_code error;
+  fs::path at = fs::canonical(folder, error);
+  struct stat own {};
+  if (error || ::stat(at.c_str(), &own) != 0) return;
+  while (at.has_relative_path()) {
+    at = at.parent_path();
+    struct stat above {};
+    if (::stat(at.c_str(), &above) != 0 || above.st_dev != own.st_dev) return;
+    (void)sync_path(at);
+  }
+}
+
 }  // namespace
 
 Status make_folder(const std::string& folder) {
@@ -76,6 +91,8 @@ Status make_folder(const std::string& folder) {
     if (::access(parent.c_str(), R_OK) != 0) continue;
     if (Status synced = sync_path(parent); !synced) return synced;
   }
+  // What existed may not be durable either: `mkdir` syncs nothing, nor does a run that died here.
+  sync_ancestors(missing.empty() ? folder : parent_folder(missing.back()));
   return ok();
 }
 

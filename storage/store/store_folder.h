@@ -35,7 +35,8 @@ class Descriptor {
   const int number_;
 };
 
-// Durably creates the folder, and missing parent folders. Only its owner may access it.
+// Creates the folder, and missing parent folders. Only its owner may access it. Syncs the folders
+// above it, even if it existed already.
 Status make_folder(const std::string& folder);
 Result<std::vector<std::string>> names_in(const std::string& folder);
 // Syncs a file, or the entries of a folder.
