@@ -34,6 +34,10 @@ int on_ftruncate64(int, off_t) asm("ftruncate64") __attribute__((alias("ftruncat
 int on_fallocate(int file, int mode, off_t offset, off_t length) asm("fallocate");
 int on_fallocate64(int, int, off_t, off_t) asm("fallocate64") __attribute__((alias("fallocate")));
 int on_rename(const char* from, const char* to) asm("rename");
+int on_mkdir(const char* path, mode_t mode) asm("mkdir");
+int on_remove(const char* path) asm("remove");
+int on_unlink(const char* path) asm("unlink");
+int on_unlinkat(int folder, const char* name, int flags) asm("unlinkat");
 int on_fsync(int file) asm("fsync");
 int on_fdatasync(int) asm("fdatasync") __attribute__((alias("fsync")));
 int on_statvfs(const char* path, struct statvfs* disk) asm("statvfs");
@@ -121,6 +125,7 @@ std::chrono::nanoseconds duration_of(const timespec* patience) {
 }  // namespace
 
 int on_open(const char* path, int flags, mode_t mode) {
+  if ((flags & O_CREAT) != 0 && is_on_disk(path)) pass_hold_point("create", path);
   const bool truncates = (flags & O_TRUNC) != 0 && is_on_disk(path);
   if (!truncates) return ::openat(AT_FDCWD, path, flags, mode);
   const auto noted = note_change(path, 0, kToTheEnd);
@@ -177,6 +182,28 @@ int on_rename(const char* from, const char* to) {
   pass_hold_point("rename", to);
   const auto noted = note_change(from, 0, 0);  // so that no folder is listed meanwhile
   return next(from, to);
+}
+
+int on_mkdir(const char* path, mode_t mode) {
+  if (is_on_disk(path)) pass_hold_point("create", path);
+  return ::mkdirat(AT_FDCWD, path, mode);
+}
+
+int on_remove(const char* path) {
+  static const auto next = original<decltype(on_remove)>("remove");
+  if (is_on_disk(path)) pass_hold_point("remove", path);
+  return next(path);
+}
+
+int on_unlink(const char* path) {
+  return on_unlinkat(AT_FDCWD, path, 0);
+}
+
+int on_unlinkat(int folder, const char* name, int flags) {
+  static const auto next = original<decltype(on_unlinkat)>("unlinkat");
+  const std::string path = folder == AT_FDCWD ? name : path_of(folder) + "/" + name;
+  if (is_on_disk(path)) pass_hold_point("remove", path);
+  return next(folder, name, flags);
 }
 
 // The journal decides what is durable, so the real disk is spared.

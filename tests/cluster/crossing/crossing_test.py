@@ -9,7 +9,6 @@ import multiprocessing
 import os
 import pathlib
 import random
-import shutil
 import sys
 import tempfile
 import time
@@ -19,6 +18,7 @@ sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1]))
 from activities import ACTIVITIES, APPLIER, CatchUp  # noqa: E402
 from checks import check_cluster, check_files  # noqa: E402
 from events import EVENTS, FAULTS, checkpoint_between  # noqa: E402
+from machine import place_for_disks, speed_up_starts  # noqa: E402
 from nodes import harness  # noqa: E402
 from scene import Disturbed, Scene  # noqa: E402
 
@@ -110,8 +110,7 @@ def run_case(name, seed, parent):
 
 def run_all(names, seed, jobs):
     """Returns the names of the cases that have failed."""
-    in_memory = os.path.isdir("/dev/shm") and shutil.disk_usage("/dev/shm")[2] > jobs * WORKER_BYTES
-    place = os.environ.get("TEST_TMPDIR", "/dev/shm" if in_memory else None)
+    place = place_for_disks(jobs * WORKER_BYTES)
     context, failures = multiprocessing.get_context("fork"), []
     with tempfile.TemporaryDirectory(prefix="kvorum-", dir=place) as parent:
         with concurrent.futures.ProcessPoolExecutor(jobs, context, harness.die_with_parent) as pool:
@@ -132,9 +131,7 @@ def main():
     parser.add_argument("--jobs", type=int, default=10, help="cases at a time")
     options = parser.parse_args()
     seed = int(os.environ.get("KVORUM_SEED", random.randrange(1 << 31)))
-    # The cases have one size, and the engine's calibration would take most of their time.
-    os.environ.pop("KVORUM_FULL_SIZE", None)
-    os.environ["MALLOC_CONF"] = "thp:default"  # clearing huge pages makes each start costly
+    speed_up_starts()
     chosen = []
     for pattern in ["*"] if options.all else options.cases or sample(seed):
         chosen += fnmatch.filter(TABLE, pattern) or parser.error(f"no case matches {pattern}")

@@ -13,6 +13,18 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 Point = collections.namedtuple("Point", "call subject thread skip", defaults=("*", "*", 0))
 
 
+def place_for_disks(size):
+    """A folder in memory if `size` bytes fit there, or None for the temporary folder."""
+    in_memory = os.path.isdir("/dev/shm") and shutil.disk_usage("/dev/shm").free > size
+    return os.environ.get("TEST_TMPDIR", "/dev/shm" if in_memory else None)
+
+
+def speed_up_starts():
+    # The cases have one size, and the engine's calibration would take most of their time.
+    os.environ.pop("KVORUM_FULL_SIZE", None)
+    os.environ["MALLOC_CONF"] = "thp:default"  # clearing huge pages makes each start costly
+
+
 class Rule:
     """Applies until it is released."""
 

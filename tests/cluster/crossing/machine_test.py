@@ -107,6 +107,12 @@ class Machines(unittest.TestCase):
         self.assertEqual(self.files()["b"], b"2")
         self.assertFalse(other_thread.reached())
 
+    def test_one_rule_counts_several_kinds_of_calls(self):
+        rule = self.machine.hold(Point("@(create|remove)", skip=3))
+        self.start("os.mkdir(at('d')); file('d/b'); os.unlink(at('a')); os.unlink(at('d/b'))")
+        harness.wait_until(rule.reached, "the second removal is held")
+        self.assertEqual(self.files(), {"d/b": b""})
+
     def test_files_on_a_full_disk_change_but_do_not_grow(self):
         self.machine.fill()
         program = "assert os.statvfs(at('.')).f_bavail == 0; put('a', b'new'); put('a', b'x', 3)"

@@ -61,7 +61,8 @@ std::string rule_for(std::string_view call, const std::string& subject) {
     std::string name, held_call, threads, subjects;
     int skip = 0;
     rules >> name >> held_call >> threads >> subjects >> skip;
-    if (held_call != call || !matches(threads, thread.data())) continue;
+    if (!matches(held_call, std::string(call).c_str())) continue;
+    if (!matches(threads, thread.data())) continue;
     if (!matches(subjects, subject.c_str()) || count_match(name) <= skip) continue;
     ::close(::creat(control_path(name).c_str(), 0600));
     return name;

@@ -4,7 +4,8 @@
 //   rule = "full"                                 no file can grow
 //        | "hold" name call thread subject skip   after `skip` matching calls, all others wait
 //
-// `thread` and `subject` are patterns of fnmatch. A call that waits creates the file `name`.
+// `thread` and `subject` are patterns of fnmatch, and `call` is a name or "@(name|name…)". A call
+// that waits creates the file `name`.
 #pragma once
 
 #include <dlfcn.h>
