@@ -54,19 +54,21 @@ std::optional<std::string> metadata_description(const fs::path& folder) {
   return std::nullopt;
 }
 
-// Syncs the entries that lead to an existing folder, up to the root of its file system. Errors are
-// ignored: these folders may belong to others, and a sandbox may forbid opening them.
-void sync_ancestors(const fs::path& folder) {
+// Syncs the entries that lead to an existing folder, up to the root of its file system. Only an I/O
+// error fails: these folders may belong to others, be read-only, or lie outside a sandbox.
+Status sync_ancestors(const fs::path& folder) {
   std::error_code error;
   fs::path at = fs::canonical(folder, error);
   struct stat own {};
-  if (error || ::stat(at.c_str(), &own) != 0) return;
+  if (error || ::stat(at.c_str(), &own) != 0) return ok();
   while (at.has_relative_path()) {
     at = at.parent_path();
     struct stat above {};
-    if (::stat(at.c_str(), &above) != 0 || above.st_dev != own.st_dev) return;
-    (void)sync_path(at);
+    if (::stat(at.c_str(), &above) != 0 || above.st_dev != own.st_dev) break;
+    const Descriptor opened(at, O_RDONLY);
+    if (opened.ok() && ::fsync(opened.number()) != 0 && errno == EIO) return could_not("sync", at);
   }
+  return ok();
 }
 
 }  // namespace
@@ -92,8 +94,7 @@ Status make_folder(const std::string& folder) {
     if (Status synced = sync_path(parent); !synced) return synced;
   }
   // What existed may not be durable either: `mkdir` syncs nothing, nor does a run that died here.
-  sync_ancestors(missing.empty() ? folder : parent_folder(missing.back()));
-  return ok();
+  return sync_ancestors(missing.empty() ? folder : parent_folder(missing.back()));
 }
 
 Result<std::vector<std::string>> names_in(const std::string& folder) {

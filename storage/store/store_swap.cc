@@ -48,7 +48,8 @@ Result<bool> settle_swap(const std::string& folder) {
   if (!*old_there) return false;
   Result<bool> store_there = is_there(store);
   if (!store_there) return store_there;
-  if (*store_there) return true;
+  // The last rename may not be synced, and the caller is about to remove the old store.
+  if (*store_there) return sync_path(parent_folder(store)).map([] { return true; });
   if (Status back = rename_synced(old, store); !back) return tl::unexpected(back.error());
   return false;
 }
