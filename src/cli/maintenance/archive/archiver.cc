@@ -108,11 +108,17 @@ class Archiver {
     return log_ ? copy_log() : enter_strand();
   }
 
+  // An earlier archiver may have died between renaming the strand or its head, and the sync.
+  Status sync_names(const Strand& strand) const {
+    if (Status synced = storage::sync_path(strand.folder); !synced) return synced;
+    return storage::sync_path(plan_.folder);
+  }
+
   // Lets the nodes keep the log from the first report on. Without a strand, the lag begins now.
   Progress first_progress() {
     Progress progress{.time = SystemClock().wall_ms()};
     for (const Strand& strand : read_strands(plan_.folder).value_or(std::vector<Strand>())) {
-      if (!strand.head) continue;
+      if (!strand.head || !sync_names(strand)) continue;
       progress.cluster = cluster_ = strand.cluster;
       progress.index = strand.head->last.index;
       if (!strand.bases.empty()) progress.time = strand.head->time;
@@ -228,6 +234,7 @@ class Archiver {
     if (!strand) return tl::unexpected(strand.error());
     gap_ = false;
     same_history_.reset();
+    if (Status synced = sync_names(**strand); !synced) return tl::unexpected(synced.error());
     Result<LogAppender> log = LogAppender::open(**strand);
     if (!log) return tl::unexpected(log.error());
     log_.emplace(std::move(*log));
