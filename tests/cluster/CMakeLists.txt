@@ -153,3 +153,5 @@ kvorum_process_test(cluster.crash_points SCRIPT crossing/crash_points_test.py SE
   LABELS cluster long ENVIRONMENT ${crossing_library})
 kvorum_process_test(cluster.crash_points_all SCRIPT crossing/crash_points_test.py ARGUMENTS --all
   SECONDS 1000 LOAD 2 TIMEOUT 5400 LABELS cluster release ENVIRONMENT ${crossing_library})
+kvorum_process_test(cluster.unsynced_names SCRIPT crossing/unsynced_names_test.py SECONDS 10
+  LABELS cluster long ENVIRONMENT ${crossing_library})

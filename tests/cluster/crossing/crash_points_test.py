@@ -29,7 +29,7 @@ def perform_until(node, point):
     def kill_when_held():
         while not ended.wait(0.005):
             if rule.reached() and node.process:
-                return node.process.kill()
+                node.process.kill()
 
     killer = threading.Thread(target=kill_when_held)
     killer.start()
@@ -46,9 +46,9 @@ def perform_until(node, point):
     return rule.reached()
 
 
-def play(node, crash, step):
+def play(node, crash, point):
     node.machine.keep_journal()
-    interrupted = perform_until(node, Point(CALLS[crash], skip=step))
+    interrupted = perform_until(node, point)
     if crash == "kill":
         # The next run must not rely on anything that the killed run had not synced.
         node.recover()
@@ -70,7 +70,7 @@ def run_case(case, steps):
     for step in steps:
         node = kind(place_for_disks(DISK_BYTES), *arguments)
         try:
-            if not play(node, crash, step):
+            if not play(node, crash, Point(CALLS[crash], skip=step)):
                 break
             crashes += 1
         except Exception:
@@ -83,10 +83,12 @@ def run_case(case, steps):
     return crashes > 0
 
 
-def sample():
-    """Always has the step at which a new data folder exists, but is not synced yet."""
-    distance = 150
-    return itertools.chain([2], itertools.count(random.randrange(distance), distance))
+def sample(case):
+    """An early step, which every procedure has, and later ones at random distances."""
+    step, distance = random.randrange(10), 80 if case.endswith("power-cut") else 250
+    while True:
+        yield step
+        step += random.randint(1, distance)
 
 
 def main():
@@ -97,8 +99,10 @@ def main():
     options = parser.parse_args()
     speed_up_starts()
     cases = fnmatch.filter(CASES, options.pattern) or parser.error("no case matches")
-    steps = itertools.count if options.all else sample
-    passed = [run_case(case, options.step or steps()) for case in cases]
+    passed = [
+        run_case(case, options.step or (itertools.count() if options.all else sample(case)))
+        for case in cases
+    ]
     return 0 if all(passed) else 1
 
 

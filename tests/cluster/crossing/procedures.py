@@ -1,4 +1,7 @@
-"""The procedures that create or convert a data folder, for crash_points_test.py to interrupt."""
+"""The procedures that create or convert a folder, for crash_points_test.py to interrupt."""
+
+import shutil
+import subprocess
 
 from content import OPTIONS, content
 from machine import Machine
@@ -33,7 +36,8 @@ class FirstStart(harness.Server):
 
     def write(self):
         self.sent += 1
-        self.acknowledged = self.call("INCR", "count")
+        assert self.call("INCR", "count") == self.sent
+        self.acknowledged = self.sent
 
     def perform(self):
         self.start()
@@ -110,8 +114,55 @@ class Restore(NewCluster):
             # The restore was complete. A node may have run since, so nothing is overwritten.
             self.launch()
             assert self.process.wait(WAIT_SECONDS) == 1 and "is not empty" in self.log()
-            self.subcommand = []
+            self.data.rename(self.data.with_name("aside"))
+            self.data.mkdir()
         super().recover()
+
+
+class Archive(FirstStart):
+    """The process is an archiver. Its node has another disk, and does not crash."""
+
+    def __init__(self, parent):
+        super().__init__(parent)
+        self.node = harness.Server("kvorum", ARGUMENTS, self.folder).start()
+
+    def command(self):
+        archiver = ["backup", "--archive", self.data, "--nodes", f"127.0.0.1:{self.node.port}"]
+        return with_faults([harness.binary(), *archiver], [self.machine])
+
+    def restored_keys(self):
+        target = self.folder / "restored"
+        shutil.rmtree(target, ignore_errors=True)
+        restore = [harness.binary(), "restore", self.data, "--data-dir", target, *ARGUMENTS]
+        done = subprocess.run(restore, capture_output=True, text=True, timeout=WAIT_SECONDS)
+        return int(done.stdout.split("restored ")[1].split()[0]) if done.returncode == 0 else 0
+
+    def is_complete(self):
+        assert self.process.poll() is None, "the archiver has ended"
+        return self.restored_keys() == self.sent
+
+    def write(self):
+        self.sent += 1
+        with self.node.client() as client:
+            client.call("SET", self.sent, "")
+        self.launch()
+        harness.wait_until(self.is_complete, "the archive has the write", pause=0.1)
+        assert self.stop() == 0
+        self.acknowledged = self.sent
+
+    def perform(self):
+        self.write()
+        self.write()
+
+    def recover(self):
+        """Starts no archiver yet, because it would replace what the archive has lost."""
+
+    def check(self):
+        assert self.restored_keys() >= self.acknowledged
+
+    def close(self):
+        self.node.close()
+        super().close()
 
 
 # name: the class and its arguments
@@ -122,4 +173,5 @@ PROCEDURES = {
     "upgrade-during-copy": (Upgrade, "394bd693", "copying"),
     "restore": (Restore,),
     "force-new-cluster": (NewCluster, "kept", "force-new-cluster", "--yes"),
+    "archive": (Archive,),
 }
