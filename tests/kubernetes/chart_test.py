@@ -2,35 +2,14 @@
 """Installs the Helm chart in a real control plane, runs its pods as processes, and operates it as
 docs/operations/kubernetes.md says. Arguments choose scenarios; the default is all of them."""
 
-import pathlib
 import signal
-import subprocess
 import sys
-import tempfile
 
-from control_plane import ApiError, ControlPlane, harness, program, run, sandbox
-from kubelet import Kubelet
-from release import Release, Writer
-
-DOMAIN = "k8s.test"
-MACHINES = 5
-DATA, BACKUPS = "/var/lib/kvorum/data", "/var/lib/kvorum-backups"
-check = harness.Checks()
-
-
-def node(pod):
-    return pod.containers["kvorum"]
-
-
-def log(container):
-    return container.log.read_text() if container.log.exists() else ""
-
-
-def undisturbed(release, step, writer=None):
-    if writer:
-        check.equal(f"{step}: no acknowledged write is lost", writer.lost(), set())
-    check.equal(f"{step}: no container failed or was killed", release.kubelet.incidents, [])
-    release.kubelet.incidents.clear()
+from control_plane import ApiError, harness
+from release import Writer
+from restores import archive, recovery
+from scenario import DOMAIN, check, issue, log, main, node, undisturbed, upgrade_all_at_once
+from scenario import verified_backups, waits_for_its_cluster
 
 
 def helm_test(release):
@@ -39,10 +18,6 @@ def helm_test(release):
     )
     check.contains("helm test passes", release.helm("test", release.release), "Succeeded")
     release.kubelet.incidents.remove((f"{release.name}-test", "test", 0))
-
-
-def verified_backups(pod):
-    return sorted(file.parent.name for file in pod.volumes["backups"].glob("*/receipt"))
 
 
 def service_names(release, pod, suffix=""):
@@ -55,12 +30,6 @@ def service_names(release, pod, suffix=""):
         hosts.remove(f"{pod.name}.{release.name}-headless")
     refused = [host for host in hosts if release.http_status(pod, host, "/kv?prefix=x") != 200]
     check.equal("HTTP accepts each name of the Service and the pod", refused, [])
-
-
-def waits_for_its_cluster(release, number):
-    pod = release.pod(number)
-    release.kubelet.wait("an empty node waits", lambda: "so it waits" in log(node(pod)))
-    return pod
 
 
 def first_start(release):
@@ -214,102 +183,6 @@ def operation(make):
     return release
 
 
-def upgrade_all_at_once(release, setting):
-    release.upgrade(setting)
-    release.kubelet.wait(
-        "the controller has seen it",
-        lambda: all(
-            each["status"]["observedGeneration"] == each["metadata"]["generation"]
-            for each in release.list("statefulsets")
-        ),
-    )
-    old = release.running()
-    release.delete("pods")
-    release.kubelet.wait("the pods are gone", lambda: all(pod.gone for pod in old))
-
-
-def recovery(make):
-    release = make("kvorum", "recovery", {})
-    release.install()
-    release.wait_healthy(3)
-    release.call(release.pod(1), "SET", "state", "saved")
-    release.call(release.pod(1), "RAFT", "BACKUP", "monday")
-    release.call(release.pod(1), "FLUSHALL")
-
-    upgrade_all_at_once(release, "maintenance=true")
-    for number in range(3):
-        node(release.pod(number)).execute("mv", DATA, f"{DATA}.old")
-    node(release.pod(1)).execute("kvorum", "restore", f"{BACKUPS}/monday", "--data-dir", DATA)
-    upgrade_all_at_once(release, "maintenance=false")
-    release.wait_healthy(3)
-    check.equal("the backup is restored", release.call(release.pod(0), "GET", "state"), b"saved")
-    undisturbed(release, "restore")
-
-    release.call(release.pod(2), "SET", "state", "newer")
-    lost = release.pods()[:2]
-    release.kubelet.held |= {pod.name for pod in lost}
-    for pod in lost:
-        release.delete(f"persistentvolumeclaims/data-{pod.name}")
-    release.delete_pods(lost)
-    release.kubelet.wait("two volumes are lost", lambda: all(pod.gone for pod in lost))
-    release.kubelet.held.clear()
-    for number in range(2):
-        waits_for_its_cluster(release, number)
-    upgrade_all_at_once(release, "maintenance=true")
-    node(release.pod(2)).execute("kvorum", "force-new-cluster", "--data-dir", DATA, "--yes")
-    upgrade_all_at_once(release, "maintenance=false")
-    release.wait_healthy(3)
-    check.equal("the survivor's data", release.call(release.pod(0), "GET", "state"), b"newer")
-    undisturbed(release, "lost majority")
-    return release
-
-
-def archive(make):
-    release = make("db", "archive", {"tls": {"enabled": True}, "backup": {"enabled": False}})
-    release.install()
-    release.trust(release.secret("db-kvorum-tls")["ca.crt"].decode())
-    release.wait_healthy(3)
-    release.call(release.pod(0), "ACL", "SETUSER", "copier", "on", ">a", "+raft|archive", "%R~*")
-    release.put_secret("copier", {"password": "a"})
-    release.upgrade("archive.enabled=true,archive.user=copier,archive.existingSecret=copier")
-    release.wait_healthy(3)
-
-    def archiver():
-        return release.pod("archive-0").containers["archive"]
-
-    release.kubelet.wait("a base backup", lambda: "verified" in log(archiver()))
-    check.equal("only members have names", len(release.endpoints("-headless")), 3)
-    writer = Writer(release)
-    release.upgrade("image.tag=next")
-    release.wait_healthy(3)
-    undisturbed(release, "rolling update with an archive", writer)
-    writer.stop()
-    release.call(release.pod(0), "FLUSHALL")
-    folder = f"{BACKUPS}/archive"
-
-    def flushes():
-        command = archiver().wrapped(["kvorum", "events", folder, "--flushes"])
-        return subprocess.run(command, capture_output=True, text=True).stdout.split()
-
-    event = release.kubelet.wait("the archive has the FLUSHALL", flushes)[1]
-    upgrade_all_at_once(release, "maintenance=true")
-    for number in range(3):
-        node(release.pod(number)).execute("mv", DATA, f"{DATA}.old")
-    restore = ["kvorum", "restore", folder, "--before", event, "--data-dir", f"{BACKUPS}/data"]
-    archiver().execute(*restore)
-    packed = subprocess.check_output(archiver().wrapped(["tar", "-cC", BACKUPS, "data"]))
-    unpack = node(release.pod(0)).wrapped(["tar", "-xC", "/var/lib/kvorum"])
-    subprocess.run(unpack, input=packed, check=True)
-    archiver().execute("rm", "-r", f"{BACKUPS}/data")
-    upgrade_all_at_once(release, "maintenance=false")
-    release.wait_healthy(3)
-    restored = set(release.call(release.pod(2), "SMEMBERS", "written"))
-    check.equal("all before the FLUSHALL is back", set(writer.acknowledged) - restored, set())
-    release.kubelet.wait("the new cluster is archived", lambda: "verified" in log(archiver()))
-    undisturbed(release, "restore from the archive")
-    return release
-
-
 def changes(make):
     """Those that take more than `helm upgrade`."""
     release = make("db", "changes", {"backup": {"enabled": False}})
@@ -392,13 +265,6 @@ def replicas(make):
     undisturbed(release, "no replicas", writer)
     writer.stop()
     return release
-
-
-def issue(folder, name, *options):
-    new = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
-    files = folder / f"{name}.crt", folder / f"{name}.key"
-    run(*new, "-nodes", "-subj", f"/CN={name}", "-out", files[0], "-keyout", files[1], *options)
-    return files
 
 
 def own_secrets(make):
@@ -499,35 +365,6 @@ SCENARIOS = {
     each.__name__: each
     for each in (operation, recovery, archive, changes, replicas, own_secrets, other_values)
 }
-
-
-def main(scenarios):
-    helm = program("KVORUM_HELM", "helm")
-    api_server = program("KVORUM_KUBE_APISERVER", "kube-apiserver")
-    for name in ("etcd", "openssl"):
-        harness.require_program(name)
-    sandbox.enter_namespaces()
-    with tempfile.TemporaryDirectory(prefix="kvorum-test-", ignore_cleanup_errors=True) as folder:
-        api, kubelet = ControlPlane(pathlib.Path(folder), api_server), None
-        try:
-            api.start()
-            for number in range(MACHINES):
-                api.add_machine(f"machine-{number}")
-            kubelet = Kubelet(api, api.folder, DOMAIN)
-            for name in sys.argv[1:] or scenarios:
-                print(f"== {name}", flush=True)
-                release = scenarios[name](lambda *rest: Release(helm, kubelet, *rest))
-                release.uninstall()
-                undisturbed(release, "uninstall")
-        except BaseException:
-            if kubelet:
-                kubelet.show_logs()
-            raise
-        finally:
-            if kubelet:
-                kubelet.stop()
-            api.stop()
-    return check.finish()
 
 
 if __name__ == "__main__":

@@ -4,8 +4,8 @@ stands in for the other Kubernetes cluster, and the names of the pods' Services 
 
 import sys
 
-from chart_test import DOMAIN, check, issue, log, main, undisturbed, verified_backups
-from chart_test import waits_for_its_cluster
+from scenario import DOMAIN, check, issue, log, main, undisturbed, verified_backups
+from scenario import waits_for_its_cluster
 
 
 def lose_voters(release):
