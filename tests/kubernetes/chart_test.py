@@ -1,14 +1,15 @@
 #!/usr/bin/python3
-"""Installs the Helm chart in a real control plane, runs its pods as processes, and operates it as
-docs/operations/kubernetes.md says. Arguments choose scenarios; the default is all of them."""
+"""Installs the Helm chart in a real control plane, runs its pods as processes, and operates it with
+the blocks of docs/operations/kubernetes.md. Arguments choose scenarios; the default is all."""
 
 import signal
 import sys
+from unittest import mock
 
 from control_plane import ApiError, harness
 from release import Writer
-from restores import archive, recovery
-from scenario import DOMAIN, check, issue, log, main, node, undisturbed, upgrade_all_at_once
+from restores import archive, offsite, recovery
+from scenario import DOMAIN, check, issue, log, main, node, replace_all_pods, undisturbed
 from scenario import verified_backups, waits_for_its_cluster
 
 
@@ -30,6 +31,21 @@ def service_names(release, pod, suffix=""):
         hosts.remove(f"{pod.name}.{release.name}-headless")
     refused = [host for host in hosts if release.http_status(pod, host, "/kv?prefix=x") != 200]
     check.equal("HTTP accepts each name of the Service and the pod", refused, [])
+
+
+def defaults(make):
+    """The manual's installation, which has none of the test's values."""
+    release = make("db", "defaults", {})
+    # `helm test` follows at once, and a real Service's name resolves before its pods are ready.
+    with mock.patch.multiple(release.kubelet.names, domain="cluster.local", delay_seconds=0):
+        check.contains("helm test passes", release.follow("Install", 0), "Succeeded")
+        release.kubelet.incidents.remove(("db-kvorum-test", "test", 0))
+        release.read_name_and_password()
+        lines = release.follow("Install", 1).splitlines()
+        check.equal("the password is shown", lines[0], release.password)
+        check.equal("the members are listed", lines.count("voter"), 3)
+        undisturbed(release, "default values")
+    return release
 
 
 def first_start(release):
@@ -121,8 +137,8 @@ def lost_volume(release, writer):
     """Pod 0, which a careless chart would let found a cluster."""
     pod = release.pod(0)
     old = release.id_of(pod)
-    release.delete(f"persistentvolumeclaims/data-{pod.name}")
-    release.delete_pods([pod])
+    release.follow("Replace a lost volume")
+    release.kubelet.wait("the pod is gone", lambda: pod.gone)
     release.wait_healthy(3)
     ids = [int(member["id"]) for member in release.members(release.pod(1))]
     check.that("a new member has replaced the old", old not in ids, ids)
@@ -140,17 +156,19 @@ def hanging_node(release, writer):
     undisturbed(release, "a node that hangs and is killed", writer)
 
 
+def wait_until_removed(release, pods):
+    release.kubelet.wait("they stop", lambda: all(3 in node(pod).exits for pod in pods))
+
+
 def remove_members(release, pods):
     staying = release.pod(0)
     for pod in reversed(pods):
         member = release.id_of(pod)
         release.kubelet.wait("a removal", lambda: release.call(staying, "RAFT", "REMOVE", member))
-    release.kubelet.wait("they stop", lambda: all(3 in node(pod).exits for pod in pods))
+    wait_until_removed(release, pods)
 
 
 def forget_removed(release, pods):
-    for pod in pods:
-        release.delete(f"persistentvolumeclaims/data-{pod.name}")
     removed = [(pod.name, "kvorum", 3) for pod in pods]
     incidents = release.kubelet.incidents
     incidents[:] = [each for each in incidents if each not in removed]
@@ -158,13 +176,18 @@ def forget_removed(release, pods):
 
 def scaling(release, writer):
     before = release.pods()
-    release.upgrade("voters.count=5")
+    release.follow("Scale", 0)
     release.wait_healthy(5)
     undisturbed(release, "five voters", writer)
     leaving = release.pods()[3:]
-    remove_members(release, leaving)
-    release.upgrade("voters.count=3")
+    # The hard case: the second removal follows a change of leader.
+    transfer = "RAFT", "TRANSFER", release.id_of(leaving[-1])
+    release.kubelet.wait("the last pod leads", lambda: release.call(before[0], *transfer))
+    release.follow("Scale", 1)
+    wait_until_removed(release, leaving)
     release.wait_healthy(3)
+    claims = {claim["metadata"]["name"] for claim in release.list("persistentvolumeclaims")}
+    check.equal("their data is deleted", claims & {f"data-{pod.name}" for pod in leaving}, set())
     forget_removed(release, leaving)
     check.that("scaling has restarted no pod", release.pods() == before)
     undisturbed(release, "three voters again", writer)
@@ -194,7 +217,7 @@ def changes(make):
     release.upgrade("config.server.no_such_option=1")
     kubelet.wait("the new pod fails", lambda: len(kubelet.incidents) > 1)
     check.that("the others stay", first.ready and second.ready)
-    release.helm("rollback", release.release)
+    release.follow("Upgrade", 1)
     release.wait_healthy(3)
     check.equal("only that pod has failed", set(kubelet.incidents), {("db-kvorum-2", "kvorum", 1)})
     kubelet.incidents.clear()
@@ -204,11 +227,11 @@ def changes(make):
         release.call(pod, "CONFIG", "SET", "raft.secret", "n" * 32)
     release.put_secret("db-kvorum-auth", {"password": "new", "raft-secret": "n" * 32})
     release.password = "new"
-    release.upgrade("podAnnotations.restarted=now")
+    replace_all_pods(release, "Change the password")
     release.wait_healthy(3)
     undisturbed(release, "new secrets", writer)
 
-    upgrade_all_at_once(release, "tls.enabled=true")
+    replace_all_pods(release, "Turn on TLS")
     release.trust(release.secret("db-kvorum-tls")["ca.crt"].decode())
     release.wait_healthy(3)
     undisturbed(release, "switching TLS on", writer)
@@ -261,6 +284,8 @@ def replicas(make):
     remove_members(release, leaving)
     release.upgrade("readReplicas.count=0")
     release.wait_healthy(3)
+    for pod in leaving:
+        release.delete(f"persistentvolumeclaims/data-{pod.name}")
     forget_removed(release, leaving)
     undisturbed(release, "no replicas", writer)
     writer.stop()
@@ -349,7 +374,7 @@ def other_values(make):
         "serviceAccountName": "default",
         "drainSeconds": 0,
     }
-    release = make("other", "other", values)
+    release = make("kvorum", "other", values)
     release.install()
     release.wait_healthy(3)
     machines = {pod.spec["nodeName"] for pod in release.pods()}
@@ -363,9 +388,12 @@ def other_values(make):
 
 SCENARIOS = {
     each.__name__: each
-    for each in (operation, recovery, archive, changes, replicas, own_secrets, other_values)
+    for each in (
+        *(defaults, operation, recovery, archive, offsite),
+        *(changes, replicas, own_secrets, other_values),
+    )
 }
 
 
 if __name__ == "__main__":
-    sys.exit(main(SCENARIOS))
+    sys.exit(main(SCENARIOS, programs=("age", "rclone")))

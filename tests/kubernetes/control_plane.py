@@ -27,6 +27,7 @@ CONTROLLERS = [
     *["persistentvolume-binder", "pvc-protection"],
 ]
 GROUPS = {
+    "cronjobs": "apis/batch/v1",
     "statefulsets": "apis/apps/v1",
     "endpointslices": "apis/discovery.k8s.io/v1",
     "poddisruptionbudgets": "apis/policy/v1",
@@ -65,7 +66,7 @@ class ControlPlane:
     def start(self):
         self.launch("etcd", f"--data-dir={self.folder}/etcd")
         self.start_api_server()
-        self.write_kubeconfig()
+        self.write_kubeconfig(self.kubeconfig, "default")
         common = [f"--kubeconfig={self.kubeconfig}", "--leader-elect=false", "--secure-port=0"]
         self.launch(self.programs / "kube-scheduler", *common)
         self.launch(
@@ -120,7 +121,8 @@ class ControlPlane:
 
         harness.wait_until(ready, "the API server is ready", WAIT_SECONDS, 0.5)
 
-    def write_kubeconfig(self):
+    def write_kubeconfig(self, file, namespace):
+        context = {"cluster": "test", "user": "test", "namespace": namespace}
         server = {
             "server": f"https://127.0.0.1:{API_PORT}",
             "certificate-authority": str(self.authority),
@@ -130,11 +132,11 @@ class ControlPlane:
             "kind": "Config",
             "clusters": [{"name": "test", "cluster": server}],
             "users": [{"name": "test", "user": {"token": self.token}}],
-            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
+            "contexts": [{"name": "test", "context": context}],
             "current-context": "test",
         }
-        self.kubeconfig.touch(0o600)
-        self.kubeconfig.write_text(json.dumps(config))
+        file.touch(0o600)
+        file.write_text(json.dumps(config))
 
     def request(self, method, path, body=None):
         if getattr(self.connections, "own", None) is None:

@@ -25,6 +25,7 @@ DELAY_SECONDS = 4
 class Names:
     def __init__(self, domain):
         self.domain = domain
+        self.delay_seconds = DELAY_SECONDS
         self.current = {}  # name: addresses
         self.served = {}
         self.frozen = False  # while set, the answers do not change
@@ -45,8 +46,9 @@ class Names:
                     if "hostname" in endpoint:
                         records[f"{endpoint['hostname']}.{name}"] = endpoint["addresses"]
         self.current = records
-        self.waiting.append((time.monotonic() + DELAY_SECONDS, records))
-        while not self.frozen and self.waiting[0][0] < time.monotonic():
+        self.waiting.append((time.monotonic(), records))
+        due = time.monotonic() - self.delay_seconds
+        while not self.frozen and self.waiting and self.waiting[0][0] <= due:
             self.served = self.waiting.popleft()[1]
 
     def serve(self):

@@ -14,6 +14,7 @@ import threading
 import time
 
 from control_plane import WAIT_SECONDS, harness
+from shell import Shell
 
 CHART = harness.ROOT / "tools/packaging/helm"
 # No memory limit applies here, and the pauses are shorter.
@@ -32,14 +33,19 @@ def helm(program, folder, *arguments):
 
 
 class Release:
-    def __init__(self, program, kubelet, release, namespace, values):
+    def __init__(self, program, kubectl, manual, kubelet, release, namespace, values):
         self.program, self.kubelet, self.api = program, kubelet, kubelet.api
         self.release, self.namespace = release, namespace
         self.values = {**VALUES, "clusterDomain": kubelet.names.domain, **values}
         self.name = None  # of the Service
         self.password = None
         self.tls = None  # the clients' context
+        self.manual, self.shell = manual, Shell(self.api, namespace, program, kubectl)
         self.api.add_namespace(namespace)
+
+    def follow(self, heading, index=0, **variables):
+        """Runs a block of the manual with these shell variables, and returns its output."""
+        return self.shell.run(self.manual.take(heading, index), self.running(), variables)
 
     def helm(self, *arguments):
         done = helm(self.program, self.api.folder, "--namespace", self.namespace, *arguments)
@@ -52,10 +58,13 @@ class Release:
         file = self.api.folder / "values.json"
         file.write_text(json.dumps(self.values))
         notes = self.helm("install", self.release, CHART, "--values", file, *flags)
+        self.read_name_and_password()
+        return notes
+
+    def read_name_and_password(self):
         self.name = self.list("statefulsets")[0]["spec"]["serviceName"].removesuffix("-headless")
         secret = self.values.get("auth", {}).get("existingSecret", f"{self.name}-auth")
         self.password = self.secret(secret)["password"].decode()
-        return notes
 
     def upgrade(self, *settings):
         flags = [f"--set={setting}" for setting in settings]

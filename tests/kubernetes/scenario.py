@@ -1,11 +1,13 @@
 """Runs scenarios on a control plane, and has the steps that several of them share."""
 
+import functools
 import pathlib
 import sys
 import tempfile
 
 from control_plane import ControlPlane, harness, program, run, sandbox
 from kubelet import Kubelet
+from manual import Manual
 from release import Release
 
 DOMAIN = "k8s.test"
@@ -38,17 +40,10 @@ def waits_for_its_cluster(release, number):
     return pod
 
 
-def upgrade_all_at_once(release, setting):
-    release.upgrade(setting)
-    release.kubelet.wait(
-        "the controller has seen it",
-        lambda: all(
-            each["status"]["observedGeneration"] == each["metadata"]["generation"]
-            for each in release.list("statefulsets")
-        ),
-    )
+def replace_all_pods(release, heading, index=0):
+    """Runs a block of the manual that must restart every pod."""
     old = release.running()
-    release.delete("pods")
+    release.follow(heading, index)
     release.kubelet.wait("the pods are gone", lambda: all(pod.gone for pod in old))
 
 
@@ -59,12 +54,14 @@ def issue(folder, name, *options):
     return files
 
 
-def main(scenarios):
+def main(scenarios, programs=()):
     helm = program("KVORUM_HELM", "helm")
+    kubectl = program("KVORUM_KUBECTL", "kubectl")
     api_server = program("KVORUM_KUBE_APISERVER", "kube-apiserver")
-    for name in ("etcd", "openssl"):
+    for name in ("etcd", "openssl", *programs):
         harness.require_program(name)
     sandbox.enter_namespaces()
+    manual = Manual(pathlib.Path(sys.argv[0]).name)
     with tempfile.TemporaryDirectory(prefix="kvorum-test-", ignore_cleanup_errors=True) as folder:
         api, kubelet = ControlPlane(pathlib.Path(folder), api_server), None
         try:
@@ -72,9 +69,10 @@ def main(scenarios):
             for number in range(MACHINES):
                 api.add_machine(f"machine-{number}")
             kubelet = Kubelet(api, api.folder, DOMAIN)
+            make = functools.partial(Release, helm, kubectl, manual, kubelet)
             for name in sys.argv[1:] or scenarios:
                 print(f"== {name}", flush=True)
-                release = scenarios[name](lambda *rest: Release(helm, kubelet, *rest))
+                release = scenarios[name](make)
                 release.uninstall()
                 undisturbed(release, "uninstall")
         except BaseException:
@@ -85,4 +83,6 @@ def main(scenarios):
             if kubelet:
                 kubelet.stop()
             api.stop()
+    if not sys.argv[1:]:
+        check.equal("each block of the manual that names this test has run", manual.not_taken(), [])
     return check.finish()

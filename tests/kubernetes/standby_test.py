@@ -43,7 +43,9 @@ def take_over_and_return(east, west, voters_return_first):
         for number in range(3):
             waits_for_its_cluster(east, number)
         wait("their names resolve", lambda: east.kubelet.names.served == east.kubelet.names.current)
-    wait("a takeover", lambda: west.call(replica, "RAFT", "TAKEOVER", "YES"))
+    wait("a takeover is possible", lambda: west.call(replica, "RAFT", "TAKEOVER"))
+    shown = west.follow("Take over when the main site is lost", 1 if west.tls else 0)
+    check.equal("the preview and the takeover show a plan", shown.splitlines().count("plan"), 2)
     wait("the replica leads", lambda: west.call(replica, "SET", "taken", "over"))
     east.kubelet.held.clear()
     east.wait_healthy(3, others=1)
