@@ -11,9 +11,12 @@ RESTORE = "Restore a backup"  # block 0 lists the backups, and blocks 1 to 4 are
 
 @contextlib.contextmanager
 def maintenance(release):
-    count = len(release.running())
-    replace_all_pods(release, RESTORE, 1)
-    release.kubelet.wait("the new pods run", lambda: len(release.running()) == count)
+    old = release.running()
+    release.follow(RESTORE, 1)
+    alive = [pod.name for pod in old if any(each.process for each in pod.containers.values())]
+    check.equal("step 1 waits until the old pods have stopped", alive, [])
+    release.kubelet.wait("the pods are gone", lambda: all(pod.gone for pod in old))
+    release.kubelet.wait("the new pods run", lambda: len(release.running()) == len(old))
     yield
     replace_all_pods(release, RESTORE, 4)
     release.wait_healthy(3)
