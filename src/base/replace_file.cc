@@ -57,8 +57,8 @@ Status fill_like(int fd, const std::string& path, const std::string& target,
 }  // namespace
 
 Status replace_file(const std::string& path, std::string_view text) {
-  const std::filesystem::path target = std::filesystem::absolute(path);
-  const std::string folder = target.parent_path().string();
+  const std::filesystem::path target = path;
+  const std::string folder = target.has_parent_path() ? target.parent_path().string() : ".";
   std::string temporary = target.string() + ".XXXXXX";
   {
     Descriptor file(mkostemp(temporary.data(), O_CLOEXEC));

@@ -130,7 +130,8 @@ std::string without_trailing_slash(const std::string& folder) {
 }
 
 std::string parent_folder(const std::string& folder) {
-  return fs::absolute(without_trailing_slash(folder)).parent_path();
+  const fs::path path = without_trailing_slash(folder);
+  return path.has_parent_path() ? path.parent_path() : ".";
 }
 
 Result<bool> examine_store_folder(const std::string& folder) {

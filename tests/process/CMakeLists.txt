@@ -10,6 +10,7 @@ if(NOT KVORUM_SANITIZE)
   kvorum_process_test(process.limits SCRIPT limits_test.py LABELS process)
   kvorum_process_test(process.extreme_options SCRIPT extreme_options_test.py SECONDS 35
     LABELS process release)
+  kvorum_process_test(process.relative_paths SCRIPT relative_paths_test.py LABELS process)
   kvorum_process_test(process.version SCRIPT version_test.py LABELS process)
   kvorum_process_test(process.release_run SCRIPT release_run_test.py LABELS process long)
   kvorum_process_test(process.priorities SCRIPT priorities_test.py LOAD 3 LABELS process)
