@@ -1,5 +1,7 @@
 // A store that is killed at any moment must contain its last checkpoint, complete. Child processes
 // write and are killed, and the result is compared with what they had reported.
+#include <poll.h>
+#include <sys/inotify.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -150,6 +152,41 @@ TEST(StoreCrash, IsNeverBehindAReportedCheckpoint) {
   }
 }
 
+// Runs a child that opens a new store in `folder`, and kills it after `events` changes of the
+// folder. False if it had already finished.
+bool kill_first_open_after(const std::string& folder, int events) {
+  namespace fs = std::filesystem;
+  fs::create_directories(folder);
+  const int changes = ::inotify_init1(IN_CLOEXEC);
+  CHECK(changes >= 0);
+  CHECK(::inotify_add_watch(changes, folder.c_str(), IN_CREATE | IN_MOVED_TO | IN_MODIFY) >= 0);
+  int alive[2];
+  CHECK(::pipe(alive) == 0);
+  pid_t child = ::fork();
+  if (child == 0) {
+    auto store = open_store(folder);
+    ::_exit(0);
+  }
+  ::close(alive[1]);  // its other end closes with the child
+  pollfd wait[2] = {{changes, POLLIN, 0}, {alive[0], POLLIN, 0}};
+  while (events > 0) {
+    CHECK(::poll(wait, 2, -1) > 0);
+    if (wait[1].revents != 0) break;
+    alignas(inotify_event) char buffer[4096];
+    ssize_t size = ::read(changes, buffer, sizeof(buffer));
+    CHECK(size > 0);
+    for (const char* at = buffer; at < buffer + size; --events) {
+      at += sizeof(inotify_event) + reinterpret_cast<const inotify_event*>(at)->len;
+    }
+  }
+  ::kill(child, SIGKILL);
+  int status = 0;
+  CHECK(::waitpid(child, &status, 0) == child);
+  ::close(changes);
+  ::close(alive[0]);
+  return WIFSIGNALED(status);
+}
+
 // The engine writes this file first, and can't open one that is incomplete.
 TEST(StoreCrash, OpensAFolderWhoseFirstFileIsIncomplete) {
   for (std::string_view written : {"", "WiredTiger version string\nWiredTiger 3.2.1\n",
@@ -172,6 +209,19 @@ TEST(StoreCrash, OpensAFolderWhoseFirstFileWasNotRenamedYet) {
     ASSERT_TRUE(store) << store.error().message;
     expect_state_of(**store, 0);
   }
+}
+
+TEST(StoreCrash, OpensWhereverTheFirstOpenWasKilled) {
+  int killed = 0;
+  for (int events = 1; events <= 60; events += 3) {
+    // On a disk, whose syncs leave time for the kill.
+    StoreFolder folder(new_folder_in(::testing::TempDir()));
+    killed += kill_first_open_after(folder.path(), events) ? 1 : 0;
+    auto store = Store::open({.folder = folder.path(), .cache_bytes = 16 << 20});
+    ASSERT_TRUE(store) << events << " changes: " << store.error().message;
+    expect_state_of(**store, 0);
+  }
+  EXPECT_GT(killed, 5);
 }
 
 }  // namespace
