@@ -112,6 +112,10 @@ EDITS = (
     # The test assumes that a joining node answers PING only after it was added.
     Edit([FIRST], "cluster/membership_test.py", "cluster.join()\n        node.kill()\n",
          "cluster.join()\n        cluster.wait_voters(4)\n        node.kill()\n"),
+    # The test starts a watch on a follower that may not have applied the preceding write yet.
+    Edit([FIRST], "cluster/journeys_test.py", '        watch = self.watch(node, "dns/*")\n',
+         '        harness.wait_until(lambda: node.call("GET", "dns/a"), "the follower has it")\n'
+         '        watch = self.watch(node, "dns/*")\n'),
     # The test compares the nodes while a key has expired on only one of them.
     Edit([SECOND], "programs/libraries_test.py", '"the last lock expires")\n',
          '"the last lock expires")\n    client.call("DEL", "abandoned")\n'),
