@@ -21,11 +21,20 @@ kvorum_process_test(packaging.upgrade SCRIPT upgrade_test.py SECONDS 300 LOAD 3 
   ARGUMENTS 86fee3a LABELS packaging release)
 kvorum_process_test(packaging.manual_upgrade SCRIPT manual_test.py SECONDS 400 LOAD 3 TIMEOUT 3600
   ARGUMENTS Upgrade LABELS packaging release)
+
+# The fresh systems share this machine's ccache. A hit needs the same compiler and headers, so a
+# missing package still fails the build. Only root may add to the cache, so its test runs first.
+if(CCACHE_PROGRAM)
+  execute_process(COMMAND ${CCACHE_PROGRAM} --get-config cache_dir OUTPUT_VARIABLE ccache_folder
+    OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  set(shared_ccache --ccache ${ccache_folder})
+endif()
 foreach(suite bookworm trixie)
   foreach(user root sudo)
     kvorum_process_test(packaging.${suite}_${user} SCRIPT systems_test.py TIMEOUT 5400
-      ARGUMENTS ${suite} ${user} LABELS packaging release)
+      ARGUMENTS ${suite} ${user} ${shared_ccache} LABELS packaging release)
     # It runs a whole tools/test, whose free ports must not be taken by ours.
     set_tests_properties(packaging.${suite}_${user} PROPERTIES RUN_SERIAL TRUE)
   endforeach()
+  set_tests_properties(packaging.${suite}_sudo PROPERTIES DEPENDS packaging.${suite}_root)
 endforeach()
