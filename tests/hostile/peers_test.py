@@ -9,7 +9,7 @@ import threading
 import unittest
 
 from hostile import harness  # must be first, because it sets up the path for the others
-from nodes import REMOVED_STATUS, Cluster, pairs
+from nodes import REMOVED_STATUS, STEADY, Cluster, pairs
 from peer import Peer, Refused
 
 SECRET = "a long and random word"
@@ -158,6 +158,24 @@ class Peers(unittest.TestCase):
         yield ["request", 7]
         yield ["request", 8, "add", 5, "a b\n", ""]
         yield ["forward", "rubbish"]
+
+    def test_an_acknowledgement_beyond_the_log_does_not_count_later(self):
+        """If it did, the member's folder would look like an old copy once the log has grown."""
+        cluster = self.cluster(3, *STEADY)
+        leader, absent = cluster.wait_leader(), cluster.follower()
+        status = leader.status()
+        absent.kill()
+        for node in cluster.up():
+            with Peer(node.peer_port, "", "link", status["cluster"], absent.id, node.id) as peer:
+                peer.send("append-reply", absent.id, node.id, status["term"], 1, *[HUGE] * 5)
+                peer.send("rubbish")  # the node closes the link when it has read this far
+                while peer.socket.recv(65536):
+                    pass
+        leader.call("SET", "key", "value")
+        absent.start()
+        cluster.wait_equal()
+        self.assertIsNone(absent.process.poll(), absent.log())
+        self.assertEqual(absent.call("GET", "key"), b"value")
 
     def test_a_listener_learns_no_secret_and_stops_nobody(self):
         cluster = self.cluster(3, "--raft.secret", SECRET)

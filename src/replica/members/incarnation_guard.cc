@@ -12,9 +12,8 @@ namespace kvorum::replica {
 // A node that comes back must learn immediately what it may have forgotten: before it votes, and
 // before it answers a client.
 void IncarnationGuard::introduce(raft::NodeId peer) {
-  const Acknowledged& acknowledged = met_[peer];
-  const raft::Index index = std::min(acknowledged.index, core_.status().last.index);
-  peers_.send(peer, peer::Request{0, incarnations_.note_for(peer, acknowledged.term, index)});
+  const auto [term, index] = met_[peer];
+  peers_.send(peer, peer::Request{0, incarnations_.note_for(peer, term, index)});
 }
 
 // A link may come up before the log has been replayed, so a peer is told again.
@@ -34,7 +33,8 @@ void IncarnationGuard::check_message(const raft::Envelope& envelope) {
   }
   const auto* reply = std::get_if<raft::AppendReply>(&envelope.message);
   if (reply == nullptr || !reply->accepted || reply->match == raft::Index()) return;
-  if (envelope.term != core_.term()) return;
+  // An index beyond this log must not count against the peer, even after the log has grown.
+  if (envelope.term != core_.term() || reply->match > core_.last_index()) return;
   Acknowledged& known = met_[envelope.from];
   known = std::max(known, Acknowledged{envelope.term, reply->match});
 }
