@@ -172,6 +172,7 @@ class Peers(unittest.TestCase):
                 while peer.socket.recv(65536):
                     pass
         leader.call("SET", "key", "value")
+        self.assertEqual(leader.status()["term"], status["term"], "older terms are ignored anyway")
         absent.start()
         cluster.wait_equal()
         self.assertIsNone(absent.process.poll(), absent.log())
