@@ -128,6 +128,8 @@ class OneNode(unittest.TestCase):
         for service in range(harness.sized(10, 1000)):
             value = '{"host":"10.0.0.1","port":80,"tags":["a","b"]}'
             self.call("MSET", *(w for i in range(1000) for w in (f"services/{service}/{i}", value)))
+        last = f"/v1/health/service/{service}"
+        harness.wait_until(lambda: self.agent.get(last).status == 200, "the port catches up", 300)
         session = self.agent.put("/v1/session/create", {"TTL": "2s"}).json["ID"]
         self.agent.server.restart()
         harness.wait_until(lambda: http.get("/ready").status == 200, "it is ready", pause=0.02)
