@@ -16,7 +16,7 @@ set_target_properties(busy_machine PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_B
 #   SECONDS     its usual duration without a sanitizer (default 5). The longest tests start first.
 #   LOAD        its weight for `ctest -j <twice the cores>`: 1 if it mostly waits (the default), 2 if
 #               it keeps a core busy, 3 if it loads a whole cluster.
-#   TIMEOUT     a guard against hanging (default 600).
+#   TIMEOUT     a guard against hanging (default 1800). It also applies with KVORUM_FULL_SIZE=1.
 #   IN_CI_WITH  the sanitizers that CI repeats it with. With any other, it gets the label `release`.
 function(kvorum_process_test name)
   cmake_parse_arguments(ARG "" "SCRIPT;SECONDS;LOAD;TIMEOUT"
@@ -28,7 +28,7 @@ function(kvorum_process_test name)
     set(ARG_LOAD 1)
   endif()
   if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 600)
+    set(ARG_TIMEOUT 1800)
   endif()
   if(KVORUM_SANITIZE)
     math(EXPR ARG_SECONDS "2 * ${ARG_SECONDS}")

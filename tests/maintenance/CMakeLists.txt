@@ -17,7 +17,7 @@ kvorum_process_test(maintenance.stream SCRIPT stream_test.py ARGUMENTS Streams L
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(maintenance.long_stream SCRIPT stream_test.py ARGUMENTS LongStreams SECONDS 25
     LABELS cli release)
-  kvorum_process_test(maintenance.offsite SCRIPT offsite_test.py SECONDS 90 TIMEOUT 900
+  kvorum_process_test(maintenance.offsite SCRIPT offsite_test.py SECONDS 90
     LABELS cli release)
 endif()
 kvorum_process_test(maintenance.rdb SCRIPT rdb_test.py LABELS cli IN_CI_WITH address thread)

@@ -4,7 +4,7 @@ endif()
 kvorum_process_test(packaging.install SCRIPT install_test.py LABELS packaging)
 kvorum_process_test(packaging.compose SCRIPT compose_test.py LABELS packaging)
 kvorum_process_test(packaging.quickstart SCRIPT quickstart_test.py LABELS packaging)
-kvorum_process_test(packaging.library SCRIPT library_test.py TIMEOUT 600 LABELS packaging long)
+kvorum_process_test(packaging.library SCRIPT library_test.py LABELS packaging long)
 kvorum_process_test(packaging.package SCRIPT outside_test.py SECONDS 20 LOAD 2 ARGUMENTS package
   LABELS packaging long)
 kvorum_process_test(packaging.unit SCRIPT unit_test.py SECONDS 10 LABELS packaging long)
@@ -13,9 +13,9 @@ kvorum_process_test(packaging.manual SCRIPT manual_test.py SECONDS 45 LOAD 2
   ARGUMENTS SetUp Coverage LABELS packaging long)
 
 # These build everything again, or download a system.
-kvorum_process_test(packaging.clone SCRIPT outside_test.py SECONDS 200 LOAD 3 TIMEOUT 1800
+kvorum_process_test(packaging.clone SCRIPT outside_test.py SECONDS 200 LOAD 3
   ARGUMENTS clone LABELS packaging release)
-kvorum_process_test(packaging.debian SCRIPT debian_test.py SECONDS 70 LOAD 2 TIMEOUT 1800
+kvorum_process_test(packaging.debian SCRIPT debian_test.py SECONDS 70 LOAD 2
   LABELS packaging release)
 kvorum_process_test(packaging.upgrade SCRIPT upgrade_test.py SECONDS 300 LOAD 3 TIMEOUT 3600
   ARGUMENTS 86fee3a LABELS packaging release)

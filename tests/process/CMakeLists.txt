@@ -15,6 +15,6 @@ if(NOT KVORUM_SANITIZE)
   kvorum_process_test(process.release_run SCRIPT release_run_test.py LABELS process long)
   kvorum_process_test(process.priorities SCRIPT priorities_test.py LOAD 3 LABELS process)
   kvorum_process_test(process.tools SCRIPT tools_test.py SECONDS 10 LABELS process long)
-  kvorum_process_test(process.torture SCRIPT ../../tools/torture SECONDS 330 LOAD 3 TIMEOUT 1800
+  kvorum_process_test(process.torture SCRIPT ../../tools/torture SECONDS 330 LOAD 3
     LABELS process release)
 endif()
