@@ -30,14 +30,14 @@ class WatchCase(unittest.TestCase):
         binary = pathlib.Path(harness.binary()).resolve()
         return [binary, name, "--nodes", nodes, "--timeout", "20s", *arguments]
 
-    def kvorum(self, *arguments, status=0):
+    def kvorum(self, *arguments, status=0, seconds=WAIT_SECONDS):
         """Runs a command to its end. Returns its output, or its errors if it has to fail."""
         done = subprocess.run(
             self.command(*arguments),
             cwd=self.folder,
             capture_output=True,
             text=True,
-            timeout=WAIT_SECONDS,
+            timeout=seconds,
         )
         self.assertEqual(done.returncode, status, done.stderr)
         return done.stderr if status else done.stdout

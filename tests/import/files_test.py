@@ -12,7 +12,7 @@ import sys
 import time
 import unittest
 
-from redis_import import contents, harness, run, source
+from redis_import import WAIT_SECONDS, contents, harness, run, source
 
 sys.path += [str(harness.ROOT / "tests/cli"), str(harness.ROOT / "tests/dns")]
 import lookups  # noqa: E402
@@ -62,7 +62,7 @@ def random_commands(chance, count):
 class Files(WatchCase):
     def load(self, data, *flags, status=0):
         (self.folder / "file").write_bytes(data)
-        return self.kvorum("import", "file", *flags, status=status)
+        return self.kvorum("import", "file", *flags, status=status, seconds=WAIT_SECONDS)
 
     def expect_no_change(self, data, message, *flags):
         self.call("SET", "kept", 1)
