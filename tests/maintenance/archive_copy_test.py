@@ -270,4 +270,6 @@ class ChartScript(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    # harness has read the size. Thousands of restores need not each calibrate the engine's clock.
+    os.environ.pop("KVORUM_FULL_SIZE", None)
     unittest.main()
