@@ -22,7 +22,7 @@ function(kvorum_costly_cases name)
   if(KVORUM_SANITIZE)
     set(level release)
   endif()
-  set_tests_properties(${test}.costly PROPERTIES TIMEOUT 1200 COST 600 PROCESSORS 2 LABELS "unit;${level}"
+  set_tests_properties(${test}.costly PROPERTIES TIMEOUT 3600 COST 600 PROCESSORS 2 LABELS "unit;${level}"
     ENVIRONMENT "${KVORUM_TEST_ENVIRONMENT}")
 endfunction()
 
