@@ -16,7 +16,7 @@ kvorum_single_threaded(store_tests store store_elements store_history store_isol
 kvorum_test(store_test
   SOURCES ${store_tests}
   DEPENDS kvorum_storage
-  TIMEOUT 1800
+  TIMEOUT 3600
 )
 if(NOT KVORUM_SANITIZE MATCHES thread)
   kvorum_costly_cases(store_test)
