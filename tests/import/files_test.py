@@ -126,7 +126,7 @@ class Files(WatchCase):
         commands = b"".join(harness.encode("INCR", "n") for _ in range(300_000))
         (self.folder / "file").write_bytes(commands)
         with subprocess.Popen(self.command("import", "file"), cwd=self.folder) as importer:
-            harness.wait_until(lambda: self.call("GET", "n"), "the first commands", 60)
+            harness.wait_until(lambda: self.call("GET", "n"), "the first commands", WAIT_SECONDS)
             importer.kill()
         self.call("SET", "kept", 1)
         (self.folder / "other").write_text('[{"key": "a", "value": null}]')
@@ -140,7 +140,7 @@ class Files(WatchCase):
         keys = b"".join(b"\x00\x06%06d\x01v" % number for number in range(500_000))
         (self.folder / "file").write_bytes(b"REDIS0004" + keys + b"\xff")
         with subprocess.Popen(self.command("import", "file"), cwd=self.folder) as importer:
-            harness.wait_until(lambda: self.call("GET", "000000"), "the first keys", 60)
+            harness.wait_until(lambda: self.call("GET", "000000"), "the first keys", WAIT_SECONDS)
             importer.kill()
         (self.folder / "other").write_text('[{"key": "a", "value": null}]')
         self.assertIn("DEL __kvorum_import__", self.kvorum("import", "other", status=1))
