@@ -19,10 +19,12 @@ function(kvorum_costly_cases name)
   set_property(TEST ${test} APPEND PROPERTY ENVIRONMENT GTEST_FILTER=-Costly*)
   add_test(NAME ${test}.costly COMMAND ${name} --gtest_filter=Costly*)
   set(level long)
+  set(seconds 1200)
   if(KVORUM_SANITIZE)
     set(level release)
+    set(seconds 3600)
   endif()
-  set_tests_properties(${test}.costly PROPERTIES TIMEOUT 3600 COST 600 PROCESSORS 2 LABELS "unit;${level}"
+  set_tests_properties(${test}.costly PROPERTIES TIMEOUT ${seconds} COST 600 PROCESSORS 2 LABELS "unit;${level}"
     ENVIRONMENT "${KVORUM_TEST_ENVIRONMENT}")
 endfunction()
 
