@@ -13,10 +13,14 @@ file(GLOB store_tests CONFIGURE_DEPENDS store/*.cc working_set/*.cc)
 kvorum_single_threaded(store_tests store store_elements store_history store_isolation
   store_new_history store_proposers store_rollback store_writer wt_reader model working_set
   record_compression tree_node)
+set(seconds 3600)
+if(KVORUM_SANITIZE)
+  set(seconds 1800)  # kvorum_test doubles it
+endif()
 kvorum_test(store_test
   SOURCES ${store_tests}
   DEPENDS kvorum_storage
-  TIMEOUT 3600
+  TIMEOUT ${seconds}
 )
 if(NOT KVORUM_SANITIZE MATCHES thread)
   kvorum_costly_cases(store_test)
