@@ -20,7 +20,9 @@ std::optional<PersistRequest> Core::Impl::take_writes() {
   std::vector<EntryPtr> entries;
   if (!restoring_) entries = log_.take_unwritten();
   writes_.push_back({last_token_, term_, vote_, log_.last_written(), now_});
-  return PersistRequest{last_token_, HardState{term_, vote_, log_.committed()}, std::move(entries)};
+  // Beyond what is written, the disk may still have entries that were replaced here.
+  const Index commit = std::min(log_.committed(), log_.last_written());
+  return PersistRequest{last_token_, HardState{term_, vote_, commit}, std::move(entries)};
 }
 
 bool Core::Impl::disk_stalls() const {

@@ -54,6 +54,23 @@ TEST_F(RestoreTest, HandsOutNothingToApplyUntilItIsOver) {
   EXPECT_EQ(settle(), 1u);
 }
 
+// After a crash, the replaced entry on the disk would count as committed.
+TEST_F(RestoreTest, SavesNoCommitIndexBeyondTheWrittenEntries) {
+  append(1, 0);
+  append(2, 1);
+  settle();
+  const auto other = std::make_shared<const Entry>(Entry{.id = {Term(2), Index(2)}, .data = {}});
+  const AppendRequest request{
+      .previous = {Term(1), Index(1)}, .commit = Index(2), .entries = {other}};
+  core.step({NodeId(3), NodeId(1), Term(2), request});
+  ASSERT_EQ(core.commit_index(), Index(2));
+  ASSERT_TRUE(core.begin_restore({Term(2), Index(9)}));
+  const Ready ready = core.take_ready();
+  ASSERT_TRUE(ready.persist && ready.persist->hard_state);
+  EXPECT_TRUE(ready.persist->entries.empty());
+  EXPECT_EQ(ready.persist->hard_state->commit, Index(1));
+}
+
 // The log on the disk begins after the snapshot before the core knows that it is installed. Earlier
 // entries that are written then would cut it off again.
 TEST_F(RestoreTest, WritesNoEntriesUntilItIsOver) {
