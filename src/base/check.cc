@@ -12,7 +12,7 @@ void check_failed(const char* file, int line, const char* condition, std::string
   const std::string message = fmt::format("CHECK failed at {}:{}: {}{}{}", file, line, condition,
                                           detail.empty() ? "" : ": ", detail);
   if (Compartment* compartment = Compartment::current()) compartment->fail(message);
-  begin_last_words(FatalEnd::kAbort);
+  begin_last_words(FatalEnd::kAbort, message);
   std::fprintf(stderr, "kvorum: %s\n", message.c_str());
   std::fflush(stderr);
   std::abort();
@@ -20,7 +20,7 @@ void check_failed(const char* file, int line, const char* condition, std::string
 
 void die(std::string_view message) {
   if (Compartment* compartment = Compartment::current()) compartment->fail(message);
-  begin_last_words(FatalEnd::kStatusOne);
+  begin_last_words(FatalEnd::kStatusOne, message);
   // fmt::print() would throw if standard error is a closed pipe.
   std::fprintf(stderr, "kvorum: fatal: %.*s\n", static_cast<int>(message.size()), message.data());
   std::fflush(stderr);

@@ -1,8 +1,10 @@
 #include "base/last_words.h"
 
+#include <atomic>
 #include <csignal>
 #include <cstdlib>
 #include <ctime>
+#include <new>
 
 #include "base/logger.h"
 
@@ -10,6 +12,8 @@ namespace kvorum {
 namespace {
 
 constexpr time_t kLastWordsSeconds = 2;
+
+std::atomic<bool> logs_last_words = false;
 
 void signal_after(time_t seconds, int number) {
   sigevent event{};
@@ -23,7 +27,11 @@ void signal_after(time_t seconds, int number) {
 
 }  // namespace
 
-void begin_last_words(FatalEnd end) {
+void set_logging_of_last_words(bool enabled) {
+  logs_last_words = enabled;
+}
+
+void begin_last_words(FatalEnd end, std::string_view reason) {
   struct sigaction action {};
   action.sa_handler = [](int) { std::_Exit(1); };
   if (end == FatalEnd::kAbort) action.sa_handler = [](int) { std::abort(); };
@@ -35,7 +43,12 @@ void begin_last_words(FatalEnd end) {
   signal_after(kLastWordsSeconds, SIGALRM);
   // A thread that waits for a hung disk runs no handler. SIGKILL would cut a core dump short.
   signal_after(2 * kLastWordsSeconds, end == FatalEnd::kAbort ? SIGABRT : SIGKILL);
-  flush_logger();
+  if (!logs_last_words || reason.empty()) return flush_logger();
+  try {
+    log_line(LogLevel::kCritical, "fatal: {}", fmt::make_format_args(reason));  // it flushes
+  } catch (const std::bad_alloc&) {
+    flush_logger();
+  }
 }
 
 }  // namespace kvorum

@@ -121,8 +121,9 @@ Result<std::shared_ptr<spdlog::logger>> make_logger(const Config::Log& options) 
 }
 
 Status set_up_logger(const Config::Log& options) {
-  return make_logger(options).map([](const std::shared_ptr<spdlog::logger>& logger) {
+  return make_logger(options).map([&options](const std::shared_ptr<spdlog::logger>& logger) {
     spdlog::set_default_logger(logger);
+    set_logging_of_last_words(!options.file.empty());
     net::log_library_messages();
     bound_terminate_handler();
   });
