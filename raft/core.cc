@@ -369,6 +369,9 @@ void Core::log_read(NodeId peer, EntryId after, std::vector<EntryPtr> entries) {
 bool Core::begin_restore(EntryId last) {
   return impl_->begin_restore(last);
 }
+bool Core::contradicts_committed(EntryId id) const {
+  return impl_->contradicts_committed(id);
+}
 bool Core::reaches(EntryId last) const {
   return impl_->reaches(last);
 }

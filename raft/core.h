@@ -217,6 +217,8 @@ class Core {
   bool leader_ready() const;
   uint32_t lease_ticks_left() const;
   Index commit_index() const;
+  // Whether another entry is known to be committed at the index of `id`.
+  bool contradicts_committed(EntryId id) const;
   // Of the newest entry in the log.
   UnixMillis last_stamp() const;
   // Leader only: the member has answered within the last election timeout.

@@ -37,6 +37,7 @@ class Core::Impl {
   void snapshot_impossible(NodeId peer);
   void keep_files_for(NodeId peer);
   void log_read(NodeId peer, EntryId after, std::vector<EntryPtr> entries);
+  bool contradicts_committed(EntryId id) const;
   bool begin_restore(EntryId last);
   bool reaches(EntryId last) const { return last.index <= log_.committed() || log_.contains(last); }
   void cancel_restore() { restoring_ = false; }

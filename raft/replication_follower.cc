@@ -36,7 +36,7 @@ void Core::Impl::on_append_request(NodeId from, AppendRequest& request) {
   if (request.previous.index >= log_.committed() && !log_.contains(request.previous)) {
     return reject_append(from, request);
   }
-  if (!accept_entries(request)) return;
+  if (contradicts_committed(request.previous) || !accept_entries(request)) return;
   matched_ = std::max(matched_, last);
   if (Index commit = std::min(request.commit, matched_); commit > log_.committed()) {
     log_.commit_to(commit);
@@ -72,6 +72,12 @@ bool Core::Impl::well_formed(const AppendRequest& request) const {
   return true;
 }
 
+// The term of a compacted entry is forgotten, but is at most that of the base.
+bool Core::Impl::contradicts_committed(EntryId id) const {
+  if (id.index < log_.base().index) return id.term > log_.base().term;
+  return id.index <= log_.committed() && !log_.contains(id);
+}
+
 void Core::Impl::reject_append(NodeId from, const AppendRequest& request) {
   const Index rejected = request.previous.index;
   EntryId conflict{Term{}, log_.last_index().next()};
@@ -95,13 +101,14 @@ bool Core::Impl::accept_entries(AppendRequest& request) {
   size_t skipped = 0;
   while (skipped < entries.size()) {
     const EntryId id = entries[skipped]->id;
+    if (contradicts_committed(id)) return false;
     bool compacted = id.index < log_.base().index;
     if (!compacted && !log_.contains(id)) break;
     ++skipped;
   }
   if (skipped == entries.size()) return true;
   const Index first = entries[skipped]->id.index;
-  if (first <= log_.committed() || first <= matched_) return false;
+  if (first <= matched_) return false;
   if (entries[skipped]->id.term < log_.term_at(first.prev()) ||
       entries[skipped]->stamp < log_.stamp_before(first)) {
     return false;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <memory>
 #include <optional>
 #include <random>
 #include <utility>
@@ -167,6 +168,28 @@ TEST(Forgery, ConfigurationsThatMakeNoSenseAreNotLogged) {
         .round = 1};
     victim.step(2, Term(1), append);
     EXPECT_EQ(victim.core().status().last.index, Index());
+  }
+}
+
+// After a voter has lost its log, a leader may lack committed entries. An acknowledgement would
+// count for entries that the follower does not have.
+TEST(Forgery, NothingIsAcknowledgedThatContradictsACommittedEntry) {
+  for (const uint64_t index : {3, 5, 6}) {  // compacted, the base, and in memory
+    for (const uint64_t term : {1, 2}) {
+      Recovered recovered{{}, {{Term(1), Index(5)}, 0, make_configuration({1, 2, 3})}, {}};
+      recovered.hard_state.term = Term(2);
+      recovered.hard_state.commit = Index(7);
+      for (const uint64_t next : {6, 7}) {
+        recovered.entries.push_back(
+            std::make_shared<Entry>(Entry{.id = {Term(1), Index(next)}, .data = {}}));
+      }
+      Core core({.id = NodeId(1)}, std::move(recovered));
+      const EntryId previous{Term(term), Index(index)};
+      EXPECT_EQ(core.contradicts_committed(previous), term == 2) << index;
+      core.step({NodeId(2), NodeId(1), Term(2), AppendRequest{.previous = previous, .round = 1}});
+      EXPECT_EQ(core.take_ready().messages.empty(), term == 2) << index;
+      EXPECT_FALSE(core.contradicts_committed({Term(term), Index(8)}));
+    }
   }
 }
 
