@@ -198,8 +198,9 @@ class OldCopies(RecoveryCase):
         cluster.wait_refused(node, "a19", b"19")
         self.assertEqual(witness.status()["term"], term, "the old copy has voted")
 
-    def test_a_disk_snapshot_stays_refused_when_the_member_that_knew_is_gone(self):
-        cluster = self.cluster(3)
+    def put_snapshot_back(self, cluster):
+        """Leaves 20 writes on the leader alone. Returns it, and the two killed followers: the one
+        whose disk was reverted, and the one that missed the writes."""
         leader = cluster.wait_leader()
         node, behind = [other for other in cluster.nodes if other is not leader]
         node.pause()
@@ -211,6 +212,35 @@ class OldCopies(RecoveryCase):
         node.kill()
         shutil.rmtree(data_of(node))
         (node.folder / "copy").rename(data_of(node))
+        return leader, node, behind
+
+    def test_a_member_stops_and_keeps_the_writes_that_the_cluster_has_lost(self):
+        cluster = self.cluster(3)
+        keeper, *others = self.put_snapshot_back(cluster)
+        keeper.stop()
+        for node in others:
+            node.launch()
+        leader = cluster.wait_leader(among=others)
+        self.assertEqual(self.get(leader, "a19"), [None])
+        log = keeper.folder / "log"
+        keeper.extra = [*keeper.extra, "--log.file", str(log)]
+        keeper.launch()
+        self.assertEqual(keeper.process.wait(ENDED_SECONDS), 1)
+        for text in keeper.log(), log.read_text():
+            self.assertEqual(text.count("the leader has committed a different entry"), 1, text)
+        keeper.launch()
+        self.assertEqual(keeper.process.wait(ENDED_SECONDS), REMOVED_STATUS)
+        self.put(leader, "b", 1)
+        for node in others:
+            node.kill()
+        forced = tool("force-new-cluster", "--data-dir", data_of(keeper), "--yes")
+        self.assertEqual(forced.returncode, 0, forced.stderr)
+        keeper.join = None
+        self.assertEqual(self.get(keeper.start(), "a19", "b0"), [b"19", None])
+
+    def test_a_disk_snapshot_stays_refused_when_the_member_that_knew_is_gone(self):
+        cluster = self.cluster(3)
+        leader, node, behind = self.put_snapshot_back(cluster)
         harness.wait_until(lambda: leader.status()["role"] != "leader", "the leader steps down")
         node.launch()
         cluster.wait_refused(node, "a19", b"19")

@@ -29,7 +29,9 @@ void IncarnationGuard::check_executed(std::span<const storage::Proposer> propose
 
 void IncarnationGuard::check_message(const raft::Envelope& envelope) {
   if (const auto* append = std::get_if<raft::AppendRequest>(&envelope.message)) {
-    return check_entries(*append);
+    check_entries(*append);
+    if (envelope.term >= core_.term()) check_history(*append);
+    return;
   }
   const auto* reply = std::get_if<raft::AppendReply>(&envelope.message);
   if (reply == nullptr || !reply->accepted || reply->match == raft::Index()) return;
@@ -45,6 +47,23 @@ void IncarnationGuard::check_entries(const raft::AppendRequest& append) const {
     const std::optional<command::BatchIdentity> identity = command::identity_of(entry->data);
     if (!identity || identity->node != self_) continue;
     if (incarnations_.forgotten(identity->incarnation)) end(explain_old_folder(self_));
+  }
+}
+
+// Two different entries are committed at one index only if a voter has forgotten its log.
+void IncarnationGuard::check_history(const raft::AppendRequest& append) const {
+  const auto check = [&](raft::EntryId id) {
+    if (id.index > append.commit || !core_.contradicts_committed(id)) return;
+    end(fmt::format(
+        "the leader has committed a different entry {} than this node: a member was probably "
+        "started on an old copy of its data folder. This node stops. Keep its data folder, which "
+        "may have acknowledged writes that the cluster has lost. Remove the node from the cluster "
+        "(RAFT REMOVE {}), then start it with a new data folder and --join",
+        id.index, self_));
+  };
+  check(append.previous);
+  for (const raft::EntryPtr& entry : append.entries) {
+    if (entry != nullptr) check(entry->id);
   }
 }
 

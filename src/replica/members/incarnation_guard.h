@@ -1,6 +1,7 @@
 // IncarnationGuard: ends the process as soon as a note, an entry or the replicated state shows that
 // its data folder is an old copy (see known_incarnations.h). It also sends the notes by which other
-// members find this out. Owned by the raft stage.
+// members find this out, and ends a node whose committed entries the cluster has lost to such a
+// copy. Owned by the raft stage.
 #pragma once
 
 #include <map>
@@ -35,6 +36,7 @@ class IncarnationGuard {
   };
 
   void check_entries(const raft::AppendRequest& append) const;
+  void check_history(const raft::AppendRequest& append) const;
   [[noreturn]] void end(const std::string& why) const;
 
   const raft::Core& core_;
