@@ -53,6 +53,11 @@ Mirror::Mirror(net::EventLoop& loop, LocalAccess access, std::vector<Source> sou
   retry_timer_.once(retry_delay_);
 }
 
+Error Mirror::unreadable() {
+  return {{"TRYAGAIN this node cannot read the keys now; try another, or see its log"},
+          ErrorKind::kUnavailable};
+}
+
 // Loading
 
 void Mirror::connect() {
@@ -85,15 +90,13 @@ void Mirror::begin() {
 void Mirror::abandon(const Error& why) {
   const bool passes = why.is_temporary() || why.kind == ErrorKind::kNodeFailed;
   if (!passes && std::exchange(last_failure_, why.message) != why.message) warn_(why);
-  ready_ = false;
+  loaded_ = false;
   link_.close();
   retry_delay_ = std::clamp(2 * retry_delay_, kMirrorRetryMin, kMirrorRetryMax);
   retry_timer_.once(retry_delay_);
   round_needs_.reset();
   // Those who wait must not take this user's lack of access for their own.
-  Error error{{"TRYAGAIN this node cannot read the keys now; try another, or see its log"},
-              ErrorKind::kUnavailable};
-  if (why.is_temporary()) error = why;
+  const Error error = why.is_temporary() ? why : unreadable();
   for (const auto& each : std::exchange(reaching_, {})) each.second(tl::unexpected(error));
   for (auto* waiting : {&round_, &next_round_}) {
     for (const CaughtUp& done : std::exchange(*waiting, {})) done(tl::unexpected(error));
@@ -176,29 +179,51 @@ void Mirror::enqueue(Change change) {
   attempt_.pending.push_back(std::move(change));
 }
 
-// A replacement may be newer than its event. The later events then repeat what it already has.
-void Mirror::apply_pending() {
-  for (Change& change : std::exchange(attempt_.pending, {})) {
+// Returns whether the batch is complete. A replacement may be newer than its event. The later
+// events then repeat what it already has.
+bool Mirror::apply_some() {
+  Batch& batch = *attempt_.batch;
+  for (size_t left = copy_.changes_per_turn(); batch.applied < batch.changes.size(); --left) {
+    if (left == 0) return false;
+    Change change = std::move(batch.changes[batch.applied++]);
     const bool replaces = change.kind == Change::Kind::kReplace;
     if (replaces) change.kind = Change::Kind::kRemove;
     copy_.apply(change);
     if (!replaces) continue;
-    for (const Change& part : attempt_.replacements[change.item.first]) copy_.apply(part);
+    for (const Change& part : batch.replacements[change.item.first]) copy_.apply(part);
   }
-  attempt_.pending_bytes = 0;
-  attempt_.replacements.clear();
+  return true;
 }
 
 void Mirror::advance() {
-  if (!link_.is_open() || attempt_.reads > 0 || !attempt_.synced) return;
-  if (!attempt_.follower.synced() || *attempt_.synced < attempt_.newest_read) return ask_for_sync();
-  committed_ = *attempt_.synced;
-  if (!ready_ || !attempt_.pending.empty()) {
-    apply_pending();
+  if (!link_.is_open()) return;
+  const bool continues = attempt_.batch.has_value();
+  if (!continues) {
+    if (attempt_.reads > 0 || !attempt_.synced) return;
+    if (!attempt_.follower.synced() || *attempt_.synced < attempt_.newest_read) {
+      return ask_for_sync();
+    }
+    attempt_.batch = Batch{*attempt_.synced, std::exchange(attempt_.pending, {}),
+                           std::exchange(attempt_.replacements, {}), 0};
+    attempt_.pending_bytes = 0;
+  }
+  const bool is_complete = apply_some();
+  if (continues || !is_complete) {
+    link_.set_paused(!is_complete);
+    sync_timer_.once({});  // for the rest, or for messages that came before the pause
+  }
+  if (!is_complete) return;
+  const Batch batch = *std::exchange(attempt_.batch, std::nullopt);
+  committed_ = batch.end;
+  if (!loaded_ || !batch.changes.empty()) {
     retry_delay_ = {};
     last_failure_.clear();
-    copy_.commit(!std::exchange(ready_, true));
+    copy_.commit(!std::exchange(loaded_, true));
   }
+  answer_waiting();
+}
+
+void Mirror::answer_waiting() {
   while (!reaching_.empty() && reaching_.begin()->first <= revision()) {
     reaching_.extract(reaching_.begin()).mapped()({});
   }
@@ -225,20 +250,20 @@ void Mirror::ask_for_sync() {
 // Catching up
 
 void Mirror::catch_up(Freshness level, CaughtUp done) {
-  if (ready_ && level == Freshness::kEventual) return done({});
+  if (loaded_ && level == Freshness::kEventual) return reach(0, std::move(done));
   next_round_.push_back(std::move(done));
   next_level_ = std::max(next_level_, level);
   start_round();
 }
 
 void Mirror::reach(uint64_t revision, CaughtUp done) {
-  if (ready_ && revision <= committed_.revision) return done({});
+  if (is_ready() && revision <= committed_.revision) return done({});
   reaching_.emplace(revision, std::move(done));
-  if (ready_) ask_for_sync();
+  if (is_ready()) ask_for_sync();
 }
 
 void Mirror::start_round() {
-  if (!ready_ || !round_.empty() || next_round_.empty()) return;
+  if (!loaded_ || !round_.empty() || next_round_.empty()) return;
   round_.swap(next_round_);
   set_level(std::max(Freshness::kLease, std::exchange(next_level_, Freshness::kEventual)));
   const Request request = fetch(sources_.front().prefix);

@@ -4,6 +4,7 @@
 // Its port must answer PING with a `sync` (PortPolicy::ping_syncs).
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
@@ -38,6 +39,8 @@ class Mirror final : private LocalLink::Owner {
     virtual void apply(const Change& change) = 0;
     // The changes so far make a whole state. `loaded`: it is the first since clear().
     virtual void commit(bool loaded) = 0;
+    // After so many changes, the loop does other work. The mirror is not ready meanwhile.
+    virtual size_t changes_per_turn() const { return SIZE_MAX; }
   };
 
   using Warn = std::function<void(const Error&)>;
@@ -47,7 +50,11 @@ class Mirror final : private LocalLink::Owner {
   Mirror(net::EventLoop& loop, LocalAccess access, std::vector<Source> sources, Copy& copy,
          Warn warn);
 
-  bool is_ready() const { return ready_; }
+  // What others are told if the keys cannot be read for a lasting reason.
+  static Error unreadable();
+
+  bool is_loaded() const { return loaded_; }
+  bool is_ready() const { return loaded_ && !attempt_.batch; }
   uint64_t revision() const { return committed_.revision; }
   // Calls `done` once the copy has all that a read at this level would see now.
   void catch_up(Freshness level, CaughtUp done);
@@ -67,8 +74,9 @@ class Mirror final : private LocalLink::Owner {
   void load(size_t source, const std::optional<std::string>& after_key);
   void on_message(const resp::Value& message);
   void enqueue(Change change);
-  void apply_pending();
+  bool apply_some();
   void advance();
+  void answer_waiting();
   void start_round();
   void ask_for_sync();
 
@@ -82,6 +90,16 @@ class Mirror final : private LocalLink::Owner {
   std::chrono::milliseconds retry_delay_{0};
   std::string last_failure_;
 
+  using Replacements = std::map<std::string, std::vector<Change>>;  // for changes of kReplace
+
+  // The changes that lead to the state at `end`, while they are being applied.
+  struct Batch {
+    EventId end;
+    std::vector<Change> changes;
+    Replacements replacements;
+    size_t applied;
+  };
+
   // What belongs to one connection.
   struct Attempt {
     Follower follower{{}};
@@ -91,10 +109,11 @@ class Mirror final : private LocalLink::Owner {
     std::optional<EventId> synced;
     std::vector<Change> pending;
     size_t pending_bytes = 0;
-    std::map<std::string, std::vector<Change>> replacements;  // for pending changes of kReplace
+    Replacements replacements;
+    std::optional<Batch> batch;
     bool awaits_pong = false;
   } attempt_;
-  bool ready_ = false;
+  bool loaded_ = false;
   EventId committed_;
 
   // One read serves all who were waiting when it was sent.

@@ -291,6 +291,29 @@ class Permissions(OneNode):
             redis.call("DEL", f"consul/lease/{session}")
             until(lambda: redis.call("HGET", "consul/kv/lock", "session") == b"", "the release")
 
+    def test_a_session_is_renewed_while_the_registry_is_not_loaded(self):
+        with one_node() as agent:
+            session = new_session(agent, TTL="1h")
+            path, lease = f"/v1/session/renew/{session}", f"consul/lease/{session}"
+            usual = agent.put(path).json
+            with agent.server.client() as redis:
+                redis.call("ACL", "SETUSER", "own", "on", ">secret", "+@all", "~consul/*")
+                redis.call("ACL", "SETUSER", "other", "on", ">secret", "+@all", "~other/*")
+                redis.call("EXPIRE", lease, 1800)
+            agent.server.arguments += ["--services.user", "own", "--services.password", "secret"]
+            agent.server.restart()
+            until(lambda: agent.put(path).status == 200, "the renewal")
+            self.assertEqual(agent.get("/v1/session/list").status, 500, "the copy cannot load")
+            self.assertEqual(agent.put(path).json, usual)
+            self.assertEqual(agent.put(path, token="other:secret").status, 403)
+            self.assertEqual(agent.put("/v1/session/renew/unknown").status, 404)
+            with agent.server.client() as redis:
+                self.assertGreater(redis.call("TTL", lease), 3600)
+                redis.call("DEL", lease)
+                self.assertEqual(agent.put(path).status, 404)
+                redis.call("ACL", "SETUSER", "own", "resetkeys")
+                self.assertEqual(agent.put(path).status, 500, "the caller is not at fault")
+
 
 class LeaderWithoutThePort(unittest.TestCase):
     def test_another_member_ends_sessions_also_after_its_restart(self):

@@ -122,6 +122,21 @@ class OneNode(unittest.TestCase):
         self.assertEqual(entry["Service"]["Port"], 80)
         self.assertEqual([check["Status"] for check in entry["Checks"]], ["passing"])
 
+    def test_a_large_write_is_seen_whole_although_it_is_applied_in_turns(self):
+        self.start()
+        script = """redis.call('SET', 'services/web/first', '10.0.0.1:80')
+            for i = 1, ARGV[1] do redis.call('SET', 'services/bulk/' .. i, ARGV[2]) end
+            redis.call('SET', 'services/web/last', '10.0.0.1:81')"""
+        value = '{"host":"10.0.0.1","port":80,"tags":["a","b"]}'
+
+        def ports():
+            return ports_in(self.agent.get(WEB + "?stale"))
+
+        with ThreadPoolExecutor() as pool:
+            write = pool.submit(self.call, "EVAL", script, 0, harness.sized(5000, 50_000), value)
+            self.assertEqual(harness.wait_until(ports, "the write is seen", pause=0), [80, 81])
+            write.result()
+
     def test_readiness_and_the_grace_wait_for_the_registry_to_load(self):
         http = Agent(harness.free_port(), None)
         self.start("--http.port", str(http.port), "--services.grace_ms", "4000")

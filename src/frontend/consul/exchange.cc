@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/fetch.h"
 #include "frontend/consul/json.h"
 #include "frontend/consul/unsupported.h"
 #include "frontend/http/cross_site.h"
@@ -14,6 +15,8 @@ using std::chrono::milliseconds;
 
 // A large registry takes longer to load, and a heartbeat should go to another member meanwhile.
 constexpr milliseconds kLoadPatience{2000};
+// After so long, a route that can do without the copies no longer waits for them.
+constexpr milliseconds kLagPatience{500};
 
 Exchange::Exchange(Context& context, net::HttpConnection& connection)
     : context_(context), connection_(connection), timer_(context.loop, [this] { on_timer(); }) {}
@@ -113,15 +116,37 @@ void Exchange::start_over() {
 void Exchange::catch_up_and_serve(Freshness level) {
   const auto serve = [this, level] {
     if (!context_.mirror->is_ready()) return catch_up_and_serve(level);
-    if (std::exchange(has_place_, true) || connection_.take_place()) return route_->serve(*this);
-    refuse(429, "All of consul.max_connections are busy; try again, or raise it");
+    bypass_timer_.reset();
+    if (take_place()) route_->serve(*this);
   };
-  awaits_load_ = !context_.mirror->is_ready();
+  const auto caught_up = while_open([this, serve](const auto&) {
+    if (std::exchange(awaits_load_, false)) set_deadline();
+    log_in(serve);
+  });
+  awaits_load_ = !context_.mirror->is_loaded();
   if (awaits_load_) timer_.once(kLoadPatience);
-  context_.mirror->catch_up(level, while_open([this, serve](const auto&) {
-                              if (std::exchange(awaits_load_, false)) set_deadline();
-                              log_in(serve);
-                            }));
+  if (!route_->bypass) return context_.mirror->catch_up(level, caught_up);
+  bypass_timer_.emplace(context_.loop, [this] { bypass_copies(); });
+  bypass_timer_->once(awaits_load_ ? milliseconds(0) : kLagPatience);
+  context_.mirror->catch_up(level, [&backend = context_.backend, caught_up](const auto& result) {
+    // With a leader, the bypass can succeed where the copies have failed.
+    if (result || !backend.knows_leader()) caught_up(result);
+  });
+}
+
+// The read makes this node's users current. Without a leader, such reads would pile up.
+void Exchange::bypass_copies() {
+  if (!context_.backend.knows_leader()) return bypass_timer_->once(kLagPatience);
+  const auto serve = [this] {
+    if (take_place()) route_->bypass->serve(*this);
+  };
+  fetch_as_port(route_->bypass->probe, [this, serve](const auto&) { log_in(serve); });
+}
+
+bool Exchange::take_place() {
+  if (std::exchange(has_place_, true) || connection_.take_place()) return true;
+  refuse(429, "All of consul.max_connections are busy; try again, or raise it");
+  return false;
 }
 
 std::string_view Exchange::argument() const {
@@ -146,6 +171,15 @@ void Exchange::call(std::vector<client::Request> requests, OnReply on_last_reply
 void Exchange::eval(const client::Script& script, const client::Request& keys,
                     const client::Request& arguments, OnReply on_reply) {
   link().eval(script, keys, arguments, unless_failed(std::move(on_reply)));
+}
+
+// The caller must not take a lack of access of services.user for its own.
+void Exchange::fetch_as_port(const std::string& key, OnReply on_reply) {
+  const auto done = [then = unless_failed(std::move(on_reply))](const auto& outcome) {
+    if (outcome || outcome.error().is_temporary()) return then(outcome);
+    then(tl::unexpected(client::Mirror::unreadable()));
+  };
+  context_.own_link.call({{"CLIENT", "CONSISTENCY", "LEASE"}, client::fetch(key)}, done);
 }
 
 // Waiting
@@ -218,6 +252,7 @@ void Exchange::add_header(std::string_view name, std::string_view value) {
 void Exchange::reply(int status, std::string_view type, std::string_view body) {
   if (std::exchange(answered_, true)) return;
   timer_.cancel();
+  if (bypass_timer_) bypass_timer_->cancel();
   context_.waits.remove(std::exchange(wait_id_, 0));
   if (!type.empty()) add_header("Content-Type", type);
   add_header("X-Content-Type-Options", "nosniff");

@@ -38,6 +38,8 @@ class Exchange final : public std::enable_shared_from_this<Exchange> {
             const client::Request& arguments, OnReply on_reply);
   // The same treatment for a call on another link.
   client::LoginLink::Done unless_failed(OnReply on_reply);
+  // A LEASE read as services.user. Whatever is answered from it must be checked with rights().
+  void fetch_as_port(const std::string& key, OnReply on_reply);
   // Serves the request again with fresh copies, as after a conflict with another write.
   void start_over();
 
@@ -63,6 +65,8 @@ class Exchange final : public std::enable_shared_from_this<Exchange> {
   bool check_scope();
   void log_in(std::function<void()> then);
   void catch_up_and_serve(client::Freshness level);
+  void bypass_copies();
+  bool take_place();
   void wake(client::Freshness level);
   void set_deadline();
   void on_timer();
@@ -74,6 +78,7 @@ class Exchange final : public std::enable_shared_from_this<Exchange> {
   const Route* route_ = nullptr;
   std::shared_ptr<Login> login_;
   net::Timer timer_;
+  std::optional<net::Timer> bypass_timer_;
   bool has_foreign_host_ = false;
   bool has_place_ = false;
   bool awaits_load_ = false;

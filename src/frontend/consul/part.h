@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -27,11 +28,19 @@ struct Route {
     kWrite,  // served when the copies are at least as fresh as a LEASE read
   };
 
+  // Serves a request that must not wait while the copies load or lag. The usual way may serve it
+  // too.
+  struct Bypass {
+    std::string probe;  // any key that services.user may read
+    std::function<void(Exchange&)> serve;
+  };
+
   std::string_view method;
   std::string_view path;  // one that ends with a slash takes an argument
   Kind kind = Kind::kRead;
   std::function<void(Exchange&)> serve;
   bool filters = false;  // otherwise ?filter is refused
+  std::optional<Bypass> bypass{};
 };
 
 // What sessions need to know of the registry.

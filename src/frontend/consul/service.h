@@ -38,6 +38,7 @@ class Service final : private Stage, private client::Mirror::Copy {
   void clear() override;
   void apply(const client::Change& change) override;
   void commit(bool loaded) override;
+  size_t changes_per_turn() const override { return 1000; }
   void wake_some();
   void notice_isolation();
 

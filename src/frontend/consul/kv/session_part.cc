@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "client/fetch.h"
 #include "frontend/consul/exchange.h"
 #include "frontend/consul/kv/invalidator.h"
 #include "frontend/consul/kv/scripts.h"
@@ -85,7 +86,9 @@ class SessionPart final : public Part {
 
   void create(Exchange& exchange);
   void destroy(Exchange& exchange);
-  void renew(Exchange& exchange);
+  void renew(Exchange& exchange) { renew_known(exchange, find(std::string(exchange.argument()))); }
+  void renew_from_store(Exchange& exchange);
+  void renew_known(Exchange& exchange, const Known* known);
   void info(Exchange& exchange);
   void list_all(Exchange& exchange) { list(exchange, std::nullopt); }
   void list_of_node(Exchange& exchange);
@@ -197,7 +200,10 @@ Status SessionPart::test(const SessionCondition& condition) const {
 }
 
 void SessionPart::test_conditions() {
-  if (!context_.mirror->is_ready()) return;
+  if (!context_.mirror->is_ready()) {
+    conditions_changed_ = true;  // for the next commit
+    return;
+  }
   std::erase_if(dependents_, [this](const auto& each) {
     if (test(each.first)) return false;
     for (const std::string& id : each.second)
@@ -219,10 +225,12 @@ std::vector<Route> SessionPart::routes() {
                    exchange.refuse(400, fmt::format("Missing {}", argument));
                  }};
   };
+  Route renewal = route("PUT", "/v1/session/renew/", &SessionPart::renew, "session");
+  renewal.bypass = {records_, route({}, {}, &SessionPart::renew_from_store, "session").serve};
   return {
       route("PUT", "/v1/session/create", &SessionPart::create),
       route("PUT", "/v1/session/destroy/", &SessionPart::destroy, "session"),
-      route("PUT", "/v1/session/renew/", &SessionPart::renew, "session"),
+      renewal,
       route("GET", "/v1/session/info/", &SessionPart::info, "session"),
       route("GET", "/v1/session/node/", &SessionPart::list_of_node, "node name"),
       route("GET", "/v1/session/list", &SessionPart::list_all),
@@ -268,7 +276,23 @@ void SessionPart::destroy(Exchange& exchange) {
                 [&exchange](const resp::Value&) { exchange.reply_json("true"); });
 }
 
-void SessionPart::renew(Exchange& exchange) {
+void SessionPart::renew_from_store(Exchange& exchange) {
+  const std::string key = records_ + std::string(exchange.argument());
+  exchange.fetch_as_port(key, [this, &exchange](const resp::Value& reply) {
+    const Result<client::Page> page = client::Page::parse(reply);
+    if (!page) return exchange.refuse(500, page.error().message);
+    Known known;
+    for (const client::Entry& entry : page->entries) {
+      const std::string& record = entry.value.text;
+      if (record.empty() || record.size() > Session::kRecordBytesMax) continue;
+      if (Result<Session> session = Session::parse(record)) known.session = std::move(*session);
+      known.revision = client::revision_of(entry.id);
+    }
+    renew_known(exchange, known.session ? &known : nullptr);
+  });
+}
+
+void SessionPart::renew_known(Exchange& exchange, const Known* known) {
   const std::string id(exchange.argument());
   if (!exchange.rights().may_read(records_ + id)) {
     return exchange.refuse(403, fmt::format("Permission denied: sessions need {}*", records_));
@@ -276,7 +300,6 @@ void SessionPart::renew(Exchange& exchange) {
   const auto not_found = [&exchange, id] {
     exchange.refuse(404, fmt::format("Session id '{}' not found", id));
   };
-  const Known* known = find(id);
   if (known == nullptr) return not_found();
   const std::string json = fmt::format("[{}]", json_of(id, *known));
   if (known->session->lease_ms() == 0) return exchange.reply_json(json);
