@@ -126,17 +126,22 @@ void Exchange::catch_up_and_serve(Freshness level) {
   awaits_load_ = !context_.mirror->is_loaded();
   if (awaits_load_) timer_.once(kLoadPatience);
   if (!route_->bypass) return context_.mirror->catch_up(level, caught_up);
-  bypass_timer_.emplace(context_.loop, [this] { bypass_copies(); });
-  bypass_timer_->once(awaits_load_ ? milliseconds(0) : kLagPatience);
-  context_.mirror->catch_up(level, [&backend = context_.backend, caught_up](const auto& result) {
-    // With a leader, the bypass can succeed where the copies have failed.
-    if (result || !backend.knows_leader()) caught_up(result);
+  if (!bypass_timer_) {
+    bypass_timer_.emplace(context_.loop, [this] { bypass_copies(); });
+    bypass_timer_->once(awaits_load_ ? milliseconds(0) : kLagPatience);
+  }
+  context_.mirror->catch_up(level, [weak = weak_from_this(), caught_up](const auto& result) {
+    const std::shared_ptr<Exchange> self = weak.lock();
+    if (result || !self || !self->context_.backend.knows_leader()) return caught_up(result);
+    // The bypass can succeed where the copies have failed. It may have begun already.
+    if (self->bypass_timer_->armed()) self->bypass_copies();
   });
 }
 
 // The read makes this node's users current. Without a leader, such reads would pile up.
 void Exchange::bypass_copies() {
   if (!context_.backend.knows_leader()) return bypass_timer_->once(kLagPatience);
+  bypass_timer_->cancel();
   const auto serve = [this] {
     if (take_place()) route_->bypass->serve(*this);
   };
@@ -187,6 +192,7 @@ void Exchange::fetch_as_port(const std::string& key, OnReply on_reply) {
 bool Exchange::waits_for(const std::vector<Awaited>& awaited) {
   const Monotonic left = waits_until_ - context_.loop.now();
   if (left.count() <= 0) return false;
+  if (refuses_when_cut_off()) return true;  // those who wait have been told already
   wait_id_ = context_.waits.add(awaited, [this] { wake(Freshness::kEventual); });
   timer_.once(std::chrono::ceil<milliseconds>(left));
   return true;
@@ -217,11 +223,15 @@ bool Exchange::blocks(uint64_t revision, const std::vector<Awaited>& awaited) {
 // After a change, the copies are newer than at the first read, so the leader is not asked again.
 void Exchange::wake(Freshness level) {
   context_.waits.remove(std::exchange(wait_id_, 0));
-  if (request_.consistency != Freshness::kEventual && context_.backend.is_cut_off()) {
-    return refuse(500, "No cluster leader");
-  }
+  if (refuses_when_cut_off()) return;
   set_deadline();
   catch_up_and_serve(level);
+}
+
+bool Exchange::refuses_when_cut_off() {
+  if (request_.consistency == Freshness::kEventual || !context_.backend.is_cut_off()) return false;
+  refuse(500, "No cluster leader");
+  return true;
 }
 
 // A read may wait for the round before its own, and a write comes third.

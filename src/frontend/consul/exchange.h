@@ -68,6 +68,7 @@ class Exchange final : public std::enable_shared_from_this<Exchange> {
   void bypass_copies();
   bool take_place();
   void wake(client::Freshness level);
+  bool refuses_when_cut_off();
   void set_deadline();
   void on_timer();
   client::LoginLink& link();

@@ -107,6 +107,8 @@ void Service::commit(bool loaded) {
 // The watchers of a large service must not hold up heartbeats.
 void Service::wake_some() {
   constexpr std::chrono::milliseconds kTurnTime{5};
+  // They would all wait for the end of a backlog, and then run at once. Its commit wakes them.
+  if (mirror_->is_loaded() && !mirror_->is_ready() && !isolated_) return;
   const SystemClock clock;
   const Monotonic end = clock.monotonic() + kTurnTime;
   while (waits_.wake_next()) {

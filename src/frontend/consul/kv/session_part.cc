@@ -111,7 +111,8 @@ class SessionPart final : public Part {
   std::set<std::string> touched_;  // since the last commit
   std::map<SessionCondition, std::set<std::string>> dependents_;
   bool conditions_changed_ = false;
-  uint64_t revision_ = 0;  // at least that of the last change of a record
+  bool test_is_overdue_ = false;  // of the conditions, which needs a whole copy
+  uint64_t revision_ = 0;         // at least that of the last change of a record
   net::Timer conditions_timer_{context_.loop, [this] { test_conditions(); }};
   Invalidator invalidator_{context_, [this](const std::string& id) {
                              return context_.mirror->is_ready() && !known_.contains(id);
@@ -178,8 +179,8 @@ void SessionPart::commit(bool loaded) {
       invalidator_.add(id, Invalidator::Cause::kLapsed);
     }
   }
-  if (!std::exchange(conditions_changed_, false)) return;
-  if (dependents_.size() <= kPromptConditionsMax) return test_conditions();
+  if (!std::exchange(conditions_changed_, false) && !test_is_overdue_) return;
+  if (test_is_overdue_ || dependents_.size() <= kPromptConditionsMax) return test_conditions();
   if (!conditions_timer_.armed()) conditions_timer_.once(kConditionsPause);
 }
 
@@ -200,10 +201,8 @@ Status SessionPart::test(const SessionCondition& condition) const {
 }
 
 void SessionPart::test_conditions() {
-  if (!context_.mirror->is_ready()) {
-    conditions_changed_ = true;  // for the next commit
-    return;
-  }
+  test_is_overdue_ = !context_.mirror->is_ready();
+  if (test_is_overdue_) return;
   std::erase_if(dependents_, [this](const auto& each) {
     if (test(each.first)) return false;
     for (const std::string& id : each.second)
