@@ -53,7 +53,8 @@ Mirror::Mirror(net::EventLoop& loop, LocalAccess access, std::vector<Source> sou
   retry_timer_.once(retry_delay_);
 }
 
-Error Mirror::unreadable() {
+Error Mirror::error_for_callers(const Error& why) {
+  if (why.is_temporary()) return why;
   return {{"TRYAGAIN this node cannot read the keys now; try another, or see its log"},
           ErrorKind::kUnavailable};
 }
@@ -95,8 +96,7 @@ void Mirror::abandon(const Error& why) {
   retry_delay_ = std::clamp(2 * retry_delay_, kMirrorRetryMin, kMirrorRetryMax);
   retry_timer_.once(retry_delay_);
   round_needs_.reset();
-  // Those who wait must not take this user's lack of access for their own.
-  const Error error = why.is_temporary() ? why : unreadable();
+  const Error error = error_for_callers(why);
   for (const auto& each : std::exchange(reaching_, {})) each.second(tl::unexpected(error));
   for (auto* waiting : {&round_, &next_round_}) {
     for (const CaughtUp& done : std::exchange(*waiting, {})) done(tl::unexpected(error));

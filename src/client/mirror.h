@@ -50,8 +50,9 @@ class Mirror final : private LocalLink::Owner {
   Mirror(net::EventLoop& loop, LocalAccess access, std::vector<Source> sources, Copy& copy,
          Warn warn);
 
-  // What others are told if the keys cannot be read for a lasting reason.
-  static Error unreadable();
+  // The error to give callers when a read as the mirror's user fails. They must not mistake that
+  // user's missing permissions for their own.
+  static Error error_for_callers(const Error& why);
 
   bool is_loaded() const { return loaded_; }
   bool is_ready() const { return loaded_ && !attempt_.batch; }

@@ -178,11 +178,9 @@ void Exchange::eval(const client::Script& script, const client::Request& keys,
   link().eval(script, keys, arguments, unless_failed(std::move(on_reply)));
 }
 
-// The caller must not take a lack of access of services.user for its own.
 void Exchange::fetch_as_port(const std::string& key, OnReply on_reply) {
   const auto done = [then = unless_failed(std::move(on_reply))](const auto& outcome) {
-    if (outcome || outcome.error().is_temporary()) return then(outcome);
-    then(tl::unexpected(client::Mirror::unreadable()));
+    then(outcome.map_error(client::Mirror::error_for_callers));
   };
   context_.own_link.call({{"CLIENT", "CONSISTENCY", "LEASE"}, client::fetch(key)}, done);
 }
@@ -192,7 +190,8 @@ void Exchange::fetch_as_port(const std::string& key, OnReply on_reply) {
 bool Exchange::waits_for(const std::vector<Awaited>& awaited) {
   const Monotonic left = waits_until_ - context_.loop.now();
   if (left.count() <= 0) return false;
-  if (refuses_when_cut_off()) return true;  // those who wait have been told already
+  // Queries are woken only once when the node is cut off, so a later one must not start to wait.
+  if (refuses_when_cut_off()) return true;
   wait_id_ = context_.waits.add(awaited, [this] { wake(Freshness::kEventual); });
   timer_.once(std::chrono::ceil<milliseconds>(left));
   return true;

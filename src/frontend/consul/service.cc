@@ -107,7 +107,7 @@ void Service::commit(bool loaded) {
 // The watchers of a large service must not hold up heartbeats.
 void Service::wake_some() {
   constexpr std::chrono::milliseconds kTurnTime{5};
-  // They would all wait for the end of a backlog, and then run at once. Its commit wakes them.
+  // Queries woken during a backlog would all run at once when it ends, so leave them to commit().
   if (mirror_->is_loaded() && !mirror_->is_ready() && !isolated_) return;
   const SystemClock clock;
   const Monotonic end = clock.monotonic() + kTurnTime;

@@ -111,7 +111,7 @@ class SessionPart final : public Part {
   std::set<std::string> touched_;  // since the last commit
   std::map<SessionCondition, std::set<std::string>> dependents_;
   bool conditions_changed_ = false;
-  bool test_is_overdue_ = false;  // of the conditions, which needs a whole copy
+  bool test_is_overdue_ = false;  // test_conditions() was called while the copy was not ready
   uint64_t revision_ = 0;         // at least that of the last change of a record
   net::Timer conditions_timer_{context_.loop, [this] { test_conditions(); }};
   Invalidator invalidator_{context_, [this](const std::string& id) {
