@@ -126,7 +126,8 @@ Status Takeover::make_plan() {
   Command& command = current();
   const TakeoverRequest& request = command.request;
   const std::string& site = context_.options.self.site;
-  Result<TakeoverPlan> plan = plan_takeover(command.standings, site);
+  const raft::Index begins_at = context_.lineage().takeover.value_or(TakeoverRecord{}).begins_at;
+  Result<TakeoverPlan> plan = plan_takeover(command.standings, site, begins_at);
   if (!plan) return tl::unexpected(plan.error());
   if (Status down = check_answers(); !down) return down;
   std::vector<raft::NodeId> awaited = awaited_members(command.standings, *plan);

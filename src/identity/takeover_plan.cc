@@ -34,6 +34,27 @@ Status require_one_cluster(std::span<const Standing> standings) {
       fmt::join(groups, "; "));
 }
 
+// Whether a majority of the voters has answered. With `last`, those with a newer log do not count.
+bool has_majority(std::span<const Standing> standings, const raft::Configuration& configuration,
+                  std::optional<raft::EntryId> last = std::nullopt) {
+  const auto vote = [&](raft::NodeId id) {
+    const auto voter = std::ranges::find(standings, id, &Standing::node);
+    const bool grants = voter != standings.end() && (!last || voter->last <= *last);
+    return grants ? raft::Vote::kGranted : raft::Vote::kDenied;
+  };
+  return raft::count_votes(configuration, vote) == raft::VoteOutcome::kWon;
+}
+
+// A candidate goes by its own configuration. If only a replica has the newest one, a majority of
+// the voters may be running and yet elect nobody.
+bool can_elect_a_leader(std::span<const Standing> standings, raft::Index cluster_begins_at) {
+  return std::ranges::any_of(standings, [&](const Standing& candidate) {
+    return candidate.last.index >= cluster_begins_at &&
+           raft::is_voter(candidate.configuration, candidate.node) &&
+           has_majority(standings, candidate.configuration, candidate.last);
+  });
+}
+
 std::vector<raft::Member> given_up_after(const raft::Configuration& before,
                                          const TakeoverPlan& plan) {
   constexpr size_t kGivenUpMax = 64;
@@ -138,7 +159,8 @@ const Standing* most_advanced(std::span<const Standing> standings, std::string_v
   return best;
 }
 
-Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site) {
+Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site,
+                                   raft::Index cluster_begins_at) {
   for (const Standing& standing : standings) {
     if (!standing.hears_leader) continue;
     return fail(
@@ -163,10 +185,7 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
     if (raft::is_member(configuration, standing.node)) plan.kept.push_back(standing.node);
   }
   std::ranges::sort(plan.kept);
-  const auto vote = [&plan](raft::NodeId id) {
-    return raft::contains(plan.kept, id) ? raft::Vote::kGranted : raft::Vote::kDenied;
-  };
-  if (raft::count_votes(configuration, vote) == raft::VoteOutcome::kWon) {
+  if (has_majority(standings, configuration) && can_elect_a_leader(standings, cluster_begins_at)) {
     return fail(
         "ERR a majority of the voters is running, so nothing is lost: wait for their election, or "
         "repair the network between them");

@@ -54,7 +54,9 @@ struct TakeoverPlan {
 // The member with the newest log, preferably at `site`. Null if no member's state can be used.
 const Standing* most_advanced(std::span<const Standing> standings, std::string_view site);
 // Fails with an error reply if the members that have answered need no takeover, or cannot do one.
-Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site);
+// `cluster_begins_at` is zero unless an earlier takeover has made the cluster.
+Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site,
+                                   raft::Index cluster_begins_at = {});
 // The members whose data the plan only gives up on an explicit request: replicas of a standby
 // site, and members that had a newer log in a preview.
 std::vector<raft::NodeId> awaited_members(std::span<const Standing> standings,

@@ -51,6 +51,44 @@ TEST(TakeoverPlan, IsRefusedWhileTheClusterCanGoOn) {
   EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("has a leader"));
 }
 
+// The same members after the voters have moved to 4, 5 and 6.
+Standing moved_standing_of(uint64_t node, uint64_t term, uint64_t index) {
+  Standing standing = standing_of(node, term, index);
+  std::ranges::swap_ranges(standing.configuration.voters, standing.configuration.learners);
+  return standing;
+}
+
+TEST(TakeoverPlan, IsMadeIfOnlyAReplicaKnowsTheNewVoters) {
+  std::vector standings{moved_standing_of(7, 2, 90), standing_of(5, 1, 9), standing_of(6, 1, 9)};
+  ASSERT_EQ(refusal_of_takeover(standings), "planned");
+  EXPECT_EQ(plan_takeover(standings, "west").value().leader, raft::NodeId(7));
+  standings[1] = moved_standing_of(5, 2, 80);
+  EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("majority of the voters"));
+}
+
+TEST(TakeoverPlan, IsMadeIfTheNewVotersStillNeedTheLostOnes) {
+  std::vector standings{moved_standing_of(7, 1, 10)};
+  for (const uint64_t node : {4, 5, 6}) {
+    raft::Configuration& joint =
+        standings.emplace_back(moved_standing_of(node, 1, 9)).configuration;
+    joint.outgoing = standing_of(node, 1, 8).configuration.voters;
+    joint.learners = {raft::NodeId(7)};
+  }
+  EXPECT_EQ(refusal_of_takeover(standings), "planned");
+}
+
+TEST(TakeoverPlan, IsMadeIfTheOnlyCandidateHasTooOldALog) {
+  const std::vector standings{moved_standing_of(7, 3, 9), moved_standing_of(5, 1, 8),
+                              standing_of(6, 2, 8)};
+  EXPECT_EQ(refusal_of_takeover(standings), "planned");
+}
+
+TEST(TakeoverPlan, IsMadeIfNoVoterHasTheSnapshotOfAnEarlierTakeover) {
+  const std::vector standings{standing_of(1, 1, 9), standing_of(2, 1, 9)};
+  EXPECT_TRUE(plan_takeover(standings, "west", raft::Index(10)).has_value());
+  EXPECT_FALSE(plan_takeover(standings, "west", raft::Index(9)).has_value());
+}
+
 TEST(TakeoverPlan, KeepsThoseThatAnsweredWithThreeVoters) {
   const std::vector standings{standing_of(1, 1, 8), standing_of(4, 1, 9), standing_of(5, 1, 8),
                               standing_of(6, 1, 8), standing_of(7, 1, 8)};

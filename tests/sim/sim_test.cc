@@ -21,6 +21,12 @@ std::chrono::milliseconds time_for_new_seeds() {
   return std::chrono::milliseconds(seconds * scaled(1000, 1000, 50));
 }
 
+TEST(Fleets, RecoverIfOnlyAReplicaHasTheSnapshotOfALostLeader) {
+  fleet::Report sum;
+  const std::optional<std::string> failure = fleet::failure_of({911675645192}, sum);
+  EXPECT_FALSE(failure) << *failure;
+}
+
 TEST(Fleets, NeverGoOnAsTwoClusters) {
   const auto end = Clock::now() + time_for_new_seeds() / 5;
   fleet::Report sum;
