@@ -47,10 +47,10 @@ bool has_majority(std::span<const Standing> standings, const raft::Configuration
 
 // A candidate goes by its own configuration. If only a replica has the newest one, a majority of
 // the voters may be running and yet elect nobody.
-bool can_elect_a_leader(std::span<const Standing> standings, raft::Index cluster_begins_at) {
+bool may_elect_a_leader(std::span<const Standing> standings, raft::Index cluster_begins_at) {
   return std::ranges::any_of(standings, [&](const Standing& candidate) {
-    return candidate.last.index >= cluster_begins_at &&
-           raft::is_voter(candidate.configuration, candidate.node) &&
+    if (candidate.candidacy == Candidacy::kUnknown) return true;
+    return candidate.candidacy != Candidacy::kNo && candidate.last.index >= cluster_begins_at &&
            has_majority(standings, candidate.configuration, candidate.last);
   });
 }
@@ -87,6 +87,7 @@ std::string Standing::encode() const {
     for (const uint64_t number : {member.value(), end.term.value(), end.index.value()})
       out.varint(number);
   }
+  out.u8(static_cast<uint8_t>(candidacy));
   return bytes;
 }
 
@@ -110,6 +111,7 @@ std::optional<Standing> Standing::decode(std::string_view bytes) {
     const raft::NodeId member(in.varint());
     standing.previewed[member] = {raft::Term(in.varint()), raft::Index(in.varint())};
   }
+  if (!in.done()) standing.candidacy = static_cast<Candidacy>(in.u8());
   return in.ok() ? std::optional(standing) : std::nullopt;
 }
 
@@ -185,7 +187,7 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
     if (raft::is_member(configuration, standing.node)) plan.kept.push_back(standing.node);
   }
   std::ranges::sort(plan.kept);
-  if (has_majority(standings, configuration) && can_elect_a_leader(standings, cluster_begins_at)) {
+  if (has_majority(standings, configuration) && may_elect_a_leader(standings, cluster_begins_at)) {
     return fail(
         "ERR a majority of the voters is running, so nothing is lost: wait for their election, or "
         "repair the network between them");

@@ -17,6 +17,13 @@ namespace kvorum::identity {
 // The members that previews have named as the most advanced, and where their logs ended.
 using Previewed = std::map<raft::NodeId, raft::EntryId>;
 
+// Whether a member's configurations let it run for election. The numbers are sent to peers.
+enum class Candidacy : uint8_t {
+  kUnknown = 0,  // it is installing a snapshot, or its version does not say
+  kNo = 1,
+  kYes = 2,
+};
+
 // A member's answer to "standing".
 struct Standing {
   raft::NodeId node;
@@ -30,6 +37,7 @@ struct Standing {
   bool restarts = false;              // for a takeover
   raft::Configuration configuration;  // the newest
   Previewed previewed = {};           // at this node, since its start
+  Candidacy candidacy = Candidacy::kUnknown;
 
   std::string encode() const;
   static std::optional<Standing> decode(std::string_view bytes);

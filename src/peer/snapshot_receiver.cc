@@ -53,6 +53,8 @@ class SnapshotReceiver::Impl {
     arrivals_.post({from, std::move(socket), std::move(already_read)});
   }
 
+  bool is_installing() const { return installing_.load(); }
+
   void stop() {
     if (!thread_.joinable()) return;
     stopping_.store(true);
@@ -102,6 +104,7 @@ class SnapshotReceiver::Impl {
   EventWaker waker_;
   Mailbox<Arrival> arrivals_{size_t{1} << 20, waker_};
   std::atomic<bool> stopping_{false};
+  std::atomic<bool> installing_{false};
 
   std::optional<Sender> sender_;
   std::unique_ptr<SnapshotFolder> folder_;
@@ -241,9 +244,10 @@ void SnapshotReceiver::Impl::end(uint32_t crc) {
   if (crc != folder_->crc()) {
     return refuse(kFinal, "the checksum of the whole snapshot is wrong");
   }
-  if (Status installed = verify_and_install(); !installed) {
-    return refuse(kFinal, installed.error().message);
-  }
+  installing_.store(true);
+  const Status installed = verify_and_install();
+  installing_.store(false);
+  if (!installed) return refuse(kFinal, installed.error().message);
   installed_ = folder_->offer().id;
   discard();
   sender_->socket->out().append(encode_installed());
@@ -305,6 +309,10 @@ SnapshotReceiver::~SnapshotReceiver() = default;
 
 void SnapshotReceiver::receive(raft::NodeId from, net::Socket socket, std::string already_read) {
   impl_->receive(from, std::move(socket), std::move(already_read));
+}
+
+bool SnapshotReceiver::is_installing() const {
+  return impl_->is_installing();
 }
 
 void SnapshotReceiver::stop() {

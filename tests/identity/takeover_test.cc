@@ -16,6 +16,7 @@ Standing standing_of(uint64_t node, uint64_t term, uint64_t index) {
   standing.cluster = "c";
   standing.last = {raft::Term(term), raft::Index(index)};
   standing.applied = raft::Index(index);
+  standing.candidacy = node <= 3 ? Candidacy::kYes : Candidacy::kNo;
   raft::Configuration& configuration = standing.configuration;
   configuration.level = kSites;
   for (raft::NodeId id(1); id.value() <= 7; ++id) {
@@ -55,6 +56,7 @@ TEST(TakeoverPlan, IsRefusedWhileTheClusterCanGoOn) {
 Standing moved_standing_of(uint64_t node, uint64_t term, uint64_t index) {
   Standing standing = standing_of(node, term, index);
   std::ranges::swap_ranges(standing.configuration.voters, standing.configuration.learners);
+  standing.candidacy = node >= 4 && node <= 6 ? Candidacy::kYes : Candidacy::kNo;
   return standing;
 }
 
@@ -74,6 +76,25 @@ TEST(TakeoverPlan, IsMadeIfTheNewVotersStillNeedTheLostOnes) {
     joint.outgoing = standing_of(node, 1, 8).configuration.voters;
     joint.learners = {raft::NodeId(7)};
   }
+  EXPECT_EQ(refusal_of_takeover(standings), "planned");
+
+  // A former voter can win if it has the last entry, but does not know that it is committed.
+  raft::CoreStatus former;
+  former.id = raft::NodeId(1);
+  former.last = standings[0].last;
+  former.configuration = standings[0].configuration;
+  former.committed_configuration = standings[1].configuration;
+  Facts facts;
+  facts.take(former);
+  standings.emplace_back(facts.standing).cluster = "c";
+  EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("majority of the voters"));
+}
+
+TEST(TakeoverPlan, IsRefusedIfAMemberOfTheMajorityMayYetRunForElection) {
+  std::vector standings{moved_standing_of(7, 2, 90), standing_of(5, 1, 9), standing_of(6, 1, 9)};
+  standings[1].candidacy = Candidacy::kUnknown;
+  EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("majority of the voters"));
+  standings.pop_back();
   EXPECT_EQ(refusal_of_takeover(standings), "planned");
 }
 
@@ -134,9 +155,10 @@ TEST(TakeoverStanding, IsReadWithoutItsLastFieldsAndWithFurtherOnes) {
   sent.restarts = true;
   const std::string bytes = sent.encode();
   EXPECT_TRUE(Standing::decode(bytes + "more").value().restarts);
-  const Standing shorter = Standing::decode(bytes.substr(0, bytes.size() - 2)).value();
+  const Standing shorter = Standing::decode(bytes.substr(0, bytes.size() - 3)).value();
   EXPECT_EQ(shorter.cluster, sent.cluster);
   EXPECT_FALSE(shorter.restarts);
+  EXPECT_EQ(shorter.candidacy, Candidacy::kUnknown);
 }
 
 TEST(TakeoverInvitation, IsReadBackAndNotMistakenForAnotherSentence) {

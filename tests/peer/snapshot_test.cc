@@ -158,6 +158,7 @@ TEST_F(Snapshots, FailWithTheReasonWhyTheyWereNotInstalled) {
   target.installs = fail("the node is ahead of it");
   Wire wire(target);
   EXPECT_EQ(transfer(wire, sample()), "the node is ahead of it");
+  EXPECT_FALSE(target.receiver->is_installing());
   EXPECT_EQ(wire.connections(), 1U);
   EXPECT_FALSE(target.has_leftovers());
 }

@@ -97,7 +97,10 @@ class Target {
   explicit Target(std::chrono::milliseconds yield_after = std::chrono::seconds(10)) {
     SnapshotReceiverOptions options;
     options.yield_after = yield_after;
-    options.verify = [this](const std::string&) { return verified; };
+    options.verify = [this](const std::string&) {
+      EXPECT_TRUE(receiver->is_installing());
+      return verified;
+    };
     receiver = std::make_unique<SnapshotReceiver>(
         folder.path(),
         [this](const std::string& from, const raft::SnapshotMeta& meta) {

@@ -63,8 +63,9 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   peers->identity_ = std::make_unique<IdentityHost>(
       identity::Options{peers->self_, listed, random_u64(), folder.path(), has_credentials},
       folder.stored_identity(),
-      IdentityHost::Parts{state, peers->asker_, *peers->network_,
-                          [raw = peers.get()] { return raw->trust(); }, std::move(endings)});
+      IdentityHost::Parts{
+          state, peers->asker_, *peers->network_, [raw = peers.get()] { return raw->trust(); },
+          [raw = peers.get()] { return raw->receiver_->is_installing(); }, std::move(endings)});
   peer::SnapshotSenderOptions sending;
   sending.oldest_version = oldest_version;
   sending.bytes_per_second = config.raft.snapshot_bytes_per_second;
