@@ -47,11 +47,19 @@ bool has_majority(std::span<const Standing> standings, const raft::Configuration
 
 // A candidate goes by its own configuration. If only a replica has the newest one, a majority of
 // the voters may be running and yet elect nobody.
-bool may_elect_a_leader(std::span<const Standing> standings, raft::Index cluster_begins_at) {
+bool may_elect_a_leader(std::span<const Standing> standings, const raft::Configuration& newest,
+                        raft::Index cluster_begins_at) {
+  // The survey may not have asked such a voter, and the operator is not told to stop it.
+  const auto is_removed = [&newest](raft::NodeId id) { return !raft::is_member(newest, id); };
   return std::ranges::any_of(standings, [&](const Standing& candidate) {
     if (candidate.candidacy == Candidacy::kUnknown) return true;
-    return candidate.candidacy != Candidacy::kNo && candidate.last.index >= cluster_begins_at &&
-           has_majority(standings, candidate.configuration, candidate.last);
+    if (candidate.candidacy == Candidacy::kNo || candidate.last.index < cluster_begins_at) {
+      return false;
+    }
+    const raft::Configuration& own = candidate.configuration;
+    return has_majority(standings, own, candidate.last) ||
+           std::ranges::any_of(own.voters, is_removed) ||
+           std::ranges::any_of(own.outgoing, is_removed);
   });
 }
 
@@ -187,7 +195,8 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
     if (raft::is_member(configuration, standing.node)) plan.kept.push_back(standing.node);
   }
   std::ranges::sort(plan.kept);
-  if (has_majority(standings, configuration) && may_elect_a_leader(standings, cluster_begins_at)) {
+  if (has_majority(standings, configuration) &&
+      may_elect_a_leader(standings, configuration, cluster_begins_at)) {
     return fail(
         "ERR a majority of the voters is running, so nothing is lost: wait for their election, or "
         "repair the network between them");

@@ -98,6 +98,16 @@ TEST(TakeoverPlan, IsRefusedIfAMemberOfTheMajorityMayYetRunForElection) {
   EXPECT_EQ(refusal_of_takeover(standings), "planned");
 }
 
+TEST(TakeoverPlan, IsRefusedIfARemovedVoterMayStillTakePartInAnElection) {
+  std::vector standings{standing_of(4, 1, 9), standing_of(2, 1, 8)};
+  raft::Configuration& newest = standings[0].configuration;
+  newest.voters = {raft::NodeId(2)};
+  newest.members.erase(newest.members.begin());
+  standings[1].configuration.voters = newest.voters;
+  standings[1].configuration.outgoing = {raft::NodeId(1), raft::NodeId(2)};
+  EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("majority of the voters"));
+}
+
 TEST(TakeoverPlan, IsMadeIfTheOnlyCandidateHasTooOldALog) {
   const std::vector standings{moved_standing_of(7, 3, 9), moved_standing_of(5, 1, 8),
                               standing_of(6, 2, 8)};
