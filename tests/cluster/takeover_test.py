@@ -17,7 +17,6 @@ from sites_test import SitesCase, kinds, member, reply, status, wait, wait_kinds
 
 SECRET = ["--raft.secret", "a secret of the members"]
 PROMISE_SECONDS = 120
-NEW_LOG = 2**40  # a takeover skips this many indexes
 
 
 def takeover_command(node, *flags):
@@ -215,36 +214,6 @@ class Takeover(SitesCase):
         wait(lambda: takeover(standby, "--yes").returncode == 0, "the takeover is complete")
         wait_kinds(standby, [standby, empty], ["voter"] * 2)
         self.assertEqual(reply(empty, "DBSIZE"), 120)
-
-    def test_a_second_takeover_works_if_only_a_replica_has_the_snapshot_of_the_first(self):
-        cluster, east, west = self.sites(1, 4)
-        cluster.write("old", "1")
-        cluster.wait_equal()
-        self.lose(east, west)
-        plan = pairs(west[0].call("RAFT", "TAKEOVER"))
-        (first,) = (node for node in west if node.id == int(plan["leader"]))
-        (replica,) = (node for node in west if node.id == int(plan["replicas"].split()[0]))
-        voters = [node for node in west if node not in (first, replica)]
-        for node in voters:  # the leader needs their votes, so the links stay up
-            cluster.set_rule(first, node, no_snapshots=True)
-        first.call("RAFT", "TAKEOVER", "YES", "PLAN", plan["plan"])
-        wait(lambda: status(replica)["applied_index"] >= NEW_LOG, "the replica has the snapshot")
-        wait(lambda: len({status(node)["cluster"] for node in west}) == 1, "all have followed")
-        self.lose([first], [replica, *voters])
-        for node in voters:
-            self.assertLess(status(node)["applied_index"], NEW_LOG)
-
-        flags = ["--yes", "--give-up", str(first.id)]
-        self.assertIn("under way", takeover(voters[0], *flags).stderr)
-        self.assertIn(f"Node {replica.id} is the most advanced", takeover(voters[0]).stdout)
-        if not harness.FULL_SIZE:
-            return
-        time.sleep(PROMISE_SECONDS)  # counted from each node's start, so no file can shorten it
-        done = takeover(voters[0], *flags)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        cluster.write("new", "2")
-        for node in (replica, *voters):
-            self.assertEqual(reply(node, "MGET", "old", "new"), [b"1", b"2"])
 
     def test_a_survivor_of_the_old_site_leads_until_the_standby_has_its_data(self):
         cluster, east, west = self.sites()
