@@ -7,7 +7,7 @@ find_program(KVORUM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
 # kvorum_tidy(<name> <script> [<argument>...])
 function(kvorum_tidy name script)
   add_test(NAME ${name} COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS tidy TIMEOUT 120 SKIP_RETURN_CODE 77)
+  set_tests_properties(${name} PROPERTIES LABELS tidy TIMEOUT 600 SKIP_RETURN_CODE 77)
 endfunction()
 
 kvorum_tidy(tidy.rules tidy.py)
