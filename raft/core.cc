@@ -291,6 +291,7 @@ CoreStatus Core::Impl::status() const {
       .last_stamp = log_.last_stamp(),
       .first = log_.first_index(),
       .checkpoint = checkpoint_,
+      .eligible = eligible(),
       .leader_ready = leader_ready(),
       .lease_ticks_left = lease_ticks_left(),
       .transfer_target = lead_.transfer_target,

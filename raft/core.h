@@ -131,6 +131,7 @@ struct CoreStatus {
   UnixMillis last_stamp = 0;
   Index first;  // first index still in memory
   Index checkpoint;
+  bool eligible = false;  // its log and configurations let this node run for election
   // Leader only: an entry of its own term is committed, so its commit index is up to date.
   bool leader_ready = false;
   // Leader only: remaining ticks of the lease; 0 if there is none.

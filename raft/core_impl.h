@@ -115,6 +115,7 @@ class Core::Impl {
   // election.cc
   uint64_t random();
   void reset_election_timer();
+  bool eligible() const;
   bool promotable() const;
   bool defends_leader() const;
   void become_follower(Term term, NodeId leader);

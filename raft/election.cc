@@ -19,11 +19,14 @@ void Core::Impl::reset_election_timer() {
 
 // True also while the removal of this node is not known to be committed: its log may be the only
 // one that the remaining voters would elect (dissertation, 4.2.2). It does not count its own vote
-// then. A node whose disk stalls does not run, because its vote for itself would not become
-// durable.
+// then.
+bool Core::Impl::eligible() const {
+  return configurations_.has_voter(options_.id) && log_.last_index() >= options_.cluster_begins_at;
+}
+
+// A node whose disk stalls does not run, because its vote for itself would not become durable.
 bool Core::Impl::promotable() const {
-  return configurations_.has_voter(options_.id) && !restoring_ && !disk_stalls() &&
-         log_.last_index() >= options_.cluster_begins_at;
+  return eligible() && !restoring_ && !disk_stalls();
 }
 
 // True while a leader may rely on this node for its lease. This depends only on time: learning of a

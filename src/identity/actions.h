@@ -12,7 +12,6 @@
 #include "identity/questions.h"
 #include "identity/takeover_plan.h"
 #include "identity/takeover_request.h"
-#include "raft/configuration.h"
 #include "raft/core.h"
 #include "replica/members/admin_request.h"
 
@@ -55,10 +54,7 @@ struct Facts {
     standing.last_stamp = status.last_stamp;
     standing.applied = status.applied;
     standing.configuration = status.configuration;
-    // A voter runs for election until it knows that its removal is committed.
-    const bool runs = raft::is_voter(status.configuration, status.id) ||
-                      raft::is_voter(status.committed_configuration, status.id);
-    standing.candidacy = runs ? Candidacy::kYes : Candidacy::kNo;
+    standing.candidacy = status.eligible ? Candidacy::kYes : Candidacy::kNo;
     commit = status.hard_state.commit;
     leader = status.leader;
   }

@@ -10,6 +10,9 @@ namespace kvorum::identity {
 
 namespace {
 
+// Twice as long as the machine of a dead leader resends without an answer (peer::NetworkOptions).
+constexpr std::chrono::seconds kMessagesArriveWithin{10};
+
 std::string described_members(const raft::Configuration& configuration,
                               const std::vector<raft::NodeId>& ids, bool among) {
   std::vector<std::string> lines;
@@ -52,6 +55,7 @@ void Takeover::request(Ticket ticket, TakeoverRequest request) {
 }
 
 void Takeover::begin() {
+  current().asked_at = context_.running_for();
   current().standings = {promises_.standing()};
   current().found_at[context_.self()] = "";
   survey(context_.book.links());
@@ -126,9 +130,11 @@ Status Takeover::make_plan() {
   Command& command = current();
   const TakeoverRequest& request = command.request;
   const std::string& site = context_.options.self.site;
-  const raft::Index begins_at = context_.lineage().takeover.value_or(TakeoverRecord{}).begins_at;
-  Result<TakeoverPlan> plan = plan_takeover(command.standings, site, begins_at);
-  if (!plan) return tl::unexpected(plan.error());
+  Result<TakeoverPlan> plan = plan_takeover(command.standings, site);
+  if (!plan) {
+    deadlock_.reset();
+    return tl::unexpected(plan.error());
+  }
   if (Status down = check_answers(); !down) return down;
   std::vector<raft::NodeId> awaited = awaited_members(command.standings, *plan);
   std::erase_if(awaited, [&](raft::NodeId id) { return raft::contains(request.give_up, id); });
@@ -142,9 +148,24 @@ Status Takeover::make_plan() {
         "it, or give it up with --give-up {1} (GIVEUP {2})",
         fmt::join(awaited, " and node "), fmt::join(awaited, ","), fmt::join(awaited, " "));
   }
-  if (request.plan.empty() || request.plan == command.plan.id()) return ok();
-  return fail(
-      "ERR the plan is mistyped, or something has changed since the preview: look at a new one");
+  if (!request.plan.empty() && request.plan != command.plan.id()) {
+    return fail(
+        "ERR the plan is mistyped, or something has changed since the preview: look at a new one");
+  }
+  return request.confirmed ? check_deadlock_has_lasted() : ok();
+}
+
+// A late message of the lost leader could still let the voters elect another beside the takeover.
+// Previews do not count, because only a confirmation says that the leader is down.
+Status Takeover::check_deadlock_has_lasted() {
+  const Command& command = current();
+  if (!keeps_majority(command.standings, command.plan)) return ok();
+  Deadlock found{{}, context_.running_for()};
+  for (const Standing& standing : command.standings) found.log_ends[standing.node] = standing.last;
+  if (!deadlock_ || deadlock_->log_ends != found.log_ends) deadlock_ = std::move(found);
+  if (command.asked_at >= deadlock_->since + kMessagesArriveWithin) return ok();
+  return fail("{}. If they have none in {} s, repeat the command on this node", kVotersMayElect,
+              kMessagesArriveWithin.count());
 }
 
 void Takeover::tell(raft::NodeId member, std::string question, const Context::Next& next) {

@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,7 @@ class Takeover {
     TakeoverRequest request;
     UnixMillis decided_at = 0;
 
+    Monotonic asked_at{0};                       // when the survey began
     std::vector<raft::Member> expected = {};     // each member, at each address where it may be
     std::map<std::string, Answer> answers = {};  // by address
     std::vector<Standing> standings = {};
@@ -33,12 +35,19 @@ class Takeover {
     TakeoverReport report = {};
   };
 
+  // A confirmed command has found a majority that can elect nobody.
+  struct Deadlock {
+    std::map<raft::NodeId, raft::EntryId> log_ends;
+    Monotonic since{0};
+  };
+
   Command& current() { return commands_.front(); }
   void begin();
   void survey(const std::vector<raft::Member>& members);
   void take_standings();
   Status check_answers();
   Status make_plan();
+  Status check_deadlock_has_lasted();
   void collect_promise(size_t place);
   void hand_to_leader();
   void tell(raft::NodeId member, std::string question, const Context::Next& next);
@@ -47,6 +56,7 @@ class Takeover {
   Context& context_;
   Promises& promises_;
   std::deque<Command> commands_;  // one for each client that waits
+  std::optional<Deadlock> deadlock_;
 };
 
 }  // namespace kvorum::identity

@@ -47,15 +47,12 @@ bool has_majority(std::span<const Standing> standings, const raft::Configuration
 
 // A candidate goes by its own configuration. If only a replica has the newest one, a majority of
 // the voters may be running and yet elect nobody.
-bool may_elect_a_leader(std::span<const Standing> standings, const raft::Configuration& newest,
-                        raft::Index cluster_begins_at) {
+bool may_elect_a_leader(std::span<const Standing> standings, const raft::Configuration& newest) {
   // The survey may not have asked such a voter, and the operator is not told to stop it.
   const auto is_removed = [&newest](raft::NodeId id) { return !raft::is_member(newest, id); };
   return std::ranges::any_of(standings, [&](const Standing& candidate) {
     if (candidate.candidacy == Candidacy::kUnknown) return true;
-    if (candidate.candidacy == Candidacy::kNo || candidate.last.index < cluster_begins_at) {
-      return false;
-    }
+    if (candidate.candidacy == Candidacy::kNo) return false;
     const raft::Configuration& own = candidate.configuration;
     return has_majority(standings, own, candidate.last) ||
            std::ranges::any_of(own.voters, is_removed) ||
@@ -169,8 +166,7 @@ const Standing* most_advanced(std::span<const Standing> standings, std::string_v
   return best;
 }
 
-Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site,
-                                   raft::Index cluster_begins_at) {
+Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site) {
   for (const Standing& standing : standings) {
     if (!standing.hears_leader) continue;
     return fail(
@@ -195,13 +191,16 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
     if (raft::is_member(configuration, standing.node)) plan.kept.push_back(standing.node);
   }
   std::ranges::sort(plan.kept);
-  if (has_majority(standings, configuration) &&
-      may_elect_a_leader(standings, configuration, cluster_begins_at)) {
+  if (keeps_majority(standings, plan) && may_elect_a_leader(standings, configuration)) {
     return fail(
         "ERR a majority of the voters is running, so nothing is lost: wait for their election, or "
         "repair the network between them");
   }
   return plan;
+}
+
+bool keeps_majority(std::span<const Standing> standings, const TakeoverPlan& plan) {
+  return has_majority(standings, most_advanced(standings, plan.site)->configuration);
 }
 
 std::vector<raft::NodeId> awaited_members(std::span<const Standing> standings,

@@ -14,12 +14,15 @@
 
 namespace kvorum::identity {
 
+// Begins the reply to a confirmed takeover that has to be repeated after a wait.
+inline constexpr std::string_view kVotersMayElect = "TRYAGAIN the voters may yet elect a leader";
+
 // The members that previews have named as the most advanced, and where their logs ended.
 using Previewed = std::map<raft::NodeId, raft::EntryId>;
 
-// Whether a member's configurations let it run for election. The numbers are sent to peers.
+// Whether a member may run for election. The numbers are sent to peers.
 enum class Candidacy : uint8_t {
-  kUnknown = 0,  // it is installing a snapshot, or its version does not say
+  kUnknown = 0,  // it is receiving a snapshot, or its version does not say
   kNo = 1,
   kYes = 2,
 };
@@ -62,9 +65,9 @@ struct TakeoverPlan {
 // The member with the newest log, preferably at `site`. Null if no member's state can be used.
 const Standing* most_advanced(std::span<const Standing> standings, std::string_view site);
 // Fails with an error reply if the members that have answered need no takeover, or cannot do one.
-// `cluster_begins_at` is zero unless an earlier takeover has made the cluster.
-Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site,
-                                   raft::Index cluster_begins_at = {});
+Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site);
+// Whether the plan keeps a majority of the voters. It then relies on their electing nobody.
+bool keeps_majority(std::span<const Standing> standings, const TakeoverPlan& plan);
 // The members whose data the plan only gives up on an explicit request: replicas of a standby
 // site, and members that had a newer log in a preview.
 std::vector<raft::NodeId> awaited_members(std::span<const Standing> standings,

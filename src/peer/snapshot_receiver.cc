@@ -53,7 +53,7 @@ class SnapshotReceiver::Impl {
     arrivals_.post({from, std::move(socket), std::move(already_read)});
   }
 
-  bool is_installing() const { return installing_.load(); }
+  bool is_receiving() const { return receiving_.load(); }
 
   void stop() {
     if (!thread_.joinable()) return;
@@ -104,7 +104,7 @@ class SnapshotReceiver::Impl {
   EventWaker waker_;
   Mailbox<Arrival> arrivals_{size_t{1} << 20, waker_};
   std::atomic<bool> stopping_{false};
-  std::atomic<bool> installing_{false};
+  std::atomic<bool> receiving_{false};
 
   std::optional<Sender> sender_;
   std::unique_ptr<SnapshotFolder> folder_;
@@ -124,6 +124,7 @@ void SnapshotReceiver::Impl::run() {
     arrivals_.drain(inbox);
     for (Arrival& arrival : inbox) admit(arrival);
     inbox.clear();
+    receiving_.store(sender_.has_value());
     wait();
   }
   discard();
@@ -163,6 +164,7 @@ void SnapshotReceiver::Impl::admit(Arrival& arrival) {
   }
   // If the same node has connected again, it considers its old connection dead.
   sender_.emplace(Sender{arrival.from, std::move(socket), clock_.monotonic()});
+  receiving_.store(true);
   serve();
 }
 
@@ -244,10 +246,9 @@ void SnapshotReceiver::Impl::end(uint32_t crc) {
   if (crc != folder_->crc()) {
     return refuse(kFinal, "the checksum of the whole snapshot is wrong");
   }
-  installing_.store(true);
-  const Status installed = verify_and_install();
-  installing_.store(false);
-  if (!installed) return refuse(kFinal, installed.error().message);
+  if (Status installed = verify_and_install(); !installed) {
+    return refuse(kFinal, installed.error().message);
+  }
   installed_ = folder_->offer().id;
   discard();
   sender_->socket->out().append(encode_installed());
@@ -311,8 +312,8 @@ void SnapshotReceiver::receive(raft::NodeId from, net::Socket socket, std::strin
   impl_->receive(from, std::move(socket), std::move(already_read));
 }
 
-bool SnapshotReceiver::is_installing() const {
-  return impl_->is_installing();
+bool SnapshotReceiver::is_receiving() const {
+  return impl_->is_receiving();
 }
 
 void SnapshotReceiver::stop() {

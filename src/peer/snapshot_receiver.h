@@ -38,8 +38,8 @@ class SnapshotReceiver {
 
   // Any thread; does not block. The handshake must be complete.
   void receive(raft::NodeId from, net::Socket socket, std::string already_read);
-  // Any thread. True while a complete snapshot is verified and installed, which needs no sender.
-  bool is_installing() const;
+  // Any thread. True while a snapshot may yet be installed, even if its sender has died.
+  bool is_receiving() const;
   // Stops promptly, but waits for a verification or installation in progress. Safe to call twice,
   // and concurrently with receive(), which then does nothing.
   void stop();

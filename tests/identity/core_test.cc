@@ -11,6 +11,7 @@ namespace kvorum::identity {
 namespace {
 
 using testing::ElementsAre;
+using testing::HasSubstr;
 
 class IdentityCore : public testing::Test {
  protected:
@@ -129,6 +130,62 @@ TEST_F(IdentityCore, AnOlderLineageStopsAFoundingAtAnAddressThatItOnlyLists) {
     core->question(1, probe);
     EXPECT_EQ(core->is_stopping(), older);
   }
+}
+
+// This node is a replica. Only it knows that the other one is the sole voter.
+class DeadlockedVoters : public IdentityCore {
+ protected:
+  DeadlockedVoters() {
+    Standing& own = facts.standing;
+    own.node = self.id;
+    own.cluster = first.cluster;
+    own.last = {raft::Term(1), raft::Index(9)};
+    own.applied = own.last.index;
+    own.candidacy = Candidacy::kNo;
+    own.configuration.level = kSites;
+    own.configuration.voters = {raft::NodeId(1)};
+    own.configuration.learners = {self.id};
+    own.configuration.members = {{raft::NodeId(1), "other:1", "other:2", "west"}, self};
+    voter = own;
+    voter.node = raft::NodeId(1);
+    voter.last.index = voter.applied = raft::Index(5);
+    start(first, true);
+    core->members_changed(own.configuration.members);
+  }
+
+  // The times of the command and of the voter's answer are in seconds.
+  std::string take_over(int asked, int answered, bool confirmed = true) {
+    facts.now = std::chrono::seconds(asked);
+    core->observe(facts);
+    core->take_over(1, {confirmed});
+    facts.now = std::chrono::seconds(answered);
+    core->observe(facts);
+    answer_with(voter.encode());
+    const Action next = core->take_actions().at(0);
+    if (const auto* ask = std::get_if<Ask>(&next)) return ask->words[0];
+    const Result<TakeoverReport>& report = std::get<Report>(next).report;
+    return report ? "previewed" : report.error().message;
+  }
+
+  Standing voter;
+};
+
+TEST_F(DeadlockedVoters, AreTakenOverOnceLateMessagesHaveArrived) {
+  EXPECT_EQ(take_over(50, 50, false), "previewed");
+  EXPECT_THAT(take_over(100, 103), HasSubstr("may yet elect"));
+  EXPECT_THAT(take_over(112, 115), HasSubstr("may yet elect"));
+  EXPECT_EQ(take_over(115, 115), "promise");
+}
+
+TEST_F(DeadlockedVoters, AreGivenTimeAgainAfterAChange) {
+  EXPECT_THAT(take_over(100, 100), HasSubstr("may yet elect"));
+  voter.candidacy = Candidacy::kYes;
+  EXPECT_THAT(take_over(110, 110), HasSubstr("majority of the voters"));
+  voter.candidacy = Candidacy::kNo;
+  EXPECT_THAT(take_over(120, 120), HasSubstr("may yet elect"));
+  ++voter.last.index;
+  EXPECT_THAT(take_over(130, 130), HasSubstr("may yet elect"));
+  EXPECT_EQ(take_over(140, 140), "promise");
 }
 
 }  // namespace

@@ -83,7 +83,7 @@ TEST(TakeoverPlan, IsMadeIfTheNewVotersStillNeedTheLostOnes) {
   former.id = raft::NodeId(1);
   former.last = standings[0].last;
   former.configuration = standings[0].configuration;
-  former.committed_configuration = standings[1].configuration;
+  former.eligible = true;
   Facts facts;
   facts.take(former);
   standings.emplace_back(facts.standing).cluster = "c";
@@ -115,9 +115,11 @@ TEST(TakeoverPlan, IsMadeIfTheOnlyCandidateHasTooOldALog) {
 }
 
 TEST(TakeoverPlan, IsMadeIfNoVoterHasTheSnapshotOfAnEarlierTakeover) {
-  const std::vector standings{standing_of(1, 1, 9), standing_of(2, 1, 9)};
-  EXPECT_TRUE(plan_takeover(standings, "west", raft::Index(10)).has_value());
-  EXPECT_FALSE(plan_takeover(standings, "west", raft::Index(9)).has_value());
+  std::vector standings{standing_of(1, 1, 9), standing_of(2, 1, 9)};
+  standings[0].candidacy = Candidacy::kNo;
+  EXPECT_THAT(refusal_of_takeover(standings), testing::HasSubstr("majority of the voters"));
+  standings[1].candidacy = Candidacy::kNo;
+  EXPECT_EQ(refusal_of_takeover(standings), "planned");
 }
 
 TEST(TakeoverPlan, KeepsThoseThatAnsweredWithThreeVoters) {

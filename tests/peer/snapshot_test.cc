@@ -158,7 +158,6 @@ TEST_F(Snapshots, FailWithTheReasonWhyTheyWereNotInstalled) {
   target.installs = fail("the node is ahead of it");
   Wire wire(target);
   EXPECT_EQ(transfer(wire, sample()), "the node is ahead of it");
-  EXPECT_FALSE(target.receiver->is_installing());
   EXPECT_EQ(wire.connections(), 1U);
   EXPECT_FALSE(target.has_leftovers());
 }
@@ -351,6 +350,20 @@ TEST_F(SnapshotReceiving, RefusesAnEndThatComesEarly) {
   socket.put(begin({{"a", 3}}) + encode_end(0));
   EXPECT_EQ(socket.words(), (Words{"resume", "0", "0"}));
   EXPECT_THAT(socket.line(), HasSubstr("ended before it was complete"));
+}
+
+TEST_F(SnapshotReceiving, LastsAsLongAsTheConnection) {
+  EXPECT_FALSE(target.receiver->is_receiving());
+  {
+    BareSocket socket = target.dial(1);
+    socket.put(begin({{"a", 3}}));
+    EXPECT_EQ(socket.words(), (Words{"resume", "0", "0"}));
+    EXPECT_TRUE(target.receiver->is_receiving());
+  }
+  for (int tries = 0; tries < 30'000 && target.receiver->is_receiving(); ++tries) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  EXPECT_FALSE(target.receiver->is_receiving());
 }
 
 TEST_F(SnapshotReceiving, RefusesASecondSender) {

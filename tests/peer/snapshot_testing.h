@@ -98,7 +98,7 @@ class Target {
     SnapshotReceiverOptions options;
     options.yield_after = yield_after;
     options.verify = [this](const std::string&) {
-      EXPECT_TRUE(receiver->is_installing());
+      EXPECT_TRUE(receiver->is_receiving());
       return verified;
     };
     receiver = std::make_unique<SnapshotReceiver>(

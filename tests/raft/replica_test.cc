@@ -62,8 +62,10 @@ TEST(EarlierCluster, ItsVotersElectNobody) {
   Cluster cluster({1, 2, 3});
   cluster.elect(1);
   for (const uint64_t id : cluster.ids()) {
+    EXPECT_TRUE(cluster.core(id).status().eligible);
     cluster.node(id).options.cluster_begins_at = Index(1000);
     cluster.restart(id);
+    EXPECT_FALSE(cluster.core(id).status().eligible);
   }
   cluster.tick_all(5 * kTimeout);
   for (const uint64_t id : cluster.ids()) EXPECT_EQ(cluster.core(id).role(), Role::kFollower);

@@ -25,6 +25,7 @@ TEST(Fleets, RecoverIfOnlyAReplicaHasTheSnapshotOfALostLeader) {
   fleet::Report sum;
   const std::optional<std::string> failure = fleet::failure_of({911675645192}, sum);
   EXPECT_FALSE(failure) << *failure;
+  EXPECT_GT(sum.deadlocks, 0U) << "this seed no longer leads there: find another with sim_run";
 }
 
 TEST(Fleets, NeverGoOnAsTwoClusters) {

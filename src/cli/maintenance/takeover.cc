@@ -12,6 +12,7 @@
 #include "cli/maintenance/contents.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/printing.h"
+#include "identity/takeover_plan.h"
 #include "replica/node_state.h"
 
 namespace kvorum::maintenance {
@@ -146,6 +147,18 @@ Status await_voters(client::Remote& node, const std::string& site, cli::Deadline
   }
 }
 
+client::Expected<ReplyFields> confirm_takeover(client::Remote& node,
+                                               const client::Request& confirmed,
+                                               cli::Deadline deadline) {
+  for (bool first = true;; first = false, std::this_thread::sleep_for(kSurveyEvery)) {
+    auto begun = call_raft(node, confirmed);
+    const bool waits = !begun && begun.error().message.starts_with(identity::kVotersMayElect);
+    if (!waits || cli::now() >= deadline) return begun;
+    if (first)
+      cli::report("a majority of the voters is running: making sure that they elect nobody");
+  }
+}
+
 Status perform_takeover(client::Remote& node, const client::Request& preview, std::string plan_id,
                         cli::Deadline deadline) {
   auto before = call_raft(node, {"RAFT", "STATUS"});
@@ -157,7 +170,7 @@ Status perform_takeover(client::Remote& node, const client::Request& preview, st
   if (plan_id.empty()) plan_id = (*plan)["plan"];  // older versions have none
   if (!plan_id.empty()) confirmed.insert(confirmed.end(), {"PLAN", plan_id});
   confirmed.emplace_back("YES");
-  if (auto begun = call_raft(node, confirmed)) {
+  if (auto begun = confirm_takeover(node, confirmed, deadline)) {
     plan = std::move(begun);
     print_takeover_plan(*plan);
   } else if (begun.error().is_reply() && begun.error().kind != client::ErrorKind::kUncertain) {

@@ -104,7 +104,7 @@ identity::Facts IdentityHost::facts_with(const raft::CoreStatus& status) const {
                      (status.leader != raft::kNoNode &&
                       facts.now - Monotonic(state.up_to_date_ns.load()) < kLeaderHeardWithin);
   own.has_wrong_state = state.rebuild_from.load() != 0 || state.scrub.damaged.load();
-  if (parts_.installs_snapshot()) own.candidacy = identity::Candidacy::kUnknown;
+  if (parts_.receives_snapshot()) own.candidacy = identity::Candidacy::kUnknown;
   facts.level = state.feature_level.load();
   storage::AppliedState applied;
   applied.stamp = state.applied_stamp.load();

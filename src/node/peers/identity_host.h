@@ -37,7 +37,7 @@ class IdentityHost final : private Stage {
     const Asker& asker;
     peer::Network& network;
     std::function<identity::Trust()> trust;
-    std::function<bool()> installs_snapshot;
+    std::function<bool()> receives_snapshot;
     Endings endings;
   };
   using Input = std::function<void(identity::Core&)>;

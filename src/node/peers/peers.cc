@@ -65,7 +65,7 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
       folder.stored_identity(),
       IdentityHost::Parts{
           state, peers->asker_, *peers->network_, [raw = peers.get()] { return raw->trust(); },
-          [raw = peers.get()] { return raw->receiver_->is_installing(); }, std::move(endings)});
+          [raw = peers.get()] { return raw->receiver_->is_receiving(); }, std::move(endings)});
   peer::SnapshotSenderOptions sending;
   sending.oldest_version = oldest_version;
   sending.bytes_per_second = config.raft.snapshot_bytes_per_second;

@@ -48,6 +48,7 @@ struct Report {
   uint64_t splits = 0;  // how often several clusters were seen to serve
   uint64_t stops = 0;   // of nodes that have met another cluster
   uint64_t refused_surveys = 0;
+  uint64_t deadlocks = 0;  // takeovers that had to wait, because they keep a majority
   uint64_t leftovers = 0;  // nodes that an operator had to empty although they had not stopped
 
   std::string text() const;

@@ -64,6 +64,9 @@ void Operator::confirm(Machine& asked, Fields shown, Writes promised) {
   if (fleet_.bug == Bug::kPlanAgain) request.give_up.emplace_back(std::stoull(shown["leader"]));
   asked.process()->take_over(request, [this, &asked](const auto& report) {
     world_.trace("{} takes over: {}", asked.name, report ? "begun" : report.error().message);
+    if (!report && report.error().message.starts_with(identity::kVotersMayElect)) {
+      ++fleet_.report.deadlocks;
+    }
     finish();
   });
 }
