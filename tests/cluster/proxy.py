@@ -22,6 +22,7 @@ A rule has any of
     damage    of the next connection that carries a snapshot, a bit of the byte at this offset
               behind the greeting is flipped
     flap_ms   the mode holds only in every second period of this length
+    no_snapshots   new connections that carry a snapshot end at once
 """
 
 import asyncio
@@ -214,6 +215,8 @@ class Network:
         passage = Passage(self, dialler, port)
         if purpose == b"snapshot":
             self.counts["snapshots"] += 1
+            if passage.rule().get("no_snapshots"):
+                return
             if "damage" in passage.rule():
                 passage.damage = Damage(passage.rule().pop("damage"), self.counts)
         passage.writers.append(writer)

@@ -5,6 +5,7 @@ import contextlib
 import os
 import random
 import select
+import shutil
 import socketserver
 import subprocess
 import sys
@@ -13,10 +14,13 @@ import time
 import unittest
 
 from nodes import REMOVED_STATUS, WAIT_SECONDS, Cluster, harness, pairs
+from peer import Peer
 from sites_test import SitesCase, kinds, member, reply, status, wait, wait_kinds
 
 SECRET = ["--raft.secret", "a secret of the members"]
 PROMISE_SECONDS = 120
+LATE_MESSAGES_SECONDS = 10
+NEW_LOG = 2**40  # a takeover skips this many indexes
 
 
 def takeover_command(node, *flags):
@@ -214,6 +218,68 @@ class Takeover(SitesCase):
         wait(lambda: takeover(standby, "--yes").returncode == 0, "the takeover is complete")
         wait_kinds(standby, [standby, empty], ["voter"] * 2)
         self.assertEqual(reply(empty, "DBSIZE"), 120)
+
+    def deadlocked(self):
+        """The leader of a takeover is lost, and only a replica has its snapshot. A leader serves
+        voters first, so they catch up too and then get their earlier folders back."""
+        cluster, east, west = self.sites(1, 4)
+        cluster.write("old", "1")
+        cluster.wait_caught_up()
+        self.lose(east, west)
+        old_cluster = status(west[0])["cluster"]
+        cluster.degrade(no_snapshots=True)
+        wait(lambda: "most advanced" in takeover(west[0]).stdout, "a takeover is possible")
+        plan = pairs(west[0].call("RAFT", "TAKEOVER", "YES"))
+        first = next(node for node in west if node.id == int(plan["leader"]))
+        replica = next(node for node in west if node.id == int(plan["replicas"].split()[0]))
+        voters = [node for node in west if node not in (first, replica)]
+        wait(lambda: all(status(node)["cluster"] != old_cluster for node in west), "all follow")
+        for node in voters:
+            node.pause()  # after a restart, the replica would recognize the copy as old
+            shutil.copytree(node.folder / "data", node.folder / "copy")
+            node.resume()
+        cluster.heal()
+        cluster.write("only at the replica", "2")
+        cluster.wait_caught_up()
+        self.lose([*voters, first], [replica])
+        for node in voters:
+            shutil.rmtree(node.folder / "data")
+            (node.folder / "copy").rename(node.folder / "data")
+            node.start()
+            self.assertLess(status(node)["applied_index"], NEW_LOG)
+        self.assertEqual(kinds(replica, [first, *voters]), ["voter"] * 3)
+        return cluster, first, replica, voters
+
+    def test_a_second_takeover_works_if_only_a_replica_has_the_snapshot_of_the_first(self):
+        cluster, first, replica, voters = self.deadlocked()
+        asked, other = voters
+
+        def is_allowed():
+            return f"Node {replica.id} is the most advanced" in takeover(asked).stdout
+
+        wait(is_allowed, "the preview is allowed")
+        greeting = {"cluster": status(other)["cluster"], "sender": first.id, "receiver": other.id}
+        with Peer(other.peer_port, purpose="snapshot", **greeting):
+            wait(lambda: "majority of the voters" in takeover(asked).stderr, "it is refused")
+        wait(is_allowed, "the preview is allowed again")
+
+        # Each node counts the wait by itself, so this does not shorten the one at `asked`.
+        refused = reply(other, "RAFT", "TAKEOVER", "YES", "GIVEUP", first.id)
+        self.assertRegex(refused, "^TRYAGAIN the voters may yet elect")
+        if harness.FULL_SIZE:
+            time.sleep(PROMISE_SECONDS)  # counted from a voter's start, so no file can shorten it
+        began = time.monotonic()
+        done = takeover(asked, "--yes", "--give-up", str(first.id))
+        self.assertIn("making sure that they elect nobody", done.stderr)
+        self.assertGreaterEqual(time.monotonic() - began, LATE_MESSAGES_SECONDS)
+        if not harness.FULL_SIZE and "in a takeover that is under way" in done.stderr:
+            return
+        self.assertEqual(done.returncode, 0, done.stderr)
+        cluster.write("new", "3")
+        cluster.wait_caught_up()
+        for node in (replica, *voters):
+            found = reply(node, "MGET", "old", "only at the replica", "new")
+            self.assertEqual(found, [b"1", b"2", b"3"])
 
     def test_a_survivor_of_the_old_site_leads_until_the_standby_has_its_data(self):
         cluster, east, west = self.sites()
