@@ -14,9 +14,13 @@
 #include "base/splitmix64.h"
 #include "command/batch.h"
 #include "command/executor.h"
+#include "resp/reply_parser.h"
+#include "server/session/session.h"
 #include "server/watch/stream_id.h"
+#include "server/watch/stream_questions.h"
 #include "tests/command/command_fixture.h"
 #include "tests/command/memory_store.h"
+#include "tests/server/accounts.h"
 
 namespace kvorum::server {
 namespace {
@@ -373,6 +377,57 @@ TEST_F(HistoryScanTest, IsWholeInAnyOrderOfThings) {
   }
   EXPECT_GT(ended, 100U);
   EXPECT_GT(refused, 20U);
+}
+
+// A question has taken the first of four changes when compaction removes three.
+class OvertakenScan : public HistoryScanTest {
+ protected:
+  OvertakenScan() { allow_all_keys(session_); }
+
+  Stop take_slice(StreamQuestion& question, HistoryScan& scan, size_t budget) {
+    const auto reader = store_.new_reader();
+    const Stop stop = question.take_slice(scan, reader->begin(), *reader, budget);
+    reader->end();
+    return stop;
+  }
+  resp::Value answer_of(StreamQuestion&& question) {
+    for (int i = 0; i < 4; ++i) run({"SET", "k", "v"});
+    HistoryScan scan = HistoryScan::forward(kBeginning, history().last, std::nullopt);
+    EXPECT_EQ(take_slice(question, scan, 1), Stop::kBudget);
+    compact_to(history().bytes / 3);
+    EXPECT_EQ(history().floor, (EventId{3, 0}));
+    EXPECT_EQ(take_slice(question, scan, kWhole), Stop::kEnd);
+    std::string text;
+    resp::ReplyWriter reply(text, resp::Protocol::kResp2);
+    question.answer(scan, reply);
+    resp::ReplyParser parser;
+    parser.feed(text);
+    return **parser.next();
+  }
+
+  Session session_;
+};
+
+TEST_F(OvertakenScan, GivesARangeOnlyWhatRemains) {
+  EXPECT_EQ(resp::to_string(answer_of(RangeQuestion(session_, "k", kWhole, kWhole))),
+            R"([["4-0", ["event", "set", "key", "k", "value", "v"]]])");
+}
+
+TEST_F(OvertakenScan, CountsOnlyWhatRemains) {
+  EXPECT_EQ(answer_of(LengthQuestion(session_, "k")).integer, 1);
+}
+
+TEST_F(OvertakenScan, DescribesOnlyWhatRemains) {
+  EXPECT_THAT(resp::to_string(answer_of(InfoQuestion(session_, "k"))),
+              ::testing::HasSubstr(R"("entries-added", 1, "recorded-first-entry-id", "4-0")"));
+}
+
+TEST_F(OvertakenScan, EndsAReadBeforeTheGap) {
+  std::vector<ReadName> read(1);
+  read[0].session = &session_;
+  read[0].name = read[0].target = "k";
+  EXPECT_EQ(resp::to_string(answer_of(ReadQuestion(std::move(read), kWhole, kWhole))),
+            R"([["k", [["1-0", ["event", "set", "key", "k", "value", "v"]]]]])");
 }
 
 TEST(HistoryScanOfLongStrings, RebuildsValuesInSlicesInBothDirections) {

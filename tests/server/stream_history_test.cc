@@ -5,6 +5,7 @@
 
 #include <cstdlib>
 #include <functional>
+#include <future>
 #include <map>
 #include <memory>
 #include <string>
@@ -12,6 +13,7 @@
 
 #include "base/event_id.h"
 #include "node_harness.h"
+#include "server/client/loop_group.h"
 #include "stream_entry.h"
 #include "tests/base/sanitized.h"
 
@@ -53,6 +55,15 @@ TEST(StreamHistory, SaysWhatIsCompacted) {
     EXPECT_EQ(read.elements[0].elements[1].elements[0].elements[0].text, first);
   }
   EXPECT_EQ(client.run("XRANGE", "__watch__:k", oldest, "+").elements[0].elements[0].text, first);
+}
+
+TEST(StreamHistory, SaysThatTheChangeAfterAnExcludedIdIsCompacted) {
+  NodeHarness harness(1, [](Config& config) { config.watch.history.max_bytes = 0; });
+  TestClient client(harness);
+  client.run("MSET", "a", "1", "b", "2");
+  EXPECT_EQ(oldest_of(client.text("XRANGE", "__watch__:*", "(1-0", "+")), "1-1");
+  EXPECT_EQ(oldest_of(client.text("XREVRANGE", "__watch__:*", "+", "(1-0")), "1-1");
+  EXPECT_EQ(client.text("XRANGE", "__watch__:*", "(1-1", "+"), "[]");
 }
 
 TEST(StreamHistory, IsDescribed) {
@@ -155,6 +166,55 @@ TEST(StreamHistory, TellsBlockedReadersWhatItCannotKnow) {
   client.run("SET", "quiet", "at last");
   EXPECT_NE(patient.receive_text().find("at last"), std::string::npos)
       << "it asked for whatever is held";
+}
+
+// The loop of a blocked reader gets the first changes of a new store live, and finds the last in
+// the history. Those in between are compacted.
+class HistoryGap : public ::testing::Test {
+ protected:
+  resp::Value read_across_the_gap(const std::string& name) {
+    const auto id = static_cast<uint64_t>(reader_.run("CLIENT", "ID").integer);
+    reader_.send("XREAD", "BLOCK", "0", "STREAMS", name, "$");
+    eventually(
+        [&] { return clients_of(writer_).find("blocked_clients:1\\r") != std::string::npos; });
+    const auto held = std::make_shared<std::promise<void>>();
+    std::future<void> is_held = held->get_future();
+    std::promise<void> release;
+    harness_.node().services().loops.loop_of(id).post_task(
+        [held, released = release.get_future().share()](ClientLoop&) {
+          held->set_value();
+          released.wait();
+        });
+    is_held.wait();
+    const std::string value(1000, 'x');
+    for (int i = 0; i < 50; ++i) {
+      EXPECT_EQ(writer_.text("SET", i < 10 ? "early" : "late", value), "OK");
+    }
+    release.set_value();
+    return reader_.receive();
+  }
+
+  NodeHarness harness_{3, [](Config& config) {
+                         config.watch.event_queue_size = 1;
+                         config.watch.history.max_bytes = 10'000;
+                       }};
+  TestClient writer_{harness_};
+  TestClient reader_{harness_};
+};
+
+TEST_F(HistoryGap, EndsTheReplyOfABlockedReader) {
+  const resp::Value reply = read_across_the_gap("__watch__:*");
+  ASSERT_EQ(reply.elements.size(), 1u) << reply.text;
+  int revision = 0;
+  for (const resp::Value& change : reply.elements[0].elements[1].elements) {
+    ASSERT_EQ(change.elements[0].text, fmt::format("{}-0", ++revision));
+  }
+  EXPECT_TRUE(reader_.text("XREAD", "STREAMS", "__watch__:*", std::to_string(revision))
+                  .starts_with("(error) COMPACTED"));
+}
+
+TEST_F(HistoryGap, IsReportedToAReaderThatWaitedForTheFirstChange) {
+  EXPECT_TRUE(read_across_the_gap("__watch__:late").text.starts_with("COMPACTED"));
 }
 
 // A long history in which one key has only the first and the last change. It is 30 slices long.

@@ -12,8 +12,8 @@ namespace {
 constexpr size_t kHistoryPageEntries = 2048;
 constexpr const char* kMalformedHistory = "the node sent a malformed history";
 
-// Each page begins with the id at which the last one ended. Unlike an excluded id, that makes the
-// node refuse even if only the very next change is gone.
+// Each page begins with the id at which the last one ended. Unlike an excluded id, that makes
+// nodes of all releases refuse if only the very next change is gone.
 client::Expected<void> read_history_pages(client::Remote& client, bool back,
                                           const std::string& pattern, EventId start,
                                           const TakeEntry& take) {

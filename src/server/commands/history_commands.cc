@@ -53,10 +53,11 @@ EventId last_change(ClientContext& client) {
   return client.loop().reader().view().applied_state().history.last;
 }
 
-// For a read that starts at `id`: the id after which the history must be complete. A read from the
-// beginning takes what there is.
-std::optional<EventId> needed_from(EventId id) {
-  return is_beginning(id) ? std::nullopt : std::optional(id);
+// For a range whose argument `start` stands for the id `first`: the id after which the history must
+// be complete. A range from the beginning takes what there is.
+std::optional<EventId> needed_from(std::string_view start, EventId first) {
+  if (is_beginning(first)) return std::nullopt;
+  return start.starts_with('(') ? id_before(first) : first;
 }
 
 // The maximum size of the entries in one reply. It is well below the limit at which the connection
@@ -92,7 +93,8 @@ bool parse_range_options(ClientContext& client, Args options, int64_t& most, Ent
 
 template <bool kBack>
 void range(ClientContext& client, Args args) {
-  const Result<EventId> from = parse_range_start(args[kBack ? 3 : 2]);
+  const std::string_view start = args[kBack ? 3 : 2];
+  const Result<EventId> from = parse_range_start(start);
   if (!from) return client.reply().error(from.error().message);
   const Result<EventId> to = parse_range_end(args[kBack ? 2 : 3]);
   if (!to) return client.reply().error(to.error().message);
@@ -103,7 +105,7 @@ void range(ClientContext& client, Args args) {
   if (!target) return;
   if (most <= 0) return client.reply().null_array();
   const EventId through = std::min(*to, last_change(client));
-  const std::optional<EventId> needed = needed_from(*from);
+  const std::optional<EventId> needed = needed_from(start, *from);
   HistoryScan scan = kBack ? HistoryScan::backward(*from, through, needed)
                            : HistoryScan::forward(id_before(*from), through, needed);
   client.loop().streams().start(
@@ -208,12 +210,13 @@ bool fill_names(ClientContext& client, const ReadRequest& request, std::vector<R
 }
 
 // The oldest position among the names that are not read from the beginning. The history must be
-// complete after it.
-std::optional<EventId> needed_by(const std::vector<ReadName>& names) {
+// complete after it. `$` is a position even before the first change.
+std::optional<EventId> needed_by(const std::vector<ReadName>& names, Args ids) {
   std::optional<EventId> needed;
-  for (const ReadName& name : names) {
-    if (is_beginning(name.after)) continue;
-    needed = needed ? std::min(*needed, name.after) : name.after;
+  for (size_t i = 0; i < names.size(); ++i) {
+    const EventId after = names[i].after;
+    if (is_beginning(after) && ids[i] != "$") continue;
+    needed = needed ? std::min(*needed, after) : after;
   }
   return needed;
 }
@@ -234,7 +237,8 @@ void xread(ClientContext& client, Args args) {
   std::vector<ReadName> names;
   if (!fill_names(client, request, names)) return;
   const EventId after = std::ranges::min(names, {}, &ReadName::after).after;
-  HistoryScan scan = HistoryScan::forward(after, last_change(client), needed_by(names));
+  HistoryScan scan =
+      HistoryScan::forward(after, last_change(client), needed_by(names, request.ids));
   auto question =
       std::make_unique<ReadQuestion>(std::move(names), request.most, reply_bytes_max(client));
   if (!check_reached(client, question->newest_start())) return;

@@ -55,6 +55,10 @@ class HistoryScan {
   // The history only begins after `floor`. Moves the position there if it is before. False if the
   // missing events are needed.
   bool skip(EventId floor);
+  // Whether a forward scan's next events are before a history that begins after `floor`.
+  bool is_overtaken(EventId floor) const {
+    return forwards_ && position_ < floor && position_ < through_;
+  }
 
   EventId through() const { return through_; }
   // The newest change that no longer existed when the scan reached it.

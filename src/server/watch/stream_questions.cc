@@ -65,12 +65,28 @@ bool NamedKeys::have(std::string_view key) const {
   return by_key_.notify(key, [](Subscription&) {}) > 0;
 }
 
+HistoryScan::Stop StreamQuestion::take_slice(HistoryScan& scan, storage::View& view,
+                                             const storage::Reader& reader, size_t& budget) {
+  if (scan.is_overtaken(view.applied_state().history.floor) && !start_over()) {
+    return HistoryScan::Stop::kEnd;
+  }
+  return scan.advance(
+      view, reader, budget, [this](const command::HistoryEvent& event) { return take(event); },
+      [this](std::string_view key) { return needs_value(key); });
+}
+
 bool RangeQuestion::take(const command::HistoryEvent& event) {
   if (!keys_.have(event.key)) return true;
   too_large_ = entries_.size() >= bytes_max_;
   if (too_large_) return false;
   append_entry(event, entries_, extras_);
   return ++found_ < most_;
+}
+
+bool RangeQuestion::start_over() {
+  found_ = 0;
+  entries_.clear();
+  return true;
 }
 
 void RangeQuestion::answer(const HistoryScan&, resp::ReplyWriter& reply) const {
@@ -84,6 +100,11 @@ void RangeQuestion::answer(const HistoryScan&, resp::ReplyWriter& reply) const {
 
 bool LengthQuestion::take(const command::HistoryEvent& event) {
   if (keys_.have(event.key)) ++found_;
+  return true;
+}
+
+bool LengthQuestion::start_over() {
+  found_ = 0;
   return true;
 }
 
@@ -101,6 +122,14 @@ bool InfoQuestion::take(const command::HistoryEvent& event) {
   return true;
 }
 
+bool InfoQuestion::start_over() {
+  found_ = 0;
+  first_id_ = {};
+  first_.clear();
+  last_.clear();
+  return true;
+}
+
 void InfoQuestion::answer(const HistoryScan& scan, resp::ReplyWriter& reply) const {
   auto integer = [&](std::string_view name, int64_t value) {
     reply.bulk(name);
@@ -114,7 +143,7 @@ void InfoQuestion::answer(const HistoryScan& scan, resp::ReplyWriter& reply) con
   integer("length", found_);
   integer("radix-tree-keys", 0);
   integer("radix-tree-nodes", 0);
-  id("last-generated-id", scan.through());
+  id("last-generated-id", std::max(scan.through(), scan.floor()));
   id("max-deleted-entry-id", scan.floor());
   integer("entries-added", found_);
   id("recorded-first-entry-id", first_id_);

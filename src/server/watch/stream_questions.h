@@ -1,6 +1,6 @@
 // StreamQuestion: what a command asks about the history of changes. It takes the events that a scan
 // finds, and writes the reply. Each entry of the stream is a change with its id. The entry's fields
-// are the event, the key and, if there is one, the value. No I/O, no time.
+// are the event, the key and, if there is one, the value.
 #pragma once
 
 #include <cstddef>
@@ -34,12 +34,19 @@ class NamedKeys {
 class StreamQuestion {
  public:
   virtual ~StreamQuestion() = default;
+  // Takes the events of one HistoryScan::advance(). The reply never spans compacted events.
+  HistoryScan::Stop take_slice(HistoryScan& scan, storage::View& view,
+                               const storage::Reader& reader, size_t& budget);
   // Takes the next event of the scan. False if no more are needed.
   virtual bool take(const command::HistoryEvent& event) = 0;
   // Whether take() looks at the values of this key's events.
   virtual bool needs_value(std::string_view key) const = 0;
   // Writes the reply once the scan has ended. Some questions require a forward scan.
   virtual void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const = 0;
+
+ private:
+  // Forgets the events taken so far, since a gap follows them. False: they are the reply instead.
+  virtual bool start_over() = 0;
 };
 
 // The optional fields of an entry. They come before its value.
@@ -61,6 +68,8 @@ class RangeQuestion final : public StreamQuestion {
   void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const override;
 
  private:
+  bool start_over() override;
+
   NamedKeys keys_;
   uint64_t most_;
   size_t bytes_max_;
@@ -79,6 +88,8 @@ class LengthQuestion final : public StreamQuestion {
   void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const override;
 
  private:
+  bool start_over() override;
+
   NamedKeys keys_;
   int64_t found_ = 0;
 };
@@ -92,6 +103,8 @@ class InfoQuestion final : public StreamQuestion {
   void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const override;
 
  private:
+  bool start_over() override;
+
   NamedKeys keys_;
   int64_t found_ = 0;
   EventId first_id_;
@@ -125,6 +138,9 @@ class ReadQuestion final : public StreamQuestion {
   std::span<ReadName> names() { return names_; }
 
  private:
+  // The client learns of the gap when it continues.
+  bool start_over() override { return !found(); }
+
   std::vector<ReadName> names_;
   PubSub by_key_;
   uint64_t most_;

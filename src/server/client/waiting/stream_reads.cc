@@ -58,10 +58,7 @@ void StreamReads::serve(uint64_t session_id, size_t& budget) {
   storage::View& view = reader_.view();
   // A read that has found nothing yet may as well have started now.
   if (may_block(job)) job.scan.extend(view.applied_state().history.last);
-  const HistoryScan::Stop stop = job.scan.advance(
-      view, reader_.reader(), budget,
-      [&](const command::HistoryEvent& event) { return job.question->take(event); },
-      [&](std::string_view key) { return job.question->needs_value(key); });
+  const HistoryScan::Stop stop = job.question->take_slice(job.scan, view, reader_.reader(), budget);
   if (stop == HistoryScan::Stop::kCompacted) {
     const EventId floor = view.applied_state().history.floor;
     return refuse(session_id, fmt::format("COMPACTED oldest id is {}", floor));
@@ -99,12 +96,13 @@ void StreamReads::passed(const command::HistoryEvent& event) {
   });
 }
 
-// Blocked reads scan the history again for what is left.
+// Blocked reads scan the history again for what is left. One that has found something takes no
+// more, because its reply would hide the gap.
 void StreamReads::gap() {
   for (auto& [session_id, job] : jobs_) {
-    if (!job.blocked || job.ready) continue;
+    if (!job.blocked) continue;
     wake(session_id, job);
-    scanning_.push_back(session_id);
+    if (!job.ready) scanning_.push_back(session_id);
   }
 }
 

@@ -79,7 +79,7 @@ class StreamReads {
     ReadQuestion* read = nullptr;
     std::optional<Monotonic> deadline = std::nullopt;
     bool blocked = false;
-    bool ready = false;  // blocked, and has found something
+    bool ready = false;  // has found something while it was blocked
   };
   using Jobs = std::unordered_map<uint64_t, Job>;  // by CLIENT ID
 
