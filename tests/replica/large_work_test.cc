@@ -101,6 +101,26 @@ TEST_F(LargeWorkTest, DoesNotExcuseForever) {
   EXPECT_EQ(pass(5), 5U);
 }
 
+TEST_F(LargeWorkTest, OnlySlowsTimeoutsDuringALongSeriesOfEntries) {
+  const auto receive_for = [this](int ticks) {
+    uint64_t counted = 0;
+    for (int i = 0; i < ticks; ++i) {
+      work_.receiving();
+      counted += pass(1);
+    }
+    return counted;
+  };
+  for (int entry = 0; entry < 10; ++entry) {
+    receive_for(3200);
+    state_.applied_index.fetch_add(1);
+  }
+  const Monotonic excused(state_.excused_ns.load());
+  EXPECT_EQ(receive_for(3200), 100U);
+  EXPECT_EQ(Monotonic(state_.excused_ns.load()) - excused, 3100 * options_.tick);
+  receive_for(9000);
+  EXPECT_EQ(receive_for(100), 100U) << "no entry was applied for two minutes";
+}
+
 TEST_F(LargeWorkTest, BelievesOnlyItsLeader) {
   EXPECT_FALSE(work_.heard(raft::NodeId(2), {"other"}));
   EXPECT_TRUE(work_.heard(raft::NodeId(2), {"busy"}));

@@ -18,8 +18,10 @@ constexpr std::chrono::milliseconds kBusyNotePeriod{250};
 constexpr std::chrono::milliseconds kBusyFor{750};
 // Work that ends sooner is ordinary, and excuses nothing.
 constexpr std::chrono::milliseconds kUnexcused{100};
-// One large entry after the other must not keep requests from ever timing out.
+// Large work must not keep requests from ever timing out. After this time, it is only excused
+// while entries get applied, as in a bulk load, and one tick in kSlowdown counts.
 constexpr std::chrono::milliseconds kExcusedMax{120'000};
+constexpr uint64_t kSlowdown = 32;
 constexpr std::chrono::milliseconds kSamplePeriod{100};
 // A thread that uses less than this part of a processor is taken to hang.
 constexpr int kWorkingShare = 32;
@@ -75,12 +77,20 @@ void LargeWork::tick() {
     recently_excused_ticks_ -= std::min(recently_excused_ticks_, now - before);
     return;
   }
-  if (recently_excused_ticks_ >= ticks_.of(kExcusedMax)) return;
-  recently_excused_ticks_ += now - before;
-  excused_ticks_ += now - before;
-  state_.excused_ns.fetch_add((ticks_.due_at(now) - ticks_.due_at(before)).count());
-  if (log_waits) core_.excuse_disk();
-  if (here) stay_ready();
+  uint64_t excused = now - before;
+  if (recently_excused_ticks_ < ticks_.of(kExcusedMax)) {
+    recently_excused_ticks_ += excused;
+    if (log_waits) core_.excuse_disk();
+    if (here) stay_ready();
+  } else if (now - applied_tick_ < ticks_.of(kExcusedMax)) {
+    excused -= now / kSlowdown - before / kSlowdown;
+    // By now, entries that keep arriving may hide a disk that stalls, or a node that falls behind.
+    if (executes_) core_.excuse_disk();
+  } else {
+    return;
+  }
+  excused_ticks_ += excused;
+  state_.excused_ns.fetch_add((ticks_.due_at(now) - ticks_.due_at(now - excused)).count());
   if (here || core_.role() == raft::Role::kLeader) tell();
 }
 
@@ -91,6 +101,7 @@ bool LargeWork::executes() {
   const Sample before =
       std::exchange(sample_, {ticks_.now(), state_.applied_index.load(),
                               state_.executing.processor_time(), state_.store_steps.load()});
+  if (sample_.applied != before.applied) applied_tick_ = sample_.tick;
   const Monotonic elapsed = ticks_.due_at(sample_.tick) - ticks_.due_at(before.tick);
   // The engine spins on a page that another of its threads cannot write for lack of room.
   const bool may_spin = state_.disk_low.load() && state_.disk_free_bytes.load() < kNoRoomBytes;

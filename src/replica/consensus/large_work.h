@@ -61,6 +61,7 @@ class LargeWork {
   uint64_t heard_until_tick_ = 0;
   uint64_t next_note_tick_ = 0;
   uint64_t last_tick_ = 0;
+  uint64_t applied_tick_ = 0;  // when the applied index was last seen to move
   uint64_t excused_ticks_ = 0;
   uint64_t recently_excused_ticks_ = 0;  // falls again while there is no large work
 };
