@@ -159,6 +159,7 @@ TEST_F(Snapshots, FailWithTheReasonWhyTheyWereNotInstalled) {
   Wire wire(target);
   EXPECT_EQ(transfer(wire, sample()), "the node is ahead of it");
   EXPECT_EQ(wire.connections(), 1U);
+  EXPECT_TRUE(eventually([&] { return !target.receiver->is_receiving(); }));
   EXPECT_FALSE(target.has_leftovers());
 }
 
@@ -360,10 +361,7 @@ TEST_F(SnapshotReceiving, LastsAsLongAsTheConnection) {
     EXPECT_EQ(socket.words(), (Words{"resume", "0", "0"}));
     EXPECT_TRUE(target.receiver->is_receiving());
   }
-  for (int tries = 0; tries < 30'000 && target.receiver->is_receiving(); ++tries) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
-  EXPECT_FALSE(target.receiver->is_receiving());
+  EXPECT_TRUE(eventually([&] { return !target.receiver->is_receiving(); }));
 }
 
 TEST_F(SnapshotReceiving, RefusesASecondSender) {

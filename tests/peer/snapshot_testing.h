@@ -39,6 +39,16 @@ namespace kvorum::peer {
 
 using Contents = std::map<std::string, std::string>;
 
+// Whether `done` returns true within kPatience.
+inline bool eventually(const std::function<bool()>& done) {
+  const auto until = std::chrono::steady_clock::now() + kPatience;
+  while (!done()) {
+    if (std::chrono::steady_clock::now() >= until) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return true;
+}
+
 inline storage::AppliedState test_state() {
   storage::AppliedState state;
   state.applied = {raft::Term(3), raft::Index(1000)};
@@ -173,11 +183,7 @@ class Wire {
   // Bytes from the sender, after the handshakes.
   uint64_t bytes() const { return bytes_.load(); }
   void wait_bytes(uint64_t bytes) const {
-    const auto until = std::chrono::steady_clock::now() + kPatience;
-    while (bytes_.load() < bytes && std::chrono::steady_clock::now() < until) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    }
-    ASSERT_GE(bytes_.load(), bytes);
+    ASSERT_TRUE(eventually([&] { return bytes_.load() >= bytes; })) << bytes_.load();
   }
 
  private:

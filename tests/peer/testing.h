@@ -175,6 +175,7 @@ class TestNode final : public Handler {
     options.bind = {"127.0.0.1"};
     options.port = free_port();
     options.backoff_max = std::chrono::milliseconds(100);
+    options.silence_max = kPatience;  // a bare socket reads only when its test gets to it
     // Bare sockets use version 1, whose greeting is a single message.
     options.oldest_version = [] { return uint64_t{1}; };
   }
