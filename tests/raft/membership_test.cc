@@ -145,6 +145,7 @@ TEST(Membership, AVoterThatRemovedItselfCampaignsUntilThatIsCommitted) {
   cluster.drop_all();
   cluster.tick(1, kTimeout + 1);  // the leader steps down
   cluster.drop_all();
+  EXPECT_TRUE(cluster.status(1).eligible);
   cluster.tick_all(10 * kTimeout);
   EXPECT_EQ(cluster.core(3).role(), Role::kLeader);
   EXPECT_EQ(cluster.status(3).configuration, make_configuration({3}, {1}));

@@ -69,6 +69,9 @@ TEST(EarlierCluster, ItsVotersElectNobody) {
   }
   cluster.tick_all(5 * kTimeout);
   for (const uint64_t id : cluster.ids()) EXPECT_EQ(cluster.core(id).role(), Role::kFollower);
+  cluster.node(1).options.cluster_begins_at = cluster.core(1).last_index();
+  cluster.restart(1);
+  EXPECT_TRUE(cluster.core(1).status().eligible) << "its log reaches the new cluster";
 }
 
 }  // namespace
