@@ -15,7 +15,8 @@ import time
 import traceback
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1]))
-from activities import ACTIVITIES, APPLIER, CatchUp  # noqa: E402
+from activities import ACTIVITIES, CatchUp  # noqa: E402
+from activity import APPLIER  # noqa: E402
 from checks import check_cluster, check_files  # noqa: E402
 from events import EVENTS, FAULTS, checkpoint_between  # noqa: E402
 from machine import place_for_disks, speed_up_starts  # noqa: E402

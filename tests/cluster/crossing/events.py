@@ -5,7 +5,8 @@ import dataclasses
 import socket
 import typing
 
-from activities import ACTIVITIES, APPLIER, CHECKPOINT, CLIENTS, STORE, Activity
+from activities import ACTIVITIES
+from activity import APPLIER, CHECKPOINT, CLIENTS, STORE, Activity
 from ledger import Write
 from machine import Point
 from prepared import data_of, new_values
