@@ -147,7 +147,7 @@ class OneNode(unittest.TestCase):
         harness.wait_until(lambda: self.agent.get(last).status == 200, "the port catches up", 300)
         session = self.agent.put("/v1/session/create", {"TTL": "2s"}).json["ID"]
         self.agent.server.restart()
-        harness.wait_until(lambda: http.get("/ready").status == 200, "it is ready", pause=0.02)
+        harness.wait_until(lambda: http.get("/ready").status == 200, "it is ready", 300, pause=0.02)
         self.assertEqual(self.agent.put(f"/v1/session/renew/{session}").status, 200)
 
 
