@@ -159,8 +159,8 @@ TEST_F(Snapshots, FailWithTheReasonWhyTheyWereNotInstalled) {
   Wire wire(target);
   EXPECT_EQ(transfer(wire, sample()), "the node is ahead of it");
   EXPECT_EQ(wire.connections(), 1U);
-  EXPECT_TRUE(eventually([&] { return !target.receiver->is_receiving(); }));
   EXPECT_FALSE(target.has_leftovers());
+  EXPECT_TRUE(eventually([&] { return !target.receiver->is_receiving(); }));
 }
 
 TEST_F(Snapshots, AreNotInstalledWhenTheirStoreIsDamaged) {
