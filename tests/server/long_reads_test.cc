@@ -22,7 +22,7 @@ constexpr int kManyElements = 22'000;
 
 class LargeReads : public ::testing::TestWithParam<uint32_t> {
  protected:
-  // Adds `count` members with six digits to a set.
+  // Adds `count` members with six or more digits to a set.
   void fill(std::string_view key, int count = kManyElements) {
     constexpr int kEach = 10'000;
     for (int first = 0; first < count; first += kEach) {
@@ -51,25 +51,29 @@ class LargeReads : public ::testing::TestWithParam<uint32_t> {
 
 INSTANTIATE_TEST_SUITE_P(Loops, LargeReads, ::testing::ValuesIn(loop_counts()));
 
-// If the read ran on the loop, the first PING would be answered after it.
+// If the read ran on the loop, the first PING would be answered after it, however long it took. On
+// a busy machine each PING waits for a processor, so the read grows until it outlasts them.
 TEST_P(LargeReads, DelayNoOtherClient) {
-  const int members = scaled(500'000, 100'000, 40'000);
+  const int fewest = scaled(500'000, 100'000, 40'000);
   constexpr int kPings = 20;
-  fill("s", members);
   std::vector<TestClient> others;
   for (uint32_t i = 0; i < GetParam(); ++i) others.emplace_back(harness_);
   for (TestClient& other : others) other.run("PING");
-  std::atomic<bool> answered{false};
-  client_.send("SINTERCARD", "2", "s", "s");
-  std::thread reader([&] {
-    EXPECT_EQ(client_.receive_bytes("\r\n"), fmt::format(":{}\r\n", members));
-    answered.store(true);
-  });
   int pings = 0;
-  for (; !answered.load(); ++pings) {
-    for (TestClient& other : others) EXPECT_EQ(other.text("PING"), "PONG");
+  for (int members = fewest; members <= 8 * fewest && pings <= kPings; members *= 2) {
+    const std::string key = std::to_string(members);
+    fill(key, members);
+    std::atomic<bool> answered{false};
+    client_.send("SINTERCARD", "2", key, key);
+    std::thread reader([&] {
+      EXPECT_EQ(client_.receive_bytes("\r\n"), fmt::format(":{}\r\n", members));
+      answered.store(true);
+    });
+    for (pings = 0; !answered.load(); ++pings) {
+      for (TestClient& other : others) EXPECT_EQ(other.text("PING"), "PONG");
+    }
+    reader.join();
   }
-  reader.join();
   EXPECT_GT(pings, kPings);
 }
 
