@@ -44,6 +44,20 @@ class LargeReads : public ::testing::TestWithParam<uint32_t> {
     if (at == std::string::npos) return "0";
     return stats.substr(at + line.size(), stats.find(',', at) - at - line.size());
   }
+  // Every loop must answer after the node has begun `command`, which client_ has sent, and before
+  // it ends. Stops the node, which gives the command up.
+  void expect_others_served_during(std::string_view command) {
+    std::vector<TestClient> others;
+    for (uint32_t i = 0; i < GetParam(); ++i) others.emplace_back(harness_);
+    const std::string begun = fmt::format(" cmd={} ", command);
+    ASSERT_TRUE(eventually(
+        [&] { return others.front().text("CLIENT", "LIST").find(begun) != std::string::npos; }));
+    for (int round = 0; round < 100; ++round) {
+      for (TestClient& other : others) ASSERT_EQ(other.text("EXISTS", "s"), "1");
+    }
+    harness_.stop(ShutdownMode::kNoCheckpoint);
+    EXPECT_TRUE(client_.closed_by_server()) << "the read ended before the others were served";
+  }
 
   NodeHarness harness_{GetParam()};
   TestClient client_{harness_};
@@ -51,30 +65,23 @@ class LargeReads : public ::testing::TestWithParam<uint32_t> {
 
 INSTANTIATE_TEST_SUITE_P(Loops, LargeReads, ::testing::ValuesIn(loop_counts()));
 
-// If the read ran on the loop, the first PING would be answered after it, however long it took. On
-// a busy machine each PING waits for a processor, so the read grows until it outlasts them.
-TEST_P(LargeReads, DelayNoOtherClient) {
-  const int fewest = scaled(500'000, 100'000, 40'000);
-  constexpr int kPings = 20;
-  std::vector<TestClient> others;
-  for (uint32_t i = 0; i < GetParam(); ++i) others.emplace_back(harness_);
-  for (TestClient& other : others) other.run("PING");
-  int pings = 0;
-  for (int members = fewest; members <= 8 * fewest && pings <= kPings; members *= 2) {
-    const std::string key = std::to_string(members);
-    fill(key, members);
-    std::atomic<bool> answered{false};
-    client_.send("SINTERCARD", "2", key, key);
-    std::thread reader([&] {
-      EXPECT_EQ(client_.receive_bytes("\r\n"), fmt::format(":{}\r\n", members));
-      answered.store(true);
-    });
-    for (pings = 0; !answered.load(); ++pings) {
-      for (TestClient& other : others) EXPECT_EQ(other.text("PING"), "PONG");
-    }
-    reader.join();
-  }
-  EXPECT_GT(pings, kPings);
+// Without the pool's threads, a read ends only if the loop runs it.
+TEST_P(LargeReads, DelayNoOtherClientWhileTheyWait) {
+  fill("s");
+  harness_.node().services().long_reads.stop();
+  client_.send("SINTERCARD", "1", "s");
+  expect_others_served_during("sintercard");
+}
+
+// The transaction would take minutes.
+TEST_P(LargeReads, DelayNoOtherClientWhileTheyRun) {
+  constexpr int kReads = kSanitized ? 10'000 : 50'000;
+  fill("s");
+  client_.run("MULTI");
+  for (int i = 0; i < kReads; ++i) client_.send("SINTERCARD", "1", "s");
+  for (int i = 0; i < kReads; ++i) ASSERT_EQ(client_.receive_text(), "QUEUED");
+  client_.send("EXEC");
+  expect_others_served_during("exec");
 }
 
 TEST_P(LargeReads, AreAnsweredInTheOrderOfTheRequests) {
