@@ -390,9 +390,9 @@ class OvertakenScan : public HistoryScanTest {
     reader->end();
     return stop;
   }
-  resp::Value answer_of(StreamQuestion&& question) {
+  resp::Value answer_of(StreamQuestion&& question, EventId through = {4, 0}) {
     for (int i = 0; i < 4; ++i) run({"SET", "k", "v"});
-    HistoryScan scan = HistoryScan::forward(kBeginning, history().last, std::nullopt);
+    HistoryScan scan = HistoryScan::forward(kBeginning, through, std::nullopt);
     EXPECT_EQ(take_slice(question, scan, 1), Stop::kBudget);
     compact_to(history().bytes / 3);
     EXPECT_EQ(history().floor, (EventId{3, 0}));
@@ -420,6 +420,13 @@ TEST_F(OvertakenScan, CountsOnlyWhatRemains) {
 TEST_F(OvertakenScan, DescribesOnlyWhatRemains) {
   EXPECT_THAT(resp::to_string(answer_of(InfoQuestion(session_, "k"))),
               ::testing::HasSubstr(R"("entries-added", 1, "recorded-first-entry-id", "4-0")"));
+}
+
+// Clients continue after the last id, so it must not lie below the floor.
+TEST_F(OvertakenScan, GivesTheFloorAsTheLastIdIfNothingRemains) {
+  EXPECT_THAT(resp::to_string(answer_of(InfoQuestion(session_, "k"), {2, 0})),
+              ::testing::HasSubstr(R"("last-generated-id", "3-0", "max-deleted-entry-id", "3-0", )"
+                                   R"("entries-added", 0)"));
 }
 
 TEST_F(OvertakenScan, EndsAReadBeforeTheGap) {
