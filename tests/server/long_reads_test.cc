@@ -22,7 +22,7 @@ constexpr int kManyElements = 22'000;
 
 class LargeReads : public ::testing::TestWithParam<uint32_t> {
  protected:
-  // Adds `count` members with six or more digits to a set.
+  // Adds `count` members with six digits to a set.
   void fill(std::string_view key, int count = kManyElements) {
     constexpr int kEach = 10'000;
     for (int first = 0; first < count; first += kEach) {
@@ -82,6 +82,13 @@ TEST_P(LargeReads, DelayNoOtherClientWhileTheyRun) {
   for (int i = 0; i < kReads; ++i) ASSERT_EQ(client_.receive_text(), "QUEUED");
   client_.send("EXEC");
   expect_others_served_during("exec");
+}
+
+TEST_P(LargeReads, VisitEveryElement) {
+  const int members = scaled(500'000, 100'000, 40'000);
+  fill("s", members);
+  client_.send("SINTERCARD", "2", "s", "s");
+  EXPECT_EQ(client_.receive_bytes("\r\n"), fmt::format(":{}\r\n", members));
 }
 
 TEST_P(LargeReads, AreAnsweredInTheOrderOfTheRequests) {
