@@ -103,12 +103,23 @@ class FeatureLevel {
   // The history records what a change has replaced.
   constexpr bool has_previous_values() const { return number_ >= 10; }
 
+  // Each writing script sees a later microsecond than the one before.
+  constexpr bool has_script_microseconds() const { return number_ >= 11; }
+  // A batch or a request names the version of the users that it was checked against.
+  constexpr bool has_users_versions() const { return number_ >= 11; }
+  // The password of the default user is part of the replicated state.
+  constexpr bool has_shared_password() const { return number_ >= 11; }
+  // The log says how much the data may grow.
+  constexpr bool has_space_budget() const { return number_ >= 11; }
+  // Of two takeovers from one ancestor, only one without client writes stops.
+  constexpr bool has_rival_takeovers() const { return number_ >= 11; }
+
  private:
   uint32_t number_ = 0;
 };
 
 // The highest level that this version supports.
-inline constexpr FeatureLevel kFeatureLevelMax{10};
+inline constexpr FeatureLevel kFeatureLevelMax{11};
 
 constexpr bool FeatureLevel::is_supported() const {
   return *this <= kFeatureLevelMax;
