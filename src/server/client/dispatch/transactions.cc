@@ -17,6 +17,7 @@
 #include "server/client/transaction_reads.h"
 #include "server/client/users.h"
 #include "server/client/waiting/blocked_writes.h"
+#include "server/client/write_load.h"
 #include "server/client_memory.h"
 #include "state/database.h"
 
