@@ -89,6 +89,8 @@ std::string usage() {
            "For restore: replay an archive up to and including this point, not to its end");
   add_line("  --before <time or event id>",
            "For restore: replay an archive up to just before this point");
+  add_line("  --detached",
+           "For force-new-cluster: make a cluster that is related to no other and contacts none");
   add_line("  --yes", "For force-new-cluster: change the data folder; otherwise only preview");
   add_group(Group::kFiles, "Subcommands for a node's files, each with its own --help");
   add_group(Group::kClient, "Subcommands that connect to a cluster, each with its own --help");

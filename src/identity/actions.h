@@ -44,8 +44,10 @@ struct Facts {
   Standing standing = {};  // Core adds `cluster`, `restarts` and `previewed`
   raft::Index commit = {};
   raft::NodeId leader = {};
-  FeatureLevel level = {};  // of the applied state
-  bool clock_fits = true;   // a new history could take its ids from the wall clock
+  std::string committed_lineage = {};     // of the newest committed configuration
+  std::vector<raft::NodeId> silent = {};  // for a leader: the members that do not answer it
+  FeatureLevel level = {};                // of the applied state
+  bool clock_fits = true;                 // a new history could take its ids from the wall clock
 
   // Sets the fields that the Raft core knows.
   void take(const raft::CoreStatus& status) {
@@ -57,6 +59,10 @@ struct Facts {
     standing.candidacy = status.eligible ? Candidacy::kYes : Candidacy::kNo;
     commit = status.hard_state.commit;
     leader = status.leader;
+    committed_lineage = status.committed_configuration.lineage;
+    for (const raft::PeerStatus& peer : status.progress) {
+      if (peer.id != status.id && !peer.recently_active) silent.push_back(peer.id);
+    }
   }
 };
 

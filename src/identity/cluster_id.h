@@ -3,7 +3,8 @@
 //
 //   id = random(12) time(12) check(8)    time: Unix milliseconds; check: CRC-32C of the rest
 //
-// Clusters that began with data, or with an older version, have ids that are random throughout.
+// A restored or detached cluster has the complement as its check. Descendants, and clusters of
+// older versions, have ids that are random throughout.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +19,9 @@ namespace kvorum::identity {
 inline constexpr size_t kClusterDigits = 32;
 
 std::string founding_id(uint64_t random, UnixMillis now);
-// Nothing if the id does not tell.
+// For a restored or detached cluster, which must never pass for older than its original.
+std::string copy_id(uint64_t random, UnixMillis now);
+// Nothing unless it is a founding_id().
 std::optional<UnixMillis> founded_at(std::string_view cluster);
 
 // Whether `cluster` was founded without data recently, and after `other`. `age_ms` is the time

@@ -27,6 +27,19 @@ bool Context::is_established() const {
          std::max(facts_.commit, facts_.standing.applied) > lineage_.takeover->begins_at;
 }
 
+Claim Context::claim() const {
+  using State = Claim::State;
+  Claim own{facts_.standing.hears_leader ? State::kServing : State::kEstablished, lineage_};
+  if (!is_established()) own.state = State::kForming;
+  // A node that has just followed a takeover still has the configuration of the former cluster.
+  const std::optional<Lineage> committed = Lineage::parse(facts_.committed_lineage);
+  if (committed && committed->cluster == cluster()) {
+    own.writes = replica::WriteMark::of(facts_.committed_lineage);
+  }
+  own.address = options.self.peer_address;
+  return own;
+}
+
 Ticket Context::expect(Next next) {
   waiting_.emplace(++last_ticket_, std::move(next));
   return last_ticket_;

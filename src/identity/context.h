@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "identity/actions.h"
+#include "identity/claim.h"
 #include "replica/members/address_book.h"
 
 namespace kvorum::identity {
@@ -32,6 +33,7 @@ class Context {
   const std::string& cluster() const { return lineage_.cluster; }
   // False while a takeover may yet come to nothing, as far as this node knows.
   bool is_established() const;
+  Claim claim() const;
   Monotonic running_for() const { return facts_.now - started_at_.value_or(facts_.now); }
 
   void ask(std::string address, Words words, Next next);

@@ -31,6 +31,7 @@ void Core::add_member(Ticket ticket, const std::string& address) {
 }
 
 void Core::take_over(Ticket ticket, TakeoverRequest request) {
+  if (!request.yield_to.empty()) return others_.yield(ticket, request);
   takeover_.request(ticket, std::move(request));
 }
 

@@ -56,6 +56,8 @@ class Core {
   bool holds_back() const;
   bool is_stopping() const { return context_.phase == Context::Phase::kStopping; }
   const Lineage& lineage() const { return context_.lineage(); }
+  // The ids of the clusters that serve beside this one until an operator decides.
+  std::vector<std::string> rivals() const { return others_.rivals(); }
   FirstStart& first_start() { return first_start_; }
 
  private:

@@ -14,6 +14,11 @@ constexpr std::chrono::seconds kPatienceForOne{10};
 // Empty nodes need a few rounds to agree, which is not worth a warning.
 constexpr std::chrono::seconds kAgreeing{3};
 constexpr std::chrono::seconds kRemindEvery{30};
+// A leader calls at the addresses of the members that it has given up once a second.
+constexpr std::chrono::milliseconds kCallComesWithin{1500};
+// Other addresses are called every ten seconds.
+constexpr std::chrono::seconds kCallCountsFor{15};
+constexpr size_t kCallersMax = 16;
 
 }  // namespace
 
@@ -27,13 +32,54 @@ FirstStart::FirstStart(Context& context)
       machines_(context.options.listed),
       founding_(context.options.random | 1, context.options.self.replica) {}
 
-Answer FirstStart::answer(const Words& words) const {
+Answer FirstStart::answer(const Words& words) {
+  if (is_question(words, "lineage", 3)) called(words);
   if (is_question(words, "empty", 1)) return encode(founding_.own());
   return answer_of(false, std::string(kStillEmpty));
 }
 
+// The caller has passed the same handshake as a listed node that answers.
+void FirstStart::called(const Words& words) {
+  std::optional<Claim> claim = Claim::parse(words[1]);
+  if (!claim || claim->state == Claim::State::kForming || claim->has_yielded() || words[2] == "-")
+    return;
+  const std::string cluster = claim->lineage.cluster;
+  if (calls_.size() >= kCallersMax && !calls_.contains(cluster)) return;
+  calls_[cluster] = {std::move(*claim), context_.running_for()};
+}
+
+// For a round in which no listed node has data.
+Founding::Verdict FirstStart::heed_calls(Founding::Verdict verdict) {
+  const Monotonic now = context_.running_for();
+  std::erase_if(calls_, [now](const auto& each) { return now >= each.second.at + kCallCountsFor; });
+  if (calls_.empty()) {
+    // Only members need a secret or certificates.
+    const bool listens = context_.options.has_credentials && now < kCallComesWithin;
+    return listens && std::holds_alternative<Founding::Found>(verdict) ? Founding::Wait{} : verdict;
+  }
+  std::vector<const Claim*> serving;
+  std::vector<std::string> callers;
+  for (const auto& [cluster, call] : calls_) {
+    const std::string& address = call.claim.address;
+    if (call.claim.serves() && !address.empty()) serving.push_back(&call.claim);
+    callers.push_back(
+        fmt::format("cluster {}{}{}", cluster, address.empty() ? "" : " at ", address));
+  }
+  if (serving.size() != 1) {
+    return Founding::Wait{fmt::format(
+        "a member is expected at this address by {}. Add a peer address of the cluster that this "
+        "node belongs to, once that has a leader, to raft.join",
+        fmt::join(callers, " and by "))};
+  }
+  const Founding::InCluster caller{serving[0]->lineage.cluster};
+  log_info("joining {}, which expects a member at this address", caller.cluster);
+  answers_.push_back({serving[0]->address, caller});
+  return caller;
+}
+
 void FirstStart::look() {
   if (!answers_.empty()) return;
+  list_has_data_ = false;
   for (const std::string& address : machines_) answers_.push_back({address, Founding::Silent{}});
   answers_open_ = answers_.size();
   for (size_t place = 0; place < answers_.size(); ++place) ask_whether_empty(place);
@@ -54,6 +100,7 @@ void FirstStart::ask_whether_empty(size_t place) {
       return note(place, Founding::Silent{fmt::format("{} gave a malformed answer", address)});
     }
     const Kind why = text.error().kind;
+    list_has_data_ |= why == Kind::kUnknownQuestion || why == Kind::kNoLeader;
     if (why == Kind::kUnknownQuestion || (why == Kind::kNoLeader && !has_list())) {
       return context_.ask(address, {"cluster"}, in_cluster);
     }
@@ -72,7 +119,8 @@ void FirstStart::note(size_t place, Founding::Says says) {
 }
 
 void FirstStart::end_round() {
-  const Founding::Verdict verdict = founding_.end_round(answers_);
+  Founding::Verdict verdict = founding_.end_round(answers_);
+  if (!list_has_data_) verdict = heed_calls(std::move(verdict));
   if (const auto* member = std::get_if<Founding::InCluster>(&verdict)) return join(member->cluster);
   if (std::holds_alternative<Founding::Found>(verdict)) {
     log_info("founding a cluster, because all of {} are empty", list_text_);

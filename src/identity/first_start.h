@@ -1,9 +1,11 @@
 // FirstStart: the part of identity::Core for a node with an empty data folder. It finds out which
 // cluster the node belongs to before anything is written. founding.h has the rules. It waits for
 // any length of time for a list of nodes, but only for some seconds for a single one that is
-// silent.
+// silent. If no listed node has data, it joins a cluster that calls at its address after a
+// takeover.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -23,7 +25,7 @@ class FirstStart {
 
   // Begins a round, unless one is under way.
   void look();
-  Answer answer(const Words& words) const;
+  Answer answer(const Words& words);
 
   // The listed addresses, with each name that stands for several machines replaced by these.
   void set_machines(std::vector<std::string> addresses) { machines_ = std::move(addresses); }
@@ -33,10 +35,17 @@ class FirstStart {
   bool has_deadline() const { return has_deadline_; }
 
  private:
+  struct Call {
+    Claim claim;
+    Monotonic at{0};
+  };
+
   bool has_list() const { return context_.options.listed.size() > 1; }
   void ask_whether_empty(size_t place);
   void note(size_t place, Founding::Says says);
   void end_round();
+  void called(const Words& words);
+  Founding::Verdict heed_calls(Founding::Verdict verdict);
   void join(const std::string& cluster);
   void tell_operator(const std::string& why, bool all_answer);
 
@@ -46,6 +55,8 @@ class FirstStart {
   Founding founding_;
   std::vector<Founding::Answer> answers_;  // empty between rounds
   size_t answers_open_ = 0;
+  bool list_has_data_ = false;         // in this round
+  std::map<std::string, Call> calls_;  // by cluster
   bool has_deadline_ = false;
   // These count from the start.
   Monotonic last_answer_{0};

@@ -35,7 +35,10 @@ Founding::Verdict Founding::among_empty_nodes(std::span<const Answer> answers) {
   own_.circle.insert(own_.token);
   for (const Answer& answer : answers) own_.circle.insert(std::get<Empty>(answer.says).token);
   if ((own_.token & kReplicaBit) != 0) {
-    return Wait{"this node is a replica, so a node without raft.replica has to found the cluster"};
+    return Wait{
+        "this node is a replica, and all listed nodes are empty. If the cluster runs elsewhere, "
+        "add "
+        "the peer address of one of its members to raft.join"};
   }
   for (const Answer& answer : answers) {
     const auto& other = std::get<Empty>(answer.says);

@@ -75,6 +75,8 @@ void Joiner::check_not_a_copy(const std::string& address) {
 }
 
 void Joiner::begin_search() {
+  // Its raft.join may still be that of the cluster that it was detached from.
+  if (context_.stored.identity->detached && context_.book.members().size() <= 1) return end_look();
   context_.book.begin_search(context_.facts().leader != raft::kNoNode) ? search() : end_look();
 }
 

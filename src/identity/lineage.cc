@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <sstream>
-#include <tuple>
 #include <utility>
 
 #include "base/parse_number.h"
@@ -53,14 +52,6 @@ bool Lineage::is_related_to(const Lineage& other) const {
   return descends_from(other.cluster) || shared(cluster) || std::ranges::any_of(ancestors, shared);
 }
 
-// Whoever asked for the later cluster has confirmed that the members of the earlier one are lost.
-bool Lineage::displaces(const Lineage& other) const {
-  if (decided_at == 0 || cluster == other.cluster || other.descends_from(cluster)) return false;
-  return descends_from(other.cluster) ||
-         (is_related_to(other) &&
-          std::tie(decided_at, cluster) > std::tie(other.decided_at, other.cluster));
-}
-
 Lineage Lineage::descendant(std::string new_cluster, UnixMillis decided) const {
   Lineage next{std::move(new_cluster), ancestors, decided};
   next.ancestors.push_back(cluster);
@@ -76,6 +67,7 @@ std::string Lineage::lines() const {
   }
   if (takeover) lines += fmt::format("lineage {}\n", takeover->text());
   if (decided_at != 0) lines += fmt::format("decided {}\n", decided_at);
+  if (forced_on != raft::kNoNode) lines += fmt::format("forced {}\n", forced_on);
   return lines;
 }
 
@@ -86,6 +78,7 @@ std::optional<Lineage> Lineage::from_lines(NamedValues values) {
   for (std::string cluster; ancestors >> cluster;) lineage.ancestors.push_back(cluster);
   lineage.decided_at = parse_number<UnixMillis>(values["decided"]).value_or(0);
   lineage.takeover = TakeoverRecord::parse(values["lineage"]);
+  lineage.forced_on = raft::NodeId(parse_number<uint64_t>(values["forced"]).value_or(0));
   return lineage;
 }
 

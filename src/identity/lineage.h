@@ -1,6 +1,6 @@
 // Who a node is, and which clusters its cluster descends from. A takeover or force-new-cluster
-// makes a descendant. A restored cluster begins a lineage of its own, so that it can run beside the
-// original.
+// makes a descendant. A restored or detached cluster begins a lineage of its own, so that it can
+// run beside the original.
 #pragma once
 
 #include <optional>
@@ -35,19 +35,20 @@ struct TakeoverRecord {
 struct Lineage {
   std::string cluster;
   std::vector<std::string> ancestors = {};  // the first one and the latest ones, oldest first
-  // When an operator asked for this cluster. 0 if it has no ancestor, or if the version that
-  // made it noted no time; it then displaces no cluster.
+  // When an operator asked for this cluster. 0 if it has no ancestor, if its folder had been told
+  // to stop, or if the version that made it noted no time; it then displaces no cluster.
   UnixMillis decided_at = 0;
   std::optional<TakeoverRecord> takeover = {};
+  raft::NodeId forced_on = {};  // the node, if force-new-cluster has made the cluster
 
   bool descends_from(std::string_view other) const;
   bool is_related_to(const Lineage& other) const;
-  // Whether `other` has to stop for this cluster. It never holds in both directions.
-  bool displaces(const Lineage& other) const;
+  // The node that has begun the cluster with its data; kNoNode if that is unknown.
+  raft::NodeId founder() const { return takeover ? takeover->founder : forced_on; }
   Lineage descendant(std::string new_cluster, UnixMillis decided) const;
 
-  // Named lines: cluster, former (the last ancestor), earlier (the others), lineage (the takeover)
-  // and decided.
+  // Named lines: cluster, former (the last ancestor), earlier (the others), lineage (the takeover),
+  // decided and forced.
   std::string lines() const;
   static std::optional<Lineage> from_lines(NamedValues values);
   // The same with ";" for each line end, for configurations and questions.
@@ -62,6 +63,7 @@ struct Identity {
   Lineage lineage;
   bool joined = false;      // the node was created to join a cluster, not to found one
   bool unfinished = false;  // it is leaving its former cluster, and must not run
+  bool detached = false;    // force-new-cluster --detached has made its cluster
 };
 
 // Prefers the replicated lineage. A node that has just followed a takeover lacks it, and so does a

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "replica/members/first_write.h"
+
 namespace kvorum::identity {
 
 namespace {
@@ -42,6 +44,12 @@ std::vector<raft::NodeId> newest_removed(const raft::Configuration& after) {
   return {after.removed.end() - count, after.removed.end()};
 }
 
+// Only if all members keep the mark may the cluster claim that it has accepted no write.
+std::string first_lineage(const Lineage& lineage, FeatureLevel level) {
+  if (!level.has_rival_takeovers()) return level.has_lineage() ? lineage.text() : "";
+  return replica::WriteMark{replica::WriteMark::State::kNone}.put_on(lineage.text());
+}
+
 }  // namespace
 
 LogEnd end_of_log(const raft::SnapshotMeta& checkpoint, std::span<const raft::EntryPtr> entries,
@@ -60,23 +68,28 @@ LogEnd end_of_log(const raft::SnapshotMeta& checkpoint, std::span<const raft::En
 }
 
 bool is_due(const TakeoverPlan& plan, const Identity& identity) {
-  return identity.unfinished || identity.lineage.cluster == plan.cluster;
+  if (identity.unfinished) return !identity.detached;
+  return identity.lineage.cluster == plan.cluster;
 }
 
 Status begin_new_cluster(Survivor& survivor, Identity identity, const LogEnd& end,
                          const TakeoverPlan& plan, Origin origin, std::string random_id) {
   Lineage& lineage = identity.lineage;
-  if (!identity.unfinished) {
+  if (origin == Origin::kDetached && !(identity.unfinished && identity.detached)) {
+    identity = {identity.node, {std::move(random_id)}, false, true, true};
+  } else if (!identity.unfinished) {
     const Lineage former = known_lineage(identity, end.configuration);
     const UnixMillis decided_at =
         plan.decided_at == 0 ? 0 : std::max(plan.decided_at, former.decided_at + 1);
     lineage = former.descendant(std::move(random_id), decided_at);
-    identity.joined = false;
+    if (origin != Origin::kTakeover) lineage.forced_on = identity.node;
+    identity.joined = identity.detached = false;
     identity.unfinished = true;
   }
   // The log may have uncommitted entries, so the folder leaves its cluster first.
   if (Status saved = survivor.save(identity); !saved) return saved;
   raft::Configuration configuration = after_takeover(end.configuration, plan);
+  if (identity.detached || origin == Origin::kForcedAfterGivingUp) configuration.given_up.clear();
   const raft::EntryPtr entry = founding_entry(end, plan, configuration);
   const Result<EventId> last_id = survivor.execute_log(entry);
   if (!last_id) return tl::unexpected(last_id.error());
@@ -89,7 +102,7 @@ Status begin_new_cluster(Survivor& survivor, Identity identity, const LogEnd& en
     lineage.takeover->begins_at = entry->id.index;
     if (Status saved = survivor.save(identity); !saved) return saved;
   }
-  if (configuration.level.has_lineage()) configuration.lineage = lineage.text();
+  if (!identity.detached) configuration.lineage = first_lineage(lineage, configuration.level);
   if (Status begun = survivor.begin_history(configuration); !begun) return begun;
   identity.unfinished = false;
   return survivor.save(identity);

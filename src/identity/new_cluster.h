@@ -1,4 +1,4 @@
-// How a stopped member leaves its cluster and begins a descendant with everything in its log: for a
+// How a stopped member leaves its cluster and begins a new one with everything in its log: for a
 // takeover, or for `kvorum force-new-cluster`. It can be interrupted at any step, and run again.
 #pragma once
 
@@ -34,7 +34,12 @@ class Survivor {
 // Whether a plan that is found at the start has yet to be carried out.
 bool is_due(const TakeoverPlan& plan, const Identity& identity);
 
-enum class Origin : uint8_t { kTakeover, kForced };
+enum class Origin : uint8_t {
+  kTakeover,
+  kForced,
+  kForcedAfterGivingUp,  // another cluster has replaced the folder's, so this one looks for none
+  kDetached,             // no descendant, but the beginning of a lineage
+};
 // `random_id` becomes the id of the cluster, unless an earlier attempt has chosen one.
 Status begin_new_cluster(Survivor& survivor, Identity identity, const LogEnd& end,
                          const TakeoverPlan& plan, Origin origin, std::string random_id);

@@ -15,9 +15,6 @@ namespace {
 
 // Part of the peer protocol: it tells a node that its whole cluster has to stop.
 constexpr std::string_view kGivenUp = "lost its quorum and was given up";
-constexpr std::string_view kServingClaim = "serving ";
-constexpr std::string_view kEstablishedClaim = "established ";
-constexpr std::string_view kFormingClaim = "forming ";
 constexpr std::string_view kListed = "listed";
 
 // Within this time, a member dials again, and a leader probes again.
@@ -35,6 +32,10 @@ std::string given_up_for(const std::string& loser, const Lineage& winner) {
 
 }  // namespace
 
+bool says_given_up(std::string_view why) {
+  return why.find(kGivenUp) != std::string_view::npos;
+}
+
 // A single node starts without delay. Only members need a secret or certificates.
 bool OtherClusters::listens_for_members() const {
   return context_.stored.is_new && !context_.stored.identity->joined &&
@@ -46,7 +47,23 @@ void OtherClusters::look() {
   std::erase_if(probes_, [&facts](const auto& each) {
     return !each.second.open && facts.now - each.second.began >= kProbeRarely;
   });
+  rivals_.look();
+  for (const auto& [cluster, address] : rivals_.standing()) {
+    if (!address.empty()) probe(address, kProbeOften);
+  }
   if (context_.lineage().ancestors.empty() || !context_.is_established()) return;
+  if (const Claim own = context_.claim(); own.has_yielded()) {
+    return give_up(fmt::format(
+        "cluster {} {} for another takeover, by cluster {}, before it had accepted a client's "
+        "write. To join that cluster, start this node with an empty data folder and --join",
+        context_.cluster(), kGivenUp, own.writes.winner));
+  }
+  // A node that was called cannot answer the leader until it knows the leader's address.
+  for (const raft::Member& member : context_.configuration().members) {
+    if (!member.peer_address.empty() && raft::contains(facts.silent, member.id)) {
+      probe(member.peer_address, kProbeOften);
+    }
+  }
   std::set<std::string> in_use;
   for (const raft::Member& link : context_.book.links()) {
     if (context_.book.is_linked(link.id)) in_use.insert(link.peer_address);
@@ -71,29 +88,28 @@ void OtherClusters::compare_at(const std::string& address) {
   Probe& probe = probes_[address];
   if (probe.open) return;
   probe = {true, context_.facts().now};
-  const std::vector<raft::Member>& given_up = context_.configuration().given_up;
-  const auto there = std::ranges::find(given_up, address, &raft::Member::peer_address);
   std::string use = "-";
   if (std::ranges::count(context_.options.listed, address) > 0) use = kListed;
-  if (there != given_up.end()) use = fmt::format("{}", there->id);
-  context_.ask(address, {"lineage", claim(), use}, [this, address](const Answer& theirs) {
-    probes_[address].open = false;
-    if (theirs) compare(*theirs, "-");
-  });
-}
-
-std::string OtherClusters::claim() const {
-  std::string_view state =
-      context_.facts().standing.hears_leader ? kServingClaim : kEstablishedClaim;
-  if (!context_.is_established()) state = kFormingClaim;
-  return fmt::format("{}{}", state, context_.lineage().text());
+  const raft::Configuration& configuration = context_.configuration();
+  for (const auto* members : {&configuration.members, &configuration.given_up}) {
+    const auto there = std::ranges::find(*members, address, &raft::Member::peer_address);
+    if (there != members->end()) use = fmt::format("{}", there->id);
+  }
+  context_.ask(address, {"lineage", context_.claim().text(), use},
+               [this, address](const Answer& answer) {
+                 probes_[address].open = false;
+                 std::optional<Claim> theirs = Claim::parse(answer.value_or(""));
+                 if (!theirs) return;
+                 theirs->address = address;
+                 compare(*theirs, "-");
+               });
 }
 
 Answer OtherClusters::answer(const Words& words) {
   const bool trusted = context_.trust == Trust::kYes;
   if (words[0] == "lineage") {
-    if (trusted) compare(words[1], words[2]);
-    return claim();
+    if (const auto theirs = Claim::parse(words[1]); theirs && trusted) compare(*theirs, words[2]);
+    return context_.claim().text();
   }
   // A member that was kept gets an invitation from the new cluster instead.
   if (trusted && words[1] == context_.cluster() && !promises_.may_be_kept()) give_up(words[2]);
@@ -101,23 +117,76 @@ Answer OtherClusters::answer(const Words& words) {
 }
 
 // A takeover may yet come to nothing, so it stops nobody before its cluster has committed an entry.
-void OtherClusters::compare(std::string_view claim, std::string_view use) {
-  const bool serves = claim.starts_with(kServingClaim);
-  if (!serves && !claim.starts_with(kEstablishedClaim)) return;
-  const auto other = Lineage::parse(std::string(claim.substr(claim.find(' ') + 1)));
-  if (!other || other->cluster == context_.cluster()) return;
+void OtherClusters::compare(const Claim& claim, std::string_view use) {
+  if (claim.state == Claim::State::kForming) return;
   const Lineage& own = context_.lineage();
-  if (other->descends_from(own.cluster) && other->takeover &&
-      raft::contains(other->takeover->kept, context_.self())) {
-    promises_.invited({other->cluster, *other->takeover, other->decided_at, true});
-  } else if (other->displaces(own)) {
-    // Without a time, this cluster may be the later one, and the other one only a remnant.
-    const bool is_earlier = own.decided_at != 0 || other->descends_from(own.cluster);
-    if (is_earlier || serves) give_up(given_up_for(own.cluster, *other));
-  } else if (!other->ancestors.empty() && !other->is_related_to(own)) {
+  const Lineage& other = claim.lineage;
+  if (other.cluster == own.cluster) {
+    // The caller that an empty node has followed may be the only member that the node can find.
+    if (!raft::is_member(context_.configuration(), context_.self())) {
+      context_.book.told(raft::kNoNode, claim.address);
+    }
+  } else if (other.descends_from(own.cluster)) {
+    met_descendant(claim);
+  } else if (!other.is_related_to(own)) {
     const raft::NodeId member(parse_number<uint64_t>(use).value_or(0));
-    if (member != raft::kNoNode || use == kListed) yield_address(*other, member);
+    if (!other.ancestors.empty() && (member != raft::kNoNode || use == kListed)) {
+      yield_address(other, member);
+    }
+  } else if (!own.descends_from(other.cluster)) {
+    // Other members are not told: only the log could show that their cluster has accepted nothing.
+    if (rivals_.has_lost_voters_to(other)) return stop_given_up(given_up_for(own.cluster, other));
+    rivals_.met(claim);
   }
+}
+
+void OtherClusters::met_descendant(const Claim& claim) {
+  const Lineage& other = claim.lineage;
+  // Its founder is still a member here, so it was made from a copy of that member's folder.
+  if (other.founder() != raft::kNoNode && context_.book.is_linked(other.founder())) {
+    return rivals_.stand_beside(claim);
+  }
+  if (other.takeover && raft::contains(other.takeover->kept, context_.self())) {
+    promises_.invited({other.cluster, *other.takeover, other.decided_at, true});
+  } else if (other.decided_at != 0) {
+    give_up(given_up_for(context_.cluster(), other));
+  }
+}
+
+std::vector<std::string> OtherClusters::rivals() const {
+  std::vector<std::string> clusters;
+  for (const auto& [cluster, address] : rivals_.standing()) clusters.push_back(cluster);
+  return clusters;
+}
+
+// The rival is asked again, because an operator may have stopped that one a moment ago.
+void OtherClusters::yield(Ticket ticket, const TakeoverRequest& request) {
+  const std::map<std::string, std::string> known = rivals_.standing();
+  const auto rival = known.find(request.yield_to);
+  if (rival == known.end()) {
+    return context_.emit(Report{
+        ticket, fail("ERR this node has not met that cluster: send the command to a node of the "
+                     "cluster that is to stop, with an id from `rivals` in its RAFT STATUS")});
+  }
+  const auto asked = [this, ticket, request](const Answer& answer) {
+    const std::optional<Claim> theirs = Claim::parse(answer.value_or(""));
+    if (!theirs || theirs->lineage.cluster != request.yield_to || !theirs->serves() ||
+        theirs->has_yielded()) {
+      return context_.emit(Report{
+          ticket, fail("TRYAGAIN that cluster does not serve at the moment, so this one goes on")});
+    }
+    context_.emit(Report{
+        ticket,
+        TakeoverReport{{"stops", context_.cluster()},
+                       {"goes_on", request.yield_to},
+                       {"warning", "The writes of this cluster remain only in its data folders"}}});
+    if (request.confirmed) give_up(given_up_for(context_.cluster(), theirs->lineage));
+  };
+  if (rival->second.empty()) {
+    return context_.emit(Report{
+        ticket, fail("ERR this node has no address of that cluster: add one to its raft.join")});
+  }
+  context_.ask(rival->second, {"lineage", context_.claim().text(), "-"}, asked);
 }
 
 std::optional<Rejection> OtherClusters::dialled_by(const Dialler& dialler) {
@@ -129,11 +198,6 @@ std::optional<Rejection> OtherClusters::dialled_by(const Dialler& dialler) {
       return {{true, Invitation{own.cluster, *takeover, own.decided_at, established}.text()}};
     }
     if (!established) return {{false, "this node is in a takeover that is not complete"}};
-    return {{true, given_up_for(dialler.cluster, own)}};
-  }
-  // Without the time of its takeover, this cluster displaces no other one in compare().
-  if (own.decided_at == 0 && established && takeover && dialler.to == context_.self() &&
-      raft::contains(takeover->given_up, dialler.from)) {
     return {{true, given_up_for(dialler.cluster, own)}};
   }
   // A dialler that shares a member with this cluster is taking over from it. A node that is still
@@ -150,7 +214,7 @@ std::optional<Rejection> OtherClusters::dialled_by(const Dialler& dialler) {
 
 void OtherClusters::turned_away(const std::string& why) {
   if (const auto invitation = Invitation::parse(why)) return promises_.invited(*invitation);
-  why.find(kGivenUp) == std::string::npos ? context_.leave(why) : give_up(why);
+  says_given_up(why) ? give_up(why) : context_.leave(why);
 }
 
 // The other members may be a majority that the new cluster does not reach.
@@ -165,6 +229,10 @@ void OtherClusters::give_up(const std::string& why) {
     log_warning("cluster {} was given up before this node had joined it", context_.cluster());
     return context_.restart(std::nullopt);
   }
+  stop_given_up(why);
+}
+
+void OtherClusters::stop_given_up(const std::string& why) {
   context_.stop_for_good(
       fmt::format("{}. This node stops, and does not start again while {}/stopped exists", why,
                   context_.options.folder));

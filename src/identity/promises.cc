@@ -62,7 +62,10 @@ void Promises::answer(const Words& words, const Context::Next& done) {
 Status Promises::check(const TakeoverPlan& plan) const {
   const raft::NodeId self = context_.self();
   const Facts& facts = context_.facts();
-  if (plan.cluster != context_.cluster() || facts.standing.hears_leader) {
+  // A member with damaged data leads no takeover, and cannot complete one that it has begun.
+  const auto is_unfit = [&plan](raft::NodeId node) { return raft::contains(plan.unfit, node); };
+  const bool stalled = !context_.is_established() && is_unfit(facts.leader);
+  if (plan.cluster != context_.cluster() || (facts.standing.hears_leader && !stalled)) {
     return fail("ERR node {} has a leader by now", self);
   }
   if (context_.phase == Context::Phase::kStopping) return fail("ERR node {} is stopping", self);
@@ -76,7 +79,8 @@ Status Promises::check(const TakeoverPlan& plan) const {
     return fail("ERR node {} is in a takeover that is under way. If that fails, wait {} s", self,
                 seconds_until(context_.options.promise_lasts));
   }
-  if (holds() && now < promise_->until && promise_->leader != plan.leader) {
+  if (holds() && now < promise_->until && promise_->leader != plan.leader &&
+      !is_unfit(promise_->leader)) {
     return fail("ERR node {} was chosen to take over. If it is gone too, wait {} s",
                 promise_->leader, seconds_until(promise_->until));
   }

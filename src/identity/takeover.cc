@@ -130,6 +130,10 @@ Status Takeover::make_plan() {
   Command& command = current();
   const TakeoverRequest& request = command.request;
   const std::string& site = context_.options.self.site;
+  const std::optional<TakeoverRecord>& last = context_.lineage().takeover;
+  if (last && is_stalled(command.standings, *last)) {
+    for (Standing& standing : command.standings) standing.hears_leader = false;
+  }
   Result<TakeoverPlan> plan = plan_takeover(command.standings, site);
   if (!plan) {
     deadlock_.reset();

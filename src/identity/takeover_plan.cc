@@ -72,6 +72,13 @@ std::vector<raft::Member> given_up_after(const raft::Configuration& before,
   return given_up;
 }
 
+std::vector<raft::NodeId> ids_in(const std::string& text) {
+  std::vector<raft::NodeId> ids;
+  std::istringstream words(text);
+  for (uint64_t id = 0; words >> id;) ids.emplace_back(id);
+  return ids;
+}
+
 }  // namespace
 
 std::string Standing::encode() const {
@@ -128,9 +135,9 @@ std::string TakeoverPlan::id() const {
 std::string TakeoverPlan::text() const {
   return with_checksum(
       fmt::format("cluster {}\nleader {}\nsite ={}\nkept {}\nterm {}\nindex {}\ndecided {}\n"
-                  "former_begins_at {}\n",
+                  "former_begins_at {}\nunfit {}\n",
                   cluster, leader, site, fmt::join(kept, " "), last.term, last.index, decided_at,
-                  former_begins_at));
+                  former_begins_at, fmt::join(unfit, " ")));
 }
 
 std::optional<TakeoverPlan> TakeoverPlan::parse(std::string_view text) {
@@ -140,8 +147,8 @@ std::optional<TakeoverPlan> TakeoverPlan::parse(std::string_view text) {
   const std::optional<uint64_t> leader = parse_number<uint64_t>(values["leader"]);
   if (!leader || !values["site"].starts_with('=')) return std::nullopt;
   TakeoverPlan plan{values["cluster"], raft::NodeId(*leader), values["site"].substr(1), {}};
-  std::istringstream ids(values["kept"]);
-  for (uint64_t id = 0; ids >> id;) plan.kept.emplace_back(id);
+  plan.kept = ids_in(values["kept"]);
+  plan.unfit = ids_in(values["unfit"]);
   if (!raft::contains(plan.kept, plan.leader)) return std::nullopt;
   const auto number = [&values](const char* name) {
     return parse_number<uint64_t>(values[name]).value_or(0);
@@ -166,6 +173,15 @@ const Standing* most_advanced(std::span<const Standing> standings, std::string_v
   return best;
 }
 
+bool is_stalled(std::span<const Standing> standings, const TakeoverRecord& takeover) {
+  const auto founder = std::ranges::find(standings, takeover.founder, &Standing::node);
+  if (founder == standings.end() || !founder->has_wrong_state) return false;
+  return founder->applied <= takeover.begins_at &&
+         std::ranges::all_of(standings, [&](const Standing& standing) {
+           return standing.node == takeover.founder || standing.last.index < takeover.begins_at;
+         });
+}
+
 Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site) {
   for (const Standing& standing : standings) {
     if (!standing.hears_leader) continue;
@@ -177,9 +193,8 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
   if (Status one = require_one_cluster(standings); !one) return tl::unexpected(one.error());
   const Standing* best = most_advanced(standings, site);
   if (best == nullptr && std::ranges::any_of(standings, &Standing::has_wrong_state)) {
-    return fail(
-        "ERR no member that answers has data that are intact: restore a backup, or save what can "
-        "be read with kvorum force-new-cluster");
+    return fail("{}: restore a backup, or save what can be read with kvorum force-new-cluster",
+                kNoIntactMember);
   }
   if (best == nullptr) return fail("ERR no member that answers has data: restore a backup");
   const raft::Configuration& configuration = best->configuration;
@@ -188,7 +203,9 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
   }
   TakeoverPlan plan{best->cluster, best->node, site, {}, best->last};
   for (const Standing& standing : standings) {
-    if (raft::is_member(configuration, standing.node)) plan.kept.push_back(standing.node);
+    if (!raft::is_member(configuration, standing.node)) continue;
+    plan.kept.push_back(standing.node);
+    if (standing.has_wrong_state && !standing.restarts) plan.unfit.push_back(standing.node);
   }
   std::ranges::sort(plan.kept);
   if (keeps_majority(standings, plan) && may_elect_a_leader(standings, configuration)) {

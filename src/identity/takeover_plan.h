@@ -10,12 +10,16 @@
 
 #include "base/event_id.h"
 #include "base/result.h"
+#include "identity/lineage.h"
 #include "raft/types.h"
 
 namespace kvorum::identity {
 
 // Begins the reply to a confirmed takeover that has to be repeated after a wait.
 inline constexpr std::string_view kVotersMayElect = "TRYAGAIN the voters may yet elect a leader";
+// Begins the refusal if every member that has data has wrong ones.
+inline constexpr std::string_view kNoIntactMember =
+    "ERR no member that answers has data that are intact";
 
 // The members that previews have named as the most advanced, and where their logs ended.
 using Previewed = std::map<raft::NodeId, raft::EntryId>;
@@ -53,7 +57,8 @@ struct TakeoverPlan {
   std::vector<raft::NodeId> kept;  // the members of the new cluster
   raft::EntryId last = {};         // of the leader's log
   UnixMillis decided_at = 0;
-  raft::Index former_begins_at = {};  // if a takeover has made `cluster` too; set by the leader
+  raft::Index former_begins_at = {};     // if a takeover has made `cluster` too; set by the leader
+  std::vector<raft::NodeId> unfit = {};  // kept members whose data are damaged or wrong
 
   // Equal for plans that keep the same members and data.
   std::string id() const;
@@ -64,6 +69,9 @@ struct TakeoverPlan {
 
 // The member with the newest log, preferably at `site`. Null if no member's state can be used.
 const Standing* most_advanced(std::span<const Standing> standings, std::string_view site);
+// Whether the cluster of `takeover` can never commit an entry, even with a leader: its founder's
+// data are damaged, and no other member has received them.
+bool is_stalled(std::span<const Standing> standings, const TakeoverRecord& takeover);
 // Fails with an error reply if the members that have answered need no takeover, or cannot do one.
 Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const std::string& site);
 // Whether the plan keeps a majority of the voters. It then relies on their electing nobody.

@@ -14,6 +14,8 @@ struct TakeoverRequest {
   std::string plan = {};   // the id from a preview; if it is given, no other plan is carried out
   // Members that may be given up, although that needs an explicit request.
   std::vector<raft::NodeId> give_up = {};
+  // Instead of a takeover: this cluster stops for the rival with this id.
+  std::string yield_to = {};
 };
 
 // Names and values.

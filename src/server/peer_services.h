@@ -49,6 +49,8 @@ class PeerServices {
   virtual void post_add(std::string address, replica::AdminDone done) = 0;
   virtual void post_takeover(identity::TakeoverRequest request, TakeoverDone done) = 0;
   virtual identity::Lineage lineage() const = 0;
+  // The ids of the clusters that serve the same data until an operator decides.
+  virtual std::vector<std::string> rivals() const = 0;
 };
 
 // Who may connect to the peer port.

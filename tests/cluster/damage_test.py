@@ -5,6 +5,7 @@ own id. A copy that nobody can replace stays where it is."""
 import os
 import random
 import re
+import subprocess
 import unittest
 
 from nodes import STEADY, Cluster, harness
@@ -241,6 +242,24 @@ class Damage(unittest.TestCase):
             harness.wait_until(lambda: b"store_damaged:1" in damaged.call("INFO"), "a scrub")
             intact.call("RAFT", "TAKEOVER", "YES")
             wait_logged(damaged, "data were replaced")
+            for node in replicas:
+                wait_serves(node)
+
+    def test_a_member_that_is_chosen_for_a_takeover_finds_its_damage_and_gives_way(self):
+        with self.cluster(1) as cluster:
+            replicas = [cluster.join(arguments=[*OPTIONS, "--replica"]) for _ in range(2)]
+            cluster.wait_equal()
+            cluster.nodes[0].kill()
+            intact, damaged = sorted(replicas, key=lambda node: node.id)
+            for node in replicas:
+                wait_logged(node, "nothing was heard from the leader")
+            damaged.call("SAVE")
+            flip(damaged)
+            command = [harness.binary(), "takeover", "--nodes", f"127.0.0.1:{intact.port}", "--yes"]
+            first = subprocess.run(command, capture_output=True, text=True, timeout=60)
+            self.assertIn(f"node {damaged.id} has given up the takeover", first.stderr)
+            wait_logged(damaged, "chooses another member")
+            subprocess.run(command, check=True, capture_output=True, timeout=60)
             for node in replicas:
                 wait_serves(node)
 

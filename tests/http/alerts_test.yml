@@ -97,6 +97,16 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'kvorum_raft_rival_clusters{cluster="a"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: KvorumRivalClusters, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumRivalClusters", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'kvorum_store_damaged', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: KvorumStoreDamaged, eval_time: 30m, exp_alerts: []}

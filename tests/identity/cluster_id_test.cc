@@ -25,6 +25,14 @@ TEST(ClusterId, OnlyAFreshClusterGivesWayAndOnlyToAnOlderOne) {
   EXPECT_FALSE(is_fresh_and_younger(kRandomId, founding_id(2, 5), kFounded));
 }
 
+TEST(ClusterId, ACopyIsNeitherFreshNorOlderThanItsOriginal) {
+  const std::string original = founding_id(1, kFounded);
+  const std::string copy = copy_id(2, kFounded + 5);
+  EXPECT_FALSE(is_fresh_and_younger(original, copy, kFounded + 9));
+  EXPECT_FALSE(is_fresh_and_younger(copy, original, kFounded + 9));
+  EXPECT_TRUE(is_fresh_and_younger(founding_id(3, kFounded + 7), copy, kFounded + 9));
+}
+
 TEST(ClusterId, AClusterThatWasFoundedBeforeTheClockWasSetIsFreshForOneRun) {
   const std::string id = founding_id(1, 5000);
   EXPECT_TRUE(is_fresh_and_younger(id, founding_id(2, kFounded), kFounded, 1000));

@@ -97,12 +97,91 @@ TEST_F(IdentityCore, StopsOnlyForAnEstablishedClusterThatItTrusts) {
   EXPECT_FALSE(stops(Trust::kYes, {"given-up", second.cluster, "why"}));
 }
 
-TEST_F(IdentityCore, WithoutATimeYieldsToARelativeThatServesButNotToItsRemnant) {
-  start(first.descendant(std::string(32, 'c'), 0), true);
-  core->question(1, {"lineage", "established " + second.text(), "7"});
+TEST_F(IdentityCore, YieldsToARivalOnlyThroughItsLog) {
+  const Lineage own = first.descendant(std::string(32, 'c'), 9);
+  facts.standing.hears_leader = true;
+  facts.committed_lineage = own.text() + "writes none;";
+  start(own, true);
+  core->question(1, {"lineage", "established " + second.text() + "writes accepted;", "7"});
+  EXPECT_TRUE(take<Change>().empty());
+  core->question(2, {"lineage", "serving " + second.text() + "writes accepted;", "7"});
+  EXPECT_THAT(encode(take<Change>().at(0).request), ElementsAre("yield", second.cluster));
+  core->look();
   EXPECT_FALSE(core->is_stopping());
-  core->question(2, {"lineage", "serving " + second.text(), "7"});
+  facts.committed_lineage = own.text() + "writes yielded " + second.cluster + ";";
+  core->observe(facts);
+  core->look();
   EXPECT_TRUE(core->is_stopping());
+}
+
+TEST_F(IdentityCore, BelowTheLevelLeavesTheChoiceBetweenRivalsToAnOperator) {
+  facts.standing.hears_leader = true;
+  start(first.descendant(std::string(32, 'c'), 1), true);
+  const std::string rival = second.text() + "at rival:1;";
+  core->question(1, {"lineage", "serving " + rival, "7"});
+  EXPECT_TRUE(take<Change>().empty());
+  EXPECT_THAT(core->rivals(), ElementsAre(second.cluster));
+  for (const std::string state : {"established ", "serving "}) {
+    EXPECT_FALSE(core->is_stopping());
+    core->take_over(2, {.confirmed = true, .yield_to = second.cluster});
+    answer_with(state + rival);
+  }
+  EXPECT_TRUE(core->is_stopping());
+}
+
+TEST_F(IdentityCore, DoesNotStopForADescendantWhoseFounderIsStillAMember) {
+  Lineage copy = second;
+  copy.forced_on = raft::NodeId(3);
+  start(first, true);
+  for (const bool linked : {true, false}) {
+    core->set_linked(copy.forced_on, linked);
+    core->question(1, {"lineage", "serving " + copy.text(), "7"});
+    EXPECT_EQ(core->is_stopping(), !linked);
+  }
+}
+
+TEST_F(IdentityCore, AnEmptyNodeFoundsNothingWhileAnEarlierVersionCalls) {
+  core.emplace(Options{self, {"self:1", "other:1"}, 2}, Stored{});
+  core->question(1, {"lineage", "serving " + second.text(), "7"});
+  for (const int seconds : {0, 5, 20}) {
+    core->observe({std::chrono::seconds(seconds)});
+    core->look();
+    answer_with("3 3");
+    EXPECT_EQ(take<Begin>().size(), seconds == 20 ? 1U : 0U);
+  }
+}
+
+// The founder leads, but has found its data damaged before this node could get them.
+TEST_F(IdentityCore, TakesOverFromAFounderThatCannotSendItsData) {
+  const raft::Member other{raft::NodeId(1), "other:1", "other:2", "west"};
+  Lineage forming = second;
+  forming.takeover = {raft::Index(1000), {}, 0, other.id, {other.id, self.id}, {}};
+  Standing& own = facts.standing;
+  own = {self.id, second.cluster, {raft::Term(1), raft::Index(9)},
+         0,       raft::Index(9), {},
+         true,    false,          false,
+         {}};
+  own.configuration.level = kSites;
+  own.configuration.voters = {raft::NodeId(2)};
+  own.configuration.learners = {other.id, self.id};
+  own.configuration.members = {other, {raft::NodeId(2), "", ""}, self};
+  facts.leader = other.id;
+  start(forming, true);
+  core->members_changed(own.configuration.members);
+  facts.now = std::chrono::minutes(3);
+  core->observe(facts);
+  Standing founder = own;
+  founder.node = other.id;
+  founder.last.index = raft::Index(1001);
+  founder.applied = raft::Index(1000);
+  core->take_over(1, {true});
+  answer_with(founder.encode());
+  EXPECT_THAT(take<Report>().at(0).report.error().message, HasSubstr("has a leader"));
+  founder.has_wrong_state = true;
+  core->take_over(2, {true});
+  answer_with(founder.encode());
+  EXPECT_EQ(answer_with("OK").at(0), "promise");
+  EXPECT_EQ(take<Save>().at(0).file, Save::File::kPromise);
 }
 
 TEST_F(IdentityCore, WaitsForItsInvitationOnlyWhileItsPromiseCounts) {

@@ -28,13 +28,14 @@ TEST(Fleets, RecoverIfOnlyAReplicaHasTheSnapshotOfALostLeader) {
   EXPECT_GT(sum.deadlocks, 0U) << "this seed no longer leads there: find another with sim_run";
 }
 
-TEST(Fleets, NeverGoOnAsTwoClusters) {
+TEST(Fleets, NeverGoOnAsTwoClustersUnnoticed) {
   const auto end = Clock::now() + time_for_new_seeds() / 5;
   fleet::Report sum;
   const auto saw_everything = [&sum] {
-    return sum.takeovers > 0 && sum.splits > 0 && sum.stops > 0 && sum.refused_surveys > 0;
+    return sum.takeovers > 0 && sum.splits > 0 && sum.stops > 0 && sum.refused_surveys > 0 &&
+           sum.yields > 0 && sum.decisions > 0;
   };
-  for (uint64_t seed = new_seed(); Clock::now() < end || (!saw_everything() && sum.runs < 200);
+  for (uint64_t seed = new_seed(); Clock::now() < end || (!saw_everything() && sum.runs < 400);
        ++seed) {
     const std::optional<std::string> failure = fleet::failure_of({seed}, sum);
     ASSERT_FALSE(failure) << *failure;

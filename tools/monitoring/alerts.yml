@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. `critical` means that clients get errors now, or data are damaged.
+# Alert rules for Prometheus. `critical` means that clients get errors now, or data are at risk.
 # docs/operations/troubleshooting.md has an entry for each alert, and docs/reference/metrics.md
 # explains the metrics.
 groups:
@@ -19,6 +19,13 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no leader and accepts no writes"
           description: Start the missing nodes, or repair the network between them.
+
+      - alert: KvorumRivalClusters
+        expr: max by (cluster) (kvorum_raft_rival_clusters) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Another cluster serves the data of cluster {{ $labels.cluster }} after a takeover"
+          description: Clients may write to both. Choose one, and stop the other with RAFT TAKEOVER YIELD.
 
       - alert: KvorumNotReady
         expr: kvorum_ready == 0

@@ -37,6 +37,7 @@ struct NodeCall {
   config::Startup startup;            // from the options of a node
   std::vector<std::string> operands;  // in front of them
   bool yes = false;                   // --yes was given
+  server::Kinship kinship = server::Kinship::kSuccessor;
   server::RevisionsUsed revisions_used;
   std::optional<archive::Moment> moment;
 };
@@ -45,8 +46,8 @@ struct NodeCommand {
   int (*run)(NodeCall call);
   size_t operand_count = 0;
   bool takes_revision = false;  // --revision-above
-  bool takes_yes = false;
-  bool takes_moment = false;  // --until and --before
+  bool takes_yes = false;       // and --detached
+  bool takes_moment = false;    // --until and --before
 };
 
 // A node that is no member any more. It would end the same way at every start.
@@ -142,11 +143,17 @@ int force_new_cluster(NodeCall call) {
   if (call.yes) {
     command::CommandTable table;
     server::add_all_rows(table);
-    return end_with(server::force_new_cluster(call.startup.config, table, call.revisions_used));
+    return end_with(
+        server::force_new_cluster(call.startup.config, table, call.revisions_used, call.kinship));
   }
-  const auto report = server::examine_survivor(call.startup.config);
+  const auto report = server::examine_survivor(call.startup.config, call.kinship);
   if (!report) return end_with(tl::unexpected(report.error()));
   fmt::print("{}", report->text());
+  if (report->detached) {
+    return end_with(
+        fail("nothing was changed. To make this folder a cluster of its own, run the same "
+             "command with --yes"));
+  }
   return end_with(fail(
       "nothing was changed. To make this node the only member of a new cluster, because a majority "
       "of the members is lost for good, run the same command with --yes"));
@@ -222,6 +229,10 @@ int carry_out(const NodeCommand& command, NodeCommandLine line) {
   }
   const auto is_yes = [](std::string_view argument) { return argument == "--yes"; };
   if (command.takes_yes) call.yes = std::erase_if(arguments, is_yes) > 0;
+  const auto is_detached = [](std::string_view argument) { return argument == "--detached"; };
+  if (command.takes_yes && std::erase_if(arguments, is_detached) > 0) {
+    call.kinship = server::Kinship::kDetached;
+  }
   call.startup = config::start_up(static_cast<int>(arguments.size()), arguments.data(),
                                   version_for(arguments.front()), line.more_help);
   print_start_messages(call.startup.errors);

@@ -95,11 +95,15 @@ Status preview_takeover(client::Remote& node, const client::Request& preview) {
   return fail("nothing was changed. To take over, run the same command with {}", flags);
 }
 
-// Whether the chosen node runs in the former cluster, with no restart to come.
+// Whether the chosen node runs in the former cluster, with no restart to come. If it has found
+// its data damaged, it is still a member, but another one would be chosen.
 bool has_given_up(client::Remote& node, const client::Request& preview, const std::string& former,
                   const std::string& chosen) {
   auto plan = ask_for_plan(node, preview);
-  if (!plan || (*plan)["leader"] != chosen || (*plan)["begun"] != "no") return false;
+  if (!plan) return plan.error().message.starts_with(identity::kNoIntactMember);
+  const bool answers =
+      ((*plan)["voters"] + "\n" + (*plan)["replicas"]).find(chosen + " at ") != std::string::npos;
+  if (!answers || (*plan)["begun"] != "no") return false;
   auto status = call_raft(node, {"RAFT", "STATUS"});
   return status && (*status)["cluster"] == former;
 }

@@ -242,7 +242,7 @@ Result<DataFolder> DataFolder::make(const std::string& path) {
   if (!folder) return folder;
   make_private(path);
   folder->identity_.node = new_node_id();
-  folder->identity_.lineage.cluster = random_hex(identity::kClusterDigits);
+  folder->identity_.lineage.cluster = identity::copy_id(random_u64(), SystemClock().wall_ms());
   return folder;
 }
 
@@ -278,7 +278,8 @@ Status DataFolder::read_identity(const std::string& text) {
   const uint64_t node = parse_number<uint64_t>(values["node"]).value_or(0);
   std::optional<identity::Lineage> lineage = identity::Lineage::from_lines(values);
   if (node == 0 || !lineage) return fail("{} is malformed", path);
-  identity_ = {raft::NodeId(node), std::move(*lineage), values["began"] == "joined", unfinished};
+  identity_ = {raft::NodeId(node), std::move(*lineage), values["began"] == "joined", unfinished,
+               values["began"] == "detached"};
   return ok();
 }
 
@@ -384,9 +385,10 @@ Status DataFolder::make_identity(const ClusterToJoin& join) {
 
 Status DataFolder::save_identity(identity::Identity identity) {
   identity_ = std::move(identity);
-  const std::string text = fmt::format(
-      "format {}\n{}node {}\nbegan {}\n", identity_.unfinished ? kUnfinishedFormat : kFormat,
-      identity_.lineage.lines(), identity_.node, identity_.joined ? "joined" : "formed");
+  const char* began = identity_.joined ? "joined" : identity_.detached ? "detached" : "formed";
+  const std::string text = fmt::format("format {}\n{}node {}\nbegan {}\n",
+                                       identity_.unfinished ? kUnfinishedFormat : kFormat,
+                                       identity_.lineage.lines(), identity_.node, began);
   return replace_file(path_ + "/identity", with_checksum(text));
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/feature_level.h"
 #include "base/published.h"
+#include "config/config.h"
 #include "identity/actions.h"
 #include "node/certificates.h"
 #include "peer/access.h"
@@ -21,6 +22,10 @@ inline constexpr std::string_view kWhyClosed =
 inline constexpr std::string_view kHowToOpen =
     "give all members the same long random secret, with CONFIG SET raft.secret and CONFIG REWRITE "
     "on each of them, or in their configuration";
+
+inline bool has_peer_credentials(const Config& config) {
+  return !config.raft.secret.empty() || config.tls.peers;
+}
 
 class Asker {
  public:

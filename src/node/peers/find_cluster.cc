@@ -92,7 +92,8 @@ Status EmptyNode::listen() {
   if (!network) return tl::unexpected(network.error());
   network_ = std::move(*network);
   const raft::Member self = advertised_member(config_, own.node, network_->port());
-  core_.emplace(identity::Options{self, listed_, random_u64()}, identity::Stored{});
+  core_.emplace(identity::Options{self, listed_, random_u64(), {}, has_peer_credentials(config_)},
+                identity::Stored{});
   network_->start();
   return ok();
 }

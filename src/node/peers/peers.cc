@@ -59,9 +59,9 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   peers->network_ = std::move(*network);
   peers->self_ = advertised_member(config, folder.node(), peers->network_->port());
   peers->stopped_path_ = path_of(folder.path(), identity::Save::File::kStopped);
-  const bool has_credentials = !config.raft.secret.empty() || config.tls.peers;
   peers->identity_ = std::make_unique<IdentityHost>(
-      identity::Options{peers->self_, listed, random_u64(), folder.path(), has_credentials},
+      identity::Options{peers->self_, listed, random_u64(), folder.path(),
+                        has_peer_credentials(config)},
       folder.stored_identity(),
       IdentityHost::Parts{
           state, peers->asker_, *peers->network_, [raw = peers.get()] { return raw->trust(); },

@@ -82,6 +82,9 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   identity::Lineage lineage() const override {
     return identity_->read(std::mem_fn(&identity::Core::lineage));
   }
+  std::vector<std::string> rivals() const override {
+    return identity_->read(std::mem_fn(&identity::Core::rivals));
+  }
 
   void send(raft::NodeId to, peer::Message message) override;
   void level_is(FeatureLevel level) override { asker_.level_is(level); }

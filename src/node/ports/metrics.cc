@@ -7,6 +7,7 @@
 #include "raft/configuration.h"
 #include "replica/archive_feed.h"
 #include "replica/members/membership.h"
+#include "server/peer_services.h"
 
 namespace kvorum::server {
 
@@ -206,6 +207,8 @@ std::string metrics_text(const NodeServices& node, const Config& config,
   http::MetricsText out;
   process_metrics(out, node.identity, samples);
   raft_metrics(out, node.state, samples.raft);
+  out.gauge("raft_rival_clusters", node.peers.rivals().size(),
+            "Other clusters that serve the same data after a takeover.");
   lag_metrics(out, node, samples);
   storage_metrics(out, node.state, config, samples);
   archive_metrics(out, node);

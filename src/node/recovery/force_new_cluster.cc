@@ -6,15 +6,19 @@
 #include <iterator>
 #include <utility>
 
+#include "base/damage.h"
 #include "base/logger.h"
 #include "config/read_file.h"
 #include "identity/cluster_id.h"
 #include "identity/new_cluster.h"
+#include "identity/other_clusters.h"
+#include "node/folder/damage_note.h"
 #include "node/folder/data_folder.h"
 #include "node/folder/stored_state.h"
 #include "peer/network.h"
 #include "replica/entry_execution.h"
 #include "server/commands/command_rows.h"
+#include "storage/store/frozen_store.h"
 #include "storage/store/store_folder.h"
 
 namespace kvorum::server {
@@ -24,6 +28,7 @@ namespace {
 constexpr std::chrono::milliseconds kSilenceTimeout{1000};
 
 using identity::LogEnd;
+using identity::Origin;
 using identity::TakeoverPlan;
 
 LogEnd end_of(const storage::AppliedState& applied, const storage::WalRecovery& log) {
@@ -39,7 +44,9 @@ Status require_silence(const std::vector<raft::Member>& others) {
     return fail(
         "a node still runs at {1}, the address of member {0}. If a majority of the members can run "
         "with their data, start them instead: nothing is lost then. Otherwise let the one with the "
-        "highest last_index in RAFT STATUS go on, and stop all others first, also empty ones",
+        "highest last_index in RAFT STATUS go on, and stop all others first, also empty ones. For "
+        "a "
+        "drill, or to read this folder beside a running cluster, add --detached",
         member.id, member.peer_address);
   }
   return ok();
@@ -64,7 +71,7 @@ class LeavingFolder final : public identity::Survivor {
       : folder_(folder), config_(config), table_(table), used_(used) {}
 
   // Returns a message for the operator.
-  Result<std::string> leave(const TakeoverPlan& plan, identity::Origin origin) {
+  Result<std::string> leave(const TakeoverPlan& plan, Origin origin) {
     Result<StoredState> stored = open_stored_state(folder_, config_);
     if (!stored) return tl::unexpected(stored.error());
     stored_ = std::move(*stored);
@@ -74,8 +81,10 @@ class LeavingFolder final : public identity::Survivor {
     Status done = replica::check_executable(table_, stored_.recovery.entries);
     if (done) done = check_new_history(expected, used_);
     if (done) {
-      done = identity::begin_new_cluster(*this, folder_.identity(), end, plan, origin,
-                                         random_hex(identity::kClusterDigits));
+      const std::string id = origin == Origin::kDetached
+                                 ? identity::copy_id(random_u64(), SystemClock().wall_ms())
+                                 : random_hex(identity::kClusterDigits);
+      done = identity::begin_new_cluster(*this, folder_.identity(), end, plan, origin, id);
     }
     return done.map([this] { return message_; });
   }
@@ -117,9 +126,19 @@ class LeavingFolder final : public identity::Survivor {
 struct Survivor {
   DataFolder folder;
   SurvivorReport report;
+  Origin origin;
 };
 
-Result<Survivor> open_survivor(const Config& config) {
+Origin origin_for(const DataFolder& folder, Kinship kinship) {
+  const identity::Identity& own = folder.identity();
+  if (kinship == Kinship::kDetached || (own.unfinished && own.detached)) return Origin::kDetached;
+  const Result<std::string> stopped =
+      config::read_file(path_of(folder.path(), identity::Save::File::kStopped));
+  return identity::says_given_up(stopped.value_or("")) ? Origin::kForcedAfterGivingUp
+                                                       : Origin::kForced;
+}
+
+Result<Survivor> open_survivor(const Config& config, Kinship kinship) {
   Result<DataFolder> folder = DataFolder::open_existing(config.node.data_dir);
   if (!folder) return tl::unexpected(folder.error());
   const Result<InspectedState> stored = inspect_stored_state(*folder);
@@ -130,17 +149,47 @@ Result<Survivor> open_survivor(const Config& config) {
                 folder->path());
   }
   SurvivorReport report = report_on(*folder, *stored, end);
-  if (Status silent = require_silence(report.others); !silent) {
+  const Origin origin = origin_for(*folder, kinship);
+  report.detached = origin == Origin::kDetached;
+  if (Status silent = origin == Origin::kForced ? require_silence(report.others) : ok(); !silent) {
     return tl::unexpected(silent.error());
   }
-  return Survivor{std::move(*folder), std::move(report)};
+  return Survivor{std::move(*folder), std::move(report), origin};
+}
+
+// The other members would refuse a damaged snapshot, and none of them could lead instead. With the
+// damage known, the next takeover chooses another member.
+Status require_intact(const DataFolder& folder, const Config& config) {
+  const auto store =
+      storage::FrozenStore::open_verified(folder.store_path(), cache_bytes_of(config));
+  if (store || !reports_damage(store.error().message)) return ok();
+  if (Status noted = set_damage_known(folder, true); !noted) return noted;
+  return fail("{}. Repeat the takeover, which then chooses another member",
+              without_advice(store.error().message));
+}
+
+std::string what_follows(Origin origin, const TakeoverPlan& plan) {
+  if (origin == Origin::kDetached) {
+    return "It is related to no other cluster, and contacts none. Start it at addresses that "
+           "neither clients nor members of another cluster use.\n";
+  }
+  return fmt::format(
+      "Start it as before.\n{}\nThe other members rejoin with empty data folders and --join.\n",
+      plan.decided_at != 0
+          ? "It stops the old cluster as soon as they meet. If you go on with the old cluster "
+            "after all, do not start this node."
+          : "Its folder had the file 'stopped', so it might not stop the old cluster. Make sure "
+            "that clients write to only one cluster.");
 }
 
 Status take_over(DataFolder& folder, const Config& config, const TakeoverPlan& plan) {
+  if (plan.kept.size() > 1 && !folder.identity().unfinished) {
+    if (Status intact = require_intact(folder, config); !intact) return intact;
+  }
   command::CommandTable table;
   add_all_rows(table);
   const auto left =
-      LeavingFolder(folder, config, table, std::nullopt).leave(plan, identity::Origin::kTakeover);
+      LeavingFolder(folder, config, table, std::nullopt).leave(plan, Origin::kTakeover);
   if (!left) return tl::unexpected(left.error());
   const identity::TakeoverRecord& record = *folder.identity().lineage.takeover;
   log_warning(
@@ -182,6 +231,7 @@ std::string SurvivorReport::text() const {
         "It can't know whether entries {} to {} were acknowledged to clients. They are kept.\n",
         committed.next(), last);
   }
+  if (detached) return text + "It leaves that cluster, which goes on without it.\n";
   if (others.empty()) return text + "It has no other members.\n";
   text +=
       "Writes that were acknowledged while this node was down or behind are lost, unless one of "
@@ -192,15 +242,15 @@ std::string SurvivorReport::text() const {
   return text;
 }
 
-Result<SurvivorReport> examine_survivor(const Config& config) {
-  Result<Survivor> survivor = open_survivor(config);
+Result<SurvivorReport> examine_survivor(const Config& config, Kinship kinship) {
+  Result<Survivor> survivor = open_survivor(config, kinship);
   if (!survivor) return tl::unexpected(survivor.error());
   return std::move(survivor->report);
 }
 
 Result<std::string> force_new_cluster(const Config& config, const command::CommandTable& table,
-                                      RevisionsUsed used) {
-  Result<Survivor> survivor = open_survivor(config);
+                                      RevisionsUsed used, Kinship kinship) {
+  Result<Survivor> survivor = open_survivor(config, kinship);
   if (!survivor) return tl::unexpected(survivor.error());
   DataFolder& folder = survivor->folder;
   TakeoverPlan alone{folder.cluster(), folder.node(), "", {folder.node()}};
@@ -210,17 +260,11 @@ Result<std::string> force_new_cluster(const Config& config, const command::Comma
     alone.decided_at = SystemClock().wall_ms();
   }
   Result<std::string> history =
-      LeavingFolder(folder, config, table, used).leave(alone, identity::Origin::kForced);
+      LeavingFolder(folder, config, table, used).leave(alone, survivor->origin);
   if (!history) return history;
-  const std::string_view old_cluster =
-      alone.decided_at != 0 ? "It stops the old cluster as soon as they meet. If you go on with "
-                              "the old cluster after all, do not start this node."
-                            : "Its folder had the file 'stopped', so it might not stop the old "
-                              "cluster. Make sure that clients write to only one cluster.";
-  return fmt::format(
-      "{}Node {} is now the only member of the new cluster {}. Start it as before.\n{}\n"
-      "The other members rejoin with empty data folders and --join.\n{}",
-      survivor->report.text(), folder.node(), folder.cluster(), old_cluster, *history);
+  return fmt::format("{}Node {} is now the only member of the new cluster {}. {}{}",
+                     survivor->report.text(), folder.node(), folder.cluster(),
+                     what_follows(survivor->origin, alone), *history);
 }
 
 }  // namespace kvorum::server

@@ -20,17 +20,22 @@ struct SurvivorReport {
   raft::Index last;       // of its log
   raft::Index committed;  // as far as it knows
   std::vector<raft::Member> others;
+  bool detached = false;
   std::string text() const;
 };
 
-// Changes nothing. Fails if a node runs on the folder, or if another member still responds.
-Result<SurvivorReport> examine_survivor(const Config& config);
+// A successor replaces the member's cluster. A detached cluster is related to no other.
+enum class Kinship : uint8_t { kSuccessor, kDetached };
+
+// Changes nothing. Fails if a node runs on the folder, or if a successor would replace members that
+// still respond.
+Result<SurvivorReport> examine_survivor(const Config& config, Kinship kinship);
 
 // Makes the member the only one of a new cluster, with everything in its log. If this is
 // interrupted, no node starts on the folder until it is run again. Returns a message for the
 // operator.
 Result<std::string> force_new_cluster(const Config& config, const command::CommandTable& table,
-                                      RevisionsUsed used);
+                                      RevisionsUsed used, Kinship kinship);
 
 // Call this before a node opens its folder. If that has a plan, it is carried out, from wherever an
 // earlier attempt was interrupted.

@@ -6,6 +6,7 @@
 #include "command/batch.h"
 #include "raft/configuration.h"
 #include "raft/limits.h"
+#include "replica/members/first_write.h"
 
 namespace kvorum::replica {
 
@@ -84,7 +85,7 @@ bool Writes::send_batch(const std::string& data, const PendingBatches::Copy& cop
     const command::BatchIdentity identity = *command::identity_of(data);
     const Turn turn = order_.turn_of(identity);
     if (turn == Turn::kKnown) return true;
-    if (turn == Turn::kEarly || !core_.may_propose(data.size())) return false;
+    if (turn == Turn::kEarly || !may_propose(data)) return false;
     propose(copy(), identity);
     return true;
   }
@@ -99,7 +100,7 @@ bool Writes::send_batch(const std::string& data, const PendingBatches::Copy& cop
 void Writes::propose_held() {
   if (core_.role() != raft::Role::kLeader || !time_.known()) return;
   order_.release([this](const command::BatchIdentity& identity, std::string& data) {
-    if (!core_.may_propose(data.size())) return false;
+    if (!may_propose(data)) return false;
     propose(std::move(data), identity);
     return true;
   });
@@ -118,7 +119,7 @@ bool Writes::take_forwarded(const command::BatchIdentity& identity, std::string 
   if (core_.role() != raft::Role::kLeader || !time_.known()) return false;
   const Turn turn = order_.turn_of(identity);
   if (turn == Turn::kKnown) return true;
-  if (turn == Turn::kEarly || !core_.may_propose(data.size())) {
+  if (turn == Turn::kEarly || !may_propose(data)) {
     return order_.hold(identity, std::move(data));
   }
   propose(std::move(data), identity);
@@ -131,6 +132,10 @@ void Writes::refused_by(raft::NodeId from, const peer::BatchRefused& refused) {
   // Sending a large batch again copies it.
   const bool large = pending_batches_.has_large();
   paused_until_tick_ = large ? ticks_.after(options_.resend) : ticks_.now() + kRefusedPauseTicks;
+}
+
+bool Writes::may_propose(const std::string& data) {
+  return admit_batch(core_, data, time_.now()) && core_.may_propose(data.size());
 }
 
 void Writes::propose(std::string data, const command::BatchIdentity& identity) {

@@ -77,7 +77,8 @@ class Writes {
   Moment now() const { return {ticks_.now(), large_.patient_tick()}; }
   bool send_batch(const std::string& data, const PendingBatches::Copy& copy);
   bool take_forwarded(const command::BatchIdentity& identity, std::string data);
-  // Only if the core has room for it.
+  bool may_propose(const std::string& data);
+  // Only after may_propose().
   void propose(std::string data, const command::BatchIdentity& identity);
   void refuse(const BatchOrigin& origin, std::string_view error);
 

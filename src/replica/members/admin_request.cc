@@ -48,6 +48,9 @@ AdminWords words_of(const NameSite& request) {
 AdminWords words_of(const NameLineage& request) {
   return {"lineage", request.lineage};
 }
+AdminWords words_of(const YieldCluster& request) {
+  return {"yield", request.winner};
+}
 AdminWords words_of(const MoveVoters& request) {
   return {"move-voters", request.site};
 }
@@ -95,6 +98,7 @@ AdminRequest decode_admin_request(const AdminWords& words) {
   if (size == 2 && verb == "demote") return DemoteMember{parse_id(words[1])};
   if (size == 2 && verb == "move-voters") return MoveVoters{words[1]};
   if (size == 2 && verb == "lineage") return NameLineage{words[1]};
+  if (size == 2 && verb == "yield") return YieldCluster{words[1]};
   if (size == 3 && verb == "site") return NameSite{parse_id(words[1]), words[2]};
   if (size != 4 && size != 5 && size != 7) return UnknownRequest{};
   raft::Member member{parse_id(words[1]), words[2], words[3]};

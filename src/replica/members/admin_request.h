@@ -39,6 +39,10 @@ struct NameSite {
 struct NameLineage {
   std::string lineage;
 };
+// Commits that the cluster stops for a rival, unless it has accepted a write (first_write.h).
+struct YieldCluster {
+  std::string winner;
+};
 // Gives all votes to members at this site.
 struct MoveVoters {
   std::string site;
@@ -56,9 +60,10 @@ struct DescribeMembers {};
 // A request from a newer version.
 struct UnknownRequest {};
 
-using AdminRequest = std::variant<AddMember, MoveMember, PromoteMember, DemoteMember, NameSite,
-                                  NameLineage, MoveVoters, RemoveMember, TransferLeadership,
-                                  CompareStates, DescribeMembers, UnknownRequest>;
+using AdminRequest =
+    std::variant<AddMember, MoveMember, PromoteMember, DemoteMember, NameSite, NameLineage,
+                 YieldCluster, MoveVoters, RemoveMember, TransferLeadership, CompareStates,
+                 DescribeMembers, UnknownRequest>;
 
 // Addresses appear in lists that are separated by blanks and line ends, so they can't contain any.
 bool is_address(std::string_view text);
@@ -67,7 +72,7 @@ bool is_address(std::string_view text);
 //         | "move" <id> <peer address> <client address>
 //         | "promote" <id> | "remove" <id> | "transfer" <id, or 0>
 //         | "demote" <id> | "site" <id> <site> | "move-voters" <site>
-//         | "lineage" <lineage> | "check" | "members"
+//         | "lineage" <lineage> | "yield" <cluster> | "check" | "members"
 //   kind  = "replica" | "learner"
 using AdminWords = std::vector<std::string>;
 AdminWords encode(const AdminRequest& request);

@@ -98,6 +98,7 @@ class Administration {
   std::optional<End> start(Change& change, const DemoteMember& request, UnixMillis now);
   std::optional<End> start(Change& change, const NameSite& request, UnixMillis now);
   std::optional<End> start(Change& change, const NameLineage& request, UnixMillis now);
+  std::optional<End> start(Change& change, const YieldCluster& request, UnixMillis now);
   std::optional<End> start(Change& change, const MoveVoters& request, UnixMillis now);
   std::optional<End> start(Change& change, const RemoveMember& request, UnixMillis now);
   std::optional<End> start(Change& change, const TransferLeadership& request, UnixMillis now);

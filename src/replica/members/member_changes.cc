@@ -12,6 +12,7 @@
 #include "base/plain_name.h"
 #include "raft/configuration.h"
 #include "replica/members/administration.h"
+#include "replica/members/first_write.h"
 #include "storage/store/store.h"
 
 namespace kvorum::replica {
@@ -205,6 +206,22 @@ std::optional<Administration::End> Administration::start(Change& change, const N
   raft::Configuration target = core_.configuration();
   if (!target.lineage.empty()) return once_settled();
   target.lineage = request.lineage;
+  propose(change, std::move(target), now);
+  return std::nullopt;
+}
+
+std::optional<Administration::End> Administration::start(Change& change,
+                                                         const YieldCluster& request,
+                                                         UnixMillis now) {
+  using State = WriteMark::State;
+  raft::Configuration target = core_.configuration();
+  const State state = WriteMark::of(target.lineage).state;
+  if (state == State::kYielded) return once_settled();
+  if (state != State::kNone) return End{false, "ERR this cluster may have accepted writes"};
+  if (request.winner.find_first_not_of("0123456789abcdef") != std::string::npos) {
+    return End{false, "ERR a cluster's id has only hexadecimal digits"};
+  }
+  target.lineage = WriteMark{State::kYielded, request.winner}.put_on(target.lineage);
   propose(change, std::move(target), now);
   return std::nullopt;
 }

@@ -85,6 +85,7 @@ std::vector<Pair> describe(const raft::CoreStatus& status, NodeServices& node) {
       {"takeover_last_id", takeover ? takeover->last_id.to_string() : ""},
       {"takeover_last_time_ms", std::to_string(takeover ? takeover->last_time : 0)},
       {"cluster_time_ms", std::to_string(state.cluster_time.for_reads(node.clock.monotonic()))},
+      {"rivals", fmt::format("{}", fmt::join(node.peers.rivals(), " "))},
   };
 }
 
@@ -218,19 +219,24 @@ std::optional<identity::TakeoverRequest> takeover_request(Args args) {
       request.confirmed = true;
     } else if (command::is_word(args[i], "plan") && !is_last && !args[i + 1].empty()) {
       request.plan = args[++i];
+    } else if (command::is_word(args[i], "yield") && !is_last && !args[i + 1].empty()) {
+      request.yield_to = args[++i];
     } else if (command::is_word(args[i], "giveup") && !is_last) {
       lists_members = true;
     } else {
       return std::nullopt;
     }
   }
+  if (!request.yield_to.empty() && (lists_members || !request.plan.empty())) return std::nullopt;
   return request;
 }
 
 void take_over(ClientContext& client, Args args) {
   std::optional<identity::TakeoverRequest> request = takeover_request(args);
   if (!request) {
-    return client.reply().error("ERR expected RAFT TAKEOVER [YES] [PLAN plan] [GIVEUP id ...]");
+    return client.reply().error(
+        "ERR expected RAFT TAKEOVER [YES] [PLAN plan] [GIVEUP id ...], or RAFT TAKEOVER YIELD "
+        "cluster [YES]");
   }
   std::optional<AuditedCommand> audited;
   if (request->confirmed) audited = audit_request(client, args, {});
@@ -276,6 +282,9 @@ void help(ClientContext& client, Args) {
       "    If the voters are gone: go on with the members that answer, with voters at this site.",
       "    Writes that none of them has are lost. Without YES, only show what would happen.",
       "    With PLAN, only do what that preview showed. GIVEUP names missing standby members.",
+      "TAKEOVER YIELD <cluster> [YES]",
+      "    If two takeovers have both accepted writes: stop this cluster, so that the other goes "
+      "on.",
       "TRANSFER [<id>]",
       "    Hand leadership over, to that voter or to the one that is furthest.",
       "CHECK",
@@ -324,8 +333,8 @@ constexpr CommandSpec kRaftRows[] = {
                                "Move the voters and the leader to a site", "site", move_voters)),
     local_row(kServerAdmin.with(kLoadingStale).as(command::Role::kTakeover), "raft|takeover", -2,
               "7.0.0", "O(N) where N is the number of members",
-              "Go on without voters that are lost", "[YES] [PLAN plan] [GIVEUP id [id ...]]",
-              take_over),
+              "Go on without voters that are lost",
+              "[YES] [PLAN plan] [GIVEUP id [id ...]] [YIELD cluster]", take_over),
     local_row(kLeaderAdmin, "raft|transfer", -2, "7.0.0", "O(1), and as long as it takes",
               "Hand leadership over", "[id]", change<replica::TransferLeadership>),
     at_level(kStateChecks, local_row(kLeaderAdmin, "raft|check", 2, "7.0.0",

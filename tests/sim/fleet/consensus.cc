@@ -1,6 +1,7 @@
 #include "tests/sim/fleet/consensus.h"
 
 #include "raft/configuration.h"
+#include "replica/members/first_write.h"
 #include "tests/sim/fleet/fleet.h"
 #include "tests/sim/fleet/process.h"
 
@@ -56,6 +57,11 @@ void Consensus::change(replica::AdminRequest request, replica::AdminDone done, b
 }
 
 void Consensus::write(uint64_t number) {
+  if (core_.role() != raft::Role::kLeader) return;
+  if (number != kUpkeep && fleet_.bug != Bug::kUnmarkedWrites) {
+    if (!replica::admit_client_write(core_, machine_.wall_ms())) return;
+    fleet_.referee.admitted_write(machine_);
+  }
   if (core_.propose(std::to_string(number), machine_.wall_ms())) advance();
 }
 

@@ -240,8 +240,11 @@ void Disasters::run() {
 std::string Report::text() const {
   return fmt::format(
       "{} fleets: {} foundings, {} takeovers, {} forced clusters, {} sightings of several "
-      "clusters, {} nodes stopped, {} left over, {} surveys refused for their secret, {} deadlocks",
-      runs, foundings, takeovers, forced, splits, stops, leftovers, refused_surveys, deadlocks);
+      "clusters, {} nodes stopped, {} left over, {} surveys refused for their secret, {} "
+      "deadlocks, "
+      "{} clusters yielded, {} stopped by an operator",
+      runs, foundings, takeovers, forced, splits, stops, leftovers, refused_surveys, deadlocks,
+      yields, decisions);
 }
 
 std::optional<std::string> failure_of(const Options& options, Report& sum) {

@@ -19,6 +19,7 @@ enum class Bug : uint8_t {
   kRefusalIsSilence,      // a member with another secret counts as dead
   kPlanAgain,             // a takeover goes without the member that the preview has chosen
   kReadyBeforeItVotes,    // a node is ready as soon as it has data and a leader
+  kUnmarkedWrites,        // a leader accepts writes without changing the mark in its configuration
 };
 struct BugName {
   Bug bug;
@@ -32,6 +33,7 @@ inline constexpr std::array kBugs = {
     BugName{Bug::kRefusalIsSilence, "refusal_is_silence", "makes a second cluster"},
     BugName{Bug::kPlanAgain, "plan_again", "the preview has promised"},
     BugName{Bug::kReadyBeforeItVotes, "ready_before_it_votes", "replacement of its disks"},
+    BugName{Bug::kUnmarkedWrites, "unmarked_writes", "has accepted a write"},
 };
 
 struct Options {
@@ -45,8 +47,10 @@ struct Report {
   uint64_t foundings = 0;
   uint64_t takeovers = 0;
   uint64_t forced = 0;
-  uint64_t splits = 0;  // how often several clusters were seen to serve
-  uint64_t stops = 0;   // of nodes that have met another cluster
+  uint64_t splits = 0;     // how often several clusters were seen to serve
+  uint64_t stops = 0;      // of nodes that have met another cluster
+  uint64_t yields = 0;     // clusters without writes that have stopped for a rival
+  uint64_t decisions = 0;  // of operators, between rivals
   uint64_t refused_surveys = 0;
   uint64_t deadlocks = 0;  // takeovers that had to wait, because they keep a majority
   uint64_t leftovers = 0;  // nodes that an operator had to empty although they had not stopped

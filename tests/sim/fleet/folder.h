@@ -13,6 +13,8 @@
 
 namespace kvorum::sim::fleet {
 
+// An entry that no client has asked for, such as one that removes expired keys.
+inline constexpr uint64_t kUpkeep = 0;
 using Writes = std::vector<uint64_t>;
 
 struct Folder {

@@ -23,6 +23,9 @@ void Operator::look() {
     machine.lists_replicas = true;
     return machine.wipe();
   }
+  if (machine.process() != nullptr && !machine.process()->core().rivals().empty()) {
+    return decide(machine);
+  }
   if (machine.process() == nullptr || !machine.folder.has_data() ||
       machine.process()->consensus()->hears_leader() ||
       fleet_.referee.was_founded_by_mistake(machine.folder.cluster())) {
@@ -31,6 +34,15 @@ void Operator::look() {
   fleet_.mishap(1) && machine.folder.files[identity::Save::File::kPlan].empty()
       ? machine.force_new_cluster()
       : preview(machine);
+}
+
+void Operator::decide(Machine& alerting) {
+  identity::TakeoverRequest request{true};
+  request.yield_to = alerting.process()->core().rivals().front();
+  if (!world_.one_in(4) || !fleet_.referee.decides_against(alerting, request.yield_to)) return;
+  alerting.process()->take_over(request, [this, &alerting](const auto& report) {
+    world_.trace("{} yields: {}", alerting.name, report ? "done" : report.error().message);
+  });
 }
 
 void Operator::preview(Machine& asked) {

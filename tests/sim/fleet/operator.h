@@ -1,5 +1,6 @@
 // Operator: the person at one site. Knowing nothing of the other sites, the operator takes over
-// whenever a preview allows it, and empties the folders of nodes that have stopped.
+// whenever a preview allows it, and empties the folders of nodes that have stopped. If a node
+// raises the alert about a rival, the operators of all sites agree on the cluster to keep.
 #pragma once
 
 #include <map>
@@ -25,6 +26,7 @@ class Operator {
 
   void preview(Machine& asked);
   void confirm(Machine& asked, Fields shown, Writes promised);
+  void decide(Machine& alerting);
   void finish();
 
   Fleet& fleet_;

@@ -50,7 +50,9 @@ void Process::tick() {
   if (consensus_) {
     if (ticks_ % kDialTicks == 0) dial_all();
     consensus_->tick();
-    if (ticks_ % kLookTicks == 0 && !core_.holds_back()) consensus_->write(fleet_.new_write());
+    if (ticks_ % kLookTicks == 0 && !core_.holds_back()) {
+      consensus_->write(fleet_.referee.has_clients(machine_) ? fleet_.new_write() : kUpkeep);
+    }
   }
   ++ticks_;
   carry_out_actions();

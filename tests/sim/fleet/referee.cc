@@ -55,10 +55,14 @@ void Referee::descended(const Machine& founder, const identity::TakeoverPlan& pl
   const Folder& folder = founder.folder;
   world_.trace("{} makes {:.6} from {:.6}, with n{}", founder.name, folder.cluster(), plan.cluster,
                fmt::join(plan.kept, " n"));
-  const Cluster& former = clusters_.at(plan.cluster);
+  const Cluster former = clusters_.at(plan.cluster);
   const bool forced = origin == identity::Origin::kForced;
   clusters_[folder.cluster()] = {former.lineage, std::max(plan.decided_at, former.decided_at + 1),
                                  forced, folder.writes};
+  Cluster& made = clusters_[folder.cluster()];
+  made.ancestors = former.ancestors;
+  made.ancestors.push_back(plan.cluster);
+  if (world_.chance(50)) made.clients_from = world_.now() + world_.random(60 * kSecond);
   ++(forced ? fleet_.report.forced : fleet_.report.takeovers);
   if (forced) return;
   const Confirmation& confirmed = confirmations_.at(plan.decided_at);
@@ -82,6 +86,10 @@ void Referee::applied(Machine& machine, const raft::Entry& entry, bool own) {
   }
   cluster.established |= own;
   if (!own || entry.kind != raft::EntryKind::kCommands) return;
+  cluster.accepted |= entry.data != std::to_string(kUpkeep);
+  if (cluster.accepted && cluster.fate == Cluster::Fate::kYielded) {
+    world_.violated("{} has accepted a write for a cluster that has yielded", machine.name);
+  }
   // A former leader may learn late of its last commit.
   if (begins_with(cluster.kept, machine.folder.writes)) return;
   if (!begins_with(machine.folder.writes, cluster.kept)) {
@@ -94,15 +102,69 @@ void Referee::applied(Machine& machine, const raft::Entry& entry, bool own) {
   cluster.served_at = world_.now();
 }
 
+bool Referee::has_clients(const Machine& machine) const {
+  const auto cluster = clusters_.find(machine.folder.cluster());
+  return cluster != clusters_.end() && world_.now() >= cluster->second.clients_from;
+}
+
+void Referee::admitted_write(const Machine& leader) {
+  clusters_.at(leader.folder.cluster()).admitted = true;
+}
+
+bool Referee::decides_against(const Machine& machine, const std::string& rival) {
+  Cluster& own = clusters_.at(machine.folder.cluster());
+  const Cluster& other = clusters_.at(rival);
+  if (own.fate != Cluster::Fate::kGoesOn) return true;
+  if (other.fate != Cluster::Fate::kGoesOn || other.decided_at < own.decided_at) return false;
+  ++fleet_.report.decisions;
+  own.fate = Cluster::Fate::kReplaced;
+  return true;
+}
+
+// A cluster stops for an older lineage, for a descendant, or because an operator says so. For a
+// rival, it stops only if it has accepted no write, and only if some cluster then goes on.
 void Referee::stops_for_good(const Machine& machine) {
   ++fleet_.report.stops;
-  const Cluster& own = clusters_.at(machine.folder.cluster());
-  for (const auto& [id, other] : clusters_) {
+  const std::string id = machine.folder.cluster();
+  Cluster& own = clusters_.at(id);
+  if (own.fate != Cluster::Fate::kGoesOn) return;
+  bool one_goes_on = false;
+  for (const auto& [other_id, other] : clusters_) {
     if (other.lineage < own.lineage) return;
-    if (&other == &own || other.lineage != own.lineage) continue;
-    if (other.established && other.decided_at >= own.decided_at) return;
+    if (&other == &own || other.lineage != own.lineage || !other.established) continue;
+    if (std::ranges::count(other.ancestors, id) > 0) {
+      own.fate = Cluster::Fate::kReplaced;
+      return;
+    }
+    one_goes_on |=
+        other.fate == Cluster::Fate::kGoesOn && std::ranges::count(own.ancestors, other_id) == 0;
   }
-  world_.violated("{} gives up the latest cluster", machine.name);
+  if (own.accepted)
+    world_.violated("{} gives up a cluster that has accepted a write", machine.name);
+  if (!one_goes_on) world_.violated("{} gives up the last cluster", machine.name);
+  ++fleet_.report.yields;
+  own.fate = Cluster::Fate::kYielded;
+}
+
+bool Referee::raises_alert(const std::string& cluster, const std::string& rival) const {
+  return std::ranges::any_of(fleet_.machines, [&](const Machine& machine) {
+    return machine.process() != nullptr && machine.folder.cluster() == cluster &&
+           std::ranges::count(machine.process()->core().rivals(), rival) > 0;
+  });
+}
+
+// Only rivals that may both have writes of their own, and only if both raise the alert.
+bool Referee::may_stand_side_by_side(const Machine& one, const Machine& other) const {
+  const auto waits_for_operator = [this](const std::string& id, const std::string& rival) {
+    const Cluster& own = clusters_.at(id);
+    const std::vector<std::string>& theirs = clusters_.at(rival).ancestors;
+    if (own.ancestors.empty() || std::ranges::count(theirs, id) > 0) return false;
+    const bool may_have_writes =
+        own.admitted || std::ranges::count(theirs, own.ancestors.back()) == 0;
+    return may_have_writes && raises_alert(id, rival);
+  };
+  return waits_for_operator(one.folder.cluster(), other.folder.cluster()) &&
+         waits_for_operator(other.folder.cluster(), one.folder.cluster());
 }
 
 std::vector<Machine*> Referee::serving() const {
@@ -131,6 +193,7 @@ void Referee::look() {
   for (size_t i = 0; i < leaders.size(); ++i) {
     for (size_t j = 0; j < i; ++j) {
       if (!reach_each_other(*leaders[i], *leaders[j])) continue;
+      if (may_stand_side_by_side(*leaders[i], *leaders[j])) continue;
       const std::pair names(leaders[i]->name, leaders[j]->name);
       const Time since = before.contains(names) ? before.at(names) : world_.now();
       side_by_side_since_[names] = since;
@@ -145,7 +208,8 @@ std::string Referee::best_cluster() const {
   std::string best;
   const auto rank = [this](const std::string& id) {
     const Cluster& cluster = clusters_.at(id);
-    return std::tuple(~cluster.lineage, cluster.established, cluster.decided_at);
+    return std::tuple(~cluster.lineage, cluster.established, cluster.fate == Cluster::Fate::kGoesOn,
+                      cluster.decided_at);
   };
   for (const Machine& machine : fleet_.machines) {
     const std::string id = machine.folder.cluster();

@@ -29,14 +29,19 @@ class Referee {
                  identity::Origin origin);
   // `own`: the machine has committed the entry as the leader.
   void applied(Machine& machine, const raft::Entry& entry, bool own);
+  // Clients may take a while to find a new cluster.
+  bool has_clients(const Machine& machine) const;
+  void admitted_write(const Machine& leader);
+  // Whether the operators want the machine's cluster to stop for `rival`. It then may.
+  bool decides_against(const Machine& machine, const std::string& rival);
   void stops_for_good(const Machine& machine);
   // Call this regularly.
   void look();
 
   // The leaders that have just acknowledged a write, one for each cluster.
   std::vector<Machine*> serving() const;
-  // The cluster with data that an operator wants to keep: the latest one that has served, in the
-  // oldest lineage. Empty if there is none.
+  // The cluster with data that an operator wants to keep: the latest one that has served and
+  // was not stopped, in the oldest lineage. Empty if there is none.
   std::string best_cluster() const;
   // Whether an older lineage may still have data.
   bool was_founded_by_mistake(const std::string& cluster) const;
@@ -52,11 +57,18 @@ class Referee {
     UnixMillis decided_at = 0;
     bool established = false;
     Writes kept = {};  // everything that it began with or has acknowledged
+    std::vector<std::string> ancestors = {};
+    Time clients_from = 0;
+    bool admitted = false;  // a client's write, which may have been lost
+    bool accepted = false;  // and acknowledged one
+    enum class Fate : uint8_t { kGoesOn, kYielded, kReplaced } fate = Fate::kGoesOn;
     Machine* leader = nullptr;
     Time served_at = 0;
     std::map<raft::Index, std::pair<raft::Term, size_t>> states = {};  // with the count of writes
   };
 
+  bool may_stand_side_by_side(const Machine& one, const Machine& other) const;
+  bool raises_alert(const std::string& cluster, const std::string& rival) const;
   bool reach_each_other(const Machine& one, const Machine& other) const;
 
   Fleet& fleet_;
