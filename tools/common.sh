@@ -14,6 +14,9 @@ fail() {
 }
 
 apt_log=$root/build/apt.log
+apt_log_title="kvorum installs"
+system_root=${KVORUM_SYSTEM_ROOT-} # for the tests of these scripts
+idle_services=()
 
 # The distribution and its version, such as "debian 12".
 system_name() {
@@ -51,28 +54,46 @@ as_root() {
 
 # sudo asks for a password on the terminal, so its prompt does not end up in the log.
 apt_get() {
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get -q "$@" </dev/null >>"$apt_log" 2>&1
+  as_root env DEBIAN_FRONTEND=noninteractive KVORUM_IDLE_SERVICES="${idle_services[*]}" \
+    apt-get -q "$@" </dev/null >>"$apt_log" 2>&1
 }
 
 # Debian starts and enables the service of a server package; the tests bring up their own servers,
-# and port 6379 belongs to kvorum. `policy-rc.d` is how Debian is told not to start anything.
+# and port 6379 belongs to kvorum. So the packages' scripts find stand-ins for the programs that do
+# this. No setting of the system changes, so an interruption leaves nothing to undo.
 apt_install() {
-  local policy=/usr/sbin/policy-rc.d denied=no status=0 service package
-  if [[ ! -e $policy ]]; then
-    printf '#!/bin/sh\nexit 101\n' | as_root tee $policy >/dev/null
-    as_root chmod 755 $policy
-    denied=yes
-  fi
-  apt_get install -y --no-install-recommends "$@" || status=$?
-  if [[ $denied == yes ]]; then as_root rm -f $policy; fi
+  local path service package idle_services=()
   for service in redis-server etcd haproxy nsd nutcracker patroni pdns postgresql \
     prometheus{,-redis-exporter}; do
     package=" $service(-server)? "
-    if [[ $status -eq 0 && " $* " =~ $package && -d /run/systemd/system ]]; then
-      as_root systemctl disable --quiet "$service"
-    fi
+    if [[ " $* " =~ $package ]]; then idle_services+=("$service"); fi
   done
-  return $status
+  path=$root/tools/no-services:/usr/sbin:/usr/bin:/sbin:/bin
+  apt_get install -y --no-install-recommends "-oDPkg::Path=$path" "$@" || return
+  # Some packages have an init script instead of a unit.
+  if [[ ${#idle_services[@]} -gt 0 && -d $system_root/run/systemd/system ]]; then
+    as_root systemctl disable --quiet "${idle_services[@]}" || true
+  fi
+}
+
+# The scripts of kvorum 1.0.0 and earlier wrote a policy-rc.d for the time of an installation, and
+# left it if they were interrupted. Debian then starts no service. Administrators write the same two
+# lines, so the file only counts as ours if it was written together with their apt.log.
+remove_abandoned_policy() {
+  local policy=$system_root/usr/sbin/policy-rc.d written log_created log_ended
+  [[ -f $policy && ! -L $policy && -f $apt_log ]] || return 0
+  [[ $(cat "$policy" 2>/dev/null && echo .) == $'#!/bin/sh\nexit 101\n.' ]] || return 0
+  if grep -q "^$apt_log_title" "$apt_log"; then return 0; fi
+  written=$(stat -c %Y "$policy")
+  read -r log_created log_ended < <(stat -c '%W %Y' "$apt_log")
+  ((log_created <= written && written <= log_ended + 5)) || return 0
+  # It is from the first installation, or from the last one, which never got as far as dpkg.
+  if ((written - log_created <= 120)) ||
+    { ((log_ended - written <= 120)) && [[ $policy -nt $system_root/var/lib/dpkg/status ]]; }; then
+    say "removing $policy, which an interrupted installation has left"
+    if as_root rm -f "$policy"; then return 0; fi
+  fi
+  say "$policy keeps Debian from starting services. Unless it is yours, remove it as root"
 }
 
 # install_with_apt <package>...: refreshes apt's lists only when they turn out to be absent or too
@@ -86,7 +107,7 @@ install_with_apt() {
   say "installing $*"
   as_root true || fail "sudo failed. Run this as root, then try again: apt-get install $*"
   mkdir -p "${apt_log%/*}"
-  : >"$apt_log"
+  echo "$apt_log_title $*" >"$apt_log"
   say "apt's output is in $apt_log"
   if apt_install "$@"; then return 0; fi
   say "refreshing the package lists"
@@ -113,6 +134,7 @@ install_packages() {
     listed_packages "$@" | cut -d ' ' -f 1 | xargs | fold -s -w 90 | sed 's/^/        /'
     return 0
   fi
+  remove_abandoned_policy
   mapfile -t missing < <(missing_packages "$@")
   if [[ ${#missing[@]} -gt 0 ]]; then install_with_apt "${missing[@]}"; fi
 }

@@ -2,6 +2,7 @@
 """What tools/quickstart installs and says on different systems. The package manager, sudo and cmake
 are fakes that record their calls, so nothing on this machine changes."""
 
+import os
 import pathlib
 import shutil
 import subprocess
@@ -9,17 +10,29 @@ import tempfile
 import unittest
 
 TOOLS = pathlib.Path(__file__).resolve().parents[2] / "tools"
-REAL = "awk bash cat cut dirname echo env fold grep mkdir mktemp nproc rm sed tail xargs"
+REAL = "awk bash cat cut dirname echo env fold grep mkdir mktemp nproc rm sed stat tail xargs"
 FAKES = {
     "id": "echo 1000",
     "uname": "echo x86_64",
     "sleep": "",
     "cmake": "",
-    "sudo": 'if [[ $1 == env ]]; then exec "$@"; elif [[ $1 == tee ]]; then cat >/dev/null; fi',
+    "sudo": 'if [[ $1 == env || $1 == rm ]]; then exec "$@"; fi',
     "dpkg-query": "[[ $3 =~ ^(libknot-dev|ccache)$ ]] || echo installed",
     "apt-cache": r"printf 'ccache:\n  Candidate: (none)\nlibknot-dev:\n  Candidate: 3.2\n'",
     "apt-get": "echo chatter",
 }
+DENY_ALL = "#!/bin/sh\nexit 101\n"
+# Like apt and a package's script, it runs Debian's programs from the path in apt's option.
+INSTALL_SERVERS = """
+for word; do [[ $word == -oDPkg::Path=* ]] && path=${word#*=}; done
+PATH=${path%%:*}:$PATH
+set -e
+for unit in redis-server.service logrotate.timer; do
+  deb-systemd-helper enable $unit
+  deb-systemd-invoke start $unit
+done
+invoke-rc.d --skip-systemd-native redis-server start
+"""
 
 
 class Quickstart(unittest.TestCase):
@@ -27,6 +40,8 @@ class Quickstart(unittest.TestCase):
         self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         self.bin = self.tree / "bin"
         self.log = self.tree / "build/apt.log"
+        self.policy = self.tree / "system/usr/sbin/policy-rc.d"
+        self.policy.parent.mkdir(parents=True)
         self.bin.mkdir()
         shutil.copytree(TOOLS, self.tree / "tools")
         for name in REAL.split():
@@ -43,7 +58,12 @@ class Quickstart(unittest.TestCase):
         (self.tree / "os-release").write_text(f'ID={system}\nVERSION_ID="{version}"\n')
         done = subprocess.run(
             [self.tree / "tools/quickstart", "--build-only"],
-            env={"PATH": self.bin, "KVORUM_OS_RELEASE": self.tree / "os-release"},
+            env={
+                "PATH": self.bin,
+                "KVORUM_OS_RELEASE": self.tree / "os-release",
+                "KVORUM_SYSTEM_ROOT": self.tree / "system",
+            },
+            start_new_session=True,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -63,7 +83,7 @@ class Quickstart(unittest.TestCase):
         self.assertEqual(self.calls("apt-get"), ["install ccache libknot-dev"])
         self.assertNotIn("chatter", output)
         self.assertNotIn("trying", output + self.quickstart(version="12"))
-        self.assertEqual(self.log.read_text(), "chatter\n")
+        self.assertEqual(self.log.read_text(), "kvorum installs ccache libknot-dev\nchatter\n")
         self.assertIn("-DKVORUM_WERROR=OFF", (self.tree / "calls").read_text())
 
     def test_it_needs_no_root_if_nothing_is_missing(self):
@@ -105,6 +125,55 @@ class Quickstart(unittest.TestCase):
         self.fake("cmake", "echo no libknot; exit 1")
         output = self.quickstart("fedora", "42", code=1)
         self.assertRegex(output, "(?s)libknot-dev.*no libknot.*configuring failed")
+
+    def test_an_interruption_leaves_no_policy_and_no_service(self):
+        with open(self.tree / "tools/packages", "a") as packages:
+            packages.write("run redis-server\n")
+        self.fake("dpkg-query", "[[ $3 == redis-server ]] || echo installed")
+        for name in ("deb-systemd-helper", "deb-systemd-invoke", "invoke-rc.d"):
+            self.fake(name, "")
+        for signal in (2, 9):
+            (self.tree / "calls").write_text("")
+            self.fake("apt-get", f"{INSTALL_SERVERS}kill -{signal} 0")
+            self.quickstart(code=-signal)
+            self.assertEqual([call.split()[0] for call in self.calls("sudo")], ["true", "env"])
+            self.assertFalse(self.policy.exists())
+            self.assertEqual(self.calls("deb-systemd-invoke") + self.calls("invoke-rc.d"), [])
+            self.assertEqual(
+                self.calls("deb-systemd-helper"),
+                ["update-state redis-server.service", "enable logrotate.timer"],
+            )
+
+    def keeps_policy(self, text=DENY_ALL, written=0, log="", log_ended=20, dpkg_ran=-1000):
+        """The times are seconds since the log of an earlier run was created."""
+        self.fake("dpkg-query", "echo installed")
+        status = self.tree / "system/var/lib/dpkg/status"
+        files = (self.log, log, log_ended), (self.policy, text, written), (status, "", dpkg_ran)
+        for file, content, _ in files:
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.unlink(missing_ok=True)
+            file.write_text(content)
+        created = self.log.stat().st_mtime
+        for file, _, seconds in files:
+            os.utime(file, (created + seconds, created + seconds))
+        self.output = self.quickstart()
+        return self.policy.exists()
+
+    def test_it_removes_the_policy_that_a_release_has_left(self):
+        self.assertFalse(self.keeps_policy())
+        self.assertIn(f"removing {self.policy}", self.output)
+        self.assertFalse(self.keeps_policy(written=30, log_ended=9000, dpkg_ran=9000))
+        self.assertFalse(self.keeps_policy(written=8990, log_ended=9000, dpkg_ran=60))
+
+    def test_it_keeps_every_other_policy(self):
+        self.assertTrue(self.keeps_policy(text="#!/bin/sh\n# Ours.\nexit 101\n"))
+        self.assertTrue(self.keeps_policy(written=-10))
+        self.assertTrue(self.keeps_policy(written=60))
+        self.assertTrue(self.keeps_policy(log="kvorum installs ccache\n"))
+        self.assertNotIn("policy-rc.d", self.output)
+        self.assertTrue(self.keeps_policy(written=8990, log_ended=9000, dpkg_ran=9000))
+        self.assertIn("Unless it is yours", self.output)
+        self.assertEqual(self.calls("sudo"), [])
 
     def test_it_warns_on_other_processors(self):
         self.fake("uname", "echo aarch64")
