@@ -19,7 +19,7 @@ from nodes import SMALL, Cluster, pairs
 FOLDERS = pathlib.Path(__file__).resolve().parent / "testdata"
 YEAR_2100_MS = 4_102_444_800_000
 REMOVED = 1424082949752273355  # a member of level0
-LEVEL = b"10"  # that this version supports
+LEVEL = b"11"  # that this version supports
 # The events are as old as the folder.
 OPTIONS = ["--storage.wal-segment-bytes", "1MiB", "--watch.history.max-age", "0"]
 HOLD = ["--raft.hold-feature-level", "yes"]

@@ -56,8 +56,8 @@ EDITS = (
     without([SECOND], "docs/docs_test.py", "the_page_of_commands"),
     Edit([SECOND], "clients/command_table_test.py",
          'checks.equal("every reason belongs to a m', "#"),
-    Edit([SECOND], "cluster/upgrade_test.py", 'LEVEL = b"5"', 'LEVEL = b"10"'),
-    Edit([THIRD], "cluster/upgrade_test.py", 'LEVEL = b"9"', 'LEVEL = b"10"'),
+    Edit([SECOND], "cluster/upgrade_test.py", 'LEVEL = b"5"', 'LEVEL = b"11"'),
+    Edit([THIRD], "cluster/upgrade_test.py", 'LEVEL = b"9"', 'LEVEL = b"11"'),
     Edit([SECOND], "../src/server/ERRORS.md",
          "(error) ERR value exceeds maximum allowed size (8388608 bytes)", "OK"),
     # A local client may back up to any folder outside the data.
