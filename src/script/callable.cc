@@ -5,6 +5,7 @@
 
 #include "command/families.h"
 #include "script/pubsub_calls.h"
+#include "script/script_time.h"
 #include "script/version.h"
 
 namespace kvorum::script {
@@ -24,9 +25,10 @@ void call_echo(Keyspace&, Args args, ReplyWriter& reply) {
 }
 
 void call_time(Keyspace& keys, Args, ReplyWriter& reply) {
+  const uint64_t now_us = script_time_us(keys);
   reply.array(2);
-  reply.bulk(std::to_string(keys.now() / 1000));
-  reply.bulk(std::to_string(keys.now() % 1000 * 1000));
+  reply.bulk(std::to_string(now_us / 1'000'000));
+  reply.bulk(std::to_string(now_us % 1'000'000));
 }
 
 // Scripts ask for the version, to choose their commands.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 #include <variant>
 
 #include "base/feature_level.h"
@@ -14,6 +15,7 @@
 #include "resp/quoting.h"
 #include "script/callable.h"
 #include "script/command_cost.h"
+#include "script/script_time.h"
 #include "state/database.h"
 
 namespace kvorum::script {
@@ -60,6 +62,9 @@ class CommandHost final : public Host {
         trace_->wants_room = (spec->flags & command::kFlagDenyOom) != 0;
       }
       return {.stop = true};
+    }
+    if (spec->name == "time" && keys_.in_write() && !std::exchange(has_time_, true)) {
+      advance_script_time(keys_);
     }
     const Args args = qualified(*spec, given);
     const uint64_t work = tariff_.thorough ? run_measured(*spec, args, steps_left, reply)
@@ -252,6 +257,7 @@ class CommandHost final : public Host {
   const bool read_only_;
   const uint64_t weight_before_;
   uint64_t published_bytes_ = 0;  // messages stay in memory until the commit
+  bool has_time_ = false;
   std::string reply_;
   std::string stop_error_;
   std::vector<std::string> copies_;
