@@ -152,6 +152,7 @@ void BlockedWrites::start(ClientContext& client, const command::CommandSpec& spe
 void BlockedWrites::try_newcomer(const Session& session, uint64_t number, Waiter& waiter,
                                  uint64_t handled_bytes) {
   const Finding found = look_at_keys(number, waiter);
+  waiter.since = found.newest;
   const bool must_run = found.unclear || blocking(waiter).needs_keys;
   if (found.turn && !must_run) {
     const std::string& key = lines_.demand(number).keys[found.key];
@@ -159,7 +160,10 @@ void BlockedWrites::try_newcomer(const Session& session, uint64_t number, Waiter
       lines_.begin_try(*found.turn, key);
       return send(number, waiter, waiter.args, handled_bytes);
     }
-    if (!try_key(key, *found.turn, Basis::kStored)) exchange_.announce(number);
+    // Its earlier keys have nothing, so its try needs no other key.
+    const Turn turn{number, found.turn->claim};
+    if (found.skips) short_.insert(key);
+    if (found.skips || !try_key(key, turn, Basis::kStored)) exchange_.announce(number);
     return;
   }
   if (!found.turn) exchange_.announce(number);
@@ -176,11 +180,13 @@ BlockedWrites::Finding BlockedWrites::look_at_keys(uint64_t number, const Waiter
   Finding found;
   const bool whole = reader_.look([&](const command::DataView& view) {
     Keyspace keys(view, reader_.now(loop_.now()), 0);
-    found = {};
+    found = {.turn = {}, .newest = keys.newest_change()};
     for (size_t i = 0; i < names.size() && !found.turn && !found.unclear; ++i) {
       const uint64_t stored = blocking(waiter).serves(keys, waiter.args, names[i]);
-      found = {lines_.turn_of_last(number, i, supply_of(names[i], waiter, stored)), i,
-               stored == 0 && keys.find_header(names[i], Keyspace::Miss::kQuiet)};
+      found.turn = lines_.turn_of_last(number, i, supply_of(names[i], waiter, stored));
+      found.key = i;
+      found.unclear = stored == 0 && keys.find_header(names[i], Keyspace::Miss::kQuiet);
+      found.skips |= stored > 0 && !found.turn;
     }
   });
   found.unclear |= !whole;
@@ -200,6 +206,7 @@ void BlockedWrites::note_write(const command::CommandSpec& spec, Args args, bool
     pushes_.add(args[1], spec.group, elements, writes_.next().batch, state.visible_index.load());
   }
   if (keys_.empty()) return;
+  fed_batch_ = writes_.next().batch;
   for (const std::string_view key : command::keys_of(spec, args)) {
     if (keys_.contains(key)) fed_.push_back({std::string(key), elements > 0});
   }
@@ -210,13 +217,21 @@ void BlockedWrites::note_write(const command::CommandSpec& spec, Args args, bool
 void BlockedWrites::serve_fed() {
   // First, or guesses could keep a waiter from the elements that its other keys have.
   serve_touched();
+  // Only the log shows which of several keys gets its elements first.
+  const bool several =
+      std::ranges::any_of(fed_, [this](const FedKey& fed) { return fed.key != fed_.front().key; });
+  for (const auto& [key, counted] : fed_) {
+    if (several || !counted) keys_.at(key).unsettled_batch = fed_batch_;
+  }
   for (const auto& [key, counted] : fed_) {
     for (const uint64_t first : lines_.first_idle(key)) {
       const Waiter& waiter = waiters_.at(first);
+      const Turn guess{first, 0, true};
       if (counted) {
         serve(key, first, supply_of(key, waiter, 0));
-      } else if (!stopped_ && !lines_.turns(key, lines_.demand(first).queue, {0, 1}).empty()) {
-        try_key(key, {first, 0}, Basis::kGuess);
+      } else if (!stopped_ && !lines_.turns(key, lines_.demand(first).queue, {0, 1}).empty() &&
+                 may_try(key, guess)) {
+        try_key(key, guess, Basis::kGuess);
       }
       // Together with the stored elements, there may be enough.
       if (!waiter.in_flight) short_.insert(key);
@@ -305,7 +320,11 @@ void BlockedWrites::touch(const std::string& key) {
 }
 
 void BlockedWrites::passed(const command::HistoryEvent& event) {
-  if (!keys_.empty()) touch(std::string(event.key));
+  const auto found = keys_.empty() ? keys_.end() : keys_.find(event.key);
+  if (found == keys_.end()) return;
+  std::optional<EventId>& first = found->second.first_entry;
+  if (!first && event.kind->number == command::events::kXAdd.number) first = event.id;
+  touch(found->first);
 }
 
 void BlockedWrites::gap() {
@@ -347,17 +366,22 @@ void BlockedWrites::serve_touched() {
 void BlockedWrites::serve_if_touched(const std::string& key) {
   const auto found = keys_.find(key);
   if (found == keys_.end() || !std::exchange(found->second.touched, false)) return;
+  bool has_any = false;
   for (const uint64_t first : lines_.first_idle(key)) {
     const Waiter& waiter = waiters_.at(first);
-    serve(key, first, supply_of(key, waiter, served_by(key, waiter)));
+    const uint64_t stored = served_by(key, waiter);
+    has_any |= stored > 0;
+    serve(key, first, supply_of(key, waiter, stored));
   }
+  if (!has_any) found->second.first_entry.reset();
 }
 
 // Serves the line in which the waiter `first` stands.
 void BlockedWrites::serve(const std::string& key, uint64_t first, WaitingLines::Supply supply) {
   if (stopped_ || supply.expected == 0) return;
   for (const Turn turn : lines_.turns(key, lines_.demand(first).queue, supply)) {
-    if (!try_key(key, turn, supply.stored > 0 ? Basis::kStored : Basis::kPush)) return;
+    if (!may_try(key, turn)) return;
+    if (!try_key(key, turn, turn.early ? Basis::kPush : Basis::kStored)) return;
   }
 }
 
@@ -380,7 +404,7 @@ uint64_t BlockedWrites::served_by(const std::string& key, const Waiter& waiter) 
 // False: there is no room for it now.
 bool BlockedWrites::try_key(const std::string& key, Turn turn, Basis basis) {
   Waiter& waiter = waiters_.at(turn.number);
-  const std::vector<std::string> words = blocking(waiter).with_key(waiter.args, key);
+  const std::vector<std::string> words = words_of_try(key, turn);
   const std::vector<std::string_view> args = views_of(words);
   const uint64_t handled = write_load(*waiter.spec, args, reader_, loop_.now()).bytes();
   if (writes_.congested() || !writes_.has_room_for(handled)) {

@@ -114,6 +114,7 @@ class BlockedWrites {
     std::vector<std::string> words;
     std::vector<std::string_view> args = {};  // of `words`
     std::optional<Monotonic> deadline;
+    EventId since = {};  // the newest change when it began to wait
     bool in_flight = false;
     WriteReference write = {};     // while in flight
     bool early = false;            // its try counts on a write in flight
@@ -129,12 +130,18 @@ class BlockedWrites {
   struct AwaitedKey {
     size_t waiters = 0;
     bool touched = false;
+    // The first entry that a stream got since it had nothing for any waiter.
+    std::optional<EventId> first_entry = {};
+    // The last batch that may add elements for which no try follows in that batch.
+    uint64_t unsettled_batch = 0;
   };
   // What a new waiter finds at its keys.
   struct Finding {
     std::optional<Turn> turn;
     size_t key = 0;        // of the turn
     bool unclear = false;  // a key has another type, or the view was lost
+    bool skips = false;    // a key before that of the turn has elements
+    EventId newest = {};   // of the view
   };
   // An awaited key that the write which is being added names.
   struct FedKey {
@@ -159,6 +166,10 @@ class BlockedWrites {
   void serve_if_touched(const std::string& key);
   void serve(const std::string& key, uint64_t first, WaitingLines::Supply supply);
   bool try_key(const std::string& key, Turn turn, Basis basis);
+  // In key_choice.cc.
+  bool may_try(const std::string& key, Turn turn);
+  bool has_earlier_key(const std::string& key, uint64_t number);
+  std::vector<std::string> words_of_try(const std::string& key, Turn turn) const;
   WaitingLines::Supply supply_of(const std::string& key, const Waiter& waiter, uint64_t stored);
   uint64_t served_by(const std::string& key, const Waiter& waiter);
   void touch(const std::string& key);
@@ -178,7 +189,10 @@ class BlockedWrites {
   std::atomic<bool> awaits_applied_{false};
   PushesInFlight pushes_;
   std::vector<FedKey> fed_;
-  std::set<std::string> short_;  // fed in this turn, but not enough for the next waiter
+  uint64_t fed_batch_ = 0;  // of the last write that named one
+  // To be served again at the end of the turn: fed, but not enough for the next waiter, or that
+  // waiter may be served by another key.
+  std::set<std::string> short_;
   // Counts down while nobody waits. At 0, writes are no longer examined.
   uint32_t in_use_ticks_ = 0;
   size_t tries_ = 0;            // in flight

@@ -12,7 +12,7 @@ std::optional<WaitingLines::Turn> turn_behind(uint64_t ahead, bool races, uint64
                                               WaitingLines::Supply supply) {
   if (races ? supply.stored < ahead + demand.takes : supply.expected <= ahead) return std::nullopt;
   const uint64_t claim = demand.puts_back ? 0 : std::min(demand.takes, supply.expected - ahead);
-  return WaitingLines::Turn{number, claim};
+  return WaitingLines::Turn{number, claim, supply.stored <= ahead};
 }
 
 }  // namespace
@@ -89,6 +89,15 @@ bool WaitingLines::is_alone(uint64_t number) const {
 bool WaitingLines::is_next(uint64_t number) const {
   return std::ranges::all_of(own(number).lines,
                              [](Line* line) { return line->places.size() == 1; });
+}
+
+bool WaitingLines::leads_other_lines(uint64_t number, std::string_view key) const {
+  const Entry& entry = own(number);
+  for (size_t i = 0; i < entry.lines.size(); ++i) {
+    const bool leads = entry.lines[i]->places.begin()->second == &entry;
+    if (!leads && entry.demand.keys[i] != key) return false;
+  }
+  return true;
 }
 
 std::optional<WaitingLines::Turn> WaitingLines::turn_of_last(uint64_t number, size_t key,

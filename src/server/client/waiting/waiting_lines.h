@@ -48,6 +48,7 @@ class WaitingLines {
   struct Turn {
     uint64_t number = 0;
     uint64_t claim = 0;  // how many elements it will take away
+    bool early = false;  // the stored elements are not enough for it
   };
 
   // `on_move` is called with each key at which a waiter of this loop may have moved up.
@@ -68,7 +69,10 @@ class WaitingLines {
   // For the waiter that joined last: whether its lines have nobody else, or only tries with a turn.
   bool is_alone(uint64_t number) const;
   bool is_next(uint64_t number) const;
-  // For the same waiter, in constant time. `key` is an index into its keys.
+  // For any waiter of this loop that is not being tried: whether nobody is ahead of it in the lines
+  // of its keys other than `key`.
+  bool leads_other_lines(uint64_t number, std::string_view key) const;
+  // For the waiter that joined last, in constant time. `key` is an index into its keys.
   std::optional<Turn> turn_of_last(uint64_t number, size_t key, Supply supply) const;
 
   // For each line of the key, the first waiter of this loop that is not being tried.
