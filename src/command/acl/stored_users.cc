@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/feature_level.h"
+#include "command/acl/shared_password.h"
 #include "command/acl/user.h"
 #include "command/parse.h"
 #include "state/audit_recorder.h"
@@ -29,9 +30,67 @@ User user_named(Keyspace& keys, const StoredUsers& users, std::string_view name)
   return {.name = std::string(name), .created = name == kDefaultUser ? 0 : index};
 }
 
-Status set_user(Keyspace& keys, StoredUsers& users, Args args) {
-  return changed_by(user_named(keys, users, args[0]), Rules(args.begin() + 1, args.end()), nullptr)
-      .map([&users](const User& user) { users[user.name] = encode(user); });
+// Applies rules to the default user. If they remove the shared password, it is revoked. `nopass`
+// does not remove it.
+Result<User> changed_default(User user, const Rules& rules, SharedPassword& password) {
+  const auto has = [](const User& holder, const std::string& hash) {
+    return std::ranges::count(holder.password_hashes, hash) > 0;
+  };
+  User whole = user;
+  whole.any_password = false;
+  for (const std::string& hash : password.hashes()) {
+    if (!has(whole, hash)) whole.password_hashes.push_back(hash);
+  }
+  const Result<User> after = changed_by(whole, rules, nullptr);
+  if (!after) return after;
+  // A rule may remove a hash that only the shared password has.
+  Rules own;
+  for (const std::string& rule : rules) {
+    if (rule.starts_with('!')) own.push_back("#" + rule.substr(1));
+    own.push_back(rule);
+  }
+  const auto is_kept = [&](const std::string& hash) { return has(*after, hash); };
+  if (!after->any_password && !std::ranges::all_of(password.hashes(), is_kept)) {
+    password.revoke();
+    user.any_password = false;
+  }
+  return changed_by(std::move(user), own, nullptr);
+}
+
+Status set_user(Keyspace& keys, StoredUsers& users, SharedPassword& password, Args args) {
+  const User user = user_named(keys, users, args[0]);
+  const Rules rules(args.begin() + 1, args.end());
+  const bool shares = user.name == kDefaultUser && !password.hashes().empty();
+  return (shares ? changed_default(user, rules, password) : changed_by(user, rules, nullptr))
+      .map([&users](const User& changed) { users[changed.name] = encode(changed); });
+}
+
+User default_user(const StoredUsers& users) {
+  const auto stored = users.find(kDefaultUser);
+  return stored == users.end() ? open_user() : decode_user(stored->second);
+}
+
+void store_password(Keyspace& keys, const SharedPassword& password, const StoredUsers& users) {
+  const bool changed = SharedPassword::read(keys.view()).hashes() != password.hashes();
+  password.write(keys);
+  if (!changed || keys.audit() == nullptr) return;
+  User user = default_user(users);
+  user.password_hashes.clear();
+  user.any_password &= password.hashes().empty();
+  keys.audit()->user_changed("password-changed", kDefaultUser,
+                             fmt::format("{}", fmt::join(user.rules(), " ")));
+}
+
+// It adds no row for the default user, so that INITIAL still applies.
+void hear_password(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
+  const std::optional<PasswordReport> report = decode_password_report(args[2]);
+  if (!report) return reply.error("ERR malformed report of a password");
+  const StoredUsers users = read_users(keys.view());
+  SharedPassword password = SharedPassword::read(keys.view());
+  password.hear(*report, *keys.view().applied_state().configuration, needs_no_login(users),
+                keys.now());
+  store_password(keys, password, users);
+  reply.ok();
 }
 
 void audit_users(AuditRecorder& audit, StoredUsers before, const StoredUsers& users) {
@@ -70,6 +129,7 @@ Status store_users(Keyspace& keys, const StoredUsers& before, const StoredUsers&
 
 void change_users(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   const std::string_view change = args[1];
+  if (change == "PASSWORD") return hear_password(keys, args, reply);
   const StoredUsers before = read_users(keys.view());
   const bool replaces = change == "REPLACE" || (change == "INITIAL" && before.empty());
   StoredUsers users = replaces ? StoredUsers() : before;
@@ -84,15 +144,19 @@ void change_users(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
     }
     if (change == "REMOVE" && arg != kDefaultUser && users.erase(std::string(arg)) > 0) ++removed;
   }
-  Status done = change == "SET" ? set_user(keys, users, args.subspan(2)) : ok();
+  SharedPassword password = SharedPassword::read(keys.view());
+  const bool had_password = !password.hashes().empty();
+  Status done = change == "SET" ? set_user(keys, users, password, args.subspan(2)) : ok();
   if (done) done = store_users(keys, before, users);
   if (!done) return reply.error(done.error().message);
+  if (had_password && password.hashes().empty()) store_password(keys, password, users);
   if (keys.audit() != nullptr) audit_users(*keys.audit(), before, users);
   change == "REMOVE" ? reply.integer(removed) : reply.ok();
 }
 
 FeatureLevel level_of_users(Args args) {
   if (args[1] == "REMOVE") return kUsers;
+  if (args[1] == "PASSWORD") return first_level_with(&FeatureLevel::has_shared_password);
   const auto is_limited = [](std::string_view user) {
     return decode_user(user).limits_databases();
   };
@@ -121,6 +185,11 @@ StoredUsers read_users(storage::View& view) {
     return true;
   });
   return users;
+}
+
+bool needs_no_login(const StoredUsers& users) {
+  const User user = default_user(users);
+  return user.enabled && user.any_password;
 }
 
 std::span<const CommandSpec> stored_user_commands() {

@@ -2,6 +2,7 @@
 // send it: the server makes it from theirs, after it has checked names and hashed passwords.
 //
 //   USERS SET name rule ...   |   USERS REMOVE name ...   |   USERS REPLACE|INITIAL user ...
+//   USERS PASSWORD report      see shared_password.h
 //
 // INITIAL only applies if there never were any. From then on there is at least the default user.
 #pragma once
@@ -20,6 +21,8 @@ inline constexpr FeatureLevel kDatabaseRules = first_level_with(&FeatureLevel::h
 // By name; see decode_user().
 using StoredUsers = std::map<std::string, std::string, std::less<>>;
 StoredUsers read_users(storage::View& view);
+// By the rules of the default user alone, without the shared password.
+bool needs_no_login(const StoredUsers& users);
 
 std::span<const CommandSpec> stored_user_commands();
 

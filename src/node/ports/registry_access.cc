@@ -10,7 +10,8 @@ namespace kvorum::server {
 
 client::LocalAccess registry_access(NodeServices& node, const std::string& name) {
   // It loads its pages while it is subscribed, and limits their size itself.
-  static constexpr PortPolicy kRegistry{.ping_syncs = true,
+  static constexpr PortPolicy kRegistry{.of_node = true,
+                                        .ping_syncs = true,
                                         .consistency = Consistency::kLinearizable,
                                         .output_limit = OutputBufferLimit{}};
   // These few clients are admitted even beyond server.max_clients.

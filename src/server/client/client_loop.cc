@@ -78,7 +78,7 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
       reader_(node.store, node.state),
       writes_(number, node.raft, replica::kEntryBytesMax, log_memory_of(config()).inflight_bytes,
               write_limits_of(config(), context_.feature_level()).value_bytes),
-      users_(*this),
+      users_(*this, node, number),
       cluster_(std::make_unique<ClusterShare>(*this, context_)),
       changes_(context_, output_limits_, subscribers_, tracking_, streams_, blocked_reads_,
                blocked_writes_),

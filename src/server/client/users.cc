@@ -4,7 +4,6 @@
 
 #include "base/feature_level.h"
 #include "command/acl/permissions.h"
-#include "config/secrets.h"
 #include "net/connection.h"
 #include "server/client/auditing.h"
 #include "server/client/client_lines.h"
@@ -22,13 +21,9 @@ namespace acl = command::acl;
 
 namespace {
 
-void add_configured_password(acl::User& user, const Config& config, const std::string& option,
-                             const std::string& password) {
-  if (password.empty()) return;
-  user.any_password = false;
-  for (const std::string& spelling : config::accepted_secrets(config, option, password)) {
-    user.password_hashes.push_back(acl::hash_password(spelling));
-  }
+void add_passwords(acl::User& user, const acl::PasswordHashes& hashes) {
+  if (!hashes.empty()) user.any_password = false;
+  user.password_hashes.insert(user.password_hashes.end(), hashes.begin(), hashes.end());
 }
 
 bool has_cluster(const Config& config, const NodeServices& node) {
@@ -87,7 +82,8 @@ Status old_password_would_stay() {
 std::shared_ptr<const Account> make_port_account(const Config& config, std::string_view password) {
   auto account = std::make_shared<Account>();
   account->user = acl::open_user();
-  add_configured_password(account->user, config, "sentinel.password", std::string(password));
+  add_passwords(account->user,
+                hashes_of_secret(config, "sentinel.password", std::string(password)));
   return account;
 }
 
@@ -98,18 +94,22 @@ std::shared_ptr<const Account> make_port_account(const Config& config, std::stri
 void Users::refresh() {
   const bool joining = loop_.node().state.joining();
   const uint64_t version = loop_.node().state.shared_version.load();
-  if (version == version_ && joining == preliminary_ &&
-      loop_.config().server.requirepass == requirepass_) {
+  if (version == version_ && joining == preliminary_ && !password_.is_outdated(loop_.config())) {
     return;
   }
   acl::StoredUsers stored;
+  acl::SharedPassword password;
+  raft::Configuration cluster;
   LocalReader& reader = loop_.reader();
   do {
     reader.finish_turn();  // the version is published before the applied index
-  } while (!reader.look(
-      [&stored](const command::DataView& view) { stored = acl::read_users(view.rows()); }));
+  } while (!reader.look([&](const command::DataView& view) {
+    stored = acl::read_users(view.rows());
+    password = acl::SharedPassword::read(view.rows());
+    cluster = *view.rows().applied_state().configuration;
+  }));
   version_ = version;
-  requirepass_ = loop_.config().server.requirepass;
+  password_.follow(std::move(password), cluster, acl::needs_no_login(stored), joining);
   replicated_ = !stored.empty();
   if (!replicated_) stored = loop_.node().initial_users;
   stored.emplace(acl::kDefaultUser, acl::encode(acl::open_user()));
@@ -140,21 +140,25 @@ std::shared_ptr<const Account> Users::make_account(std::string_view stored) cons
     account->permissions = acl::encode(in_scripts);
     account->script_user = std::move(in_scripts);
   }
-  apply_options(user, requirepass_);
+  apply_options(user);
   return account;
 }
 
-void Users::apply_options(acl::User& user, const std::string& requirepass) const {
+void Users::apply_options(acl::User& user) const {
   if (user.name != acl::kDefaultUser) return;
-  add_configured_protection(user, loop_.config(), loop_.node());
-  add_configured_password(user, loop_.config(), "server.requirepass", requirepass);
+  const acl::PasswordHashes hashes = password_.hashes();
+  // A node's configured users add no password to the cluster's.
+  if (hashes.empty() || !password_.is_shared()) {
+    add_configured_protection(user, loop_.config(), loop_.node());
+  }
+  add_passwords(user, hashes);
 }
 
 acl::User Users::current(std::string_view name) const {
   const auto found = stored_.find(name);
   if (found == stored_.end()) return {.name = std::string(name)};
   acl::User user = acl::decode_user(found->second);
-  apply_options(user, loop_.node().settings.snapshot()->server.requirepass);
+  apply_options(user);
   return user;
 }
 
@@ -288,7 +292,24 @@ bool Users::is_right(const Session& session, std::string_view name,
                      std::string_view password) const {
   if (uses_port_password(session)) return session.account->user.accepts(password);
   const std::shared_ptr<const Account> account = find(name);
-  return account != nullptr ? account->user.accepts(password) : acl::User().accepts(password);
+  if (account == nullptr) return acl::User().accepts(password);
+  if (session.port->of_node && name == acl::kDefaultUser && password_.stands_in(password)) {
+    return account->user.enabled;
+  }
+  return account->user.accepts(password);
+}
+
+bool Users::tolerates(const Session& session, std::string_view name,
+                      std::string_view password) const {
+  return name == acl::kDefaultUser && !uses_port_password(session) && must_authenticate(session) &&
+         !is_right(session, name, password) && find(name)->user.enabled &&
+         password_.was_just_replaced(password, loop_.reader().now(loop_.now()));
+}
+
+bool Users::logs_in_by_setting(const Session& session, const command::CommandSpec& spec,
+                               command::Args args) const {
+  return must_authenticate(session) && args.size() == 4 && !session.transaction.open &&
+         password_.differs_from_option() && password_set_by(spec, args);
 }
 
 bool Users::log_in(Session& session, std::string_view name, std::string_view password) {
@@ -392,10 +413,9 @@ Status Users::check_requirepass(std::string_view password) const {
 }
 
 Status Users::check_passwords(const acl::User& changed) const {
-  const Config& config = loop_.config();
-  const std::string& password = config.server.requirepass;
-  if (!config.redis.replaced || password.empty() || changed.name != acl::kDefaultUser) return ok();
-  const bool keeps = std::ranges::count(changed.password_hashes, acl::hash_password(password)) > 0;
+  if (!loop_.config().redis.replaced || changed.name != acl::kDefaultUser) return ok();
+  const acl::PasswordHashes hashes = password_.hashes();
+  const bool keeps = hashes.empty() || std::ranges::count(changed.password_hashes, hashes[0]) > 0;
   return keeps ? ok() : old_password_would_stay();
 }
 
@@ -413,14 +433,27 @@ bool Users::send_initial() {
   return true;
 }
 
+void Users::send_password_report() {
+  const std::string report = password_.due_report();
+  const std::string_view args[] = {"users", "PASSWORD", report};
+  if (!report.empty()) loop_.writes().add({}, resp::Protocol::kResp2, args);
+}
+
+void Users::change_password(ClientContext& client, std::string_view password) {
+  change(client, "PASSWORD", {password_.request(password)});
+}
+
 void Users::look_after() {
   refresh();
   const replica::NodeState& state = loop_.node().state;
   const bool may_write =
       knows_the_cluster() && state.feature_level.load().has_users() && !state.refuses_writes();
-  if (may_write && loop_.now() >= next_try_) {
+  const bool reports = loop_.number() == 0 && !password_.due_report().empty();
+  const bool has_initial = !replicated_ && !loop_.node().initial_users.empty();
+  if (may_write && (reports || has_initial) && loop_.now() >= next_try_) {
     next_try_ = loop_.now() + std::chrono::seconds(1);
     send_initial();
+    if (reports) send_password_report();
   }
 }
 
@@ -435,6 +468,7 @@ void Users::change(ClientContext& client, std::string_view kind,
       length_refusal(bytes, loop_.config(), loop_.node().state.feature_level.load());
   if (!too_long.empty()) return client.reply().error(too_long);
   if (!can_log(args) || !send_initial()) return client.reply().error(database_rules_too_early());
+  if (kind == "SET") send_password_report();  // first, because the rules may revoke the password
   Session& session = client.session();
   session.defer();
   loop_.writes().sign(logged_author(loop_.node(), session));

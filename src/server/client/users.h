@@ -11,6 +11,7 @@
 
 #include "command/acl/stored_users.h"
 #include "server/client/client_context.h"
+#include "server/client/default_password.h"
 #include "server/session/account.h"
 #include "state/denial.h"
 
@@ -18,7 +19,8 @@ namespace kvorum::server {
 
 class Users {
  public:
-  explicit Users(ClientLoop& loop) : loop_(loop) {}
+  Users(ClientLoop& loop, NodeServices& node, size_t loop_number)
+      : loop_(loop), password_(node, loop_number == 0) {}
 
   // Call this before commands run or changes are delivered. Cheap if nothing has changed.
   void refresh();
@@ -33,7 +35,7 @@ class Users {
 
   using Accounts = std::map<std::string, std::shared_ptr<const Account>, std::less<>>;
   const Accounts& all() const { return accounts_; }
-  // Without this node's server.requirepass.
+  // Without `requirepass`.
   const command::acl::StoredUsers& stored() const { return stored_; }
   // Null if there is no such user.
   std::shared_ptr<const Account> find(std::string_view name) const;
@@ -48,6 +50,12 @@ class Users {
   void confirm(Session& session);
   bool is_right(const Session& session, std::string_view name, std::string_view password) const;
   bool log_in(Session& session, std::string_view name, std::string_view password);
+  // A program that changes `requirepass` on one member after the other still comes with the old
+  // password, or with none. Whether AUTH confirms it, although the session gains nothing by it:
+  bool tolerates(const Session& session, std::string_view name, std::string_view password) const;
+  // Whether the command is its CONFIG SET, whose value then serves as the login:
+  bool logs_in_by_setting(const Session& session, const command::CommandSpec& spec,
+                          command::Args args) const;
   // For a pending certificate, once this node cannot learn of any more users.
   void give_up_certificate(Session& session);
   // The error for a login that is not right.
@@ -67,12 +75,15 @@ class Users {
   // hold, so a node in place of a Redis refuses a change that would leave a revoked one valid.
   Status check_requirepass(std::string_view password) const;
   Status check_passwords(const command::acl::User& changed) const;
+  // Whether `requirepass` is changed by change_password(), instead of in this node's options.
+  bool shares_password() const { return password_.is_shared(); }
+  void change_password(ClientContext& client, std::string_view password);
   // Sends a command of command/acl/stored_users.h, and replies once it is applied.
   void change(ClientContext& client, std::string_view kind, const std::vector<std::string>& words);
 
  private:
   std::shared_ptr<const Account> make_account(std::string_view stored) const;
-  void apply_options(command::acl::User& user, const std::string& requirepass) const;
+  void apply_options(command::acl::User& user) const;
   void update_sessions();
   void try_certificate(Session& session);
   void switch_account(Session& session, std::shared_ptr<const Account> account);
@@ -80,18 +91,19 @@ class Users {
   bool can_log(command::Args change) const;
   // False if the feature level does not allow these users yet.
   bool send_initial();
+  void send_password_report();
 
   ClientLoop& loop_;
   // What the accounts were made of.
   std::optional<uint64_t> version_;
-  std::string requirepass_;
+  DefaultPassword password_;
   command::acl::StoredUsers stored_;
   bool replicated_ = false;  // otherwise they are the initial ones
   bool preliminary_ = false;
 
   Accounts accounts_;
   std::map<const PortPolicy*, std::shared_ptr<const Account>> port_accounts_;  // made when needed
-  Monotonic next_try_{0};                  // to replicate the initial users
+  Monotonic next_try_{0};                  // to send the initial users and the report
   std::atomic<size_t> denials_queued_{0};  // on their way to loop 0
 };
 

@@ -13,9 +13,11 @@
 #include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/configured_users.h"
+#include "server/client/disk_admission.h"
 #include "server/client/loop_group.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
+#include "server/session/authentication.h"
 
 namespace kvorum::server {
 
@@ -43,15 +45,37 @@ void audit_option(ClientContext& client, Args args, std::string_view name, const
   status ? audited.note("changed") : audited.note_error(status.error().message);
 }
 
+// Sets all options but a password that the cluster shares, which is only checked.
+Status set_own_options(ClientContext& client, std::vector<RuntimeSettings::Pair> pairs,
+                       std::optional<std::string_view> password) {
+  const NodeServices& node = client.node();
+  if (!password) return node.settings.set(pairs);
+  const Users& users = client.loop().users();
+  if (Status holds = users.check_requirepass(*password); !holds) return holds;
+  // The rest of the log may raise the feature level.
+  if (node.state.loading.active()) {
+    return fail(
+        "{}", node.state.loading.refusal(node.state.applied_index.load(), node.clock.monotonic()));
+  }
+  if (!users.shares_password()) return node.settings.set(pairs);
+  if (Status valid = RuntimeSettings(*node.settings.snapshot()).set(pairs); !valid) return valid;
+  if (node.state.refuses_writes()) return fail("{}", kNoSpace);
+  std::erase_if(pairs, [](const auto& pair) { return is_password_option(pair.first); });
+  return node.settings.set(pairs);
+}
+
 void config_set(ClientContext& client, Args args) {
   if (args.size() % 2 != 0) return client.reply().error("ERR syntax error");
+  Users& users = client.loop().users();
+  const CommandSpec& spec = *client.node().table.find(args);
+  if (users.logs_in_by_setting(client.session(), spec, args) &&
+      !users.log_in(client.session(), command::acl::kDefaultUser, args.back())) {
+    return client.reply().error("NOAUTH Authentication required.");
+  }
   std::vector<RuntimeSettings::Pair> pairs;
   for (size_t i = 2; i < args.size(); i += 2) pairs.emplace_back(args[i], args[i + 1]);
-  Status status;
-  for (const auto& [name, value] : pairs) {
-    if (same_word(name, "requirepass")) status = client.loop().users().check_requirepass(value);
-  }
-  if (status) status = client.node().settings.set(pairs);
+  const std::optional<std::string_view> password = password_set_by(spec, args);
+  const Status status = set_own_options(client, pairs, password);
   std::set<const config::Option*> audited;
   for (const auto& [name, value] : pairs) {
     // An unknown name may be a misplaced secret.
@@ -59,9 +83,12 @@ void config_set(ClientContext& client, Args args) {
     if (option == nullptr || !audited.insert(option).second) break;
     audit_option(client, args, option->config_name, status);
   }
-  if (status && sets_shared_option(*client.node().table.find(args), args)) {
-    return client.loop().cluster().options().share(client, args);
+  const bool shares_option = status && sets_shared_option(spec, args);
+  if (status && password && users.shares_password()) {
+    if (shares_option) client.loop().cluster().options().share_unanswered(args);
+    return users.change_password(client, *password);
   }
+  if (shares_option) return client.loop().cluster().options().share(client, args);
   write_status(status, client.reply());
 }
 

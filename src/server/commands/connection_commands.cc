@@ -48,14 +48,17 @@ void echo(ClientContext& client, Args args) {
 void auth(ClientContext& client, Args args) {
   if (args.size() > 3) return client.reply().error("ERR syntax error");
   Users& users = client.loop().users();
-  if (args.size() == 2 && !uses_port_password(client.session()) &&
+  // Clients of a node that has the option still send it after the cluster has removed the password.
+  const bool has_option = !client.loop().config().server.requirepass.empty();
+  if (args.size() == 2 && !uses_port_password(client.session()) && !has_option &&
       users.find(command::acl::kDefaultUser)->user.any_password) {
     return client.reply().error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
   }
   std::string_view user = args.size() == 3 ? args[1] : command::acl::kDefaultUser;
-  if (!users.log_in(client.session(), user, args.back())) {
+  if (!users.tolerates(client.session(), user, args.back()) &&
+      !users.log_in(client.session(), user, args.back())) {
     return client.reply().error(users.login_refusal(client.session()));
   }
   client.reply().ok();

@@ -35,6 +35,8 @@ struct PortPolicy {
   // The client is the program that the node is embedded in. It does not count towards
   // server.max_clients, and is closed neither for being idle nor while the node winds down.
   bool in_process = false;
+  // The client is a part of the node, which logs in with the node's own options.
+  bool of_node = false;
   // The client prepares the node for the others, and is served while they get -LOADING.
   bool prepares = false;
   // When clients hold too much memory, it is closed as early as one that has not logged in.

@@ -64,6 +64,14 @@ void SharedOptions::share(ClientContext& client, command::Args args) {
                                 });
 }
 
+void SharedOptions::share_unanswered(command::Args args) {
+  const NotifyFlags flags =
+      NotifyFlags::parse(shared_value_in(args).value_or("")).value_or(NotifyFlags());
+  update_loops([] {});
+  loop_.cluster().writes().send({"shareoption", std::string(kNotifyOption), flags.to_string()},
+                                [](std::string_view /*reply*/) {});
+}
+
 void SharedOptions::spread(const Deferred& deferred) {
   const SurveyWords question{survey::kOptionSet,
                              std::to_string(loop_.node().state.applied_index.load())};

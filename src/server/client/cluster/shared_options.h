@@ -20,6 +20,8 @@ class SharedOptions {
   // For a CONFIG SET with sets_shared_option() that has succeeded on this node. Replies once the
   // subscribers of all members are notified of every later change.
   void share(ClientContext& client, command::Args args);
+  // The same, if the command gets the reply of another write that follows.
+  void share_unanswered(command::Args args);
 
   // The rest is for loop 0.
   static command::StoredOption read(storage::View& view);

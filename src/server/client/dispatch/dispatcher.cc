@@ -141,7 +141,7 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   if (!error.empty()) return answers_.refuse(session, call, error);
   call.args = qualified_.set(*call.spec, args, database_of(session));
   if (serves_data && paused(session, call)) return wait_while_paused(session, call);
-  if (logs_in(call)) {
+  if (logs_in(call) || users_.logs_in_by_setting(session, *call.spec, args)) {
     const LoginTurn turn = waits_.logins().ask(session, users_, args);
     if (turn == LoginTurn::kLater) return Verdict::kWait;
     if (turn == LoginTurn::kNever) return answers_.refuse(session, call, kTooManyLogins);
@@ -178,7 +178,8 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   }
   if (!error.empty()) return error;
   const CommandSpec& spec = *call.spec;
-  if (!has_flag(spec, command::kFlagNoAuth) && must_authenticate(session)) {
+  if (!has_flag(spec, command::kFlagNoAuth) && must_authenticate(session) &&
+      !users_.logs_in_by_setting(session, spec, call.args)) {
     return "NOAUTH Authentication required.";
   }
   const replica::Loading& loading = node_.state.loading;
@@ -252,8 +253,14 @@ bool Dispatcher::needs_current_users(const Session& session, const Call& call) c
     if (!session.provisional || queues(session, call)) return false;
     return call.is(Role::kExec) || is_write(*call.spec) || call.spec->level.has_users() ||
            has_flag(*call.spec, command::kFlagForLeader) ||
+           password_set_by(*call.spec, call.args) ||
            (node_.state.feature_level.load().has_one_server() &&
             sets_shared_option(*call.spec, call.args));
+  }
+  if (call.is(Role::kAuth) && call.args.size() == 2) {
+    return can_learn_of_users(session) &&
+           (!users_.are_protected(session) ||
+            !users_.is_right(session, command::acl::kDefaultUser, call.args[1]));
   }
   const size_t name_at = call.is(Role::kAuth) ? 1 : 3;
   return call.args.size() > name_at + 1 && can_learn_of_users(session) &&

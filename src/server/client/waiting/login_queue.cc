@@ -21,6 +21,7 @@ constexpr std::chrono::seconds kLoginWaitMax{30};
 constexpr std::chrono::seconds kEndedLoginWaitMax{2};
 
 std::optional<Credentials> credentials_of(command::Args args) {
+  if (same_word(args[0], "config")) return Credentials{command::acl::kDefaultUser, args.back()};
   if (!same_word(args[0], "auth")) return hello_credentials(args);
   if (args.size() > 3) return std::nullopt;
   return Credentials{args.size() == 3 ? args[1] : command::acl::kDefaultUser, args.back()};

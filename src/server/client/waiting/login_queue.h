@@ -19,7 +19,8 @@ class LoginQueue {
  public:
   explicit LoginQueue(LoopContext& loop) : loop_(loop) {}
 
-  // Call this before a login runs or is queued by MULTI. `args` are those of AUTH or HELLO.
+  // Call this before a login runs or is queued by MULTI. `args` are those of AUTH or HELLO, or of
+  // a CONFIG SET with Users::logs_in_by_setting().
   LoginTurn ask(Session& session, const Users& users, command::Args args);
   // Resumes the sessions whose wait is over. Call it regularly.
   void look_after();
