@@ -187,6 +187,7 @@ class Passwords(unittest.TestCase):
         first.start()
         others = [self.cluster.join(arguments=options(password)) for password in ("b", "")]
         harness.wait_until(lambda: replies(others[1], ("SET", "k", 1)) == ["OK"], "it is open")
+        harness.wait_until(lambda: "without a password" in others[1].log(), "it warns")
         self.assertRegex(replies(others[0], ("AUTH", "a"))[0], "^WRONGPASS")
         replies(first, ("AUTH", "a"), ("CONFIG", "SET", "raft.hold_feature_level", "no"))
         harness.wait_until(lambda: replies(first, ("AUTH", "a"), OBSERVER)[1] == "OK", "it rises")

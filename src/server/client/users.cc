@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "base/feature_level.h"
+#include "base/logger.h"
 #include "command/acl/permissions.h"
 #include "net/connection.h"
 #include "server/client/auditing.h"
 #include "server/client/client_lines.h"
 #include "server/client/client_loop.h"
+#include "server/client/cluster/cluster_share.h"
 #include "server/client/disk_admission.h"
 #include "server/client/loop_group.h"
 #include "server/client/renamed_commands.h"
@@ -443,8 +445,25 @@ void Users::change_password(ClientContext& client, std::string_view password) {
   change(client, "PASSWORD", {password_.request(password)});
 }
 
+// Below the feature level, the others do not share their password.
+void Users::warn_if_others_have_password() {
+  if (loop_.now() < next_question_ || !find(acl::kDefaultUser)->is_open()) return;
+  next_question_ = loop_.now() + std::chrono::seconds(5);
+  loop_.cluster().surveys().ask_others({survey::kPassword}, [this](const SurveyWords& members) {
+    if (members.empty()) return;
+    next_question_ = loop_.now() + std::chrono::minutes(10);
+    log_warning(
+        "member {} has server.requirepass, but this node gives all data to clients without a "
+        "password: set the option here too, or let the feature level rise",
+        members.front());
+  });
+}
+
 void Users::look_after() {
   refresh();
+  if (loop_.number() == 0 && !shares_password() && !preliminary_ && knows_the_cluster()) {
+    warn_if_others_have_password();
+  }
   const replica::NodeState& state = loop_.node().state;
   const bool may_write =
       knows_the_cluster() && state.feature_level.load().has_users() && !state.refuses_writes();

@@ -92,6 +92,7 @@ class Users {
   // False if the feature level does not allow these users yet.
   bool send_initial();
   void send_password_report();
+  void warn_if_others_have_password();
 
   ClientLoop& loop_;
   // What the accounts were made of.
@@ -104,6 +105,7 @@ class Users {
   Accounts accounts_;
   std::map<const PortPolicy*, std::shared_ptr<const Account>> port_accounts_;  // made when needed
   Monotonic next_try_{0};                  // to send the initial users and the report
+  Monotonic next_question_{0};             // about the passwords of the other members
   std::atomic<size_t> denials_queued_{0};  // on their way to loop 0
 };
 

@@ -114,6 +114,9 @@ void answer_survey(ClientLoop& loop, const SurveyWords& question, SurveyDone don
   if (question.empty()) return done({});
   const std::string_view name = question[0];
   if (name == survey::kRun) return done({std::to_string(loop.node().identity.run)});
+  if (name == survey::kPassword && !loop.config().server.requirepass.empty()) {
+    return done({std::to_string(loop.node().identity.node.value())});
+  }
   if (name == survey::kApplied || name == survey::kOptionSet) {
     return answer_when_applied(loop, question, std::move(done));
   }
