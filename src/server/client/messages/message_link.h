@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "server/client/messages/bundle.h"
 
 namespace kvorum::server {
 
