@@ -101,7 +101,7 @@ kvorum_process_test(cluster.replies SCRIPT replies_test.py SECONDS 8 LOAD 2 LABE
 kvorum_process_test(cluster.scripts SCRIPT scripts_test.py SECONDS 14 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.tls SCRIPT tls_test.py SECONDS 10 LABELS cluster)
 kvorum_process_test(cluster.users SCRIPT users_test.py SECONDS 8 LABELS cluster)
-kvorum_process_test(cluster.password SCRIPT password_test.py SECONDS 15 LABELS cluster)
+kvorum_process_test(cluster.password SCRIPT password_test.py SECONDS 30 LABELS cluster long)
 kvorum_process_test(cluster.key_choice SCRIPT key_choice_test.py SECONDS 8 LABELS cluster long)
 kvorum_process_test(cluster.waiting_order SCRIPT waiting_order_test.py SECONDS 8
   LABELS cluster long)

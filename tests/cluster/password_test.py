@@ -9,7 +9,9 @@ import unittest
 from nodes import SMALL, WAIT_SECONDS, Cluster, harness
 
 sys.path.append(str(harness.ROOT / "tests/dns"))
+sys.path.append(str(harness.ROOT / "tests/cluster/releases"))
 import lookups  # noqa: E402
+from releases_test import unpack  # noqa: E402
 
 OPTIONS = [*SMALL, "--raft.secret", "between the members", "--server.request-timeout-ms", "30000"]
 PASSWORDS = {hashlib.sha256(each.encode()).hexdigest().encode(): each for each in "abc"}
@@ -184,14 +186,18 @@ class Passwords(unittest.TestCase):
     def test_the_passwords_of_all_members_stay_valid_when_the_level_rises(self):
         self.cluster = self.enterContext(Cluster(0, OPTIONS, proxied=False))
         first = self.cluster.add_node(arguments=[*options("a"), "--raft.hold-feature-level", "yes"])
+        unpack("394bd693", "flushed", first.folder)
+        (first.folder / "flushed").rename(first.folder / "data")
         first.start()
         others = [self.cluster.join(arguments=options(password)) for password in ("b", "")]
         harness.wait_until(lambda: replies(others[1], ("SET", "k", 1)) == ["OK"], "it is open")
         harness.wait_until(lambda: "without a password" in others[1].log(), "it warns")
         self.assertRegex(replies(others[0], ("AUTH", "a"))[0], "^WRONGPASS")
         replies(first, ("AUTH", "a"), ("CONFIG", "SET", "raft.hold_feature_level", "no"))
-        harness.wait_until(lambda: replies(first, ("AUTH", "a"), OBSERVER)[1] == "OK", "it rises")
-        for node in others:
+        harness.wait_until(lambda: replies(first, ("AUTH", "a"), OBSERVER)[1] == "OK", "it writes")
+        harness.wait_until(lambda: "NOAUTH" in replies(others[1], ("GET", "k"))[0], "it rises")
+        for node in self.cluster.nodes:
+            self.call(node, "SET", "key", "value")  # behind the rise of the level
             self.settle(node)
         self.expect("ab")
         self.call(first, *SET, "c")
