@@ -16,7 +16,7 @@ using namespace kvorum::sim;
 constexpr std::string_view kUsage =
     "usage: sim_run [--seconds N] [--seed S] [--mutation NAME] [--with NAME]... [--without "
     "NAME]...\n"
-    "               [--working-sets] [--replicas N] [--fleet] [--trace]\n"
+    "               [--working-sets] [--replicas N] [--fleet] [--lose-founder] [--trace]\n"
     "  --seconds   of new seeds, drawn from the clock (20)\n"
     "  --seed      this one alone, which runs as it did the first time\n"
     "  --mutation  with a deliberate bug (cluster/mutation.h, fleet/disasters.h)\n"
@@ -26,6 +26,7 @@ constexpr std::string_view kUsage =
     "  --working-sets   in every seed, not only in a fifth\n"
     "  --replicas  this many at a second site, in every seed\n"
     "  --fleet     machines that found, join and take over clusters, instead of one cluster\n"
+    "  --lose-founder   a fleet that loses a takeover's founder while only a replica has its data\n"
     "  --trace     what happens, on standard error\n";
 
 struct HazardName {
@@ -61,6 +62,7 @@ bool set_hazard(Hazards& hazards, std::string_view name, bool on) {
 struct Arguments {
   SimulationOptions options;
   bool runs_fleets = false;
+  bool loses_founder = false;
   fleet::Bug bug = fleet::Bug::kNone;
   uint64_t seconds = 20;
   bool one_seed = false;
@@ -79,7 +81,8 @@ Arguments parse(int count, char** values) {
       arguments.options.working_set_percent = 100;
       continue;
     }
-    if (name == "--fleet") {
+    if (name == "--fleet" || name == "--lose-founder") {
+      arguments.loses_founder |= name != "--fleet";
       arguments.runs_fleets = true;
       continue;
     }
@@ -132,7 +135,8 @@ int main(int count, char** values) {
     const SimulationOptions& options = arguments.options;
     const auto failure =
         arguments.runs_fleets
-            ? fleet::failure_of({options.seed, arguments.bug, options.trace}, fleets)
+            ? fleet::failure_of(
+                  {options.seed, arguments.bug, options.trace, arguments.loses_founder}, fleets)
             : failure_of(options, sum);
     if (failure) {
       fmt::print("{}\n", *failure);

@@ -23,9 +23,11 @@ std::chrono::milliseconds time_for_new_seeds() {
 
 TEST(Fleets, RecoverIfOnlyAReplicaHasTheSnapshotOfALostLeader) {
   fleet::Report sum;
-  const std::optional<std::string> failure = fleet::failure_of({911675645192}, sum);
-  EXPECT_FALSE(failure) << *failure;
-  EXPECT_GT(sum.deadlocks, 0U) << "this seed no longer leads there: find another with sim_run";
+  for (uint64_t seed = 1; sum.deadlocks == 0; ++seed) {
+    ASSERT_LT(seed, 200U) << "no takeover has met a majority that can elect nobody";
+    const auto failure = fleet::failure_of({.seed = seed, .loses_founder = true}, sum);
+    ASSERT_FALSE(failure) << *failure;
+  }
 }
 
 TEST(Fleets, NeverGoOnAsTwoClustersUnnoticed) {

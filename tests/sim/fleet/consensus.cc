@@ -128,8 +128,15 @@ void Consensus::send_snapshot(const raft::Member& peer, raft::Index) {
   machine_.later(takes, [this, to = peer.id, snapshot = machine_.folder.applied,
                          writes = machine_.folder.writes] {
     const Machine* receiver = process_.linked_machine(to);
-    const bool installed =
-        receiver != nullptr && receiver->process()->consensus()->install(snapshot, writes);
+    const raft::Configuration& members = snapshot.configuration;
+    const bool is_doomed = fleet_.loses_founder && !members.learners.empty() &&
+                           !members.lineage.empty() && !core_.leader_ready();
+    const bool installed = receiver != nullptr && !(is_doomed && raft::is_voter(members, to)) &&
+                           receiver->process()->consensus()->install(snapshot, writes);
+    if (is_doomed && installed) {
+      fleet_.loses_founder = false;
+      machine_.later(0, [&machine = machine_] { machine.wipe(); });
+    }
     if (!installed) process_.core().snapshot_failed(to);
     core_.snapshot_sent(to, snapshot.last, installed);
   });

@@ -253,8 +253,8 @@ std::optional<std::string> failure_of(const Options& options, Report& sum) {
   try {
     Disasters(options, sum).run();
   } catch (const Violation& violation) {
-    return fmt::format("{}\nagain with: sim_run --fleet --trace --seed {}", violation.what(),
-                       options.seed);
+    return fmt::format("{}\nagain with: sim_run {} --trace --seed {}", violation.what(),
+                       options.loses_founder ? "--lose-founder" : "--fleet", options.seed);
   }
   return std::nullopt;
 }

@@ -40,6 +40,8 @@ struct Options {
   uint64_t seed = 0;
   Bug bug = Bug::kNone;
   bool trace = false;
+  // The founder of a takeover loses its disk while only a replica has its snapshot.
+  bool loses_founder = false;
 };
 
 struct Report {

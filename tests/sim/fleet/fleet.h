@@ -19,11 +19,15 @@ inline constexpr Time kPromiseLasts = 15 * kSecond;
 class Fleet {
  public:
   Fleet(const Options& options, Report& sum)
-      : world(options.seed, options.trace), bug(options.bug), report(sum) {}
+      : world(options.seed, options.trace),
+        bug(options.bug),
+        report(sum),
+        loses_founder(options.loses_founder) {}
 
   World world;
   const Bug bug;
   Report& report;
+  bool loses_founder;  // see Options; it happens once
   Referee referee{*this};
   std::deque<Machine> machines;
   std::set<std::pair<const Machine*, const Machine*>> cut;  // the first cannot dial the second
