@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "command/acl/shared_password.h"
 #include "command/batch.h"
 #include "command/parse.h"
 #include "state/database.h"
@@ -27,6 +28,10 @@ bool is_nodes_own(const command::BatchCommand& logged) {
     return command::is_word(name, word);
   };
   if (is("reporter") || is("reportcounts")) return true;
+  if (is("users") && args[1] == "PASSWORD" && args.size() == 3) {
+    const auto report = command::acl::decode_password_report(args[2]);
+    return report && !report->wanted;
+  }
   if (is("users")) return args[1] == "INITIAL";
   return (is("eval") || is("evalsha")) && args.size() > 3 && args[2] == "0" &&
          args[3].ends_with(kCheckerFence);
