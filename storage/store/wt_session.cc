@@ -25,14 +25,27 @@ uint64_t statistic_of(WT_CURSOR* cursor, int which) {
   return static_cast<uint64_t>(std::max<int64_t>(value, 0));
 }
 
+// The engine dumps a damaged page in hexadecimal, and quotes keys that are out of order.
+std::string_view without_user_data(std::string_view message) {
+  if (message.find("}: (chunk ") != std::string_view::npos) return {};
+  for (const std::string_view words :
+       {"incorrectly sorted", "earlier in the tree", "out-of-order"}) {
+    const size_t at = message.find(words);
+    if (at != std::string_view::npos) message = message.substr(0, at + words.size());
+  }
+  return message;
+}
+
 WtEvents::WtEvents(StoreLog log, const EngineWatch& watch)
     : WT_EVENT_HANDLER{}, log_(std::move(log)), watch_(watch) {
   handle_error = on_error;
   handle_message = on_message;
 }
 
-int WtEvents::on_error(WT_EVENT_HANDLER* self, WT_SESSION*, int code, const char* message) {
+int WtEvents::on_error(WT_EVENT_HANDLER* self, WT_SESSION*, int code, const char* text) {
   auto* events = static_cast<WtEvents*>(self);
+  const std::string_view message = without_user_data(text);
+  if (message.empty()) return 0;
   // These are its codes for a wrong checksum or content. It reports them before it fails.
   const bool is_damage = code == WT_ERROR || code == WT_TRY_SALVAGE;
   if (is_damage && events->watch_.damaged) events->watch_.damaged(message);
@@ -45,9 +58,10 @@ int WtEvents::on_error(WT_EVENT_HANDLER* self, WT_SESSION*, int code, const char
   return 0;
 }
 
-int WtEvents::on_message(WT_EVENT_HANDLER* self, WT_SESSION*, const char* message) {
+int WtEvents::on_message(WT_EVENT_HANDLER* self, WT_SESSION*, const char* text) {
   auto* events = static_cast<WtEvents*>(self);
-  if (events->log_) events->log_(StoreSeverity::kInfo, message);
+  const std::string_view message = without_user_data(text);
+  if (events->log_ && !message.empty()) events->log_(StoreSeverity::kInfo, message);
   return 0;
 }
 

@@ -73,6 +73,9 @@ inline std::string_view value_of(WT_CURSOR* cursor) {
 // `cursor` is one of statistics.
 uint64_t statistic_of(WT_CURSOR* cursor, int which);
 
+// The part of one of the engine's messages that shows no keys or values. It may be empty.
+std::string_view without_user_data(std::string_view message);
+
 // Receives the engine's own messages, from any of its threads. While the connection is being
 // opened, the first error is kept instead, because it says more than the returned code.
 class WtEvents : public WT_EVENT_HANDLER {
@@ -83,8 +86,8 @@ class WtEvents : public WT_EVENT_HANDLER {
   bool opening() const { return opener_.load() != std::thread::id(); }
 
  private:
-  static int on_error(WT_EVENT_HANDLER* self, WT_SESSION*, int code, const char* message);
-  static int on_message(WT_EVENT_HANDLER* self, WT_SESSION*, const char* message);
+  static int on_error(WT_EVENT_HANDLER* self, WT_SESSION*, int code, const char* text);
+  static int on_message(WT_EVENT_HANDLER* self, WT_SESSION*, const char* text);
 
   const StoreLog log_;
   const EngineWatch& watch_;
