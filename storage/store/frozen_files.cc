@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "storage/store/read_only_files.h"
+#include "storage/store/store_folder.h"
 #include "storage/store/wt_files.h"
 #include "storage/store/wt_memory.h"
 
@@ -184,6 +186,25 @@ FrozenFiles::FrozenFiles() : WT_FILE_SYSTEM{} {
 
 void FrozenFiles::add(const std::string& name, uint64_t bytes, Read read) {
   files_[name] = std::make_shared<Content>(Content{std::move(read), bytes, bytes, {}});
+}
+
+Status FrozenFiles::add_folder(const std::string& folder) {
+  const auto names = names_in(folder);
+  if (!names) return tl::unexpected(names.error());
+  const auto disk = make_read_only_file_system();
+  for (const std::string& name : *names) {
+    if (name == kBackupRecord && has_stale_backup_record(folder)) continue;
+    auto opened = disk->open(fmt::format("{}/{}", folder, name), FileSystem::Mode::kOpenExisting);
+    if (!opened) return fail("{}", opened.error().message);
+    const std::shared_ptr<File> file = std::move(*opened);
+    const auto bytes = file->size();
+    if (!bytes) return fail("{}", bytes.error().message);
+    add(name, *bytes, [file](uint64_t offset, std::span<char> into) {
+      const auto read = file->read(offset, into.size());
+      return read && read->copy(into.data(), into.size()) == into.size();
+    });
+  }
+  return ok();
 }
 
 Result<std::unique_ptr<WtConnection>> FrozenFiles::connect(StoreOptions options,

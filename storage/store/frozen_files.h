@@ -24,6 +24,8 @@ class FrozenFiles : public WT_FILE_SYSTEM {
   using Read = std::function<bool(uint64_t offset, std::span<char> into)>;
   // Before the engine is opened.
   void add(const std::string& name, uint64_t bytes, Read read);
+  // The same for all files of a store that is not open.
+  Status add_folder(const std::string& folder);
   // Opens an engine on these files. `options.folder` appears in messages, and must differ from the
   // folders of all open engines.
   Result<std::unique_ptr<WtConnection>> connect(StoreOptions options,

@@ -5,10 +5,10 @@
 
 #include "storage/store/frozen_files.h"
 #include "storage/store/postponed_changes.h"
-#include "storage/store/read_only_files.h"
 #include "storage/store/store_folder.h"
 #include "storage/store/store_swap.h"
 #include "storage/store/store_tables.h"
+#include "storage/store/store_verify.h"
 #include "storage/store/wt_backing.h"
 #include "storage/working_set/working_set.h"
 
@@ -49,25 +49,6 @@ class FrozenEngine final : public FrozenStore {
   View* view_ = nullptr;
 };
 
-Status freeze_folder(const std::string& folder, FrozenFiles& files) {
-  const auto names = names_in(folder);
-  if (!names) return tl::unexpected(names.error());
-  const auto disk = make_read_only_file_system();
-  for (const std::string& name : *names) {
-    if (name == kBackupRecord && has_stale_backup_record(folder)) continue;
-    auto opened = disk->open(fmt::format("{}/{}", folder, name), FileSystem::Mode::kOpenExisting);
-    if (!opened) return fail("{}", opened.error().message);
-    const std::shared_ptr<File> file = std::move(*opened);
-    const auto bytes = file->size();
-    if (!bytes) return fail("{}", bytes.error().message);
-    files.add(name, *bytes, [file](uint64_t offset, std::span<char> into) {
-      const auto read = file->read(offset, into.size());
-      return read && read->copy(into.data(), into.size()) == into.size();
-    });
-  }
-  return ok();
-}
-
 }  // namespace
 
 Result<AppliedState> inspect_store(const std::string& store_folder, Inspection depth) {
@@ -78,7 +59,7 @@ Result<AppliedState> inspect_store(const std::string& store_folder, Inspection d
   if (!recorded) return tl::unexpected(recorded.error());
   if (!*recorded) return AppliedState();
   FrozenFiles files;
-  if (Status frozen = freeze_folder(folder, files); !frozen) return tl::unexpected(frozen.error());
+  if (Status frozen = files.add_folder(folder); !frozen) return tl::unexpected(frozen.error());
   const auto connection = files.connect({folder, kLookCacheBytes}, depth == Inspection::kOnlyState
                                                                        ? Presence::kOnlyMeta
                                                                        : Presence::kMakeIfMissing);
@@ -89,7 +70,7 @@ Result<AppliedState> inspect_store(const std::string& store_folder, Inspection d
 Result<std::unique_ptr<FrozenStore>> FrozenStore::open_verified(const std::string& folder,
                                                                 uint64_t cache_bytes) {
   auto files = std::make_unique<FrozenFiles>();
-  if (Status frozen = freeze_folder(folder, *files); !frozen) return tl::unexpected(frozen.error());
+  if (Status frozen = files->add_folder(folder); !frozen) return tl::unexpected(frozen.error());
   if (auto found = examine_store_folder(folder); !found) return tl::unexpected(found.error());
   auto connection = files->connect({folder, cache_bytes});
   if (!connection) return tl::unexpected(connection.error());

@@ -22,6 +22,7 @@
 #include "storage/store/store_swap.h"
 #include "storage/store/store_tables.h"
 #include "storage/store/store_thread.h"
+#include "storage/store/store_verify.h"
 #include "storage/store/wt_backing.h"
 #include "storage/store/wt_session.h"
 #include "storage/working_set/working_set.h"

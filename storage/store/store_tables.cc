@@ -288,24 +288,4 @@ Result<AppliedState> read_checkpointed_state(WtConnection& connection, const std
   return read_state(meta.get(), folder);
 }
 
-Result<AppliedState> verify_store(const StoreOptions& options) {
-  auto connection = open_engine(options, Presence::kMustExist);
-  if (!connection) return tl::unexpected(connection.error());
-  return verify_tables(**connection, options.folder);
-}
-
-Result<AppliedState> verify_tables(WtConnection& connection, const std::string& folder) {
-  {
-    // This needs a session of its own: a table can only be verified while no session has it open.
-    WtSession session(connection);
-    for (const char* uri : tables_of(connection)) {
-      int code = session.get()->verify(session.get(), uri, nullptr);
-      if (code != 0) {
-        return tl::unexpected(connection.opening_failed(code, folder));
-      }
-    }
-  }
-  return read_checkpointed_state(connection, folder);
-}
-
 }  // namespace kvorum::storage

@@ -35,11 +35,6 @@ void rewrite_state(WtConnection& connection);
 // The state in the last checkpoint.
 Result<AppliedState> read_checkpointed_state(WtConnection& connection, const std::string& folder);
 
-// Reads every table of the store in `folder` completely. The store must not be open.
-Result<AppliedState> verify_store(const StoreOptions& options);
-// The same for an engine that was just opened.
-Result<AppliedState> verify_tables(WtConnection& connection, const std::string& folder);
-
 const char* uri_of(Table table);
 // The names of all tables that exist.
 std::vector<const char*> tables_of(WtConnection& connection);

@@ -1,9 +1,7 @@
 // Scrubs find damage on the disk while the store goes on working.
 #include "storage/store/store_scrub.h"
 
-#include <fstream>
-#include <iterator>
-
+#include "damaged_files.h"
 #include "storage/store/store_tables.h"
 #include "store_fixture.h"
 
@@ -27,13 +25,7 @@ class StoreScrub : public StoreTest {
     ASSERT_TRUE(store_->checkpoint());
   }
 
-  void flip_a_bit(const std::string& name) {
-    std::fstream file(folder_.path() + "/" + name, std::ios::in | std::ios::out | std::ios::binary);
-    const std::string bytes{std::istreambuf_iterator<char>(file), {}};
-    const size_t at = bytes.find("ow1500.") - 1;
-    ASSERT_LT(at, bytes.size());
-    file.seekp(static_cast<std::streamoff>(at)).put(static_cast<char>(bytes[at] ^ 1));
-  }
+  void flip_a_bit(const std::string& name) { flip_before(folder_.path() + "/" + name, "ow1500."); }
 };
 
 TEST_F(StoreScrub, FindsOneBitInAnyTable) {
