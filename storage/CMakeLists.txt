@@ -1,4 +1,4 @@
-file(GLOB sources CONFIGURE_DEPENDS files/*.cc wal/*.cc working_set/*.cc store/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS files/*.cc wal/*.cc working_set/*.cc store/*.cc salvage/*.cc)
 kvorum_module(kvorum_storage HOT
   SOURCES ${sources}
   DEPENDS kvorum_base kvorum_raft PkgConfig::WIREDTIGER PkgConfig::LZ4

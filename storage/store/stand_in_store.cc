@@ -89,4 +89,13 @@ Result<std::unique_ptr<Store>> open_stand_in(const std::string& folder, const Ap
   return std::make_unique<StandInStore>(folder, state);
 }
 
+Status remove_rows_of_store(const std::string& folder) {
+  for (const char* name : {"keys.wt", "created.wt", "deadlines.wt", "elements.wt", "history.wt"}) {
+    std::error_code error;
+    std::filesystem::remove(std::filesystem::path(folder) / name, error);
+    if (error) return fail("could not remove {}/{}: {}", folder, name, error.message());
+  }
+  return sync_path(folder);
+}
+
 }  // namespace kvorum::storage

@@ -12,4 +12,8 @@ namespace kvorum::storage {
 
 Result<std::unique_ptr<Store>> open_stand_in(const std::string& folder, const AppliedState& state);
 
+// Removes the files with the rows of the store in `folder`. From then on, it can only be opened as
+// a stand-in, also if this is interrupted. An engine that has them open can still be closed.
+Status remove_rows_of_store(const std::string& folder);
+
 }  // namespace kvorum::storage

@@ -92,6 +92,7 @@ int sync_folder_of(WtFiles& files, WT_SESSION* session, const char* path) {
 int close_file(WT_FILE_HANDLE* handle, WT_SESSION* session) {
   OpenFile& file = open_file(handle);
   int code = 0;
+  file.files->room().closes(file.number);
   if (::close(file.number) != 0) code = file.files->failed(session, errno, "close", file.name);
   std::free(file.name);
   delete &file;
@@ -119,6 +120,8 @@ int read_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, size
     if (count < 0) return file.files->unreadable(session, errno, "read", file.name);
     if (count == 0)
       return file.files->unreadable(session, WT_ERROR, "read beyond the end of", file.name);
+    file.files->room().complete(file.number, static_cast<uint64_t>(offset),
+                                {to, static_cast<size_t>(count)});
     to += count;
     offset += count;
     bytes -= static_cast<size_t>(count);
@@ -141,8 +144,10 @@ int write_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, siz
   const auto* next = static_cast<const char*>(from);
   while (bytes > 0) {
     ssize_t count = 0;
-    const int error = file.files->attempt(
-        [&] { return count = ::pwrite(file.number, next, std::min(bytes, kTransferMax), offset); });
+    const int error = file.files->attempt([&] {
+      return count = file.files->room().write(file.number, static_cast<uint64_t>(offset),
+                                              {next, std::min(bytes, kTransferMax)});
+    });
     if (error != 0) return file.files->failed(session, error, "write", file.name);
     file.files->note_step();
     pass_to_disk_steadily(file, static_cast<size_t>(count));
@@ -216,6 +221,7 @@ int open_named(WT_FILE_SYSTEM* system, WT_SESSION* session, const char* name,
   file->fh_sync_nowait = begin_to_sync_file;
   file->fh_truncate = truncate_file;
   file->fh_write = write_file;
+  files.room().opened(number);
   will_pass(file);
   *handle = file;
   return 0;

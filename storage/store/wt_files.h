@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <string_view>
 
+#include "storage/store/borrowed_room.h"
 #include "storage/store/store.h"
 
 namespace kvorum::storage {
@@ -41,13 +42,15 @@ class WtFiles : public WT_FILE_SYSTEM {
     while (operation() < 0) {
       const int error = errno;
       const bool full = error == ENOSPC || error == EDQUOT;
-      const bool again = error == EINTR || (full && disk_full_ && disk_full_());
+      const bool again =
+          error == EINTR || (full && (room_.borrow() || (disk_full_ && disk_full_())));
       if (again) continue;
       if (full) were_full_.store(true);
       return error;
     }
     return 0;
   }
+  BorrowedRoom& room() { return room_; }
   void note_step() const {
     if (watch_.steps != nullptr) watch_.steps->fetch_add(1, std::memory_order_relaxed);
   }
@@ -62,6 +65,7 @@ class WtFiles : public WT_FILE_SYSTEM {
  private:
   const DiskFull disk_full_;
   const EngineWatch& watch_;
+  BorrowedRoom room_;
   WT_EXTENSION_API* engine_ = nullptr;
   std::atomic<bool> were_full_{false};
   std::atomic<bool> were_unreadable_{false};

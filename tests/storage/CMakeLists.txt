@@ -9,7 +9,7 @@ if(NOT KVORUM_SANITIZE MATCHES thread)  # the log has no threads
   kvorum_test(wal_test SOURCES ${wal_tests} DEPENDS kvorum_fault_file_system)
 endif()
 
-file(GLOB store_tests CONFIGURE_DEPENDS store/*.cc working_set/*.cc)
+file(GLOB store_tests CONFIGURE_DEPENDS store/*.cc working_set/*.cc salvage/*.cc)
 kvorum_single_threaded(store_tests store store_elements store_history store_isolation
   store_new_history store_proposers store_rollback store_writer wt_reader model working_set
   record_compression tree_node)

@@ -4,6 +4,8 @@
 #include <thread>
 
 #include "small_disk.h"
+#include "storage/store/frozen_store.h"
+#include "storage/store/stand_in_store.h"
 #include "store_testing.h"
 
 namespace kvorum::storage {
@@ -16,6 +18,29 @@ void put(Writer& writer, uint64_t index, size_t bytes) {
   transaction.put(fmt::format("k{}", index), made_at(index), std::string(bytes, 'v'));
   transaction.set_applied(entry(index), index, index);
   CHECK(transaction.commit());
+}
+
+TEST(StoreDisk, AStoreThatIsGivenUpClosesWithoutAnyRoomAndKeepsItsState) {
+  StoreFolder folder;
+  on_small_disk(folder.path(), 64, [&] {
+    const std::string path = folder.path() + "/store";
+    auto store = open_store(path, 4 << 20);
+    auto writer = store->new_writer();
+    for (uint64_t index = 1; index <= 2000; ++index) put(*writer, index, 10'000);
+    CHECK(store->checkpoint());
+    fill_disk(folder.path() + "/ballast", 0);
+    CHECK(remove_rows_of_store(path));
+    // These fall between the others, whose pages are read again.
+    for (uint64_t index = 10'001; index <= 10'500; ++index) put(*writer, index, 10'000);
+    store->write_back();
+    {
+      const auto reader = store->new_long_reader();
+      CHECK(contents(reader->begin()).size() == 2500);
+    }
+    writer.reset();
+    store.reset();
+    CHECK(inspect_store(path, Inspection::kOnlyState).value().applied == entry(10'500));
+  });
 }
 
 TEST(StoreDisk, HasNoCheckpointWithoutRoomForIt) {
