@@ -94,8 +94,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (Status s = check_renamed(config.redis, node->table_); !s) return tl::unexpected(s.error());
   if (has_damage_note(node->folder_)) {
     warm_up.join();
-    node->damaged_ = heeds_damage_note(node->folder_);
-    node->may_go_unaided_ = node->damaged_ && !damage_prevents_start(node->folder_);
+    if (Status s = node->heed_damage_note(); !s) return tl::unexpected(s.error());
   }
   if (Status s = node->rebuilds() ? ok() : node->open_listeners(); !s)
     return tl::unexpected(s.error());
@@ -104,7 +103,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (Status s = node->open_storage(); !s) {
     const bool may_rebuild =
         !node->store_ && !node->rebuilds() && reports_damage(s.error().message);
-    if (!may_rebuild || !notes_damage_at_start(node->folder_)) return tl::unexpected(s.error());
+    if (!may_rebuild || !node->notes_damage_in_tables()) return tl::unexpected(s.error());
     node.reset();
     return open(std::move(config), std::move(config_file), go_on);
   }
@@ -149,25 +148,30 @@ Node::Node(Config config, std::string config_file, DataFolder folder)
 
 Node::~Node() = default;
 
-Status Node::open_storage() {
-  disk_.begin();
-  opens_storage_ = true;
-  const bool listens = !listeners_.empty();
+Result<StoredState> Node::open_stored() {
+  if (salvaged_) return *std::exchange(salvaged_, std::nullopt);
   const auto disk_full = [this, opener = std::this_thread::get_id()] {
     // Nobody would answer clients, so they should try another node.
     if (std::this_thread::get_id() == opener && opens_storage_) listeners_.clear();
-    disk_.wait_for_room();
+    gives_up_store() ? make_room_to_close() : disk_.wait_for_room();
     return true;
   };
   const auto damaged = [this](std::string_view what) {
     static_cast<void>(note_damage(folder_, what, !ready_.load() || rebuilds()));
   };
-  Result<StoredState> stored = open_stored_state(folder_, config_,
-                                                 {disk_full,
-                                                  &state_.disk_tight,
-                                                  &state_.additions_stop,
-                                                  {damaged, &state_.store_steps},
-                                                  rebuilds()});
+  return open_stored_state(folder_, config_,
+                           {disk_full,
+                            &state_.disk_tight,
+                            &state_.additions_stop,
+                            {damaged, &state_.store_steps},
+                            rebuilds()});
+}
+
+Status Node::open_storage() {
+  disk_.begin();
+  opens_storage_ = true;
+  const bool listens = !listeners_.empty();
+  Result<StoredState> stored = open_stored();
   opens_storage_ = false;
   if (!stored) return tl::unexpected(stored.error());
   if (Status s = listens && listeners_.empty() ? open_listeners() : ok(); !s) return s;
@@ -189,7 +193,7 @@ Status Node::open_storage() {
     state_.joining_id.store(folder_.node().value());
   }
   raft::Recovered recovered = recovered_from(std::move(recovery), state);
-  state_.scrub.damaged.store(damaged_ || is_damage_known(folder_));
+  state_.scrub.damaged.store(damaged_ || state_.read_only.load() || is_damage_known(folder_));
   if (rebuilds()) begin_rebuild(recovered);
   log_info("node {} of cluster {}: {} keys at index {}, {} entries to replay", folder_.node(),
            folder_.cluster(), state.key_count, state.applied.index, recovered.entries.size());
@@ -240,6 +244,8 @@ Status Node::open_peers() {
   peers_ = std::move(*peers);
   peers_->on_divergence(
       [this](std::string how) {
+        // The leader has only vouched for the entries so far. Later ones must stay in the log.
+        if (gives_up_store()) state_.loading.abandon();
         divergence_ = std::move(how);
         begin_again(Again::kDiverged);
       },
@@ -346,7 +352,7 @@ Status Node::open_audit_log() {
   return AuditLog::open(config_.audit, folder_, *services_)
       .map([this](std::unique_ptr<AuditLog> log) {
         audit_ = std::move(log);
-        applier_->attach(audit_->recorder());
+        if (!state_.read_only.load()) applier_->attach(audit_->recorder());
       });
 }
 
@@ -462,9 +468,12 @@ void Node::look_after_disk() {
   const storage::StoreStats stats = store_->stats();
   state_.disk_free_bytes.store(stats.disk_bytes_free);
   state_.disk_used_bytes.store(stats.file_bytes + stats.redo_bytes + state_.wal_bytes.load());
+  state_.store_file_bytes.store(stats.file_bytes);
+  state_.store_dirty_bytes.store(stats.cache_bytes_dirty);
   if (http_) http_->look(stats);
+  // The room that a store was given up for is for the snapshot.
   disk_.look(margin_.look(stats, options.min_free_bytes),
-             std::min(options.min_free_bytes, kReserveBytesMax));
+             gave_up_store_ ? 0 : std::min(options.min_free_bytes, kReserveBytesMax));
   // No checkpoint while the data must be replaced, because the log has to reach back to the
   // snapshot that replaces them.
   if (state_.rebuild_from.load() == 0) checkpoints_.look(options, *store_, *snapshotter_);
@@ -482,6 +491,8 @@ void Node::shut_down() {
   notify_service_manager("STOPPING=1");
   disk_.begin_to_stop();
   tick_timer_.reset();
+  // The applier may be waiting for a write-back that has no room.
+  if (gives_up_store()) state_.additions_stop.store(true);
   ready_timer_.reset();
   disk_timer_.reset();
   look_timer_.reset();

@@ -21,6 +21,7 @@
 #include "net/timer.h"
 #include "node/certificates.h"
 #include "node/folder/data_folder.h"
+#include "node/folder/stored_state.h"
 #include "node/folder/stored_time_lag.h"
 #include "node/peers/find_cluster.h"
 #include "node/peers/peers.h"
@@ -96,6 +97,7 @@ class Node {
 
   Status open_listeners();
   Status open_peers();
+  Result<StoredState> open_stored();
   Status open_storage();
   Status open_http();
   Status open_dns();
@@ -123,6 +125,11 @@ class Node {
   void end_for_good(const std::string& message);
   void begin_again(Again why);
   bool rebuilds() const { return damaged_ || !folder_.divergence().empty(); }
+  bool notes_damage_in_tables();
+  Status heed_damage_note();
+  bool gives_up_store() const { return state_.store_spared_to.load() != 0; }
+  Status finish_giving_up();
+  void make_room_to_close();
   void begin_rebuild(const raft::Recovered& recovered);
   void look_for_recovery();
   void note_restart();
@@ -133,8 +140,11 @@ class Node {
   RuntimeSettings settings_;
   DataFolder folder_;
   bool opens_storage_ = false;
-  bool damaged_ = false;         // at the start, so that the store has to be rebuilt
-  bool may_go_unaided_ = false;  // with its damaged store, if nobody rebuilds it
+  bool damaged_ = false;                 // at the start, so that the store has to be rebuilt
+  bool may_go_unaided_ = false;          // with its damaged store, if nobody rebuilds it
+  bool gave_up_store_ = false;           // in an earlier run, so that it counts as damaged
+  std::optional<StoredState> salvaged_;  // until it is opened, if the node is read-only
+  std::atomic<int> waits_for_room_{0};   // by the engine, while the store is given up
   Certificates certificates_;
   SystemClock clock_;
   replica::NodeState state_;

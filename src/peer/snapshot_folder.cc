@@ -16,8 +16,6 @@ namespace kvorum::peer {
 
 namespace {
 
-// Kept free for the write-ahead log, which continues to grow.
-constexpr uint64_t kReserveBytes = uint64_t{64} << 20;
 // Files are synced after this many bytes, so that the disk never has to write gigabytes at once.
 constexpr uint64_t kSyncBytes = uint64_t{16} << 20;
 
@@ -25,14 +23,16 @@ tl::unexpected<Error> fail_at(const char* what, const std::string& path) {
   return fail("can't {} {}: {}", what, path, net::errno_text(errno));
 }
 
-Status check_room(const std::string& path, uint64_t bytes) {
+// `missing` of the snapshot's bytes are still to come.
+Status check_room(const std::string& path, uint64_t missing, uint64_t total) {
   const std::optional<uint64_t> free = free_disk_bytes(path);
   if (!free) return fail_at("determine the free space of", path);
-  if (*free >= kReserveBytes && bytes <= *free - kReserveBytes) return ok();
+  const uint64_t reserve = room_for_snapshot(total) - total;
+  if (*free >= reserve && missing <= *free - reserve) return ok();
   return fail(
-      "the disk has no room for the snapshot: it needs {} more bytes, but {} are free, and {} of "
-      "those are reserved for other uses. Free some space",
-      bytes, *free, kReserveBytes);
+      "{}: it needs {} more bytes, but {} are free, and {} of those are reserved for other uses. "
+      "Free some space",
+      kNoRoomForSnapshot, missing, *free, reserve);
 }
 
 }  // namespace
@@ -48,7 +48,8 @@ Result<std::unique_ptr<SnapshotFolder>> SnapshotFolder::create(std::string path,
   std::filesystem::remove_all(path, error);
   if (error) return fail("can't remove {}: {}", path, error.message());
   if (mkdir(path.c_str(), 0700) != 0) return fail_at("make", path);
-  if (Status room = check_room(path, total_bytes(offer.files)); !room) {
+  const uint64_t total = total_bytes(offer.files);
+  if (Status room = check_room(path, total, total); !room) {
     remove(path);
     return tl::unexpected(room.error());
   }
@@ -84,7 +85,9 @@ Status SnapshotFolder::write(const SnapshotChunk& chunk) {
     if (Status synced = sync(file.name); !synced) return synced;
   }
   // Other programs also fill the disk, and so does this node's log.
-  return much ? check_room(path_, total_bytes(offer_.files) - received_) : ok();
+  if (!much) return ok();
+  const uint64_t total = total_bytes(offer_.files);
+  return check_room(path_, total - received_, total);
 }
 
 Status SnapshotFolder::advance() {

@@ -7,6 +7,7 @@
 //   end crc                                               installed            | error
 #pragma once
 
+#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -53,6 +54,11 @@ Result<SnapshotOffer> decode_begin(const std::vector<std::string>& words);
 // The total size. decode_begin has checked that it does not overflow.
 uint64_t total_bytes(const SnapshotFiles& files);
 
+// The free space that a receiver needs for a snapshot of this size. Its log may grow meanwhile.
+inline uint64_t room_for_snapshot(uint64_t bytes) {
+  return bytes + std::clamp<uint64_t>(bytes / 4, 8 << 20, 64 << 20);
+}
+
 struct SnapshotChunk {
   SnapshotPosition position;
   uint32_t crc = 0;
@@ -75,6 +81,8 @@ bool is_installed(const Frame& frame);
 inline constexpr std::string_view kRetry = "RETRY ";
 inline constexpr std::string_view kFinal = "ERR ";
 
+// Begins the error of a transfer for which the receiver's disk is too full.
+inline constexpr std::string_view kNoRoomForSnapshot = "the disk has no room for the snapshot";
 // Begins the error of a transfer whose files cannot be read, or do not pass the verification.
 inline constexpr std::string_view kSnapshotDamaged = "the snapshot is damaged";
 

@@ -216,6 +216,7 @@ void SnapshotReceiver::Impl::begin(const Frame& frame) {
     auto folder = SnapshotFolder::create(path_, std::move(*offer));
     if (!folder) return refuse(kFinal, folder.error().message);
     folder_ = std::move(*folder);
+    options_.report(SnapshotArrival::kBegun);
   }
   sender_->socket->out().append(encode_answer(SnapshotAnswer::kResume, folder_->position()));
 }
@@ -267,6 +268,7 @@ Status SnapshotReceiver::Impl::verify_and_install() {
     return fail("the snapshot's time or configuration is not the announced one");
   }
   if (stopping_.load()) return fail("this node is stopping");
+  options_.report(SnapshotArrival::kEnded);
   return install_(path_, meta);
 }
 
@@ -274,6 +276,7 @@ void SnapshotReceiver::Impl::refuse(std::string_view kind, const std::string& wh
   std::unique_ptr<SnapshotSocket> socket = std::move(sender_->socket);
   sender_.reset();
   if (kind == kFinal) discard();
+  if (why.starts_with(kNoRoomForSnapshot)) options_.report(SnapshotArrival::kLacksRoom);
   leave(std::move(socket), fmt::format("{}{}", kind, why));
 }
 
@@ -298,6 +301,7 @@ void SnapshotReceiver::Impl::see_off() {
 }
 
 void SnapshotReceiver::Impl::discard() {
+  if (folder_) options_.report(SnapshotArrival::kEnded);
   folder_.reset();
   SnapshotFolder::remove(path_);
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -15,6 +16,12 @@
 
 namespace kvorum::peer {
 
+enum class SnapshotArrival : uint8_t {
+  kBegun,
+  kEnded,  // it was verified and is about to be installed, or it was given up
+  kLacksRoom,
+};
+
 struct SnapshotReceiverOptions {
   // Returns the state of the store in a folder, or an error if it is damaged. Default:
   // Store::verify.
@@ -23,6 +30,8 @@ struct SnapshotReceiverOptions {
   std::chrono::milliseconds yield_after{10'000};
   // A sender that is silent for this long is dropped.
   std::chrono::milliseconds silence_max{60'000};
+  // Called on the receiver's thread.
+  std::function<void(SnapshotArrival)> report = [](SnapshotArrival) {};
 };
 
 class SnapshotReceiver {

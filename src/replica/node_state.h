@@ -23,6 +23,11 @@ inline constexpr std::string_view kStillJoining =
     "TRYAGAIN this node has just joined the cluster and has not received its data yet; nothing was "
     "read, try again or ask another node";
 
+// The error for writes while NodeState::read_only is set.
+inline constexpr std::string_view kDamagedReadOnly =
+    "READONLY this node's store is damaged, so it only serves reads; save its keys with 'kvorum "
+    "salvage', or restore a backup";
+
 // How the Scrubber is asked, and what it has found.
 struct ScrubState {
   // Has the store scrubbed at once. The result is there when `answered` reaches the returned
@@ -67,6 +72,17 @@ struct NodeState {
   std::atomic<uint64_t> rebuild_log_bytes{std::numeric_limits<uint64_t>::max()};
   // Written by the raft stage: for a while, no leader has had a state to give.
   std::atomic<bool> nobody_rebuilds{false};
+  // Set by the node at its start: it serves what is left of a damaged store, and stores nothing.
+  std::atomic<bool> read_only{false};
+  // Written by the thread that receives snapshots.
+  std::atomic<bool> snapshot_arrives{false};     // or is being verified
+  std::atomic<bool> snapshot_lacks_room{false};  // the last one was refused for that reason
+  // Written by the raft stage: this node gives up its store (LackOfRoom), because a majority
+  // without it has the entries up to this index. 0: it does not.
+  std::atomic<uint64_t> store_spared_to{0};
+  // Written by the control loop: the size of the store's files, and of the changes that they lack.
+  std::atomic<uint64_t> store_file_bytes{0};
+  std::atomic<uint64_t> store_dirty_bytes{0};
   // The id of a node that is joining; otherwise 0. Until the applied configuration lists it, its
   // keys and users are not the cluster's. Set by the node at its start, and cleared by the applier.
   std::atomic<uint64_t> joining_id{0};
@@ -139,7 +155,7 @@ struct NodeState {
 
   // Written by DiskWatch: the disk has less room than DiskMargin asks for.
   std::atomic<bool> disk_low{false};
-  bool refuses_writes() const { return disk_low.load() || log_blocked.load(); }
+  bool refuses_writes() const { return disk_low.load() || log_blocked.load() || read_only.load(); }
   // Written by the raft stage: no leader with room goes on accepting data without this node.
   std::atomic<bool> additions_stop{false};
   // Written by DiskMargin: the pages that a burst of small commands changes could fill the disk.

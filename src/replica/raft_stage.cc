@@ -47,6 +47,7 @@ RaftStage::RaftStage(raft::Core core, const Incarnation& incarnation, RaftStageO
                      [this](raft::NodeId leader, peer::Request note) {
                        peers_.send(leader, std::move(note));
                      }),
+      lack_of_room_(core_, ticks_, state, disk_handover_, divergence_, peers),
       links_(core_, state, peers),
       incarnations_(core_, incarnation, peers),
       writes_(core_, incarnation.number, options_, ticks_, large_, time_, clients, peers),
@@ -137,6 +138,8 @@ void RaftStage::set_options() {
 }
 
 void RaftStage::handle(Propose& message) {
+  // Nothing may be acknowledged, because the log of such a node is not stored.
+  if (state_.read_only.load()) return writes_.refuse(message.origin, kDamagedReadOnly);
   writes_.add(std::move(message.origin), std::move(message.data), std::move(message.spare));
 }
 
@@ -291,6 +294,7 @@ void RaftStage::heard_note(raft::NodeId from, const std::vector<std::string>& no
   if (time_.heard(from, note) || large_.heard(from, note) || polls_.heard(from, note)) return;
   if (disk_handover_.heard(from, note, clock_.monotonic()) || store_checks_.heard(from, note))
     return;
+  if (lack_of_room_.heard(from, note)) return;
   divergence_.heard(from, note);
   administration_.reported(from, note);
 }
@@ -316,6 +320,7 @@ void RaftStage::handle(Tick&) {
   writes_.tick();
   store_checks_.tick();
   divergence_.tick();
+  lack_of_room_.tick();
   state_.nobody_rebuilds.store(divergence_.waits_in_vain(), std::memory_order_relaxed);
   if (state_.log_blocked.load(std::memory_order_relaxed)) log_writer_->post_retry();
 }

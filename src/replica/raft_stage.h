@@ -28,6 +28,7 @@
 #include "replica/members/disk_handover.h"
 #include "replica/members/divergence.h"
 #include "replica/members/incarnation_guard.h"
+#include "replica/members/lack_of_room.h"
 #include "replica/members/member_links.h"
 #include "replica/members/store_checks.h"
 #include "replica/node_state.h"
@@ -205,6 +206,7 @@ class RaftStage final : public Stage {
   Divergence divergence_;
   Administration administration_;
   DiskHandover disk_handover_;
+  LackOfRoom lack_of_room_;
   MemberLinks links_;
   IncarnationGuard incarnations_;
   Writes writes_;

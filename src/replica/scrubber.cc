@@ -109,7 +109,7 @@ void Scrubber::report(const storage::ScrubResult& result) {
   } else if (damaged) {
     log_error(
         "{}. It is rebuilt as soon as an intact voter leads. If there is none, save the keys "
-        "that can still be read, or restore a backup into another folder",
+        "that can still be read with 'kvorum salvage', or restore a backup into another folder",
         result.reason);
     state_.scrub.damaged.store(true);
   } else {

@@ -36,6 +36,8 @@ kvorum_process_test(cluster.audit SCRIPT audit_test.py SECONDS 12 LABELS cluster
 kvorum_process_test(cluster.certificate_login SCRIPT certificate_login_test.py LABELS cluster
   IN_CI_WITH address)
 kvorum_process_test(cluster.ranges SCRIPT ranges_test.py LABELS cluster IN_CI_WITH address)
+kvorum_process_test(cluster.salvage SCRIPT salvage_test.py SECONDS 8 LABELS cluster
+  IN_CI_WITH address)
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py SECONDS 6 LOAD 2 LABELS cluster
   IN_CI_WITH address)
 # Old formats are read before threads start, and the tools have one thread.
@@ -114,6 +116,8 @@ kvorum_process_test(cluster.damage SCRIPT damage_test.py SECONDS 150 LABELS clus
 kvorum_process_test(cluster.deleting SCRIPT deleting_test.py SECONDS 85 LABELS cluster long)
 kvorum_process_test(cluster.divergence SCRIPT divergence_test.py SECONDS 15 LABELS cluster long
   ENVIRONMENT ${fault_libraries} KVORUM_DAMAGE_STORE=$<TARGET_FILE:damage_store>)
+kvorum_process_test(cluster.full_follower SCRIPT full_follower_test.py SECONDS 50
+  LABELS cluster long)
 kvorum_process_test(cluster.forming SCRIPT forming_test.py SECONDS 45 LABELS cluster long)
 kvorum_process_test(cluster.journeys SCRIPT journeys_test.py SECONDS 20 LABELS cluster long)
 kvorum_process_test(cluster.large_collections SCRIPT large_collections_test.py SECONDS 22 LOAD 2

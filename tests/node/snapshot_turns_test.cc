@@ -33,5 +33,27 @@ TEST_F(SnapshotTurnsTest, AReplicaGivesWayBeforeTheDiskIsFull) {
   EXPECT_FALSE(may_go_on().has_value());
 }
 
+TEST(SnapshotPauses, DoubleWithEachFailureUpToALimit) {
+  struct SetClock final : Clock {
+    Monotonic monotonic() const override { return now; }
+    UnixMillis wall_ms() const override { return 0; }
+    uint64_t wall_us() const override { return 0; }
+    Monotonic now{0};
+  } clock;
+  const replica::NodeState state;
+  SnapshotTurns turns(clock, state);
+  const raft::NodeId member(1);
+  int offers = 0;
+  for (; clock.now < std::chrono::seconds(100); clock.now += std::chrono::milliseconds(50)) {
+    EXPECT_TRUE(turns.is_due(raft::NodeId(2)));
+    if (!turns.is_due(member)) continue;
+    ++offers;
+    turns.failed(member);
+  }
+  EXPECT_EQ(offers, 12);
+  turns.forget_failures(member);
+  EXPECT_TRUE(turns.is_due(member));
+}
+
 }  // namespace
 }  // namespace kvorum::server

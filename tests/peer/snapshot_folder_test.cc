@@ -24,7 +24,7 @@ TEST(SnapshotFolder, StopsWhenTheDiskFillsUpMeanwhile) {
       return (*incoming)->write({(*incoming)->position(), crc32c(part), part});
     };
     CHECK(write());
-    storage::fill_disk(folder.path() + "/ballast", 90 << 20);
+    storage::fill_disk(folder.path() + "/ballast", 40 << 20);
     const Status stopped = write();
     CHECK(!stopped);
     CHECK(storage::contains(stopped.error().message, "Free some space"));
@@ -35,7 +35,7 @@ TEST(SnapshotFolder, IsNotMadeWithoutRoomForAll) {
   storage::StoreFolder folder;
   storage::on_small_disk(folder.path(), 80, [&] {
     SnapshotOffer offer;
-    offer.files.push_back({"keys.wt", 20 << 20});
+    offer.files.push_back({"keys.wt", 68 << 20});
     const std::string path = folder.path() + "/incoming";
     CHECK(!SnapshotFolder::create(path, std::move(offer)));
     CHECK(!std::filesystem::exists(path));

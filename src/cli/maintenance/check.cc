@@ -1,7 +1,5 @@
 // `kvorum check`: judges a folder with the code that a starting node uses, but changes nothing.
 
-#include <sys/file.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <optional>
@@ -13,7 +11,6 @@
 #include "cli/maintenance/subcommands.h"
 #include "cli/maintenance/verify.h"
 #include "node/folder/data_folder.h"
-#include "node/folder/plain_file.h"
 #include "node/folder/stored_state.h"
 #include "replica/entry_execution.h"
 #include "server/commands/command_rows.h"
@@ -42,31 +39,6 @@ std::vector<std::string> names_if_any(const fs::path& folder) {
 bool has_file_ending(const fs::path& folder, std::string_view suffix) {
   return std::ranges::any_of(names_if_any(folder),
                              [suffix](const std::string& name) { return name.ends_with(suffix); });
-}
-
-// Keeps nodes out of the data folder that `folder` is, or is a part of.
-Result<net::Fd> lock_out_nodes(const fs::path& folder) {
-  std::error_code error;
-  for (const fs::path& data : {folder, fs::absolute(folder, error).parent_path(), folder / ".."}) {
-    if (!is_present(data / "LOCK")) continue;
-    Result<net::Fd> lock = server::open_plain_file(data / "LOCK", O_RDONLY);
-    if (!lock || ::flock(lock->get(), LOCK_SH | LOCK_NB) == 0) return lock;
-    return fail("{} is in use: stop the node, or check a backup of it", folder.string());
-  }
-  return net::Fd();
-}
-
-// A missing permission must not be reported as damage.
-Status require_readable(const fs::path& folder) {
-  if (auto names = storage::names_in(folder); !names) return tl::unexpected(names.error());
-  for (const fs::path& part : {folder, folder / "wal", folder / "store"}) {
-    for (const std::string& name : names_if_any(part)) {
-      const std::string path = part / name;
-      if (name == "lost+found" || ::access(path.c_str(), R_OK) == 0 || errno != EACCES) continue;
-      return fail("no permission to read {}: run this as the node's user", path);
-    }
-  }
-  return ok();
 }
 
 struct Shown {

@@ -6,6 +6,7 @@
 namespace kvorum::maintenance {
 
 int run_check(const cli::Arguments& arguments);
+int run_salvage(const cli::Arguments& arguments);
 int run_backup(const cli::Arguments& arguments);
 int run_events(const cli::Arguments& arguments);
 int run_rollback(const cli::Arguments& arguments);

@@ -1,9 +1,38 @@
 #include "cli/maintenance/verify.h"
 
+#include <sys/file.h>
+
 #include "base/crc32c.h"
+#include "node/folder/plain_file.h"
 #include "storage/store/read_only_files.h"
+#include "storage/store/store_folder.h"
 
 namespace kvorum::maintenance {
+
+namespace fs = std::filesystem;
+
+Result<net::Fd> lock_out_nodes(const fs::path& folder) {
+  std::error_code error;
+  for (const fs::path& data : {folder, fs::absolute(folder, error).parent_path(), folder / ".."}) {
+    if (!fs::exists(data / "LOCK", error)) continue;
+    Result<net::Fd> lock = server::open_plain_file(data / "LOCK", O_RDONLY);
+    if (!lock || ::flock(lock->get(), LOCK_SH | LOCK_NB) == 0) return lock;
+    return fail("{} is in use: stop the node, or check a backup of it", folder.string());
+  }
+  return net::Fd();
+}
+
+Status require_readable(const fs::path& folder) {
+  if (auto names = storage::names_in(folder); !names) return tl::unexpected(names.error());
+  for (const fs::path& part : {folder, folder / "wal", folder / "store"}) {
+    for (const std::string& name : storage::names_in(part).value_or(std::vector<std::string>())) {
+      const std::string path = part / name;
+      if (name == "lost+found" || ::access(path.c_str(), R_OK) == 0 || errno != EACCES) continue;
+      return fail("no permission to read {}: run this as the node's user", path);
+    }
+  }
+  return ok();
+}
 
 Status compare_with_manifest(const std::string& folder, const storage::CopiedFile& expected,
                              const std::stop_token& stop) {

@@ -1,14 +1,21 @@
 // Verifies stores and backups without changing them. Errors describe the damage. Main thread only.
 #pragma once
 
+#include <filesystem>
 #include <memory>
 #include <stop_token>
 #include <string>
 
+#include "net/fd.h"
 #include "replica/backup.h"
 #include "storage/store/frozen_store.h"
 
 namespace kvorum::maintenance {
+
+// Keeps nodes out of the data folder that `folder` is, or is a part of.
+Result<net::Fd> lock_out_nodes(const std::filesystem::path& folder);
+// A missing permission must not be reported as damage.
+Status require_readable(const std::filesystem::path& folder);
 
 using VerifiedStore = Result<std::unique_ptr<storage::FrozenStore>>;
 

@@ -115,12 +115,17 @@ class KeyExport {
 
 }  // namespace
 
+void export_key(Keyspace& keys, std::string_view name, const storage::Record& record,
+                rdb::FileWriter& file) {
+  KeyExport(keys, name, record, file).write();
+}
+
 void export_keys(Keyspace& keys, rdb::FileWriter& file) {
   for (const uint32_t database : keys.keys().databases().in_use()) {
     if (keys.keys().counts(database).keys == 0) continue;
     file.database(database);
     keys.keys().for_each(database, {}, [&](std::string_view name, const storage::Record& record) {
-      if (!keys.due(record.header)) KeyExport(keys, name, record, file).write();
+      if (!keys.due(record.header)) export_key(keys, name, record, file);
       return file.spill();
     });
   }

@@ -7,7 +7,9 @@
 
 namespace kvorum::command {
 
-// Ends early if the file fails.
+// Both end early if the file fails. `record` is as it is stored.
+void export_key(Keyspace& keys, std::string_view name, const storage::Record& record,
+                rdb::FileWriter& file);
 void export_keys(Keyspace& keys, rdb::FileWriter& file);
 
 }  // namespace kvorum::command

@@ -11,25 +11,13 @@
 #include "node/folder/plain_file.h"
 #include "node/folder/stored_state.h"
 #include "raft/configuration.h"
+#include "storage/store/stand_in_store.h"
 
 namespace kvorum::server {
 namespace {
 
 constexpr std::string_view kPreventsStart = "the node cannot start with this store";
-
-// The node needs its log and its applied state, so that it keeps its vote and what it has
-// acknowledged.
-bool can_be_rebuilt(const DataFolder& folder) {
-  const Result<InspectedState> state =
-      inspect_stored_state(folder, storage::Inspection::kOnlyState);
-  if (!state) return false;
-  raft::Configuration newest = *state->checkpoint.configuration;
-  for (const raft::EntryPtr& entry : state->log.entries) {
-    if (entry->kind != raft::EntryKind::kConfiguration) continue;
-    if (raft::Configuration logged; raft::decode(entry->data, logged)) newest = std::move(logged);
-  }
-  return std::ranges::any_of(newest.voters, [&](raft::NodeId id) { return id != folder.node(); });
-}
+constexpr std::string_view kGivenUp = "it was given up to make room for a snapshot";
 
 std::string known_damage_path(const DataFolder& folder) {
   return folder.path() + "/damage-known";
@@ -43,6 +31,12 @@ Status write_mark(const std::string& path, std::string_view what) {
   const std::string line = fmt::format("{}\n", what);
   static_cast<void>(!::write(file->get(), line.data(), line.size()));
   return ok();
+}
+
+bool note_begins_with(const DataFolder& folder, std::string_view text) {
+  const Result<net::Fd> file = open_plain_file(damage_note_path(folder), O_RDONLY);
+  std::string start(text.size(), ' ');
+  return file && ::read(file->get(), start.data(), start.size()) > 0 && start == text;
 }
 
 Status remove_mark(const std::string& path) {
@@ -65,9 +59,20 @@ Status note_damage(const DataFolder& folder, std::string_view what, bool prevent
 }
 
 bool damage_prevents_start(const DataFolder& folder) {
-  const Result<net::Fd> file = open_plain_file(damage_note_path(folder), O_RDONLY);
-  std::string start(kPreventsStart.size(), ' ');
-  return file && ::read(file->get(), start.data(), start.size()) > 0 && start == kPreventsStart;
+  return note_begins_with(folder, kPreventsStart);
+}
+
+// Without the note, the next start takes the missing files for damage, with the same result. The
+// redo files go first, because they belong to these rows, and the note may need their room.
+Status give_up_store(const DataFolder& folder) {
+  std::error_code ignored;
+  std::filesystem::remove_all(folder.path() + "/redo", ignored);
+  static_cast<void>(note_damage(folder, kGivenUp, true));
+  return storage::remove_rows_of_store(folder.store_path());
+}
+
+bool was_store_given_up(const DataFolder& folder) {
+  return note_begins_with(folder, fmt::format("{}\n{}", kPreventsStart, kGivenUp));
 }
 
 bool is_damage_known(const DataFolder& folder) {
@@ -96,17 +101,24 @@ bool has_damage_note(const DataFolder& folder) {
   return std::filesystem::exists(damage_note_path(folder), error);
 }
 
-bool heeds_damage_note(const DataFolder& folder) {
-  if (can_be_rebuilt(folder)) return true;
-  log_error("the store was found damaged, and can't be rebuilt from another voter. {}",
-            kDamageAdvice);
-  static_cast<void>(postpone_rebuild(folder));
-  return false;
+// The node needs its log and its applied state, so that it keeps its vote and what it has
+// acknowledged.
+bool can_be_rebuilt(const DataFolder& folder) {
+  const Result<InspectedState> state =
+      inspect_stored_state(folder, storage::Inspection::kOnlyState);
+  if (!state) return false;
+  raft::Configuration newest = *state->checkpoint.configuration;
+  for (const raft::EntryPtr& entry : state->log.entries) {
+    if (entry->kind != raft::EntryKind::kConfiguration) continue;
+    if (raft::Configuration logged; raft::decode(entry->data, logged)) newest = std::move(logged);
+  }
+  return std::ranges::any_of(newest.voters, [&](raft::NodeId id) { return id != folder.node(); });
 }
 
-bool notes_damage_at_start(const DataFolder& folder) {
+bool notes_damage_at_start(const DataFolder& folder, const FunctionRef<bool()>& can_be_served) {
   const Result<storage::AppliedState> state = storage::inspect_store(folder.store_path());
-  if (state || !reports_damage(state.error().message) || !can_be_rebuilt(folder)) return false;
+  if (state || !reports_damage(state.error().message)) return false;
+  if (!can_be_rebuilt(folder) && !can_be_served()) return false;
   const std::string_view what = without_advice(state.error().message);
   log_error("{}", what);
   return note_damage(folder, what, true).has_value();

@@ -36,7 +36,7 @@ Peers::~Peers() {
 }
 
 Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolder& folder,
-                                           const replica::NodeState& state,
+                                           replica::NodeState& state,
                                            const Certificates& certificates, Endings endings) {
   std::unique_ptr<Peers> peers(new Peers(config, state, certificates));
   const std::vector<std::string> listed = listed_addresses(config);
@@ -70,10 +70,17 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   sending.oldest_version = oldest_version;
   sending.bytes_per_second = config.raft.snapshot_bytes_per_second;
   peers->sender_ = std::make_unique<peer::SnapshotSender>(identity, sending);
+  peer::SnapshotReceiverOptions receiving;
+  receiving.report = [&state](peer::SnapshotArrival arrival) {
+    state.snapshot_arrives.store(arrival == peer::SnapshotArrival::kBegun);
+    state.snapshot_lacks_room.store(arrival == peer::SnapshotArrival::kLacksRoom);
+  };
   peers->receiver_ = std::make_unique<peer::SnapshotReceiver>(
-      folder.path(), [raw = peers.get()](std::string path, raft::SnapshotMeta meta) {
+      folder.path(),
+      [raw = peers.get()](std::string path, raft::SnapshotMeta meta) {
         return raw->install({std::move(path), std::move(meta)});
-      });
+      },
+      std::move(receiving));
   return peers;
 }
 
@@ -85,6 +92,8 @@ void Peers::attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter) 
 
 void Peers::start() {
   if (!identity_->start(*raft_)) return;
+  // The log of such a node is not stored, so no member may hear of it.
+  if (state_.read_only.load()) return;
   if (asker_.access()->closed()) explain_closed_port();
   large_messages_->start();
   network_->start();
@@ -99,7 +108,8 @@ void Peers::stop() {
 }
 
 void Peers::send(raft::NodeId to, peer::Message message) {
-  network_->post_send(to, std::move(message));
+  if (!state_.read_only.load(std::memory_order_relaxed))
+    network_->post_send(to, std::move(message));
 }
 
 bool Peers::reaches(raft::NodeId member) const {
@@ -181,7 +191,8 @@ void Peers::send_snapshot(const raft::Member& member, raft::Index at_least) {
   const raft::Member peer = link != nullptr ? *link : member;
   // The end of the running transfer answers this request too.
   if (snapshot_receiver_.load() == peer.id) return;
-  auto may_go_on = snapshot_turns_.begin(member.replica);
+  auto may_go_on =
+      snapshot_turns_.is_due(peer.id) ? snapshot_turns_.begin(member.replica) : std::nullopt;
   if (!may_go_on) return raft_->post(replica::RaftStage::SnapshotSent{peer.id, {}, false});
   snapshot_receiver_.store(peer.id);
   log_info("node {} at {} needs a snapshot", peer.id, peer.peer_address);
@@ -189,7 +200,7 @@ void Peers::send_snapshot(const raft::Member& member, raft::Index at_least) {
                                           Result<replica::SnapshotSource> source) {
     if (!source) {
       log_warning("no snapshot for node {}: {}", peer.id, source.error().message);
-      end_snapshot();
+      end_snapshot(peer.id, false);
       const bool damaged = reports_damage(source.error().message);
       return raft_->post(replica::RaftStage::SnapshotSent{peer.id, {}, false, damaged});
     }
@@ -202,7 +213,7 @@ void Peers::send_snapshot(const raft::Member& member, raft::Index at_least) {
             log_warning("snapshot for node {}: {}", id, sent.error().message);
             identity_->tell([id](identity::Core& core) { core.snapshot_failed(id); });
           }
-          end_snapshot();
+          end_snapshot(id, sent.has_value());
           const bool damaged = !sent && sent.error().message.starts_with(peer::kSnapshotDamaged);
           raft_->post(replica::RaftStage::SnapshotSent{id, last, sent.has_value(), damaged});
         },
@@ -210,7 +221,8 @@ void Peers::send_snapshot(const raft::Member& member, raft::Index at_least) {
   });
 }
 
-void Peers::end_snapshot() {
+void Peers::end_snapshot(raft::NodeId member, bool delivered) {
+  delivered ? snapshot_turns_.forget_failures(member) : snapshot_turns_.failed(member);
   snapshot_receiver_.store(raft::kNoNode);
   snapshot_turns_.end();
 }
@@ -244,6 +256,7 @@ void Peers::peer_message(raft::NodeId from, peer::Message message) {
 }
 
 void Peers::peer_linked(raft::NodeId peer) {
+  snapshot_turns_.forget_failures(peer);
   identity_->tell([peer](identity::Core& core) { core.set_linked(peer, true); });
   raft_->post(replica::RaftStage::Linked{peer});
 }

@@ -32,7 +32,7 @@ namespace kvorum::server {
 class Peers final : public replica::PeerGateway, public PeerServices, private peer::Handler {
  public:
   static Result<std::unique_ptr<Peers>> open(const Config& config, const DataFolder& folder,
-                                             const replica::NodeState& state,
+                                             replica::NodeState& state,
                                              const Certificates& certificates, Endings endings);
   ~Peers() override;
 
@@ -115,7 +115,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
 
   // Runs on the receiver's thread, and blocks until the snapshot is installed.
   Status install(replica::Snapshot snapshot);
-  void end_snapshot();
+  void end_snapshot(raft::NodeId member, bool delivered);
 
   void explain_closed_port() const;
   bool trusts_strangers() const;

@@ -21,7 +21,7 @@ void Upkeep::begin_to_lead() {
 // one entry at a time. They continue when the disk is nearly full, because they free space.
 void Upkeep::propose() {
   if (in_flight_ || !order_.known() || !time_.known() || !core_.leader_ready() ||
-      state_.log_blocked.load()) {
+      state_.log_blocked.load() || state_.read_only.load()) {
     return;
   }
   const UnixMillis now = time_.now();

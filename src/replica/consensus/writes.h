@@ -63,6 +63,8 @@ class Writes {
   void linked(raft::NodeId peer);
   // Marks overdue batches as lost, and gives up those whose deadline has passed.
   void tick();
+  // Answers every item of the batch with this error.
+  void refuse(const BatchOrigin& origin, std::string_view error);
   // Called for each committed entry before it is executed. Returns who gets its replies.
   std::optional<BatchOrigin> origin_of(const raft::Entry& entry);
   // For an entry that is about to be logged (Applier::execute_early). Nothing unless it is a brief
@@ -80,7 +82,6 @@ class Writes {
   bool may_propose(const std::string& data);
   // Only after may_propose().
   void propose(std::string data, const command::BatchIdentity& identity);
-  void refuse(const BatchOrigin& origin, std::string_view error);
 
   raft::Core& core_;
   const RaftStageOptions& options_;

@@ -33,6 +33,8 @@ class DiskHandover {
   bool heard(raft::NodeId from, const std::vector<std::string>& note, Monotonic now);
   // Called often: tells the leader, or hands over.
   void advance(Monotonic now);
+  // For the leader: whether the member has just reported an intact store on a disk with room.
+  bool is_fit(raft::NodeId member) const { return good_.contains(member); }
   // See NodeState::additions_stop.
   bool additions_stop() const { return additions_stop_; }
 

@@ -6,6 +6,12 @@
 
 namespace kvorum::server {
 
+std::string_view why_view_is_lost(const replica::NodeState& state) {
+  if (!state.read_only.load()) return command::kViewLost;
+  return "DAMAGED this node's store is damaged, and this command needs data that are lost or may "
+         "be outdated; 'kvorum salvage' lists the lost keys and saves the others";
+}
+
 storage::View& LocalReader::view() {
   if (looks_ > 0) return *view_;
   ++uses_;

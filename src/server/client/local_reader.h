@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "base/clock.h"
@@ -15,7 +16,8 @@
 
 namespace kvorum::server {
 
-using command::kViewLost;
+// The error for a read whose look() has failed.
+std::string_view why_view_is_lost(const replica::NodeState& state);
 
 class LocalReader {
  public:
@@ -30,7 +32,8 @@ class LocalReader {
   // The way to read keys. Calls `look(const command::DataView&)` with a view of everything applied
   // so far, which nothing replaces during the call. If the engine runs short of cache and gives up
   // the view halfway (storage::Reader::consistent), `look` is called again with a new one. So the
-  // last call has seen a single state of the data. False if this happened too often (kViewLost).
+  // last call has seen a single state of the data. False if this happened too often, or
+  // if it needs data that a damaged store has lost.
   template <class Look>
   [[nodiscard]] bool look(const Look& look) {
     for (int tries = 0; tries < kLooksMax; ++tries) {

@@ -50,7 +50,7 @@ void Migrations::start(ClientContext& client, const MigrationRequest& request) {
     command::Keyspace keys(view, reader_.now(loop_.now()), 0);
     copies = read(request, keys, bytes_max - std::min(bytes_max, bytes_));
   });
-  if (!whole) return client.reply().error(kViewLost);
+  if (!whole) return client.reply().error(why_view_is_lost(loop_.node.state));
   if (copies.too_long) return client.reply().error(kTooMuch);
   if (copies.keys.empty()) return client.reply().simple("NOKEY");
   const uint64_t number = ++last_number_;

@@ -25,6 +25,8 @@ constexpr uint64_t kExportDiskMarginBytes = 64 << 20;
 constexpr int kExportPatienceMs = 60'000;
 constexpr int kExportPollMs = 100;
 
+}  // namespace
+
 void export_libraries(command::Keyspace& keys, rdb::FileWriter& file) {
   script::Catalog catalog(keys);
   for (const std::string& name : catalog.library_names()) {
@@ -32,8 +34,6 @@ void export_libraries(command::Keyspace& keys, rdb::FileWriter& file) {
     if (!file.spill()) return;
   }
 }
-
-}  // namespace
 
 RdbExporter::RdbExporter(storage::Store& store, RuntimeSettings& settings)
     : store_(store), settings_(settings) {

@@ -13,9 +13,14 @@
 #include "config/runtime_settings.h"
 #include "net/fd.h"
 #include "net/temporary_file.h"
+#include "rdb/file_writer.h"
+#include "state/keyspace.h"
 #include "storage/store/store.h"
 
 namespace kvorum::server {
+
+// Writes the libraries of functions. Ends early if the file fails.
+void export_libraries(command::Keyspace& keys, rdb::FileWriter& file);
 
 // Shared by the exporter and a client's loop.
 struct RdbExport {

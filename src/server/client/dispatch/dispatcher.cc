@@ -94,6 +94,22 @@ bool waits_while_joining(const CommandSpec& spec, Consistency consistency) {
   return !is_eventual_read && spec.role != Role::kTakeover;
 }
 
+// A view of a damaged store is lost if it has to list keys, and does not know which exist.
+bool knows_its_keys(storage::Store& store) {
+  const std::unique_ptr<storage::Reader> reader = store.new_reader();
+  reader->begin().for_each_created_before({}, [](EventId, std::string_view) { return false; });
+  const bool known = reader->consistent();
+  reader->end();
+  return known;
+}
+
+// For a node that serves what is left of a damaged store.
+bool needs_intact_store(const CommandSpec& spec, storage::Store& store) {
+  if (spec.name == "dbsize") return !knows_its_keys(store);
+  return (is_write(spec) && !runs_script(spec)) || has_flag(spec, command::kFlagForLeader) ||
+         spec.role == Role::kTakeover || spec.name == "raft|archive";
+}
+
 }  // namespace
 
 // XREAD and others read a stream, or the history of changes if its name begins with `__watch__:`.
@@ -189,6 +205,10 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   }
   if (std::string early = replica::too_early(spec, call.args, node_.state); !early.empty())
     return early;
+  if (node_.state.read_only.load(std::memory_order_relaxed) &&
+      needs_intact_store(spec, node_.store)) {
+    return std::string(is_write(spec) ? replica::kDamagedReadOnly : why_view_is_lost(node_.state));
+  }
   if (is_write(spec) && !runs_script(spec) && !disk_admits(node_.state, spec)) {
     return std::string(kNoSpace);
   }

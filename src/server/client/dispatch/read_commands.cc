@@ -66,7 +66,7 @@ Verdict ReadCommands::finish(Session& session, const Call& call, Attempt& tried)
     if (!tried.is_whole()) {
       take_back(tried);
       if (tried.looked != ShortReads::Looked::kViewLost) return run_long(session, call);
-      tried.reply.error(kViewLost);
+      tried.reply.error(why_view_is_lost(context_.node.state));
     }
     context_.stats.keyspace_hits += tried.hits;
     context_.stats.keyspace_misses += tried.misses;
@@ -96,7 +96,7 @@ bool ReadCommands::wait_for_more(Session& session, const Call& call, size_t repl
       [&](command::Keyspace& keys) { args = waiting->resumed(keys, call.args); });
   resp::ReplyWriter reply(out, session.protocol);
   if (!whole) {
-    reply.error(kViewLost);
+    reply.error(why_view_is_lost(context_.node.state));
     return true;
   }
   ClientContext client = locals_.client(session, reply);
@@ -115,7 +115,7 @@ Verdict ReadCommands::run_long(Session& session, const Call& call) {
 
 void ReadCommands::long_read_done(Session& session, const Call& call, LongRead& read) {
   std::string text;
-  if (const std::string_view refusal = refusal_of(read); !refusal.empty()) {
+  if (const std::string_view refusal = refusal_of(read, context_.node.state); !refusal.empty()) {
     resp::ReplyWriter(text, session.protocol).error(refusal);
   } else {
     text = std::move(read.commands.data_replies.front());

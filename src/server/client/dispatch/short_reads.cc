@@ -17,8 +17,8 @@ constexpr std::string_view kLongReadOverdue =
 
 }  // namespace
 
-std::string_view refusal_of(const LongRead& read) {
-  if (read.outcome == LongRead::Outcome::kViewLost) return kViewLost;
+std::string_view refusal_of(const LongRead& read, const replica::NodeState& state) {
+  if (read.outcome == LongRead::Outcome::kViewLost) return why_view_is_lost(state);
   return read.outcome == LongRead::Outcome::kOverdue ? kLongReadOverdue : std::string_view();
 }
 

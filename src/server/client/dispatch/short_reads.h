@@ -19,7 +19,7 @@ inline constexpr std::string_view kTooManyLongReads =
     "read less at once";
 
 // Why a long read has no replies; empty if it has.
-std::string_view refusal_of(const LongRead& read);
+std::string_view refusal_of(const LongRead& read, const replica::NodeState& state);
 
 class ShortReads {
  public:

@@ -19,7 +19,7 @@ bool TransactionReplies::read_done(Session& session, RunningTransaction running,
 void TransactionReplies::long_read_done(Session& session, LongRead& read) {
   std::string text;
   resp::ReplyWriter reply(text, session.protocol);
-  if (const std::string_view refusal = refusal_of(read); !refusal.empty()) {
+  if (const std::string_view refusal = refusal_of(read, state_); !refusal.empty()) {
     reply.error(refusal);
   } else if (read.outcome == LongRead::Outcome::kChanged) {
     reply.null_array();

@@ -15,7 +15,8 @@ class TransactionReplies {
  public:
   TransactionReplies(const NodeServices& node, Answers& answers, LocalCommands& locals,
                      ClientTracking& tracking)
-      : answers_(answers),
+      : state_(node.state),
+        answers_(answers),
         locals_(locals),
         tracking_(tracking),
         exec_(node.table.find_name("exec")) {}
@@ -33,6 +34,7 @@ class TransactionReplies {
   bool assemble(Session& session);
   void note_read(Session& session, const QueuedCommand& queued, EventId seen);
 
+  const replica::NodeState& state_;
   Answers& answers_;
   LocalCommands& locals_;
   ClientTracking& tracking_;

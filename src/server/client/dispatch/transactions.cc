@@ -86,7 +86,7 @@ void Transactions::watch(ClientContext& client, command::Args keys) {
   });
   if (!whole) {
     session.watch_refused = true;
-    return client.reply().error(kViewLost);
+    return client.reply().error(why_view_is_lost(context_.node.state));
   }
   for (size_t i = 0; i < keys.size(); ++i) {
     if (!session.watched.contains(keys[i])) session.watched.add(keys[i], changes[i]);
@@ -330,7 +330,8 @@ void Transactions::read(ClientContext& client, RunningTransaction running) {
     return;
   }
   short_reads_.misses().tell();
-  if (looked == Looked::kViewLost) return client.reply().error(kViewLost);
+  if (looked == Looked::kViewLost)
+    return client.reply().error(why_view_is_lost(context_.node.state));
   if (!unchanged) return client.reply().null_array();
   if (is_barrier(running.commands) || std::ranges::all_of(running.commands, on_data)) {
     replies_.read_done(session, std::move(running), revision);

@@ -69,7 +69,8 @@ void BlockedReads::serve(uint64_t session_id) {
   });
   if (!whole || reply.incomplete()) {
     text.clear();
-    resp::ReplyWriter(text, waiter.deferred.protocol()).error(whole ? kReplyTooLong : kViewLost);
+    resp::ReplyWriter(text, waiter.deferred.protocol())
+        .error(whole ? kReplyTooLong : why_view_is_lost(loop_.node.state));
   }
   if (is_null_reply(text)) return;
   const Deferred deferred = waiter.deferred;

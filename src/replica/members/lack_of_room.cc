@@ -1,0 +1,115 @@
+#include "replica/members/lack_of_room.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "base/logger.h"
+#include "base/parse_number.h"
+#include "peer/snapshot_protocol.h"
+#include "raft/configuration.h"
+
+namespace kvorum::replica {
+namespace {
+
+// Longer than the leader believes that a disk has room (DiskHandover). So two members never give
+// up their stores because each counts on the other.
+constexpr std::chrono::milliseconds kStuckAfter{4000};
+constexpr std::chrono::milliseconds kAskForSpareEvery{1000};
+// One answer may be about an entry that was committed a moment ago.
+constexpr int kGoodAnswersMin = 3;
+// For what the node logs until it is rebuilt.
+constexpr uint64_t kRebuildSlackBytes = 8 << 20;
+
+}  // namespace
+
+raft::Index held_by_majority(const raft::CoreStatus& leader,
+                             const std::function<bool(raft::NodeId)>& counts) {
+  const raft::Configuration& configuration = leader.configuration;
+  if (raft::is_joint(configuration) || leader.configuration_index > leader.hard_state.commit) {
+    return {};
+  }
+  std::vector<raft::Index> held;
+  if (raft::contains(configuration.voters, leader.id)) held.push_back(leader.persisted);
+  for (const raft::PeerStatus& peer : leader.progress) {
+    if (peer.id != leader.id && raft::contains(configuration.voters, peer.id) && counts(peer.id)) {
+      held.push_back(peer.match);
+    }
+  }
+  const size_t majority = configuration.voters.size() / 2 + 1;
+  if (held.size() < majority) return {};
+  std::ranges::sort(held, std::greater());
+  return std::min(held[majority - 1], leader.hard_state.commit);
+}
+
+bool LackOfRoom::heard(raft::NodeId from, const std::vector<std::string>& note) {
+  const bool is_question = note.size() == 2 && note[0] == "stuck";
+  if (!is_question && (note.size() != 4 || note[0] != "spare")) return false;
+  const std::optional<uint64_t> applied = parse_number<uint64_t>(note[1]);
+  if (!applied) return true;
+  if (is_question) {
+    answer(from, raft::Index(*applied));
+    return true;
+  }
+  const std::optional<uint64_t> held = parse_number<uint64_t>(note[2]);
+  const std::optional<uint64_t> bytes = parse_number<uint64_t>(note[3]);
+  if (held && bytes && from == core_.leader() && *applied == applied_ &&
+      std::exchange(awaits_answer_, false)) {
+    consider(raft::Index(*held), *bytes);
+  }
+  return true;
+}
+
+bool LackOfRoom::is_stuck() const {
+  return state_.applied_index.load() == applied_ && !state_.snapshot_arrives.load() &&
+         (state_.refuses_writes() || state_.snapshot_lacks_room.load()) &&
+         core_.role() == raft::Role::kFollower && core_.leader() != raft::kNoNode;
+}
+
+void LackOfRoom::tick() {
+  if (!is_stuck() || next_question_tick_ == 0) {
+    const uint64_t applied = state_.applied_index.load();
+    if (std::exchange(applied_, applied) != applied) state_.snapshot_lacks_room.store(false);
+    next_question_tick_ = ticks_.after(kStuckAfter);
+    awaits_answer_ = false;
+    good_answers_ = 0;
+  }
+  if (ticks_.now() < next_question_tick_ || state_.store_spared_to.load() != 0) return;
+  next_question_tick_ = ticks_.after(kAskForSpareEvery);
+  if (std::exchange(awaits_answer_, true)) good_answers_ = 0;
+  peers_.send(core_.leader(), peer::Request{0, {"stuck", std::to_string(applied_)}});
+}
+
+void LackOfRoom::answer(raft::NodeId member, raft::Index applied) {
+  const uint64_t file_bytes = state_.store_file_bytes.load();
+  if (core_.role() != raft::Role::kLeader || divergence_.has_wrong_state() || file_bytes == 0) {
+    return;
+  }
+  const raft::Index held = held_by_majority(
+      core_.status(), [&](raft::NodeId voter) { return voter != member && disks_.is_fit(voter); });
+  if (held <= applied) return;
+  const uint64_t bytes = file_bytes + state_.store_dirty_bytes.load();
+  peers_.send(member, peer::Request{0,
+                                    {"spare", std::to_string(applied.value()),
+                                     std::to_string(held.value()), std::to_string(bytes)}});
+}
+
+void LackOfRoom::consider(raft::Index held, uint64_t leader_bytes) {
+  const uint64_t own_bytes = state_.store_file_bytes.load();
+  const uint64_t room = state_.disk_free_bytes.load() + own_bytes;
+  const bool fits =
+      leader_bytes <= room && peer::room_for_snapshot(leader_bytes) + kRebuildSlackBytes <= room;
+  // A small store is not what fills the disk.
+  const bool helps = fits && own_bytes >= kRebuildSlackBytes;
+  good_answers_ = helps && is_stuck() && core_.status().last.index <= held ? good_answers_ + 1 : 0;
+  if (good_answers_ < kGoodAnswersMin) return;
+  log_warning(
+      "this node's store takes {} MiB, and leaves no room to catch up with the leader, whose store "
+      "takes {} MiB. A majority without this node has all its data, so it gives up its store",
+      own_bytes >> 20, leader_bytes >> 20);
+  state_.store_spared_to.store(held.value());
+  peers_.diverged(std::string(kLacksRoom));
+}
+
+}  // namespace kvorum::replica

@@ -1,0 +1,69 @@
+// LackOfRoom: brings back a follower that is stuck for lack of disk space, although the cluster's
+// data would fit on its disk. Its own old data are in the way, of the log's next entries or of a
+// snapshot. So it gives up its store, and is rebuilt like a damaged member (Divergence). It keeps
+// its log, its term and its vote.
+//
+// That must not leave any entry on fewer disks than a majority. So the leader first confirms that
+// a majority of intact voters has all that the follower has. Owned by the raft stage.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "raft/core.h"
+#include "replica/consensus/ticks.h"
+#include "replica/members/disk_handover.h"
+#include "replica/members/divergence.h"
+#include "replica/node_state.h"
+#include "replica/peer_gateway.h"
+
+namespace kvorum::replica {
+
+// What PeerGateway::diverged() gets from a node that gives up its store.
+inline constexpr std::string_view kLacksRoom = "its disk has no room for the cluster's data";
+
+// The last entry that a majority of the voters has. Only the leader counts, and the members for
+// which `counts` is true. 0 while the voters change.
+raft::Index held_by_majority(const raft::CoreStatus& leader,
+                             const std::function<bool(raft::NodeId)>& counts);
+
+class LackOfRoom {
+ public:
+  LackOfRoom(const raft::Core& core, const Ticks& ticks, NodeState& state,
+             const DiskHandover& disks, const Divergence& divergence, PeerGateway& peers)
+      : core_(core),
+        ticks_(ticks),
+        state_(state),
+        disks_(disks),
+        divergence_(divergence),
+        peers_(peers) {}
+
+  // Returns false if the note is about something else.
+  //   note = "stuck" applied              to the leader: I lack room, and execute no entries
+  //        | "spare" applied held bytes   the answer, if there are later ones: a majority without
+  //        you
+  //                                       has those up to `held`, and my store has this size
+  bool heard(raft::NodeId from, const std::vector<std::string>& note);
+  void tick();
+
+ private:
+  bool is_stuck() const;
+  void answer(raft::NodeId member, raft::Index applied);
+  void consider(raft::Index held, uint64_t leader_bytes);
+
+  const raft::Core& core_;
+  const Ticks& ticks_;
+  NodeState& state_;
+  const DiskHandover& disks_;
+  const Divergence& divergence_;
+  PeerGateway& peers_;
+
+  uint64_t applied_ = 0;  // where this node may be stuck
+  uint64_t next_question_tick_ = 0;
+  bool awaits_answer_ = false;
+  int good_answers_ = 0;  // in a row
+};
+
+}  // namespace kvorum::replica

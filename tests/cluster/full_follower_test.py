@@ -1,0 +1,94 @@
+#!/usr/bin/env python3
+"""One follower has a small disk, which the cluster's data outgrow. Once they fit again, it returns
+by itself, although its own old data leave room neither for the log nor for a snapshot."""
+
+import random
+import shutil
+import subprocess
+import unittest
+
+from disk_full_test import SmallDisk, run_with_own_mounts
+from nodes import STEADY, Cluster, harness
+
+DISK_BYTES = 80 << 20
+VALUE = random.Random(0).randbytes(250_000)
+OPTIONS = [*STEADY, "--watch.history.max-bytes", "0", "--storage.wal-segment-bytes", "4MiB"]
+OPTIONS += ["--storage.min-free-bytes", "8MiB", "--storage.cache-bytes", "64MiB"]
+GIVES_UP = "gives up its store"
+
+
+class FullFollower(unittest.TestCase):
+    def start(self, *options):
+        self.disk = self.enterContext(SmallDisk())
+        subprocess.run(["mount", "-o", f"remount,size={DISK_BYTES}", self.disk], check=True)
+        self.cluster = self.enterContext(Cluster(2, [*OPTIONS, *options], proxied=False))
+        self.leader, self.other = self.cluster.nodes
+        self.small = self.cluster.add_node()
+        (self.disk / "data").mkdir(mode=0o700)
+        (self.small.folder / "data").symlink_to(self.disk / "data")
+        self.small.start()
+        self.cluster.wait_voters(3)
+        self.leader.call("SET", "kept", "value")
+
+    def fill(self, count):
+        with self.leader.client() as client:
+            for number in range(count):
+                client.call("SET", f"key:{number}", VALUE)
+
+    def remove(self, count):
+        self.leader.call("DEL", *(f"key:{number}" for number in range(count)))
+        self.leader.call("SAVE")
+
+    def wait_returns(self):
+        def writes():
+            self.assertTrue(self.small.running(), self.small.log())
+            try:
+                return self.small.call("SET", "back", 1, timeout=2)
+            except (OSError, harness.ReplyError):
+                return None
+
+        harness.wait_until(writes, "the follower takes writes", 120, 0.1)
+        self.assertEqual(self.small.status()["node"], self.small.id)
+        self.assertEqual(self.small.whole_log().count(GIVES_UP), 1)
+        self.assertEqual(list(self.disk.glob("data/*damage*")), [])
+        self.assertEqual(self.cluster.differences(), [])
+
+    def test_it_returns_although_its_log_cannot_take_the_removal(self):
+        self.start()
+        self.fill(160)
+        self.cluster.wait_equal()
+        self.small.call("SAVE")
+        self.fill(400)
+        harness.wait_until(lambda: "is full" in self.small.whole_log(), "a full disk")
+        self.assertNotIn(GIVES_UP, self.small.whole_log())
+        self.remove(400)
+        self.wait_returns()
+
+    def test_it_keeps_its_store_until_the_snapshot_fits_and_is_offered_few(self):
+        self.start("--raft.max-tail-bytes", "64KiB")
+        self.fill(160)
+        self.cluster.wait_equal()
+        self.small.stop()
+        self.fill(400)
+        self.leader.call("SAVE")
+        free = shutil.disk_usage(self.disk).free
+        (self.disk / "ballast").write_bytes(bytes(max(0, free - (6 << 20))))
+        self.small.launch()
+
+        def refusals():
+            return self.leader.whole_log().count("no room for the snapshot")
+
+        # The pauses before the seventh add up to more than the follower waits.
+        harness.wait_until(lambda: refusals() >= 6, "six refusals", 60, 0.1)
+        self.assertNotIn(GIVES_UP, self.small.whole_log())
+        self.remove(400)
+        harness.wait_until(lambda: GIVES_UP in self.small.whole_log(), "it makes room", 120, 0.01)
+        self.assertLess(refusals(), 15)
+        self.small.kill()
+        self.small.launch()
+        harness.wait_until(lambda: "data were replaced" in self.small.whole_log(), "a rebuild", 120)
+        self.assertEqual(self.cluster.differences(), [])
+
+
+if __name__ == "__main__":
+    run_with_own_mounts()
