@@ -180,6 +180,9 @@ Status Node::open_storage() {
   wal_ = std::move(stored->wal);
   storage::WalRecovery& recovery = stored->recovery;
   if (Status s = first_configuration(); !s) return s;
+  if (Status s = gave_up_store_ ? wal_->compact(store_->applied_state().applied.index) : ok(); !s) {
+    return s;
+  }
   state_.checkpoint_index.store(store_->applied_state().applied.index.value());
   const storage::AppliedState state = load_redo_files(*store_, folder_, recovery);
   state_.checkpoint_unix_s.store(clock_.wall_ms() / 1000);

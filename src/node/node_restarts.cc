@@ -43,7 +43,11 @@ bool Node::notes_damage_in_tables() {
 Status Node::heed_damage_note() {
   damaged_ = can_be_rebuilt(folder_);
   may_go_unaided_ = damaged_ && !damage_prevents_start(folder_);
-  gave_up_store_ = damaged_ && was_store_given_up(folder_);
+  if (const auto spared = damaged_ ? store_given_up_to(folder_) : std::nullopt) {
+    gave_up_store_ = true;
+    disk_.give_up_reserve();
+    if (Status s = give_up_entries(folder_, *spared); !s) log_warning("{}", s.error().message);
+  }
   if (damaged_) return ok();
   log_error(
       "the store was found damaged, and can't be rebuilt from another voter: reading all of it");
@@ -69,7 +73,7 @@ Status Node::heed_damage_note() {
 // A snapshot may have been installed meanwhile.
 Status Node::finish_giving_up() {
   if (state_.applied_index.load() > state_.store_spared_to.load()) return ok();
-  return give_up_store(folder_);
+  return give_up_store(folder_, raft::Index(state_.store_spared_to.load()));
 }
 
 // The engine takes room from its own files once they are removed (storage/store/borrowed_room.h).

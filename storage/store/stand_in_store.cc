@@ -8,6 +8,8 @@
 #include "storage/store/store_folder.h"
 #include "storage/store/store_scrub.h"
 #include "storage/store/store_swap.h"
+#include "storage/store/store_tables.h"
+#include "storage/store/wt_backing.h"
 #include "storage/working_set/working_set.h"
 
 namespace kvorum::storage {
@@ -96,6 +98,21 @@ Status remove_rows_of_store(const std::string& folder) {
     if (error) return fail("could not remove {}/{}: {}", folder, name, error.message());
   }
   return sync_path(folder);
+}
+
+Status advance_store_without_rows(const std::string& folder, const AppliedState& state) {
+  constexpr uint64_t kFreeBytesMin = 256 << 10;
+  if (std::error_code error; std::filesystem::exists(folder + "/keys.wt", error) || error) {
+    return fail("the store in {} has its rows", folder);
+  }
+  if (Status removed = remove_rows_of_store(folder); !removed) return removed;
+  if (free_store_bytes(folder) < kFreeBytesMin) return fail("the disk of {} is full", folder);
+  auto connection = open_engine({folder, kLookCacheBytes}, Presence::kOnlyMeta);
+  if (!connection) return tl::unexpected(connection.error());
+  StoreEngine engine(std::move(*connection));
+  new_wt_writer(engine)->finish(state);
+  WtSession session(engine.connection());
+  return take_checkpoint(session, folder);
 }
 
 }  // namespace kvorum::storage

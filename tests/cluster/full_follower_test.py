@@ -3,6 +3,7 @@
 by itself, although its own old data leave room neither for the log nor for a snapshot."""
 
 import random
+import re
 import shutil
 import subprocess
 import unittest
@@ -20,7 +21,7 @@ GIVES_UP = "gives up its store"
 class FullFollower(unittest.TestCase):
     def start(self, *options):
         self.disk = self.enterContext(SmallDisk())
-        subprocess.run(["mount", "-o", f"remount,size={DISK_BYTES}", self.disk], check=True)
+        self.resize(DISK_BYTES)
         self.cluster = self.enterContext(Cluster(2, [*OPTIONS, *options], proxied=False))
         self.leader, self.other = self.cluster.nodes
         self.small = self.cluster.add_node()
@@ -30,10 +31,20 @@ class FullFollower(unittest.TestCase):
         self.cluster.wait_voters(3)
         self.leader.call("SET", "kept", "value")
 
-    def fill(self, count):
+    def resize(self, size):
+        subprocess.run(["mount", "-o", f"remount,size={size}", self.disk], check=True)
+
+    def fill(self, count, first=0):
         with self.leader.client() as client:
-            for number in range(count):
+            for number in range(first, count):
                 client.call("SET", f"key:{number}", VALUE)
+
+    def fill_small_store(self):
+        """In steps, so that its log stays short."""
+        for first in range(0, 160, 20):
+            self.fill(first + 20, first)
+            self.cluster.wait_equal()
+            self.small.call("SAVE")
 
     def remove(self, count):
         self.leader.call("DEL", *(f"key:{number}" for number in range(count)))
@@ -55,22 +66,38 @@ class FullFollower(unittest.TestCase):
 
     def test_it_returns_although_its_log_cannot_take_the_removal(self):
         self.start()
-        self.fill(160)
-        self.cluster.wait_equal()
-        self.small.call("SAVE")
+        self.fill_small_store()
         self.fill(400)
         harness.wait_until(lambda: "is full" in self.small.whole_log(), "a full disk")
         self.assertNotIn(GIVES_UP, self.small.whole_log())
         self.remove(400)
         self.wait_returns()
 
+    def test_it_returns_although_its_log_takes_most_of_the_disk(self):
+        self.start()
+        self.resize(1 << 30)
+        cache = self.small.extra.index("64MiB")
+        self.small.extra[cache] = "1GiB"  # so it writes nothing back
+        self.small.restart()
+        self.fill(240)
+        self.cluster.wait_equal()
+        self.small.kill()
+        shutil.rmtree(self.disk / "data/redo", ignore_errors=True)
+        self.resize(DISK_BYTES)
+        self.small.extra[cache] = "64MiB"
+        self.remove(200)
+        self.small.launch()
+        self.wait_returns()
+        after = self.small.whole_log().partition(GIVES_UP)[2]
+        self.assertGreater(int(re.search(r"keys at index (\d+)", after)[1]), 230)
+
     def test_it_keeps_its_store_until_the_snapshot_fits_and_is_offered_few(self):
         self.start("--raft.max-tail-bytes", "64KiB")
-        self.fill(160)
-        self.cluster.wait_equal()
+        self.fill_small_store()
         self.small.stop()
         self.fill(400)
         self.leader.call("SAVE")
+        (self.disk / "data/reserve").unlink(missing_ok=True)
         free = shutil.disk_usage(self.disk).free
         (self.disk / "ballast").write_bytes(bytes(max(0, free - (6 << 20))))
         self.small.launch()

@@ -8,6 +8,7 @@
 
 #include "base/damage.h"
 #include "base/logger.h"
+#include "base/parse_number.h"
 #include "node/folder/plain_file.h"
 #include "node/folder/stored_state.h"
 #include "raft/configuration.h"
@@ -17,7 +18,7 @@ namespace kvorum::server {
 namespace {
 
 constexpr std::string_view kPreventsStart = "the node cannot start with this store";
-constexpr std::string_view kGivenUp = "it was given up to make room for a snapshot";
+constexpr std::string_view kGivenUp = "it was given up to make room for a snapshot, up to entry ";
 
 std::string known_damage_path(const DataFolder& folder) {
   return folder.path() + "/damage-known";
@@ -33,10 +34,12 @@ Status write_mark(const std::string& path, std::string_view what) {
   return ok();
 }
 
-bool note_begins_with(const DataFolder& folder, std::string_view text) {
+std::string start_of_note(const DataFolder& folder) {
   const Result<net::Fd> file = open_plain_file(damage_note_path(folder), O_RDONLY);
-  std::string start(text.size(), ' ');
-  return file && ::read(file->get(), start.data(), start.size()) > 0 && start == text;
+  std::string start(256, ' ');
+  const ssize_t count = file ? ::read(file->get(), start.data(), start.size()) : 0;
+  start.resize(static_cast<size_t>(std::max<ssize_t>(count, 0)));
+  return start;
 }
 
 Status remove_mark(const std::string& path) {
@@ -59,20 +62,45 @@ Status note_damage(const DataFolder& folder, std::string_view what, bool prevent
 }
 
 bool damage_prevents_start(const DataFolder& folder) {
-  return note_begins_with(folder, kPreventsStart);
+  return start_of_note(folder).starts_with(kPreventsStart);
 }
 
 // Without the note, the next start takes the missing files for damage, with the same result. The
 // redo files go first, because they belong to these rows, and the note may need their room.
-Status give_up_store(const DataFolder& folder) {
+Status give_up_store(const DataFolder& folder, raft::Index spared) {
   std::error_code ignored;
   std::filesystem::remove_all(folder.path() + "/redo", ignored);
-  static_cast<void>(note_damage(folder, kGivenUp, true));
+  static_cast<void>(note_damage(folder, fmt::format("{}{}", kGivenUp, spared), true));
   return storage::remove_rows_of_store(folder.store_path());
 }
 
-bool was_store_given_up(const DataFolder& folder) {
-  return note_begins_with(folder, fmt::format("{}\n{}", kPreventsStart, kGivenUp));
+std::optional<raft::Index> store_given_up_to(const DataFolder& folder) {
+  const std::string note = start_of_note(folder);
+  const std::string start = fmt::format("{}\n{}", kPreventsStart, kGivenUp);
+  if (!note.starts_with(start) || !note.ends_with('\n')) return std::nullopt;
+  const auto index =
+      parse_number<uint64_t>(note.substr(start.size(), note.size() - start.size() - 1));
+  return index ? std::optional(raft::Index(*index)) : std::nullopt;
+}
+
+Status give_up_entries(const DataFolder& folder, raft::Index spared) {
+  const Result<InspectedState> found =
+      inspect_stored_state(folder, storage::Inspection::kOnlyState);
+  if (!found) return tl::unexpected(found.error());
+  storage::AppliedState state = found->checkpoint;
+  for (const raft::EntryPtr& entry : found->log.entries) {
+    if (entry->id.index > std::min(spared, found->log.hard_state.commit)) break;
+    if (entry->kind == raft::EntryKind::kConfiguration) {
+      raft::Configuration configuration;
+      if (!raft::decode(entry->data, configuration)) break;
+      state.set_configuration(configuration);
+    }
+    state.applied = entry->id;
+    state.stamp = entry->stamp;
+    state.items_done = 0;
+  }
+  if (state.applied == found->checkpoint.applied) return ok();
+  return storage::advance_store_without_rows(folder.store_path(), state);
 }
 
 bool is_damage_known(const DataFolder& folder) {

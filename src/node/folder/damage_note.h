@@ -4,6 +4,7 @@
 // it.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -19,9 +20,11 @@ bool has_damage_note(const DataFolder& folder);
 Status note_damage(const DataFolder& folder, std::string_view what, bool prevents_start);
 // Whether the note says that the store cannot be opened, or the log not be replayed on it.
 bool damage_prevents_start(const DataFolder& folder);
-// Makes room for a snapshot: writes the note, and removes the rows of the store. Any thread.
-Status give_up_store(const DataFolder& folder);
-bool was_store_given_up(const DataFolder& folder);
+// Makes room for a snapshot: writes the note, and removes the rows of the store. A majority without
+// this node has the entries up to `spared`. Any thread.
+Status give_up_store(const DataFolder& folder, raft::Index spared);
+// That index, if the note says that the store was given up.
+std::optional<raft::Index> store_given_up_to(const DataFolder& folder);
 bool is_damage_known(const DataFolder& folder);
 Status set_damage_known(const DataFolder& folder, bool known);
 // The note goes, but the damage stays known.
@@ -29,7 +32,10 @@ Status postpone_rebuild(const DataFolder& folder);
 // Removes both files.
 Status forget_damage(const DataFolder& folder);
 
-// These two are for a store that is not open.
+// These are for a store that is not open.
+// Lets a store that was given up count as having applied the committed entries up to `spared`, so
+// that the log no longer needs them. The log's last entry stays known, for elections.
+Status give_up_entries(const DataFolder& folder, raft::Index spared);
 // Whether there is another voter to get the data from.
 bool can_be_rebuilt(const DataFolder& folder);
 // Writes the note if the store cannot be opened because of damage, but can be rebuilt, or served

@@ -96,16 +96,18 @@ void LackOfRoom::answer(raft::NodeId member, raft::Index applied) {
 }
 
 void LackOfRoom::consider(raft::Index held, uint64_t leader_bytes) {
-  const uint64_t own_bytes = state_.store_file_bytes.load();
-  const uint64_t room = state_.disk_free_bytes.load() + own_bytes;
-  const bool fits =
-      leader_bytes <= room && peer::room_for_snapshot(leader_bytes) + kRebuildSlackBytes <= room;
+  const uint64_t own_bytes = state_.store_file_bytes.load() + state_.wal_bytes.load();
+  const uint64_t free = state_.disk_free_bytes.load();
+  const uint64_t needed =
+      peer::room_for_snapshot(std::min(leader_bytes, free + own_bytes)) + kRebuildSlackBytes;
+  // Otherwise a quota is used up, or the disk is failing.
+  const bool is_short = free < needed + 2 * state_.store_dirty_bytes.load();
   // A small store is not what fills the disk.
-  const bool helps = fits && own_bytes >= kRebuildSlackBytes;
+  const bool helps = is_short && needed <= free + own_bytes && own_bytes >= kRebuildSlackBytes;
   good_answers_ = helps && is_stuck() && core_.status().last.index <= held ? good_answers_ + 1 : 0;
   if (good_answers_ < kGoodAnswersMin) return;
   log_warning(
-      "this node's store takes {} MiB, and leaves no room to catch up with the leader, whose store "
+      "this node's data take {} MiB, and leave no room to catch up with the leader, whose store "
       "takes {} MiB. A majority without this node has all its data, so it gives up its store",
       own_bytes >> 20, leader_bytes >> 20);
   state_.store_spared_to.store(held.value());

@@ -1,7 +1,7 @@
 // LackOfRoom: brings back a follower that is stuck for lack of disk space, although the cluster's
 // data would fit on its disk. Its own old data are in the way, of the log's next entries or of a
 // snapshot. So it gives up its store, and is rebuilt like a damaged member (Divergence). It keeps
-// its log, its term and its vote.
+// its term, its vote and the end of its log.
 //
 // That must not leave any entry on fewer disks than a majority. So the leader first confirms that
 // a majority of intact voters has all that the follower has. Owned by the raft stage.
