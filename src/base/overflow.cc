@@ -10,6 +10,7 @@
 #include <climits>
 #include <cstdlib>
 #include <mutex>
+#include <string_view>
 #include <utility>
 
 #include "base/address_ranges.h"
@@ -24,6 +25,8 @@ constexpr size_t kLargeBytes = 256 << 10;
 constexpr size_t kSharedFileBytes = 1 << 20;
 // Left for the log.
 constexpr uint64_t kSpareDiskBytes = 64 << 20;
+// Left for other programs.
+constexpr uint64_t kSpareTemporaryBytes = 512 << 20;
 constexpr int64_t kMarginBytesMax = 256 << 20;
 constexpr int64_t kUnmeasuredBytesMax = 16 << 20;
 
@@ -37,6 +40,7 @@ struct State {
   // Constant once it is enabled. A limit of 0 is none.
   Usage limits;
   int statm = 0;
+  std::array<char, PATH_MAX> temporary_folder{};
 
   std::atomic<int64_t> ordinary_bytes{0};
   std::atomic<int64_t> unmeasured_bytes{0};  // may be taken before the usage is measured again
@@ -75,17 +79,24 @@ int64_t room_in(const Usage& usage, bool large) {
                   room(state.limits.mapped, usage.mapped, 5));
 }
 
+// With a full disk, the alternative is to end the process, at this start and at every later one.
+char* map_in_any_folder(const char* folder, size_t bytes) {
+  char* const memory = map_file_memory(folder, bytes, kSpareDiskBytes);
+  if (memory != nullptr) return memory;
+  return map_file_memory(state.temporary_folder.data(), bytes, kSpareTemporaryBytes);
+}
+
 char* map_own_file(size_t bytes) {
   std::unique_lock lock(state.files_mutex);
   const std::array<char, PATH_MAX> folder = state.folder;
   lock.unlock();
-  return map_file_memory(folder.data(), bytes, kSpareDiskBytes);
+  return map_in_any_folder(folder.data(), bytes);
 }
 
 char* take_from_shared_file(size_t bytes) {
   const std::lock_guard lock(state.files_mutex);
   if (state.shared_bytes < bytes) {
-    char* const fresh = map_file_memory(state.folder.data(), kSharedFileBytes, kSpareDiskBytes);
+    char* const fresh = map_in_any_folder(state.folder.data(), kSharedFileBytes);
     if (fresh == nullptr) return nullptr;
     if (state.shared_bytes > 0) ::munmap(state.shared, state.shared_bytes);
     state.shared = fresh;
@@ -113,6 +124,9 @@ void enable(const std::string& folder) {
   if (state.enabled) return;
   state.limits = {static_cast<int64_t>(resident),
                   mapped > INT64_MAX ? 0 : static_cast<int64_t>(mapped)};
+  const char* const chosen = ::secure_getenv("TMPDIR");
+  std::string_view(chosen != nullptr ? chosen : "/var/tmp")
+      .copy(state.temporary_folder.data(), state.temporary_folder.size() - 1);
   state.statm = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
   state.enabled = true;
 }
