@@ -22,6 +22,9 @@ constexpr uint8_t kPermissionsMark = 7;
 constexpr uint8_t kChainMark = 8;
 constexpr uint8_t kAuthorMark = 9;
 constexpr uint8_t kKindGrace = 10;
+constexpr uint8_t kUsersMark = 11;
+constexpr uint8_t kCallerMark = 12;
+constexpr uint8_t kKindSpaceBudget = 13;
 
 constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max, &WorkLimits::script_steps_max,
                                     &WorkLimits::script_bytes_max, &WorkLimits::key_bytes_max,
@@ -97,7 +100,15 @@ void BatchBuilder::chain(uint64_t number) {
   writer.varint(number);
 }
 
+void BatchBuilder::name_caller(std::string_view caller) {
+  if (caller.empty() || !users_version_) return;
+  ByteWriter writer(body_);
+  writer.u8(kCallerMark);
+  writer.string(caller);
+}
+
 void BatchBuilder::add(Args args) {
+  changes_users_ |= !args.empty() && args[0] == "users";
   ByteWriter writer(body_);
   writer.u8(kKindCommand);
   write_args(writer, args);
@@ -155,6 +166,14 @@ void BatchBuilder::add_grace(std::string_view prefix, uint32_t milliseconds) {
   ++items_;
 }
 
+void BatchBuilder::add_space_budget(uint64_t limit, uint64_t spare) {
+  ByteWriter writer(body_);
+  writer.u8(kKindSpaceBudget);
+  writer.varint(limit);
+  writer.varint(spare);
+  ++items_;
+}
+
 std::optional<BatchCheck> check_of(std::string_view data) {
   ByteReader reader(data);
   reader.varint();
@@ -179,10 +198,14 @@ std::string BatchBuilder::take() {
     writer.u8(kWorkMark);
     writer.varint(0);
   }
+  if (items_ > 0 && users_version_) {
+    writer.u8(kUsersMark);
+    writer.varint(*users_version_ * 2 + (changes_users_ ? 1 : 0));
+  }
   writer.raw(body_);
   body_.clear();
   items_ = 0;
-  has_marker_ = false;
+  has_marker_ = changes_users_ = false;
   return data;
 }
 
@@ -192,7 +215,9 @@ BatchReader::BatchReader(std::string_view data) : reader_(data) {
   identified_ = (limit & 1) != 0;
   items_ = reader_.varint();
   left_ = items_;
-  ok_ = read_work_limits() && reader_.ok();
+  ok_ = read_work_limits();
+  read_users_version();
+  ok_ &= reader_.ok();
 }
 
 bool BatchReader::read_work_limits() {
@@ -205,6 +230,33 @@ bool BatchReader::read_work_limits() {
   return true;
 }
 
+void BatchReader::read_users_version() {
+  if (items_ == 0 || !reader_.rest().starts_with(static_cast<char>(kUsersMark))) return;
+  reader_.u8();
+  const uint64_t number = reader_.varint();
+  users_version_ = number / 2;
+  changes_users_ = number % 2 == 1;
+}
+
+uint8_t BatchReader::read_marks() {
+  uint8_t next = reader_.u8();
+  const auto bytes_after = [&](uint8_t mark) {
+    if (next != mark) return std::string_view();
+    const std::string_view bytes = reader_.string();
+    next = reader_.u8();
+    return bytes;
+  };
+  permissions_ = bytes_after(kPermissionsMark);
+  author_ = bytes_after(kAuthorMark);
+  chain_ = 0;
+  if (next == kChainMark) {
+    chain_ = reader_.varint();
+    next = reader_.u8();
+  }
+  caller_ = bytes_after(kCallerMark);
+  return next;
+}
+
 bool BatchReader::next(BatchItem& item) {
   if (!ok_) return false;
   if (left_ == 0) {
@@ -212,13 +264,7 @@ bool BatchReader::next(BatchItem& item) {
     return false;
   }
   --left_;
-  const uint8_t first = reader_.u8();
-  permissions_ = first == kPermissionsMark ? reader_.string() : std::string_view();
-  const uint8_t second = first == kPermissionsMark ? reader_.u8() : first;
-  author_ = second == kAuthorMark ? reader_.string() : std::string_view();
-  const uint8_t third = second == kAuthorMark ? reader_.u8() : second;
-  chain_ = third == kChainMark ? reader_.varint() : 0;
-  switch (third == kChainMark ? reader_.u8() : third) {
+  switch (read_marks()) {
     case kKindCommand: {
       auto* command = std::get_if<BatchCommand>(&item);
       if (command == nullptr) command = &item.emplace<BatchCommand>();
@@ -252,6 +298,10 @@ bool BatchReader::next(BatchItem& item) {
     }
     case kKindGrace:
       item = BatchGrace{reader_.string(), static_cast<uint32_t>(reader_.varint())};
+      ok_ = reader_.ok();
+      break;
+    case kKindSpaceBudget:
+      item = BatchSpaceBudget{reader_.varint(), reader_.varint()};
       ok_ = reader_.ok();
       break;
     default:

@@ -21,17 +21,23 @@
 
 namespace kvorum::command {
 
-//   batch       = limit:varint count:varint work? item* identity?
+//   batch       = limit:varint count:varint work? users? item* identity?
 //   limit       = value_bytes_max * 2, plus 1 if an identity follows the items
 //   work        = 6:u8 count:varint varint*   the first members of WorkLimits; only before an item,
 //                                             since feature level 5; its presence also says
 //                                             that keys are qualified (plain_keys.h); at most
 //                                             four below feature level 10
+//   users       = 11:u8 number:varint         the users version that the items were checked under
+//                                             (acl/user_versions.h) * 2, plus 1 if one of them
+//                                             changes the users; only before an item, since
+//                                             feature level 11
 //   identity    = node:u64 incarnation:u64 sequence:u64, little-endian
-//   item        = (7:u8 permissions:bytes)? (9:u8 author:bytes)? (8:u8 chain:varint)? kind:u8 body
+//   item        = (7:u8 permissions:bytes)? (9:u8 author:bytes)? (8:u8 chain:varint)?
+//                 (12:u8 caller:bytes)? kind:u8 body
 //                                the permissions of its user (acl/user.h), since feature level 5;
 //                                its author (state/audit_record.h), since feature level 10;
-//                                its chain, which is not 0, since feature level 10
+//                                its chain, which is not 0, since feature level 10;
+//                                its caller (acl/caller.h), only after `users`
 //   kind 0      command:         argc:varint (length:varint bytes)*
 //   kind 1      transaction:     watches:varint (key revision:varint change:varint)*
 //                                commands:varint command*
@@ -47,6 +53,8 @@ namespace kvorum::command {
 //   kind 10     grace:           prefix:bytes milliseconds:varint
 //                                keys with the prefix live at least this long after the entry's
 //                                stamp (state/grace.h); since feature level 10
+//   kind 13     space budget:    limit:varint spare:varint
+//                                see state/space_budget.h; since feature level 11
 //
 // value_bytes_max is the size up to which a value may grow (APPEND, SETRANGE). It is part of the
 // entry because a node's own configuration must not decide what a command does.
@@ -99,6 +107,10 @@ class BatchBuilder {
   void sign(std::string_view author);
   // For the next item, after both.
   void chain(uint64_t number);
+  // Applies to all items of a batch. Nothing: the feature level has no users versions.
+  void set_users_version(std::optional<uint64_t> version) { users_version_ = version; }
+  // For the next item, after all of these.
+  void name_caller(std::string_view caller);
   void add(Args args);
   void add_transaction(std::span<const Watched> watches,
                        std::span<const std::vector<std::string>> commands);
@@ -108,6 +120,7 @@ class BatchBuilder {
   // See storage::HistoryState.
   void add_history_policy(uint64_t max_bytes, uint64_t max_age_ms);
   void add_grace(std::string_view prefix, uint32_t milliseconds);
+  void add_space_budget(uint64_t limit, uint64_t spare);
 
   size_t items() const { return items_; }
   size_t bytes() const { return body_.size(); }
@@ -118,6 +131,8 @@ class BatchBuilder {
  private:
   uint64_t value_bytes_max_;
   WorkLimits work_limits_;
+  std::optional<uint64_t> users_version_;
+  bool changes_users_ = false;
   std::string body_;
   size_t items_ = 0;
   bool tells_key_form_ = true;
@@ -147,8 +162,12 @@ struct BatchGrace {
   std::string_view prefix;
   uint32_t milliseconds = 0;
 };
+struct BatchSpaceBudget {
+  uint64_t limit = 0;
+  uint64_t spare = 0;
+};
 using BatchItem = std::variant<BatchCommand, BatchTransaction, BatchExpireDue, BatchNothing,
-                               BatchHistoryPolicy, BatchCheck, BatchGrace>;
+                               BatchHistoryPolicy, BatchCheck, BatchGrace, BatchSpaceBudget>;
 
 // nullopt if the batch is not a check.
 std::optional<BatchCheck> check_of(std::string_view data);
@@ -161,6 +180,9 @@ class BatchReader {
   uint64_t value_bytes_max() const { return value_bytes_max_; }
   const WorkLimits& work_limits() const { return work_limits_; }
   bool says_qualified() const { return has_work_; }
+  bool has_identity() const { return identified_; }
+  std::optional<uint64_t> users_version() const { return users_version_; }
+  bool changes_users() const { return changes_users_; }  // only known with a users version
   uint64_t items() const { return items_; }
   // False at the end, and if the data is malformed: ok() tells which.
   bool next(BatchItem& item);
@@ -168,11 +190,15 @@ class BatchReader {
   std::string_view permissions() const { return permissions_; }
   std::string_view author() const { return author_; }
   uint64_t chain() const { return chain_; }  // 0: none
+  std::string_view caller() const { return caller_; }
   bool ok() const { return ok_; }
   size_t bytes_left() const { return reader_.rest().size(); }
 
  private:
   bool read_work_limits();
+  void read_users_version();
+  // Returns the kind of the item.
+  uint8_t read_marks();
   bool read_args(std::vector<std::string_view>& args);
   bool read_transaction(BatchTransaction& transaction);
   bool fits(uint64_t count) const { return count <= reader_.rest().size(); }
@@ -182,6 +208,9 @@ class BatchReader {
   WorkLimits work_limits_;
   std::string_view permissions_;
   std::string_view author_;
+  std::string_view caller_;
+  std::optional<uint64_t> users_version_;
+  bool changes_users_ = false;
   uint64_t chain_ = 0;
   bool identified_ = false;
   bool has_work_ = false;

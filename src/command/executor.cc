@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/feature_level.h"
 #include "command/acl/user.h"
+#include "command/acl/user_versions.h"
 #include "command/executable.h"
 #include "command/parse.h"
 #include "command/plain_keys.h"
@@ -216,13 +217,15 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   BatchReader reader(entry.data);
   const uint64_t items_done = transaction.applied_state().items_done;
   uint64_t revision = transaction.applied_state().revision;
-  history_.begin(transaction, entry.stamp);
-  Keyspace keys(transaction, entry.stamp, entry.id.index.value() + items_done,
-                reader.value_bytes_max(), events, history_);
+  Keyspace keys(space_.begin(transaction, entry.stamp), entry.stamp,
+                entry.id.index.value() + items_done, reader.value_bytes_max(), events, history_);
   keys.set_work_limits(reader.work_limits());
   keys.set_audit(audit_);
   refused_in_part_ = 0;
+  lacked_space_ = false;
+  users_version_.reset();
   keys.script().messages = &messages_;
+  keys.script().space = &space_;
   keys.script().trace = replies != nullptr ? &trace_ : nullptr;
   if (replies == nullptr) keys.ignore_misses();
   ReplyBuffer& out = replies != nullptr ? *replies : discarded_;
@@ -240,8 +243,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   // The applied state does not say which chains are broken, so no part ends once one is.
   std::set<uint64_t> broken_chains;
   for (; reader.next(item_); ++item) {
-    part = broken_chains.empty() &&
-           (keys.weight() + keys.snapshot_bytes() >= part_weight_max_ || scripts_end_part(keys));
+    part = broken_chains.empty() && ends_part(keys);
     if (part) break;
     run_riders(item, keys, revision, replies);
     if (plain_keys) qualify_keys(table_, item_, qualified_keys_);
@@ -257,9 +259,8 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
     }
     const uint64_t chain = reader.chain();
     const bool skipped = chain != 0 && broken_chains.contains(chain);
-    if (!skipped && !run_item({entry.id.index, item}, keys, reply, replies)) {
-      return Executed::kFailed;
-    }
+    const bool runs = !skipped && is_allowed(reader, keys, reply);
+    if (runs && !run_item({entry.id.index, item}, keys, reply, replies)) return Executed::kFailed;
     out.ends.push_back(out.bytes.size());
     if (chain != 0 && has_blocked(out.reply(out.items() - 1))) broken_chains.insert(chain);
     if (keys.changed()) {
@@ -275,6 +276,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   if (!part) run_riders(item, keys, revision, replies);
   history_.end();
   keys.finish();
+  space_.end();
   if (part) {
     transaction.set_partly_applied(item, revision);
   } else {
@@ -284,6 +286,33 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   weight_ = keys.weight();
   if (transaction.failed()) return Executed::kFailed;
   return part ? Executed::kPart : Executed::kDone;
+}
+
+// After an item that did not fit, the next may not either. Then nothing before it has to run again.
+bool Executor::ends_part(Keyspace& keys) const {
+  return keys.weight() + keys.snapshot_bytes() >= part_weight_max_ || scripts_end_part(keys) ||
+         lacked_space_;
+}
+
+// The item's node has checked it, but perhaps against users that have changed since. Batches
+// without an identity are the leader's own.
+bool Executor::is_allowed(const BatchReader& reader, Keyspace& keys, resp::ReplyWriter& reply) {
+  const auto* command = std::get_if<BatchCommand>(&item_);
+  const auto* transaction = std::get_if<BatchTransaction>(&item_);
+  if (command == nullptr && transaction == nullptr) return true;
+  if (!users_version_) {
+    const bool has_version = reader.has_identity() && keys.feature_level().has_users_versions();
+    users_version_ = has_version ? acl::users_version(keys.view()) : 0;
+  }
+  if (*users_version_ == 0 || users_version_ == reader.users_version()) return true;
+  const auto commands =
+      command != nullptr ? std::span(&command->args, 1) : std::span(transaction->commands);
+  for (const Args args : commands) row_of(args);  // ends the process if it is unknown
+  acl::SecondCheck checked = acl::check_again(keys, table_, reader, commands);
+  changed_user_ = std::move(checked.script_user);
+  if (changed_user_ != nullptr) keys.script().user = changed_user_.get();
+  if (!checked.refusal.empty()) reply.error(checked.refusal);
+  return checked.refusal.empty();
 }
 
 void Executor::run_riders(size_t item, const Keyspace& keys, uint64_t revision,
@@ -330,6 +359,8 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
     history_.set_policy(policy->max_bytes, policy->max_age_ms);
   } else if (auto* grace = std::get_if<BatchGrace>(&item_)) {
     extend_deadlines(keys, grace->prefix, keys.now() + grace->milliseconds);
+  } else if (auto* budget = std::get_if<BatchSpaceBudget>(&item_)) {
+    space_.set_limit(budget->limit, budget->spare);
   }
   return !keys.failed();
 }
@@ -338,9 +369,13 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
 bool Executor::run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
                             ReplyBuffer* replies) {
   if (const auto abandoned = abandoned_.find(id); abandoned != abandoned_.end()) {
-    ++refused_in_part_;
-    trace_.steps = keys.work_limits().script_steps_max;
     reply.error(abandoned->second);
+    if (abandoned->second == kDoesNotFit) {
+      lacked_space_ = true;
+    } else {
+      ++refused_in_part_;
+      trace_.steps = keys.work_limits().script_steps_max;
+    }
     return true;
   }
   const bool exhausted =
@@ -350,14 +385,16 @@ bool Executor::run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter&
     return true;
   }
   std::string error;
+  space_.begin_item();
   if (const auto* command = std::get_if<BatchCommand>(&item_)) {
     run_command(keys, command->args, reply.buffer(), reply.protocol(), replies != nullptr);
     error.swap(keys.script().stop_error);
   } else {
     error = run_transaction(id.second, keys, std::get<BatchTransaction>(item_), reply, replies);
   }
+  if (space_.stopped() || (error.empty() && !space_.end_item(keys))) error = kDoesNotFit;
   // Once the store has failed, commands no longer see what they see on other nodes.
-  if (!error.empty() && !keys.failed()) abandoned_.emplace(id, error);
+  if (!error.empty() && !space_.store_failed()) abandoned_.emplace(id, error);
   return error.empty();
 }
 
@@ -393,8 +430,12 @@ bool Executor::run_command(Keyspace& keys, Args args, std::string& out, resp::Pr
   const uint64_t effects_before = effects();
   if (write != nullptr) {
     if (audit_ != nullptr) audit_->begin_command(spec.name == "users" ? "acl" : spec.name);
+    space_.begin_command(spec, false);
     run_write_at_level(spec, keys, args, reply);
-    shared_changed_ |= (spec.flags & kFlagChangesShared) != 0;
+    if (has_flag(spec, kFlagChangesShared)) {
+      shared_changed_ = true;
+      users_version_.reset();
+    }
   } else if (reads) {
     run_read(std::get<Read>(spec.handler), keys, args, reply);
   } else {
@@ -431,6 +472,7 @@ std::string Executor::run_transaction(size_t item, Keyspace& keys,
     const resp::Protocol protocol =
         replies == nullptr ? reply.protocol() : replies->protocol_of(item, i, reply.protocol());
     reads &= run_command(keys, transaction.commands[i], reply.buffer(), protocol, reads);
+    if (space_.stopped()) return std::string(kDoesNotFit);
     if (!keys.script().stop_error.empty()) return keys.script().stop_error;
     if (keys.weight() > weight_max) return too_heavy(keys);
     if (keys.script().steps > steps_max) {

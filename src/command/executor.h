@@ -17,6 +17,7 @@
 #include "command/batch.h"
 #include "command/lookahead.h"
 #include "command/riders.h"
+#include "command/space_guard.h"
 #include "command/table.h"
 #include "raft/types.h"
 #include "resp/protocol.h"
@@ -140,6 +141,8 @@ class Executor {
   void look_ahead(const BatchReader& reader, Keyspace& keys);
   void run_riders(size_t item, const Keyspace& keys, uint64_t revision, ReplyBuffer* replies);
   bool has_blocked(std::string_view reply) const;
+  bool ends_part(Keyspace& keys) const;
+  bool is_allowed(const BatchReader& reader, Keyspace& keys, resp::ReplyWriter& reply);
   bool run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply, ReplyBuffer* replies);
   bool run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
                     ReplyBuffer* replies);
@@ -157,6 +160,7 @@ class Executor {
   const CommandTable& table_;
   const uint64_t part_weight_max_;
   HistoryRecorder history_;
+  SpaceGuard space_{history_};
   AuditRecorder* audit_ = nullptr;
   Lookahead lookahead_;
   RiderRunner rider_runner_;
@@ -165,7 +169,10 @@ class Executor {
   // Items that exceeded a limit halfway and are not committed yet, with their errors. They are
   // refused when their entry is executed again.
   std::map<ItemId, std::string> abandoned_;
-  uint32_t refused_in_part_ = 0;  // how many of them the current part has passed
+  uint32_t refused_in_part_ = 0;  // how many the current part has passed, except for space
+  bool lacked_space_ = false;     // it has passed one that did not fit the space budget
+  // Of the state. Read once in each part, and again after an item that may have changed it.
+  std::optional<uint64_t> users_version_;
   // How long the buffer of replies may become through a command that changes nothing, and through
   // one that does. Both are 0 if nobody waits for the replies.
   size_t read_bytes_max_ = 0;
@@ -175,10 +182,11 @@ class Executor {
   // The permissions that were decoded last.
   std::string permissions_;
   std::shared_ptr<const acl::User> user_;
-  ScriptTrace trace_;                       // of the current item
-  BatchItem item_;                          // a member so that its vectors keep their memory
-  ReplyBuffer discarded_;                   // receives the replies that nobody waits for
-  std::deque<std::string> qualified_keys_;  // of item_, if its batch has plain keys
+  std::shared_ptr<const acl::User> changed_user_;  // see acl::SecondCheck::script_user
+  ScriptTrace trace_;                              // of the current item
+  BatchItem item_;                                 // a member so that its vectors keep their memory
+  ReplyBuffer discarded_;                          // receives the replies that nobody waits for
+  std::deque<std::string> qualified_keys_;         // of item_, if its batch has plain keys
 };
 
 }  // namespace kvorum::command

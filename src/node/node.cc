@@ -382,6 +382,7 @@ Status Node::run(bool handle_signals) {
   Result<PidFile> pid_file = PidFile::write(config_.server.pid_file);
   if (!pid_file) return tl::unexpected(pid_file.error());
   running_since_ = clock_.monotonic();
+  measure_disk();  // a sole member logs its space budget before the first write
   write_host_.start();
   snapshotter_thread_.start();
   long_reads_->start();
@@ -454,6 +455,7 @@ void Node::hand_over() {
 }
 
 void Node::tick() {
+  if (state_.space.is_measure_due()) measure_disk();
   raft_->post(replica::RaftStage::Tick{});
   topology_->look();
   if (state_.has_peers.load()) loops_.use_cluster_ids(identity_.run);
@@ -464,19 +466,34 @@ void Node::tick() {
   if (on_tick_) on_tick_();
 }
 
-void Node::look_after_disk() {
-  const std::shared_ptr<const Config> config = settings_.snapshot();
-  Config::Storage options = config->storage;
-  options.checkpoint_log_bytes = log_memory_of(*config).replayed_bytes;
+// A failure, as on a full disk, is tried again at the next look.
+void Node::note_feature_level() {
+  const Status noted = folder_.note_level(state_.feature_level.load());
+  if (!noted) log_debug("{}", noted.error().message);
+}
+
+storage::StoreStats Node::measure_disk() {
+  const uint64_t min_free_bytes = settings_.snapshot()->storage.min_free_bytes;
+  const std::optional<uint64_t> used = state_.space.used();  // first, so that no write is missed
   const storage::StoreStats stats = store_->stats();
   state_.disk_free_bytes.store(stats.disk_bytes_free);
   state_.disk_used_bytes.store(stats.file_bytes + stats.redo_bytes + state_.wal_bytes.load());
   state_.store_file_bytes.store(stats.file_bytes);
   state_.store_dirty_bytes.store(stats.cache_bytes_dirty);
-  if (http_) http_->look(stats);
   // The room that a store was given up for is for the snapshot.
-  disk_.look(margin_.look(stats, options.min_free_bytes),
-             gave_up_store_ ? 0 : std::min(options.min_free_bytes, kReserveBytesMax));
+  disk_.look(margin_.look(stats, min_free_bytes),
+             gave_up_store_ ? 0 : std::min(min_free_bytes, kReserveBytesMax));
+  state_.space.measured(disk_.room_for_budget(min_free_bytes, used));
+  return stats;
+}
+
+void Node::look_after_disk() {
+  const std::shared_ptr<const Config> config = settings_.snapshot();
+  Config::Storage options = config->storage;
+  options.checkpoint_log_bytes = log_memory_of(*config).replayed_bytes;
+  note_feature_level();
+  const storage::StoreStats stats = measure_disk();
+  if (http_) http_->look(stats);
   // No checkpoint while the data must be replaced, because the log has to reach back to the
   // snapshot that replaces them.
   if (state_.rebuild_from.load() == 0) checkpoints_.look(options, *store_, *snapshotter_);
@@ -493,6 +510,7 @@ void Node::look_after_disk() {
 void Node::shut_down() {
   notify_service_manager("STOPPING=1");
   disk_.begin_to_stop();
+  note_feature_level();
   tick_timer_.reset();
   // The applier may be waiting for a write-back that has no room.
   if (gives_up_store()) state_.additions_stop.store(true);

@@ -113,6 +113,8 @@ class Node {
   void accept(net::Fd fd, bool tls, const PortPolicy& port);
   Status open_audit_log();
   void tick();
+  void note_feature_level();
+  storage::StoreStats measure_disk();
   void look_after_disk();
   void become_ready();
   bool caught_up() const;

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/logger.h"
+#include "command/acl/user_versions.h"
 #include "command/brief.h"
 #include "command/plain_keys.h"
 #include "raft/configuration.h"
@@ -216,7 +217,7 @@ void Applier::install(Install& request) {
     return raft_->post(RaftStage::NotInstalled{replaced.error().message, std::move(request.done)});
   }
   CHECK(replaced->applied == snapshot.meta.last, "the snapshot is not what it was said to be");
-  Published after = published_of(*replaced, first_due());
+  Published after = published_of_store();
   if (command::AuditRecorder* audit = executor_.audit()) {
     audit->jumped({after.index.value(), after.items_done}, clock_.wall_ms(), after.history.last,
                   "this node has received a snapshot");
@@ -332,7 +333,7 @@ std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBa
     // A check is about the state directly after its entry.
     if (is_check(*committed.entry)) break;
   }
-  executed_ = published_of(transaction.applied_state(), command::first_due(transaction));
+  executed_ = published_of(transaction);
   if (confirm && (done.part || !confirm())) {
     transaction.rollback();
     return std::nullopt;
@@ -349,8 +350,12 @@ bool Applier::needs_own_transaction(const CommittedEntry& committed) const {
          state_.has_peers.load(std::memory_order_relaxed);
 }
 
-// It takes little time, and is never rolled back. At earlier levels, any write may be.
+// It takes little time, and is never rolled back. Any write may be at earlier levels, or if
+// the space budget is low.
 bool Applier::is_briefly_executed(const CommittedEntry& committed) const {
+  const std::optional<command::SpaceBudget> budget = state_.space.budget();
+  if (!state_.space.used() || (budget && budget->room() < command::kRoomForBriefBytes))
+    return false;
   return state_.feature_level.load(std::memory_order_relaxed).has_all_rows() &&
          committed.entry->kind == raft::EntryKind::kCommands &&
          (committed.origin ? committed.origin->brief
@@ -367,13 +372,13 @@ bool Applier::keeps_history() const {
   return state_.history_max_bytes.load(std::memory_order_relaxed) > 0;
 }
 
-UnixMillis Applier::first_due() {
+Applier::Published Applier::published_of_store() {
   for (;;) {
     storage::Transaction& transaction = writer_->begin();
-    const UnixMillis first = command::first_due(transaction);
+    Published published = published_of(transaction);
     const bool failed = transaction.failed();
     transaction.rollback();
-    if (!failed) return first;
+    if (!failed) return published;
   }
 }
 
@@ -433,11 +438,21 @@ void Applier::note_slow(const CommittedEntry& committed, Monotonic elapsed) {
   }
 }
 
-Applier::Published Applier::published_of(const storage::AppliedState& state,
-                                         UnixMillis first_deadline) {
-  return {state.applied.index,        state.stamp,     state.revision,  state.key_count,
-          state.expiring_count,       first_deadline,  state.proposers, state.history,
-          state.configuration->level, state.items_done};
+Applier::Published Applier::published_of(storage::View& view) {
+  const storage::AppliedState& state = view.applied_state();
+  const FeatureLevel level = state.configuration->level;
+  return {.index = state.applied.index,
+          .stamp = state.stamp,
+          .revision = state.revision,
+          .key_count = state.key_count,
+          .expiring_count = state.expiring_count,
+          .first_deadline = command::first_due(view),
+          .proposers = state.proposers,
+          .history = state.history,
+          .feature_level = level,
+          .items_done = state.items_done,
+          .users_version = level.has_users_versions() ? command::acl::users_version(view) : 0,
+          .budget = command::read_space_budget(view)};
 }
 
 void Applier::publish(const Published& after) {
@@ -449,6 +464,8 @@ void Applier::publish(const Published& after) {
   state_.expired_keys.fetch_add(executor_.committed(), std::memory_order_relaxed);
   state_.first_deadline.store(after.first_deadline, std::memory_order_relaxed);
   state_.feature_level.store(after.feature_level, std::memory_order_relaxed);
+  state_.users.applied_version.store(after.users_version, std::memory_order_relaxed);
+  state_.space.publish(after.budget);
   state_.applied_index.store(after.index.value());
   // Last, so that a thread that sees this change takes a new view.
   if (state_.joining() && raft::find_member(store_.applied_state().configuration->members,

@@ -82,6 +82,8 @@ class Applier final : public Stage {
     storage::HistoryState history;
     FeatureLevel feature_level;
     uint64_t items_done = 0;
+    uint64_t users_version = 0;
+    std::optional<command::SpaceBudget> budget;
   };
 
   struct Install {
@@ -127,9 +129,9 @@ class Applier final : public Stage {
   void finish(CommittedEntry& committed);
   void note_pace(Monotonic elapsed);
   void note_slow(const CommittedEntry& committed, Monotonic elapsed);
-  static Published published_of(const storage::AppliedState& state, UnixMillis first_deadline);
+  static Published published_of(storage::View& view);
+  Published published_of_store();
   void publish(const Published& after);
-  UnixMillis first_due();
   bool keeps_history() const;
   void hand_out(LiveEvents live);
 

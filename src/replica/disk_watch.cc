@@ -1,5 +1,6 @@
 #include "replica/disk_watch.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <limits>
@@ -10,6 +11,7 @@
 #include "base/compartment.h"
 #include "base/disk.h"
 #include "base/logger.h"
+#include "state/work_limits.h"
 
 namespace kvorum::replica {
 
@@ -21,6 +23,12 @@ constexpr uint64_t kLookAfterBytes = 2 << 20;
 constexpr uint64_t kStoreFactor = 3;
 // Enough to open the folder: for a few small files and the engine's own records.
 constexpr uint64_t kBeginBytes = 16 << 20;
+
+constexpr uint64_t kRoomBytesMin = 2 << 20;
+constexpr uint64_t kRoomOfMarginMax = 16 << 20;
+// Only removals may use the last of the disk.
+constexpr uint64_t kNeverSpareBytes = 32 << 20;
+constexpr uint64_t kSpareBytesMax = 16 << 20;
 
 constexpr std::chrono::milliseconds kWait{50};
 constexpr std::chrono::seconds kLowAfterWait{2};
@@ -54,11 +62,22 @@ void DiskWatch::look(uint64_t bytes_min, uint64_t reserve_bytes) {
   if (!state_.disk_low.load()) reserve_.resize(reserve_bytes);
 }
 
+// Half, because a large write may be on the disk twice: spilled, and in the store. While the disk
+// is not low, ordinary writes must fit, so they may take a part of the margin.
+OwnRoom DiskWatch::room_for_budget(uint64_t min_free_bytes, std::optional<uint64_t> used) const {
+  const uint64_t free = std::min(room(), command::kNoLimit / 2);
+  const uint64_t above_margin = free - std::min(free, bytes_min_.load(std::memory_order_relaxed));
+  const uint64_t of_margin = std::clamp(min_free_bytes / 4, kRoomBytesMin, kRoomOfMarginMax);
+  const uint64_t spare = std::min((free - std::min(free, kNeverSpareBytes)) / 4, kSpareBytesMax);
+  return {state_.disk_low.load() ? 0 : above_margin / 2 + of_margin, spare, used};
+}
+
 void DiskWatch::wrote(uint64_t bytes) {
   const uint64_t written = written_.fetch_add(bytes, std::memory_order_relaxed) + bytes;
   unjudged_ += bytes;
   if (unjudged_ < kLookAfterBytes) return;
   unjudged_ = 0;
+  if (const auto free = free_disk_bytes(folder_)) state_.disk_free_bytes.store(*free);
   judge(bytes_min_.load(std::memory_order_relaxed) + kStoreFactor * written);
 }
 

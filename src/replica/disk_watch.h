@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/disk_reserve.h"
@@ -23,6 +24,8 @@ class DiskWatch {
   // Called by the control loop. `bytes_min` must stay free, and includes what the engine needs.
   // `reserve_bytes` is the size of the reserve once there is room for both.
   void look(uint64_t bytes_min, uint64_t reserve_bytes);
+  // Called by the control loop after look(). `used`: see OwnRoom.
+  OwnRoom room_for_budget(uint64_t min_free_bytes, std::optional<uint64_t> used) const;
   // Called by the log writer: this much was logged, and will also be written to the store.
   void wrote(uint64_t bytes);
 

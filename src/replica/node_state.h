@@ -13,7 +13,9 @@
 #include "base/feature_level.h"
 #include "base/working_thread.h"
 #include "replica/loading.h"
+#include "replica/published_space.h"
 #include "replica/published_time.h"
+#include "replica/published_users.h"
 #include "state/key_interest.h"
 
 namespace kvorum::replica {
@@ -58,6 +60,8 @@ struct NodeState {
   std::atomic<FeatureLevel> feature_level;
   // Grows whenever the users, the shared options or the reporters may have changed.
   std::atomic<uint64_t> shared_version{0};
+  PublishedUsers users;
+  PublishedSpace space;
   WorkingThread executing;  // while entries are executed
 
   std::atomic<uint64_t> store_steps{0};   // see storage::EngineWatch
@@ -156,6 +160,8 @@ struct NodeState {
   // Written by DiskWatch: the disk has less room than DiskMargin asks for.
   std::atomic<bool> disk_low{false};
   bool refuses_writes() const { return disk_low.load() || log_blocked.load() || read_only.load(); }
+  // Also if only the disks of the others are full.
+  bool lacks_space() const { return refuses_writes() || space.is_used_up(); }
   // Written by the raft stage: no leader with room goes on accepting data without this node.
   std::atomic<bool> additions_stop{false};
   // Written by DiskMargin: the pages that a burst of small commands changes could fill the disk.

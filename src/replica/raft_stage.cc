@@ -52,7 +52,9 @@ RaftStage::RaftStage(raft::Core core, const Incarnation& incarnation, RaftStageO
       incarnations_(core_, incarnation, peers),
       writes_(core_, incarnation.number, options_, ticks_, large_, time_, clients, peers),
       grace_(core_, options_, ticks_, state, time_, writes_.order()),
-      upkeep_(core_, options_, state, time_, writes_.order()),
+      space_(core_, ticks_, state, peers),
+      users_(core_, ticks_, state, peers),
+      upkeep_(core_, options_, state, time_, writes_.order(), space_),
       polls_(core_, incarnation.number, ticks_, state, clients, peers),
       reads_(core_, options_, ticks_, clock, state, time_, polls_, clients),
       status_(core_, ticks_, clock, state, time_, writes_, reads_, administration_),
@@ -95,6 +97,10 @@ bool RaftStage::drain() {
   follow_leader();
   upkeep_.begin_to_lead();
   writes_.send();
+  users_.advance();
+  const raft::Index applied(state_.applied_index.load());  // first, because it is published last
+  administration_.know_users(state_.users.applied_version.load(),
+                             writes_.has_applied_users(applied));
   administration_.advance(ticks_.now(), time_.now());
   events_.look();
   while (core_.has_ready()) {
@@ -122,6 +128,7 @@ void RaftStage::follow_leader() {
   writes_.leader_changed();
   divergence_.leader_changed();
   upkeep_.leader_changed();
+  space_.leader_changed();
   reads_.leader_changed();
 }
 
@@ -151,6 +158,10 @@ void RaftStage::handle(Read& message) {
   reads_.ask(message.loop, message.context, message.lease);
 }
 
+void RaftStage::handle(LoggedIn&) {
+  if (core_.leader() != raft::kNoNode) reads_.ask(std::nullopt, 0, true);
+}
+
 void RaftStage::handle(Persisted& message) {
   large_.persisted(message.token);
   core_.persisted(message.token);
@@ -174,19 +185,22 @@ void RaftStage::handle(Linked& message) {
   reads_.linked(message.peer);
   administration_.linked(message.peer);
   incarnations_.introduce(message.peer);
+  users_.linked(message.peer);
 }
 
 void RaftStage::handle(Change& message) {
   const auto patience = is_question(message.request) ? kQuestionTimeout : options_.change_timeout;
   if (std::holds_alternative<CompareStates>(message.request)) {
-    auto compare = [this, patience, done = std::move(message.done)](bool intact, std::string why) {
+    auto compare = [this, patience, message](bool intact, std::string why) {
+      const AdminDone& done = message.done;
       if (!intact) return done(false, std::move(why));
-      administration_.begin(CompareStates{}, true, ticks_.after(patience), done);
+      administration_.begin(CompareStates{}, true, ticks_.after(patience), done,
+                            message.users_version);
     };
     return store_checks_.begin(std::move(compare));
   }
   administration_.begin(std::move(message.request), true, ticks_.after(patience),
-                        std::move(message.done));
+                        std::move(message.done), message.users_version);
 }
 
 void RaftStage::handle(SnapshotSent& message) {
@@ -281,11 +295,12 @@ void RaftStage::from_peer(raft::NodeId from, peer::Request& request) {
   const uint64_t id = request.id;
   if (id == 0) return heard_note(from, request.words);
   if (request.words.empty()) return;
+  const std::optional<uint64_t> users_version = take_users_version(request.words);
+  const auto answer = [this, from, id](bool ok, std::string text) {
+    peers_.send(from, peer::Answer{id, ok, std::move(text)});
+  };
   administration_.begin(decode_admin_request(request.words), false,
-                        ticks_.after(options_.change_timeout),
-                        [this, from, id](bool ok, std::string text) {
-                          peers_.send(from, peer::Answer{id, ok, std::move(text)});
-                        });
+                        ticks_.after(options_.change_timeout), answer, users_version);
 }
 
 // Handles one-way notes. Notes from later versions are ignored.
@@ -295,6 +310,7 @@ void RaftStage::heard_note(raft::NodeId from, const std::vector<std::string>& no
   if (disk_handover_.heard(from, note, clock_.monotonic()) || store_checks_.heard(from, note))
     return;
   if (lack_of_room_.heard(from, note)) return;
+  if (space_.heard(from, note) || users_.heard(note)) return;
   divergence_.heard(from, note);
   administration_.reported(from, note);
 }
@@ -312,6 +328,7 @@ void RaftStage::handle(Tick&) {
   time_.advance();
   grace_.advance();
   reads_.tick();
+  space_.tick();
   upkeep_.propose();
   disk_handover_.advance(clock_.monotonic());
   state_.additions_stop.store(disk_handover_.additions_stop(), std::memory_order_relaxed);

@@ -31,6 +31,7 @@
 #include "replica/members/lack_of_room.h"
 #include "replica/members/member_links.h"
 #include "replica/members/store_checks.h"
+#include "replica/members/users_notes.h"
 #include "replica/node_state.h"
 #include "replica/peer_gateway.h"
 #include "replica/stage_messages.h"
@@ -83,7 +84,10 @@ class RaftStage final : public Stage {
   struct Change {
     AdminRequest request;
     AdminDone done;
+    std::optional<uint64_t> users_version = {};  // see Administration::begin
   };
+  // A client has logged in. Asks the leader at once whether this node is up to date.
+  struct LoggedIn {};
   struct Persisted {
     raft::WriteToken token;
   };
@@ -141,9 +145,10 @@ class RaftStage final : public Stage {
     std::function<void(raft::Core&)> act;
   };
   // RaftStageOptions changes the options while the node runs.
-  using Message = std::variant<Propose, Read, Persisted, Applied, Checkpointed, Tick, Inspect, Act,
-                               RaftStageOptions, FromPeer, Linked, Change, SnapshotSent, Install,
-                               Installed, NotInstalled, Checked, Withdraw, Receiving, EntriesRead>;
+  using Message =
+      std::variant<Propose, Read, Persisted, Applied, Checkpointed, Tick, Inspect, Act,
+                   RaftStageOptions, FromPeer, Linked, Change, SnapshotSent, Install, Installed,
+                   NotInstalled, Checked, Withdraw, Receiving, EntriesRead, LoggedIn>;
   // Work that grows with the size of a batch is done here, before the stage gets the message. So it
   // only delays the caller.
   void post(Message message);
@@ -171,6 +176,7 @@ class RaftStage final : public Stage {
   void handle(Installed& message);
   void handle(NotInstalled& message);
   void handle(Checked& message);
+  void handle(LoggedIn& message);
 
   void from_peer(raft::NodeId from, raft::Envelope& envelope);
   void from_peer(raft::NodeId from, peer::ForwardedBatch& batch);
@@ -211,6 +217,8 @@ class RaftStage final : public Stage {
   IncarnationGuard incarnations_;
   Writes writes_;
   Grace grace_;
+  SpaceReports space_;
+  UsersNotes users_;
   Upkeep upkeep_;
   ReadPolls polls_;
   ReadRequests reads_;

@@ -60,18 +60,22 @@ bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats) {
   return changed && now - changed_at_ >= kQuiet && paused >= kQuiet;
 }
 
-// The history keeps the values of removed keys, and no command removes it. Only the leader's limit
-// counts, and a leader whose disk stays low has found no member with room.
+// The history keeps the values of removed keys, and no command removes it. So it stops growing on a
+// full disk, and then gives way. Only the leader's limit counts, and a leader whose disk stays low
+// has found no member with room.
 void SpaceReclaimer::limit_history(const storage::StoreStats& stats) {
   const Monotonic now = clock_.monotonic();
-  if (!state_.disk_low.load() || !state_.leader.load()) {
+  if (!(state_.disk_low.load() || state_.space.is_used_up()) || !state_.leader.load()) {
     history_judged_at_ = now;
     state_.history_bytes_allowed.store(std::numeric_limits<uint64_t>::max());
     return;
   }
+  const uint64_t history = state_.history_bytes.load();
+  if (state_.history_bytes_allowed.load() == std::numeric_limits<uint64_t>::max()) {
+    state_.history_bytes_allowed.store(std::max(history, kWorthwhileBytes / 2));
+  }
   if (now - history_judged_at_ < kPatienceWithHistory) return;
   history_judged_at_ = now;
-  const uint64_t history = state_.history_bytes.load();
   const uint64_t used = stats.file_bytes - std::min(stats.file_bytes, stats.file_bytes_reusable);
   if (history < kWorthwhileBytes || history < used / 3 * 2) return;
   log_warning("the event history takes {} MiB of a full disk: dropping its older half",

@@ -12,6 +12,7 @@
 #include "command/executor.h"
 #include "command/handled_value.h"
 #include "command/qualified_command.h"
+#include "command/space_guard.h"
 #include "resp/quoting.h"
 #include "script/callable.h"
 #include "script/command_cost.h"
@@ -178,8 +179,10 @@ class CommandHost final : public Host {
   }
 
   void run(const CommandSpec& spec, Args args, ReplyWriter& reply) {
-    if (is_write(spec)) return std::get<command::Write>(spec.handler).run(keys_, args, reply);
-    command::run_read(command::read_of(spec), keys_, args, reply);
+    if (!is_write(spec)) return command::run_read(command::read_of(spec), keys_, args, reply);
+    const bool stores = has_flag(spec, command::kFlagWrite) && keys_.script().space != nullptr;
+    if (stores) keys_.script().space->begin_command(spec, true);
+    std::get<command::Write>(spec.handler).run(keys_, args, reply);
   }
 
   // These two return the steps of the command's own work.

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/damage.h"
+#include "state/metered_transaction.h"
 
 namespace kvorum::command {
 
@@ -31,6 +32,8 @@ void HistoryRecorder::begin(storage::Transaction& transaction, UnixMillis stamp)
   recording_ = state_.max_bytes > 0;
   rows_appended_ = 0;
   bytes_appended_ = 0;
+  appended_max_ = UINT64_MAX;
+  event_bytes_ = 0;
   snapshot_bytes_ = 0;
   rows_to_trim_ = 0;
   previous_.clear();
@@ -48,6 +51,7 @@ void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view
   }
   const size_t bytes = key.size() + (value ? value->size() : 0) + change.snapshot.size() +
                        change.delta.size() + previous_.size();
+  event_bytes_ += bytes - previous_.size() + kRowOverheadBytes;
   // The id of a row's first event is its key, so events that share an id (there are more changes
   // than an id can count) must be in the same row.
   if (!row_.empty() && row_.bytes() + bytes > kHistoryRowBytes && id != row_.last()) {

@@ -31,6 +31,14 @@ class HistoryRecorder {
  public:
   // Call it before the first item of an entry or part. Discards anything that was not ended.
   void begin(storage::Transaction& transaction, UnixMillis stamp);
+  // For a disk with little room: how much this entry or part may record of what its changes
+  // replace, and of everything before it leaves a gap.
+  void limit_growth(uint64_t previous_bytes, uint64_t bytes) {
+    previous_room_ = std::min(previous_room_, previous_bytes);
+    appended_max_ = bytes;
+  }
+  // Grows with each recorded event, by about its size without what it has replaced.
+  uint64_t event_bytes() const { return event_bytes_; }
   // Whether events are recorded at the moment. add() checks this too.
   bool recording() const { return recording_; }
   void add(EventId id, const EventKind& kind, std::string_view key,
@@ -73,8 +81,9 @@ class HistoryRecorder {
   void append_row();
   // Snapshots stand for the values of earlier events, so they only count beyond the history's size.
   bool is_full() const {
+    const uint64_t snapshots = std::min(snapshot_bytes_, state_.max_bytes);
     return bytes_appended_ >
-           kHistoryEntryBytesMax + previous_bytes_ + std::min(snapshot_bytes_, state_.max_bytes);
+           std::min(kHistoryEntryBytesMax + previous_bytes_ + snapshots, appended_max_);
   }
   void trim();
   bool may_trim(EventId first, uint64_t removed, uint64_t freed) const;
@@ -88,6 +97,8 @@ class HistoryRecorder {
   // For the current entry or part.
   uint64_t rows_appended_ = 0;
   uint64_t bytes_appended_ = 0;
+  uint64_t appended_max_ = UINT64_MAX;
+  uint64_t event_bytes_ = 0;
   uint64_t snapshot_bytes_ = 0;
   uint64_t previous_bytes_ = 0;
   uint64_t previous_room_ = 0;

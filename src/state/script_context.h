@@ -11,6 +11,7 @@
 namespace kvorum::command {
 
 struct CommandSpec;
+class SpaceGuard;
 namespace acl {
 struct User;
 }
@@ -78,6 +79,7 @@ struct ScriptContext {
 
   // The rest is for scripts that are executed from the log.
   std::vector<ScriptMessage>* messages = nullptr;
+  SpaceGuard* space = nullptr;
   uint64_t steps = 0;  // of all that have run in this part of the entry
   // Set by a script that was stopped: its item must be rolled back, and gets this reply.
   std::string stop_error;

@@ -4,6 +4,7 @@
 
 #include "storage/store/store_format.h"
 #include "storage/store/store_tables.h"
+#include "storage/store/stored_level.h"
 #include "storage/store/wt_session.h"
 
 namespace kvorum::storage {
@@ -54,7 +55,9 @@ Status change_state(WtSession& session, const std::string& folder,
   char applied[kAppliedBytesMax];
   const size_t size = encode_applied(state, applied);
   put(meta.get(), kMetaApplied, {applied, size});
-  put(meta.get(), kMetaConfiguration, raft::encode(configuration));
+  const StoredConfiguration stored = to_stored(configuration, state.configuration_changes);
+  put(meta.get(), kMetaConfiguration, stored.configuration);
+  if (!stored.level.empty()) put(meta.get(), kMetaLevel, stored.level);
   char offset[sizeof(uint32_t)];
   put_u32_le(offset, start.serial_offset);
   put(meta.get(), kMetaSerialOffset, {offset, sizeof(offset)});

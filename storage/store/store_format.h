@@ -33,6 +33,8 @@ inline constexpr std::string_view kMetaPostponed = "~postponed";
 inline constexpr std::string_view kMetaFormat = "format";                // format:u32le
 inline constexpr std::string_view kMetaApplied = "applied";              // see encode_applied
 inline constexpr std::string_view kMetaConfiguration = "configuration";  // raft::encode
+// level:u32le configuration_changes:u64le. Only from feature level 11 on; see stored_level.h.
+inline constexpr std::string_view kMetaLevel = "level";
 // offset:u32le. Absent: 0. It only changes together with the configuration.
 inline constexpr std::string_view kMetaSerialOffset = "serial_offset";
 

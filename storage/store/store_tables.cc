@@ -10,6 +10,7 @@
 #include "base/feature_level.h"
 #include "storage/store/store_folder.h"
 #include "storage/store/store_format.h"
+#include "storage/store/stored_level.h"
 
 namespace kvorum::storage {
 namespace {
@@ -189,9 +190,11 @@ Result<AppliedState> read_state(WT_CURSOR* meta, const std::string& folder) {
                 kDamageAdvice);
   }
   if (state.configuration_changes == 0) return state;
+  const std::string level_row(find(kMetaLevel) == 0 ? value_of(meta) : std::string_view());
   const bool found = find(kMetaConfiguration) == 0;
-  if (const FeatureLevel level = found ? raft::encoded_level(value_of(meta)) : FeatureLevel();
-      !level.is_supported()) {
+  const FeatureLevel level =
+      found ? stored_level(value_of(meta), level_row, state.configuration_changes) : FeatureLevel();
+  if (!level.is_supported()) {
     return fail(
         "the store in {} is at feature level {}, and this version of kvorum supports only {}: "
         "start "
@@ -203,6 +206,7 @@ Result<AppliedState> read_state(WT_CURSOR* meta, const std::string& folder) {
     return fail("the store in {} is damaged: it does not say who the members are. {}", folder,
                 kDamageAdvice);
   }
+  configuration.level = level;
   state.configuration = SharedValue(std::move(configuration));
   if (find(kMetaSerialOffset) == 0) state.serial_offset = decode_serial_offset(value_of(meta));
   return state;

@@ -5,6 +5,7 @@
 #include "storage/store/record_compression.h"
 #include "storage/store/store_format.h"
 #include "storage/store/store_tables.h"
+#include "storage/store/stored_level.h"
 #include "storage/store/wt_backing.h"
 
 namespace kvorum::storage {
@@ -140,7 +141,9 @@ void WtWriter::finish(const AppliedState& state) {
     put_meta(meta.get(), kMetaFormat, {format.data(), format.size()});
   }
   if (state.configuration_changes > 0) {
-    put_meta(meta.get(), kMetaConfiguration, raft::encode(*state.configuration));
+    const StoredConfiguration stored = to_stored(*state.configuration, state.configuration_changes);
+    put_meta(meta.get(), kMetaConfiguration, stored.configuration);
+    if (!stored.level.empty()) put_meta(meta.get(), kMetaLevel, stored.level);
   }
   std::array<char, kAppliedBytesMax> bytes{};
   put_meta(meta.get(), kMetaApplied, {bytes.data(), encode_applied(state, bytes.data())});

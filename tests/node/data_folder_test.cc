@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "base/check.h"
 #include "base/crc32c.h"
 
 namespace kvorum::server {
@@ -67,6 +68,17 @@ TEST_F(DataFolderFixture, RefusesANewerFormat) {
   { ASSERT_TRUE(DataFolder::open(path).has_value()); }
   write("identity", "format 2\n");
   EXPECT_NE(error().find("format '2'"), std::string::npos);
+}
+
+TEST_F(DataFolderFixture, HasTheFormatOfVersion1OnlyBelowFeatureLevel11) {
+  const auto is_old_after = [this](FeatureLevel level) {
+    auto folder = DataFolder::open(path);
+    CHECK(folder && folder->note_level(level) && folder->save_identity(folder->identity()));
+    return read("identity").starts_with("format 1\n");
+  };
+  EXPECT_TRUE(is_old_after(FeatureLevel(10)));
+  EXPECT_FALSE(is_old_after(FeatureLevel(11)));
+  EXPECT_FALSE(is_old_after(FeatureLevel()));
 }
 
 TEST_F(DataFolderFixture, EveryRunHasAHigherNumber) {

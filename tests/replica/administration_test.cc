@@ -81,6 +81,26 @@ TEST_F(AdministrationTest, AddsALearnerAndSaysSoWhenItIsCommitted) {
   EXPECT_EQ(core.configuration().members.at(1).client_address, "host2:2");
 }
 
+TEST_F(AdministrationTest, OrdersAClientsRequestBehindAllChangesOfTheUsers) {
+  const auto add = [this](uint64_t users_version) {
+    administration.begin(
+        decode_admin_request({"add", "2", "host2:1", ""}), true, 1000,
+        [this](bool, std::string text) { answers.push_back(std::move(text)); }, users_version);
+    settle();
+    settle();
+  };
+  settle();
+  administration.know_users(4, false);
+  add(4);
+  EXPECT_THAT(answers, IsEmpty());
+  administration.know_users(5, true);
+  settle();
+  EXPECT_THAT(answers, ElementsAre(kUsersOutdated));
+  EXPECT_THAT(core.configuration().learners, IsEmpty());
+  add(5);
+  EXPECT_THAT(answers, ElementsAre(kUsersOutdated, "OK"));
+}
+
 TEST_F(AdministrationTest, AddingAMemberAgainChangesItsAddress) {
   settle();
   begin({"add", "1", "elsewhere:1", ""});

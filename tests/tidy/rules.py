@@ -138,6 +138,7 @@ LEVEL_HANDLERS = {  # path: why it may compare feature levels or use their numbe
     LEVELS_HEADER: "defines the predicates",
     "raft/types.cc": "encodes the level",
     "raft/configuration.cc": "the level never falls",
+    "storage/store/stored_level.cc": "encodes the level",
     "src/replica/members/feature_levels.cc": "finds the level that all members support",
     "src/replica/members/administration.cc": "raises the level",
 }

@@ -75,6 +75,10 @@ struct ItemText {
     return fmt::format("give keys under '{}' {} ms to renew", shortened(item.prefix),
                        item.milliseconds);
   }
+  std::string operator()(const command::BatchSpaceBudget& item) const {
+    return fmt::format("set the space budget to {} bytes, with {} to spare", item.limit,
+                       item.spare);
+  }
   std::string operator()(const command::BatchCheck& item) const {
     return fmt::format("compare up to {} bytes of the members' state, from '{}'", item.bytes_max,
                        shortened(item.from));

@@ -176,7 +176,11 @@ Result<std::vector<client::Request>> KeyPast::restoring_commands(const std::stri
     if (replaced_.type != ReplacedContent::Type::kUnknown) then = content_from(replaced_);
   }
   then.expires |= replaced_.had_deadline.value_or(false);
-  if (then.type == Type::kCompacted) return fail("the history no longer has its old value");
+  if (then.type == Type::kCompacted) {
+    return fail(
+        "the history no longer has its old value, and did not record it with the change, as when "
+        "the disk is full or very much is removed at once");
+  }
   if (then.type == Type::kUnrecorded) {
     return fail(
         "the history does not record its old value: that of a list, sorted set, stream or very "

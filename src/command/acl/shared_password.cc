@@ -42,6 +42,11 @@ std::string first_hash(const PasswordHashes& hashes) {
 
 }  // namespace
 
+void add_passwords(User& user, const PasswordHashes& hashes) {
+  if (!hashes.empty()) user.any_password = false;
+  user.password_hashes.insert(user.password_hashes.end(), hashes.begin(), hashes.end());
+}
+
 std::string encode(const PasswordReport& report) {
   std::string bytes;
   ByteWriter writer(bytes);

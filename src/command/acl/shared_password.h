@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "command/acl/user.h"
 #include "raft/types.h"
 #include "storage/store/store.h"
 
@@ -22,6 +23,9 @@ namespace kvorum::command::acl {
 
 // Of a password, and then of its other spellings. Empty: no password.
 using PasswordHashes = std::vector<std::string>;
+
+// With any of them, the user no longer accepts every password.
+void add_passwords(User& user, const PasswordHashes& hashes);
 
 // What a member tells the cluster about its option.
 struct PasswordReport {

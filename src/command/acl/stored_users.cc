@@ -6,6 +6,7 @@
 #include "base/feature_level.h"
 #include "command/acl/shared_password.h"
 #include "command/acl/user.h"
+#include "command/acl/user_versions.h"
 #include "command/parse.h"
 #include "state/audit_recorder.h"
 #include "state/collection/stored.h"
@@ -73,6 +74,7 @@ User default_user(const StoredUsers& users) {
 void store_password(Keyspace& keys, const SharedPassword& password, const StoredUsers& users) {
   const bool changed = SharedPassword::read(keys.view()).hashes() != password.hashes();
   password.write(keys);
+  if (changed) count_change_of_password(keys);
   if (!changed || keys.audit() == nullptr) return;
   User user = default_user(users);
   user.password_hashes.clear();
@@ -124,6 +126,7 @@ Status store_users(Keyspace& keys, const StoredUsers& before, const StoredUsers&
     const auto old = before.find(name);
     if (old == before.end() || old->second != user) keys.put_element(user_row(name), user);
   }
+  count_change_of_users(keys, before, users);
   return ok();
 }
 
@@ -190,6 +193,18 @@ StoredUsers read_users(storage::View& view) {
 bool needs_no_login(const StoredUsers& users) {
   const User user = default_user(users);
   return user.enabled && user.any_password;
+}
+
+std::optional<User> read_user(storage::View& view, std::string_view name) {
+  const std::optional<std::string_view> stored = view.element(user_row(name));
+  if (name != kDefaultUser) return stored ? std::optional(decode_user(*stored)) : std::nullopt;
+  User user = stored ? decode_user(*stored) : open_user();
+  add_passwords(user, SharedPassword::read(view).hashes());
+  return user;
+}
+
+bool has_stored_users(storage::View& view) {
+  return view.element(user_row(kDefaultUser)).has_value();
 }
 
 std::span<const CommandSpec> stored_user_commands() {

@@ -8,9 +8,11 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 
+#include "command/acl/user.h"
 #include "command/spec.h"
 #include "storage/store/store.h"
 
@@ -23,6 +25,10 @@ using StoredUsers = std::map<std::string, std::string, std::less<>>;
 StoredUsers read_users(storage::View& view);
 // By the rules of the default user alone, without the shared password.
 bool needs_no_login(const StoredUsers& users);
+// The default user always exists, and comes with the shared password.
+std::optional<User> read_user(storage::View& view, std::string_view name);
+// False while each node has only its initial users.
+bool has_stored_users(storage::View& view);
 
 std::span<const CommandSpec> stored_user_commands();
 

@@ -25,6 +25,7 @@
 #include "identity/cluster_id.h"
 #include "node/folder/plain_file.h"
 #include "storage/store/store_folder.h"
+#include "storage/store/stored_level.h"
 
 namespace kvorum::server {
 
@@ -268,7 +269,8 @@ Status DataFolder::read_identity(const std::string& text) {
   const auto format = shown.find("format");
   if (format == shown.end() || format->second.ends_with('\r')) return damaged(path);
   const bool unfinished = format->second == kUnfinishedFormat;
-  if (format->second != kFormat && !unfinished) {
+  has_level_11_ = format->second == kLevel11Format;
+  if (format->second != kFormat && !has_level_11_ && !unfinished) {
     return fail("{} has format '{}', this kvorum reads {}: start the version that wrote it", path,
                 format->second, kFormat);
   }
@@ -385,9 +387,25 @@ Status DataFolder::make_identity(const ClusterToJoin& join) {
 
 Status DataFolder::save_identity(identity::Identity identity) {
   identity_ = std::move(identity);
+  return write_identity();
+}
+
+bool DataFolder::adopt_level(FeatureLevel level) {
+  return storage::is_stored_apart(level) && !std::exchange(has_level_11_, true);
+}
+
+Status DataFolder::note_level(FeatureLevel level) {
+  if (!adopt_level(level)) return ok();
+  Status written = write_identity();
+  has_level_11_ = written.has_value();
+  return written;
+}
+
+Status DataFolder::write_identity() const {
+  const std::string_view format = has_level_11_ ? kLevel11Format : kFormat;
   const char* began = identity_.joined ? "joined" : identity_.detached ? "detached" : "formed";
   const std::string text = fmt::format("format {}\n{}node {}\nbegan {}\n",
-                                       identity_.unfinished ? kUnfinishedFormat : kFormat,
+                                       identity_.unfinished ? kUnfinishedFormat : format,
                                        identity_.lineage.lines(), identity_.node, began);
   return replace_file(path_ + "/identity", with_checksum(text));
 }

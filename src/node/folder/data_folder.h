@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/feature_level.h"
 #include "base/result.h"
 #include "identity/actions.h"
 #include "net/fd.h"
@@ -63,6 +64,11 @@ class DataFolder {
   const identity::Identity& identity() const { return identity_; }
   // While it is unfinished, no node starts on the folder, so its content can be changed.
   Status save_identity(identity::Identity identity);
+  // From feature level 11 on, only the identity's format keeps version 1.0 from starting on the
+  // folder (storage/store/stored_level.h). True: that format is new, so the identity must be saved.
+  bool adopt_level(FeatureLevel level);
+  // Does both. Other threads may read the identity meanwhile.
+  Status note_level(FeatureLevel level);
   // What identity::Core begins with.
   identity::Stored stored_identity() const;
 
@@ -93,6 +99,7 @@ class DataFolder {
 
  private:
   static constexpr std::string_view kFormat = "1";
+  static constexpr std::string_view kLevel11Format = "1, for feature level 11";
   // Marks the identity while its folder is being changed. Older versions do not know this format,
   // so they refuse the folder too.
   static constexpr std::string_view kUnfinishedFormat = "1-unfinished";
@@ -101,6 +108,7 @@ class DataFolder {
 
   static Result<DataFolder> lock(const std::string& path);
   Status read_identity(const std::string& text);
+  Status write_identity() const;
   Result<replica::Incarnation> last_incarnation() const;
   Status make_identity(const ClusterToJoin& join);
 
@@ -108,6 +116,7 @@ class DataFolder {
   net::Fd lock_;
   identity::Identity identity_;
   bool is_new_ = false;
+  bool has_level_11_ = false;
   std::string divergence_;
   std::string why_stopped_;
 };

@@ -90,7 +90,7 @@ void storage_metrics(http::MetricsText& out, const replica::NodeState& state, co
   out.gauge("disk_used_bytes", state.disk_used_bytes, "Size of the store and the log.");
   out.gauge("disk_free_bytes", state.disk_free_bytes, "Room on the disk of the store.");
   out.gauge("wal_bytes", state.wal_bytes, "Size of the write-ahead log.");
-  out.gauge("writes_refused", state.refuses_writes(), "Whether the disk is too full for writes.");
+  out.gauge("writes_refused", state.lacks_space(), "Whether the disk is too full for writes.");
   out.gauge("store_damaged", state.scrub.damaged.load(), "Whether a scrub has found damage.");
   out.gauge(
       "last_scrub_timestamp_seconds", state.scrub.intact_unix_s,

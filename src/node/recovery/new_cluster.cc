@@ -30,7 +30,7 @@ Status check_new_history(const storage::AppliedState& state, RevisionsUsed used)
   return start ? ok() : tl::unexpected(start.error());
 }
 
-Result<std::string> begin_cluster(const DataFolder& folder, const Config& config,
+Result<std::string> begin_cluster(DataFolder& folder, const Config& config,
                                   const storage::AppliedState& state,
                                   const raft::Configuration& configuration, RevisionsUsed used) {
   const auto start = storage::choose_history_start(state, SystemClock().wall_ms(), used);
@@ -38,6 +38,7 @@ Result<std::string> begin_cluster(const DataFolder& folder, const Config& config
   const auto begun =
       storage::begin_new_history(store_options(folder, config), configuration, *start);
   if (!begun) return tl::unexpected(begun.error());
+  folder.adopt_level(configuration.level);  // the caller saves the identity last
   if (Status s = begin_log(folder, config, begun->applied); !s) return tl::unexpected(s.error());
   return fmt::format(
       "Event ids and fencing tokens continue after revision {}.\n"

@@ -20,6 +20,10 @@ void ReadRequests::answer(uint64_t core_context, bool granted, raft::Index index
   pending_reads_.erase(found);
   index = with_grace(index);
   if (granted && !freshness_) freshness_ = {index, read.asked};
+  // Before the entries that have arrived with this answer are applied, which may change the users.
+  if (granted && index.value() <= state_.applied_index.load()) {
+    state_.users.note_current(state_.shared_version.load(), read.asked);
+  }
   if (!read.loop) return;
   clients_.read_granted(*read.loop, read.context, granted, index);
   const bool has_time = state_.applied_index.load() >= state_.cluster_time.valid_from();

@@ -26,10 +26,12 @@ void StatusPublisher::publish() {
   const Monotonic now = clock_.monotonic();
   if (now < lease_until && state_.applied_index.load() >= core_.commit_index().value()) {
     state_.up_to_date_ns.store(now.count(), std::memory_order_relaxed);
+    state_.users.note_current(state_.shared_version.load(), now);
   } else if (const std::optional<Monotonic> fresh_at = reads_.take_freshness()) {
     // The answer to an earlier request may arrive later.
     const int64_t known = state_.up_to_date_ns.load(std::memory_order_relaxed);
     state_.up_to_date_ns.store(std::max(known, fresh_at->count()), std::memory_order_relaxed);
+    state_.users.note_current(state_.shared_version.load(), *fresh_at);
   }
   // Stored before the lease, so that a thread that sees the lease also sees what was committed.
   state_.commit_index.store(core_.commit_index().value());

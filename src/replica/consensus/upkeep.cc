@@ -8,7 +8,7 @@
 
 namespace kvorum::replica {
 
-// The limits of the event history are decided before the first write of the term.
+// The limits of the event history and of the space are decided before the first write of the term.
 void Upkeep::begin_to_lead() {
   if (led_term_ == core_.term() || !core_.leader_ready() || !order_.known() || !time_.known()) {
     return;
@@ -32,6 +32,8 @@ void Upkeep::propose() {
       history_.max_age_ms != options_.history_age_max_ms) {
     batch.add_history_policy(history_bytes_max, options_.history_age_max_ms);
   }
+  const std::optional<command::SpaceBudget> budget = space_.due();
+  if (budget) batch.add_space_budget(budget->limit, budget->spare);
   if (has_due() || command::history_due(history_, now)) {
     batch.add_expire_due(options_.expire_batch_max);
   }
@@ -39,6 +41,7 @@ void Upkeep::propose() {
   auto id = core_.propose(batch.take(), now);
   if (!id) return;
   in_flight_ = *id;
+  if (budget) space_.proposed(*budget);
 }
 
 // Returns whether there are due keys that the log has not removed yet.

@@ -1,5 +1,5 @@
-// Upkeep: a leader's own entries, which remove due keys and trim the event history. At most one is
-// uncommitted at a time. Owned by the raft stage.
+// Upkeep: a leader's own entries, which remove due keys, trim the event history and set the space
+// budget. At most one is uncommitted at a time. Owned by the raft stage.
 #pragma once
 
 #include <optional>
@@ -8,6 +8,7 @@
 #include "replica/consensus/batch_order.h"
 #include "replica/consensus/cluster_time.h"
 #include "replica/consensus/options.h"
+#include "replica/consensus/space_reports.h"
 #include "replica/node_state.h"
 #include "storage/store/store.h"
 
@@ -16,8 +17,8 @@ namespace kvorum::replica {
 class Upkeep {
  public:
   Upkeep(raft::Core& core, const RaftStageOptions& options, const NodeState& state,
-         const ClusterTime& time, const BatchOrder& order)
-      : core_(core), options_(options), state_(state), time_(time), order_(order) {}
+         const ClusterTime& time, const BatchOrder& order, SpaceReports& space)
+      : core_(core), options_(options), state_(state), time_(time), order_(order), space_(space) {}
 
   // Proposes an entry if one is needed and allowed.
   void propose();
@@ -38,6 +39,7 @@ class Upkeep {
   const NodeState& state_;
   const ClusterTime& time_;
   const BatchOrder& order_;
+  SpaceReports& space_;
 
   std::optional<raft::EntryId> in_flight_;
   raft::Term led_term_;  // the newest term in which this node was ready to lead

@@ -45,6 +45,7 @@ void Writes::add(BatchOrigin origin, std::string data, std::string spare) {
 void Writes::leader_changed() {
   pending_batches_.lost();
   order_.begin_term(core_.term());
+  users_changed_at_ = {};
   paused_until_tick_ = 0;
 }
 
@@ -139,8 +140,10 @@ bool Writes::may_propose(const std::string& data) {
 }
 
 void Writes::propose(std::string data, const command::BatchIdentity& identity) {
+  const bool changes_users = command::BatchReader(data).changes_users();
   const auto id = core_.propose(std::move(data), time_.now());
   CHECK(id.has_value(), "the core had room for the batch");
+  if (changes_users) users_changed_at_ = id->index;
   order_.proposed(identity, id->index);
 }
 

@@ -47,6 +47,10 @@ class Writes {
 
   bool has_pending() const { return !pending_batches_.empty(); }
   const BatchOrder& order() const { return order_; }
+  // For a leader: whether it has applied all changes to the users that its log contains.
+  bool has_applied_users(raft::Index applied) const {
+    return order_.known() && applied >= users_changed_at_;
+  }
 
   // These take effect at the next send().
   void add(BatchOrigin origin, std::string data, std::string spare);
@@ -94,6 +98,7 @@ class Writes {
   PendingBatches pending_batches_;
   std::vector<Withdraw> withdrawals_;  // since the last send()
   BatchOrder order_;
+  raft::Index users_changed_at_;  // the newest such entry that this node has proposed in its term
   uint64_t applier_seen_tick_ =
       0;  // patient: when it last finished an entry, or nobody waited for it
   uint64_t paused_until_tick_ = 0;  // set when the leader refuses a batch

@@ -66,6 +66,9 @@ AdminWords words_of(const CompareStates&) {
 AdminWords words_of(const DescribeMembers&) {
   return {"members"};
 }
+AdminWords words_of(const CheckUsersVersion&) {
+  return {"nothing"};
+}
 AdminWords words_of(const UnknownRequest&) {
   return {"unknown"};
 }
@@ -86,12 +89,25 @@ AdminWords encode(const AdminRequest& request) {
   return std::visit([](const auto& each) { return words_of(each); }, request);
 }
 
+AdminWords with_users_version(AdminWords words, std::optional<uint64_t> version) {
+  if (version) words.insert(words.begin(), {"users", std::to_string(*version)});
+  return words;
+}
+
+std::optional<uint64_t> take_users_version(AdminWords& words) {
+  if (words.size() < 2 || words[0] != "users") return std::nullopt;
+  const uint64_t version = parse_number<uint64_t>(words[1]).value_or(0);
+  words.erase(words.begin(), words.begin() + 2);
+  return version;
+}
+
 AdminRequest decode_admin_request(const AdminWords& words) {
   if (words.empty()) return UnknownRequest{};
   const std::string& verb = words[0];
   const size_t size = words.size();
   if (size == 1 && verb == "check") return CompareStates{};
   if (size == 1 && verb == "members") return DescribeMembers{};
+  if (size == 1 && verb == "nothing") return CheckUsersVersion{};
   if (size == 2 && verb == "promote") return PromoteMember{parse_id(words[1])};
   if (size == 2 && verb == "remove") return RemoveMember{parse_id(words[1])};
   if (size == 2 && verb == "transfer") return TransferLeadership{parse_id(words[1])};

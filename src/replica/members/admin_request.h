@@ -57,13 +57,15 @@ struct TransferLeadership {
 struct CompareStates {};
 // Asks what the leader knows about the members: see membership.h.
 struct DescribeMembers {};
+// Changes nothing. A client sends it before a request that takes another way to the leader.
+struct CheckUsersVersion {};
 // A request from a newer version.
 struct UnknownRequest {};
 
 using AdminRequest =
     std::variant<AddMember, MoveMember, PromoteMember, DemoteMember, NameSite, NameLineage,
                  YieldCluster, MoveVoters, RemoveMember, TransferLeadership, CompareStates,
-                 DescribeMembers, UnknownRequest>;
+                 DescribeMembers, CheckUsersVersion, UnknownRequest>;
 
 // Addresses appear in lists that are separated by blanks and line ends, so they can't contain any.
 bool is_address(std::string_view text);
@@ -72,10 +74,15 @@ bool is_address(std::string_view text);
 //         | "move" <id> <peer address> <client address>
 //         | "promote" <id> | "remove" <id> | "transfer" <id, or 0>
 //         | "demote" <id> | "site" <id> <site> | "move-voters" <site>
-//         | "lineage" <lineage> | "yield" <cluster> | "check" | "members"
+//         | "lineage" <lineage> | "yield" <cluster> | "check" | "members" | "nothing"
 //   kind  = "replica" | "learner"
 using AdminWords = std::vector<std::string>;
 AdminWords encode(const AdminRequest& request);
 AdminRequest decode_admin_request(const AdminWords& words);
+
+// Since feature level 11, a client's request begins with "users" <version>: the users version
+// (command/acl/user_versions.h) under which its node has checked it.
+AdminWords with_users_version(AdminWords words, std::optional<uint64_t> version);
+std::optional<uint64_t> take_users_version(AdminWords& words);
 
 }  // namespace kvorum::replica

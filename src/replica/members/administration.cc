@@ -48,7 +48,7 @@ Administration::Administration(raft::Core& core, Ask ask, StateCheck::Accuse acc
       check_(core, std::move(accuse)) {}
 
 void Administration::begin(AdminRequest request, bool forward, uint64_t deadline_tick,
-                           AdminDone done) {
+                           AdminDone done, std::optional<uint64_t> users_version) {
   if (changes_.size() >= kChangesMax) {
     return done(false, "TRYAGAIN too many changes of the cluster are under way");
   }
@@ -57,12 +57,19 @@ void Administration::begin(AdminRequest request, bool forward, uint64_t deadline
   change.forward = forward;
   change.deadline_tick = deadline_tick;
   change.done = std::move(done);
+  change.users_version = users_version;
   changes_.push_back(std::move(change));
 }
 
 void Administration::answered(const peer::Answer& answer) {
   auto change = std::ranges::find(changes_, answer.id, &Change::asked);
   if (answer.id == 0 || change == changes_.end()) return;
+  if (!answer.ok && answer.text == kUsersOutdated) {
+    change->asked = 0;
+    change->outdated = true;
+    change->why_not_yet = "this node does not have the cluster's newest users yet: ask another";
+    return;
+  }
   if (!answer.ok && answer.text.starts_with("TRYAGAIN")) {
     change->asked = 0;
     change->why_not_yet = answer.text.substr(answer.text.find(' ') + 1);
@@ -191,8 +198,15 @@ std::optional<Administration::End> Administration::go_on(Change& change, UnixMil
   }
   if (!leads) change.roll_call_tick.reset();
   if (handed_over(change)) return End{true, fmt::format("{}", core_.leader())};
+  // If the request is with the leader, the leader's answer decides.
+  const bool unsent = leads || change.asked == 0;
+  if (unsent && change.users_version && *change.users_version < users_version_) {
+    return End{false, std::string(kUsersOutdated)};
+  }
+  if (change.outdated) return std::nullopt;
   if (leads) {
     change.asked = 0;
+    if (change.users_version && !has_newest_users_) return std::nullopt;
     return std::visit([&](const auto& request) { return start(change, request, now); },
                       change.request);
   }
@@ -207,7 +221,7 @@ std::optional<Administration::End> Administration::go_on(Change& change, UnixMil
   // Any change may be requested again, because repeating it changes nothing.
   change.asked = ++last_request_;
   change.asked_whom = leader;
-  ask_(leader, {change.asked, encode(change.request)});
+  ask_(leader, {change.asked, with_users_version(encode(change.request), change.users_version)});
   return std::nullopt;
 }
 

@@ -23,6 +23,10 @@ namespace kvorum::replica {
 // Called at the end: `text` is the answer, or a complete error message.
 using AdminDone = std::function<void(bool ok, std::string text)>;
 
+// The error for a request that was checked against users which have changed since. A client of this
+// node gets it once the node has newer ones, so that the request can be checked again.
+inline constexpr std::string_view kUsersOutdated = "OUTDATED the users have changed";
+
 // Returns whether the request changes nothing. Such a question is answered soon or not at all.
 inline bool is_question(const AdminRequest& request) {
   return std::holds_alternative<DescribeMembers>(request);
@@ -43,7 +47,9 @@ class Administration {
   Administration(raft::Core& core, Ask ask, StateCheck::Accuse accuse);
 
   // `forward`: the request came from a client of this node, so it may be sent on to the leader.
-  void begin(AdminRequest request, bool forward, uint64_t deadline_tick, AdminDone done);
+  // A request without `users_version` is a node's own, and needs no permission.
+  void begin(AdminRequest request, bool forward, uint64_t deadline_tick, AdminDone done,
+             std::optional<uint64_t> users_version = {});
   void answered(const peer::Answer& answer);
   // The link to this node is new. Requests and answers may have been lost with the old link.
   void linked(raft::NodeId node);
@@ -63,6 +69,11 @@ class Administration {
   // Whether learners become voters without an operator's command.
   void promote_learners(bool promote) { promotes_learners_ = promote; }
   raft::NodeId level_held_back_by() const { return level_held_back_by_; }
+  // Called before advance(). `newest`: this node leads, and its log has no later change to them.
+  void know_users(uint64_t version, bool newest) {
+    users_version_ = version;
+    has_newest_users_ = newest;
+  }
   // Continues pending changes. `now` is the cluster time, which stamps entries.
   void advance(uint64_t tick, UnixMillis now);
 
@@ -72,6 +83,8 @@ class Administration {
     bool forward = false;
     uint64_t deadline_tick = 0;
     AdminDone done;
+    std::optional<uint64_t> users_version;
+    bool outdated = false;  // the leader has newer users than that
     // What it waits for: a committed entry, a leader's answer, or the end of a transfer.
     std::optional<raft::EntryId> proposed;
     bool joint = false;                      // `proposed` is only the first of two steps
@@ -104,6 +117,7 @@ class Administration {
   std::optional<End> start(Change& change, const TransferLeadership& request, UnixMillis now);
   std::optional<End> start(Change& change, const CompareStates& request, UnixMillis now);
   std::optional<End> start(Change& change, const DescribeMembers& request, UnixMillis now);
+  static std::optional<End> start(Change& change, const CheckUsersVersion& request, UnixMillis now);
   std::optional<End> start(Change& change, const UnknownRequest& request, UnixMillis now);
   void propose(Change& change, raft::Configuration target, UnixMillis now);
   std::optional<End> propose_voters(Change& change, raft::Configuration target, UnixMillis now);
@@ -127,6 +141,8 @@ class Administration {
   StateCheck check_;
   raft::NodeId level_held_back_by_;
   bool promotes_learners_ = true;
+  uint64_t users_version_ = 0;
+  bool has_newest_users_ = false;
   uint64_t tick_ = 0;
   uint64_t looked_at_ = 0;  // in ticks
   uint64_t asked_at_ = 0;

@@ -324,6 +324,11 @@ std::optional<Administration::End> Administration::start(Change&, const Describe
              report_on_members(core_.status(), levels_, check_, promotes_learners_, disks_, now)};
 }
 
+std::optional<Administration::End> Administration::start(Change&, const CheckUsersVersion&,
+                                                         UnixMillis) {
+  return End{true, "OK"};
+}
+
 std::optional<Administration::End> Administration::start(Change&, const UnknownRequest&,
                                                          UnixMillis) {
   return End{false, "ERR unknown request; is it from a newer version?"};

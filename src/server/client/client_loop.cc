@@ -162,12 +162,13 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
     if (target.blocked != 0) return blocked_writes_.tried(target.blocked, reply);
     if (target.own) return cluster_->writes().answered(reply.bytes);
     if (target.migration != 0) return migrations_.removed(target.migration, reply);
+    Session* session = sessions().find(target.slot, target.session_id);
     if (target.deferral != 0) {
+      if (session != nullptr) users_.change_answered(*session, reply.bytes);
       DeferredReply deferred{
           {target.slot, target.session_id}, target.deferral, std::string(reply.bytes)};
       return handle(deferred);
     }
-    Session* session = sessions().find(target.slot, target.session_id);
     if (session == nullptr) return left_messages_.outcome(target, reply);
     dispatch_->outcome(*session, target, reply);
   });
@@ -339,6 +340,7 @@ void ClientLoop::finish_turn() {
   blocked_reads_.finish_turn();
   blocked_writes_.finish_turn();
   cluster_->finish_turn();
+  users_.finish_turn();
   if (!writes_.finish_turn()) events().look_again();
   pending_reads_.finish_turn();
   dispatch_->finish_turn();

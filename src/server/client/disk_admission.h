@@ -1,5 +1,7 @@
-// Which writes a node accepts while its disk is low. The rules are those of Redis at its memory
-// limit: commands that add data are refused, and those that remove or rearrange it are not.
+// Which writes a node passes on while disks are low. This only refuses early: the executor decides
+// by the cluster's budget (command/space_guard.h). As in Redis at its memory limit, commands that
+// add data are refused, and those that remove or rearrange it are not. Once the budget is used up,
+// short writes that may turn out to add nothing are left to the executor.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +9,7 @@
 
 #include "command/spec.h"
 #include "replica/node_state.h"
+#include "server/session/transaction_state.h"
 #include "state/script_context.h"
 
 namespace kvorum::server {
@@ -18,9 +21,17 @@ inline constexpr size_t kWordsWhileShortMax = 512;
 inline constexpr std::string_view kNoSpace =
     "NOSPACE the disk is full: delete data or add space; until then, writes are refused";
 
-// For a command that is logged. A script needs room, because it is unknown what it will do.
-bool disk_admits(const replica::NodeState& state, const command::CommandSpec& spec);
+// The error for NodeState::refuses_writes().
+inline std::string_view why_writes_are_refused(const replica::NodeState& state) {
+  return state.read_only.load() ? replica::kDamagedReadOnly : kNoSpace;
+}
+
+// For a command that is logged and runs no script. `queued`: it becomes part of a transaction.
+bool disk_admits(const replica::NodeState& state, const command::CommandSpec& spec,
+                 command::Args args, bool queued);
+bool disk_admits(const replica::NodeState& state, const QueuedTransaction& transaction);
 // For a script that was tried on a view, up to its first write.
-bool disk_admits(const replica::NodeState& state, const command::ScriptTrace& tried);
+bool disk_admits(const replica::NodeState& state, const command::ScriptTrace& tried,
+                 command::Args args);
 
 }  // namespace kvorum::server

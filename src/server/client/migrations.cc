@@ -8,6 +8,7 @@
 #include "resp/request_writer.h"
 #include "server/client/auditing.h"
 #include "server/client_memory.h"
+#include "server/session/authentication.h"
 #include "state/database.h"
 
 namespace kvorum::server {
@@ -59,6 +60,7 @@ void Migrations::start(ClientContext& client, const MigrationRequest& request) {
   Migration migration{.deferred = client.defer(),
                       .session = client.session().reference(),
                       .author = author_of_keys(client.node(), client.session()),
+                      .caller = std::string(caller_of(client.session())),
                       .copy = request.copy,
                       .bytes = bytes,
                       .keys = std::move(copies.keys),
@@ -122,6 +124,7 @@ void Migrations::remove_key(uint64_t number, Migration& migration, const command
   const std::vector<std::string> removal = {"DEL", key.key};
   migration.removals.push_back(key.key);
   writes_.sign(migration.author);
+  writes_.set_caller(migration.caller);
   writes_.add_transaction(target, resp::Protocol::kResp2, {&key, 1}, {&removal, 1}, {});
 }
 
@@ -132,7 +135,7 @@ void Migrations::removed(uint64_t number, const WriteReply& reply) {
   Migration& migration = found->second;
   const std::string key = std::move(migration.removals.front());
   migration.removals.pop_front();
-  if (migration.error.empty() && reply.failed) {
+  if (migration.error.empty() && reply.bytes.starts_with('-')) {
     migration.error = reply.bytes.substr(1, reply.bytes.find('\r') - 1);
   } else if (migration.error.empty() && is_null_reply(reply.bytes)) {
     migration.error = fmt::format(

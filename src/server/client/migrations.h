@@ -51,6 +51,7 @@ class Migrations {
     Deferred deferred;
     SessionReference session;
     std::string author;
+    std::string caller;
     bool copy = false;
     size_t bytes = 0;
     std::vector<command::Watched> keys;  // in the order of the commands

@@ -5,6 +5,7 @@
 #include "base/feature_level.h"
 #include "base/logger.h"
 #include "command/acl/permissions.h"
+#include "command/acl/user_versions.h"
 #include "net/connection.h"
 #include "server/client/auditing.h"
 #include "server/client/client_lines.h"
@@ -23,10 +24,7 @@ namespace acl = command::acl;
 
 namespace {
 
-void add_passwords(acl::User& user, const acl::PasswordHashes& hashes) {
-  if (!hashes.empty()) user.any_password = false;
-  user.password_hashes.insert(user.password_hashes.end(), hashes.begin(), hashes.end());
-}
+using Login = acl::Caller::Login;
 
 bool has_cluster(const Config& config, const NodeServices& node) {
   return node.state.has_peers.load() || !config.raft.join.empty();
@@ -45,13 +43,12 @@ void add_configured_protection(acl::User& user, const Config& config, const Node
   user.password_hashes = std::move(wanted.password_hashes);
 }
 
-bool accepts_all_logins(const acl::User& user, const acl::User& earlier) {
-  const auto is_kept = [&user](const std::string& hash) {
-    return std::ranges::count(user.password_hashes, hash) > 0;
-  };
-  return user.enabled &&
-         (user.any_password ||
-          (!earlier.any_password && std::ranges::all_of(earlier.password_hashes, is_kept)));
+// For a revoked login. False: the client was told that its login is right, so it must be closed.
+bool forget_open_login(Session& session) {
+  const Login login = acl::Caller::decode(session.recent_login->caller).login;
+  session.recent_login.reset();
+  session.authenticated = session.let_in = false;
+  return login == Login::kOpen;
 }
 
 bool is_watching(const Session& session) {
@@ -96,7 +93,10 @@ std::shared_ptr<const Account> make_port_account(const Config& config, std::stri
 void Users::refresh() {
   const bool joining = loop_.node().state.joining();
   const uint64_t version = loop_.node().state.shared_version.load();
-  if (version == version_ && joining == preliminary_ && !password_.is_outdated(loop_.config())) {
+  const bool has_versions = loop_.node().state.feature_level.load().has_users_versions();
+  if (version_) logins_.follow(*version_);
+  if (version == version_ && joining == preliminary_ && !password_.is_outdated(loop_.config()) &&
+      has_versions == users_version_.has_value()) {
     return;
   }
   acl::StoredUsers stored;
@@ -109,8 +109,9 @@ void Users::refresh() {
     stored = acl::read_users(view.rows());
     password = acl::SharedPassword::read(view.rows());
     cluster = *view.rows().applied_state().configuration;
+    if (has_versions) users_version_ = acl::users_version(view.rows());
   }));
-  version_ = version;
+  const bool by_cluster = std::exchange(version_, version) != version || joining != preliminary_;
   password_.follow(std::move(password), cluster, acl::needs_no_login(stored), joining);
   replicated_ = !stored.empty();
   if (!replicated_) stored = loop_.node().initial_users;
@@ -126,7 +127,9 @@ void Users::refresh() {
     loop_.node().peers.set_users_required(!stranger.is_open() || stranger.restricted() != nullptr);
     if (!joining) loop_.node().peers.note_users_known();
   }
-  update_sessions();
+  loop_.writes().set_users_version(users_version_);
+  update_sessions(by_cluster);
+  logins_.follow(version);
   preliminary_ = joining;
 }
 
@@ -142,6 +145,8 @@ std::shared_ptr<const Account> Users::make_account(std::string_view stored) cons
     account->permissions = acl::encode(in_scripts);
     account->script_user = std::move(in_scripts);
   }
+  account->caller = acl::Caller{Login::kConfirmed, user.name}.encode();
+  account->open_caller = acl::Caller{Login::kOpen, user.name}.encode();
   apply_options(user);
   return account;
 }
@@ -168,7 +173,7 @@ bool Users::are_shared() const {
   return has_cluster(loop_.config(), loop_.node());
 }
 
-void Users::update_sessions() {
+void Users::update_sessions(bool by_cluster) {
   std::map<std::shared_ptr<const Account>, bool> has_lost;
   loop_.sessions().for_each([&](Session& session) {
     if (session.port->login != PortPolicy::Login::kUsers) return;
@@ -176,16 +181,13 @@ void Users::update_sessions() {
     std::shared_ptr<const Account> now = find(before->user.name);
     if (now == before) return;
     if (now != nullptr && now->user.created != before->user.created) now = nullptr;
-    // The cluster may have revoked a password that this node's options still have.
-    if (now != nullptr && preliminary_ && session.authenticated &&
-        !accepts_all_logins(now->user, before->user)) {
-      now = nullptr;
-    }
+    const bool revoked = by_cluster && now != nullptr && logins_.is_revoked(session, now->user);
+    if (revoked && !forget_open_login(session)) now = nullptr;
     session.account = now != nullptr ? now : std::make_shared<const Account>();
     const auto [lost, first] = has_lost.emplace(before, true);
     if (first && now != nullptr)
       lost->second = !acl::covers(now->user, before->user, loop_.node().table);
-    const bool intruded = session.provisional && must_authenticate(session);
+    const bool intruded = (revoked || session.provisional) && must_authenticate(session);
     const bool outdated = session.listing != Session::Listing::kNone &&
                           !(acl::covers(session.account->readable, before->readable) &&
                             acl::covers(before->readable, session.account->readable));
@@ -239,6 +241,18 @@ bool Users::knows_the_cluster() const {
          (state.up_to_date_ns.load() != 0 || state.lease_until_ns.load() != 0);
 }
 
+bool Users::are_outdated() const {
+  return loop_.node().state.users.leaders_version.load(std::memory_order_relaxed) >
+         users_version_.value_or(0);
+}
+
+bool Users::may_be_outdated() const {
+  constexpr std::chrono::seconds kUsualStaleness{1};
+  const replica::NodeState& state = loop_.node().state;
+  if (users_version_ || state.leader_id.load() == 0 || state.leader.load()) return false;
+  return state.staleness(loop_.now()).value_or(Monotonic::max()) > kUsualStaleness;
+}
+
 void Users::admit(Session& session) {
   if (session.port->login == PortPolicy::Login::kNone) {
     session.account = make_account(acl::encode(acl::open_user()));
@@ -255,12 +269,15 @@ void Users::admit(Session& session) {
   session.account = find(acl::kDefaultUser);
   session.authenticated = session.let_in = session.certificate_pending = false;
   session.provisional = true;
+  session.recent_login.reset();
   confirm(session);
+  if (session.account->is_open()) logins_.note(session, {Login::kOpen, acl::kDefaultUser});
 }
 
 void Users::confirm(Session& session) {
   const bool settles = session.provisional && knows_the_cluster();
   refresh();
+  logins_.confirm(session);
   if (session.certificate_pending) try_certificate(session);
   if (settles) {
     session.provisional = false;
@@ -278,6 +295,7 @@ void Users::try_certificate(Session& session) {
     if (account == nullptr || !account->user.enabled) continue;
     session.provisional = false;
     session.transaction.broken |= session.transaction.open;
+    logins_.note(session, {Login::kCertificate, name});
     return switch_account(session, std::move(account));
   }
 }
@@ -327,6 +345,9 @@ bool Users::log_in(Session& session, std::string_view name, std::string_view pas
   std::shared_ptr<const Account> account = find(name);
   // That `default` accepts any password may be outdated.
   if (!account->is_open() || name != acl::kDefaultUser) session.provisional = false;
+  const std::string hash = acl::hash_password(password);
+  logins_.note(session, session.port->of_node ? acl::Caller{Login::kCertificate, name}
+                                              : acl::Caller{Login::kPassword, name, hash});
   switch_account(session, std::move(account));
   return true;
 }
@@ -478,7 +499,9 @@ void Users::look_after() {
 
 void Users::change(ClientContext& client, std::string_view kind,
                    const std::vector<std::string>& words) {
-  if (loop_.node().state.refuses_writes()) return client.reply().error(kNoSpace);
+  if (loop_.node().state.refuses_writes()) {
+    return client.reply().error(why_writes_are_refused(loop_.node().state));
+  }
   std::vector<std::string_view> args{"users", kind};
   args.insert(args.end(), words.begin(), words.end());
   size_t bytes = 0;
@@ -490,9 +513,19 @@ void Users::change(ClientContext& client, std::string_view kind,
   if (kind == "SET") send_password_report();  // first, because the rules may revoke the password
   Session& session = client.session();
   session.defer();
+  if (session.recent_login != nullptr) session.recent_login->changes_users = true;
   loop_.writes().sign(logged_author(loop_.node(), session));
+  loop_.writes().set_caller(caller_of(session));
   loop_.writes().add({.slot = session.slot, .session_id = session.id, .deferral = session.deferral},
                      session.protocol, args);
+}
+
+void Users::change_answered(Session& session, std::string_view reply) {
+  if (session.recent_login == nullptr) return;
+  session.recent_login->changes_users = false;
+  if (!reply.starts_with('-')) return session.recent_login.reset();
+  const acl::Caller caller = acl::Caller::decode(session.recent_login->caller);
+  session.closing |= !caller.may_log_in_as(session.account->user);
 }
 
 }  // namespace kvorum::server

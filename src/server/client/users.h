@@ -12,6 +12,7 @@
 #include "command/acl/stored_users.h"
 #include "server/client/client_context.h"
 #include "server/client/default_password.h"
+#include "server/client/recent_logins.h"
 #include "server/session/account.h"
 #include "state/denial.h"
 
@@ -20,16 +21,23 @@ namespace kvorum::server {
 class Users {
  public:
   Users(ClientLoop& loop, NodeServices& node, size_t loop_number)
-      : loop_(loop), password_(node, loop_number == 0) {}
+      : loop_(loop), password_(node, loop_number == 0), logins_(node) {}
 
   // Call this before commands run or changes are delivered. Cheap if nothing has changed.
   void refresh();
+  void finish_turn() { logins_.finish_turn(); }
   // Call this regularly.
   void look_after();
   // Whether this node has caught up with a leader since it was started.
   bool knows_the_cluster() const;
   // Whether the accounts were made while the node was joining, and so are not the cluster's.
   bool are_preliminary() const { return preliminary_; }
+  // Whether the leader has told this node of newer users.
+  bool are_outdated() const;
+  // Below feature level 11, nobody checks a write again. So a member that lags has to assume it.
+  bool may_be_outdated() const;
+  // The users version (command/acl/user_versions.h); nothing below that level.
+  std::optional<uint64_t> version() const { return users_version_; }
   // Whether the node has other members, or is to join them.
   bool are_shared() const;
 
@@ -80,11 +88,13 @@ class Users {
   void change_password(ClientContext& client, std::string_view password);
   // Sends a command of command/acl/stored_users.h, and replies once it is applied.
   void change(ClientContext& client, std::string_view kind, const std::vector<std::string>& words);
+  void change_answered(Session& session, std::string_view reply);
 
  private:
   std::shared_ptr<const Account> make_account(std::string_view stored) const;
   void apply_options(command::acl::User& user) const;
-  void update_sessions();
+  // `by_cluster`: the replicated state has changed, and not only an option of this node.
+  void update_sessions(bool by_cluster);
   void try_certificate(Session& session);
   void switch_account(Session& session, std::shared_ptr<const Account> account);
   bool may_keep_listening(const Session& session, const Account& before) const;
@@ -97,11 +107,13 @@ class Users {
   ClientLoop& loop_;
   // What the accounts were made of.
   std::optional<uint64_t> version_;
+  std::optional<uint64_t> users_version_;
   DefaultPassword password_;
   command::acl::StoredUsers stored_;
   bool replicated_ = false;  // otherwise they are the initial ones
   bool preliminary_ = false;
 
+  RecentLogins logins_;
   Accounts accounts_;
   std::map<const PortPolicy*, std::shared_ptr<const Account>> port_accounts_;  // made when needed
   Monotonic next_try_{0};                  // to send the initial users and the report

@@ -87,6 +87,18 @@ void WriteBatcher::set_value_bytes_max(uint64_t bytes) {
   building_ = command::BatchBuilder(bytes);
 }
 
+void WriteBatcher::set_users_version(std::optional<uint64_t> version) {
+  if (version == users_version_) return;
+  flush();
+  users_version_ = version;
+}
+
+void WriteBatcher::mark(const WriteTarget& target) {
+  if (target.chained) building_.chain(target.session_id);
+  building_.set_users_version(users_version_);
+  building_.name_caller(std::exchange(caller_, command::acl::kNodeAsCaller));
+}
+
 // The builder keeps its memory for the next batch, unless this one is large.
 std::string WriteBatcher::take_batch() {
   building_.set_work_limits(work_limits_);
@@ -96,7 +108,7 @@ std::string WriteBatcher::take_batch() {
 
 void WriteBatcher::add(const WriteTarget& target, resp::Protocol protocol, command::Args args,
                        uint64_t handled_bytes) {
-  if (target.chained) building_.chain(target.session_id);
+  mark(target);
   building_.add(args);
   note(target, protocol, handled_bytes);
 }
@@ -105,7 +117,7 @@ void WriteBatcher::add_transaction(const WriteTarget& target, resp::Protocol pro
                                    std::span<const command::Watched> watches,
                                    std::span<const std::vector<std::string>> commands,
                                    std::vector<resp::Protocol> protocols, uint64_t handled_bytes) {
-  if (target.chained) building_.chain(target.session_id);
+  mark(target);
   building_.add_transaction(watches, commands);
   if (!protocols.empty()) command_protocols_.emplace(targets_.size(), std::move(protocols));
   note(target, protocol, handled_bytes);

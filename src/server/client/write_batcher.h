@@ -8,11 +8,13 @@
 #include <functional>
 #include <limits>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "base/feature_level.h"
+#include "command/acl/caller.h"
 #include "command/batch.h"
 #include "command/executable.h"
 #include "raft/limits.h"
@@ -83,6 +85,11 @@ class WriteBatcher {
   void sign(std::string_view author) {
     if (!author.empty()) building_.sign(author);
   }
+  // For the next write, which otherwise counts as the node's own: see caller_of(). `caller` must
+  // stay valid until that write is added.
+  void set_caller(std::string_view caller) { caller_ = caller; }
+  // The users against which all further writes were checked (command/acl/user_versions.h).
+  void set_users_version(std::optional<uint64_t> version);
   void add(const WriteTarget& target, resp::Protocol protocol, command::Args args,
            uint64_t handled_bytes = 0);
   // `protocols` has the protocol of each command's reply. If it is empty, all of them use
@@ -141,6 +148,7 @@ class WriteBatcher {
 
   static constexpr uint64_t kHandledBytesMax = 8 << 20;
 
+  void mark(const WriteTarget& target);
   void note(const WriteTarget& target, resp::Protocol protocol, uint64_t handled_bytes);
   std::string take_batch();
   static void deliver_all(const std::shared_ptr<SentBatch>& batch, const Deliver& deliver);
@@ -152,6 +160,8 @@ class WriteBatcher {
 
   uint64_t value_bytes_max_;
   command::WorkLimits work_limits_;
+  std::optional<uint64_t> users_version_;
+  std::string_view caller_ = command::acl::kNodeAsCaller;
   command::BatchBuilder building_;
   std::vector<WriteTarget> targets_;
   std::vector<resp::Protocol> protocols_;

@@ -59,7 +59,7 @@ Status set_own_options(ClientContext& client, std::vector<RuntimeSettings::Pair>
   }
   if (!users.shares_password()) return node.settings.set(pairs);
   if (Status valid = RuntimeSettings(*node.settings.snapshot()).set(pairs); !valid) return valid;
-  if (node.state.refuses_writes()) return fail("{}", kNoSpace);
+  if (node.state.refuses_writes()) return fail("{}", why_writes_are_refused(node.state));
   std::erase_if(pairs, [](const auto& pair) { return is_password_option(pair.first); });
   return node.settings.set(pairs);
 }
@@ -85,7 +85,7 @@ void config_set(ClientContext& client, Args args) {
   }
   const bool shares_option = status && sets_shared_option(spec, args);
   if (status && password && users.shares_password()) {
-    if (shares_option) client.loop().cluster().options().share_unanswered(args);
+    if (shares_option) client.loop().cluster().options().share_unanswered(client.session(), args);
     return users.change_password(client, *password);
   }
   if (shares_option) return client.loop().cluster().options().share(client, args);

@@ -129,7 +129,7 @@ void persistence_section(Report& report) {
   report.field("rdb_last_bgsave_time_sec", store.checkpoint_last_ms / 1000);
   report.field("aof_enabled", 1);
   report.field("aof_rewrite_in_progress", 0);
-  report.field("aof_last_write_status", state.refuses_writes() ? "err" : "ok");
+  report.field("aof_last_write_status", state.lacks_space() ? "err" : "ok");
   report.field("aof_current_size", state.wal_bytes.load());
   report.field("wal_segments", state.wal_segments.load());
   report.field("wal_syncs", state.wal_syncs.load());

@@ -19,6 +19,7 @@
 #include "server/client/client_loop.h"
 #include "server/commands/archive_commands.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/leader_requests.h"
 #include "server/peer_services.h"
 
 namespace kvorum::server {
@@ -187,7 +188,12 @@ replica::AdminDone audit_and_answer(ClientContext& client, Args args) {
 }
 
 void add(ClientContext& client, Args args) {
-  client.node().peers.post_add(std::string(args[2]), audit_and_answer(client, args));
+  auto add_if_allowed = [&peers = client.node().peers, address = std::string(args[2]),
+                         done = audit_and_answer(client, args)](bool allowed, std::string why) {
+    allowed ? peers.post_add(address, done) : done(false, std::move(why));
+  };
+  if (!client.loop().users().version()) return add_if_allowed(true, {});
+  ask_leader(client, args, replica::CheckUsersVersion{}, std::move(add_if_allowed));
 }
 
 // `Request` is one of the requests that name a node.
@@ -199,13 +205,12 @@ void change(ClientContext& client, Args args) {
     return client.reply().error("ERR a node's id is a positive number: see RAFT MEMBERS");
   }
   const raft::NodeId node(static_cast<uint64_t>(*number));
-  client.node().raft.post(
-      replica::RaftStage::Change{Request{node}, audit_and_answer(client, args)});
+  ask_leader(client, args, Request{node}, audit_and_answer(client, args));
 }
 
 void move_voters(ClientContext& client, Args args) {
-  client.node().raft.post(replica::RaftStage::Change{replica::MoveVoters{std::string(args[2])},
-                                                     audit_and_answer(client, args)});
+  ask_leader(client, args, replica::MoveVoters{std::string(args[2])},
+             audit_and_answer(client, args));
 }
 
 std::optional<identity::TakeoverRequest> takeover_request(Args args) {
@@ -253,9 +258,8 @@ void take_over(ClientContext& client, Args args) {
       });
 }
 
-void check(ClientContext& client, Args) {
-  client.node().raft.post(
-      replica::RaftStage::Change{replica::CompareStates{}, answer_change(client.defer())});
+void check(ClientContext& client, Args args) {
+  ask_leader(client, args, replica::CompareStates{}, answer_change(client.defer()));
 }
 
 void help(ClientContext& client, Args) {

@@ -4,9 +4,18 @@
 #include <optional>
 #include <string>
 
+#include "base/clock.h"
 #include "command/acl/permissions.h"
 
 namespace kvorum::server {
+
+// A login that is not confirmed yet (RecentLogins).
+struct RecentLogin {
+  Monotonic at{0};
+  std::string caller = {};
+  // Its own change of the users is under way, whose outcome shows whether the login was right.
+  bool changes_users = false;
+};
 
 struct Account {
   command::acl::User user = {};
@@ -16,6 +25,9 @@ struct Account {
   std::optional<command::acl::User> script_user = {};
   // The same, encoded for the log: see checks_permissions_late().
   std::string permissions = {};
+  // For the log: an acl::Caller whose login is confirmed, and one that has not logged in.
+  std::string caller = {};
+  std::string open_caller = {};
 
   // Whether a connection may use it without AUTH.
   bool is_open() const { return user.enabled && user.any_password; }

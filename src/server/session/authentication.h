@@ -3,6 +3,7 @@
 
 #include <string_view>
 
+#include "command/acl/caller.h"
 #include "server/session/session.h"
 #include "state/database.h"
 
@@ -30,6 +31,13 @@ inline bool uses_port_password(const Session& session) {
 // As in Redis, a connection keeps receiving what it asked for while no password was required.
 inline bool is_admitted(const Session& session) {
   return session.let_in || !must_authenticate(session);
+}
+
+// Who sends the session's writes, for the log (command/acl/caller.h).
+inline std::string_view caller_of(const Session& session) {
+  if (session.port->login != PortPolicy::Login::kUsers) return command::acl::kNodeAsCaller;
+  if (session.recent_login != nullptr) return session.recent_login->caller;
+  return session.authenticated ? session.account->caller : session.account->open_caller;
 }
 
 // Whether a connection may be shown a qualified key: that it exists, that it changes, and what it

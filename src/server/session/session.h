@@ -126,6 +126,7 @@ struct Session {
   enum class Listing : uint8_t { kNone, kCurrent, kOutdated };
   Listing listing = Listing::kNone;
   bool authenticated = false;
+  std::unique_ptr<RecentLogin> recent_login;
   bool let_in = false;  // it sent commands while no password was required
   // It connected while this node did not know yet whether the cluster requires a password.
   bool provisional = false;

@@ -139,6 +139,7 @@ uint64_t do_piece(Keyspace& keys, const Piece& piece, uint64_t rows_max) {
       keys.keys().repair(rows_max);
       return rows_max;
     case DueWork::kDatabases:
+    case DueWork::kSpaceBudget:
       break;
   }
   CHECK(false, "unknown work is due");
@@ -197,6 +198,46 @@ void abandon_space(Keyspace& keys, uint32_t space) {
   std::string row = due_row(kAnyTime, DueWork::kRemoveSpace);
   ByteWriter(row).u32_be(space);
   keys.put_element(row, {});
+}
+
+bool removes_abandoned(std::string_view row) {
+  if (row.size() < kNameAt || !is_due_work(row)) return false;
+  const auto work = static_cast<DueWork>(row[kNameAt - 1]);
+  return work == DueWork::kRemoveBody || work == DueWork::kRemoveRows ||
+         work == DueWork::kRemoveSpace;
+}
+
+uint64_t abandoned_bytes(Keyspace& keys, std::string_view row, std::string_view progress,
+                         uint64_t enough) {
+  const auto work = static_cast<DueWork>(row[kNameAt - 1]);
+  const std::string_view name = row.substr(kNameAt);
+  uint64_t bytes = 0;
+  const auto count_rows = [&](std::string_view start, const auto& is_abandoned) {
+    keys.view().for_each_element(start, [&](std::string_view key, std::string_view value) {
+      if (!is_abandoned(key)) return false;
+      bytes += key.size() + value.size();
+      return bytes < enough;
+    });
+  };
+  const auto count_body = [&](std::string_view body) {
+    count_rows(body, [body](std::string_view key) { return key.starts_with(body); });
+  };
+  if (work == DueWork::kRemoveBody) count_body(name);
+  if (work == DueWork::kRemoveRows) {
+    count_rows(progress, [name](std::string_view key) { return key < name; });
+  }
+  if (work != DueWork::kRemoveSpace) return bytes;
+  keys.keys().for_each_in_space(
+      get_u32_be(name.data()), [&](std::string_view key, const storage::Record& record) {
+        bytes += key.size() + record.value.size();
+        if (record.header.type == storage::kChunkedString) {
+          count_body(body_id_bytes(StringHead::decode(record.value).body));
+        } else if (record.header.type != storage::ValueType::kString) {
+          if (const auto large = read_large(record.value)) count_body(body_id_bytes(large->body));
+        }
+        return bytes < enough;
+      });
+  return bytes;
 }
 
 void do_due_work(Keyspace& keys, uint64_t rows_max) {

@@ -27,6 +27,7 @@ enum class DueWork : uint8_t {
   kDatabases = 4,     // never due; progress: see Databases
   kRemoveRows = 5,    // name: the row after the last one; progress: the next row
   kRepairKeys = 6,    // since feature level 6; see KeyStore::repair
+  kSpaceBudget = 7,   // never due; since feature level 11; see space_budget.h
 };
 
 // The earliest time at which keys expire or other work is due; 0: never.
@@ -55,6 +56,12 @@ using AbandonedRows = std::map<std::string, std::string, std::less<>>;
 AbandonedRows abandoned_rows(Keyspace& keys, std::string_view body);
 
 void abandon_space(Keyspace& keys, uint32_t space);
+
+// Whether the row is a piece of work that one of the three functions above has recorded.
+bool removes_abandoned(std::string_view row);
+// The keys and values that such work will remove, counted until they reach `enough` bytes.
+uint64_t abandoned_bytes(Keyspace& keys, std::string_view row, std::string_view progress,
+                         uint64_t enough);
 
 // Does the work that is due, but changes at most `rows_max` rows. Abandoned rows are cheap to
 // remove, so SizeLimits::removal_speedup times as many of them may go.

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "command/acl/caller.h"
 #include "command/acl/permissions.h"
+#include "command/acl/user_versions.h"
 #include "tests/sim/clients/writes.h"
 #include "tests/sim/cluster/node.h"
 
@@ -36,6 +38,7 @@ const acl::StoredUsers& KnownUsers::refresh(Node& node, storage::View& view, Mut
   const bool installed = std::exchange(snapshots_, snapshots) != snapshots;
   if (first || !installed || mutation != Mutation::kMissUsersOfSnapshot) {
     users_ = acl::read_users(view);
+    users_version_ = acl::users_version(view);
   }
   return users_;
 }
@@ -57,7 +60,7 @@ Task Accounts::change(size_t account) {
   Words words = {"users", changes.back().removes ? "REMOVE" : "SET", account_name(account)};
   if (!changes.back().removes) {
     words.insert(words.end(), {"reset", "on", "#" + acl::hash_password(password_of(version)),
-                               "~" + granted_key(version), "+get"});
+                               "~" + granted_key(version), "+get", "+set"});
   }
   return {.commands = {words},
           .answered = [this, &changes,
@@ -75,6 +78,26 @@ Task Accounts::trespass() {
           .answered = [this](const Words& reply) {
             if (reply[0] == "OK") world_.violated("a script wrote a key that its user may not");
           }};
+}
+
+// Half of the logins are recent. The others keep their user, but not the keys of the old version.
+std::optional<Task> Accounts::draw_as_user(raft::NodeId node, const KnownUsers& known) {
+  const size_t account = world_.random(kAccounts);
+  const auto stored = known.users().find(account_name(account));
+  if (stored == known.users().end()) return std::nullopt;
+  const acl::User user = acl::decode_user(stored->second);
+  using Login = acl::Caller::Login;
+  const acl::Caller caller =
+      world_.one_in(2) ? acl::Caller{Login::kConfirmed, user.name}
+                       : acl::Caller{Login::kPassword, user.name, user.password_hashes[0]};
+  return Task{.commands = {{"SET", user.selectors[0].keys.some.at(0).text, "x"}},
+              .may_fail = true,
+              .caller = caller.encode(),
+              .users_version = known.users_version(),
+              .answered = [this, node, account, users = acl::StoredUsers{*stored},
+                           asked = world_.now()](const Words& reply) {
+                if (reply[0] == "OK") check(node, users, account, asked);
+              }};
 }
 
 void Accounts::check_final_state(const Ask& ask) {

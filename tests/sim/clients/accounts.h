@@ -1,6 +1,7 @@
 // Accounts: users whose password and keys are replaced, or who are removed, while clients log in on
 // all nodes. Whoever is up to date must know a version that no acknowledged change has replaced,
-// and that version must allow its own password and keys, and no others.
+// and that version must allow its own password and keys, and no others. No write of a replaced
+// version takes effect, whatever its node knows.
 #pragma once
 
 #include <array>
@@ -21,8 +22,12 @@ class Node;
 class KnownUsers {
  public:
   const command::acl::StoredUsers& refresh(Node& node, storage::View& view, Mutation mutation);
+  // Of the last refresh().
+  const command::acl::StoredUsers& users() const { return users_; }
+  uint64_t users_version() const { return users_version_; }
 
  private:
+  uint64_t users_version_ = 0;
   std::optional<uint64_t> version_;
   uint64_t snapshots_ = 0;
   command::acl::StoredUsers users_;
@@ -32,6 +37,8 @@ class Accounts final : public Workload {
  public:
   Accounts(World& world, const command::CommandTable& table, bool scripts);
   Task draw() override;
+  // A write by one of the users that a node knows, however old they are. Nothing if it has none.
+  std::optional<Task> draw_as_user(raft::NodeId node, const KnownUsers& known);
   void check_final_state(const Ask& ask) override;
   // Checks a random user in what an up-to-date node knows, for a request that was sent at `asked`.
   void check_login(raft::NodeId node, const command::acl::StoredUsers& users, Time asked);

@@ -22,6 +22,8 @@ struct Task {
   std::vector<Words> commands;   // several are a transaction
   bool may_fail = false;         // with an error of the command
   std::string permissions = {};  // of a restricted user, for its scripts
+  std::string caller = {};       // an acl::Caller, if a user sends it
+  uint64_t users_version = 0;    // under which its node has let that user in
   std::function<void(const Words& reply)> answered = [](const Words&) {};
   std::function<void()> refused = [] {};
 };

@@ -74,12 +74,36 @@ void Connections::ask() {
   for (uint64_t left = 1 + world_.random(3); left > 0; --left) {
     Request request;
     if (world_.chance(50)) {
-      request.write = simulation_.writes().draw(node_);
+      request.write = draw_write();
     } else {
       request.read = simulation_.reads().draw(node_);
     }
     receive(connection, std::move(request));
   }
+}
+
+// A user's write is checked when it arrives, so it may be old by the time that it is sent.
+Write Connections::draw_write() {
+  if (!world_.one_in(20) || !node_.state().feature_level.load().has_users_versions()) {
+    return simulation_.writes().draw(node_);
+  }
+  users_.refresh(node_, reader_.view(), simulation_.mutation());
+  reader_.finish_turn();
+  std::optional<Task> task = simulation_.writes().accounts().draw_as_user(node_.id(), users_);
+  if (!task) return simulation_.writes().draw(node_);
+  Write write;
+  write.kind = Write::Kind::kTask;
+  write.task = std::make_shared<const Task>(std::move(*task));
+  return write;
+}
+
+void Connections::name_caller(const Write& write) {
+  if (!node_.state().feature_level.load().has_users_versions()) return;
+  if (write.task == nullptr || write.task->caller.empty()) {
+    return writes_.set_users_version(users_.users_version());
+  }
+  writes_.set_users_version(write.task->users_version);
+  if (simulation_.mutation() != Mutation::kTrustOldUsers) writes_.set_caller(write.task->caller);
 }
 
 void Connections::read_under_lease() {
@@ -216,6 +240,7 @@ bool Connections::run_write(Connection& connection, Request& request) {
   if (simulation_.hazards().scripts && node_.state().feature_level.load().has_work_limits()) {
     writes_.set_work_limits(work_limits_at(node_.id()));
   }
+  name_caller(*request.write);
   const server::WriteTarget target{session.slot, session.id, false, commands.size() > 1, nullptr};
   connection.writes.push_back(request);
   if (request.write->task && simulation_.mutation() != Mutation::kUnrestrictedScripts) {

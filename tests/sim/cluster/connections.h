@@ -77,6 +77,8 @@ class Connections final : public server::PendingReadsHost {
   server::Session* find(uint32_t slot, uint64_t session_id) override;
   void resume(server::Session& session) override;
 
+  Write draw_write();
+  void name_caller(const Write& write);
   void receive(Connection& connection, Request request);
   void post(std::function<void()> message);
   void schedule_turn();

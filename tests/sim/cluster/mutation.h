@@ -50,6 +50,7 @@ enum class Mutation : uint8_t {
   kRenewNothing,          // RENEW reports success, but leaves the deadline
   kRenewForAnyone,        // RENEW does not compare the value
   kFetchFirstId,          // FETCH tells clients to watch from before what it returns
+  kTrustOldUsers,         // a write does not say who has sent it, so only its node checks it
 };
 
 struct MutationName {
@@ -108,6 +109,7 @@ inline constexpr std::array kMutations = {
     MutationName{Mutation::kRenewNothing, "renew_nothing"},
     MutationName{Mutation::kRenewForAnyone, "renew_for_anyone"},
     MutationName{Mutation::kFetchFirstId, "fetch_first_id"},
+    MutationName{Mutation::kTrustOldUsers, "trust_old_users"},
 };
 
 }  // namespace kvorum::sim

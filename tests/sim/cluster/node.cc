@@ -188,6 +188,8 @@ void Node::open_stages() {
   // The other values are only reported when they are watched.
   state.disk_low.store(disk_low_);
   state.disk_free_bytes.store(2 * options_.catch_up_log_bytes);
+  // With the smaller room, writes are counted exactly. A low disk has none.
+  state.space.measured({.room = uint64_t{world_.chance(50) ? 64U : 4096U} << 20, .spare = 1 << 20});
   tells_all_ = world_.chance(50);
   if (tells_all_) state.interest.add_all();
   seen_ = {applied.revision, kUnknownChange};

@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "storage/store/store_format.h"
+#include "storage/store/stored_level.h"
 #include "storage/store/wt_session.h"
 #include "store_testing.h"
 
@@ -201,6 +202,37 @@ TEST(StoreOpen, RefusesAFormatFromTheFuture) {
   std::string error = open_error(folder.path());
   EXPECT_TRUE(contains(error, "newer version")) << error;
   EXPECT_TRUE(contains(error, fmt::format("format {}", kStoreFormat + 1))) << error;
+}
+
+// The backup tools of version 1.0 read this row, and refuse a level above 10.
+TEST(StoreOpen, KeepsALevelThatItsStoredConfigurationDoesNotShow) {
+  StoreFolder folder;
+  raft::Configuration configuration;
+  configuration.level = kFeatureLevelMax;
+  {
+    auto store = open_store(folder.path());
+    auto writer = store->new_writer();
+    Transaction& transaction = writer->begin();
+    transaction.set_configuration(configuration);
+    transaction.set_applied(entry(1), 1, 1);
+    ASSERT_TRUE(transaction.commit());
+  }
+  EXPECT_EQ(*open_store(folder.path())->applied_state().configuration, configuration);
+  auto connection = WtConnection::open(folder.path(), "create", {});
+  ASSERT_TRUE(connection);
+  WtSession session(**connection);
+  WtWalk meta(session, kMetaUri);
+  set_key(meta.get(), kMetaConfiguration);
+  ASSERT_EQ(meta.get()->search(meta.get()), 0);
+  EXPECT_EQ(raft::encoded_level(value_of(meta.get())), FeatureLevel(10));
+}
+
+TEST(StoreOpen, ForgetsThatLevelOnceVersion1HasReplacedTheConfiguration) {
+  raft::Configuration configuration;
+  configuration.level = kFeatureLevelMax;
+  const StoredConfiguration stored = to_stored(configuration, 4);
+  EXPECT_EQ(stored_level(stored.configuration, stored.level, 4), kFeatureLevelMax);
+  EXPECT_EQ(stored_level(stored.configuration, stored.level, 5), FeatureLevel(10));
 }
 
 // The format is written last when a store is created.

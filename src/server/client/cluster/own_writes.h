@@ -19,9 +19,12 @@ class OwnWrites {
 
   explicit OwnWrites(WriteBatcher& batcher) : batcher_(batcher) {}
 
-  void send(const std::vector<std::string>& words, Done done) {
+  // `caller`: see WriteBatcher::set_caller(), if a client has asked for it.
+  void send(const std::vector<std::string>& words, Done done,
+            std::string_view caller = command::acl::kNodeAsCaller) {
     const std::vector<std::string_view> args(words.begin(), words.end());
     waiting_.push_back(std::move(done));
+    batcher_.set_caller(caller);
     batcher_.add({.own = true}, resp::Protocol::kResp2, args);
   }
   // For the oldest write in flight.

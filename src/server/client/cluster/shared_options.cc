@@ -10,6 +10,7 @@
 #include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/loop_group.h"
+#include "server/session/authentication.h"
 
 namespace kvorum::server {
 
@@ -57,19 +58,21 @@ void SharedOptions::share(ClientContext& client, command::Args args) {
     });
   }
   update_loops([] {});
-  loop_.cluster().writes().send({"shareoption", std::string(kNotifyOption), flags.to_string()},
-                                [this, deferred](std::string_view reply) {
-                                  reply.starts_with('-') ? reply_not_shared(deferred)
-                                                         : spread(deferred);
-                                });
+  loop_.cluster().writes().send(
+      {"shareoption", std::string(kNotifyOption), flags.to_string()},
+      [this, deferred](std::string_view reply) {
+        reply.starts_with('-') ? reply_not_shared(deferred) : spread(deferred);
+      },
+      caller_of(client.session()));
 }
 
-void SharedOptions::share_unanswered(command::Args args) {
+void SharedOptions::share_unanswered(const Session& session, command::Args args) {
   const NotifyFlags flags =
       NotifyFlags::parse(shared_value_in(args).value_or("")).value_or(NotifyFlags());
   update_loops([] {});
-  loop_.cluster().writes().send({"shareoption", std::string(kNotifyOption), flags.to_string()},
-                                [](std::string_view /*reply*/) {});
+  loop_.cluster().writes().send(
+      {"shareoption", std::string(kNotifyOption), flags.to_string()},
+      [](std::string_view /*reply*/) {}, caller_of(session));
 }
 
 void SharedOptions::spread(const Deferred& deferred) {

@@ -21,7 +21,7 @@ class SharedOptions {
   // subscribers of all members are notified of every later change.
   void share(ClientContext& client, command::Args args);
   // The same, if the command gets the reply of another write that follows.
-  void share_unanswered(command::Args args);
+  void share_unanswered(const Session& session, command::Args args);
 
   // The rest is for loop 0.
   static command::StoredOption read(storage::View& view);

@@ -5,6 +5,7 @@
 
 #include "base/feature_level.h"
 #include "command/lookahead.h"
+#include "command/qualified_command.h"
 #include "server/client/client_loop.h"
 #include "server/session/authentication.h"
 
@@ -239,6 +240,13 @@ void Dispatch::deferred_done(Session& session, uint64_t deferral, std::string re
   session.resume(context_.now());
 }
 
+// For a command with qualified keys that was checked against earlier users.
+bool Dispatch::may_still_run(const Session& session, const Call& call) const {
+  return !session.closing && !must_authenticate(session) &&
+         !users_.check(session, *call.spec, command::shown_command(*call.spec, call.args),
+                       session.database);
+}
+
 void Dispatch::long_read_done(Session& session, LongRead& read) {
   begin_commands();
   session.deferred = false;
@@ -248,7 +256,11 @@ void Dispatch::long_read_done(Session& session, LongRead& read) {
   } else {
     const QueuedCommand& command = read.commands.commands.front();
     const std::vector<std::string_view> args(command.args.begin(), command.args.end());
-    if (read.commands.scripts.wants_to_write) {
+    if (read.commands.scripts.wants_to_write && session.account != read.account &&
+        !may_still_run(session, {command.spec, args})) {
+      answers_.refuse(session, {command.spec, args},
+                      "NOPERM the user's permissions have changed; nothing was written");
+    } else if (read.commands.scripts.wants_to_write) {
       script_commands_.send_long(session, {command.spec, args}, read.commands.scripts);
     } else {
       read_commands_.long_read_done(session, {command.spec, args}, read);

@@ -43,6 +43,7 @@ class Dispatch {
   size_t consume(Session& session, std::string_view input);
   void count_memory(Session& session);
   void after_reply(Session& session);
+  bool may_still_run(const Session& session, const Call& call) const;
 
   LoopContext& context_;
   InputPacing& pacing_;

@@ -148,6 +148,9 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   }
   if (!session.requests.empty() && needs_empty_queue(session, call)) return Verdict::kWait;
   if (serves_data && must_wait_until_joined(session, call)) return wait_until_joined(session, call);
+  if (users_.are_outdated() && needs_newest_users(session, call)) {
+    return session.requests.empty() ? wait_for_state(session, call) : Verdict::kWait;
+  }
   if (const auto denial = users_.check(session, *call.spec, args, database_of(session)))
     return deny(session, call, *denial);
   if (serves_data && needs_current_users(session, call)) {
@@ -209,7 +212,8 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
       needs_intact_store(spec, node_.store)) {
     return std::string(is_write(spec) ? replica::kDamagedReadOnly : why_view_is_lost(node_.state));
   }
-  if (is_write(spec) && !runs_script(spec) && !disk_admits(node_.state, spec)) {
+  if (is_write(spec) && !runs_script(spec) &&
+      !disk_admits(node_.state, spec, call.args, session.transaction.open)) {
     return std::string(kNoSpace);
   }
   if (session.protocol == resp::Protocol::kResp2 && session.subscribed() &&
@@ -254,6 +258,18 @@ Verdict Dispatcher::wait_until_joined(Session& session, const Call& call) {
     const std::string stale = staleness(session, node_.state, node_.clock);
     return answers_.refuse(session, call, stale.empty() ? replica::kStillJoining : stale);
   }
+  return wait_for_state(session, call);
+}
+
+// The commands that a joining node answers reveal no data, and show why this node lags. A takeover
+// is refused while there is a leader.
+bool Dispatcher::needs_newest_users(const Session& session, const Call& call) {
+  return session.port->login == PortPolicy::Login::kUsers &&
+         session.input.command_end > session.read_point.granted_to && !call.is(Role::kTakeover) &&
+         (!has_flag(*call.spec, command::kFlagWhileJoining) || logs_in(call));
+}
+
+Verdict Dispatcher::wait_for_state(Session& session, const Call& call) {
   // Clients do not repeat a subscription that has failed, so it waits as long as a leader answers.
   if (subscribes_to_messages(call) && !session.input_ended && was_only_behind(session.read_point)) {
     session.read_point.refused_to = 0;
@@ -270,7 +286,7 @@ Verdict Dispatcher::wait_until_joined(Session& session, const Call& call) {
 bool Dispatcher::needs_current_users(const Session& session, const Call& call) const {
   if (session.input.command_end <= session.read_point.granted_to) return false;
   if (!logs_in(call)) {
-    if (!session.provisional || queues(session, call)) return false;
+    if (!(session.provisional || users_.may_be_outdated()) || queues(session, call)) return false;
     return call.is(Role::kExec) || is_write(*call.spec) || call.spec->level.has_users() ||
            has_flag(*call.spec, command::kFlagForLeader) ||
            password_set_by(*call.spec, call.args) ||

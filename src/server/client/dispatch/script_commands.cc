@@ -67,7 +67,7 @@ Verdict ScriptCommands::try_as_read(Session& session, const Call& call) {
     return reads_.finish(session, call, tried);
   }
   reads_.take_back(tried);
-  const bool admitted = disk_admits(node_.state, trace_);
+  const bool admitted = disk_admits(node_.state, trace_, call.args);
   trace_.begin(false);
   if (need == Need::kStore) return store(session, call);
   return admitted ? writes_.run(session, call) : answers_.refuse_in_turn(session, call, kNoSpace);
@@ -111,7 +111,7 @@ void ScriptCommands::send_long(Session& session, const Call& call,
   for (std::string_view arg : call.args) bytes += arg.size() + sizeof(uint32_t);
   const std::string_view too_long =
       length_refusal(bytes, context_.config(), node_.state.feature_level.load());
-  if (!too_long.empty() || !disk_admits(node_.state, tried)) {
+  if (!too_long.empty() || !disk_admits(node_.state, tried, call.args)) {
     answers_.refuse(session, call, too_long.empty() ? kNoSpace : too_long);
     return;
   }

@@ -19,6 +19,7 @@
 #include "server/client/waiting/blocked_writes.h"
 #include "server/client/write_load.h"
 #include "server/client_memory.h"
+#include "server/session/authentication.h"
 #include "state/database.h"
 
 namespace kvorum::server {
@@ -179,11 +180,7 @@ bool Transactions::has_room(Session& session) {
 
 // Why a transaction that writes cannot be sent; empty if it can.
 std::string Transactions::send_refusal(const Session& session) const {
-  for (const QueuedCommand& queued : session.transaction.commands) {
-    if (changes_data(queued) && !disk_admits(context_.node.state, *queued.spec)) {
-      return "NOSPACE the disk is full";
-    }
-  }
+  if (!disk_admits(context_.node.state, session.transaction)) return "NOSPACE the disk is full";
   const std::string_view too_long =
       length_refusal(session.transaction.bytes + session.watched.bytes(), context_.config(),
                      context_.feature_level());
@@ -276,6 +273,7 @@ void Transactions::send(Session& session, RunningTransaction running, uint64_t h
   if (checks_late) batcher_.restrict_scripts(session.account->permissions);
   std::vector<resp::Protocol> protocols = data_protocols(session, users_, running.commands);
   batcher_.sign(author_of_keys(context_.node, session));
+  batcher_.set_caller(caller_of(session));
   batcher_.add_transaction(target, session.protocol, session.watched.take(),
                            data_commands(running.commands, needs_commands(session, running)),
                            std::move(protocols), handled_bytes);

@@ -8,6 +8,7 @@
 #include "server/client/disk_admission.h"
 #include "server/client/waiting/blocked_writes.h"
 #include "server/client_memory.h"
+#include "server/session/authentication.h"
 
 namespace kvorum::server {
 
@@ -58,6 +59,7 @@ void WriteCommands::send(Session& session, const Call& call, uint64_t handled) {
   }
   blocked_.before_write(*call.spec, call.args, target.chained);
   batcher_.sign(author_of_keys(context_.node, session));
+  batcher_.set_caller(caller_of(session));
   batcher_.add(target, session.protocol, call.args, handled);
   blocked_.after_write();
 }

@@ -14,6 +14,7 @@
 #include "server/client/loop_notes.h"
 #include "server/client/read_rules.h"
 #include "server/client/write_load.h"
+#include "server/session/authentication.h"
 
 namespace kvorum::server {
 
@@ -253,6 +254,7 @@ void BlockedWrites::send(uint64_t number, Waiter& waiter, Args args, uint64_t ha
   waiter.write = writes_.next();
   if (const Session* session = loop_.sessions.find(waiter.session)) {
     writes_.sign(author_of_keys(loop_.node, *session));
+    writes_.set_caller(caller_of(*session));
   }
   writes_.add(target, waiter.deferred.protocol(), args, handled_bytes);
 }

@@ -1,0 +1,61 @@
+// SpaceReports: every voter tells its leader up to which space budget (state/space_budget.h) its
+// disk has room, and the leader finds the budget that a majority could store. A report is a limit
+// for SpaceBudget::used, so it stays right however late it arrives. Owned by the raft stage.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "raft/core.h"
+#include "replica/consensus/ticks.h"
+#include "replica/node_state.h"
+#include "replica/peer_gateway.h"
+#include "state/space_budget.h"
+
+namespace kvorum::replica {
+
+// The highest limits that a majority of `voters` can store. Nothing if too few have reported.
+using RoomReports = std::map<raft::NodeId, command::SpaceBudget>;
+std::optional<command::SpaceBudget> budget_of_majority(const RoomReports& reports,
+                                                       std::span<const raft::NodeId> voters);
+// Whether the difference is worth an entry or a report, now that `used` is reached.
+bool differs_much(command::SpaceBudget one, command::SpaceBudget other, uint64_t used);
+
+class SpaceReports {
+ public:
+  SpaceReports(const raft::Core& core, const Ticks& ticks, const NodeState& state,
+               PeerGateway& peers)
+      : core_(core), ticks_(ticks), state_(state), peers_(peers), self_(core.status().id) {}
+
+  // Returns false if the note is about something else.
+  //   note = "disk-room" limit spare
+  bool heard(raft::NodeId from, const std::vector<std::string>& note);
+  void leader_changed();
+  void tick();
+
+  // For a leader: the budget that it should log now, if any.
+  std::optional<command::SpaceBudget> due();
+  void proposed(const command::SpaceBudget& budget) { told_ = budget; }
+
+ private:
+  std::optional<command::SpaceBudget> own() const;
+
+  const raft::Core& core_;
+  const Ticks& ticks_;
+  const NodeState& state_;
+  PeerGateway& peers_;
+  const raft::NodeId self_;
+
+  RoomReports reports_;
+  std::map<raft::NodeId, uint64_t> valid_until_tick_;
+  uint64_t complete_by_tick_ = 0;  // until then, a new leader waits for the reports of all voters
+  // What this node has last reported to the current leader, or proposed as that leader.
+  std::optional<command::SpaceBudget> told_;
+  uint64_t repeat_tick_ = 0;
+};
+
+}  // namespace kvorum::replica
