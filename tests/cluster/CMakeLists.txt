@@ -76,7 +76,7 @@ target_link_libraries(damage_store PRIVATE kvorum_options kvorum_storage)
 kvorum_process_test(cluster.grace SCRIPT grace_test.py SECONDS 30 LABELS cluster long
   ENVIRONMENT ${fault_libraries})
 
-foreach(commit b9e1e32 86fee3a 394bd693)
+foreach(commit b9e1e32 86fee3a 394bd693 a5265e36)
   kvorum_process_test(cluster.programs_of_${commit} SCRIPT releases/programs_test.py
     ARGUMENTS ${commit} SECONDS 1800 TIMEOUT 10800 LABELS cluster release)
   # Some of these tests have time limits that assume an idle machine.
@@ -103,6 +103,7 @@ kvorum_process_test(cluster.replies SCRIPT replies_test.py SECONDS 8 LOAD 2 LABE
 kvorum_process_test(cluster.scripts SCRIPT scripts_test.py SECONDS 14 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.tls SCRIPT tls_test.py SECONDS 10 LABELS cluster)
 kvorum_process_test(cluster.users SCRIPT users_test.py SECONDS 8 LABELS cluster)
+kvorum_process_test(cluster.revocation SCRIPT revocation_test.py SECONDS 25 LABELS cluster long)
 kvorum_process_test(cluster.password SCRIPT password_test.py SECONDS 30 LABELS cluster long)
 kvorum_process_test(cluster.key_choice SCRIPT key_choice_test.py SECONDS 8 LABELS cluster long)
 kvorum_process_test(cluster.waiting_order SCRIPT waiting_order_test.py SECONDS 8
@@ -138,6 +139,8 @@ kvorum_process_test(cluster.recovery SCRIPT recovery_test.py SECONDS 20 LABELS c
 kvorum_process_test(cluster.redo SCRIPT redo_test.py SECONDS 20 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.rivals SCRIPT rivals_test.py SECONDS 35 LABELS cluster long)
 kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 45 LOAD 3 LABELS cluster long)
+kvorum_process_test(cluster.space SCRIPT space_test.py SECONDS 70 TIMEOUT 10800 LOAD 2
+  LABELS cluster long)
 kvorum_process_test(cluster.takeover SCRIPT takeover_test.py SECONDS 110 LABELS cluster long)
 kvorum_process_test(cluster.tracking SCRIPT tracking_test.py SECONDS 14 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.watch_ahead SCRIPT watch_ahead_test.py LABELS cluster

@@ -10,6 +10,7 @@ import unittest
 
 from disk_full_test import ARGUMENTS, SmallDisk, run_with_own_mounts
 from nodes import STEADY, Cluster, Node, harness
+from upgrade_test import HOLD, unpack_release
 
 NO_HISTORY = ["--watch.history.max-bytes", "0"]
 UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end"
@@ -40,7 +41,8 @@ TO_REMOVE = [
 
 
 @contextlib.contextmanager
-def small_cluster(size, *flags):
+def small_cluster(size, *flags, release=None):
+    """With `release`, the first node begins with a folder of that commit."""
     with contextlib.ExitStack() as stack:
         disks = [stack.enter_context(SmallDisk()) for _ in range(size)]
         cluster = stack.enter_context(Cluster(0, proxied=False))
@@ -49,6 +51,8 @@ def small_cluster(size, *flags):
                 os.posix_fallocate(ballast.fileno(), 0, BALLAST_BYTES)
             join = cluster.nodes[0] if cluster.nodes else None
             cluster.nodes.append(Node(name, disk, join, [*ARGUMENTS, *flags], False, False, False))
+            if release and join is None:
+                unpack_release(release, "flushed", cluster.nodes[0].folder)
             cluster.nodes[-1].start()
         cluster.wait_voters(size)
         yield cluster
@@ -143,9 +147,11 @@ class Deleting(unittest.TestCase):
             wait_writable(node)
 
     def test_a_write_that_is_larger_than_the_disks_can_be_removed(self):
+        """Only a cluster without a space budget executes such a write."""
         for size in (1, 3):
-            with small_cluster(size, *NO_HISTORY) as cluster:
+            with small_cluster(size, *NO_HISTORY, *HOLD, release="a5265e36") as cluster:
                 node = cluster.nodes[0]
+                node.call("FLUSHALL")
                 node.call("HSET", "hash", *(word for i in range(200) for word in (i, VALUE)))
                 node.call("EVAL", "for i = 1, 50 do redis.call('COPY', 'hash', i) end", 0)
                 self.assertRaisesRegex(harness.ReplyError, "no checkpoint", node.call, "SAVE")

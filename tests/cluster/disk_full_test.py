@@ -46,12 +46,15 @@ def run_with_own_mounts():
 
 
 class SmallDisk:
-    """A tmpfs of DISK_BYTES. Skips the test if this process may not mount."""
+    """A tmpfs. Skips the test if this process may not mount."""
+
+    def __init__(self, size=DISK_BYTES):
+        self.size = size
 
     def __enter__(self):
         self.path = pathlib.Path(tempfile.mkdtemp(prefix="kvorum-disk-"))
         mounted = subprocess.run(
-            ["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", self.path],
+            ["mount", "-t", "tmpfs", "-o", f"size={self.size}", "tmpfs", self.path],
             capture_output=True,
             text=True,
             check=False,

@@ -42,6 +42,13 @@ def status_of(client):
     return pairs(client.call("RAFT", "STATUS"))
 
 
+def unpack_release(commit, name, folder):
+    """Makes that folder of releases/make_folders.py the data of the node in `folder`."""
+    with tarfile.open(pathlib.Path(__file__).parent / f"releases/{commit}.tar.xz") as archive:
+        archive.extractall(folder, [each for each in archive if each.name.startswith(name)])
+    (folder / name).rename(folder / "data")
+
+
 def wait_level(client, level):
     harness.wait_until(
         lambda: status_of(client)["feature_level"] == level, f"feature level {level}"

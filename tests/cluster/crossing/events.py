@@ -129,6 +129,28 @@ def flushall(scene, activity):
     activity.release()
 
 
+def revoke_user(scene, activity):
+    """The subject may not get the change while its activity is held."""
+    login, write = ("AUTH", "former", "word"), ("SET", "by-former", 1)
+    scene.insist(scene.others[0], "ACL", "SETUSER", "former", "on", ">word", "~*", "+@all")
+    if APPLIER not in scene.occupied:
+        scene.catch_up(scene.subject)
+    scene.insist(scene.others[0], "ACL", "DELUSER", "former")
+
+    def trespass(client):
+        try:
+            return client.pipeline([login]) == ["OK"] and client.pipeline([write])
+        except ConnectionError:  # the node has learnt that the user is gone
+            return None
+
+    attempt = scene.background(scene.talk, scene.subject, "a former user", trespass)
+    scene.allow(attempt.done, MEETING_SECONDS)
+    activity.release()
+    scene.await_answers([attempt], "after a revocation")
+    scene.write("revoked", node=scene.subject)
+    assert scene.ask(scene.subject, "EXISTS", "by-former") != 1, "a deleted user has written"
+
+
 def second_activity(kind):
     """Both are held at once, and the seed chooses which goes on first. If the second needs what the
     first occupies, it waits or is refused, and must reach its point after the first's release."""
@@ -157,5 +179,6 @@ FAULTS = [
     Event("hung-disk", hung_disk, {"raft.disk-stall-ms": 2000}),
     Event("leader-change", leader_change),
     Event("flushall", flushall),
+    Event("revoke-user", revoke_user),
 ]
 EVENTS = [*FAULTS, *map(second_activity, ACTIVITIES)]

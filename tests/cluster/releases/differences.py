@@ -8,7 +8,8 @@ defect of the server. Differences that users can notice belong in docs/operation
 import collections
 import pathlib
 
-FIRST, SECOND, THIRD = ALL = ("b9e1e32", "86fee3a", "394bd693")
+FIRST, SECOND, THIRD, FOURTH = ALL = ("b9e1e32", "86fee3a", "394bd693", "a5265e36")
+BEFORE_1_0 = (FIRST, SECOND, THIRD)
 NSD_RELOAD = pathlib.Path(__file__).resolve().parents[2] / "dns/nsd_reload.py"
 
 # Replaces each `old` in a file below tests/. The rest of that test runs unchanged.
@@ -58,6 +59,7 @@ EDITS = (
          'checks.equal("every reason belongs to a m', "#"),
     Edit([SECOND], "cluster/upgrade_test.py", 'LEVEL = b"5"', 'LEVEL = b"11"'),
     Edit([THIRD], "cluster/upgrade_test.py", 'LEVEL = b"9"', 'LEVEL = b"11"'),
+    Edit([FOURTH], "cluster/upgrade_test.py", 'LEVEL = b"10"', 'LEVEL = b"11"'),
     Edit([SECOND], "../src/server/ERRORS.md",
          "(error) ERR value exceeds maximum allowed size (8388608 bytes)", "OK"),
     # A local client may back up to any folder outside the data.
@@ -76,15 +78,17 @@ EDITS = (
     Edit([SECOND], "dns/dns_test.py", 'wait(DOMAIN, "A", "SERVFAIL")\n        self.write("DEL"',
          'wait("big.test", "TXT", "SERVFAIL")\n        self.write("DEL"'),
     # A member with a damaged store rebuilds it instead of stopping.
-    without(ALL, "cluster/corruption_test.py", "a_store_file"),
-    without(ALL, "cluster/corruption_test.py", "a_bit_in_a_page"),
+    without(BEFORE_1_0, "cluster/corruption_test.py", "a_store_file"),
+    without(BEFORE_1_0, "cluster/corruption_test.py", "a_bit_in_a_page"),
     # A leader with a slow disk hands over.
-    without(ALL, "cluster/disk_fault_test.py", "a_leader_with_a_slow_disk"),
+    without(BEFORE_1_0, "cluster/disk_fault_test.py", "a_leader_with_a_slow_disk"),
     # A request that does not fit gets an error, and its connection stays open.
     without([SECOND, THIRD], "hostile/half_commands_test.py", "half_of_a_command"),
     without([SECOND, THIRD], "hostile/half_commands_test.py", "a_transaction"),
     without([THIRD], "http/limits_test.py", "ports_that_fit_alone"),
 
+    # Corrected: a write that fits no disk is refused, where it could end the nodes at every start.
+    without([FOURTH], "cluster/deleting_test.py", "a_write_that_is_larger_than_the_disks"),
     # Corrected: PUBLISH in a script counts its subscribers.
     Edit([SECOND], "cluster/scripts_test.py", "0, message), 0)", "0, message), 3)"),
     # Corrected: a takeover gives up a standby member only on request, and stops the old site.

@@ -11,19 +11,23 @@ release reported it:
     backup    what RAFT BACKUP wrote at the checkpoint
     copying   a node that was killed while a checkpoint was being copied, after a later checkpoint
               had shortened the log. From feature level 9 on
+    overfull  a node that ended at every start, because the 40 copies of a hash in its log fit
+              neither its disk nor its memory. Only at feature level 10; making it needs root
 """
 
 import json
 import pathlib
+import shutil
 import sys
 import tarfile
 import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "clients"))
+sys.path[:0] = [str(HERE.parent), str(HERE.parents[1] / "clients")]
 import harness  # noqa: E402
 import writes  # noqa: E402
 from content import OPTIONS, content  # noqa: E402
+from space_test import capped_cluster  # noqa: E402
 
 NOT_LOGGED = {"migrate"}  # it logs a DEL
 
@@ -93,6 +97,22 @@ def make(out, name):
         (server.folder / "data").rename(out / name)
 
 
+def make_overfull(out):
+    with capped_cluster([(400, 256)]) as cluster:
+        node = cluster.nodes[0]
+        if node.status()["feature_level"] != 10:
+            return
+        with node.client() as client:
+            for field in range(400):
+                client.call("HSET", "source", field, b"0123456789" * 5000)
+            copies = [harness.encode("COPY", "source", f"copy{number}") for number in range(40)]
+            client.send_raw(b"".join(copies))
+            for start in (lambda: None, node.launch):
+                start()
+                harness.wait_until(lambda: not node.running(), "the node ends", 300)
+        shutil.copytree(node.folder / "data", out / "overfull")
+
+
 def stored(member):
     member.uid = member.gid = member.mtime = 0
     member.uname = member.gname = ""
@@ -104,6 +124,7 @@ def main(commit):
         out = pathlib.Path(folder)
         for name in ("kept", "flushed", "copying"):
             make(out, name)
+        make_overfull(out)
         with tarfile.open(HERE / f"{commit}.tar.xz", "w:xz") as archive:
             for path in sorted(out.iterdir()):
                 archive.add(path, path.name, filter=stored)

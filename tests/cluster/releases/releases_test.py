@@ -18,7 +18,7 @@ from content import OPTIONS, content  # noqa: E402
 from nodes import Cluster  # noqa: E402
 from upgrade_test import HOLD, LEVEL, refusal, status_of, wait_level  # noqa: E402
 
-RELEASES = ["b9e1e32", "86fee3a", "394bd693"]
+RELEASES = ["b9e1e32", "86fee3a", "394bd693", "a5265e36"]
 
 
 def unpack(release, name, folder):

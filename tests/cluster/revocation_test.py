@@ -1,0 +1,123 @@
+#!/usr/bin/env python3
+"""Once a change to the users is acknowledged, nothing that it forbids takes effect, also through a
+member that does not have the change yet. What it does not forbid goes on."""
+
+import os
+import unittest
+
+from nodes import STEADY, WAIT_SECONDS, Cluster, harness
+
+OPTIONS = [*STEADY, "--server.request-timeout-ms", "30000"]
+EVERYTHING = ("on", ">word", "~*", "&*", "+@all")
+
+
+def outcome(client):
+    """The next reply, as text."""
+    try:
+        return str(client.reply())
+    except ConnectionError:
+        return "closed"
+
+
+class Revocation(unittest.TestCase):
+    def start(self, options, users):
+        self.cluster = self.enterContext(Cluster(3, options))
+        self.leader, self.late = self.cluster.wait_leader(), self.cluster.follower()
+        for name in ("admin", *users):
+            self.leader.call("ACL", "SETUSER", name, *EVERYTHING)
+        self.admin = self.connect(self.leader, "admin")
+        self.cluster.wait_caught_up()
+
+    def connect(self, node, user=None):
+        client = self.enterContext(harness.Client(node.port, timeout=WAIT_SECONDS))
+        if user is not None:
+            client.call("AUTH", user, "word")
+        return client
+
+    def test_the_cluster_checks_what_a_member_with_old_users_forwards(self):
+        self.start(OPTIONS, ["deleted", "narrowed", "rotated"])
+        early = {
+            (user, number): self.connect(self.late, user)
+            for user in ("admin", "deleted", "narrowed", "rotated")
+            for number in range(4)
+        }
+        for client in early.values():
+            client.call("GET", "anything")
+        self.cluster.one_way(self.leader, self.late)
+        self.admin.call("ACL", "DELUSER", "deleted")
+        self.admin.call("ACL", "SETUSER", "narrowed", "resetkeys", "~own:*", "-@admin")
+        self.admin.call("ACL", "SETUSER", "rotated", "resetpass", ">other")
+        self.admin.call("CONFIG", "SET", "requirepass", "secret")
+        script = ("EVAL", "return redis.call('SET', 'forbidden:script', 1)", 0)
+        early["narrowed", 1].call("CLIENT", "CONSISTENCY", "EVENTUAL")
+        attempts = [
+            (early["deleted", 0], ("SET", "forbidden:deleted", 1), "closed"),
+            (early["deleted", 1], ("ACL", "SETUSER", "forbidden", *EVERYTHING), "NOAUTH|closed"),
+            (early["deleted", 2], ("RAFT", "DEMOTE", self.late.id), "NOAUTH|closed"),
+            (early["narrowed", 0], ("SET", "forbidden:narrowed", 1), "NOPERM"),
+            (early["narrowed", 1], script, ".*ACL failure"),
+            (early["narrowed", 2], ("RAFT", "DEMOTE", self.late.id), "NOPERM"),
+            (self.connect(self.late, "rotated"), ("SET", "forbidden:login", 1), "closed"),
+            (self.connect(self.late), ("SET", "forbidden:stranger", 1), "NOAUTH"),
+            (self.connect(self.late), ("CONFIG", "SET", "requirepass", ""), "NOAUTH"),
+            (early["narrowed", 3], ("SET", "own:key", 1), "OK"),
+            (early["rotated", 0], ("SET", "connected before", 1), "OK"),
+            (early["admin", 0], ("RAFT", "PROMOTE", self.late.id), "OK"),
+            (self.connect(self.late, "admin"), ("SET", "last", 1), "OK"),
+        ]
+        for client, command, _ in attempts:
+            client.send(*command)
+        harness.wait_until(lambda: self.admin.call("EXISTS", "last"), "the writes are forwarded")
+        self.cluster.heal()
+        for client, command, expected in attempts:
+            self.assertRegex(outcome(client), f"^({expected})", command)
+        self.assertEqual(self.admin.call("KEYS", "forbidden*"), [])
+        self.assertNotIn(b"forbidden", self.admin.call("ACL", "USERS"))
+        self.assertEqual(repr(self.admin.call("RAFT", "MEMBERS")).count("'voter'"), 3)
+        self.assertRaisesRegex(harness.ReplyError, "NOAUTH", self.leader.call, "GET", "last")
+
+    def test_a_member_that_knows_of_newer_users_authorises_nothing_while_it_has_a_leader(self):
+        slow = ["--raft.snapshot-bytes-per-second", "1MiB", "--raft.max-tail-bytes", "4MiB"]
+        self.start([*slow, "--server.request-timeout-ms", "2000"], ["deleted"])
+        self.admin.call("SET", "secret", "value")
+        self.cluster.wait_caught_up()
+        self.late.stop()
+        self.admin.call("ACL", "DELUSER", "deleted")
+        for number in range(120):
+            self.admin.call("SET", number, os.urandom(256 << 10))
+        self.admin.call("RAFT", "SNAPSHOT")
+        others = self.cluster.up()
+        client = self.connect(self.late.start())
+        client.call("CLIENT", "CONSISTENCY", "EVENTUAL")
+
+        def read():
+            return client.pipeline([("GET", "secret")])[0]
+
+        harness.wait_until(lambda: str(read()).startswith("TRYAGAIN"), "it hears of the change")
+        for command in (("AUTH", "deleted", "word"), ("PUBLISH", "c", "m"), ("SHUTDOWN",)):
+            self.assertRaisesRegex(harness.ReplyError, "^TRYAGAIN", client.call, *command)
+        self.assertEqual(client.call("PING"), "PONG")
+        for node in others:
+            node.kill()
+        harness.wait_until(lambda: read() == b"value", "reads go on without a leader")
+
+    def test_a_login_just_before_a_change_of_its_password_stays(self):
+        self.start(OPTIONS, ["app"])
+        for _ in range(20):
+            client = self.connect(self.late, "app")
+            client.call("ACL", "SETUSER", "app", "resetpass", ">other")
+            client.call("ACL", "SETUSER", "app", ">word")
+
+    def test_changes_of_other_users_cause_no_errors(self):
+        self.start(OPTIONS, ["app"])
+        client = self.connect(self.late, "app")
+        for number in range(50):
+            self.admin.send("ACL", "SETUSER", f"user{number}", *EVERYTHING)
+            self.admin.send("ACL", "SETUSER", "app", f">word{number}", "+keys")
+        counts = client.pipeline([("INCR", "count"), ("GET", "count")] * 2000)
+        self.assertEqual(counts[::2], list(range(1, 2001)))
+        self.assertEqual([int(count) for count in counts[1::2]], counts[::2])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

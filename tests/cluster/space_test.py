@@ -1,0 +1,255 @@
+#!/usr/bin/env python3
+"""With default options, no sequence of commands leaves a cluster in a state that only more disk or
+memory can repair. A write that does not fit gets NOSPACE and has no effect, and removals always
+work. Runs in a mount namespace of its own, with a small tmpfs and a memory cap for each node.
+
+KVORUM_SEED is the first seed of the random test, and KVORUM_SEEDS their number."""
+
+import contextlib
+import os
+import random
+import re
+import shutil
+import time
+import unittest
+
+from disk_full_test import SmallDisk, run_with_own_mounts
+from nodes import Cluster, Node, harness
+from upgrade_test import unpack_release
+
+MIB = 1 << 20
+SECONDS = 120
+NOISE = random.Random(0).randbytes(16 * MIB)  # so that nothing is compressed
+RETRYABLE = ("TRYAGAIN", "CLUSTERDOWN", "LOADING", "UNCERTAIN")
+COPIES = "for i = 1, ARGV[3] do redis.call('COPY', ARGV[1], ARGV[2] .. i) end return 1"
+
+
+class CappedNode(Node):
+    """Has the default cache for its memory."""
+
+    memory_mib = 0
+
+    def command(self):
+        command = [*super().command(), "--storage.cache-bytes", "0"]
+        return ["prlimit", f"--data={self.memory_mib * MIB}", "--core=0", *command]
+
+
+@contextlib.contextmanager
+def capped_cluster(machines, before_start=lambda node: None):
+    """`machines` has the MiB of disk and of memory of each node."""
+    with contextlib.ExitStack() as stack:
+        disks = [stack.enter_context(SmallDisk(disk * MIB)) for disk, _ in machines]
+        cluster = stack.enter_context(Cluster(0, proxied=False))
+        for name, disk in enumerate(disks):
+            join = cluster.nodes[0] if cluster.nodes else None
+            node = CappedNode(name, disk, join, [], False, False, False)
+            node.memory_mib = machines[name][1]
+            cluster.nodes.append(node)
+            before_start(node)
+            node.start()
+        cluster.wait_voters(len(machines), SECONDS)
+        yield cluster
+
+
+def pipeline(node, commands):
+    with harness.Client(node.port, timeout=SECONDS) as client:
+        return client.pipeline(commands)
+
+
+def lacks_space(reply):
+    return isinstance(reply, harness.ReplyError) and "NOSPACE" in str(reply)
+
+
+def wait_writable(node):
+    write = [("SET", "writable", NOISE[:1000]), ("DEL", "writable")]
+    what = f"node {node.name} takes writes"
+    harness.wait_until(lambda: pipeline(node, write) == ["OK", 1], what, SECONDS, 0.05)
+
+
+def make_hash(key, fields, size):
+    return "HSET", key, *(word for at in range(fields) for word in (at, NOISE[at : at + size]))
+
+
+def history_bytes(node):
+    return int(re.search(rb"history_bytes:(\d+)", node.call("INFO", "everything"))[1])
+
+
+class Directed(unittest.TestCase):
+    def test_copies_that_fit_no_majority_are_refused_and_the_others_stay(self):
+        with capped_cluster([(330, 256), (360, 256), (900, 256)]) as cluster:
+            node = cluster.follower()
+            self.assertEqual(node.call(*make_hash("source", 200, 50_000)), 200)
+            (reply,) = pipeline(node, [("EVAL", COPIES, 0, "source", "scripted", 80)])
+            self.assertTrue(lacks_space(reply), reply)
+            replies = pipeline(node, [("COPY", "source", f"copy{i}") for i in range(80)])
+            self.assertTrue(all(reply == 1 or lacks_space(reply) for reply in replies), replies)
+            self.assertTrue(2 <= replies.count(1) <= 25, replies)
+            cluster.wait_caught_up(SECONDS)
+            for each in cluster.nodes:
+                each.kill()
+            cluster.restart_dead()
+            cluster.wait_caught_up(SECONDS)
+            made = {f"copy{i}".encode() for i, reply in enumerate(replies) if reply == 1}
+            self.assertEqual(set(node.call("KEYS", "*")), made | {b"source"})
+            self.assertEqual(cluster.wait_leader().call("FLUSHALL"), "OK")
+            for each in cluster.nodes:
+                wait_writable(each)
+
+    def test_a_full_disk_takes_removals_and_renewals_without_a_growing_history(self):
+        with capped_cluster([(420, 512)]) as cluster:
+            node = cluster.nodes[0]
+            node.call("SET", "lock", "mine", "PX", 600_000)
+            node.call(*make_hash("0", 20, 45_000))
+            keys = [str(number) for number in range(100)]
+            for key in keys[1:]:
+                harness.wait_until(lambda: pipeline(node, [("COPY", 0, key)]) == [1], "room")
+            self.assertEqual(node.call("SAVE"), "OK")
+            with open(node.folder / "other", "wb") as other:
+                free = shutil.disk_usage(node.folder).free
+                os.posix_fallocate(other.fileno(), 0, free - 60 * MIB)
+            renewal = [("SET", "lock", "mine", "PX", 600_000), ("SET", "new", 1, "PX", 1)]
+
+            def only_renews():
+                renewed, added = pipeline(node, renewal)
+                return renewed == "OK" and lacks_space(added)
+
+            harness.wait_until(only_renews, "the budget is used up")
+            before = history_bytes(node)
+            self.assertEqual(pipeline(node, [("EXPIRE", key, 3600) for key in keys]), [1] * 100)
+            mixed = [("MULTI",), ("SET", "new", 1), ("DEL", keys.pop()), ("EXEC",)]
+            self.assertEqual(pipeline(node, mixed)[-1], ["OK", 1])
+            self.assertLess(history_bytes(node), before + MIB)
+            self.assertEqual(node.restart().call("DEL", *keys), len(keys))
+            wait_writable(node)
+
+    def test_a_folder_that_version_1_0_could_not_open_any_more_opens(self):
+        def unpack(node):
+            unpack_release("a5265e36", "overfull", node.folder)
+
+        with capped_cluster([(400, 256)], unpack) as cluster:
+            node = cluster.nodes[0]
+            self.assertEqual(node.call("DBSIZE", timeout=SECONDS), 41)
+            self.assertEqual(node.call("HLEN", "copy39"), 400)
+            self.assertEqual(node.call("FLUSHALL", timeout=SECONDS), "OK")
+            wait_writable(node)
+
+
+class Clients:
+    """Sends random commands to random nodes, and knows which keys exist."""
+
+    def __init__(self, cluster, choices):
+        self.cluster, self.choices = cluster, choices
+        self.keys = []  # exist, without a near deadline
+        self.absent = set()
+        self.names = (f"key{number}:" for number in range(1 << 30))
+        self.refused = 0
+
+    def send(self, commands, node=None):
+        replies = pipeline(node or self.choices.choice(self.cluster.nodes), commands)
+        for reply in replies:
+            if isinstance(reply, harness.ReplyError):
+                assert lacks_space(reply) or str(reply).startswith(RETRYABLE), reply
+        return replies
+
+    def create(self, commands):
+        """Each command makes the key that it is listed under."""
+        for key, reply in zip(commands, self.send(list(commands.values()))):
+            if lacks_space(reply):
+                self.absent.add(key)
+                self.refused += 1
+            elif not isinstance(reply, harness.ReplyError):
+                self.keys.append(key)
+
+    def new_keys(self, most):
+        return [next(self.names) for _ in range(self.choices.randint(1, most))]
+
+    def grow(self):
+        size = self.choices.choice([900, 45_000, 900_000])
+        fields = self.choices.choice([1, 5 * MIB // size])
+        elements = [NOISE[at : at + size] for at in range(min(fields, 2000))]
+        shape = self.choices.choice([
+            lambda key: ("SET", key, NOISE[: size * len(elements)]),
+            lambda key: make_hash(key, len(elements), size),
+            lambda key: ("RPUSH", key, *elements),
+            lambda key: ("SETRANGE", key, 400 * MIB, elements[0]),
+        ])
+        self.create({key: shape(key) for key in self.new_keys(4)})
+
+    def copy(self):
+        source = self.choices.choice(self.keys)
+        self.create({key: ("COPY", source, key) for key in self.new_keys(120)})
+
+    def copy_in_script(self):
+        prefix, count = next(self.names), self.choices.choice([3, 30, 300])
+        copies = ("EVAL", COPIES, 0, self.choices.choice(self.keys), prefix, count)
+        self.create({f"{prefix}{count}": copies})
+
+    def remove(self, commands):
+        """A member with a full disk may lag, so the client goes on to others."""
+
+        def removed():
+            replies = self.send(commands)
+            return not any(isinstance(reply, harness.ReplyError) for reply in replies)
+
+        harness.wait_until(removed, f"{commands[0][0]} works", SECONDS, 0.05)
+
+    def give_deadlines(self):
+        self.remove([("EXPIRE", key, 3600) for key in self.keys])
+
+    def delete(self):
+        gone = self.choices.sample(self.keys, (len(self.keys) + 3) // 4)
+        command = self.choices.choice([("DEL",), ("PEXPIRE", 1)])
+        self.remove([(command[0], key, *command[1:]) for key in gone])
+        self.keys = [key for key in self.keys if key not in gone]
+        self.absent.update(gone)
+
+    def restart(self):
+        for node in self.choices.sample(self.cluster.nodes, self.choices.choice([1, 3])):
+            node.kill()
+        self.cluster.restart_dead()
+
+    def step(self):
+        steps = [self.grow, self.copy, self.copy_in_script, self.give_deadlines, self.delete]
+        weights = [4, 6, 2, 2, 2, 1]
+        (self.choices.choices([*steps, self.restart], weights)[0] if self.keys else self.grow)()
+        for node in self.cluster.nodes:
+            assert node.running(), f"node {node.name} has ended with {node.process.returncode}"
+
+    def check(self):
+        def found():
+            (keys,) = self.send([("KEYS", "*")])
+            return not isinstance(keys, harness.ReplyError) and [{key.decode() for key in keys}]
+
+        (keys,) = harness.wait_until(found, "a node lists the keys", SECONDS, 0.05)
+        assert keys >= set(self.keys), f"lost: {set(self.keys) - keys}"
+        assert not keys & self.absent, f"refused or removed, but there: {keys & self.absent}"
+
+
+class Random(unittest.TestCase):
+    def run_seed(self, seed):
+        choices = random.Random(seed)
+        machines = [(choices.randint(230, 400), choices.choice([256, 384, 512])) for _ in range(3)]
+        with capped_cluster(machines) as cluster:
+            clients = Clients(cluster, choices)
+            while clients.refused == 0:
+                clients.step()
+            for _ in range(12):
+                clients.step()
+            clients.check()
+            clients.remove([("FLUSHALL",)])
+            for node in cluster.nodes:
+                wait_writable(node)
+            cluster.wait_leader().call("RAFT", "CHECK")  # fails if the members differ
+
+    def test_seeds(self):
+        first = int(os.environ.get("KVORUM_SEED", random.randrange(1 << 31)))
+        count = int(os.environ.get("KVORUM_SEEDS", harness.sized(1, 200)))
+        for seed in range(first, first + count):
+            began = time.monotonic()
+            with self.subTest(KVORUM_SEED=seed):
+                self.run_seed(seed)
+                print(f"seed {seed} passed in {time.monotonic() - began:.0f} s", flush=True)
+
+
+if __name__ == "__main__":
+    run_with_own_mounts()
