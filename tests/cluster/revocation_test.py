@@ -101,6 +101,21 @@ class Revocation(unittest.TestCase):
             node.kill()
         harness.wait_until(lambda: read() == b"value", "reads go on without a leader")
 
+    def test_a_transaction_ends_when_its_login_turns_out_to_be_revoked(self):
+        self.start(OPTIONS, ["rotated"])
+        self.cluster.one_way(self.leader, self.late)
+        self.admin.call("ACL", "SETUSER", "rotated", "resetpass", ">other")
+        client = self.connect(self.late, "rotated")
+        client.call("MULTI")
+        for name in ("first", "second"):
+            client.call("ACL", "SETUSER", name, *EVERYTHING)
+        client.send("EXEC")
+        self.connect(self.late, "admin").send("SET", "last", 1)
+        harness.wait_until(lambda: self.admin.call("EXISTS", "last"), "the writes are forwarded")
+        self.cluster.heal()
+        self.assertNotIn("OK", outcome(client))
+        self.assertEqual(self.admin.call("ACL", "USERS"), [b"admin", b"default", b"rotated"])
+
     def test_a_login_just_before_a_change_of_its_password_stays(self):
         self.start(OPTIONS, ["app"])
         for _ in range(20):

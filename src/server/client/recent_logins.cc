@@ -26,7 +26,9 @@ void RecentLogins::note(Session& session, const command::acl::Caller& caller) {
 }
 
 void RecentLogins::confirm(Session& session) const {
-  if (session.recent_login != nullptr && session.recent_login->at <= current_at_) {
+  // While it changes the users, is_revoked() lets every change pass. The reply decides.
+  const RecentLogin* login = session.recent_login.get();
+  if (login != nullptr && !login->changes_users && login->at <= current_at_) {
     session.recent_login.reset();
   }
 }

@@ -249,8 +249,13 @@ bool Users::are_outdated() const {
 bool Users::may_be_outdated() const {
   constexpr std::chrono::seconds kUsualStaleness{1};
   const replica::NodeState& state = loop_.node().state;
-  if (users_version_ || state.leader_id.load() == 0 || state.leader.load()) return false;
-  return state.staleness(loop_.now()).value_or(Monotonic::max()) > kUsualStaleness;
+  return are_checked_only_here() &&
+         state.staleness(loop_.now()).value_or(Monotonic::max()) > kUsualStaleness;
+}
+
+bool Users::are_checked_only_here() const {
+  const replica::NodeState& state = loop_.node().state;
+  return !users_version_ && state.leader_id.load() != 0 && !state.leader.load();
 }
 
 void Users::admit(Session& session) {
@@ -525,7 +530,11 @@ void Users::change_answered(Session& session, std::string_view reply) {
   session.recent_login->changes_users = false;
   if (!reply.starts_with('-')) return session.recent_login.reset();
   const acl::Caller caller = acl::Caller::decode(session.recent_login->caller);
-  session.closing |= !caller.may_log_in_as(session.account->user);
+  if (caller.may_log_in_as(session.account->user)) return;
+  // The rest of its transaction is still to be run.
+  forget_open_login(session);
+  session.account = std::make_shared<const Account>();
+  session.closing = true;
 }
 
 }  // namespace kvorum::server

@@ -34,7 +34,9 @@ class Users {
   bool are_preliminary() const { return preliminary_; }
   // Whether the leader has told this node of newer users.
   bool are_outdated() const;
-  // Below feature level 11, nobody checks a write again. So a member that lags has to assume it.
+  // Below feature level 11, nobody checks again what a follower passes on.
+  bool are_checked_only_here() const;
+  // Then a member that lags has to assume newer users.
   bool may_be_outdated() const;
   // The users version (command/acl/user_versions.h); nothing below that level.
   std::optional<uint64_t> version() const { return users_version_; }

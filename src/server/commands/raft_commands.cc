@@ -245,17 +245,24 @@ void take_over(ClientContext& client, Args args) {
   }
   std::optional<AuditedCommand> audited;
   if (request->confirmed) audited = audit_request(client, args, {});
-  client.node().peers.post_takeover(
-      std::move(*request),
-      [deferred = client.defer(), audited](const Result<identity::TakeoverReport>& report) {
-        if (audited) report ? audited->note("done") : audited->note_error(report.error().message);
-        deferred.reply([&](resp::ReplyWriter& reply) {
-          if (!report) return reply.error(report.error().message);
-          std::vector<Pair> pairs;
-          for (const auto& [name, value] : *report) pairs.push_back({name, value});
-          write_map(reply, pairs);
-        });
-      });
+  auto answer = [deferred = client.defer(),
+                 audited](const Result<identity::TakeoverReport>& report) {
+    if (audited) report ? audited->note("done") : audited->note_error(report.error().message);
+    deferred.reply([&](resp::ReplyWriter& reply) {
+      if (!report) return reply.error(report.error().message);
+      std::vector<Pair> pairs;
+      for (const auto& [name, value] : *report) pairs.push_back({name, value});
+      write_map(reply, pairs);
+    });
+  };
+  // Other takeovers are for a cluster without a leader, which could not check anything.
+  const bool stops_cluster = request->confirmed && !request->yield_to.empty();
+  auto post_if_allowed = [&peers = client.node().peers, request = std::move(*request), answer](
+                             bool allowed, const std::string& why) {
+    allowed ? peers.post_takeover(request, answer) : answer(fail("{}", why));
+  };
+  if (!stops_cluster || !client.loop().users().version()) return post_if_allowed(true, {});
+  ask_leader(client, args, replica::CheckUsersVersion{}, std::move(post_if_allowed));
 }
 
 void check(ClientContext& client, Args args) {

@@ -286,10 +286,12 @@ Verdict Dispatcher::wait_for_state(Session& session, const Call& call) {
 bool Dispatcher::needs_current_users(const Session& session, const Call& call) const {
   if (session.input.command_end <= session.read_point.granted_to) return false;
   if (!logs_in(call)) {
-    if (!(session.provisional || users_.may_be_outdated()) || queues(session, call)) return false;
-    return call.is(Role::kExec) || is_write(*call.spec) || call.spec->level.has_users() ||
-           has_flag(*call.spec, command::kFlagForLeader) ||
-           password_set_by(*call.spec, call.args) ||
+    const bool for_leader = has_flag(*call.spec, command::kFlagForLeader);
+    const bool doubts = session.provisional ||
+                        (for_leader ? users_.are_checked_only_here() : users_.may_be_outdated());
+    if (!doubts || queues(session, call)) return false;
+    return for_leader || call.is(Role::kExec) || is_write(*call.spec) ||
+           call.spec->level.has_users() || password_set_by(*call.spec, call.args) ||
            (node_.state.feature_level.load().has_one_server() &&
             sets_shared_option(*call.spec, call.args));
   }

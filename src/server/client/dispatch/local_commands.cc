@@ -6,6 +6,7 @@
 
 #include "server/client/cluster/earlier_messages.h"
 #include "server/client/users.h"
+#include "server/session/authentication.h"
 
 namespace kvorum::server {
 
@@ -54,6 +55,9 @@ void LocalCommands::run_queued(Session& session, const QueuedCommand& queued, st
   args_.assign(queued.args.begin(), queued.args.end());
   resp::ReplyWriter reply(out, session.protocol);
   // The user may have changed since the command was queued.
+  if (!has_flag(*queued.spec, command::kFlagNoAuth) && !is_admitted(session)) {
+    return reply.error("NOAUTH Authentication required.");
+  }
   if (const auto denial = users_.check(session, *queued.spec, args_, session.database)) {
     return reply.error("NOPERM " + denial->text(session.account->user.name));
   }
