@@ -14,6 +14,11 @@ namespace {
 constexpr std::array<std::string_view, 6> kOtherBriefWrites{"set",  "setex",  "psetex",
                                                             "mset", "msetex", "del"};
 constexpr size_t kBriefBatchBytesMax = 128 << 10;
+// More than all brief entries of one transaction add, apart from the strings that they write anew.
+constexpr uint64_t kRoomForBriefBytes = 512 << 20;
+// A command of a few bytes may write a whole string anew, in the store and in the history.
+constexpr uint64_t kRewrittenBytesMax = 2 << 20;
+constexpr uint64_t kLoggedCallBytesMin = 8;
 
 bool is_one_of(const CommandSpec& spec, std::span<const std::string_view> names) {
   return std::ranges::find(names, spec.name) != names.end();
@@ -74,6 +79,25 @@ bool is_brief_batch(const CommandTable& table, std::string_view data) {
     if (!is_brief_item(item)) return false;
   }
   return reader.ok();
+}
+
+bool brief_batch_fits(const CommandTable& table, std::string_view data, uint64_t room) {
+  if (room < kRoomForBriefBytes) return false;
+  const uint64_t rewrites_max = (room - kRoomForBriefBytes) / kRewrittenBytesMax;
+  if (data.size() / kLoggedCallBytesMin <= rewrites_max) return true;
+  uint64_t rewrites = 0;
+  const auto count = [&](Args args) {
+    const CommandSpec* const spec = table.find(args);
+    rewrites += spec != nullptr && (has_flag(*spec, kFlagMovesValues) || edits_string(*spec));
+  };
+  BatchReader reader(data);
+  for (BatchItem item; reader.next(item);) {
+    if (const auto* command = std::get_if<BatchCommand>(&item)) count(command->args);
+    if (const auto* transaction = std::get_if<BatchTransaction>(&item)) {
+      std::ranges::for_each(transaction->commands, count);
+    }
+  }
+  return rewrites <= rewrites_max;
 }
 
 }  // namespace kvorum::command

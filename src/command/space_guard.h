@@ -19,8 +19,6 @@ inline constexpr std::string_view kDoesNotFit =
 
 // So much may be added on the way by a write that fits in the end, however full the disks are.
 inline constexpr uint64_t kPassingBytesMin = 2 << 20;
-// With this much room, no brief entry (brief.h) is refused, so its transaction is not rolled back.
-inline constexpr uint64_t kRoomForBriefBytes = 512 << 20;
 
 enum class Growth : uint8_t {
   kRemoves,     // is never refused

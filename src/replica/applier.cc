@@ -353,13 +353,13 @@ bool Applier::needs_own_transaction(const CommittedEntry& committed) const {
 // It takes little time, and is never rolled back. Any write may be at earlier levels, or if
 // the space budget is low.
 bool Applier::is_briefly_executed(const CommittedEntry& committed) const {
+  const std::string_view data = committed.entry->data;
   const std::optional<command::SpaceBudget> budget = state_.space.budget();
-  if (!state_.space.used() || (budget && budget->room() < command::kRoomForBriefBytes))
-    return false;
-  return state_.feature_level.load(std::memory_order_relaxed).has_all_rows() &&
+  return state_.space.used() &&
+         state_.feature_level.load(std::memory_order_relaxed).has_all_rows() &&
          committed.entry->kind == raft::EntryKind::kCommands &&
-         (committed.origin ? committed.origin->brief
-                           : command::is_brief_batch(table_, committed.entry->data));
+         (committed.origin ? committed.origin->brief : command::is_brief_batch(table_, data)) &&
+         (!budget || command::brief_batch_fits(table_, data, budget->room()));
 }
 
 void Applier::show_up_to(raft::Index index) {

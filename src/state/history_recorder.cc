@@ -51,7 +51,7 @@ void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view
   }
   const size_t bytes = key.size() + (value ? value->size() : 0) + change.snapshot.size() +
                        change.delta.size() + previous_.size();
-  event_bytes_ += bytes - previous_.size() + kRowOverheadBytes;
+  event_bytes_ += bytes - previous_.size() - change.snapshot.size() + kRowOverheadBytes;
   // The id of a row's first event is its key, so events that share an id (there are more changes
   // than an id can count) must be in the same row.
   if (!row_.empty() && row_.bytes() + bytes > kHistoryRowBytes && id != row_.last()) {

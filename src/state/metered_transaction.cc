@@ -7,6 +7,7 @@ namespace {
 
 // So a write that changes the same rows again and again does not count for much more than it adds.
 constexpr uint64_t kGuessedBytesMax = 64 << 20;
+constexpr uint64_t kElementBytesAfterStopMax = 1 << 20;
 
 }  // namespace
 
@@ -14,7 +15,8 @@ void MeteredTransaction::begin(storage::Transaction& inner, bool exact) {
   inner_ = &inner;
   exact_ = exact;
   guessed_bytes_ = 0;
-  stopped_ = erased_all_ = false;
+  element_bytes_after_stop_ = 0;
+  stopped_ = cut_ = erased_all_ = false;
   end_write();
 }
 
@@ -30,29 +32,29 @@ void MeteredTransaction::end_write() {
 }
 
 void MeteredTransaction::for_each(std::string_view prefix, const Visit& visit) {
-  inner_->for_each(prefix, until_stopped(visit));
+  inner_->for_each(prefix, until_cut(visit));
 }
 
 void MeteredTransaction::for_each_from(std::string_view start, const Visit& visit) {
-  inner_->for_each_from(start, until_stopped(visit));
+  inner_->for_each_from(start, until_cut(visit));
 }
 
 void MeteredTransaction::for_each_element(std::string_view start, const VisitElement& visit) {
-  inner_->for_each_element(start, until_stopped(visit));
+  inner_->for_each_element(start, until_cut(visit));
 }
 
 void MeteredTransaction::for_each_element_back(std::string_view end, const VisitElement& visit) {
-  inner_->for_each_element_back(end, until_stopped(visit));
+  inner_->for_each_element_back(end, until_cut(visit));
 }
 
 void MeteredTransaction::for_each_element_of(std::string_view prefix, std::string_view start,
                                              const VisitElement& visit) {
-  inner_->for_each_element_of(prefix, start, until_stopped(visit));
+  inner_->for_each_element_of(prefix, start, until_cut(visit));
 }
 
 void MeteredTransaction::for_each_element_back_of(std::string_view prefix, std::string_view end,
                                                   const VisitElement& visit) {
-  inner_->for_each_element_back_of(prefix, end, until_stopped(visit));
+  inner_->for_each_element_back_of(prefix, end, until_cut(visit));
 }
 
 bool MeteredTransaction::count_row(size_t key_bytes, size_t value_bytes,
@@ -67,7 +69,7 @@ bool MeteredTransaction::count_row(size_t key_bytes, size_t value_bytes,
     counts_.freed += *old_value_bytes - value_bytes;
   }
   stopped_ |= counts_.added > added_max_;
-  return !stopped_;
+  return !cut_;
 }
 
 void MeteredTransaction::put(std::string_view key, const storage::KeyHeader& header,
@@ -87,11 +89,11 @@ bool MeteredTransaction::erase(std::string_view key) {
   if (const std::optional<storage::Record> old = looks_up() ? get(key) : std::nullopt) {
     counts_.freed += key.size() + old->value.size();
   }
-  return !stopped_ && inner_->erase(key);
+  return !cut_ && inner_->erase(key);
 }
 
 void MeteredTransaction::erase_all() {
-  if (stopped_) return;
+  if (cut_) return;
   if (looks_up()) {
     inner_->for_each({}, [this](std::string_view key, const storage::Record& record) {
       counts_.freed += key.size() + record.value.size();
@@ -104,6 +106,10 @@ void MeteredTransaction::erase_all() {
 
 bool MeteredTransaction::count_element(std::string_view key, std::string_view value) {
   ++counts_.edits;
+  if (stopped_ && !removes_abandoned(key)) {
+    element_bytes_after_stop_ += key.size() + value.size() + kRowOverheadBytes;
+    cut_ = element_bytes_after_stop_ > kElementBytesAfterStopMax;
+  }
   if (!looks_up()) return count_row(key.size(), value.size(), std::nullopt);
   const std::optional<std::string_view> old = element(key);
   if (!old && removes_abandoned(key)) counts_.abandoned.emplace_back(key, value);
@@ -125,11 +131,11 @@ void MeteredTransaction::erase_element(std::string_view key) {
   if (const std::optional<std::string_view> old = looks_up() ? element(key) : std::nullopt) {
     counts_.freed += key.size() + old->size();
   }
-  if (!stopped_) inner_->erase_element(key);
+  if (!cut_) inner_->erase_element(key);
 }
 
 void MeteredTransaction::erase_elements(std::string_view first, std::string_view last) {
-  if (stopped_) return;
+  if (cut_) return;
   if (looks_up()) {
     inner_->for_each_element(first, [&](std::string_view key, std::string_view value) {
       if (key <= last) counts_.freed += key.size() + value.size();

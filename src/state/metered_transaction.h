@@ -1,7 +1,8 @@
 // MeteredTransaction: passes everything on to a transaction, and counts in logical bytes what is
-// added and freed. It stops a write that adds too much: it then behaves as a transaction that has
-// failed, which every command survives. The counts are the same on every member. Owned by the
-// executor.
+// added and freed. It *stops* a write that adds too much: failed() is true from then on, and the
+// write must be rolled back. If the write still goes on adding elements, it is *cut*: it reads and
+// changes nothing any more, as when the engine gives up a large transaction. The counts are the
+// same on every member. Owned by the executor.
 #pragma once
 
 #include <cstdint>
@@ -46,10 +47,10 @@ class MeteredTransaction final : public storage::Transaction {
   bool erased_all() const { return erased_all_; }  // since begin()
 
   std::optional<storage::Record> get(std::string_view key) override {
-    return stopped_ ? std::nullopt : inner_->get(key);
+    return cut_ ? std::nullopt : inner_->get(key);
   }
   std::optional<storage::KeyHeader> header(std::string_view key) override {
-    return stopped_ ? std::nullopt : inner_->header(key);
+    return cut_ ? std::nullopt : inner_->header(key);
   }
   void for_each(std::string_view prefix, const Visit& visit) override;
   void for_each_from(std::string_view start, const Visit& visit) override;
@@ -70,7 +71,7 @@ class MeteredTransaction final : public storage::Transaction {
     inner_->for_each_history_back(before, visit);
   }
   std::optional<std::string_view> element(std::string_view key) override {
-    return stopped_ ? std::nullopt : inner_->element(key);
+    return cut_ ? std::nullopt : inner_->element(key);
   }
   void for_each_element(std::string_view start, const VisitElement& visit) override;
   void for_each_element_back(std::string_view end, const VisitElement& visit) override;
@@ -80,11 +81,11 @@ class MeteredTransaction final : public storage::Transaction {
                                 const VisitElement& visit) override;
   std::optional<uint64_t> count_elements_in_memory(std::string_view start,
                                                    std::string_view end) override {
-    return stopped_ ? std::nullopt : inner_->count_elements_in_memory(start, end);
+    return cut_ ? std::nullopt : inner_->count_elements_in_memory(start, end);
   }
   std::optional<std::string> element_after_in_memory(std::string_view start,
                                                      uint64_t skipped) override {
-    return stopped_ ? std::nullopt : inner_->element_after_in_memory(start, skipped);
+    return cut_ ? std::nullopt : inner_->element_after_in_memory(start, skipped);
   }
   void expect_keys(std::span<const std::string_view> keys) override { inner_->expect_keys(keys); }
   void expect_elements(std::span<const std::string_view> keys) override {
@@ -94,7 +95,7 @@ class MeteredTransaction final : public storage::Transaction {
 
   void put(std::string_view key, const storage::KeyHeader& header, std::string_view value) override;
   size_t put_header(std::string_view key, const storage::KeyHeader& header) override {
-    return stopped_ ? 0 : inner_->put_header(key, header);
+    return cut_ ? 0 : inner_->put_header(key, header);
   }
   bool erase(std::string_view key) override;
   void erase_all() override;
@@ -114,7 +115,7 @@ class MeteredTransaction final : public storage::Transaction {
   }
   void set_proposer(const storage::Proposer& proposer) override { inner_->set_proposer(proposer); }
   void append_history(EventId first, std::string_view row) override {
-    if (!stopped_) inner_->append_history(first, row);
+    if (!cut_) inner_->append_history(first, row);
   }
   void trim_history(const VisitHistory& visit) override { inner_->trim_history(visit); }
   void set_history(const storage::HistoryState& history) override { inner_->set_history(history); }
@@ -127,15 +128,14 @@ class MeteredTransaction final : public storage::Transaction {
   static constexpr uint64_t kUnlimited = std::numeric_limits<uint64_t>::max();
 
   bool looks_up() const { return exact_ && in_write_; }
-  // These two return false if the write is stopped.
+  // These two return false if the write is cut.
   bool count_row(size_t key_bytes, size_t value_bytes, std::optional<size_t> old_value_bytes);
   bool count_element(std::string_view key, std::string_view value);
-  // `visit` for a walk that ends when the write is stopped.
+  // `visit` for a walk that ends when the write is cut.
   template <class Visitor>
-  auto until_stopped(const Visitor& visit) {
-    return [this, &visit](std::string_view key, const auto& row) {
-      return !stopped_ && visit(key, row);
-    };
+  auto until_cut(const Visitor& visit) {
+    return
+        [this, &visit](std::string_view key, const auto& row) { return !cut_ && visit(key, row); };
   }
 
   storage::Transaction* inner_ = nullptr;
@@ -145,6 +145,8 @@ class MeteredTransaction final : public storage::Transaction {
   Counts counts_;
   uint64_t added_max_ = kUnlimited;
   bool stopped_ = false;
+  uint64_t element_bytes_after_stop_ = 0;
+  bool cut_ = false;
   bool erased_all_ = false;
 };
 

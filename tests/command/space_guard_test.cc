@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "command/brief.h"
 #include "command_fixture.h"
 #include "random_commands.h"
 
@@ -76,6 +77,79 @@ TEST_P(Space, StopsAWriteWhenItCrossesTheBudget) {
   expect_refused({"EVAL", copies, "0"});
   expect_refused({"EVAL", fmt::format("pcall(function() {} end) return 1", copies), "0"});
   EXPECT_EQ(run("DBSIZE"), "1");
+}
+
+// The first command of a transaction uses up the room, so the second is stopped early or halfway.
+TEST_P(Space, EveryKindOfWriteSurvivesBeingStopped) {
+  const std::string pad(200, 'x');
+  make_hash("hash", 20'000, 200);
+  Words list{"RPUSH", "list"};
+  Words set{"SADD", "set"};
+  Words zset{"ZADD", "zset"};
+  Words geo{"GEOADD", "geo"};
+  for (int i = 0; i < 20'000; ++i) {
+    const std::string member = std::to_string(i) + pad;
+    list.push_back(member);
+    set.push_back(member);
+    zset.insert(zset.end(), {std::to_string(i), member});
+    geo.insert(geo.end(), {fmt::format("{}", i / 1e4), "0", member});
+  }
+  for (const Words* command : {&list, &set, &zset, &geo}) ASSERT_EQ(run.run(*command), "20000");
+  for (int i = 0; i < 40; ++i) run.run({"XADD", "stream", "*", "f", std::string(100'000, 'v')});
+  run.run({"SET", "long", std::string(5 << 20, 'v')});
+  run.run({"SET", "number", "1", "EX", "1000"});
+  std::vector<Words> commands{list, set, zset, geo};
+  for (Words& command : commands) command[1] = "new";
+  for (const char* line : {"COPY hash new",
+                           "COPY list new",
+                           "COPY set new",
+                           "COPY zset new",
+                           "COPY stream new",
+                           "COPY long new",
+                           "COPY long hash REPLACE",
+                           "SORT list ALPHA STORE new",
+                           "SUNIONSTORE new set",
+                           "SINTERSTORE new set set",
+                           "SDIFFSTORE new set none",
+                           "ZUNIONSTORE new 2 zset set",
+                           "ZINTERSTORE new 2 zset zset",
+                           "ZDIFFSTORE new 1 zset",
+                           "ZRANGESTORE new zset 0 -1",
+                           "GEOSEARCHSTORE new geo FROMLONLAT 0 0 BYRADIUS 900 km",
+                           "BITOP NOT new long",
+                           "RENAME long new",
+                           "MOVE long 1",
+                           "APPEND long more",
+                           "SETRANGE long 6000000 more",
+                           "INCREX number PERSIST",
+                           "LMOVE list new LEFT LEFT"}) {
+    commands.push_back(words(line));
+  }
+  for (const Words& command : commands) {
+    for (const size_t used : {kPassingBytesMin - 500'000, kPassingBytesMin + 1}) {
+      SCOPED_TRACE(fmt::format("{} {} after {} bytes", command[0], command[1], used));
+      room(0);
+      const Words first{"SET", "first", std::string(used, 'v')};
+      EXPECT_THAT(run.exec({first, command}), StartsWith("(error) NOSPACE"));
+    }
+  }
+  EXPECT_EQ(run("DBSIZE"), "8");
+}
+
+TEST_P(Space, ABriefEntryNeedsRoomForEachStringThatItRewrites) {
+  const auto fits = [](const char* line, uint64_t room) {
+    const Words command = words(line);
+    BatchBuilder batch;
+    for (int i = 0; i < 1000; ++i) {
+      batch.add(std::vector<std::string_view>(command.begin(), command.end()));
+    }
+    return brief_batch_fits(test_table(), batch.take(), room);
+  };
+  EXPECT_FALSE(fits("SET a b", 1 << 20));
+  EXPECT_TRUE(fits("SET a b", 1 << 30));
+  EXPECT_FALSE(fits("APPEND a b", 1 << 30));
+  EXPECT_FALSE(fits("MOVE a 1", 1 << 30));
+  EXPECT_TRUE(fits("MOVE a 1", uint64_t{4} << 30));
 }
 
 TEST_P(Space, CountsTheHistoryOfAWrite) {

@@ -39,6 +39,7 @@ void rename_to(Keyspace& keys, Args args, IfTargetExists policy, ReplyWriter& re
   const Keyspace::Old target = keys.open_header(to);
   if (target && refuse) return reply.integer(0);
   const std::string value = value_of(keys, from);
+  if (keys.failed()) return;
   keys.announce_new(to);
   keys.remove(from, header, events::kRenameFrom, Keyspace::Value::kMoved);
   keys.put(to, target, value,
@@ -131,6 +132,7 @@ void copy(Keyspace& keys, Args args, ReplyWriter& reply) {
   const Keyspace::Old target = keys.open_header(to);
   if (target && options->policy == IfTargetExists::kRefuse) return reply.integer(0);
   std::optional<std::string> value = value_of(keys, args[1]);
+  if (keys.failed()) return;
   if (header.type == storage::kChunkedString) {
     value = keys.copy_chunks(*value);
   } else if (header.type != ValueType::kString) {
@@ -155,6 +157,7 @@ void move(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!source || keys.open_header(to)) return reply.integer(0);
   const KeyHeader header = source->header;
   const std::string value = value_of(keys, args[1]);
+  if (keys.failed()) return;
   keys.remove(args[1], header, events::kMoveFrom, Keyspace::Value::kMoved);
   keys.put(to, std::nullopt, value,
            {.type = header.type, .deadline = header.deadline, .event = events::kMoveTo});

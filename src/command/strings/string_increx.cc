@@ -161,9 +161,9 @@ class BoundedIncrement {
     const bool expires = record && record->header.deadline != 0;
     if (deadline_ == 0 || (expires && options_.only_first_deadline)) {
       update_string(keys, key, record, text, Arithmetic::kEvent);
-      if (expires && options_.expiry.persist) {
-        keys.set_deadline(key, *keys.open_header(key), 0, events::kPersist);
-      }
+      const Keyspace::Old updated =
+          expires && options_.expiry.persist ? keys.open_header(key) : std::nullopt;
+      if (updated) keys.set_deadline(key, *updated, 0, events::kPersist);
     } else if (deadline_ > keys.now()) {
       keys.put(key, record ? Keyspace::Old(record->header) : std::nullopt, text,
                {.deadline = deadline_, .event = Arithmetic::kEvent, .announce_deadline = true});
