@@ -60,9 +60,8 @@ Status Node::heed_damage_note() {
   const storage::Losses& losses = salvaged->store->losses();
   log_error(
       "this node only serves reads, and refuses those of {} keys that are lost or outdated. Stop "
-      "it "
-      "and run 'kvorum salvage', which lists them and saves the others, or restore a backup into "
-      "another folder",
+      "it and run 'kvorum salvage', which lists them and saves the others, or restore a backup "
+      "into another folder",
       losses.all_outdated ? "all" : std::to_string(losses.keys.size() + losses.unnamed_count));
   state_.read_only.store(true);
   return as_stored_state(std::move(*salvaged)).map([this](StoredState state) {

@@ -157,8 +157,8 @@ class KeySalvage {
           "database, and flushed keys may be back\n");
     } else if (losses_.all_outdated) {
       fmt::print(
-          "any key may be outdated: a script or another write without named keys could not be "
-          "repeated with certainty\n");
+          "any key may be outdated: the damage could not be located, or a write such as a script "
+          "could not be repeated with certainty\n");
     }
     if (salvaged_.may_omit_elements) {
       fmt::print("streams, long strings and functions may lack parts: a page is missing\n");

@@ -110,10 +110,16 @@ Result<Salvaged> salvage_folder(const DataFolder& folder, const command::Command
     // The engine also reads its lists of blocks, which tell of a page that a tree omits.
     const storage::ScrubResult scrub = storage::scrub_folder(damaged.folder(), {});
     salvaged.damaged = scrub.verdict == storage::ScrubResult::Verdict::kDamaged;
-    salvaged.may_omit_elements =
-        salvaged.damaged && scrub.reason.find("elements.wt") != std::string::npos;
+    const auto is_in = [&](std::string_view file) {
+      return salvaged.damaged && scrub.reason.find(file) != std::string::npos;
+    };
+    salvaged.may_omit_elements = is_in("elements.wt");
+    // No key was found to be lost, so it may be any.
+    damaged.losses().all_outdated |= is_in("keys.wt");
   }
-  lose_keys_with_lost_rows(damaged, salvaged.may_omit_elements);
+  // Damage in one table does not rule out that another omits a page.
+  lose_keys_with_lost_rows(damaged,
+                           salvaged.damaged && damaged.holes(storage::Table::kElements).empty());
   const bool lost_keys = !damaged.losses().empty();
   salvaged.writes_left_out = replay_on_damage(table, found->log.entries, damaged);
   // Its new events would show stand-ins as replaced values, and lack what was left out.

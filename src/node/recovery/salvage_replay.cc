@@ -13,6 +13,7 @@
 #include "command/executor.h"
 #include "command/parse.h"
 #include "command/plain_keys.h"
+#include "command/space_guard.h"
 #include "replica/entry_execution.h"
 #include "state/collection/stored.h"
 #include "state/key_store.h"
@@ -128,6 +129,7 @@ class DamagedReplay {
   void mark_outdated(const LoggedItem& item);
   Executed attempt(const raft::Entry& entry);
   size_t running_item() const { return items_done_ + replies_.items(); }
+  bool is_short_of_room();
   bool tolerates(const storage::KeyHeader* header) const;
 
   const command::CommandTable& table_;
@@ -178,15 +180,26 @@ Executed DamagedReplay::attempt(const raft::Entry& entry) {
   if (executed == Executed::kFailed) {
     transaction_.rollback();
     executor_.rolled_back();
-    // Otherwise the executor has abandoned an item, and refuses it the next time.
-    if (transaction_.has_met_loss()) leave_out(running_item());
+    // Otherwise the executor has abandoned an item, and refuses it the next time. That is only
+    // right as long as the space budget is the original one.
+    const bool uncertain = exact_to_ && running_item() < items_.size();
+    if (transaction_.has_met_loss() || uncertain) leave_out(running_item());
     return executed;
   }
   items_done_ = transaction_.applied_state().items_done;
   CHECK(transaction_.commit());
+  losses_.all_outdated |= left_out_ > 0 && is_short_of_room();
   executor_.committed();
   executor_.take_messages();
   return executed;
+}
+
+// What is left out takes no room, so a write may fit now that was refused then.
+bool DamagedReplay::is_short_of_room() {
+  const std::unique_ptr<storage::Reader> reader = store_.rows().new_long_reader();
+  const std::optional<command::SpaceBudget> budget = command::read_space_budget(reader->begin());
+  reader->end();
+  return budget && budget->room() < command::kPassingBytesMin;
 }
 
 bool DamagedReplay::tolerates(const storage::KeyHeader* header) const {
@@ -245,7 +258,8 @@ void DamagedReplay::mark_outdated(const LoggedItem& item) {
   command::KeyStore names(reader->begin());
   for (const LoggedCall& call : item.calls) {
     const std::optional<std::vector<std::string>> keys = keys_changed_by(call);
-    losses_.all_outdated |= !keys;
+    // Later writes are checked against the users.
+    losses_.all_outdated |= !keys || call.is_any_of({"users"});
     for (const std::string& key : keys.value_or(std::vector<std::string>())) {
       const std::string stored(names.stored_name(key));
       losses_.keys[stored].outdated = true;
