@@ -24,6 +24,7 @@ struct Options {
   std::string folder = {};          // its path, for messages
   // The node has a secret or certificates, so it may be meant as a member of a larger cluster.
   bool has_credentials = false;
+  bool read_only = false;  // its store is damaged, so it accepts no writes
   // Longer than the chosen node needs to restart for a takeover, during which it looks dead.
   std::chrono::seconds promise_lasts{120};
 };

@@ -14,7 +14,7 @@ namespace kvorum::identity {
 struct Claim {
   enum class State : uint8_t {
     kForming,      // its takeover may yet come to nothing
-    kEstablished,  // but the node hears no leader
+    kEstablished,  // but the node hears no leader, or cannot go on
     kServing,
   };
   State state = State::kForming;

@@ -29,7 +29,8 @@ bool Context::is_established() const {
 
 Claim Context::claim() const {
   using State = Claim::State;
-  Claim own{facts_.standing.hears_leader ? State::kServing : State::kEstablished, lineage_};
+  const bool serves = facts_.standing.hears_leader && !options.read_only && yields_under_way == 0;
+  Claim own{serves ? State::kServing : State::kEstablished, lineage_};
   if (!is_established()) own.state = State::kForming;
   // A node that has just followed a takeover still has the configuration of the former cluster.
   const std::optional<Lineage> committed = Lineage::parse(facts_.committed_lineage);

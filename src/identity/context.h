@@ -24,6 +24,8 @@ class Context {
   const Stored stored;
   replica::AddressBook book;
   Trust trust = Trust::kYes;
+  // Requests that may be about to stop this cluster. No other one should stop for it meanwhile.
+  size_t yields_under_way = 0;
 
   void observe(Facts facts);
   const Facts& facts() const { return facts_; }

@@ -18,6 +18,9 @@ constexpr std::chrono::seconds kRemindEvery{30};
 constexpr std::chrono::milliseconds kCallComesWithin{1500};
 // Other addresses are called every ten seconds.
 constexpr std::chrono::seconds kCallCountsFor{15};
+// For so long, a silent list counts for more than a caller.
+constexpr std::chrono::seconds kListAwaited{30};
+constexpr std::chrono::seconds kOneAwaited = kPatienceForOne - std::chrono::seconds(3);
 constexpr size_t kCallersMax = 16;
 
 }  // namespace
@@ -46,6 +49,17 @@ void FirstStart::called(const Words& words) {
   const std::string cluster = claim->lineage.cluster;
   if (calls_.size() >= kCallersMax && !calls_.contains(cluster)) return;
   calls_[cluster] = {std::move(*claim), context_.running_for()};
+}
+
+// The listed nodes may only be restarting, and the caller may be a stale copy of their cluster.
+bool FirstStart::awaits_list() const {
+  bool any_silent = false;
+  for (const Founding::Answer& answer : answers_) {
+    const bool silent = std::holds_alternative<Founding::Silent>(answer.says);
+    if (!silent && answer.address != context_.options.self.peer_address) return false;
+    any_silent |= silent;
+  }
+  return any_silent && context_.running_for() < (has_list() ? kListAwaited : kOneAwaited);
 }
 
 // For a round in which no listed node has data.
@@ -120,7 +134,7 @@ void FirstStart::note(size_t place, Founding::Says says) {
 
 void FirstStart::end_round() {
   Founding::Verdict verdict = founding_.end_round(answers_);
-  if (!list_has_data_) verdict = heed_calls(std::move(verdict));
+  if (!list_has_data_ && !awaits_list()) verdict = heed_calls(std::move(verdict));
   if (const auto* member = std::get_if<Founding::InCluster>(&verdict)) return join(member->cluster);
   if (std::holds_alternative<Founding::Found>(verdict)) {
     log_info("founding a cluster, because all of {} are empty", list_text_);

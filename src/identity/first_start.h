@@ -45,6 +45,7 @@ class FirstStart {
   void note(size_t place, Founding::Says says);
   void end_round();
   void called(const Words& words);
+  bool awaits_list() const;
   Founding::Verdict heed_calls(Founding::Verdict verdict);
   void join(const std::string& cluster);
   void tell_operator(const std::string& why, bool all_answer);

@@ -172,6 +172,7 @@ void OtherClusters::yield(Ticket ticket, const TakeoverRequest& request) {
     const std::optional<Claim> theirs = Claim::parse(answer.value_or(""));
     if (!theirs || theirs->lineage.cluster != request.yield_to || !theirs->serves() ||
         theirs->has_yielded()) {
+      context_.yields_under_way -= request.confirmed ? 1 : 0;
       return context_.emit(Report{
           ticket, fail("TRYAGAIN that cluster does not serve at the moment, so this one goes on")});
     }
@@ -186,6 +187,7 @@ void OtherClusters::yield(Ticket ticket, const TakeoverRequest& request) {
     return context_.emit(Report{
         ticket, fail("ERR this node has no address of that cluster: add one to its raft.join")});
   }
+  context_.yields_under_way += request.confirmed ? 1 : 0;
   context_.ask(rival->second, {"lineage", context_.claim().text(), "-"}, asked);
 }
 

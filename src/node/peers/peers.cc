@@ -61,7 +61,7 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   peers->stopped_path_ = path_of(folder.path(), identity::Save::File::kStopped);
   peers->identity_ = std::make_unique<IdentityHost>(
       identity::Options{peers->self_, listed, random_u64(), folder.path(),
-                        has_peer_credentials(config)},
+                        has_peer_credentials(config), state.read_only.load()},
       folder.stored_identity(),
       IdentityHost::Parts{
           state, peers->asker_, *peers->network_, [raw = peers.get()] { return raw->trust(); },

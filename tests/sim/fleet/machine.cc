@@ -90,7 +90,7 @@ void Machine::start(bool is_new) {
   was_stopped_ = false;
   const std::chrono::seconds lasts(kPromiseLasts / kSecond);
   process_ = std::make_unique<Process>(
-      fleet_, *this, identity::Options{member(), listed, world_.random(), name, true, lasts},
+      fleet_, *this, identity::Options{member(), listed, world_.random(), name, true, false, lasts},
       stored(is_new));
 }
 
