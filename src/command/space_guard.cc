@@ -23,7 +23,8 @@ Growth growth_of(const CommandSpec& spec) {
   if (has_flag(spec, kFlagDenyOom)) return Growth::kAdds;
   // What only the node itself logs, such as the users, has limits of its own.
   if (has_flag(spec, kFlagOnlyInLog | kFlagFreesSpace) || !is_write(spec)) return Growth::kRemoves;
-  if (!has_flag(spec, kFlagWrite)) return Growth::kAdds;
+  // Such as SCRIPT LOAD, which a client may need before it can remove anything.
+  if (!has_flag(spec, kFlagWrite)) return Growth::kRearranges;
   const bool rearranges =
       has_flag(spec, kFlagMovesValues) || std::ranges::count(kRearrangingWrites, spec.name) > 0;
   return rearranges ? Growth::kRearranges : Growth::kRemoves;
@@ -49,7 +50,7 @@ void SpaceGuard::set_limit(uint64_t limit, uint64_t spare) {
 void SpaceGuard::begin_item() {
   if (metered_) meter_.begin_write();
   growth_ = Growth::kRemoves;
-  event_bytes_ = 0;
+  event_bytes_ = source_bytes_ = 0;
   before_.reset();
 }
 
@@ -57,11 +58,17 @@ void SpaceGuard::begin_item() {
 void SpaceGuard::begin_command(const CommandSpec& spec, bool in_script) {
   if (!metered_ || !is_write(spec)) return;
   end_command();
-  if (runs_script(spec)) return first_in_script_.reset();
+  if (runs_script(spec)) {
+    added_before_script_ = meter_.counts().added;
+    return first_in_script_.reset();
+  }
   Growth growth = growth_of(spec);
   if (growth == Growth::kAdds) before_ = {meter_.counts().edits, history_.event_bytes()};
   if (in_script) {
-    if (!first_in_script_) first_in_script_ = growth;
+    if (!first_in_script_) {
+      first_in_script_ = growth;
+      source_bytes_ += meter_.counts().added - added_before_script_;
+    }
     if (first_in_script_ != Growth::kAdds) growth = std::min(growth, Growth::kRearranges);
   }
   growth_ = std::max(growth_, growth);
@@ -86,7 +93,7 @@ bool SpaceGuard::end_item(Keyspace& keys) {
   const MeteredTransaction::Counts& counts = meter_.counts();
   if (growth_ != Growth::kRemoves) {
     const uint64_t room = growth_ == Growth::kAdds ? budget_->room() : budget_->room_with_spare();
-    const uint64_t needed = counts.added + event_bytes_;
+    const uint64_t needed = counts.added - source_bytes_ + event_bytes_;
     const uint64_t covered = room + counts.freed;
     if (needed > covered && !frees_enough(keys, needed - covered)) return false;
   }

@@ -66,6 +66,8 @@ class SpaceGuard {
   Growth growth_ = Growth::kRemoves;
   uint64_t event_bytes_ = 0;               // of its commands that add
   std::optional<Growth> first_in_script_;  // of the current script's first write
+  uint64_t added_before_script_ = 0;
+  uint64_t source_bytes_ = 0;  // for keeping its scripts, which must not prevent a renewal
   // Of the current command, if it adds: the counts before it.
   struct Before {
     uint64_t edits = 0;

@@ -116,6 +116,8 @@ class Directed(unittest.TestCase):
             harness.wait_until(only_renews, "the budget is used up")
             before = history_bytes(node)
             self.assertEqual(pipeline(node, [("EXPIRE", key, 3600) for key in keys]), [1] * 100)
+            unlock = node.call("SCRIPT", "LOAD", "return redis.call('DEL', KEYS[1])")
+            self.assertEqual(node.call("EVALSHA", unlock, 1, "lock"), 1)
             mixed = [("MULTI",), ("SET", "new", 1), ("DEL", keys.pop()), ("EXEC",)]
             self.assertEqual(pipeline(node, mixed)[-1], ["OK", 1])
             self.assertLess(history_bytes(node), before + MIB)

@@ -16,6 +16,13 @@ using ::testing::HasSubstr;
 using ::testing::StartsWith;
 using Login = Caller::Login;
 
+std::string change_users(CommandRunner& run, const std::string& line) {
+  const Words command = words("users " + line);
+  BatchBuilder batch;
+  batch.add(std::vector<std::string_view>(command.begin(), command.end()));
+  return run.apply(batch.take()).at(0);
+}
+
 class SecondChecks : public CommandTest {
  protected:
   SecondChecks() {
@@ -25,7 +32,7 @@ class SecondChecks : public CommandTest {
   }
 
   void change(const std::string& line) {
-    ASSERT_THAT(run("users " + line), ::testing::Not(StartsWith("(error)")));
+    ASSERT_THAT(change_users(run, line), ::testing::Not(StartsWith("-")));
   }
   void catch_up() {
     const std::unique_ptr<storage::Reader> reader = store_.get().new_reader();
@@ -137,7 +144,7 @@ TEST(UsersVersion, IsNotCountedBelowItsFeatureLevel) {
   TestStore store(StoreKind::kMemory);
   store.set_feature_level(first_level_with(&FeatureLevel::has_users_versions).previous());
   CommandRunner run(store.get());
-  EXPECT_EQ(run("users SET anna on nopass"), "OK");
+  EXPECT_EQ(change_users(run, "SET anna on nopass"), "+OK\r\n");
   const std::unique_ptr<storage::Reader> reader = store.get().new_reader();
   EXPECT_EQ(users_version(reader->begin()), 0U);
   reader->end();

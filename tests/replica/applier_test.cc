@@ -268,7 +268,10 @@ TEST_F(ApplierTest, TellsOfEveryKeyWhileThereIsNoHistory) {
 
 class EarlyExecution : public ApplierTest {
  protected:
-  EarlyExecution() { state_.feature_level.store(kOneOrder); }
+  EarlyExecution() {
+    state_.feature_level.store(kOneOrder);
+    state_.space.publish(std::nullopt);
+  }
 
   static CommittedEntry increment(uint64_t term, uint64_t index, std::string_view key) {
     command::BatchBuilder batch;
@@ -340,6 +343,11 @@ TEST_F(EarlyExecution, DoesNotAnswerABatchThatTimedOutDuringTheSync) {
   });
   EXPECT_EQ(run("INCR n"), "2");
   EXPECT_TRUE(listener_.replies.empty());
+}
+
+TEST_F(EarlyExecution, IsNotForAnEntryThatMayNotFit) {
+  state_.space.publish(command::SpaceBudget{.limit = 1 << 20});
+  EXPECT_FALSE(applier_.may_execute_early(logged_));
 }
 
 TEST_F(EarlyExecution, IsOnlyForTheNextEntryOfAnIdleApplier) {

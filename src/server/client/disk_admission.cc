@@ -23,16 +23,19 @@ uint64_t bytes_of_words(command::Args args) {
 }
 
 bool adds_data(const command::CommandSpec& spec) {
-  return runs_script(spec) || command::growth_of(spec) == command::Growth::kAdds;
+  const command::Growth growth = command::growth_of(spec);
+  return runs_script(spec) || growth == command::Growth::kAdds ||
+         (growth != command::Growth::kRemoves && !has_flag(spec, command::kFlagWrite));
 }
 
+// Or loads a script that may do so, or remove something.
 bool may_renew(const command::CommandSpec& spec, command::Args args) {
   const auto keeps_deadline = [](std::string_view word) {
     return std::ranges::any_of(
         std::array{"px", "ex", "pxat", "exat", "keepttl"},
         [word](const char* option) { return command::is_word(word, option); });
   };
-  return spec.name == "setex" || spec.name == "psetex" ||
+  return spec.name == "setex" || spec.name == "psetex" || spec.name == "script|load" ||
          (spec.name == "set" && std::ranges::any_of(args.subspan(3), keeps_deadline));
 }
 
