@@ -466,10 +466,18 @@ void Node::tick() {
   if (on_tick_) on_tick_();
 }
 
-// A failure, as on a full disk, is tried again at the next look.
+// The control loop must not wait for the disk. A failure, as on a full disk, is tried again at the
+// next look.
 void Node::note_feature_level() {
-  const Status noted = folder_.note_level(state_.feature_level.load());
-  if (!noted) log_debug("{}", noted.error().message);
+  using namespace std::chrono_literals;
+  if (noting_level_.valid()) {
+    if (noting_level_.wait_for(0s) != std::future_status::ready) return;
+    if (const Status noted = noting_level_.get(); !noted) log_debug("{}", noted.error().message);
+  }
+  const FeatureLevel level = state_.feature_level.load();
+  if (!folder_.lacks_level(level)) return;
+  noting_level_ =
+      std::async(std::launch::async, [this, level] { return folder_.note_level(level); });
 }
 
 storage::StoreStats Node::measure_disk() {
@@ -510,7 +518,6 @@ void Node::look_after_disk() {
 void Node::shut_down() {
   notify_service_manager("STOPPING=1");
   disk_.begin_to_stop();
-  note_feature_level();
   tick_timer_.reset();
   // The applier may be waiting for a write-back that has no room.
   if (gives_up_store()) state_.additions_stop.store(true);
@@ -537,6 +544,10 @@ void Node::shut_down() {
   replay_reader_.reset();
   if (!ready_.load()) state_.loading.abandon();
   write_host_.stop();
+  if (noting_level_.valid()) noting_level_.wait();
+  if (const Status noted = folder_.note_level(state_.feature_level.load()); !noted) {
+    log_debug("{}", noted.error().message);
+  }
   if (shutdown_mode_.load() == ShutdownMode::kCheckpoint && !begins_again()) {
     snapshotter_->post_checkpoint([](Status taken) {
       if (!taken) log_error("last checkpoint: {}", taken.error().message);

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -171,6 +172,7 @@ class Node {
   StageThread archive_thread_{"archive-feed"};
   StageThread backup_thread_{"backup", Pace::kPolite};
   StageThread scrub_thread_{"scrub", Pace::kPolite};
+  std::future<Status> noting_level_;  // while valid, only its thread may change `folder_`
   StoredTimeLag time_lag_{folder_, state_.cluster_time, snapshotter_thread_.waker()};
 
   LoopGroup loops_;

@@ -394,6 +394,10 @@ bool DataFolder::adopt_level(FeatureLevel level) {
   return storage::is_stored_apart(level) && !std::exchange(has_level_11_, true);
 }
 
+bool DataFolder::lacks_level(FeatureLevel level) const {
+  return storage::is_stored_apart(level) && !has_level_11_;
+}
+
 Status DataFolder::note_level(FeatureLevel level) {
   if (!adopt_level(level)) return ok();
   Status written = write_identity();

@@ -67,7 +67,8 @@ class DataFolder {
   // From feature level 11 on, only the identity's format keeps version 1.0 from starting on the
   // folder (storage/store/stored_level.h). True: that format is new, so the identity must be saved.
   bool adopt_level(FeatureLevel level);
-  // Does both. Other threads may read the identity meanwhile.
+  bool lacks_level(FeatureLevel level) const;
+  // Adopts and saves. Other threads may read the identity meanwhile.
   Status note_level(FeatureLevel level);
   // What identity::Core begins with.
   identity::Stored stored_identity() const;
@@ -99,7 +100,7 @@ class DataFolder {
 
  private:
   static constexpr std::string_view kFormat = "1";
-  static constexpr std::string_view kLevel11Format = "1, for feature level 11";
+  static constexpr std::string_view kLevel11Format = "1-at-feature-level-11";
   // Marks the identity while its folder is being changed. Older versions do not know this format,
   // so they refuse the folder too.
   static constexpr std::string_view kUnfinishedFormat = "1-unfinished";
