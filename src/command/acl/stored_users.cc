@@ -42,7 +42,7 @@ Result<User> changed_default(User user, const Rules& rules, SharedPassword& pass
   for (const std::string& hash : password.hashes()) {
     if (!has(whole, hash)) whole.password_hashes.push_back(hash);
   }
-  const Result<User> after = changed_by(whole, rules, nullptr);
+  Result<User> after = changed_by(whole, rules, nullptr);
   if (!after) return after;
   // A rule may remove a hash that only the shared password has.
   Rules own;

@@ -68,11 +68,29 @@ void keep_final_denials(User& user, const User& before) {
   }
 }
 
+// The command that a logged change of the users stands for, as far as permissions go.
+Args client_command_of(std::string_view kind) {
+  static constexpr std::string_view kSet[] = {"acl", "setuser", ""};
+  static constexpr std::string_view kRemove[] = {"acl", "deluser", ""};
+  static constexpr std::string_view kReplace[] = {"acl", "load"};
+  static constexpr std::string_view kPassword[] = {"config", "set", "requirepass", ""};
+  if (kind == "SET") return kSet;
+  if (kind == "REMOVE") return kRemove;
+  if (kind == "REPLACE") return kReplace;
+  return kind == "PASSWORD" ? Args(kPassword) : Args();
+}
+
 std::string refusal_by_rules(const User& user, const CommandTable& table, Args args,
                              const WorkLimits& limits) {
   const CommandSpec& spec = *table.find(args);
-  // The log does not say which of the client's commands this stands for.
-  if (has_flag(spec, kFlagOnlyInLog)) return std::string(kCheckedTooEarly);
+  if (has_flag(spec, kFlagOnlyInLog)) {
+    const Args original = spec.name == "users" ? client_command_of(args[1]) : Args();
+    const CommandSpec* const row = original.empty() ? nullptr : table.find(original);
+    const bool allowed =
+        row != nullptr && !check(user, table, *row, original, {0, limits.databases});
+    // Otherwise the member decides, with the new rules and the client's own command.
+    return std::string(allowed ? "" : kCheckedTooEarly);
+  }
   const std::optional<Denial> denial = check(user, table, spec, shown_command(spec, args),
                                              {split_key(args[0]).database, limits.databases});
   return denial ? "NOPERM " + denial->text(user.name) : std::string();
