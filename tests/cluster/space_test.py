@@ -116,6 +116,7 @@ class Directed(unittest.TestCase):
             harness.wait_until(only_renews, "the budget is used up")
             before = history_bytes(node)
             self.assertEqual(pipeline(node, [("EXPIRE", key, 3600) for key in keys]), [1] * 100)
+            self.assertEqual(node.call("ACL", "SETUSER", "filler", "off"), "OK")
             unlock = node.call("SCRIPT", "LOAD", "return redis.call('DEL', KEYS[1])")
             self.assertEqual(node.call("EVALSHA", unlock, 1, "lock"), 1)
             mixed = [("MULTI",), ("SET", "new", 1), ("DEL", keys.pop()), ("EXEC",)]

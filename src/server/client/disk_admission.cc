@@ -57,6 +57,11 @@ bool exceeds_budget(const replica::NodeState& state, uint64_t bytes) {
 
 }  // namespace
 
+bool disk_admits_users(const replica::NodeState& state, uint64_t bytes) {
+  return !state.refuses_writes() ||
+         (!state.read_only.load() && bytes <= kDoubtfulBytesMax && has_room_to_log(state));
+}
+
 bool disk_admits(const replica::NodeState& state, const command::CommandSpec& spec,
                  command::Args args, bool queued) {
   const uint64_t bytes = bytes_of_words(args);

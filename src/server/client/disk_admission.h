@@ -26,6 +26,8 @@ inline std::string_view why_writes_are_refused(const replica::NodeState& state) 
   return state.read_only.load() ? replica::kDamagedReadOnly : kNoSpace;
 }
 
+// For a change to the users: whoever fills the disk can still be locked out.
+bool disk_admits_users(const replica::NodeState& state, uint64_t bytes);
 // For a command that is logged and runs no script. `queued`: it becomes part of a transaction.
 bool disk_admits(const replica::NodeState& state, const command::CommandSpec& spec,
                  command::Args args, bool queued);

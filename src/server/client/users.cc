@@ -504,13 +504,13 @@ void Users::look_after() {
 
 void Users::change(ClientContext& client, std::string_view kind,
                    const std::vector<std::string>& words) {
-  if (loop_.node().state.refuses_writes()) {
-    return client.reply().error(why_writes_are_refused(loop_.node().state));
-  }
   std::vector<std::string_view> args{"users", kind};
   args.insert(args.end(), words.begin(), words.end());
   size_t bytes = 0;
   for (const std::string& word : words) bytes += sizeof(std::string) + word.size();
+  if (!disk_admits_users(loop_.node().state, bytes)) {
+    return client.reply().error(why_writes_are_refused(loop_.node().state));
+  }
   const std::string_view too_long =
       length_refusal(bytes, loop_.config(), loop_.node().state.feature_level.load());
   if (!too_long.empty()) return client.reply().error(too_long);

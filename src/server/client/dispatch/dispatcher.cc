@@ -263,10 +263,12 @@ Verdict Dispatcher::wait_until_joined(Session& session, const Call& call) {
 
 // The commands that a joining node answers reveal no data, and show why this node lags. A takeover
 // is refused while there is a leader.
-bool Dispatcher::needs_newest_users(const Session& session, const Call& call) {
+bool Dispatcher::needs_newest_users(const Session& session, const Call& call) const {
+  // Such a node serves no data, and its operator must be able to log in to see why.
+  const bool joining = users_.are_preliminary();
   return session.port->login == PortPolicy::Login::kUsers &&
          session.input.command_end > session.read_point.granted_to && !call.is(Role::kTakeover) &&
-         (!has_flag(*call.spec, command::kFlagWhileJoining) || logs_in(call));
+         (!has_flag(*call.spec, command::kFlagWhileJoining) || (logs_in(call) && !joining));
 }
 
 Verdict Dispatcher::wait_for_state(Session& session, const Call& call) {

@@ -55,7 +55,7 @@ class Dispatcher {
   Verdict deny(Session& session, const Call& call, const command::acl::Denial& denial);
   bool must_wait_until_joined(const Session& session, const Call& call) const;
   Verdict wait_until_joined(Session& session, const Call& call);
-  static bool needs_newest_users(const Session& session, const Call& call);
+  bool needs_newest_users(const Session& session, const Call& call) const;
   Verdict wait_for_state(Session& session, const Call& call);
   bool needs_current_users(const Session& session, const Call& call) const;
   bool paused(const Session& session, const Call& call) const;
