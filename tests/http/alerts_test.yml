@@ -26,6 +26,16 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'kvorum_raft_rival_clusters{cluster="a"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: KvorumRivalClusters, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumRivalClusters", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'kvorum_ready', values: 1x30 0x30}
     alert_rule_test:
       - {alertname: KvorumNotReady, eval_time: 30m, exp_alerts: []}
@@ -92,16 +102,6 @@ tests:
       - {alertname: KvorumDiskLow, eval_time: 30m, exp_alerts: []}
     promql_expr_test:
       - expr: count(ALERTS{alertname="KvorumDiskLow", alertstate="firing"})
-        eval_time: 60m
-        exp_samples: [{labels: "{}", value: 1}]
-
-  - interval: 1m
-    input_series:
-      - {series: 'kvorum_raft_rival_clusters{cluster="a"}', values: 0x30 1x30}
-    alert_rule_test:
-      - {alertname: KvorumRivalClusters, eval_time: 30m, exp_alerts: []}
-    promql_expr_test:
-      - expr: count(ALERTS{alertname="KvorumRivalClusters", alertstate="firing"})
         eval_time: 60m
         exp_samples: [{labels: "{}", value: 1}]
 
