@@ -28,7 +28,7 @@ class DamagedStoreTest : public StoreTest {
   }
 
   std::string copy() {
-    const std::string path = folder_.path(fmt::format("copy{}", ++copies_));
+    std::string path = folder_.path(fmt::format("copy{}", ++copies_));
     CHECK(store_->checkpoint() && store_->backup(path));
     return path;
   }
