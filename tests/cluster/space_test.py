@@ -52,8 +52,14 @@ def capped_cluster(machines, before_start=lambda node: None):
 
 
 def pipeline(node, commands):
-    with harness.Client(node.port, timeout=SECONDS) as client:
-        return client.pipeline(commands)
+    """Only a member that gives up its store for a snapshot may close connections."""
+    try:
+        with harness.Client(node.port, timeout=SECONDS) as client:
+            return client.pipeline(commands)
+    except ConnectionError as error:
+        if "gives up its store" not in node.whole_log():
+            raise
+        return [harness.ReplyError(f"UNCERTAIN {error}")] * len(commands)
 
 
 def lacks_space(reply):

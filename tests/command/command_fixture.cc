@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/feature_level.h"
+#include "command/acl/stored_users.h"
 #include "command/executable.h"
 #include "command/families.h"
 #include "command/qualified_command.h"
@@ -23,6 +24,7 @@ const CommandTable& test_table() {
     auto* made = new CommandTable;
     add_families(*made);
     script::add_script_commands(*made);
+    made->add(acl::stored_user_commands());
     return made;
   }();
   return *table;

@@ -100,7 +100,8 @@ TEST_P(SecondChecks, ApplyTheNewRules) {
 }
 
 TEST_P(SecondChecks, GiveScriptsTheNewRulesAndKeepRenamedCommandsAway) {
-  const std::string before = encode(*changed_by({}, {"on", "~*", "+@all", "-incr"}, nullptr));
+  const std::string before =
+      encode(*changed_by({.name = "anna"}, {"on", "~*", "+@all", "-incr"}, nullptr));
   const auto call = [&](const char* command, const char* key) {
     return send(kAnna, {"EVAL", "return redis.call(ARGV[1], ARGV[2])", "0", command, key}, before);
   };
