@@ -9,6 +9,7 @@
 
 #include <array>
 #include <fstream>
+#include <vector>
 
 #include "child_process.h"
 
@@ -20,25 +21,37 @@ using namespace std::chrono_literals;
 // Accepts writes, but cannot be synced, and has nothing to read.
 constexpr const char* kBrokenDevice = "/dev/null";
 
-// Replaces the open files below `part` of the data folder.
-void swap_disk(const Folder& folder, const std::string& part, const char* device) {
+// The open files below `part` of the data folder.
+std::vector<int> open_files(const Folder& folder, const std::string& part) {
   const std::string prefix = std::filesystem::canonical(folder.path()) / "data" / part / "";
-  const int replacement = open(device, O_RDWR | O_CLOEXEC);
+  std::vector<int> files;
   for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd")) {
     std::error_code closed;
     if (!std::filesystem::read_symlink(entry, closed).string().starts_with(prefix)) continue;
-    // ThreadSanitizer would take dup2() for a race.
-    syscall(SYS_dup3, replacement, std::stoi(entry.path().filename()), O_CLOEXEC);
+    files.push_back(std::stoi(entry.path().filename()));
   }
+  return files;
 }
 
-// From now on, pwrite() finds no space on any thread.
-void fill_disk() {
-  std::array<sock_filter, 4> steps{{BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
-                                    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_pwrite64, 0, 1),
-                                    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSPC),
-                                    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)}};
-  const sock_fprog program{steps.size(), steps.data()};
+void swap_disk(const Folder& folder, const std::string& part, const char* device) {
+  const int replacement = open(device, O_RDWR | O_CLOEXEC);
+  // ThreadSanitizer would take dup2() for a race.
+  for (const int file : open_files(folder, part)) syscall(SYS_dup3, replacement, file, O_CLOEXEC);
+}
+
+// From now on, pwrite() finds no space on any thread. As on a real disk, the log's segment has its
+// space already: the node may log a space budget at any time.
+void fill_disk(const Folder& folder) {
+  std::vector<sock_filter> steps{BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+                                 BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_pwrite64, 1, 0),
+                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+                                 BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, args))};
+  for (const int file : open_files(folder, "wal")) {
+    steps.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, static_cast<uint32_t>(file), 0, 1));
+    steps.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW));
+  }
+  steps.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSPC));
+  const sock_fprog program{static_cast<uint16_t>(steps.size()), steps.data()};
   ASSERT_EQ(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), 0);
   ASSERT_EQ(syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &program), 0);
 }
@@ -138,7 +151,7 @@ TEST(Failure, AFullDiskDoesNotHoldUpClosing) {
   in_child_process([] {
     const TestNode node;
     node.put("a", "1").value();
-    fill_disk();
+    fill_disk(node);
     node.close();
     expect_failure(node, "disk was full");
     EXPECT_TRUE(eventually(process_rests));
