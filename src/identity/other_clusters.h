@@ -36,8 +36,8 @@ class OtherClusters {
  public:
   OtherClusters(Context& context, Promises& promises) : context_(context), promises_(promises) {}
 
-  // Asks who is at the addresses of members that are silent or were given up, and at the listed
-  // ones.
+  // Probes the listed addresses, and those of members that are silent or were given up, to learn
+  // which cluster answers there.
   void look();
   void compare_at(const std::string& address);
   Answer answer(const Words& words);

@@ -91,7 +91,7 @@ class Choices:
             kind = dice.choice((LISTS, SORTED_SETS, STREAMS))
             waiters = [(dice.choice(kind), dice.sample(KEYS, dice.randint(2, 3))) for _ in range(3)]
             jobs = [(key, dice.randint(1, 2)) for key in dice.sample(KEYS, 3)]
-            # Enough for everybody.
+            # Add enough jobs for all waiters.
             jobs += [(key, 6) for key, _ in jobs[1:]]
             self.compare(kind, waiters, jobs, dice.choice((transaction, script)))
 

@@ -1,4 +1,4 @@
-// Caller: who has sent an item of a batch, so that the executor can check the item again if the
+// Caller: the sender of an item in a batch. With it, the executor can check the item again if the
 // users have changed since its node checked it (user_versions.h).
 //
 //   caller = (nothing)                 the default user, whose login is confirmed

@@ -128,7 +128,7 @@ void count_change_of_password(Keyspace& keys) {
 
 SecondCheck check_again(Keyspace& keys, const CommandTable& table, const BatchReader& batch,
                         std::span<const std::vector<std::string_view>> commands) {
-  // Its node had not reached the feature level, so the batch does not say who has sent it.
+  // Its node had not reached the feature level, so the batch does not name its caller.
   if (!batch.users_version()) return {std::string(kCheckedTooEarly)};
   const Caller caller = Caller::decode(batch.caller());
   if (caller.login == Caller::Login::kNode) return {};

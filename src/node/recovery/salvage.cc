@@ -130,8 +130,8 @@ Result<Salvaged> salvage_folder(const DataFolder& folder, const command::Command
 Result<StoredState> as_stored_state(Salvaged salvaged) {
   if (salvaged.may_omit_elements || lost_shared_rows(*salvaged.store)) {
     return fail(
-        "the store in {} is damaged where it keeps its users, so the node can't tell who may read "
-        "its keys. 'kvorum salvage' saves them. {}",
+        "the store in {} is damaged where it keeps its users, so the node can't check permissions "
+        "for its keys. 'kvorum salvage' saves them. {}",
         salvaged.store->folder(), kDamageAdvice);
   }
   StoredState state;

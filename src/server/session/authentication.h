@@ -33,7 +33,7 @@ inline bool is_admitted(const Session& session) {
   return session.let_in || !must_authenticate(session);
 }
 
-// Who sends the session's writes, for the log (command/acl/caller.h).
+// The caller that the log records for the session's writes (command/acl/caller.h).
 inline std::string_view caller_of(const Session& session) {
   if (session.port->login != PortPolicy::Login::kUsers) return command::acl::kNodeAsCaller;
   if (session.recent_login != nullptr) return session.recent_login->caller;

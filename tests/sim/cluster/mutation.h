@@ -50,7 +50,7 @@ enum class Mutation : uint8_t {
   kRenewNothing,          // RENEW reports success, but leaves the deadline
   kRenewForAnyone,        // RENEW does not compare the value
   kFetchFirstId,          // FETCH tells clients to watch from before what it returns
-  kTrustOldUsers,         // a write does not say who has sent it, so only its node checks it
+  kTrustOldUsers,         // a write does not name its caller, so only its node checks it
 };
 
 struct MutationName {
