@@ -77,7 +77,20 @@ TEST_F(AddressBookTest, SearchesRarelyWithoutNewsAndNotAtAllWhileEverybodyIsLink
   for (int look = 0; look < 100; ++look) searches += search({}).empty() ? 0 : 1;
   EXPECT_EQ(searches, 19);
   for (const uint64_t id : {2u, 3u}) book.set_linked(raft::NodeId(id), true);
+  EXPECT_EQ(search({{"b", 2}, {"c", 3}}), "bcl");
   for (int look = 0; look < 20; ++look) EXPECT_EQ(search({}), "");
+}
+
+// A single voter changes its address in the configuration without any other member.
+TEST_F(AddressBookTest, SearchesUntilEachLinkedMemberHasHeardItsAddress) {
+  for (const uint64_t id : {2u, 3u}) book.set_linked(raft::NodeId(id), true);
+  EXPECT_EQ(search({}), "bcl");
+  EXPECT_EQ(search({{"b", 2}}), "bcl");
+  EXPECT_EQ(search({{"c", 3}}), "bcl");
+  EXPECT_EQ(search({}), "");
+  for (const bool up : {false, true}) book.set_linked(raft::NodeId(2), up);
+  EXPECT_EQ(search({{"b", 2}}), "bcl") << "it may have restarted";
+  EXPECT_EQ(search({}), "");
 }
 
 TEST(AddressBookDoubt, ReturnsToTheConfiguredAddressAlthoughTheLinkIsUp) {

@@ -45,6 +45,7 @@ void AddressBook::set_linked(raft::NodeId node, bool up) {
   if (up) {
     linked_.insert(node);
   } else if (linked_.erase(node) != 0) {
+    told_.erase(node);
     looks_without_news_ = 0;
   }
 }
@@ -73,7 +74,10 @@ bool AddressBook::needs_search(bool knows_leader) const {
   const raft::Member* self = raft::find_member(members_, self_.id);
   if (self == nullptr || self->peer_address != self_.peer_address || !knows_leader) return true;
   const auto linked = [this](raft::NodeId node) { return is_linked(node); };
-  return !std::ranges::all_of(members_, linked, &raft::Member::id) ||
+  const auto in_touch = [this](raft::NodeId node) {
+    return node == self_.id || (is_linked(node) && told_.contains(node));
+  };
+  return !std::ranges::all_of(members_, in_touch, &raft::Member::id) ||
          !std::ranges::all_of(strangers_, linked);
 }
 
@@ -110,6 +114,7 @@ std::optional<std::string> AddressBook::next_address() {
 void AddressBook::met(const std::string& address, raft::NodeId node,
                       const std::vector<raft::Member>& links) {
   const bool wanted = raft::find_member(members_, node) != nullptr || strangers_.contains(node);
+  if (wanted) told_.insert(node);
   if (met_.insert(node).second && wanted && !is_linked(node)) found_[node] = address;
   for (const raft::Member& link : links) {
     if (is_linked(link.id) || asked_.size() + to_ask_.size() >= kLeadsMax) continue;

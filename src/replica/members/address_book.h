@@ -5,6 +5,7 @@
 // While a member is missing, the node searches: it asks who is at every address it has heard of,
 // and tells each node that it meets its own address. An address that somebody else reports is only
 // a lead. It is dialled once the member has answered there, and never instead of a link that is up.
+// A linked member counts as missing until it was told, because it may have an older configuration.
 #pragma once
 
 #include <cstdint>
@@ -60,6 +61,7 @@ class AddressBook {
   std::vector<raft::Member> members_;
   std::set<raft::NodeId> strangers_;
   std::set<raft::NodeId> linked_;
+  std::set<raft::NodeId> told_;  // have heard this node's address since their link was last lost
   std::map<raft::NodeId, std::string> found_;  // overrides the configuration
   uint64_t looks_without_news_ = 0;
   bool has_searched_ = false;
