@@ -162,6 +162,7 @@ Result<StoredState> Node::open_stored() {
   return open_stored_state(folder_, config_,
                            {disk_full,
                             &state_.disk_tight,
+                            &state_.disk_free_bytes,
                             &state_.additions_stop,
                             {damaged, &state_.store_steps},
                             rebuilds()});

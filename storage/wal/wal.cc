@@ -25,6 +25,8 @@ constexpr uint64_t kZerosAhead = 1 << 20;
 constexpr uint64_t kZeroedFrameMax = 16 << 10;
 // Size of a segment that is created while the disk is low on space, or the log is at rest.
 constexpr uint64_t kSegmentBytesLow = 1 << 20;
+// A larger share could make the disk low for as long as the segment lasts.
+constexpr uint64_t kFreeBytesPerSegmentByte = 16;
 
 bool is_disk_full(const IoError& error) {
   return error.number == ENOSPC || error.number == EDQUOT;
@@ -88,7 +90,7 @@ class SegmentedWal final : public Wal {
 
   Status compact(raft::Index index) override {
     if (failed_) return tl::unexpected<Error>(*failed_);
-    if (is_at_rest(index)) {
+    if (is_at_rest(index) || holds_needed_room()) {
       // On a full disk, the old segment stays.
       if (auto begun = start_segment(0, true); !begun) return tl::unexpected(begun.error());
     }
@@ -100,7 +102,7 @@ class SegmentedWal final : public Wal {
   Status reset(raft::EntryId last, const raft::HardState& hard_state) override {
     if (failed_) return tl::unexpected<Error>(*failed_);
     const size_t obsolete = segments_.size();
-    auto begun = start_over(last, hard_state, options_.segment_bytes);
+    auto begun = start_over(last, hard_state, affordable_segment_bytes());
     // The snapshot may have used the last free space. A segment with only this frame is enough for
     // now.
     if (begun && *begun == AppendOutcome::kDiskFull) begun = start_over(last, hard_state, 0);
@@ -130,6 +132,19 @@ class SegmentedWal final : public Wal {
   bool is_at_rest(raft::Index checkpointed) const {
     return !unsynced_ && last_.index <= checkpointed && segments_.back().highest <= checkpointed &&
            segments_.back().end > kSegmentBytesLow;
+  }
+
+  uint64_t affordable_segment_bytes() const {
+    const uint64_t least = std::min(options_.segment_bytes, kSegmentBytesLow);
+    if (options_.disk_low != nullptr && options_.disk_low->load()) return least;
+    const uint64_t free = options_.disk_free_bytes ? options_.disk_free_bytes->load() : 0;
+    if (free == 0) return options_.segment_bytes;
+    return std::clamp(free / kFreeBytesPerSegmentByte, least, options_.segment_bytes);
+  }
+
+  // Whether the newest segment was allocated when the disk had much more room than now.
+  bool holds_needed_room() const {
+    return !unsynced_ && newest_.file_bytes - segments_.back().end > 2 * affordable_segment_bytes();
   }
 
   Tail encode(std::span<const WalBatch> batches) {
@@ -197,10 +212,9 @@ class SegmentedWal final : public Wal {
     first_.add_start(last_);
     first_.add(hard_state_);
     const uint64_t needed = wal::kSegmentHeaderBytes + first_.disk_bytes() + frame_bytes;
-    const uint64_t usual = std::max(options_.segment_bytes, needed);
+    const uint64_t usual = std::max(affordable_segment_bytes(), needed);
     const uint64_t least = std::max(std::min(options_.segment_bytes, kSegmentBytesLow), needed);
-    if (small || (options_.disk_low != nullptr && options_.disk_low->load()))
-      return write_segment(least);
+    if (small) return write_segment(least);
     auto begun = write_segment(usual);
     // If there is no room for a normal segment, a few small entries may still fit.
     const bool full = begun && *begun == AppendOutcome::kDiskFull;

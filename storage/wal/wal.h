@@ -26,6 +26,8 @@ struct WalOptions {
   uint64_t log_id = 0;  // for a new log; 0: random
   // While this is true, new segments are as small as possible. May be null.
   const std::atomic<bool>* disk_low = nullptr;
+  // A segment takes only a small part of this room. May be null; 0: not measured.
+  const std::atomic<uint64_t>* disk_free_bytes = nullptr;
 };
 
 struct WalRecovery {
@@ -76,8 +78,8 @@ class Wal {
   virtual bool sync_ends_within(std::chrono::milliseconds) { return true; }
   virtual Status sync() = 0;
   // Removes segments that only hold entries up to `index`, oldest first. `index` must not be
-  // greater than the checkpointed index. If that is all of a long log, it goes on in a small
-  // segment.
+  // greater than the checkpointed index. If that is all of a long log, or the disk needs the unused
+  // part of the newest segment, the log goes on in a small segment.
   virtual Status compact(raft::Index index) = 0;
   // Starts the log again after a snapshot was installed: the next entry is last.index + 1. The
   // store must already hold `last` durably. Otherwise open() would find a gap after a crash.

@@ -125,6 +125,7 @@ Result<StoredState> open_stored_state(const DataFolder& folder, const Config& co
   options.folder = folder.wal_path();
   options.segment_bytes = config.storage.wal_segment_bytes;
   options.disk_low = care.disk_low;
+  options.disk_free_bytes = care.disk_free_bytes;
   auto wal = storage::Wal::open(*state.files, options, applied.index, state.recovery, open_store);
   if (!wal) return tl::unexpected(wal.error());
   state.wal = std::move(*wal);

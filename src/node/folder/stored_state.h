@@ -34,6 +34,7 @@ storage::StoreOptions store_options(const DataFolder& folder, const Config& conf
 struct DiskCare {
   std::function<bool()> disk_full = {};
   const std::atomic<bool>* disk_low = nullptr;
+  const std::atomic<uint64_t>* disk_free_bytes = nullptr;
   const std::atomic<bool>* additions_stop = nullptr;
   storage::EngineWatch watch = {};
   bool rebuilds = false;  // the store is a stand-in (storage/store/stand_in_store.h)

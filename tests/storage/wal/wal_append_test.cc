@@ -326,6 +326,25 @@ TEST_F(WalAppend, SegmentsAreSmallWhileTheDiskIsLow) {
   EXPECT_EQ(segment_bytes(), 4 * kMiB);
 }
 
+TEST_F(WalAppend, SegmentsTakeASmallPartOfTheFreeSpaceAndGiveBackWhatTheDiskNeeds) {
+  std::atomic<uint64_t> free{128 * kMiB};
+  WalRecovery recovered;
+  WalOptions options{kFolder, 16 * kMiB, kLogId, nullptr, &free};
+  log_.wal = std::move(*Wal::open(files_, options, raft::Index(), recovered));
+  EXPECT_EQ(files_.contents(segment_path(1)).size(), 8 * kMiB);
+  append(wal(), {make_entry(1, 1), make_entry(1, 2)});
+  ASSERT_TRUE(wal().compact(raft::Index(1)));
+  EXPECT_EQ(wal().segments(), 1U);
+
+  free = 32 * kMiB;
+  for (int twice = 0; twice < 2; ++twice) ASSERT_TRUE(wal().compact(raft::Index(1)));
+  EXPECT_EQ(wal().segments(), 2U) << "entry 2 is still needed";
+  append(wal(), {make_entry(1, 3)});
+  ASSERT_TRUE(wal().compact(raft::Index(2)));
+  EXPECT_EQ(wal().segments(), 1U);
+  EXPECT_EQ(files_.contents(segment_path(2)).size(), kMiB);
+}
+
 TEST_F(WalAppend, SmallFramesAreWrittenIntoZeros) {
   open();
   append(wal(), {make_entry(1, 1)});
