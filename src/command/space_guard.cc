@@ -23,8 +23,7 @@ Growth growth_of(const CommandSpec& spec) {
   if (has_flag(spec, kFlagDenyOom)) return Growth::kAdds;
   // What only the node itself logs, such as the users, has limits of its own.
   if (has_flag(spec, kFlagOnlyInLog | kFlagFreesSpace) || !is_write(spec)) return Growth::kRemoves;
-  // Such as SCRIPT LOAD, which a client may need before it can remove anything.
-  if (!has_flag(spec, kFlagWrite)) return Growth::kRearranges;
+  if (!has_flag(spec, kFlagWrite)) return Growth::kPrepares;
   const bool rearranges =
       has_flag(spec, kFlagMovesValues) || std::ranges::count(kRearrangingWrites, spec.name) > 0;
   return rearranges ? Growth::kRearranges : Growth::kRemoves;

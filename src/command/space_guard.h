@@ -23,6 +23,7 @@ inline constexpr uint64_t kPassingBytesMin = 2 << 20;
 enum class Growth : uint8_t {
   kRemoves,     // is never refused
   kRearranges,  // may use the budget's spare
+  kPrepares,    // the same, but adds something: a script that a removal may need
   kAdds,
 };
 // Not for commands that run a script, whose own commands decide.

@@ -471,14 +471,14 @@ void Node::tick() {
 // next look.
 void Node::note_feature_level() {
   using namespace std::chrono_literals;
-  if (noting_level_.valid()) {
-    if (noting_level_.wait_for(0s) != std::future_status::ready) return;
-    if (const Status noted = noting_level_.get(); !noted) log_debug("{}", noted.error().message);
-  }
-  const FeatureLevel level = state_.feature_level.load();
-  if (!folder_.lacks_level(level)) return;
-  noting_level_ =
-      std::async(std::launch::async, [this, level] { return folder_.note_level(level); });
+  if (noting_level_.valid() && noting_level_.wait_for(0s) != std::future_status::ready) return;
+  if (!folder_.lacks_level(state_.feature_level.load())) return;
+  noting_level_ = std::async(std::launch::async, [this] { save_feature_level(); });
+}
+
+void Node::save_feature_level() {
+  const Status noted = folder_.note_level(state_.feature_level.load());
+  if (!noted) log_debug("{}", noted.error().message);
 }
 
 storage::StoreStats Node::measure_disk() {
@@ -546,9 +546,7 @@ void Node::shut_down() {
   if (!ready_.load()) state_.loading.abandon();
   write_host_.stop();
   if (noting_level_.valid()) noting_level_.wait();
-  if (const Status noted = folder_.note_level(state_.feature_level.load()); !noted) {
-    log_debug("{}", noted.error().message);
-  }
+  save_feature_level();
   if (shutdown_mode_.load() == ShutdownMode::kCheckpoint && !begins_again()) {
     snapshotter_->post_checkpoint([](Status taken) {
       if (!taken) log_error("last checkpoint: {}", taken.error().message);

@@ -115,6 +115,7 @@ class Node {
   Status open_audit_log();
   void tick();
   void note_feature_level();
+  void save_feature_level();
   storage::StoreStats measure_disk();
   void look_after_disk();
   void become_ready();
@@ -172,7 +173,7 @@ class Node {
   StageThread archive_thread_{"archive-feed"};
   StageThread backup_thread_{"backup", Pace::kPolite};
   StageThread scrub_thread_{"scrub", Pace::kPolite};
-  std::future<Status> noting_level_;  // while valid, only its thread may change `folder_`
+  std::future<void> noting_level_;  // until it is ready, only its thread may change `folder_`
   StoredTimeLag time_lag_{folder_, state_.cluster_time, snapshotter_thread_.waker()};
 
   LoopGroup loops_;

@@ -391,7 +391,9 @@ Status DataFolder::save_identity(identity::Identity identity) {
 }
 
 bool DataFolder::adopt_level(FeatureLevel level) {
-  return storage::is_stored_apart(level) && !std::exchange(has_level_11_, true);
+  if (!lacks_level(level)) return false;
+  has_level_11_ = true;
+  return true;
 }
 
 bool DataFolder::lacks_level(FeatureLevel level) const {

@@ -23,9 +23,7 @@ uint64_t bytes_of_words(command::Args args) {
 }
 
 bool adds_data(const command::CommandSpec& spec) {
-  const command::Growth growth = command::growth_of(spec);
-  return runs_script(spec) || growth == command::Growth::kAdds ||
-         (growth != command::Growth::kRemoves && !has_flag(spec, command::kFlagWrite));
+  return runs_script(spec) || command::growth_of(spec) >= command::Growth::kPrepares;
 }
 
 // Or loads a script that may do so, or remove something.

@@ -26,6 +26,10 @@ std::optional<std::string_view> shared_value_in(command::Args args) {
   return std::nullopt;
 }
 
+NotifyFlags shared_flags_in(command::Args args) {
+  return NotifyFlags::parse(shared_value_in(args).value_or("")).value_or(NotifyFlags());
+}
+
 void reply_not_shared(const Deferred& deferred) {
   deferred.reply([](resp::ReplyWriter& reply) {
     reply.error(
@@ -46,8 +50,7 @@ SharedOptions::SharedOptions(ClientLoop& loop)
 void SharedOptions::share(ClientContext& client, command::Args args) {
   const Deferred deferred = client.defer();
   const replica::NodeState& state = loop_.node().state;
-  const NotifyFlags flags =
-      NotifyFlags::parse(shared_value_in(args).value_or("")).value_or(NotifyFlags());
+  const NotifyFlags flags = shared_flags_in(args);
   const FeatureLevel level = state.feature_level.load();
   // A member that does not know a letter would turn all of its notifications off.
   const bool older =
@@ -57,22 +60,20 @@ void SharedOptions::share(ClientContext& client, command::Args args) {
       enough ? deferred.complete("+OK\r\n") : reply_not_shared(deferred);
     });
   }
-  update_loops([] {});
-  loop_.cluster().writes().send(
-      {"shareoption", std::string(kNotifyOption), flags.to_string()},
-      [this, deferred](std::string_view reply) {
-        reply.starts_with('-') ? reply_not_shared(deferred) : spread(deferred);
-      },
-      caller_of(client.session()));
+  store(client.session(), flags, [this, deferred](std::string_view reply) {
+    reply.starts_with('-') ? reply_not_shared(deferred) : spread(deferred);
+  });
 }
 
 void SharedOptions::share_unanswered(const Session& session, command::Args args) {
-  const NotifyFlags flags =
-      NotifyFlags::parse(shared_value_in(args).value_or("")).value_or(NotifyFlags());
+  store(session, shared_flags_in(args), [](std::string_view /*reply*/) {});
+}
+
+void SharedOptions::store(const Session& session, NotifyFlags flags,
+                          std::function<void(std::string_view reply)> done) {
   update_loops([] {});
-  loop_.cluster().writes().send(
-      {"shareoption", std::string(kNotifyOption), flags.to_string()},
-      [](std::string_view /*reply*/) {}, caller_of(session));
+  loop_.cluster().writes().send({"shareoption", std::string(kNotifyOption), flags.to_string()},
+                                std::move(done), caller_of(session));
 }
 
 void SharedOptions::spread(const Deferred& deferred) {

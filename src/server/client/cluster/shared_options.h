@@ -33,6 +33,8 @@ class SharedOptions {
   void adopt(std::function<void()> done);
 
  private:
+  void store(const Session& session, NotifyFlags flags,
+             std::function<void(std::string_view reply)> done);
   void spread(const Deferred& deferred);
   void apply();
   void update_loops(std::function<void()> done);
