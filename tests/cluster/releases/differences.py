@@ -29,8 +29,8 @@ LEFT_OUT = (
     r".*/cluster\.(sequential|stream_groups|waiters)",
     # They test the commit's own packages, benchmarks and lists of options.
     r".*/((packaging|kubernetes|benchmarks)\..*|docs\.reference)",
-    # It repeats the cluster tests for a long time.
-    r".*/process\.torture",
+    # They repeat other tests for a long time, or run those of earlier releases.
+    r".*/(process\.torture|cluster\.(crossing_all|crash_points_all|programs_of_.*))",
     # It expects refusals of large transactions. Its successor sets the limits that it tests.
     r"86fee3a/hostile\.replicated_log",
     # It needs a slow replay of SETRANGE, which no longer copies the whole string.

@@ -18,7 +18,7 @@ import differences
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients"))
 import harness  # noqa: E402
 
-LIBRARIES = ("busy_machine", "clock_faults", "disk_faults")
+LIBRARY = re.compile(r"^tests/lib(\w+)\.so:", re.MULTILINE)
 
 
 def output(*command, **options):
@@ -42,7 +42,7 @@ def unpack(commit, tree):
 
 def configure(tree, build):
     output("cmake", "-G", "Ninja", "-S", tree, "-B", build)
-    libraries = [name for name in LIBRARIES if any(tree.glob(f"tests/*/{name}.cc"))]
+    libraries = LIBRARY.findall(output("ninja", "-C", build, "-t", "targets", "all").decode())
     output("cmake", "--build", build, "--target", *libraries)
     binary = pathlib.Path(harness.binary()).resolve()
     # damage_store opens the server's store, so it has to be of the same version.
