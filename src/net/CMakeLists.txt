@@ -1,7 +1,7 @@
 find_package(Boost 1.74 CONFIG REQUIRED)
 
 kvorum_module(kvorum_net
-  SOURCES address.cc fd.cc event_loop.cc timer.cc connection.cc connection_set.cc input_buffer.cc
+  SOURCES address.cc common_bytes.cc fd.cc event_loop.cc timer.cc connection.cc connection_set.cc input_buffer.cc
     output_buffer.cc listener.cc port_owner.cc connector.cc resolver.cc signals.cc socket.cc tls.cc
     tls_stream.cc http_connection.cc http_parser.cc http_server.cc datagram_socket.cc temporary_file.cc
     library_messages.cc socket_watch.cc ip_network.cc

@@ -218,6 +218,26 @@ void Connection::send_shared(SharedBytes bytes) {
   output_.push(std::move(bytes));
 }
 
+void Connection::send_common(std::string_view bytes) {
+  std::string& tail = out();
+  SharedBytes copy = set_.common_.share(bytes);
+  copy != nullptr ? output_.push_common(std::move(copy)) : static_cast<void>(tail.append(bytes));
+}
+
+void Connection::send_common(std::string&& bytes) {
+  if (bytes.size() < kTailBytesMax) return send_common(std::string_view(bytes));
+  out();
+  output_.push_common(set_.common_.adopt(std::move(bytes)));
+}
+
+void Connection::share_output(const std::string& buffer, size_t start) {
+  if (&buffer != &output_.tail()) return;
+  SharedBytes copy = set_.common_.share(std::string_view(buffer).substr(start));
+  if (copy == nullptr) return;
+  output_.tail().resize(start);
+  output_.push_common(std::move(copy));
+}
+
 void Connection::want_drained() {
   want_drained_ = true;
   if (output_bytes() == 0) need_attention();
@@ -374,7 +394,7 @@ void Connection::close(CloseReason reason) {
 
 // Input held by a closed connection is freed with it at the end of the turn.
 void Connection::count_held() {
-  const size_t held = closed_ ? 0 : held_bytes();
+  const size_t held = closed_ ? 0 : own_bytes();
   set_.held_bytes_ += held - std::exchange(held_, held);
 }
 

@@ -75,6 +75,11 @@ class Connection {
   void send(std::string bytes);
   // Sends the same bytes to many connections without copying them for each.
   void send_shared(SharedBytes bytes);
+  // For bytes that other connections of the loop may send too (CommonBytes).
+  void send_common(std::string_view bytes);
+  void send_common(std::string&& bytes);
+  // The same for what was just appended from `start` on, if `buffer` is what out() has returned.
+  void share_output(const std::string& buffer, size_t start);
   // Bytes not accepted by the kernel yet.
   size_t output_bytes() const { return output_.size() + socket_.unsent_bytes(); }
   // Requests one on_drained call once output_bytes() is zero, soon if it already is.
@@ -105,7 +110,9 @@ class Connection {
   bool reading_paused() const { return paused_; }
 
   // Input and output, including the input that TLS holds back.
-  size_t held_bytes() const { return input_bytes() + output_bytes() + socket_.unread_bytes(); }
+  size_t held_bytes() const { return own_bytes() + output_.common_share(); }
+  // Updates the set's count of them now, instead of at the end of the turn.
+  void count_held();
 
   // Ends our direction, while input continues. Only when there is no unsent output.
   void end_output() { socket_.finish(); }
@@ -156,8 +163,9 @@ class Connection {
   void output_sent();
   void fail(int error);
   void close(CloseReason reason);
-  // Updates the set's count of bytes held by this connection.
-  void count_held();
+  size_t own_bytes() const {
+    return input_bytes() + output_.own_size() + socket_.unsent_bytes() + socket_.unread_bytes();
+  }
   void need_attention();
 
   ConnectionSet& set_;

@@ -106,6 +106,7 @@ std::string ConnectionSet::pop_spare() {
 }
 
 void ConnectionSet::trim() {
+  common_.trim();
   for (; spares_unused_ > 0; --spares_unused_) pop_spare();
   spares_unused_ = spares_.size();
 }

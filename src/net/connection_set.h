@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "net/common_bytes.h"
 #include "net/connection.h"
 
 namespace kvorum::net {
@@ -43,7 +44,7 @@ class ConnectionSet {
   uint64_t bytes_written() const { return bytes_written_.load(std::memory_order_relaxed); }
 
   // Total size of unconsumed input and unsent output of all connections.
-  size_t held_bytes() const { return held_bytes_; }
+  size_t held_bytes() const { return held_bytes_ + common_.bytes(); }
 
   // Frees output memory that has not been needed since the last call.
   void trim();
@@ -75,6 +76,7 @@ class ConnectionSet {
   }
 
   EventLoop& loop_;
+  CommonBytes common_;  // before the connections, which hold its copies
   std::vector<std::unique_ptr<Connection>> connections_;
   std::vector<Connection*> dirty_;
   std::vector<Connection*> attention_;

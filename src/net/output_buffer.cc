@@ -32,6 +32,31 @@ void OutputBuffer::push(SharedBytes bytes) {
   queue_->push_back({{}, std::move(bytes)});
 }
 
+void OutputBuffer::push_common(SharedBytes bytes) {
+  // The tail may have held these very bytes.
+  tail_.shrink_to_fit();
+  const size_t size = bytes->size();
+  push(std::move(bytes));
+  if (size < kCopyBelow) return;
+  queue_->back().is_common = true;
+  common_ += size;
+}
+
+size_t OutputBuffer::own_size() const {
+  const bool sends_common = common_ > 0 && queue_->front().is_common;
+  return size() + (sends_common ? sent_ : 0) - common_;
+}
+
+size_t OutputBuffer::common_share() const {
+  if (common_ == 0) return 0;
+  size_t share = 0;
+  for (const Piece& piece : *queue_) {
+    if (piece.is_common)
+      share += piece.shared->size() / static_cast<size_t>(piece.shared.use_count());
+  }
+  return share;
+}
+
 void OutputBuffer::end_tail() {
   if (tail_.empty()) return;
   if (!queue_) queue_ = std::make_unique<std::deque<Piece>>();
@@ -61,7 +86,10 @@ void OutputBuffer::consume(size_t size) {
     if (sent_ < first) {
       if (sent_ <= kCompactAbove || sent_ <= first / 2) return;
       Piece& piece = queue_->front();
-      if (piece.shared && first > kSharedCompactedMax) return;
+      const bool stays = piece.shared && (first > kSharedCompactedMax ||
+                                          (piece.is_common && piece.shared.use_count() > 1));
+      if (stays) return;
+      if (std::exchange(piece.is_common, false)) common_ -= first;
       std::string(piece.view().substr(sent_)).swap(piece.own);
       piece.shared.reset();
       queued_ -= std::exchange(sent_, 0);
@@ -69,6 +97,7 @@ void OutputBuffer::consume(size_t size) {
     }
     sent_ -= first;
     queued_ -= first;
+    if (queue_->front().is_common) common_ -= first;
     queue_->pop_front();
     if (queue_->empty()) queue_.reset();
   }
@@ -84,7 +113,7 @@ void OutputBuffer::consume(size_t size) {
 void OutputBuffer::clear() {
   tail_ = std::string();
   queue_.reset();
-  queued_ = sent_ = 0;
+  queued_ = common_ = sent_ = 0;
 }
 
 }  // namespace kvorum::net

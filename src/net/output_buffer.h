@@ -22,11 +22,17 @@ class OutputBuffer {
   // Append replies here. You may also remove what you appended, until you call another function.
   std::string& tail() { return tail_; }
   void push(SharedBytes bytes);
+  // The same for bytes that CommonBytes counts.
+  void push_common(SharedBytes bytes);
   // Starts a new tail. One that kept growing would be copied again and again.
   void end_tail();
 
   size_t size() const { return queued_ + tail_.size() - sent_; }
   bool empty() const { return size() == 0; }
+  // Without the common bytes.
+  size_t own_size() const;
+  // Its part of the common bytes, if they are divided among all that hold them.
+  size_t common_share() const;
 
   // Fills `pieces` with the next bytes to send and returns how many it used.
   size_t gather(std::span<iovec> pieces) const;
@@ -42,6 +48,7 @@ class OutputBuffer {
     std::string_view view() const { return shared ? std::string_view(*shared) : own; }
     std::string own;
     SharedBytes shared;
+    bool is_common = false;
   };
 
   std::string tail_;
@@ -49,6 +56,7 @@ class OutputBuffer {
   std::unique_ptr<std::deque<Piece>> queue_;
   // Bytes in `queue_`, including those of the first piece that were already sent.
   size_t queued_ = 0;
+  size_t common_ = 0;  // of these
   // Bytes already sent of the first piece, or of the tail if the queue is empty.
   size_t sent_ = 0;
 };

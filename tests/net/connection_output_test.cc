@@ -54,6 +54,43 @@ TEST_F(ConnectionOutput, IsCountedWhileTheReaderIsSlow) {
   EXPECT_TRUE(received == stream + "more");
 }
 
+TEST_F(ConnectionOutput, IsHeldOnceIfManySendTheSame) {
+  constexpr size_t kConnections = 20;
+  ConnectionSet& all = test.loop.connections();
+  const std::string value = pattern(2 << 20);
+  std::string similar = value;
+  similar[1000] ^= 1;
+  std::vector<Fd> peers;
+  size_t shares = 0;
+  std::vector<Connection*> connections;
+  for (size_t i = 0; i < kConnections; ++i) {
+    Connection& connection = *connections.emplace_back(&connect());
+    peers.push_back(std::move(peer));
+    std::string& out = connection.out().append("<");
+    if (i + 1 == kConnections) {
+      connection.send_common(similar);
+    } else if (i % 3 == 0) {
+      connection.share_output(out.append(value), 1);
+    } else {
+      i % 3 == 1 ? connection.send_common(value) : connection.send_common(std::string(value));
+    }
+    connection.out().append(">");
+  }
+  test.run_turns(3);
+  for (const Connection* connection : connections) shares += connection->held_bytes();
+  for (const size_t held : {all.held_bytes(), shares}) {
+    EXPECT_GT(held, 2 * value.size());
+    EXPECT_LT(held, 4 * value.size());
+  }
+  for (size_t i = 0; i < kConnections; ++i) {
+    std::string received;
+    test.run_until([&] { return (received += take(peers[i])).size() == value.size() + 2; });
+    EXPECT_TRUE(received == "<" + (i + 1 == kConnections ? similar : value) + ">") << i;
+  }
+  all.trim();
+  EXPECT_EQ(all.held_bytes(), 0U);
+}
+
 TEST_F(ConnectionOutput, IsHeldByTheSetUntilItIsTakenOrTheConnectionEnds) {
   const ConnectionSet& all = test.loop.connections();
   Connection& connection = connect();
