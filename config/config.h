@@ -219,6 +219,7 @@ struct Config {
     struct History {
       uint64_t max_bytes = 128 << 20;  // 0: no history
       uint64_t max_age_s = 86'400;     // 0: no limit
+      std::vector<std::string> secret_prefixes;
     } history;
   } watch;
 

@@ -113,6 +113,8 @@ class FeatureLevel {
   constexpr bool has_space_budget() const { return number_ >= 11; }
   // Of two takeovers from one ancestor, only one without client writes stops.
   constexpr bool has_rival_takeovers() const { return number_ >= 11; }
+  // The history leaves out the values of keys with certain prefixes.
+  constexpr bool has_secret_prefixes() const { return number_ >= 11; }
 
  private:
   uint32_t number_ = 0;
@@ -145,6 +147,8 @@ inline constexpr FeatureLevel kSites = first_level_with(&FeatureLevel::has_sites
 inline constexpr FeatureLevel kKeyRanges = first_level_with(&FeatureLevel::has_key_ranges);
 inline constexpr FeatureLevel kOneOrder = first_level_with(&FeatureLevel::has_one_order);
 inline constexpr FeatureLevel kManyDatabases = first_level_with(&FeatureLevel::has_many_databases);
+inline constexpr FeatureLevel kSecretPrefixes =
+    first_level_with(&FeatureLevel::has_secret_prefixes);
 
 }  // namespace kvorum
 

@@ -11,6 +11,7 @@
 #include "command/executable.h"
 #include "command/parse.h"
 #include "command/plain_keys.h"
+#include "command/shared/stored_options.h"
 #include "state/audit_recorder.h"
 #include "state/collection/due_work.h"
 #include "state/collection/stored.h"
@@ -219,6 +220,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   uint64_t revision = transaction.applied_state().revision;
   Keyspace keys(space_.begin(transaction, entry.stamp), entry.stamp,
                 entry.id.index.value() + items_done, reader.value_bytes_max(), events, history_);
+  history_.set_secret_prefixes(read_secret_prefixes(transaction));
   keys.set_work_limits(reader.work_limits());
   keys.set_audit(audit_);
   refused_in_part_ = 0;
@@ -435,6 +437,7 @@ bool Executor::run_command(Keyspace& keys, Args args, std::string& out, resp::Pr
     if (has_flag(spec, kFlagChangesShared)) {
       shared_changed_ = true;
       users_version_.reset();
+      history_.set_secret_prefixes(read_secret_prefixes(keys.view()));
     }
   } else if (reads) {
     run_read(std::get<Read>(spec.handler), keys, args, reply);

@@ -191,6 +191,11 @@ constexpr auto by_number() {
 }
 inline constexpr std::array<EventKind, 256> kByNumber = by_number();
 
+// The kind of a change, as it is when it is not repeated.
+constexpr const EventKind& first_of(const EventKind& kind) {
+  return kByNumber[kind.number & (kRepeated - 1U)];
+}
+
 // Notices: Redis keyspace notifications that do not report a change. They are not in the history,
 // and have the id of the next change.
 inline constexpr EventKind kKeyMiss{"keymiss", NotifyClass::kKeyMiss};
@@ -205,6 +210,15 @@ inline constexpr EventKind kHashFields{"fields", NotifyClass::kHash};
 constexpr const EventKind* find_event_kind(uint64_t number) {
   if (number >= events::kByNumber.size() || events::kByNumber[number].name.empty()) return nullptr;
   return &events::kByNumber[number];
+}
+
+// The longest string that an event carries. If the operator has set a limit for values, that is
+// every string within it.
+constexpr uint64_t event_string_bytes_max(uint64_t value_bytes_max) {
+  constexpr uint64_t kUsually = 8 << 20;
+  constexpr uint64_t kRedisStringBytesMax = 512 << 20;
+  return value_bytes_max == kRedisStringBytesMax || value_bytes_max < kUsually ? kUsually
+                                                                               : value_bytes_max;
 }
 
 // Points into its source: a batch, or a row of the history.

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/damage.h"
+#include "state/database.h"
 #include "state/metered_transaction.h"
 
 namespace kvorum::command {
@@ -43,12 +44,34 @@ void HistoryRecorder::begin(storage::Transaction& transaction, UnixMillis stamp)
   previous_room_ = has_previous ? std::min(kPreviousRoomMax, state_.max_bytes / 2) : 0;
 }
 
+bool HistoryRecorder::is_secret(std::string_view key) const {
+  return std::ranges::any_of(
+      secret_, [key](const std::string& prefix) { return shown_key(key).starts_with(prefix); });
+}
+
+// Positions and the ids of entries stay. A snapshot stays too: it only follows deltas that were
+// recorded before the key became secret, and these cannot be read without it.
+void HistoryRecorder::withhold(const EventKind& kind, std::optional<std::string_view>& value) {
+  using namespace events;
+  const EventKind& first = first_of(kind);
+  const auto is = [&first](const auto&... any) { return ((first.number == any.number) || ...); };
+  if (!is(kLRem, kLTrim, kXTrim, kXDel, kXSetId)) value.reset();
+  if (previous_.empty()) return;
+  // What is said about a field would seem to be about the key.
+  if (first.notify == NotifyClass::kHash) return previous_.clear();
+  const auto head = static_cast<uint8_t>(previous_.front());
+  const auto said = static_cast<Previous::Kind>(head / 2);
+  if (said == Previous::Kind::kMissing || said == Previous::Kind::kSame) return;
+  previous_.assign(1, Previous::head(Previous::Kind::kUnrecorded, head % 2 == 1));
+}
+
 void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view key,
                              std::optional<std::string_view> value, const StringChange& change) {
   if (!row_.is_next(id)) {
     CHECK(transaction_->failed(), "event {} does not follow {}", id, row_.last());
     return;
   }
+  if (has_secrets() && is_secret(key)) withhold(kind, value);
   const size_t bytes = key.size() + (value ? value->size() : 0) + change.snapshot.size() +
                        change.delta.size() + previous_.size();
   event_bytes_ += bytes - previous_.size() - change.snapshot.size() + kRowOverheadBytes;

@@ -6,7 +6,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/event_id.h"
@@ -37,6 +40,11 @@ class HistoryRecorder {
     previous_room_ = std::min(previous_room_, previous_bytes);
     appended_max_ = bytes;
   }
+  // The keys whose content is never recorded, by their prefixes in any database.
+  void set_secret_prefixes(std::vector<std::string> prefixes) { secret_ = std::move(prefixes); }
+  bool has_secrets() const { return !secret_.empty(); }
+  // `key` may be qualified.
+  bool is_secret(std::string_view key) const;
   // Grows with each recorded event, by about its size without what it has replaced.
   uint64_t event_bytes() const { return event_bytes_; }
   // Whether events are recorded at the moment. add() checks this too.
@@ -78,6 +86,7 @@ class HistoryRecorder {
 
   void record(EventId id, const EventKind& kind, std::string_view key,
               std::optional<std::string_view> value, const StringChange& change);
+  void withhold(const EventKind& kind, std::optional<std::string_view>& value);
   void append_row();
   // Snapshots stand for the values of earlier events, so they only count beyond the history's size.
   bool is_full() const {
@@ -93,6 +102,7 @@ class HistoryRecorder {
   storage::HistoryState state_;
   HistoryRowWriter row_;
   std::string previous_;
+  std::vector<std::string> secret_;
   bool recording_ = false;
   // For the current entry or part.
   uint64_t rows_appended_ = 0;

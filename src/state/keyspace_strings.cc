@@ -21,9 +21,6 @@ constexpr uint64_t kDeltaBytesBetweenSnapshotsMin = 128 << 10;
 // The chunks of a string that may have more are removed later, in steps.
 constexpr uint64_t kChunksRemovedAtOnceMax = 256;
 
-constexpr uint64_t kEventStringBytesMax = 8 << 20;
-constexpr uint64_t kRedisStringBytesMax = 512 << 20;
-
 void put_chunks(Keyspace& keys, const StringHead& head, std::string_view value,
                 uint64_t offset = 0) {
   for (uint64_t at = 0; at < value.size(); at += head.chunk_bytes()) {
@@ -72,10 +69,8 @@ StringValue value_with(storage::View& view, std::string_view head) {
 
 }  // namespace
 
-// If the operator has set a limit for values, events carry every string within it.
 bool Keyspace::events_carry(uint64_t string_bytes) const {
-  return string_bytes <= kEventStringBytesMax ||
-         (value_bytes_max_ != kRedisStringBytesMax && string_bytes <= value_bytes_max_);
+  return string_bytes <= event_string_bytes_max(value_bytes_max_);
 }
 
 std::string_view Keyspace::store_in_chunks(std::string_view value) {
@@ -113,7 +108,7 @@ void Keyspace::put_long_string(std::string_view key, storage::KeyHeader header,
 void Keyspace::put_in_parts(std::string_view key, const Old& old, uint64_t size, FillPart fill,
                             Put how) {
   constexpr uint64_t kPartBytes = uint64_t{16} << kWholeChunkBits;
-  static_assert(kEventStringBytesMax >= kWholeRowBytesMax);
+  static_assert(event_string_bytes_max(0) >= kWholeRowBytesMax);
   std::string bytes;
   if (events_carry(size) || !feature_level().has_chunked_strings()) {
     bytes.resize(size);
@@ -182,7 +177,7 @@ void Keyspace::patch_long_string(std::string_view key, const StringValue& old,
   head.size = std::max(head.size, patches.size_min);
   head.note = patches.note;
   const bool carried = events_carry(head.size);
-  const bool has_delta = carried && history_->recording();
+  const bool has_delta = carried && history_->recording() && !history_->is_secret(key);
   delta_.clear();
   if (has_delta) {
     begin_delta(delta_, {head.body, head.last_delta, head.size});

@@ -1,7 +1,10 @@
 #include "command/shared/stored_options.h"
 
+#include <algorithm>
+
 #include "base/bytes.h"
 #include "base/feature_level.h"
+#include "state/collection/packed.h"
 #include "state/collection/stored.h"
 #include "state/keyspace.h"
 
@@ -12,10 +15,29 @@ std::string option_row(std::string_view name) {
   return std::string(kAfterBodies).append("C").append(name);
 }
 
-void share_option(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
+// Short, because every entry reads it.
+constexpr std::string_view kSecretsOption = "s";
+
+void write_option(Keyspace& keys, std::string_view name, std::string_view value) {
   std::string stored;
-  ByteWriter(stored).varint(read_option(keys.view(), args[1]).changes + 1);
-  keys.put_element(option_row(args[1]), stored.append(args[2]));
+  ByteWriter(stored).varint(read_option(keys.view(), name).changes + 1);
+  keys.put_element(option_row(name), stored.append(value));
+}
+
+void share_option(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
+  write_option(keys, args[1], args[2]);
+  reply.ok();
+}
+
+void set_secret_prefixes(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
+  std::vector<std::string> prefixes;
+  if (args[1] == "ADD") prefixes = read_secret_prefixes(keys.view());
+  for (const std::string_view prefix : args.subspan(2)) {
+    if (std::ranges::count(prefixes, prefix) == 0) prefixes.emplace_back(prefix);
+  }
+  std::string packed;
+  for (const std::string& prefix : prefixes) append_packed(packed, prefix);
+  write_option(keys, kSecretsOption, packed);
   reply.ok();
 }
 
@@ -25,6 +47,11 @@ constexpr CommandSpec kStoredOptionRows[] = {
      .flags = kFlagOnlyInLog | kFlagChangesShared | kFlagNoSlowlog,
      .handler = Write{share_option},
      .level = kOneServer},
+    {.name = "secretprefixes",
+     .arity = -2,
+     .flags = kFlagOnlyInLog | kFlagChangesShared | kFlagNoSlowlog,
+     .handler = Write{set_secret_prefixes},
+     .level = kSecretPrefixes},
 };
 
 }  // namespace
@@ -34,6 +61,14 @@ StoredOption read_option(storage::View& view, std::string_view name) {
   if (!stored) return {};
   ByteReader reader(*stored);
   return {reader.varint(), std::string(reader.rest())};
+}
+
+std::vector<std::string> read_secret_prefixes(storage::View& view) {
+  std::vector<std::string> prefixes;
+  if (!view.applied_state().configuration->level.has_secret_prefixes()) return prefixes;
+  const std::string packed = read_option(view, kSecretsOption).value;
+  for (PackedReader reader(packed); !reader.done();) prefixes.emplace_back(reader.next());
+  return prefixes;
 }
 
 std::span<const CommandSpec> stored_option_commands() {

@@ -75,7 +75,11 @@ void config_set(ClientContext& client, Args args) {
   std::vector<RuntimeSettings::Pair> pairs;
   for (size_t i = 2; i < args.size(); i += 2) pairs.emplace_back(args[i], args[i + 1]);
   const std::optional<std::string_view> password = password_set_by(spec, args);
-  const Status status = set_own_options(client, pairs, password);
+  SecretPrefixes& secrets = client.loop().cluster().secrets();
+  const bool sets_secrets = sets_secret_prefixes(spec, args);
+  const auto prefixes = sets_secrets ? secrets.wanted_by(pairs) : std::vector<std::string>();
+  const Status status = prefixes.and_then(
+      [&](const auto& /*prefixes*/) { return set_own_options(client, pairs, password); });
   std::set<const config::Option*> audited;
   for (const auto& [name, value] : pairs) {
     // An unknown name may be a misplaced secret.
@@ -84,7 +88,18 @@ void config_set(ClientContext& client, Args args) {
     audit_option(client, args, option->config_name, status);
   }
   const bool shares_option = status && sets_shared_option(spec, args);
-  if (status && password && users.shares_password()) {
+  const bool shares_password = status && password && users.shares_password();
+  if (status && sets_secrets) {
+    // Another write follows, whose reply stands for both.
+    if (shares_option || shares_password) {
+      secrets.replace(client.session(), *prefixes, [](const std::string& /*reply*/) {});
+    } else {
+      return secrets.replace(
+          client.session(), *prefixes,
+          [deferred = client.defer()](std::string reply) { deferred.complete(std::move(reply)); });
+    }
+  }
+  if (shares_password) {
     if (shares_option) client.loop().cluster().options().share_unanswered(client.session(), args);
     return users.change_password(client, *password);
   }

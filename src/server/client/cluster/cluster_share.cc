@@ -17,6 +17,7 @@ ClusterShare::ClusterShare(ClientLoop& loop, LoopContext& context)
       surveys_(loop),
       applied_waits_(context),
       options_(loop),
+      secrets_(loop),
       reports_(context, writes_, surveys_),
       dead_reporters_(context, writes_, surveys_),
       publisher_(context) {}
@@ -25,16 +26,19 @@ void ClusterShare::refresh() {
   const uint64_t version = loop_.node().state.shared_version.load();
   if (version == version_) return;
   command::StoredOption option;
+  std::vector<std::string> secret_prefixes;
   LocalReader& reader = loop_.reader();
   do {
     reader.finish_turn();  // the version is published before the applied index
   } while (!reader.look([&](const command::DataView& view) {
     reporters_ = command::read_reporters(view.rows());
     option = SharedOptions::read(view.rows());
+    secret_prefixes = command::read_secret_prefixes(view.rows());
   }));
   version_ = version;
   if (loop_.number() != 0) return;
   options_.follow(std::move(option));
+  secrets_.follow(std::move(secret_prefixes));
   dead_reporters_.look(reporters_);
 }
 
@@ -75,6 +79,7 @@ void ClusterShare::look_after() {
   const bool caught_up = loop_.users().knows_the_cluster();
   refresh();
   if (caught_up) options_.caught_up();
+  if (caught_up) secrets_.declare();
   receivers_.clear();  // links come and go
   surveys_.look_after();
   applied_waits_.look();

@@ -14,6 +14,7 @@
 #include "server/client/cluster/applied_waits.h"
 #include "server/client/cluster/dead_reporters.h"
 #include "server/client/cluster/own_writes.h"
+#include "server/client/cluster/secret_prefixes.h"
 #include "server/client/cluster/shared_options.h"
 #include "server/client/cluster/subscriber_reports.h"
 #include "server/client/cluster/surveys.h"
@@ -29,6 +30,7 @@ class ClusterShare {
   Surveys& surveys() { return surveys_; }
   AppliedWaits& applied_waits() { return applied_waits_; }
   SharedOptions& options() { return options_; }
+  SecretPrefixes& secrets() { return secrets_; }
   SubscriberReports& reports() { return reports_; }
   Publisher& publisher() { return publisher_; }
 
@@ -48,6 +50,7 @@ class ClusterShare {
   Surveys surveys_;
   AppliedWaits applied_waits_;
   SharedOptions options_;
+  SecretPrefixes secrets_;
   SubscriberReports reports_;
   DeadReporters dead_reporters_;
   Publisher publisher_;

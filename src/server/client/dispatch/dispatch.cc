@@ -7,6 +7,7 @@
 #include "command/lookahead.h"
 #include "command/qualified_command.h"
 #include "server/client/client_loop.h"
+#include "server/client/cluster/cluster_share.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {
@@ -43,6 +44,7 @@ Dispatch::Dispatch(ClientLoop& loop, LoopContext& context, InputPacing& pacing)
       tracking_(loop.tracking()),
       reader_(loop.reader()),
       writes_(loop.writes()),
+      secrets_(loop.cluster().secrets()),
       answers_(context, users_, loop.monitors(), tracking_),
       holds_(context.node, loop.waits(), answers_),
       short_reads_(context, reader_, answers_),
@@ -96,6 +98,7 @@ void Dispatch::begin_commands() {
   const FeatureLevel level = context_.feature_level();
   writes_.set_value_bytes_max(write_limits_of(context_.config(), level).value_bytes);
   if (level.has_work_limits()) writes_.set_work_limits(work_limits_of(context_.config(), level));
+  secrets_.declare();
 }
 
 // The command in `args_` has read the store, and `input` follows it.

@@ -12,6 +12,8 @@
 
 namespace kvorum::server {
 
+class SecretPrefixes;
+
 class InputPacing;
 class MemoryShare;
 class OutputLimits;
@@ -54,6 +56,7 @@ class Dispatch {
   ClientTracking& tracking_;
   LocalReader& reader_;
   WriteBatcher& writes_;
+  SecretPrefixes& secrets_;
 
   // In this order because later parts use earlier ones.
   WritingScripts writing_scripts_;
