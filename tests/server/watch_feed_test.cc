@@ -461,6 +461,50 @@ TEST_F(WatchFeedTest, SaysToAllWhatTheFeedItselfLost) {
   EXPECT_EQ(gaps_, 1U);
 }
 
+TEST_F(WatchFeedTest, ReadsTheHistoryOnceForAllThatLag) {
+  constexpr size_t kChanges = 2000;
+  constexpr size_t kBudget = 4096;
+  for (size_t i = 0; i < kChanges; ++i) set(fmt::format("k{}", i % 500));
+  std::vector<Subscription*> fleet;
+  for (size_t i = 0; i < 500; ++i) {
+    fleet.push_back(&begin_watch(session(), fmt::format("__watch__@{}-0:k{}", i, i)));
+  }
+  size_t slices = 0;
+  for (; feed_.lags(); ++slices) catch_up(kBudget);
+  EXPECT_LE(slices, 3 * store_.applied_state().history.bytes / kBudget);
+  for (const Subscription* watch : fleet) {
+    EXPECT_EQ(seen_[watch].size(), kChanges / 500) << watch->name;
+    EXPECT_EQ(got(*watch).back(), "sync 2000-0");
+  }
+}
+
+TEST_F(WatchFeedTest, LetsNoWatcherWaitForThoseThatLackMore) {
+  for (int i = 0; i < 2000; ++i) set("k");
+  for (int i = 0; i < 100; ++i) begin_watch(session(), "__watch__@0-0:other");
+  catch_up(1000);
+  const Subscription& recent = begin_watch(session(), "__watch__@1999-0:k");
+  const Subscription& fresh = begin_watch(session(), "__watch__@now:k");
+  catch_up(1000);
+  EXPECT_THAT(got(recent), ElementsAre("set k 2000-0", "sync 2000-0"));
+  EXPECT_THAT(got(fresh), ElementsAre("sync 2000-0"));
+  EXPECT_EQ(feed_.watchers_behind(), 100U);
+}
+
+TEST_F(WatchFeedTest, NeedsNoHistoryForAWatchFromNow) {
+  watch(session(), "__watch__:other");
+  set("k", false);  // its events are still on their way
+  Session& owner = session();
+  Subscription& now = owner.channels["now"];
+  now.session = &owner;
+  now.watch = now.marked = now.marked_first = true;
+  now.target = "k";
+  feed_.watch_from_now(now, [this] { return store_.applied_state().history.last; });
+  feed_.live(waiting_.back());
+  set("k");
+  EXPECT_THAT(got(now), ElementsAre("sync 1-0", "set k 2-0", "sync 2-0"));
+  EXPECT_EQ(feed_.watchers_behind(), 0U);
+}
+
 TEST_F(WatchFeedTest, ForgetsWhoLeft) {
   Session& gone = session();
   Subscription& first = watch(gone, "__watch__:a");

@@ -79,7 +79,7 @@ storage::StoreOptions store_options(const DataFolder& folder, const Config& conf
   options.folder = folder.store_path();
   options.cache_bytes = store_bytes_of(config);
   options.readers_max =
-      io_threads_of(config) + long_read_threads_of(config) + config.embedded.readers + 4;
+      2 * io_threads_of(config) + long_read_threads_of(config) + config.embedded.readers + 4;
   options.log = in_this_compartment(log_store);
   return options;
 }

@@ -180,7 +180,7 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
 void ClientLoop::handle(Events& events) {
   queued_events_.fetch_sub(events->events.size());
   queued_event_bytes_.fetch_sub(events->events.bytes());
-  subscribers_.feed().live(*events);
+  subscribers_.live(*events);
   if (events->events.empty()) return;
   node().state.delivery_times.note(node().clock.monotonic() - events->posted_at);
 }

@@ -51,8 +51,11 @@ bool forget_open_login(Session& session) {
   return login == Login::kOpen;
 }
 
+// Not `@state`, which starts over instead of being closed.
 bool is_watching(const Session& session) {
-  return std::ranges::any_of(session.patterns, [](const auto& each) { return each.second.watch; });
+  return std::ranges::any_of(session.patterns, [](const auto& each) {
+    return each.second.watch && each.second.state == nullptr;
+  });
 }
 
 std::vector<std::string> certified_users(const Session& session, const Config& config) {
@@ -188,9 +191,14 @@ void Users::update_sessions(bool by_cluster) {
     if (first && now != nullptr)
       lost->second = !acl::covers(now->user, before->user, loop_.node().table);
     const bool intruded = (revoked || session.provisional) && must_authenticate(session);
-    const bool outdated = session.listing != Session::Listing::kNone &&
-                          !(acl::covers(session.account->readable, before->readable) &&
-                            acl::covers(before->readable, session.account->readable));
+    const auto sees_the_same = [&] {
+      return acl::covers(session.account->readable, before->readable) &&
+             acl::covers(before->readable, session.account->readable);
+    };
+    if (!session.watcher.all.empty() && !sees_the_same()) {
+      loop_.subscribers().feed().start_over(session);
+    }
+    const bool outdated = session.listing != Session::Listing::kNone && !sees_the_same();
     if (outdated) session.listing = Session::Listing::kOutdated;
     const bool continues_copy = outdated && is_watching(session);
     if (!lost->second && !intruded && !continues_copy) return;

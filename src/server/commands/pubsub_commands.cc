@@ -13,6 +13,7 @@
 #include "server/client/cluster/cluster_share.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/selections.h"
+#include "server/watch/state_transfer.h"
 #include "server/watch/watch_channel.h"
 #include "state/database.h"
 
@@ -96,7 +97,7 @@ bool fill_watch(ClientContext& client, Subscription& subscription) {
   }
   const bool selects = subscription.kind == SubscriptionKind::kPattern;
   if (selects && !check_selection(client, channel->target)) return false;
-  if (client.session().listing == Session::Listing::kOutdated) {
+  if (client.session().listing == Session::Listing::kOutdated && !channel->with_state) {
     client.session().listing = Session::Listing::kNone;
     client.reply().error("TRYAGAIN the user's permissions have changed; repeat FETCHALL");
     return false;
@@ -109,7 +110,8 @@ bool fill_watch(ClientContext& client, Subscription& subscription) {
   subscription.watch = true;
   subscription.marked = channel->marked;
   subscription.target = command::qualify(client.session().database, channel->target);
-  subscription.marked_first = channel->marked && !channel->after;
+  subscription.marked_first = channel->marked && !channel->after && !channel->with_state;
+  subscription.from_now = channel->with_state || (!channel->after && !client.session().running);
   subscription.after = channel->after.value_or(now_for(client.session(), history.last));
   return true;
 }
@@ -159,7 +161,11 @@ void subscribe(ClientContext& client, Args args) {
   for (Subscription& subscription : wanted) {
     const std::string name = subscription.name;
     auto [kept, is_new] = subscriptions_of(session, kKind).emplace(name, std::move(subscription));
-    if (is_new) client.loop().subscribers().subscribe(kept->second);
+    Subscription& added = kept->second;
+    if (is_new && added.watch && is_state_channel(name)) {
+      added.state = std::make_shared<StateTransfer>(added);
+    }
+    if (is_new) client.loop().subscribers().subscribe(added);
     confirm(client, words(kKind).subscribed, &name, kKind);
   }
 }

@@ -43,6 +43,8 @@ struct PortPolicy {
   bool always_stranger = false;
   // PING makes its watches send a `sync`, if other keys have changed since the last one.
   bool ping_syncs = false;
+  // A watch `@state` precedes each key with the event `created`, and sends moved strings again.
+  bool describes_keys = false;
   // Replaces reads.default_consistency.
   std::optional<Consistency> consistency = std::nullopt;
   // HELLO's mode, which then reports no role. Empty: server.mode.

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 namespace kvorum::server {
 
 struct Session;
+class StateTransfer;
 
 // The prefixes of the channels for keyspace notifications.
 inline constexpr std::string_view kKeyspacePrefix = "__keyspace@";
@@ -39,6 +41,8 @@ struct Subscription {
   bool marked_first = false;              // gets a mark with its start before any change
   std::optional<EventId> marked_through;  // the id of its latest `sync` mark
   uint64_t number = 0;                    // counts the watches of its session in their order
+  bool from_now = false;                  // `after` is chosen when the feed gets it
+  std::shared_ptr<StateTransfer> state;   // only for `@state`
 };
 
 // The approximate memory that a subscription with this name takes.

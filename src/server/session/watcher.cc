@@ -5,7 +5,7 @@
 namespace kvorum::server {
 
 void Watcher::add(Subscription& watch, bool is_ahead) {
-  ++watches;
+  all.insert(&watch);
   watch.number = ++newest;
   by_key.add(watch.target, watch);
   if (is_ahead) ahead.emplace(watch.after, &watch);
@@ -16,10 +16,9 @@ void Watcher::add(Subscription& watch, bool is_ahead) {
 }
 
 void Watcher::remove(Subscription& watch) {
-  --watches;
   by_key.remove(watch.target, watch);
   ahead.erase({watch.after, &watch});
-  for (Watches* some : {&marked, &unmarked, &beginning}) some->erase(&watch);
+  for (Watches* some : {&all, &incomplete, &marked, &unmarked, &beginning}) some->erase(&watch);
 }
 
 void Watcher::go_back(EventId id) {

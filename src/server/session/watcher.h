@@ -23,18 +23,24 @@ struct Watcher {
   };
   using Watches = std::set<Subscription*, ByName>;
 
-  size_t watches = 0;
   bool behind = false;  // reads the history, and gets no live events
   bool queued = false;  // waits for its turn to continue reading
   bool early = false;   // its watches begin after the newest change
+  bool builds = false;  // waits for its turn to get a slice of a state
   bool slow = false;    // is behind because its connection had no room
   EventId position;     // it has got all that it wants up to here
   EventId last_event;   // the newest event that it has got
 
-  PatternIndex by_key;  // all its watches
-  Watches marked;       // those that get `sync` marks
-  Watches beginning;    // marked watches that must get a mark with their start before any change
-  Watches unmarked;  // marked watches that get a mark at the end of the current read of the history
+  Watches all;
+  PatternIndex by_key;  // the same
+  // Watches `@state` that lack keys. While there is one, the session gets no `sync`.
+  Watches incomplete;
+  uint32_t lost_views = 0;  // in a row, while their keys were read
+  // What the connection had not sent after the last slice of a state. Changes have room besides it.
+  size_t state_unsent = 0;
+  Watches marked;     // those that get `sync` marks
+  Watches beginning;  // marked watches that must get a mark with their start before any change
+  Watches unmarked;   // marked watches that get a mark once the history and the states are read
   // Watches that begin after what the feed has seen, ordered by their start.
   std::set<std::pair<EventId, Subscription*>> ahead;
   // If the position went back for the n-th watch, this is the old position: all older watches have

@@ -8,8 +8,14 @@
 namespace kvorum::server {
 
 void EventText::set(const command::HistoryEvent& event) {
-  if (id_ == event.id) return;
+  if (id_ != event.id || has_value_ != event.value.has_value()) replace(event);
+}
+
+void EventText::replace(const command::HistoryEvent& event) {
+  constexpr size_t kKeptBytesMax = 1 << 20;
+  if (payload_.capacity() > kKeptBytesMax) payload_ = std::string();
   id_ = event.id;
+  has_value_ = event.value.has_value();
   channel_.assign(kWatchPrefix).append(command::shown_key(event.key));
   payload_.assign(event.kind->name).append(" ").append(event.id.to_string());
   if (event.value) payload_.append(" ").append(*event.value);

@@ -19,11 +19,14 @@ class EventText {
  public:
   // Does nothing if the event is the same as before.
   void set(const command::HistoryEvent& event);
+  // For events that share their id.
+  void replace(const command::HistoryEvent& event);
   const std::string& channel() const { return channel_; }
   const std::string& payload() const { return payload_; }
 
  private:
-  EventId id_;  // 0-0 before the first event
+  EventId id_;              // 0-0 before the first event
+  bool has_value_ = false;  // the history may lack it
   std::string channel_;
   std::string payload_;
 };

@@ -22,7 +22,8 @@ Result<WatchChannel> parse_watch_channel(std::string_view name) {
   }
   channel.target = name.substr(colon + 1);
   const std::string_view start = name.substr(kMarkedPrefix.size(), colon - kMarkedPrefix.size());
-  if (start == kNow) return channel;
+  channel.with_state = is_state_channel(name);
+  if (start == kNow || channel.with_state) return channel;
   channel.after = EventId::parse(start);
   if (!channel.after) {
     return fail("'{}' is no event id: give <revision>-<n>, or 'now'", start.substr(0, 64));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/watch/history_scan.h"
+#include "server/watch/state_transfer.h"
 
 namespace kvorum::server {
 
@@ -33,18 +34,33 @@ void WatchFeed::stop() {
   values_ = {};
 }
 
-void WatchFeed::watch(Subscription& subscription) {
-  Session& session = *subscription.session;
-  Watcher& watcher = session.watcher;
+void WatchFeed::listen(Subscription& subscription) {
+  lagging_.remove(*subscription.session);
+  sessions_.insert(subscription.session);
   if (subscription.kind == SubscriptionKind::kPattern) {
     interest_.add_glob(subscription.target);
   } else {
     interest_.add_key(subscription.target);
   }
   pubsub_.subscribe(subscription);
+}
+
+// The interest comes first, so every later change comes live, or leaves a gap that is noticed.
+void WatchFeed::watch_from_now(Subscription& subscription, const FunctionRef<EventId()>& newest) {
+  Session& session = *subscription.session;
+  listen(subscription);
+  subscription.after = newest();
+  session.watcher.add(subscription, false);
+  if (subscription.state != nullptr) note_incomplete(subscription);
+  queue(session);
+}
+
+void WatchFeed::watch(Subscription& subscription) {
+  Session& session = *subscription.session;
+  Watcher& watcher = session.watcher;
+  listen(subscription);
   watcher.add(subscription, subscription.after > position_);
-  if (watcher.watches == 1) {
-    sessions_.insert(&session);
+  if (watcher.all.size() == 1) {
     fall_behind(session, subscription.after);
   } else {
     if (!watcher.behind) fall_behind(session, std::max(position_, watcher.position));
@@ -55,18 +71,22 @@ void WatchFeed::watch(Subscription& subscription) {
 
 void WatchFeed::unwatch(Subscription& subscription) {
   Session& session = *subscription.session;
+  lagging_.remove(session);
   pubsub_.unsubscribe(subscription);
   if (subscription.kind == SubscriptionKind::kPattern) {
     interest_.remove_glob(subscription.target);
   } else {
     interest_.remove_key(subscription.target);
   }
+  // The other watches may be waiting for their `sync`.
+  if (session.watcher.incomplete.contains(&subscription)) queue_building(session);
   session.watcher.remove(subscription);
-  if (session.watcher.watches > 0) return;
+  if (!session.watcher.all.empty()) return on_room(session);
   sessions_.erase(&session);
   if (session.watcher.behind) --watchers_behind_;
   if (session.watcher.queued) std::erase(ready_, &session);
   if (session.watcher.early) std::erase(early_, &session);
+  if (session.watcher.builds) std::erase(building_, &session);
   session.watcher = {};
 }
 
@@ -77,6 +97,7 @@ void WatchFeed::fall_behind(Session& session, EventId position) {
 }
 
 void WatchFeed::queue(Session& session) {
+  lagging_.remove(session);
   if (session.watcher.early) {
     session.watcher.early = false;
     std::erase(early_, &session);
@@ -94,6 +115,7 @@ void WatchFeed::queue_early() {
 
 void WatchFeed::on_room(Session& session) {
   if (session.watcher.behind && !session.watcher.early) queue(session);
+  if (!session.watcher.incomplete.empty()) queue_building(session);
 }
 
 void WatchFeed::live(const replica::LiveEvents& live) {
@@ -104,7 +126,7 @@ void WatchFeed::live(const replica::LiveEvents& live) {
     if (event.is_notice()) {
       hold(event);
     } else if (news && event.id.revision > revision_) {
-      pass(event);
+      pass(event, Origin::kLive);
     }
   }
   if (news) {
@@ -134,27 +156,41 @@ void WatchFeed::release_first_notice() {
   sink_.notice({.id = first.key(), .kind = notice.kind, .key = notice.key, .value = notice.value});
 }
 
-void WatchFeed::pass(const command::HistoryEvent& event) {
+void WatchFeed::pass(const command::HistoryEvent& event, Origin origin) {
   release_notices(event.id);
-  pubsub_.notify(event.key, [&](Subscription& subscription) { give(subscription, event); });
+  pubsub_.notify(event.key, [&](Subscription& subscription) { give(subscription, event, origin); });
   sink_.passed(event);
   position_ = event.id;
 }
 
-void WatchFeed::give(Subscription& subscription, const command::HistoryEvent& event) {
+void WatchFeed::give(Subscription& subscription, const command::HistoryEvent& event,
+                     Origin origin) {
   Session& session = *subscription.session;
   Watcher& watcher = session.watcher;
-  if (watcher.behind || event.id <= watcher.position) return;
-  // If one watch of a session got an event, its other watches get it too.
-  if (watcher.last_event != event.id && !sink_.has_room(session)) {
+  if (watcher.behind || event.id <= watcher.position || event.id <= subscription.after) return;
+  if (!has_room_for(session, event.id)) {
     watcher.slow = true;
     return fall_behind(session, std::max(position_, watcher.position));
   }
-  send(subscription, event);
+  send(subscription, event, origin);
 }
 
-void WatchFeed::send(Subscription& subscription, const command::HistoryEvent& event) {
-  subscription.session->watcher.last_event = event.id;
+// If one watch of a session got an event, its other watches get it too.
+bool WatchFeed::has_room_for(Session& session, EventId id) {
+  return session.watcher.last_event == id || sink_.has_room(session);
+}
+
+void WatchFeed::send(Subscription& subscription, const command::HistoryEvent& event,
+                     Origin origin) {
+  Session& session = *subscription.session;
+  session.watcher.last_event = event.id;
+  if (!session.watcher.beginning.empty()) mark_start(session);
+  if (StateTransfer* state = subscription.state.get()) {
+    const bool was_complete = state->is_complete();
+    const bool is_passed_on = state->follow(event, origin == Origin::kHistory);
+    if (was_complete && !state->is_complete()) note_incomplete(subscription);
+    if (!is_passed_on) return;
+  }
   sink_.event(subscription, event);
   if (subscription.marked) touched_.push_back(&subscription);
 }
@@ -173,6 +209,18 @@ void WatchFeed::finish_burst() {
 }
 
 void WatchFeed::mark(Subscription& subscription, EventId position) {
+  Watcher& watcher = subscription.session->watcher;
+  if (watcher.incomplete.empty()) return send_mark(subscription, position);
+  watcher.unmarked.insert(&subscription);
+}
+
+void WatchFeed::mark_unmarked(Session& session, EventId position) {
+  if (!session.watcher.incomplete.empty()) return;
+  for (Subscription* subscription : session.watcher.unmarked) send_mark(*subscription, position);
+  session.watcher.unmarked.clear();
+}
+
+void WatchFeed::send_mark(Subscription& subscription, EventId position) {
   if (subscription.marked_through && position <= *subscription.marked_through) return;
   if (position < subscription.session->watcher.begin_of(subscription)) return;
   subscription.marked_through = position;
@@ -182,7 +230,7 @@ void WatchFeed::mark(Subscription& subscription, EventId position) {
 // A watch that begins now gets a mark with its start before anything else.
 void WatchFeed::mark_start(Session& session) {
   for (Subscription* subscription : session.watcher.beginning) {
-    mark(*subscription, subscription->after);
+    send_mark(*subscription, subscription->after);
   }
   session.watcher.beginning.clear();
 }
@@ -193,6 +241,7 @@ void WatchFeed::mark_progress(bool again) {
 
 void WatchFeed::mark_progress(Session& session, bool again) {
   if (!started_ || behind_ || session.watcher.behind || !sink_.has_room(session)) return;
+  mark_start(session);
   const EventId position = std::max(position_, session.watcher.position);
   for (Subscription* subscription : session.watcher.marked) {
     if (again) subscription->marked_through.reset();
@@ -218,145 +267,6 @@ void WatchFeed::lose_foreign(const storage::AppliedState& state, Monotonic compl
     subscription->marked_first = true;
     watch(*subscription);
   }
-}
-
-void WatchFeed::catch_up(storage::View& view, const storage::Reader& reader, size_t budget) {
-  const storage::AppliedState& state = view.applied_state();
-  Past past{view, reader, state.revision, state.history.floor, state.history.last, budget};
-  if (behind_) feed_from_history(past);
-  for (size_t turns = ready_.size(); turns > 0 && past.budget > 0; --turns) {
-    Session& session = *ready_.front();
-    ready_.pop_front();
-    session.watcher.queued = false;
-    replay(session, past);
-  }
-  if (!behind_ && watchers_behind_ == 0) values_ = {};
-}
-
-// Passes the events after `position` to `visit` until it returns false. `position` must not be
-// before the floor.
-WatchFeed::Stop WatchFeed::read(Past& past, EventId position,
-                                const HistoryScan::NeedsValue& needs_value, const Visit& visit) {
-  bool full = false;
-  HistoryScan scan = HistoryScan::forward(position, past.end, std::nullopt);
-  const auto take = [&](const command::HistoryEvent& event) {
-    full = !visit(event);
-    return !full;
-  };
-  const HistoryScan::Stop stop =
-      scan.advance(past.view, past.reader, past.budget, take, needs_value, &values_);
-  if (full) return Stop::kFull;
-  return stop == HistoryScan::Stop::kEnd ? Stop::kEnd : Stop::kBudget;
-}
-
-void WatchFeed::feed_from_history(Past& past) {
-  if (position_ < past.floor) lose(past.floor);
-  bool whole = true;  // the position is at the end of a revision
-  const auto heard = [this](std::string_view key) { return interest_.has_value_of(key); };
-  const Stop stop = read(past, position_, heard, [&](const command::HistoryEvent& event) {
-    pass(event);
-    whole = event.ends_revision;
-    return true;
-  });
-  if (stop == Stop::kEnd) {
-    position_ = std::max(position_, past.end);
-    revision_ = past.revision;
-    behind_ = false;
-    queue_early();
-    release_notices({revision_ + 1, 0});
-  }
-  if (whole) finish_burst();
-  touched_.clear();
-}
-
-// Watchers that kept up with the feed have missed the changes between the position and the floor.
-void WatchFeed::lose(EventId floor) {
-  for (Session* session : sessions_) {
-    Watcher& watcher = session->watcher;
-    if (watcher.behind) continue;
-    watcher.position = std::max(position_, watcher.position);
-    if (watcher.position < floor) lose(*session, floor);
-  }
-  position_ = floor;
-  sink_.gap();
-}
-
-void WatchFeed::lose(Session& session, EventId floor) {
-  Watcher& watcher = session.watcher;
-  for (auto* subscriptions : {&session.channels, &session.patterns}) {
-    for (auto& [name, subscription] : *subscriptions) {
-      if (!subscription.watch) continue;
-      const EventId seen = std::max(watcher.position, watcher.begin_of(subscription));
-      if (seen < floor) sink_.mark(subscription, WatchMark::kLost, seen);
-    }
-  }
-  watcher.unmarked = watcher.marked;
-  watcher.position = floor;
-}
-
-void WatchFeed::replay(Session& session, Past& past) {
-  Watcher& watcher = session.watcher;
-  if (!sink_.has_room(session)) return;
-  mark_start(session);
-  if (watcher.position < past.floor) lose(session, past.floor);
-  if (watcher.position < past.end) {
-    const Stop stop = replay_rows(session, past);
-    if (stop == Stop::kBudget) queue(session);
-    if (stop != Stop::kEnd) return;
-  }
-  watcher.position = std::max(watcher.position, past.end);
-  for (Subscription* subscription : watcher.unmarked) mark(*subscription, past.end);
-  watcher.unmarked.clear();
-  go_live(session, past.end);
-}
-
-WatchFeed::Stop WatchFeed::replay_rows(Session& session, Past& past) {
-  Watcher& watcher = session.watcher;
-  bool whole = true;
-  const auto own = [&watcher](std::string_view key) {
-    return notify(watcher.by_key, key, [](Subscription&) {}) > 0;
-  };
-  const Stop stop = read(past, watcher.position, own, [&](const command::HistoryEvent& event) {
-    if (!give_own(session, event)) return false;
-    watcher.position = event.id;
-    whole = event.ends_revision;
-    return true;
-  });
-  for (Subscription* subscription : touched_) {
-    if (whole) mark(*subscription, watcher.position);
-    watcher.unmarked.insert(subscription);
-  }
-  touched_.clear();
-  return stop;
-}
-
-// False if there is no room for an event that the session wants.
-bool WatchFeed::give_own(Session& session, const command::HistoryEvent& event) {
-  bool full = false;
-  notify(session.watcher.by_key, event.key, [&](Subscription& subscription) {
-    if (full || event.id <= session.watcher.begin_of(subscription)) return;
-    full = session.watcher.last_event != event.id && !sink_.has_room(session);
-    if (!full) send(subscription, event);
-  });
-  return !full;
-}
-
-void WatchFeed::go_live(Session& session, EventId end) {
-  Watcher& watcher = session.watcher;
-  while (!watcher.ahead.empty() && watcher.ahead.begin()->first <= end) {
-    Subscription& reached = *watcher.ahead.begin()->second;
-    if (reached.marked) mark(reached, end);
-    watcher.ahead.erase(watcher.ahead.begin());
-  }
-  if (!watcher.ahead.empty()) {
-    watcher.early = true;
-    early_.push_back(&session);
-    return;
-  }
-  watcher.behind = false;
-  watcher.seen.clear();
-  --watchers_behind_;
-  if (std::exchange(watcher.slow, false)) ++catch_ups_;
 }
 
 }  // namespace kvorum::server

@@ -3,8 +3,8 @@
 // watch asks for, and what a slow connection or the loop itself has missed. So unread changes take
 // no memory. Every watcher that keeps up has got everything up to the feed's position. Any other
 // watcher is behind: it has its own position, and reads the history until it has caught up with the
-// store. If the history no longer reaches back far enough, it gets a `lost` mark. Used by one
-// thread.
+// store. If the history no longer reaches back far enough, it gets a `lost` mark, or its state anew
+// (state_transfer.h). Used by one thread.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +14,10 @@
 #include <string>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "replica/stage_messages.h"
 #include "server/session/session.h"
+#include "server/watch/lagging_watchers.h"
 #include "server/watch/pubsub.h"
 #include "state/event.h"
 #include "state/history.h"
@@ -27,6 +29,7 @@ namespace kvorum::server {
 enum class WatchMark : uint8_t {
   kSync,  // it has got everything up to the id
   kLost,  // changes after the id were missed, and no longer exist; or the id is not of this cluster
+  kReset,  // it must forget what it has; the state follows
 };
 
 class WatchSink {
@@ -42,6 +45,16 @@ class WatchSink {
   virtual void notice(const command::HistoryEvent&) {}
   // The feed skipped changes that no longer exist.
   virtual void gap() = 0;
+
+  // For watches `@state`. How many of the `wanted` bytes the connection can take now. After 0,
+  // WatchFeed::on_room() must follow.
+  virtual size_t room_for_state(Session&, size_t wanted) { return wanted; }
+  // An event that builds a key. Its id is that of the key's last change.
+  virtual void state(Subscription& subscription, const command::HistoryEvent& part) {
+    event(subscription, part);
+  }
+  // Its keys cannot be read, however often that is tried.
+  virtual void unreadable(Session&) {}
 };
 
 class WatchFeed {
@@ -59,6 +72,9 @@ class WatchFeed {
   // Adds a watch for the changes after `subscription.after`. catch_up() gives it those that exist
   // already.
   void watch(Subscription& subscription);
+  // Adds a watch that never needs the history to begin. `newest` returns the id of the newest
+  // change, and must see to it that the feed has started.
+  void watch_from_now(Subscription& subscription, const FunctionRef<EventId()>& newest);
   void unwatch(Subscription& subscription);
 
   void live(const replica::LiveEvents& events);
@@ -66,7 +82,7 @@ class WatchFeed {
   void missed() { behind_ = started_; }
 
   // Whether catch_up() has anything to do now.
-  bool lags() const { return behind_ || !ready_.empty(); }
+  bool lags() const { return behind_ || !ready_.empty() || lagging_.size() > 0; }
   // Call this when `session` has room for events again.
   void on_room(Session& session);
   // Gives the feed, and the watchers that are behind, the changes that they have missed. These are
@@ -74,6 +90,14 @@ class WatchFeed {
   // there is no room. `view` must belong to `reader`, and must not be older than any call of live()
   // so far.
   void catch_up(storage::View& view, const storage::Reader& reader, size_t budget);
+  // Whether send_states() has anything to do.
+  bool lacks_states() const { return !building_.empty(); }
+  // Sends about `budget` bytes of the keys that watches `@state` lack. The newest change in `view`
+  // must be the feed's position.
+  void send_states(storage::View& view, const storage::Reader& reader, uint64_t string_bytes_max,
+                   size_t budget);
+  // The session may see other keys than before.
+  void start_over(Session& session);
   // Tells marked watches how far they are. `again`: even if their position has not changed since
   // the last mark.
   void mark_progress(bool again);
@@ -99,28 +123,43 @@ class WatchFeed {
   enum class Stop : uint8_t { kEnd, kBudget, kFull };
   using Visit = std::function<bool(const command::HistoryEvent& event)>;
 
-  void pass(const command::HistoryEvent& event);
+  enum class Origin : uint8_t { kLive, kHistory };
+
+  void listen(Subscription& subscription);
+  void pass(const command::HistoryEvent& event, Origin origin);
   void hold(const command::HistoryEvent& notice);
   void release_notices(EventId through);
   void release_first_notice();
-  void give(Subscription& subscription, const command::HistoryEvent& event);
-  void send(Subscription& subscription, const command::HistoryEvent& event);
+  void give(Subscription& subscription, const command::HistoryEvent& event, Origin origin);
+  bool has_room_for(Session& session, EventId id);
+  void send(Subscription& subscription, const command::HistoryEvent& event, Origin origin);
   void finish_burst();
   void mark(Subscription& subscription, EventId position);
+  void send_mark(Subscription& subscription, EventId position);
   void mark_start(Session& session);
+  void mark_unmarked(Session& session, EventId position);
   void fall_behind(Session& session, EventId position);
-  void go_live(Session& session, EventId end);
   void queue(Session& session);
   void queue_early();
 
+  // In watch_feed_history.cc.
   Stop read(Past& past, EventId position,
             const std::function<bool(std::string_view key)>& needs_value, const Visit& visit);
   void feed_from_history(Past& past);
+  bool needs_history(Session& session, const Past& past);
   void replay(Session& session, Past& past);
-  Stop replay_rows(Session& session, Past& past);
+  void share_pass(Past& past);
   bool give_own(Session& session, const command::HistoryEvent& event);
+  void go_live(Session& session, EventId end);
   void lose(EventId floor);
   void lose(Session& session, EventId floor);
+
+  // In watch_feed_states.cc.
+  struct StateSource;
+  void note_incomplete(Subscription& subscription);
+  void start_over(Subscription& subscription);
+  void queue_building(Session& session);
+  void send_state(Session& session, StateSource& source);
 
   WatchSink& sink_;
   command::KeyInterest& interest_;
@@ -140,8 +179,11 @@ class WatchFeed {
   // Of their keys and values.
   size_t notice_bytes_ = 0;
   std::set<Session*> sessions_;  // with at least one watch
-  // Sessions that are behind and have room, in the order of their turns.
+  // Sessions that have a new watch, or room again.
   std::deque<Session*> ready_;
+  LaggingWatchers lagging_;
+  // Sessions with an incomplete state, in the order of their turns. Not those without room.
+  std::deque<Session*> building_;
   // Sessions that are behind because their watches begin after the newest change.
   std::vector<Session*> early_;
   size_t watchers_behind_ = 0;

@@ -5,7 +5,9 @@
 
 #include "base/function_ref.h"
 #include "base/logger.h"
+#include "net/connection_set.h"
 #include "server/client/delivery/client_tracking.h"
+#include "server/client/loop_group.h"
 #include "server/client/waiting/blocked_reads.h"
 #include "server/client/waiting/blocked_writes.h"
 #include "server/client/waiting/stream_reads.h"
@@ -18,6 +20,8 @@ namespace {
 
 // A watcher with more unsent than this is behind.
 constexpr size_t kUnsentBytesMax = 1 << 20;
+// The same while the loop's clients hold half of the memory that they may.
+constexpr size_t kUnsentBytesMin = 4 << 10;
 
 using PublishChange =
     FunctionRef<void(std::string_view family, std::string_view name, std::string_view message)>;
@@ -49,19 +53,62 @@ void publish_fields(NotifyFlags flags, std::string_view key, std::string_view pa
 
 }  // namespace
 
-bool ChangeDelivery::has_room(Session& session) {
-  net::Connection& connection = *session.connection;
-  const size_t unsent = connection.output_bytes();
-  if (unsent == 0) session.events_unsent = 0;
-  const Config& config = loop_.config();
-  const OutputBufferLimit& limit = config.server.output_buffer_pubsub;
+bool ChangeDelivery::is_short_of_memory() const {
+  return loop_.events.connections().held_bytes() * loop_.node.loops.size() >
+         pending_bytes_max_of(loop_.config()) / 2;
+}
+
+size_t ChangeDelivery::unsent_bytes_max() const {
+  const OutputBufferLimit& limit = loop_.config().server.output_buffer_pubsub;
   size_t bytes_max = kUnsentBytesMax;
   for (uint64_t bound : {limit.hard_bytes, limit.soft_bytes}) {
     if (bound > 0) bytes_max = std::min<size_t>(bytes_max, bound / 2);
   }
-  if (unsent < bytes_max && session.events_unsent < config.watch.watcher_buffer_size) return true;
+  return bytes_max;
+}
+
+bool ChangeDelivery::has_room(Session& session) {
+  net::Connection& connection = *session.connection;
+  if (connection.output_bytes() == 0) session.events_unsent = session.watcher.state_unsent = 0;
+  const size_t unsent =
+      connection.output_bytes() - std::min(connection.output_bytes(), session.watcher.state_unsent);
+  if (unsent < unsent_bytes_max() &&
+      session.events_unsent < loop_.config().watch.watcher_buffer_size &&
+      (unsent < kUnsentBytesMin || !is_short_of_memory())) {
+    return true;
+  }
   connection.want_drained();
   return false;
+}
+
+// Changes come first. So a reader that keeps up with them never needs the history for its state.
+size_t ChangeDelivery::room_for_state(Session& session, size_t wanted) {
+  if (session.closing) return 0;
+  const size_t room = std::min({wanted, unsent_bytes_max() / 2 + 1,
+                                is_short_of_memory() ? kUnsentBytesMin : kUnsentBytesMax});
+  const size_t unsent = session.connection->output_bytes();
+  if (unsent == 0) session.events_unsent = 0;
+  if (unsent < room) return room - unsent;
+  session.connection->want_drained();
+  return 0;
+}
+
+void ChangeDelivery::state(Subscription& subscription, const command::HistoryEvent& part) {
+  state_text_.replace(part);
+  send_text(subscription, state_text_);
+  subscription.session->watcher.state_unsent = subscription.session->connection->output_bytes();
+}
+
+void ChangeDelivery::unreadable(Session& session) {
+  resp::ReplyWriter(session.connection->out(), session.protocol)
+      .error(why_view_is_lost(loop_.node.state));
+  session.close_when_flushed();
+}
+
+void ChangeDelivery::send_text(Subscription& subscription, const EventText& text) {
+  const bool pattern = subscription.kind == SubscriptionKind::kPattern;
+  subscribers_.send(subscription, pattern ? text.channel() : subscription.name, text.payload());
+  subscription.session->connection->count_held();
 }
 
 void ChangeDelivery::event(Subscription& subscription, const command::HistoryEvent& event) {
@@ -69,10 +116,13 @@ void ChangeDelivery::event(Subscription& subscription, const command::HistoryEve
   ++loop_.stats.events_sent;
   Session& session = *subscription.session;
   if (session.closing) return;
-  if (frame_.id != event.id || frame_.kind != subscription.kind ||
-      frame_.protocol != session.protocol || frame_.name != subscription.name) {
-    text_.set(event);
+  text_.set(event);
+  if (text_.payload().size() >= net::CommonBytes::kBytesMin) return send_text(subscription, text_);
+  if (frame_.id != event.id || frame_.has_value != event.value.has_value() ||
+      frame_.kind != subscription.kind || frame_.protocol != session.protocol ||
+      frame_.name != subscription.name) {
     frame_.id = event.id;
+    frame_.has_value = event.value.has_value();
     frame_.kind = subscription.kind;
     frame_.protocol = session.protocol;
     frame_.name = subscription.name;
@@ -82,13 +132,16 @@ void ChangeDelivery::event(Subscription& subscription, const command::HistoryEve
                   frame_.bytes);
   }
   session.connection->out().append(frame_.bytes);
+  session.connection->count_held();
   output_.check(session);
 }
 
 void ChangeDelivery::mark(Subscription& subscription, WatchMark mark, EventId id) {
   if (mark == WatchMark::kLost) ++loop_.stats.watches_lost;
-  subscribers_.send(subscription, subscription.name,
-                    fmt::format("{} {}", mark == WatchMark::kSync ? "sync" : "lost", id));
+  const char* name = mark == WatchMark::kSync   ? "sync"
+                     : mark == WatchMark::kLost ? "lost"
+                                                : "reset";
+  subscribers_.send(subscription, subscription.name, fmt::format("{} {}", name, id));
 }
 
 void ChangeDelivery::passed(const command::HistoryEvent& event) {

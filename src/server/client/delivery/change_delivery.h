@@ -54,8 +54,14 @@ class ChangeDelivery final : public WatchSink {
   void passed(const command::HistoryEvent& event) override;
   void notice(const command::HistoryEvent& notice) override;
   void gap() override;
+  size_t room_for_state(Session& session, size_t wanted) override;
+  void state(Subscription& subscription, const command::HistoryEvent& part) override;
+  void unreadable(Session& session) override;
 
  private:
+  size_t unsent_bytes_max() const;
+  bool is_short_of_memory() const;
+  void send_text(Subscription& subscription, const EventText& text);
   void notify_keyspace(const command::HistoryEvent& event);
   bool up_to_date() const;
 
@@ -70,9 +76,11 @@ class ChangeDelivery final : public WatchSink {
   std::optional<command::Databases::ByNumber<uint32_t>>
       moved_spaces_;  // as notice_swaps() last saw them
   EventText text_;    // of the event delivered last
+  EventText state_text_;
   // The same event as its last receiver got it. Others that watch by the same name get a copy.
   struct Frame {
     EventId id;
+    bool has_value = false;
     SubscriptionKind kind = SubscriptionKind::kChannel;
     resp::Protocol protocol = resp::Protocol::kResp2;
     std::string name;

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "net/common_bytes.h"
 #include "resp/reply_writer.h"
 #include "server/client/cluster/subscriber_reports.h"
 
@@ -14,6 +15,28 @@ namespace {
 // How much history is read in one turn for those that are behind.
 constexpr size_t kCatchUpBytes = 256 << 10;
 
+// All of a message but its text.
+void write_message_head(const Subscription& subscription, std::string_view channel,
+                        std::string& out) {
+  resp::ReplyWriter writer(out, subscription.session->protocol);
+  switch (subscription.kind) {
+    case SubscriptionKind::kPattern:
+      writer.push(4);
+      writer.bulk("pmessage");
+      writer.bulk(subscription.name);
+      break;
+    case SubscriptionKind::kChannel:
+      writer.push(3);
+      writer.bulk("message");
+      break;
+    case SubscriptionKind::kShardChannel:
+      writer.push(3);
+      writer.bulk("smessage");
+      break;
+  }
+  writer.bulk(channel);
+}
+
 }  // namespace
 
 void Subscribers::subscribe(Subscription& subscription) {
@@ -22,7 +45,12 @@ void Subscribers::subscribe(Subscription& subscription) {
   session.compared_patterns += is_compared(subscription) ? 1 : 0;
   if (session.port->hears_announcements) return announcements_.subscribe(subscription);
   subscription.since = loop_.node.clock.monotonic();
-  if (subscription.watch) {
+  if (subscription.from_now) {
+    feed_.watch_from_now(subscription, [this] {
+      update_listening();
+      return reader_.view().applied_state().history.last;
+    });
+  } else if (subscription.watch) {
     // First, so that whatever is not in the view comes live, or leaves a gap that is noticed.
     feed_.watch(subscription);
   } else {
@@ -95,11 +123,20 @@ void Subscribers::update_listening() {
   }
 }
 
+void Subscribers::live(const replica::LiveEvents& events) {
+  feed_.live(events);
+  state_views_.feed_moved();
+}
+
 // A slice in every turn: clients and live changes are served between.
 void Subscribers::catch_up() {
-  if (!feed_.lags()) return;
-  feed_.catch_up(reader_.view(), reader_.reader(), kCatchUpBytes);
-  if (feed_.lags()) loop_.events.look_again();
+  if (feed_.lags() || feed_.lacks_states()) {
+    storage::View& view = reader_.view();
+    if (feed_.lags()) feed_.catch_up(view, reader_.reader(), kCatchUpBytes);
+    if (feed_.lacks_states()) state_views_.finish_turn(view, reader_.reader());
+    if (feed_.lags()) loop_.events.look_again();
+  }
+  if (!feed_.lacks_states()) state_views_.release();
 }
 
 size_t Subscribers::publish(std::string_view channel, std::string_view message, bool shard,
@@ -137,30 +174,23 @@ void Subscribers::send(const Subscription& subscription, std::string_view channe
                        std::string_view message) {
   Session& session = *subscription.session;
   if (session.closing) return;
-  write_message(subscription, channel, message, session.connection->out());
+  net::Connection& connection = *session.connection;
+  if (message.size() < net::CommonBytes::kBytesMin) {
+    write_message(subscription, channel, message, connection.out());
+  } else {
+    std::string& out = connection.out();
+    write_message_head(subscription, channel, out);
+    out.append(fmt::format("${}\r\n", message.size()));
+    connection.send_common(message);
+    connection.out().append("\r\n");
+  }
   output_.check(session);
 }
 
 void write_message(const Subscription& subscription, std::string_view channel,
                    std::string_view message, std::string& out) {
-  resp::ReplyWriter writer(out, subscription.session->protocol);
-  switch (subscription.kind) {
-    case SubscriptionKind::kPattern:
-      writer.push(4);
-      writer.bulk("pmessage");
-      writer.bulk(subscription.name);
-      break;
-    case SubscriptionKind::kChannel:
-      writer.push(3);
-      writer.bulk("message");
-      break;
-    case SubscriptionKind::kShardChannel:
-      writer.push(3);
-      writer.bulk("smessage");
-      break;
-  }
-  writer.bulk(channel);
-  writer.bulk(message);
+  write_message_head(subscription, channel, out);
+  resp::ReplyWriter(out, subscription.session->protocol).bulk(message);
 }
 
 }  // namespace kvorum::server

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/client/delivery/state_views.h"
 #include "server/client/local_reader.h"
 #include "server/session/loop_context.h"
 #include "server/session/output_limits.h"
@@ -36,7 +37,8 @@ class Subscribers {
         reader_(reader),
         output_(output),
         reports_(reports),
-        feed_(sink, loop.node.state.interest) {}
+        feed_(sink, loop.node.state.interest),
+        state_views_(loop, feed_) {}
 
   PubSub& pubsub() { return feed_.pubsub(); }
   WatchFeed& feed() { return feed_; }
@@ -70,7 +72,9 @@ class Subscribers {
   // For any thread.
   bool listens() const { return listening_.load(); }
 
-  // Reads a slice of the history for those that are behind. Once at the end of every turn.
+  void live(const replica::LiveEvents& events);
+  // Reads a slice of the history for those that are behind, and of the keys for watches `@state`.
+  // Once at the end of every turn.
   void catch_up();
 
  private:
@@ -79,6 +83,7 @@ class Subscribers {
   OutputLimits& output_;
   SubscriberReports& reports_;
   WatchFeed feed_;
+  StateViews state_views_;
   PubSub announcements_;
   std::deque<std::pair<Delivery, Monotonic>> held_;  // with the turn in which each came
   std::array<bool, 2> needs_changes_{};              // by ChangeReader

@@ -6,6 +6,7 @@
 
 #include "base/logger.h"
 #include "replica/members/feature_levels.h"
+#include "server/client/cluster/secret_prefixes.h"
 #include "server/client/cluster/shared_options.h"
 #include "server/client/disk_admission.h"
 #include "server/client/hello.h"
@@ -64,6 +65,19 @@ bool subscribes_to_messages(const Call& call) {
   return has_flag(*call.spec, command::kFlagPubSub) &&
          has_flag(*call.spec, command::kFlagWhileSubscribed) &&
          std::ranges::none_of(call.args, is_watch_channel);
+}
+
+bool subscribes_to_state(const Session& session, const Call& call) {
+  return has_flag(*call.spec, command::kFlagPubSub) &&
+         (call.spec->name == "subscribe" || call.spec->name == "psubscribe") &&
+         session.port->serves_data() && std::ranges::any_of(call.args, is_state_channel);
+}
+
+// Libraries do not repeat a subscription that has failed, and their program would keep its old copy
+// of the keys. So it has no deadline. The node's own clients do repeat it.
+bool waits_without_deadline(const Session& session, const Call& call) {
+  return subscribes_to_state(session, call) && !session.input_ended && !session.transaction.open &&
+         !session.port->of_node && !session.port->in_process;
 }
 
 bool queues(const Session& session, const Call& call) {
@@ -147,6 +161,13 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
     return answers_.refuse(session, call, error);
   }
   if (!session.requests.empty() && needs_empty_queue(session, call)) return Verdict::kWait;
+  if (waits_without_deadline(session, call)) {
+    session.read_point.refused_to = 0;
+    const bool may_lack_data = node_.state.loading.active() || users_.are_preliminary();
+    if (may_lack_data && session.input.command_end > session.read_point.granted_to) {
+      return holds_.until_read_point(session, call);
+    }
+  }
   if (serves_data && must_wait_until_joined(session, call)) return wait_until_joined(session, call);
   if (users_.are_outdated() && needs_newest_users(session, call)) {
     return session.requests.empty() ? wait_for_state(session, call) : Verdict::kWait;
@@ -202,7 +223,8 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
     return "NOAUTH Authentication required.";
   }
   const replica::Loading& loading = node_.state.loading;
-  if ((loading.active() || (loading.prepares() && !session.port->prepares)) &&
+  const bool replays = loading.active() && !waits_without_deadline(session, call);
+  if ((replays || (loading.prepares() && !session.port->prepares)) &&
       (!allowed_while_loading(spec) || needs_read_point(session, call))) {
     return loading.refusal(node_.state.applied_index.load(), node_.clock.monotonic());
   }
@@ -294,6 +316,7 @@ bool Dispatcher::needs_current_users(const Session& session, const Call& call) c
     if (!doubts || queues(session, call)) return false;
     return for_leader || call.is(Role::kExec) || is_write(*call.spec) ||
            call.spec->level.has_users() || password_set_by(*call.spec, call.args) ||
+           sets_secret_prefixes(*call.spec, call.args) ||
            (node_.state.feature_level.load().has_one_server() &&
             sets_shared_option(*call.spec, call.args));
   }
@@ -411,7 +434,7 @@ Verdict Dispatcher::run_transaction(Session& session, const Call& call) {
 }
 
 Verdict Dispatcher::run_local(Session& session, const Call& call) {
-  if (reads_store(*call.spec)) {
+  if (reads_store(*call.spec) || subscribes_to_state(session, call)) {
     if (const std::optional<Verdict> held = holds_.before_read(session, call)) return *held;
   } else if (needs_read_point(session, call)) {
     if (call.is(Role::kExec)) return run_transaction(session, call);

@@ -11,6 +11,13 @@
 
 namespace kvorum::server {
 
+namespace {
+
+// A shorter reply is written faster than it is shared, and few connections hold many of them.
+constexpr size_t kSharedReplyBytesMin = 16 << 10;
+
+}  // namespace
+
 Verdict ReadCommands::run(Session& session, const Call& call) {
   const auto may_block = [&call] { return timeout_of(*call.spec, call.args).has_value(); };
   if (pipelining_.wants_to_ride(session) && !may_block() &&
@@ -22,7 +29,11 @@ Verdict ReadCommands::run(Session& session, const Call& call) {
   }
   if (const std::optional<Verdict> held = holds_.before_read(session, call)) return *held;
   Attempt tried = attempt(session, call, nullptr);
-  return finish(session, call, tried);
+  const Verdict verdict = finish(session, call, tried);
+  if (tried.reply.buffer().size() >= tried.reply_at + kSharedReplyBytesMin) {
+    session.connection->share_output(tried.reply.buffer(), tried.reply_at);
+  }
+  return verdict;
 }
 
 Verdict ReadCommands::wait_unless_malformed(Session& session, const Call& call) {
@@ -125,7 +136,7 @@ void ReadCommands::long_read_done(Session& session, const Call& call, LongRead& 
   answers_.account(session, call, text, read.elapsed);
   const bool waits =
       is_null_reply(text) && wait_for_more(session, call, answers_.output(session).size());
-  if (!waits && !session.silent()) session.connection->send(std::move(text));
+  if (!waits && !session.silent()) session.connection->send_common(std::move(text));
   answers_.account_scripts(session, read.commands.scripts, {read.revision});
   if (session.tracking != nullptr) {
     tracking_.note_read(session, *call.spec, call.args, last_change_of(read.revision));

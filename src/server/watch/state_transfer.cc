@@ -1,0 +1,191 @@
+#include "server/watch/state_transfer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/glob.h"
+#include "server/session/authentication.h"
+#include "server/session/session.h"
+#include "state/database.h"
+
+namespace kvorum::server {
+
+namespace {
+
+constexpr size_t kStateSliceBytes = 64 << 10;
+// The names of unread keys may take this much, or a share of what the scan has read. Beyond that,
+// starting over costs little more than sending them.
+constexpr size_t kUnreadBytesMin = 16 << 10;
+constexpr size_t kUnreadBytesMax = 16 << 20;
+constexpr size_t kScannedPerUnreadByte = 16;
+
+// See PortPolicy::describes_keys. Its id is that of the key's creation.
+constexpr command::EventKind kKeyCreated{"created"};
+
+// What a change tells a client about its key.
+enum class Tells : uint8_t {
+  kAll,       // the key is gone, or is this string
+  kPart,      // an element or a deadline has changed
+  kReplaced,  // the key has other content, which is not in the event
+  kNothing,   // the history has left out the value
+};
+
+Tells what_it_tells(const command::HistoryEvent& event, bool replayed) {
+  namespace events = command::events;
+  using enum command::NotifyClass;
+  const command::EventKind& kind = events::first_of(*event.kind);
+  const auto is = [&kind](const auto&... any) { return ((kind.number == any.number) || ...); };
+  if (is(events::kDel, events::kFlushed, events::kExpired, events::kRenameFrom, events::kMoveFrom))
+    return Tells::kAll;
+  if (is(events::kExpire, events::kPersist, events::kXTrim) || kind.name.starts_with("xgroup"))
+    return Tells::kPart;
+  if (kind.notify == kString) return event.value || !replayed ? Tells::kAll : Tells::kNothing;
+  if (kind.notify == kGeneric) return event.value ? Tells::kAll : Tells::kReplaced;
+  if (event.value) return Tells::kPart;
+  const bool removes = kind.notify == kZset && !is(events::kZAdd, events::kZIncr);
+  return removes || kind.notify == kNone || kind.name.ends_with("store") ? Tells::kReplaced
+                                                                         : Tells::kNothing;
+}
+
+KeySelection selection_of(const Subscription& subscription) {
+  const std::string_view target = command::shown_key(subscription.target);
+  if (subscription.kind == SubscriptionKind::kPattern) return KeySelection::parse(target).value();
+  return KeySelection::of_glob(literal_pattern(target));
+}
+
+}  // namespace
+
+StateTransfer::StateTransfer(const Subscription& subscription)
+    : subscription_(subscription),
+      database_(command::split_key(subscription.target).database),
+      selection_(selection_of(subscription)),
+      next_key_(selection_.bounds().from) {}
+
+void StateTransfer::start_over() {
+  begins_ = true;
+  next_key_ = selection_.bounds().from;
+  current_.reset();
+  unread_.clear();
+  unread_bytes_ = scanned_bytes_ = skipped_bytes_ = 0;
+}
+
+// Following
+
+bool StateTransfer::follow(const command::HistoryEvent& event, bool replayed) {
+  if (next_key_ && command::shown_key(event.key) >= *next_key_) return skip(event);
+  Tells tells = what_it_tells(event, replayed);
+  const bool is_moved = event.kind->notify == command::NotifyClass::kGeneric && event.value;
+  if (is_moved && subscription_.session->port->describes_keys) tells = Tells::kReplaced;
+  if (current_ && current_->key() == event.key) {
+    if (tells == Tells::kPart) return current_->follow(event) || skip(event);
+    current_.reset();
+  }
+  const auto unread = unread_.find(event.key);
+  if (tells == Tells::kPart) return unread == unread_.end();
+  if (tells == Tells::kAll) {
+    if (unread != unread_.end()) take_unread(unread);
+    return true;
+  }
+  if (unread == unread_.end()) read_again(event.key);
+  return tells == Tells::kReplaced && !begins_;
+}
+
+bool StateTransfer::skip(const command::HistoryEvent& event) {
+  skipped_bytes_ +=
+      event.key.size() + event.value.value_or("").size() + BuildingSlice::kOverheadBytes;
+  return false;
+}
+
+void StateTransfer::read_again(std::string_view key) {
+  unread_.emplace(key);
+  unread_bytes_ += key.size() + BuildingSlice::kOverheadBytes;
+  const size_t bytes_max =
+      std::clamp(scanned_bytes_ / kScannedPerUnreadByte, kUnreadBytesMin, kUnreadBytesMax);
+  if (unread_.size() > 1 && unread_bytes_ > bytes_max) start_over();
+}
+
+void StateTransfer::take_unread(std::set<std::string, std::less<>>::iterator key) {
+  unread_bytes_ -= key->size() + BuildingSlice::kOverheadBytes;
+  unread_.erase(key);
+}
+
+// Reading
+
+size_t StateTransfer::slice_bytes() const {
+  return kStateSliceBytes + 2 * skipped_bytes_;
+}
+
+void StateTransfer::advance(uint64_t string_bytes_max, BuildingSlice& slice) {
+  begins_ = false;
+  skipped_bytes_ = 0;
+  string_bytes_max_ = string_bytes_max;
+  if (current_ && !continue_key(slice)) return;
+  while (!unread_.empty()) {
+    if (slice.budget == 0 || !resend_key(slice)) return;
+  }
+  const size_t budget = slice.budget;
+  if (next_key_ && budget > 0) scan(slice);
+  scanned_bytes_ += budget - slice.budget;
+}
+
+// These three return whether the key is complete.
+
+bool StateTransfer::begin_key(std::string key, const storage::Record& record,
+                              BuildingSlice& slice) {
+  current_.emplace(std::move(key));
+  if (subscription_.session->port->describes_keys) {
+    slice.tell(
+        {.id = record.header.created, .kind = &kKeyCreated, .key = current_->key(), .value = {}});
+  }
+  if (!current_->advance(record, string_bytes_max_, slice)) return false;
+  current_.reset();
+  return true;
+}
+
+bool StateTransfer::continue_key(BuildingSlice& slice) {
+  const std::optional<storage::Record> record = slice.keys.keys().stored(current_->key());
+  if (!slice.reader.consistent()) return false;
+  if (record && !current_->advance(*record, string_bytes_max_, slice)) return false;
+  // The repair of a database removes keys without an event.
+  if (!record) read_again(current_->key());
+  current_.reset();
+  return true;
+}
+
+// The events of a collection only add to what the client has, so `del` precedes them.
+bool StateTransfer::resend_key(BuildingSlice& slice) {
+  std::string key = *unread_.begin();
+  const EventId newest = slice.keys.newest_change();
+  const std::optional<storage::Record> record = slice.keys.keys().stored(key);
+  const bool is_string = record && (record->header.type == storage::ValueType::kString ||
+                                    record->header.type == storage::kChunkedString);
+  if (!slice.reader.consistent()) return false;
+  if (!is_string) {
+    slice.tell({.id = record ? record->header.modified : newest,
+                .kind = &command::events::kDel,
+                .key = key,
+                .value = {}});
+  }
+  take_unread(unread_.begin());
+  return !record || begin_key(std::move(key), *record, slice);
+}
+
+void StateTransfer::scan(BuildingSlice& slice) {
+  const KeyBounds& bounds = selection_.bounds();
+  bool ended = true;
+  const std::string start = *next_key_;
+  const auto visit = [&](std::string_view key, const storage::Record& record) {
+    if (bounds.ends_before(key) || !slice.reader.consistent()) return false;
+    if (slice.budget == 0) return ended = false;
+    next_key_->assign(key).push_back('\0');
+    slice.spend(0);
+    if (!selection_.matches(key)) return true;
+    std::string qualified = command::qualify(database_, key);
+    if (!may_see(*subscription_.session, qualified)) return true;
+    return ended = begin_key(std::move(qualified), record, slice);
+  };
+  if (!bounds.ends_before(start)) slice.keys.keys().for_each_from(database_, start, visit);
+  if (ended && slice.reader.consistent()) next_key_.reset();
+}
+
+}  // namespace kvorum::server
