@@ -86,8 +86,12 @@ Change change_of_event(const Event& event) {
                 {std::string(event.key), std::nullopt}};
   const auto* rule = std::ranges::find(kEventRules, name, &EventRule::name);
   if (rule == std::end(kEventRules)) return change;
-  // The event of a very long string has no value.
-  change.kind = rule->details == Details::kValue && !event.value ? kReplace : rule->kind;
+  // The event of a very long string has no value, nor has that of a secret key in the history.
+  if (rule->details != Details::kNone && !event.value) {
+    change.kind = kReplace;
+    return change;
+  }
+  change.kind = rule->kind;
   change.is_member = rule->details == Details::kMember;
   if (change.is_member) change.item.second = details;
   if (rule->details == Details::kField || rule->details == Details::kFieldAndValue) {
@@ -95,6 +99,11 @@ Change change_of_event(const Event& event) {
   }
   if (change.kind == kSet || rule->details == Details::kValue) change.value = details;
   return change;
+}
+
+bool sets_string(const Event& event) {
+  const auto* rule = std::ranges::find(kEventRules, event.name, &EventRule::name);
+  return rule != std::end(kEventRules) && rule->kind == kSet && rule->details == Details::kValue;
 }
 
 std::vector<Change> changes_of_entry(const Entry& entry, uint64_t revision, Monotonic asked) {

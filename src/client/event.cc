@@ -12,7 +12,9 @@ Event Event::parse(std::string_view channel, std::string_view message) {
   if (channel.starts_with(kChangeChannel)) {
     event.key = channel.substr(kChangeChannel.size());
   } else {
-    event.kind = event.name == "lost" ? Kind::kLost : Kind::kSync;
+    event.kind = event.name == "lost"    ? Kind::kLost
+                 : event.name == "reset" ? Kind::kReset
+                                         : Kind::kSync;
   }
   return event;
 }

@@ -13,11 +13,15 @@ namespace kvorum::client {
 // The channel of a change, and the name of a history, is this and the key.
 inline constexpr std::string_view kChangeChannel = "__watch__:";
 
+// In place of an id: a watch that begins with the keys as they are.
+inline constexpr std::string_view kFromState = "state";
+
 struct Event {
   enum class Kind : uint8_t {
     kChange,
-    kSync,  // every change up to `id` has been delivered
-    kLost,  // the changes after `id` were deleted before they were delivered
+    kSync,   // every change up to `id` has been delivered
+    kLost,   // the changes after `id` were deleted before they were delivered
+    kReset,  // forget all keys; the events up to the next kSync build them again
   };
 
   // message = name " " id [" " value]

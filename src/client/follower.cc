@@ -37,8 +37,8 @@ Expected<Follower::Step> Follower::take(const resp::Value& message) {
   const std::vector<resp::Value>& parts = message.elements;
   if (parts.size() == 4) {
     const Event event = Event::parse(parts[2].text, parts[3].text);
-    if (event.kind != Event::Kind::kLost) position_ = event.id;
-    synced_ = event.kind != Event::Kind::kChange;
+    if (event.kind != Event::Kind::kLost && position_ != kFromState) position_ = event.id;
+    synced_ = event.kind == Event::Kind::kSync || event.kind == Event::Kind::kLost;
     return Step{event, std::exchange(gap_, false)};
   }
   if (!parts.empty() && parts[0].text == "psubscribe") return Step{};

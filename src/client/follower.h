@@ -21,14 +21,13 @@ class Follower {
     bool after_gap = false;        // this is the first event since start_over()
   };
 
-  // `after` is an event id or "now".
+  // `after` is an event id, "now" or kFromState.
   explicit Follower(std::vector<std::string> patterns, std::string after = "now")
       : patterns_(std::move(patterns)), position_(std::move(after)) {}
 
   // To read at once, pass the reply to one FETCH or FETCHALL of all keys here, and then subscribe.
   Result<Page> take_all(const resp::Value& reply);
-  // To read in pages, subscribe first. The pages show different states, and replaying all events on
-  // them makes them agree. Ask for pages until has_all_pages().
+  // To read in pages, which show different states, ask for them until has_all_pages().
   Request page_request(size_t keys_max) const;
   Result<Page> take_page(const resp::Value& reply);
 
@@ -39,7 +38,7 @@ class Follower {
   // Gives up the missed changes. Keys that are read after the next event need none of them.
   void start_over();
 
-  // The id to resume after, on any node.
+  // The id to resume after, on any node. kFromState stays what it is.
   const std::string& position() const { return position_; }
   // False while the last event is a change, which may be in the middle of a transaction.
   bool synced() const { return synced_; }

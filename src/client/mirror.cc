@@ -1,6 +1,7 @@
 #include "client/mirror.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace kvorum::client {
@@ -9,30 +10,12 @@ namespace {
 
 constexpr std::chrono::milliseconds kMirrorRetryMin{20};
 constexpr std::chrono::milliseconds kMirrorRetryMax{1000};
-constexpr size_t kMirrorPageKeys = 1000;
-// A hash must fit into one page.
-constexpr size_t kMirrorPageBytesMax = size_t{256} << 20;
 constexpr size_t kMirrorPendingBytesMax = size_t{128} << 20;
 constexpr const char* kLevelNames[] = {"EVENTUAL", "LEASE", "LINEARIZABLE"};
 
 Error fell_behind() {
   return {{"TRYAGAIN this node has missed changes, and reads the keys again"},
           ErrorKind::kUnavailable};
-}
-
-Request mirror_page(const std::string& pattern, const std::optional<std::string>& after_key,
-                    size_t value_bytes_max) {
-  Request request =
-      limited(fetch_all(pattern, kMirrorPageKeys, after_key), kMirrorPageBytesMax, value_bytes_max);
-  request.emplace_back("WITHCREATED");
-  return request;
-}
-
-std::vector<Change> content_of(const Entry& entry, uint64_t revision) {
-  std::vector<Change> changes = changes_of_entry(entry, revision, Monotonic(0));
-  std::erase_if(changes, [](const Change& change) { return change.kind != Change::Kind::kSet; });
-  for (Change& change : changes) change.created = revision_of(entry.created);
-  return changes;
 }
 
 EventId event_id_in(std::string_view text) {
@@ -71,30 +54,42 @@ void Mirror::connect() {
 }
 
 void Mirror::begin() {
-  std::vector<std::string> patterns;
+  Request subscription{"PSUBSCRIBE"};
   // A watch passes over keys that its user may not read, but this read fails.
   Request probe{"FETCH"};
   for (const Source& source : sources_) {
-    patterns.push_back(prefix_pattern(source.prefix));
+    const bool loads = source.value_bytes_max > 0;
+    const std::string name =
+        fmt::format("__watch__@{}:{}", loads ? kFromState : "now", prefix_pattern(source.prefix));
     if (source.required) probe.push_back(source.prefix);
+    if (std::ranges::count(subscription, name) > 0) continue;
+    subscription.push_back(name);
+    attempt_.resets_due += loads ? 1 : 0;
   }
-  attempt_.follower = Follower(std::move(patterns));
-  // A node that is behind would omit keys whose renewals it lacks, and no event would add them.
   set_level(Freshness::kLease);
-  read(probe, [this](const Page&) {
-    link_.subscribe(attempt_.follower.subscription(),
-                    [this](const resp::Value& message) { on_message(message); });
-    load(0, std::nullopt);
+  link_.call({&probe, 1}, [this, subscription](const resp::Value& reply) {
+    if (reply.is_error()) return abandon(classify(reply.text));
+    link_.subscribe(subscription, [this](const resp::Value& message) { on_message(message); });
   });
 }
 
-void Mirror::abandon(const Error& why) {
+void Mirror::reload() {
+  copy_.abandoned(nullptr);
+  disconnect(fell_behind(), {});
+}
+
+void Mirror::abandon(const Error& why, std::chrono::milliseconds pause) {
   const bool passes = why.is_temporary() || why.kind == ErrorKind::kNodeFailed;
-  if (!passes && std::exchange(last_failure_, why.message) != why.message) warn_(why);
+  if (!passes && std::exchange(last_failure_, why.message) != why.message && warn_) warn_(why);
+  copy_.abandoned(&why);
+  disconnect(why, pause);
+}
+
+void Mirror::disconnect(const Error& why, std::chrono::milliseconds pause) {
   loaded_ = false;
   link_.close();
   retry_delay_ = std::clamp(2 * retry_delay_, kMirrorRetryMin, kMirrorRetryMax);
-  retry_timer_.once(retry_delay_);
+  retry_timer_.once(retry_delay_ + pause);
   round_needs_.reset();
   const Error error = error_for_callers(why);
   for (const auto& each : std::exchange(reaching_, {})) each.second(tl::unexpected(error));
@@ -111,86 +106,76 @@ void Mirror::set_level(Freshness level) {
   });
 }
 
-void Mirror::read(const Request& request, OnPage on_page) {
-  ++attempt_.reads;
-  link_.call({&request, 1}, [this, then = std::move(on_page)](const resp::Value& reply) {
-    if (reply.is_error()) return abandon(classify(reply.text));
-    const Result<Page> page = Page::parse(reply);
-    if (!page) return abandon(Error{page.error()});
-    attempt_.newest_read = std::max(attempt_.newest_read, event_id_in(page->id));
-    then(*page);
-    --attempt_.reads;
-    advance();
-  });
-}
-
-void Mirror::load(size_t source, const std::optional<std::string>& after_key) {
-  while (source < sources_.size() && sources_[source].value_bytes_max == 0) ++source;
-  if (source == sources_.size()) return;
-  const Source& from = sources_[source];
-  const Request request = mirror_page(prefix_pattern(from.prefix), after_key, from.value_bytes_max);
-  read(request, [this, source](const Page& page) {
-    if (page.entries.empty()) return load(source + 1, std::nullopt);
-    load(source, page.entries.back().key);
-    for (const Entry& entry : page.entries) {
-      for (const Change& change : content_of(entry, revision_of(entry.id))) copy_.apply(change);
-    }
-  });
+void Mirror::ask(const Request& request, LocalLink::OnValue on_reply) {
+  set_level(Freshness::kEventual);
+  link_.call({&request, 1}, std::move(on_reply));
 }
 
 // Following
 
+// message = ["pmessage", name, channel, text] | ["psubscribe", name, count] | error
 void Mirror::on_message(const resp::Value& message) {
-  const Expected<Follower::Step> step = attempt_.follower.take(message);
-  if (!step) return abandon(step.error());
-  if (!step->event) return;
-  const Event& event = *step->event;
-  if (event.kind == Event::Kind::kLost) return abandon(fell_behind());
-  if (event.kind == Event::Kind::kChange) return enqueue(change_of_event(event));
+  if (message.is_error()) return abandon(classify(message.text));
+  attempt_.is_subscribed = true;
+  const std::vector<resp::Value>& parts = message.elements;
+  if (parts.size() != 4) return;
+  const Event event = Event::parse(parts[2].text, parts[3].text);
+  if (event.kind == Event::Kind::kChange) return take_change(event);
+  if (event.kind == Event::Kind::kReset && attempt_.resets_due > 0) {
+    --attempt_.resets_due;
+    return;
+  }
+  if (event.kind != Event::Kind::kSync) return reload();
+  // Only a watch from now gets a `sync` before all states are complete.
+  if (!loaded_ && parts[1].text.starts_with("__watch__@now:")) return;
   attempt_.synced = std::max(attempt_.synced.value_or(EventId{}), event_id_in(event.id));
+  attempt_.synced_changes = attempt_.pending.size();
   advance();
 }
 
-void Mirror::enqueue(Change change) {
+void Mirror::take_change(const Event& event) {
   using enum Change::Kind;
-  const auto& [key, field] = change.item;
+  if (event.name == "created") {
+    attempt_.described = event.key;
+    attempt_.created = revision_of(event.id);
+    return;
+  }
+  Change change = change_of_event(event);
   size_t value_bytes_max = 0;
   for (const Source& source : sources_) {
-    if (key.starts_with(source.prefix)) {
+    if (event.key.starts_with(source.prefix)) {
       value_bytes_max = std::max(value_bytes_max, source.value_bytes_max);
     }
   }
-  if (change.kind != kSet && change.kind != kRemove && change.kind != kReplace) return;
-  if (change.value.size() > value_bytes_max) {
-    std::string().swap(change.value);
-    change.withheld = true;
+  change.withheld = change.value.size() > value_bytes_max || (!event.value && sets_string(event));
+  if (change.withheld) std::string().swap(change.value);
+  // The new content follows.
+  if (change.kind == kReplace) change.kind = sets_string(event) ? kSet : kRemove;
+  if (change.kind == kRemove && !change.item.second)
+    change = {kRemove, change.revision, change.item};
+  if (event.key == attempt_.described) {
+    if (change.kind == kRemove && !change.item.second) attempt_.created = 0;
+    change.created = attempt_.created;
   }
+  if (change.kind != kSet && change.kind != kRemove && !copy_.wants_all_changes()) return;
+  loaded_ ? enqueue(std::move(change)) : copy_.apply(change);
+}
+
+void Mirror::enqueue(Change change) {
+  const auto& [key, field] = change.item;
   attempt_.pending_bytes +=
       sizeof change + key.size() + (field ? field->size() : 0) + change.value.size();
-  if (attempt_.pending_bytes > kMirrorPendingBytesMax) return abandon(fell_behind());
-  if (change.kind == kReplace && value_bytes_max > 0) {
-    read(mirror_page(literal_pattern(key), std::nullopt, value_bytes_max),
-         [this, name = change.item.first, revision = change.revision](const Page& page) {
-           auto& content = attempt_.replacements[name];
-           content.clear();
-           if (!page.entries.empty()) content = content_of(page.entries.front(), revision);
-         });
-  }
+  if (attempt_.pending_bytes > kMirrorPendingBytesMax) return reload();
   attempt_.pending.push_back(std::move(change));
 }
 
-// Returns whether the batch is complete. A replacement may be newer than its event. The later
-// events then repeat what it already has.
+// Returns whether the batch is complete.
 bool Mirror::apply_some() {
   Batch& batch = *attempt_.batch;
   for (size_t left = copy_.changes_per_turn(); batch.applied < batch.changes.size(); --left) {
-    if (left == 0) return false;
-    Change change = std::move(batch.changes[batch.applied++]);
-    const bool replaces = change.kind == Change::Kind::kReplace;
-    if (replaces) change.kind = Change::Kind::kRemove;
+    if (left == 0 || !link_.is_open()) return false;
+    const Change change = std::move(batch.changes[batch.applied++]);
     copy_.apply(change);
-    if (!replaces) continue;
-    for (const Change& part : batch.replacements[change.item.first]) copy_.apply(part);
   }
   return true;
 }
@@ -199,15 +184,19 @@ void Mirror::advance() {
   if (!link_.is_open()) return;
   const bool continues = attempt_.batch.has_value();
   if (!continues) {
-    if (attempt_.reads > 0 || !attempt_.synced) return;
-    if (!attempt_.follower.synced() || *attempt_.synced < attempt_.newest_read) {
-      return ask_for_sync();
-    }
-    attempt_.batch = Batch{*attempt_.synced, std::exchange(attempt_.pending, {}),
-                           std::exchange(attempt_.replacements, {}), 0};
-    attempt_.pending_bytes = 0;
+    if (!attempt_.synced) return;
+    // The later changes may be half of a transaction.
+    std::vector<Change>& pending = attempt_.pending;
+    const auto end =
+        pending.begin() + static_cast<ptrdiff_t>(std::exchange(attempt_.synced_changes, 0));
+    attempt_.batch = Batch{*attempt_.synced,
+                           {std::make_move_iterator(pending.begin()), std::make_move_iterator(end)},
+                           0};
+    pending.erase(pending.begin(), end);
+    if (pending.empty()) attempt_.pending_bytes = 0;
   }
   const bool is_complete = apply_some();
+  if (!link_.is_open()) return;
   if (continues || !is_complete) {
     link_.set_paused(!is_complete);
     sync_timer_.once({});  // for the rest, or for messages that came before the pause

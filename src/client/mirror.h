@@ -1,7 +1,8 @@
 // Mirror: keeps its owner's copy of some keys current, as a client of its own node. One event loop.
 // Invariant: while is_ready(), and outside of the calls to Copy, the copy is the state at
 // revision(). After any error it loads everything again. Callbacks must not destroy it.
-// Its port must answer PING with a `sync` (PortPolicy::ping_syncs).
+// It watches `@state`, on a port with PortPolicy::describes_keys. catch_up() and reach() also need
+// PortPolicy::ping_syncs.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,6 @@
 
 #include "base/event_id.h"
 #include "client/change.h"
-#include "client/follower.h"
 #include "client/login_link.h"
 #include "net/timer.h"
 
@@ -27,6 +27,7 @@ class Mirror final : private LocalLink::Owner {
   struct Source {
     std::string prefix;
     // Longer values are withheld. 0: nothing is loaded, and changes come without values.
+    // The first source must load its keys.
     size_t value_bytes_max = 0;
     bool required = true;  // the user must be allowed to read it
   };
@@ -35,18 +36,24 @@ class Mirror final : private LocalLink::Owner {
    public:
     virtual ~Copy() = default;
     virtual void clear() = 0;
-    // Only kSet and kRemove. Without a field, both also remove all fields and members of the key.
+    // Only kSet and kRemove, unless wants_all_changes(). Without a field, both also remove all
+    // fields and members of the key.
     virtual void apply(const Change& change) = 0;
     // The changes so far make a whole state. `loaded`: it is the first since clear().
     virtual void commit(bool loaded) = 0;
     // After so many changes, the loop does other work. The mirror is not ready meanwhile.
     virtual size_t changes_per_turn() const { return SIZE_MAX; }
+    // Also those of deadlines, and those of other data types.
+    virtual bool wants_all_changes() const { return false; }
+    // The copy gets no further changes, and clear() follows later. `why` is null if nothing is
+    // wrong but that the keys must be loaded again. Open calls of ask() get no reply.
+    virtual void abandoned(const Error* /*why*/) {}
   };
 
   using Warn = std::function<void(const Error&)>;
   using CaughtUp = std::function<void(const Expected<void>&)>;
 
-  // `warn` gets each new reason for which the keys cannot be loaded.
+  // `warn`, which may be empty, gets each new reason for which the keys cannot be loaded.
   Mirror(net::EventLoop& loop, LocalAccess access, std::vector<Source> sources, Copy& copy,
          Warn warn);
 
@@ -61,19 +68,23 @@ class Mirror final : private LocalLink::Owner {
   void catch_up(Freshness level, CaughtUp done);
   // Calls `done` once the copy has a revision that a read on this node has seen. Needs no leader.
   void reach(uint64_t revision, CaughtUp done);
+  bool is_subscribed() const { return link_.is_open() && attempt_.is_subscribed; }
+  // Sends an eventual read, on the connection of the changes. Only while is_subscribed().
+  void ask(const Request& request, LocalLink::OnValue on_reply);
+  // These two load everything again, and may be called by the copy. A `pause` adds to the usual
+  // one.
+  void reload();
+  void abandon(const Error& why, std::chrono::milliseconds pause = {});
 
  private:
-  using OnPage = std::function<void(const Page&)>;
-
   void connect_link(net::Fd socket) override { access_.accept(std::move(socket)); }
   void on_link_lost(const Error& error) override { abandon(error); }
   void connect();
   void begin();
-  void abandon(const Error& why);
+  void disconnect(const Error& why, std::chrono::milliseconds pause);
   void set_level(Freshness level);
-  void read(const Request& request, OnPage on_page);
-  void load(size_t source, const std::optional<std::string>& after_key);
   void on_message(const resp::Value& message);
+  void take_change(const Event& event);
   void enqueue(Change change);
   bool apply_some();
   void advance();
@@ -91,26 +102,26 @@ class Mirror final : private LocalLink::Owner {
   std::chrono::milliseconds retry_delay_{0};
   std::string last_failure_;
 
-  using Replacements = std::map<std::string, std::vector<Change>>;  // for changes of kReplace
-
   // The changes that lead to the state at `end`, while they are being applied.
   struct Batch {
     EventId end;
     std::vector<Change> changes;
-    Replacements replacements;
     size_t applied;
   };
 
   // What belongs to one connection.
   struct Attempt {
-    Follower follower{{}};
     std::optional<Freshness> level;
-    size_t reads = 0;
-    EventId newest_read;  // the events up to here make all pages agree
+    bool is_subscribed = false;
+    size_t resets_due = 0;  // one for each source that loads its keys
+    // The key whose content is arriving, and the revision that has created it.
+    std::string described;
+    uint64_t created = 0;
     std::optional<EventId> synced;
+    // Those before `synced_changes` lead to the state at `synced`.
     std::vector<Change> pending;
+    size_t synced_changes = 0;
     size_t pending_bytes = 0;
-    Replacements replacements;
     std::optional<Batch> batch;
     bool awaits_pong = false;
   } attempt_;

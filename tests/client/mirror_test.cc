@@ -32,7 +32,7 @@ class FakeNode final : public net::ConnectionHandler {
 
  private:
   void push(const std::string& channel, const std::string& text) {
-    std::string message = resp::encode_request({"pmessage", "__watch__@now:k/*", channel, text});
+    std::string message = resp::encode_request({"pmessage", "__watch__@state:k/*", channel, text});
     message[0] = '>';
     connection_->send(std::move(message));
   }
@@ -41,6 +41,7 @@ class FakeNode final : public net::ConnectionHandler {
     parser_.feed(input);
     while (const std::optional<resp::Value> request = parser_.next().value()) {
       const std::string& name = request->elements[0].text;
+      if (name == "PSUBSCRIBE") announce("reset");
       if (name == "PSUBSCRIBE" || name == "PING") announce("sync");
       if (name == "PSUBSCRIBE") continue;
       const bool reads = name.find("FETCH") != std::string::npos;
@@ -121,7 +122,7 @@ TEST_F(MirrorBacklog, IsFollowedByTheWriteThatArrivedWithIt) {
 TEST_F(MirrorBacklog, IsDroppedWhenTheMirrorMustLoadAgain) {
   run(2, [this] {
     node.write(kKeys);
-    node.announce("lost");
+    node.announce("reset");
   });
   EXPECT_EQ(commits, (std::vector<size_t>{0, 0}));
   EXPECT_TRUE(mirror.is_ready());

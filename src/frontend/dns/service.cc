@@ -19,8 +19,8 @@ constexpr size_t kDeferredMax = 4096;
 Service::Service(Backend& backend, Settings settings)
     : backend_(backend),
       settings_(std::move(settings)),
-      feed_(loop_, settings_, backend, [this] { retry_deferred(); }),
-      updater_(loop_, settings_, backend, feed_),
+      live_(loop_, settings_, backend, [this] { retry_deferred(); }),
+      updater_(loop_, settings_, backend, live_),
       steps_(settings_, backend),
       responder_(settings_, &steps_),
       notifier_(settings_, steps_),
@@ -65,7 +65,7 @@ void Service::start() {
 }
 
 Catalog* Service::usable_catalog(Monotonic now) {
-  return settings_.options.serve_stale || backend_.fresh(now) ? feed_.catalog() : nullptr;
+  return settings_.options.serve_stale || backend_.fresh(now) ? live_.catalog() : nullptr;
 }
 
 void Service::receive(net::DatagramSocket& socket, std::span<const net::Datagram> batch) {
@@ -74,7 +74,7 @@ void Service::receive(net::DatagramSocket& socket, std::span<const net::Datagram
     notifier_.receive(path.peer, bytes, now);
     answer(socket, path, {bytes, path.peer, false, now}, now);
   }
-  feed_.start_checks();
+  live_.start_checks();
 }
 
 void Service::answer(net::DatagramSocket& socket, const net::ReturnPath& path,
@@ -102,7 +102,7 @@ void Service::answer(net::DatagramSocket& socket, const net::ReturnPath& path,
 TcpClients::Progress Service::answer_tcp(Request request, uint64_t client, std::string& out) {
   const Monotonic now = clock_.monotonic();
   const bool answered = responder_.respond(request, usable_catalog(now), now, out);
-  feed_.start_checks();
+  live_.start_checks();
   if (answered) return TcpClients::Progress::kAnswered;
   std::optional<Update> update = responder_.take_update();
   if (!update) return TcpClients::Progress::kDeferred;
@@ -129,7 +129,7 @@ void Service::retry_deferred() {
   }
   for (net::DatagramSocket& socket : sockets_) socket.flush();
   tcp_.retry_deferred();
-  feed_.start_checks();
+  live_.start_checks();
 }
 
 void Service::report_drops() {

@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-#include "frontend/dns/feed.h"
+#include "frontend/dns/live_catalog.h"
 #include "frontend/dns/notifier.h"
 #include "frontend/dns/tcp_clients.h"
 #include "frontend/dns/updates/updater.h"
@@ -55,7 +55,7 @@ class Service {
   const Settings settings_;
   SystemClock clock_;
   net::EventLoop loop_;
-  Feed feed_;
+  LiveCatalog live_;
   Updater updater_;
   SerialSteps steps_;
   Responder responder_;

@@ -51,8 +51,8 @@ std::shared_ptr<const dns::Counters> DnsPort::counters() const {
 
 // The port's own links are admitted even beyond server.max_clients.
 void DnsPort::accept(net::Fd socket) {
-  // It loads its pages while it is subscribed, and limits their size itself.
-  static constexpr PortPolicy kDnsFeed{.of_node = true, .output_limit = OutputBufferLimit{}};
+  static constexpr PortPolicy kDnsFeed{
+      .of_node = true, .describes_keys = true, .output_limit = OutputBufferLimit{}};
   admit_relayed(node_, std::move(socket), {"dns:0", "dns:0", true}, kDnsFeed);
 }
 

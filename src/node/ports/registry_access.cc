@@ -9,9 +9,9 @@
 namespace kvorum::server {
 
 client::LocalAccess registry_access(NodeServices& node, const std::string& name) {
-  // It loads its pages while it is subscribed, and limits their size itself.
   static constexpr PortPolicy kRegistry{.of_node = true,
                                         .ping_syncs = true,
+                                        .describes_keys = true,
                                         .consistency = Consistency::kLinearizable,
                                         .output_limit = OutputBufferLimit{}};
   // These few clients are admitted even beyond server.max_clients.

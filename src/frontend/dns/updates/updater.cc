@@ -77,19 +77,20 @@ std::optional<Refusal> check_update_zone(const Settings& settings, const NameTre
 
 }  // namespace
 
-Updater::Updater(net::EventLoop& loop, const Settings& settings, Backend& backend, Feed& feed)
+Updater::Updater(net::EventLoop& loop, const Settings& settings, Backend& backend,
+                 LiveCatalog& live)
     : loop_(loop),
       settings_(settings),
-      feed_(feed),
+      live_(live),
       access_{[&backend](net::Fd socket) { backend.accept(std::move(socket)); },
               [this] {
                 return client::Request{
                     "HELLO",          "3",       "AUTH",       settings_.options.user,
-                    feed_.password(), "SETNAME", "dns-updates"};
+                    live_.password(), "SETNAME", "dns-updates"};
               }},
       link_(std::in_place, loop, access_),
       timer_(loop, [this] { advance(); }) {
-  feed.on_progress([this] { wake(); });
+  live.on_progress([this] { wake(); });
 }
 
 bool Updater::submit(Update update, Done done) {
@@ -127,10 +128,10 @@ void Updater::advance() {
     const auto job = next++;
     if (job->attempt && job->attempt->calls == 0) {
       const bool is_over = job->code || job->attempt->failed || job->attempt->submitted;
-      if (!is_over && feed_.catalog() != nullptr) commit(*job, feed_.catalog()->tree());
+      if (!is_over && live_.catalog() != nullptr) commit(*job, live_.catalog()->tree());
       if (job->attempt->calls == 0) job->attempt.reset();
     }
-    const bool is_visible = job->code && feed_.revision() >= job->revision;
+    const bool is_visible = job->code && live_.revision() >= job->revision;
     if (!job->attempt && (is_visible || now >= job->deadline)) {
       finished.splice(finished.end(), jobs_, job);
     }
@@ -144,7 +145,7 @@ void Updater::advance() {
 }
 
 void Updater::start_jobs() {
-  if (feed_.catalog() == nullptr) return;
+  if (live_.catalog() == nullptr) return;
   std::set<std::string_view> claimed;
   size_t running = 0;
   for (Job& job : jobs_) {
@@ -152,7 +153,7 @@ void Updater::start_jobs() {
     if (job.code) continue;
     bool is_free = !job.attempt && loop_.now() >= job.not_before;
     for (const std::string& name : job.update.names) is_free &= claimed.insert(name).second;
-    if (is_free) read(job, feed_.catalog()->tree());
+    if (is_free) read(job, live_.catalog()->tree());
     if (job.attempt) ++running;
   }
 }

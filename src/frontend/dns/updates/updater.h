@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "client/login_link.h"
-#include "frontend/dns/feed.h"
+#include "frontend/dns/live_catalog.h"
 #include "frontend/dns/updates/update_search.h"
 #include "frontend/dns/updates/update_values.h"
 
@@ -22,7 +22,7 @@ class Updater {
   // `why` is empty unless the update was refused or has failed.
   using Done = std::function<void(uint16_t code, std::string_view why)>;
 
-  Updater(net::EventLoop& loop, const Settings& settings, Backend& backend, Feed& feed);
+  Updater(net::EventLoop& loop, const Settings& settings, Backend& backend, LiveCatalog& live);
 
   // Calls `done` in a later turn, or returns false if too many updates are waiting.
   bool submit(Update update, Done done);
@@ -65,7 +65,7 @@ class Updater {
 
   net::EventLoop& loop_;
   const Settings& settings_;
-  Feed& feed_;
+  LiveCatalog& live_;
   const client::LocalAccess access_;
   RecordLines lines_;
   std::list<Job> jobs_;
