@@ -240,7 +240,8 @@ kvorum_result* kvorum_watch_open(kvorum_node* node, kvorum_bytes pattern, kvorum
   return guarded([&] {
     if (!usable(node)) return hand_out(unusable());
     if (flags > KVORUM_WATCH_SYNC) return hand_out(failure(KVORUM_REFUSED, "ERR unknown flag"));
-    if (view(after).find_first_not_of("0123456789-") != std::string_view::npos)
+    if (view(after) != client::kFromState &&
+        view(after).find_first_not_of("0123456789-") != std::string_view::npos)
       return hand_out(failure(KVORUM_REFUSED, "ERR an id looks like 42-0"));
     auto handle = std::make_unique<kvorum_watch>();
     handle->watch =

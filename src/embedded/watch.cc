@@ -36,8 +36,11 @@ void Watch::resume(Links& links) {
       if (const auto self = weak.lock()) ((*self).*handle)(outcome);
     };
   };
+  // Only a state is read.
+  const Consistency level =
+      request_.after == client::kFromState ? Consistency::kLease : Consistency::kEventual;
   const std::shared_ptr<Link> link =
-      links.open({request_.database, Consistency::kEventual}, calling(&Watch::received));
+      links.open({request_.database, level}, calling(&Watch::received));
   link_ = link;
   const Request subscription{resp::encode_request(follower_.subscription()), 1};
   lock.unlock();
@@ -72,7 +75,9 @@ void Watch::received(const Outcome& outcome) {
 // The caller holds the lock.
 void Watch::add_event(const client::Event& event) {
   if (!std::exchange(started_, true)) changed_.notify_all();
-  if (event.kind == client::Event::Kind::kSync && !request_.sync) return;
+  in_state_ |= event.kind == client::Event::Kind::kReset;
+  const bool is_sync = event.kind == client::Event::Kind::kSync;
+  if (is_sync && !std::exchange(in_state_, false) && !request_.sync) return;
   resp::Value parts{.type = resp::Value::Type::kArray};
   for (std::string_view part : {event.name, event.id, event.key, event.value.value_or("")}) {
     parts.elements.push_back(text_value(part));

@@ -20,7 +20,7 @@ namespace kvorum::embedded {
 
 struct WatchRequest {
   std::string pattern;
-  std::string after;  // empty: from now on
+  std::string after;  // empty: from now on; or client::kFromState
   uint32_t database = 0;
   bool sync = false;
 };
@@ -59,6 +59,7 @@ class Watch : public std::enable_shared_from_this<Watch> {
   std::deque<resp::Value> events_;
   size_t event_bytes_ = 0;
   bool started_ = false;
+  bool in_state_ = false;  // the `sync` that ends a state is always delivered
   std::optional<Outcome> end_;
   std::atomic<bool> calls_back_{false};  // deliver() reads it without the lock
   bool delivery_posted_ = false;

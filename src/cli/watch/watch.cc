@@ -22,7 +22,9 @@ void add_watch_flags(Flags& flags, WatchOptions& options) {
   flags.require("pattern", &options.pattern, "The keys to watch, such as 'conf/*' or '[a,b)'");
   flags.add("--json", &options.json, "Print one JSON object per line");
   flags.add("--unicode", &options.unicode, "Print changes with the escapes of Python's strings");
-  flags.add("--after", &options.after, "Print the changes after this id, not only new ones");
+  flags.add(
+      "--after", &options.after,
+      "Print the changes after this id, not only new ones. With 'state', the keys come first");
   flags.add("--state", &options.state_file, "Save the position in this file, and resume from it");
   flags.add("--copy", &options.copy, "Print the whole value of one key whenever it changes");
   flags.add("--template", &options.template_file, "Render this Mustache template");
@@ -49,6 +51,9 @@ Status validate_watch(const WatchOptions& options) {
   const bool resumes = !options.after.empty() || !options.state_file.empty();
   if (int{renders} + int{resumes} + int{options.copy} + int{options.env} > 1) {
     return fail("choose only one of --template, --env, --copy, and --after or --state");
+  }
+  if (options.after == client::kFromState && !options.state_file.empty()) {
+    return fail("--after state begins with all keys at every start, so it takes no --state");
   }
   if ((renders || options.env) && is_range(options.pattern)) {
     return fail("--template and --env take a pattern, not a range");

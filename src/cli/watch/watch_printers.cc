@@ -27,7 +27,7 @@ std::string change_as_json(const client::Event& change, bool unicode) {
 
 std::string change_as_text(const client::Event& change, bool unicode) {
   std::string line = fmt::format("{} {}", change.id, change.name);
-  if (change.kind != client::Event::Kind::kLost) line.append(" ").append(change.key);
+  if (change.kind == client::Event::Kind::kChange) line.append(" ").append(change.key);
   if (change.value) line.append(" ").append(*change.value);
   if (!unicode) return printable(line);
   return printable_unicode(line.substr(0, line.find_last_not_of(' ') + 1));
@@ -45,8 +45,10 @@ class ChangePrinter final : public Watcher {
   }
 
  private:
-  Status print(const client::Event& change) const {
-    if (change.kind == client::Event::Kind::kSync) return ok();
+  // Of all `sync` messages, only the one that ends a state is printed.
+  Status print(const client::Event& change) {
+    in_state_ |= change.kind == client::Event::Kind::kReset;
+    if (change.kind == client::Event::Kind::kSync && !std::exchange(in_state_, false)) return ok();
     return print_line(options_.json ? change_as_json(change, options_.unicode)
                                     : change_as_text(change, options_.unicode));
   }
@@ -58,6 +60,7 @@ class ChangePrinter final : public Watcher {
 
   const WatchOptions& options_;
   std::string last_;
+  bool in_state_ = false;
 };
 
 // An element of a value, in both formats of the output.
@@ -177,7 +180,7 @@ Result<std::string> first_position(const WatchOptions& options) {
     std::string_view lines = without_blanks(without_byte_order_mark(text));
     if (!lines.empty()) last = without_blanks(take_line(lines));
   }
-  if (last != "now" && !EventId::parse(last)) {
+  if (last != "now" && last != client::kFromState && !EventId::parse(last)) {
     return fail("'{}' is not an id such as 42-0: check --after and --state", printable(last));
   }
   return last;

@@ -129,7 +129,9 @@ struct Event {
 };
 
 struct WatchOptions {
-  std::string after = {};  // replay the changes after this id; empty: watch from now on
+  // Replay the changes after this id; empty: watch from now on. With "state", the event "reset"
+  // comes first, then the keys as they are, and then "sync".
+  std::string after = {};
   uint32_t database = 0;
   bool sync = false;  // also deliver "sync" events, which follow complete transactions
 };

@@ -220,8 +220,9 @@ KVORUM_API kvorum_result* kvorum_execute(kvorum_node* node, kvorum_command comma
 enum { KVORUM_WATCH_SYNC = 1 };
 
 // Watches the keys of a pattern or range, and stores the handle in `*watch`. The watch starts after
-// the event id `after`, or now if `after` is empty. `flags` is 0 or KVORUM_WATCH_SYNC. After an
-// error, `*watch` is NULL.
+// the event id `after`, or now if `after` is empty. If `after` is "state", the watch starts with
+// the event `reset`, the keys as they are, and `sync`, and repeats these whenever it has missed
+// changes. `flags` is 0 or KVORUM_WATCH_SYNC. After an error, `*watch` is NULL.
 KVORUM_API kvorum_result* kvorum_watch_open(kvorum_node* node, kvorum_bytes pattern,
                                             kvorum_bytes after, uint32_t database, uint32_t flags,
                                             kvorum_watch** watch);

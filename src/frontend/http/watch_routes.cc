@@ -22,9 +22,16 @@ constexpr size_t kPollBytesMax = 1 << 20;
 
 // Refuses the request if a watch cannot start there.
 bool check_start(Client& client, std::string_view after) {
-  if (after == "now" || EventId::parse(after)) return true;
+  if (after == "now" || after == client::kFromState || EventId::parse(after)) return true;
   client.refuse(400, "ERR malformed event id; use one such as 42-0, or now");
   return false;
+}
+
+// `last` is the header Last-Event-ID. A browser reconnects with its original URL, so the header
+// takes precedence, except over the state, which must come again.
+std::string start_of(const Query& query, const std::string& last) {
+  const std::string after = parameter(query, "after").value_or("now");
+  return last.empty() || after == client::kFromState ? after : last;
 }
 
 using Quote = std::string (*)(std::string_view);
@@ -118,14 +125,11 @@ void poll_watch(Client& client, const std::string& pattern, const Query& query) 
                           [poll](const resp::Value& value) { poll->take(value); });
 }
 
-// `last` is the header Last-Event-ID.
 void start_watch(Client& client, const std::string& pattern, const Query& query,
                  const std::string& last) {
-  if (query.contains("after") && last.empty() && !client.accepts_events()) {
-    return poll_watch(client, pattern, query);
-  }
-  // A browser reconnects with its original URL, so the header takes precedence.
-  const std::string after = last.empty() ? parameter(query, "after").value_or("now") : last;
+  const std::string after = start_of(query, last);
+  const bool polls = query.contains("after") && last.empty() && !client.accepts_events();
+  if (polls && after != client::kFromState) return poll_watch(client, pattern, query);
   if (!check_start(client, after)) return;
   EventStream{.client = client,
               .follower = client::Follower({pattern}, after),
@@ -158,7 +162,7 @@ void serve_selected_watch(Client& client, const net::HttpRequest& request) {
 void serve_events(Client& client, const net::HttpRequest& request) {
   const std::string last(request.header("last-event-id"));
   apply_query(client, request.query, {"pattern", "after"}, [&client, last](const Query& query) {
-    const std::string after = last.empty() ? parameter(query, "after").value_or("now") : last;
+    const std::string after = start_of(query, last);
     if (!check_start(client, after)) return;
     const std::string pattern = parameter(query, "pattern").value_or("*");
     EventStream{client, client::Follower({pattern}, after), json_string, client.accepts_events()}
