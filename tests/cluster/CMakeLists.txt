@@ -138,9 +138,11 @@ kvorum_process_test(cluster.narrow_links SCRIPT narrow_links_test.py SECONDS 28 
 kvorum_process_test(cluster.recovery SCRIPT recovery_test.py SECONDS 20 LABELS cluster long)
 kvorum_process_test(cluster.redo SCRIPT redo_test.py SECONDS 20 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.rivals SCRIPT rivals_test.py SECONDS 35 LABELS cluster long)
+kvorum_process_test(cluster.secrets SCRIPT secrets_test.py LABELS cluster IN_CI_WITH address)
 kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 45 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.space SCRIPT space_test.py SECONDS 70 TIMEOUT 10800 LOAD 2
   LABELS cluster long)
+kvorum_process_test(cluster.state_watch SCRIPT state_watch_test.py SECONDS 8 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.takeover SCRIPT takeover_test.py SECONDS 110 LABELS cluster long)
 kvorum_process_test(cluster.tracking SCRIPT tracking_test.py SECONDS 14 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.watch_ahead SCRIPT watch_ahead_test.py LABELS cluster

@@ -76,6 +76,13 @@ def make_hash(key, fields, size):
     return "HSET", key, *(word for at in range(fields) for word in (at, NOISE[at : at + size]))
 
 
+def take_all_but(free_bytes, path):
+    excess = shutil.disk_usage(path.parent).free - free_bytes
+    with open(path, "ab") as file:
+        if excess > 0:
+            os.posix_fallocate(file.fileno(), file.tell(), excess)
+
+
 def history_bytes(node):
     return int(re.search(rb"history_bytes:(\d+)", node.call("INFO", "everything"))[1])
 
@@ -110,12 +117,10 @@ class Directed(unittest.TestCase):
             for key in keys[1:]:
                 harness.wait_until(lambda: pipeline(node, [("COPY", 0, key)]) == [1], "room")
             self.assertEqual(node.call("SAVE"), "OK")
-            with open(node.folder / "other", "wb") as other:
-                free = shutil.disk_usage(node.folder).free
-                os.posix_fallocate(other.fileno(), 0, free - 60 * MIB)
             renewal = [("SET", "lock", "mine", "PX", 600_000), ("SET", "new", 1, "PX", 1)]
 
             def only_renews():
+                take_all_but(60 * MIB, node.folder / "other")  # the log gives room back
                 renewed, added = pipeline(node, renewal)
                 return renewed == "OK" and lacks_space(added)
 

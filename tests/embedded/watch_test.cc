@@ -32,6 +32,18 @@ TEST(Watching, DeliversLaterChangesOfItsPatternAndDatabase) {
   EXPECT_EQ(event.key, "w/second");
 }
 
+TEST(Watching, BeginsWithTheStateAndSaysWhereThatEnds) {
+  const TestNode node;
+  node.put("w/before", "1").value();
+  const Watch watch = node.watch("w/*", {.after = "state"}).value();
+  node.put("w/after", "2").value();
+  node.put("w/last", "3").value();
+  for (const char* expected : {"reset|", "set|w/before", "sync|", "set|w/after", "set|w/last"}) {
+    const Event event = next_event(watch);
+    EXPECT_EQ(event.kind + "|" + event.key, expected);
+  }
+}
+
 TEST(Watching, FollowsARangeThatIsScannedAndRemoved) {
   const TestNode node;
   node.execute({"MSET", "a", "1", "b,]", "2", "c", "3"}).value();

@@ -14,6 +14,7 @@ from machine import Machine, Point
 from nodes import harness, with_faults
 from prepared import configure, data_of, equip, new_values
 from scene import Disturbed, failed
+from state_watch import StateWatch
 
 KEYS_FILE = "*/data/store/keys.wt"
 IN_A_WRITING_SCRIPT = Point("tanh", thread="!(long-reads|client-*)")
@@ -528,4 +529,5 @@ ACTIVITIES = [
     RaiseLevel,
     Scrub,
     Rebuild,
+    StateWatch,
 ]
