@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """HAProxy, with the configuration in tools/monitoring, follows the leader through a fail-over and
-sends clients only to nodes that are ready."""
+sends clients only to nodes that are ready. It closes the connections to a node that hangs or has
+lost the majority. topology/defaults/events_test.py checks that a transfer closes none."""
 
 from monitoring import WAIT_SECONDS, adapt, empty_cluster, eventually, harness, join_three, program
 
@@ -24,6 +25,20 @@ def is_turned_away(port):
     except ConnectionError:
         return True
     return False
+
+
+def connect(port):
+    client = harness.Client(port, timeout=WAIT_SECONDS)
+    client.call("PING")
+    return client
+
+
+def check_closed(client, what):
+    with client:
+        try:
+            raise AssertionError(f"{what}: received {client.read()!r}")
+        except ConnectionError:
+            print(f"ok   {what}", flush=True)
 
 
 def check_routes(cluster, when, leader_port, ready_port):
@@ -56,10 +71,16 @@ def main():
             check_routes(cluster, "after the leader's death", *ports)
             former.start()
             check_routes(cluster, "after its return", *ports)
-            survivor = cluster.wait_leader(seconds=WAIT_SECONDS)
+            hung, client = cluster.wait_leader(seconds=WAIT_SECONDS), connect(leader_port)
+            hung.pause()
+            check_closed(client, "clients leave a leader that hangs")
+            hung.resume()
+            check_routes(cluster, "after it has resumed", *ports)
+            survivor, client = cluster.wait_leader(seconds=WAIT_SECONDS), connect(leader_port)
             for node in cluster.up():
                 if node is not survivor:
                     node.kill()
+            check_closed(client, "clients leave a leader without a majority")
             eventually(
                 "a leader without a majority gets no clients",
                 lambda: all(is_turned_away(port) for port in ports * 3),
