@@ -32,7 +32,7 @@ kvorum_benchmark(command_load
   SOURCES load/command_load.cc load/command_step.cc load/reply_scanner.cc DEPENDS load_common)
 kvorum_benchmark(watch_load
   SOURCES load/watch_load.cc load/watch_load_check.cc load/watch_load_etcd.cc
-    load/watch_load_redis.cc load/watch_load_run.cc
+    load/watch_load_redis.cc load/watch_load_resume.cc load/watch_load_run.cc
   DEPENDS load_common)
 
 kvorum_benchmark(delay_line SOURCES load/delay_line.cc DEPENDS kvorum_base)

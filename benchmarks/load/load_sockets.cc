@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <ctime>
+#include <utility>
 
 #include "base/check.h"
 
@@ -20,7 +21,7 @@ namespace {
 
 constexpr int kEventsMax = 256;
 
-int connect_to(const std::string& endpoint) {
+int connect_to(const std::string& endpoint, int flags = 0) {
   const size_t colon = endpoint.rfind(':');
   sockaddr_in address{};
   address.sin_family = AF_INET;
@@ -29,9 +30,10 @@ int connect_to(const std::string& endpoint) {
     die("{} is not <IPv4 address>:<port>", endpoint);
   }
   address.sin_port = htons(static_cast<uint16_t>(std::atoi(endpoint.c_str() + colon + 1)));
-  const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
   CHECK(socket >= 0, "{}", std::strerror(errno));
-  if (::connect(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
+  if (::connect(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 &&
+      errno != EINPROGRESS) {
     die("can't connect to {}: {}", endpoint, std::strerror(errno));
   }
   const int on = 1;
@@ -46,15 +48,14 @@ Sockets::Sockets(const std::vector<std::string>& endpoints, size_t count) {
   CHECK(epoll_ >= 0, "{}", std::strerror(errno));
   for (size_t i = 0; i < count; ++i) {
     sockets_.push_back(connect_to(endpoints[i % endpoints.size()]));
-    epoll_event event{};
-    event.events = EPOLLIN;
-    event.data.u64 = i;
-    CHECK(::epoll_ctl(epoll_, EPOLL_CTL_ADD, sockets_.back(), &event) == 0);
+    poll_for(EPOLL_CTL_ADD, i, EPOLLIN);
   }
 }
 
 Sockets::~Sockets() {
-  for (const int socket : sockets_) ::close(socket);
+  for (const int socket : sockets_) {
+    if (socket >= 0) ::close(socket);
+  }
   ::close(epoll_);
 }
 
@@ -78,15 +79,54 @@ const std::vector<size_t>& Sockets::wait(std::chrono::nanoseconds longest) {
   const int ready = ::epoll_pwait2(epoll_, events.data(), kEventsMax, &timeout, nullptr);
   CHECK(ready >= 0, "epoll_pwait2: {}", std::strerror(errno));
   readable_.clear();
-  for (size_t i = 0; i < static_cast<size_t>(ready); ++i) readable_.push_back(events[i].data.u64);
+  for (size_t i = 0; i < static_cast<size_t>(ready); ++i) {
+    if ((events[i].events & EPOLLOUT) != 0) {
+      send_greeting(events[i].data.u64);
+    } else {
+      readable_.push_back(events[i].data.u64);
+    }
+  }
   return readable_;
 }
 
 std::string_view Sockets::receive(size_t connection) {
+  const auto input = receive_or_close(connection);
+  if (!input) die("the server closed a connection");
+  return *input;
+}
+
+std::optional<std::string_view> Sockets::receive_or_close(size_t connection) {
   const ssize_t got = ::recv(sockets_[connection], input_.data(), input_.size(), 0);
-  if (got == 0) die("the server closed a connection");
-  if (got < 0) die("recv: {}", std::strerror(errno));
-  return {input_.data(), static_cast<size_t>(got)};
+  if (got > 0) return std::string_view(input_.data(), static_cast<size_t>(got));
+  if (got < 0 && errno != ECONNRESET) die("recv: {}", std::strerror(errno));
+  ::close(std::exchange(sockets_[connection], -1));
+  return std::nullopt;
+}
+
+void Sockets::reconnect(size_t connection, const std::string& endpoint, std::string_view greeting) {
+  CHECK(sockets_[connection] < 0, "the connection is still open");
+  sockets_[connection] = connect_to(endpoint, SOCK_NONBLOCK);
+  // On loopback, the connection is usually established by now.
+  const ssize_t sent = ::send(sockets_[connection], greeting.data(), greeting.size(), MSG_NOSIGNAL);
+  if (sent == static_cast<ssize_t>(greeting.size())) {
+    return poll_for(EPOLL_CTL_ADD, connection, EPOLLIN);
+  }
+  if (sent >= 0 || errno != EAGAIN) die("can't connect to {}: {}", endpoint, std::strerror(errno));
+  greetings_.emplace(connection, greeting);
+  poll_for(EPOLL_CTL_ADD, connection, EPOLLOUT);
+}
+
+void Sockets::send_greeting(size_t connection) {
+  send(connection, greetings_.at(connection));
+  greetings_.erase(connection);
+  poll_for(EPOLL_CTL_MOD, connection, EPOLLIN);
+}
+
+void Sockets::poll_for(int operation, size_t connection, uint32_t events) const {
+  epoll_event event{};
+  event.events = events;
+  event.data.u64 = connection;
+  CHECK(::epoll_ctl(epoll_, operation, sockets_[connection], &event) == 0);
 }
 
 }  // namespace kvorum::benchmarks

@@ -5,6 +5,9 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,11 +32,20 @@ class Sockets {
   const std::vector<size_t>& wait(std::chrono::nanoseconds longest);
   // What has come, waiting for it when nothing has. Valid until the next call.
   std::string_view receive(size_t connection);
+  // The same, but if the server has gone, closes the connection and returns nullopt.
+  std::optional<std::string_view> receive_or_close(size_t connection);
+  // Opens a closed connection again, and sends `greeting` once it is established. Does not block,
+  // so a connection that the server's listen queue has dropped delays no other connection.
+  void reconnect(size_t connection, const std::string& endpoint, std::string_view greeting);
 
  private:
   static constexpr size_t kInputBytes = size_t{256} << 10;
 
-  std::vector<int> sockets_;
+  void poll_for(int operation, size_t connection, uint32_t events) const;
+  void send_greeting(size_t connection);
+
+  std::vector<int> sockets_;                 // -1: closed
+  std::map<size_t, std::string> greetings_;  // of the connections that are not established yet
   int epoll_ = -1;
   std::vector<size_t> readable_;
   std::array<char, kInputBytes> input_;

@@ -1,6 +1,7 @@
 // The load generator of benchmarks/watch: watchers and writers in one thread, on kvorum or on etcd.
 // Prints `begin` and `end` around what it measures, then one line of JSON. With --idle it only
-// watches: it prints `ready`, and ends when its standard input does.
+// watches: it prints `ready`, and ends when its standard input does. With --resume-on it is the
+// generator of benchmarks/scenarios/resume: see watch_load_resume.h.
 #include <fmt/format.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -12,6 +13,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "benchmarks/load/watch_load_resume.h"
 #include "benchmarks/load/watch_load_run.h"
 
 namespace kvorum::benchmarks {
@@ -21,6 +23,7 @@ constexpr rlim_t kOtherFiles = 32;
 
 struct Options {
   WatchLoadOptions load;
+  ResumeOptions resume;
   bool idle = false;
 };
 
@@ -44,6 +47,13 @@ std::optional<int> parse(int argc, char** argv, Options& options) {
   app.add_option("--seconds", load.seconds);
   app.add_option("--warm-up", load.warm_up_seconds, "seconds that are not counted");
   app.add_option("--seed", load.seed);
+  app.add_option("--writers-endpoint", load.target.writers_endpoint, "default: --endpoint");
+  ResumeOptions& resume = options.resume;
+  app.add_option("--resume-on", resume.endpoint, "where the watchers go when --endpoint dies");
+  app.add_option("--state-keys", resume.state_keys, "they resume with a prefix of so many keys")
+      ->check(CLI::Range(0, 10'000));
+  app.add_option("--away", resume.away_seconds, "seconds before they resume");
+  app.add_option("--limit", resume.limit_seconds, "seconds after which a step is given up");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -67,6 +77,10 @@ int run(int argc, char** argv) {
   if (const auto code = parse(argc, argv, options)) return *code;
   allow_files(options.load.target.watchers + options.load.target.writers + kOtherFiles);
   CHECK(::prctl(PR_SET_TIMERSLACK, 1UL) == 0);  // a rate is kept by short waits
+  if (!options.resume.endpoint.empty()) {
+    fmt::print("{}\n", measure_resume(options.load, options.resume).dump());
+    return 0;
+  }
   WatchLoad load(options.load);
   load.subscribe();
   if (options.idle) {

@@ -1,13 +1,17 @@
 // etcd's watches: each watcher has a connection with one Watch call of its own. Of the protobufs:
 //   WatchRequest         create_request = 1
-//   WatchCreateRequest   key = 1, range_end = 2
+//   WatchCreateRequest   key = 1, range_end = 2, start_revision = 3
 //   WatchResponse        created = 3, canceled = 4, cancel_reason = 6, events = 11
 //   Event                type = 1 (0: put), kv = 2
 //   KeyValue             mod_revision = 3, value = 5
 //   PutRequest           key = 1, value = 2
-#include <deque>
+//   RangeRequest         key = 1, range_end = 2
+//   RangeResponse        header = 1, kvs = 2
+//   ResponseHeader       revision = 3
+#include <memory>
 #include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"
@@ -20,33 +24,54 @@ namespace {
 
 constexpr std::string_view kPut = "/etcdserverpb.KV/Put";
 constexpr std::string_view kWatch = "/etcdserverpb.Watch/Watch";
+constexpr std::string_view kRange = "/etcdserverpb.KV/Range";
+// The tags of a watcher's calls.
+constexpr uint64_t kWatchTag = 0;
+constexpr uint64_t kRangeTag = 1;
+
+// The fields that RangeRequest and WatchCreateRequest share.
+std::string encode_range(std::string_view key, bool prefix) {
+  std::string message;
+  protozero::pbf_writer range(message);
+  range.add_bytes(1, key.data(), key.size());
+  if (prefix) {
+    std::string end(key);  // the first key that does not begin so; keys end with ASCII here
+    ++end.back();
+    range.add_bytes(2, end);
+  }
+  return message;
+}
 
 class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
  public:
   EtcdWatchTarget(const WatchTargetOptions& options, WatchListener& listener)
       : listener_(listener),
         watchers_(options.watchers),
-        sockets_({options.endpoint}, options.watchers + options.writers),
-        unsent_(options.watchers + options.writers) {
+        sockets_(options.endpoints(), options.watchers + options.writers),
+        unsent_(options.watchers + options.writers),
+        states_(options.watchers) {
     for (size_t i = 0; i < unsent_.size(); ++i) {
-      connections_.emplace_back(static_cast<GrpcConnection::Listener&>(*this), i);
+      connections_.push_back(new_connection(i));
       send_output(i);
     }
   }
 
   void watch(size_t watcher, std::string_view key, bool prefix) override {
-    std::string create;
-    protozero::pbf_writer range(create);
-    range.add_bytes(1, key.data(), key.size());
-    if (prefix) {
-      std::string end(key);  // the first key that does not begin so; keys end with ASCII here
-      ++end.back();
-      range.add_bytes(2, end);
-    }
-    request_.clear();
-    protozero::pbf_writer{request_}.add_message(1, create);
-    connections_[watcher].call(kWatch, request_, 0, GrpcConnection::Request::kOpen);
+    call_watch(watcher, encode_range(key, prefix), 0);
     send_output(watcher);
+  }
+
+  void resume_after(size_t watcher, const std::string& endpoint, std::string_view key,
+                    ChangeId after) override {
+    call_watch(watcher, encode_range(key, false), after.revision + 1);
+    sockets_.reconnect(watcher, endpoint, take_output(watcher));
+  }
+
+  void resume_with_state(size_t watcher, const std::string& endpoint,
+                         std::string_view prefix) override {
+    states_[watcher].range = encode_range(prefix, true);
+    continue_state(watcher);
+    sockets_.reconnect(watcher, endpoint, take_output(watcher));
   }
 
   void put(size_t writer, std::string_view key, std::string_view value, uint32_t tag) override {
@@ -55,7 +80,7 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
     request.add_bytes(1, key.data(), key.size());
     request.add_bytes(2, value.data(), value.size());
     const size_t connection = watchers_ + writer;
-    connections_[connection].call(kPut, request_, tag, GrpcConnection::Request::kWhole);
+    connections_[connection]->call(kPut, request_, tag, GrpcConnection::Request::kWhole);
     unsent_[connection] = true;
   }
 
@@ -67,9 +92,14 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
 
   void wait(std::chrono::nanoseconds longest) override {
     for (const size_t connection : sockets_.wait(longest)) {
-      const std::string_view input = sockets_.receive(connection);
+      const auto input = sockets_.receive_or_close(connection);
+      if (!input) {
+        on_closed(connection);
+        continue;
+      }
       received_at_ = Clock::now();
-      connections_[connection].receive(input);
+      connections_[connection]->receive(*input);
+      if (std::exchange(range_ended_, false)) continue_state(connection);
       send_output(connection);
     }
   }
@@ -78,18 +108,56 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
   bool keeps_order() const override { return false; }
 
  private:
-  void send_output(size_t connection) {
-    unsent_[connection] = false;
-    output_.clear();
-    connections_[connection].take_output(output_);
-    if (!output_.empty()) sockets_.send(connection, output_);
+  // A watcher that reads a range, and then watches it from the revision of the read.
+  struct State {
+    std::string range;
+    uint64_t revision = 0;  // 0: not read yet
+  };
+
+  std::unique_ptr<GrpcConnection> new_connection(size_t number) {
+    return std::make_unique<GrpcConnection>(static_cast<GrpcConnection::Listener&>(*this), number);
   }
 
-  void on_message(size_t connection, uint64_t /*tag*/, std::string_view message) override {
+  // `start_revision` 0 means from now on.
+  void call_watch(size_t watcher, std::string create, uint64_t start_revision) {
+    if (start_revision != 0) protozero::pbf_writer{create}.add_uint64(3, start_revision);
+    request_.clear();
+    protozero::pbf_writer{request_}.add_message(1, create);
+    connections_[watcher]->call(kWatch, request_, kWatchTag, GrpcConnection::Request::kOpen);
+  }
+
+  // A read that failed is repeated, as etcd's own client does after a timeout.
+  void continue_state(size_t watcher) {
+    const State& state = states_[watcher];
+    if (state.revision != 0) return call_watch(watcher, state.range, state.revision + 1);
+    connections_[watcher]->call(kRange, state.range, kRangeTag, GrpcConnection::Request::kWhole);
+  }
+
+  const std::string& take_output(size_t connection) {
+    unsent_[connection] = false;
+    output_.clear();
+    connections_[connection]->take_output(output_);
+    return output_;
+  }
+
+  void send_output(size_t connection) {
+    const std::string& output = take_output(connection);
+    if (!output.empty()) sockets_.send(connection, output);
+  }
+
+  void on_closed(size_t connection) {
+    if (connection >= watchers_) die("etcd closed the connection of a writer");
+    connections_[connection] = new_connection(connection);
+    states_[connection] = {};
+    listener_.on_disconnected(connection);
+  }
+
+  void on_message(size_t connection, uint64_t tag, std::string_view message) override {
     if (connection >= watchers_) return;  // a PutResponse
+    if (tag == kRangeTag) return on_range(connection, message);
     for (protozero::pbf_reader response(message.data(), message.size()); response.next();) {
       if (response.tag() == 3) {
-        if (response.get_bool()) listener_.on_watching(connection);
+        if (response.get_bool()) on_created(connection);
       } else if (response.tag() == 4) {
         if (response.get_bool()) die("etcd canceled a watch");
       } else if (response.tag() == 11) {
@@ -100,10 +168,32 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
     }
   }
 
+  void on_range(size_t watcher, std::string_view message) {
+    listener_.on_reset(watcher);
+    for (protozero::pbf_reader response(message.data(), message.size()); response.next();) {
+      if (response.tag() == 1) {
+        protozero::pbf_reader header = response.get_message();
+        if (header.next(3)) states_[watcher].revision = header.get_uint64();
+      } else if (response.tag() == 2) {
+        on_pair(watcher, response.get_message());
+      } else {
+        response.skip();
+      }
+    }
+  }
+
+  void on_created(size_t watcher) {
+    listener_.on_watching(watcher);
+    if (states_[watcher].revision != 0) listener_.on_synced(watcher);
+  }
+
   void on_event(size_t watcher, protozero::pbf_reader event) {
+    on_pair(watcher, event.next(2) ? event.get_message() : protozero::pbf_reader());
+  }
+
+  void on_pair(size_t watcher, protozero::pbf_reader pair) {
     ChangeId id;
     protozero::data_view value;
-    protozero::pbf_reader pair = event.next(2) ? event.get_message() : protozero::pbf_reader();
     while (pair.next()) {
       if (pair.tag() == 3) {
         id.revision = pair.get_uint64();
@@ -117,16 +207,23 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
   }
 
   void on_end(size_t connection, uint64_t tag, std::string_view error) override {
-    if (connection < watchers_) die("etcd ended a watch: {}", error);
-    if (!error.empty()) die("etcd refused a write: {}", error);
-    listener_.on_written(static_cast<uint32_t>(tag));
+    if (connection < watchers_) {
+      if (tag == kWatchTag) die("etcd ended a watch: {}", error);
+      range_ended_ = true;
+    } else if (error.empty()) {
+      listener_.on_written(static_cast<uint32_t>(tag));
+    } else {
+      listener_.on_refused(static_cast<uint32_t>(tag), error);
+    }
   }
 
   WatchListener& listener_;
   const size_t watchers_;  // connections below are watchers, the others writers
   Sockets sockets_;
-  std::deque<GrpcConnection> connections_;
-  std::vector<bool> unsent_;  // by connection: calls were begun and wait for flush()
+  std::vector<std::unique_ptr<GrpcConnection>> connections_;
+  std::vector<bool> unsent_;   // by connection: calls were begun and wait for flush()
+  std::vector<State> states_;  // by watcher
+  bool range_ended_ = false;   // on the connection that is being read
   Clock::time_point received_at_;
   std::string request_;
   std::string output_;

@@ -2,7 +2,7 @@
 // are read where they were received, without a tree of values for each:
 //   *3 message <channel> <payload>
 //   *4 pmessage <pattern> <channel> <payload>
-// with the payload `<event> <revision>-<change> <value>`.
+// with the payload `<event> <revision>-<change> <value>`, `reset <id>` or `sync <id>`.
 #include <fmt/format.h>
 
 #include <array>
@@ -78,12 +78,25 @@ class RedisWatchTarget : public WatchTarget {
   RedisWatchTarget(const WatchTargetOptions& options, WatchListener& listener)
       : listener_(listener),
         watchers_(options.watchers),
-        sockets_({options.endpoint}, options.watchers + options.writers),
+        sockets_(options.endpoints(), options.watchers + options.writers),
         writers_(options.writers) {}
 
   void watch(size_t watcher, std::string_view key, bool prefix) override {
     const std::string channel = fmt::format("__watch__:{}{}", key, prefix ? "*" : "");
     sockets_.send(watcher, resp::encode_request({prefix ? "PSUBSCRIBE" : "SUBSCRIBE", channel}));
+  }
+
+  void resume_after(size_t watcher, const std::string& endpoint, std::string_view key,
+                    ChangeId after) override {
+    const std::string channel =
+        fmt::format("__watch__@{}-{}:{}", after.revision, after.change, key);
+    sockets_.reconnect(watcher, endpoint, resp::encode_request({"SUBSCRIBE", channel}));
+  }
+
+  void resume_with_state(size_t watcher, const std::string& endpoint,
+                         std::string_view prefix) override {
+    const std::string channel = fmt::format("__watch__@state:{}*", prefix);
+    sockets_.reconnect(watcher, endpoint, resp::encode_request({"PSUBSCRIBE", channel}));
   }
 
   void put(size_t writer, std::string_view key, std::string_view value, uint32_t tag) override {
@@ -102,12 +115,14 @@ class RedisWatchTarget : public WatchTarget {
 
   void wait(std::chrono::nanoseconds longest) override {
     for (const size_t connection : sockets_.wait(longest)) {
-      const std::string_view input = sockets_.receive(connection);
-      if (connection < watchers_.size()) {
+      if (connection >= watchers_.size()) {
+        on_replies(writers_[connection - watchers_.size()], sockets_.receive(connection));
+      } else if (const auto input = sockets_.receive_or_close(connection)) {
         received_at_ = Clock::now();
-        on_messages(connection, input);
+        on_messages(connection, *input);
       } else {
-        on_replies(writers_[connection - watchers_.size()], input);
+        watchers_[connection].partial.clear();
+        listener_.on_disconnected(connection);
       }
     }
   }
@@ -143,6 +158,8 @@ class RedisWatchTarget : public WatchTarget {
     if (kind != "message" && kind != "pmessage") die("an unexpected {}", kind);
     std::string_view payload = message.parts[message.count - 1];
     if (payload.starts_with("lost ")) return listener_.on_told_lost(watcher);
+    if (payload.starts_with("reset ")) return listener_.on_reset(watcher);
+    if (payload.starts_with("sync ")) return listener_.on_synced(watcher);
     if (!payload.starts_with("set ")) die("an unexpected event: {:.60}", payload);
     payload.remove_prefix(4);
     ChangeId id;
@@ -157,9 +174,12 @@ class RedisWatchTarget : public WatchTarget {
       const auto reply = writer.replies.next();
       if (!reply) die("not the Redis protocol: {}", reply.error().message);
       if (!*reply) return;
-      if ((*reply)->text != "OK") die("SET was answered {}", resp::to_string(**reply));
       CHECK(!writer.tags.empty(), "a reply to nothing");
-      listener_.on_written(writer.tags.front());
+      if ((*reply)->text == "OK") {
+        listener_.on_written(writer.tags.front());
+      } else {
+        listener_.on_refused(writer.tags.front(), resp::to_string(**reply));
+      }
       writer.tags.pop_front();
     }
   }

@@ -23,6 +23,8 @@ constexpr size_t kUnderWayMax = 4096;
 constexpr nanoseconds kWaitMax = std::chrono::milliseconds(100);
 constexpr nanoseconds kSilenceMax = std::chrono::seconds(10);
 
+}  // namespace
+
 nanoseconds to_ns(double seconds) {
   return std::chrono::duration_cast<nanoseconds>(std::chrono::duration<double>(seconds));
 }
@@ -36,8 +38,6 @@ std::unique_ptr<WatchTarget> connect(const WatchLoadOptions& options, WatchListe
   return options.etcd ? connect_etcd(options.target, listener)
                       : connect_redis(options.target, listener);
 }
-
-}  // namespace
 
 WatchLoad::WatchLoad(const WatchLoadOptions& options)
     : options_(options),

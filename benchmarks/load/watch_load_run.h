@@ -4,6 +4,7 @@
 // are at a time: so what is delivered is bounded by the server, and no backlog hides it.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -35,6 +36,11 @@ struct WatchLoadOptions {
   double warm_up_seconds = 0.3;
   uint64_t seed = 1;
 };
+
+std::chrono::nanoseconds to_ns(double seconds);
+// Prints a line for the scenario that runs the generator.
+void announce(std::string_view what);
+std::unique_ptr<WatchTarget> connect(const WatchLoadOptions& options, WatchListener& listener);
 
 class WatchLoad : private WatchListener {
  public:
