@@ -50,7 +50,7 @@ struct Config {
     uint32_t io_threads = 0;  // 0: see io_threads_of()
     uint32_t max_clients = 10'000;
     uint32_t databases = 16;
-    uint32_t tcp_backlog = 511;
+    uint32_t tcp_backlog = 4096;     // Linux allows so many, and a fleet reconnects all at once
     uint64_t tcp_keepalive_s = 300;  // 0: off
     uint64_t idle_timeout_s = 0;     // 0: never
     uint64_t request_timeout_ms = 5000;

@@ -27,7 +27,7 @@ server:
   #unix_socket_perm: 0
 
   # Maximum number of connections waiting to be accepted. The kernel's somaxconn limits it too.
-  #tcp_backlog: 511
+  #tcp_backlog: 4096
 
   # Whether to refuse clients on other machines while no password is set.
   # CONFIG SET protected-mode

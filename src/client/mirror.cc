@@ -123,6 +123,7 @@ void Mirror::on_message(const resp::Value& message) {
   if (event.kind == Event::Kind::kChange) return take_change(event);
   if (event.kind == Event::Kind::kReset && attempt_.resets_due > 0) {
     --attempt_.resets_due;
+    attempt_.load_revision = std::min(attempt_.load_revision, revision_of(event.id));
     return;
   }
   if (event.kind != Event::Kind::kSync) return reload();
@@ -137,6 +138,7 @@ void Mirror::take_change(const Event& event) {
   using enum Change::Kind;
   if (event.name == "created") {
     attempt_.described = event.key;
+    attempt_.content_id.clear();
     attempt_.created = revision_of(event.id);
     return;
   }
@@ -153,8 +155,8 @@ void Mirror::take_change(const Event& event) {
   if (change.kind == kReplace) change.kind = sets_string(event) ? kSet : kRemove;
   if (change.kind == kRemove && !change.item.second)
     change = {kRemove, change.revision, change.item};
-  if (event.key == attempt_.described) {
-    if (change.kind == kRemove && !change.item.second) attempt_.created = 0;
+  if (attempt_.content_id.empty()) attempt_.content_id = event.id;
+  if (attempt_.content_id == event.id && attempt_.described == event.key) {
     change.created = attempt_.created;
   }
   if (change.kind != kSet && change.kind != kRemove && !copy_.wants_all_changes()) return;

@@ -64,6 +64,8 @@ class Mirror final : private LocalLink::Owner {
   bool is_loaded() const { return loaded_; }
   bool is_ready() const { return loaded_ && !attempt_.batch; }
   uint64_t revision() const { return committed_.revision; }
+  // At which the last load began. Its changes may be newer.
+  uint64_t load_revision() const { return attempt_.load_revision; }
   // Calls `done` once the copy has all that a read at this level would see now.
   void catch_up(Freshness level, CaughtUp done);
   // Calls `done` once the copy has a revision that a read on this node has seen. Needs no leader.
@@ -113,10 +115,13 @@ class Mirror final : private LocalLink::Owner {
   struct Attempt {
     std::optional<Freshness> level;
     bool is_subscribed = false;
+    uint64_t load_revision = UINT64_MAX;
     size_t resets_due = 0;  // one for each source that loads its keys
-    // The key whose content is arriving, and the revision that has created it.
+    // The key whose content is arriving, and the revision that has created it. All of that content
+    // has one id, which is empty before its first message.
     std::string described;
     uint64_t created = 0;
+    std::string content_id;
     std::optional<EventId> synced;
     // Those before `synced_changes` lead to the state at `synced`.
     std::vector<Change> pending;

@@ -130,8 +130,6 @@ class Executor {
   std::vector<ScriptMessage> take_messages() { return std::exchange(messages_, {}); }
   // Whether users may have changed since the last call.
   bool take_shared_changed() { return std::exchange(shared_changed_, false); }
-  // Whether the history left out the values of some keys in the last entry.
-  bool has_secrets() const { return history_.has_secrets(); }
 
  private:
   // The index of the entry, and the item's position in it.

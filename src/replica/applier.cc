@@ -238,9 +238,9 @@ size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
   // Read this before anything is executed: a change proposed after a subscription was confirmed is
   // in a later entry.
   const uint64_t listeners = state_.interest.version();
-  const bool wanted = state_.interest.any() || executor_.has_secrets();
-  // Nothing is dropped unless it could be read back from the history, with its value.
-  LiveEvents live(keeps_history() && !executor_.has_secrets() ? &state_.interest : nullptr,
+  const bool wanted = state_.interest.any();
+  // Without a history, dropped events could not be read back, so nothing is dropped.
+  LiveEvents live(keeps_history() ? &state_.interest : nullptr,
                   {.misses = state_.notifies_misses.load(std::memory_order_relaxed),
                    .new_keys = state_.notifies_new_keys.load(std::memory_order_relaxed),
                    .replaced_values = state_.notifies_replaced.load(std::memory_order_relaxed),

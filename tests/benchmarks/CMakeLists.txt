@@ -6,5 +6,9 @@ if(TARGET kvorum AND NOT KVORUM_SANITIZE)
       LABELS long ENVIRONMENT KVORUM_COMMAND_LOAD=${CMAKE_BINARY_DIR}/benchmarks/command_load)
     kvorum_process_test(benchmarks.mixed SCRIPT mixed_test.py SECONDS 6 LOAD 2
       LABELS long ENVIRONMENT KVORUM_COMMAND_LOAD=${CMAKE_BINARY_DIR}/benchmarks/command_load)
+    kvorum_process_test(benchmarks.resume SCRIPT ../../benchmarks/scenarios/resume
+      ARGUMENTS --kvorum ${CMAKE_BINARY_DIR}/kvorum --load ${CMAKE_BINARY_DIR}/benchmarks/watch_load
+        --out ${CMAKE_CURRENT_BINARY_DIR}/resume --rounds 1 --watchers 200 --away 0.5 --without-etcd
+      SECONDS 8 LOAD 2 LABELS long)
   endif()
 endif()

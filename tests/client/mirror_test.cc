@@ -30,13 +30,13 @@ class FakeNode final : public net::ConnectionHandler {
 
   void announce(const std::string& event) { push("__watch__", event + " " + id_); }
 
- private:
   void push(const std::string& channel, const std::string& text) {
     std::string message = resp::encode_request({"pmessage", "__watch__@state:k/*", channel, text});
     message[0] = '>';
     connection_->send(std::move(message));
   }
 
+ private:
   size_t on_input(net::Connection& connection, std::string_view input) override {
     parser_.feed(input);
     while (const std::optional<resp::Value> request = parser_.next().value()) {
@@ -63,7 +63,10 @@ struct MirrorBacklog : testing::Test, Mirror::Copy {
   static constexpr size_t kKeys = 100;
 
   void clear() override { applied = 0; }
-  void apply(const Change&) override { ++applied; }
+  void apply(const Change& change) override {
+    ++applied;
+    created.push_back(change.created);
+  }
   void commit(bool) override { commits.push_back(applied); }
   size_t changes_per_turn() const override { return kTurn; }
 
@@ -79,6 +82,7 @@ struct MirrorBacklog : testing::Test, Mirror::Copy {
   }
 
   size_t applied = 0;
+  std::vector<uint64_t> created;
   std::vector<size_t> commits;  // `applied` at each commit; the first is the load
   net::EventLoop loop;
   FakeNode node;
@@ -117,6 +121,16 @@ TEST_F(MirrorBacklog, IsFollowedByTheWriteThatArrivedWithIt) {
   });
   EXPECT_EQ(commits, (std::vector<size_t>{0, kKeys, kKeys + 1}));
   EXPECT_EQ(mirror.revision(), 3);
+}
+
+TEST_F(MirrorBacklog, HasTheCreationOnlyOfContentThatWasSentAgain) {
+  run(2, [this] {
+    for (const char* text : {"created 1-0", "hset 2-0 a 1", "hset 2-0 b 1", "hset 3-0 a 2"}) {
+      node.push("__watch__:k/0", text);
+    }
+    node.announce("sync");
+  });
+  EXPECT_EQ(created, (std::vector<uint64_t>{1, 1, 0}));
 }
 
 TEST_F(MirrorBacklog, IsDroppedWhenTheMirrorMustLoadAgain) {

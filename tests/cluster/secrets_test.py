@@ -56,6 +56,17 @@ class Secrets(unittest.TestCase):
             write_secrets(client, "s/")
             self.assertNotIn(SECRET.decode(), str(history(client)))
 
+    def test_a_burst_keeps_its_values_and_a_transaction_cannot_set_the_list(self):
+        with harness.running("kvorum") as server:
+            client, watcher = server.client(), server.client()
+            replies = client.pipeline([("MULTI",), ("CONFIG", "SET", OPTION, "s/"), ("EXEC",)])
+            self.assertIn("outside of a transaction", str(replies[-1][0]))
+            client.call("CONFIG", "SET", OPTION, "s/")
+            watcher.call("PSUBSCRIBE", "__watch__:s/*")
+            value = SECRET * 10
+            client.call("MSET", *(word for at in range(20_000) for word in (f"s/{at}", value)))
+            self.assertTrue(all(watcher.message()[3].endswith(value) for _ in range(20_000)))
+
     def test_changes_from_before_the_prefix_stay_readable(self):
         with harness.running("kvorum") as server:
             client = server.client()

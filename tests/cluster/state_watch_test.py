@@ -27,7 +27,7 @@ class Copy:
         message = self.client.message()
         if isinstance(message, harness.ReplyError):
             raise message
-        if message[0] != b"pmessage":
+        if message == "OK" or message[0] != b"pmessage":
             return None
         event, _, *value = message[3].split(b" ", 2)
         key = message[2].removeprefix(b"__watch__:")
@@ -139,13 +139,15 @@ class OneNode(unittest.TestCase):
             admin, client = server.client(), server.client()
             admin.call("MSET", "a", 1, "b", 2)
             admin.call("ACL", "SETUSER", "app", "on", ">secret", "~a", "+@all")
-            client.call("AUTH", "app", "secret")
+            client.call("HELLO", 3, "AUTH", "app", "secret")
             copy = Copy(client, "*")
             self.assertEqual(copy.at_sync(), {b"a": b"1"})
             admin.call("ACL", "SETUSER", "app", "~b")
             self.assertEqual(copy.after_reset(), {b"a": b"1", b"b": b"2"})
             admin.call("ACL", "SETUSER", "app", "resetkeys", "~b")
             self.assertEqual(copy.after_reset(), {b"b": b"2"})
+            client.send("AUTH", "default", "")
+            self.assertEqual(copy.after_reset(), {b"a": b"1", b"b": b"2"})
 
     def test_it_follows_the_selected_database_through_a_swap(self):
         with harness.running("kvorum") as server:

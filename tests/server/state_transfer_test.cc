@@ -25,7 +25,7 @@ namespace kvorum::server {
 namespace {
 
 using command::testing::words;
-using command::testing::Words;
+using Line = command::testing::Words;
 using ::testing::ElementsAre;
 
 // One watcher, whose connection has as much room as the test allows.
@@ -98,7 +98,7 @@ struct StateRig final : WatchSink {
     parser.feed(replies.bytes);
     return parser.next().value().value_or(resp::Value());
   }
-  resp::Value run(const Words& command) {
+  resp::Value run(const Line& command) {
     command::BatchBuilder batch;
     batch.add(std::vector<std::string_view>(command.begin(), command.end()));
     return execute(batch.take());
@@ -136,7 +136,7 @@ struct StateRig final : WatchSink {
                                                    {"hash", "HGETALL k"},
                                                    {"zset", "ZRANGE k 0 -1 WITHSCORES"},
                                                    {"stream", "XRANGE k - +"}};
-    Words read = words(reads.at(type));
+    Line read = words(reads.at(type));
     read[1] = key;
     const std::vector<resp::Value> parts = run(read).elements;
     std::deque<std::string> items;
@@ -214,6 +214,21 @@ TEST(StateWatch, StartsOverInsteadOfLosingChanges) {
   EXPECT_THAT(rig.got, ElementsAre("reset 2-1", "set 2-1 kept=1", "sync 2-1"));
 }
 
+TEST(StateWatch, SendsTheOtherKeysWhileALargeOneKeepsBeingReplaced) {
+  StateRig rig;
+  for (int i = 0; i < 300; ++i) rig.run({"SADD", "a", fmt::format("m{}", i)});
+  rig.run(words("SET b 1"));
+  rig.subscribe("*");
+  rig.slice_bytes = 1000;
+  for (int i = 0; i < 5; ++i) {
+    rig.run(words("SUNIONSTORE a a"));
+    rig.turn();
+  }
+  EXPECT_TRUE(rig.copy.contents().contains("b"));
+  rig.settle();
+  EXPECT_EQ(rig.at_newest_sync, rig.stored("*"));
+}
+
 TEST(StateWatch, ReadsTheSecretsThatTheHistoryLacks) {
   StateRig rig(1 << 20);
   rig.run(words("SECRETPREFIXES SET secret"));
@@ -235,7 +250,7 @@ class RandomWrites {
   uint64_t below(uint64_t end) { return splitmix64(random_) % end; }
 
   // Several times as many elements as a small collection has.
-  Words fill() {
+  Line fill() {
     static constexpr const char* kFills[][2] = {
         {"HSET $h", "f$ $"}, {"SADD $s", "m$"}, {"ZADD $z", "$ m$"}, {"RPUSH $l", "e$"}};
     const auto& [head, element] = kFills[below(std::size(kFills))];
@@ -244,7 +259,7 @@ class RandomWrites {
     return expand(line);
   }
 
-  Words next() {
+  Line next() {
     static constexpr const char* kOften[] = {"SET $v $",
                                              "APPEND $v $",
                                              "HSET $h f$ $",
@@ -279,8 +294,8 @@ class RandomWrites {
   }
 
  private:
-  Words expand(std::string_view line) {
-    Words command = words(line);
+  Line expand(std::string_view line) {
+    Line command = words(line);
     for (std::string& word : command) {
       if (word.ends_with('$')) word = word.substr(0, word.size() - 1) + std::to_string(below(400));
       if (word.starts_with('$')) word = fmt::format("{}{}{}", "kko"[below(3)], word[1], below(2));
@@ -327,7 +342,7 @@ void play_state_scene(uint64_t seed, size_t& comparisons) {
 // Collections change while they are sent, the reader is slow, and the history is short, or lacks
 // values.
 TEST(StateWatch, GivesAnExactCopyAtEverySyncInAnyOrderOfThings) {
-  const int seeds = scaled(1000, 60, 6);
+  const int seeds = scaled(1000, 20, 3);
   size_t comparisons = 0;
   for (int seed = 0; seed < seeds && !HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));

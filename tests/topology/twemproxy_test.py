@@ -66,7 +66,7 @@ class Shards:
                 node.extra += ["--server.requirepass", PASSWORD]
         file = adapt("shards-haproxy.cfg", self.clusters[0].folder, replacements)
         stack.enter_context(monitoring.program(HAPROXY, "-db", "-f", file))
-        # HAProxy begins with all nodes, and closes the connections to followers after its checks.
+        # Until its first checks, HAProxy takes every node for the leader.
         for port in self.ports:
             eventually(
                 "HAProxy has found a leader",

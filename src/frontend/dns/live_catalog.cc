@@ -106,8 +106,11 @@ void LiveCatalog::clear() {
 // The journal needs ascending revisions, but a key that is sent again has that of its last change.
 void LiveCatalog::apply(const Change& change) {
   Change dated = change;
-  if (mirror_.is_loaded()) revision_ = std::max({revision_, change.revision, revision() + 1});
-  dated.revision = revision_;
+  if (mirror_.is_loaded()) {
+    dated.revision = revision_ = std::max({revision_, change.revision, revision() + 1});
+  } else if (change.revision <= mirror_.load_revision()) {
+    dated.revision = 0;  // only a later change can repair a group that was left out
+  }
   const std::optional<Settings::Place> place = settings_.place_of(change.item.first);
   // Where the prefixes overlap, the mirror has applied the larger limit.
   if (place && place->is_service && dated.value.size() > client::kInstanceBytesMax) {

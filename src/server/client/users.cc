@@ -58,6 +58,10 @@ bool is_watching(const Session& session) {
   });
 }
 
+bool see_the_same(const Account& one, const Account& other) {
+  return acl::covers(one.readable, other.readable) && acl::covers(other.readable, one.readable);
+}
+
 std::vector<std::string> certified_users(const Session& session, const Config& config) {
   const CertificateUser field = config.tls.auth_clients_user;
   if (field == CertificateUser::kOff) return {};
@@ -191,14 +195,9 @@ void Users::update_sessions(bool by_cluster) {
     if (first && now != nullptr)
       lost->second = !acl::covers(now->user, before->user, loop_.node().table);
     const bool intruded = (revoked || session.provisional) && must_authenticate(session);
-    const auto sees_the_same = [&] {
-      return acl::covers(session.account->readable, before->readable) &&
-             acl::covers(before->readable, session.account->readable);
-    };
-    if (!session.watcher.all.empty() && !sees_the_same()) {
-      loop_.subscribers().feed().start_over(session);
-    }
-    const bool outdated = session.listing != Session::Listing::kNone && !sees_the_same();
+    renew_states(session, *before);
+    const bool outdated =
+        session.listing != Session::Listing::kNone && !see_the_same(*session.account, *before);
     if (outdated) session.listing = Session::Listing::kOutdated;
     const bool continues_copy = outdated && is_watching(session);
     if (!lost->second && !intruded && !continues_copy) return;
@@ -209,6 +208,11 @@ void Users::update_sessions(bool by_cluster) {
     session.closing = true;
     if (!session.deferred) session.close_now();
   });
+}
+
+void Users::renew_states(Session& session, const Account& before) {
+  if (session.watcher.all.empty() || see_the_same(*session.account, before)) return;
+  loop_.subscribers().feed().start_over(session);
 }
 
 bool Users::may_keep_listening(const Session& session, const Account& before) const {
@@ -370,6 +374,7 @@ void Users::switch_account(Session& session, std::shared_ptr<const Account> acco
   session.certificate_pending = false;
   session.authenticated = !session.provisional;
   session.parser.set_authenticated(true);
+  renew_states(session, *before);
   // Otherwise it would escape a revocation for the previous user.
   if (session.subscribed() || session.monitor)
     session.closing |= !may_keep_listening(session, *before);

@@ -99,6 +99,7 @@ class Users {
   void update_sessions(bool by_cluster);
   void try_certificate(Session& session);
   void switch_account(Session& session, std::shared_ptr<const Account> account);
+  void renew_states(Session& session, const Account& before);
   bool may_keep_listening(const Session& session, const Account& before) const;
   bool can_log(command::Args change) const;
   // False if the feature level does not allow these users yet.

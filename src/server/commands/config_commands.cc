@@ -77,7 +77,8 @@ void config_set(ClientContext& client, Args args) {
   const std::optional<std::string_view> password = password_set_by(spec, args);
   SecretPrefixes& secrets = client.loop().cluster().secrets();
   const bool sets_secrets = sets_secret_prefixes(spec, args);
-  const auto prefixes = sets_secrets ? secrets.wanted_by(pairs) : std::vector<std::string>();
+  const auto prefixes =
+      sets_secrets ? secrets.wanted_by(client.session(), pairs) : std::vector<std::string>();
   const Status status = prefixes.and_then(
       [&](const auto& /*prefixes*/) { return set_own_options(client, pairs, password); });
   std::set<const config::Option*> audited;

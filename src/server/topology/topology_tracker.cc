@@ -7,6 +7,7 @@
 #include "raft/configuration.h"
 #include "replica/members/membership.h"
 #include "replica/raft_stage.h"
+#include "server/peer_services.h"
 
 namespace kvorum::server {
 
@@ -105,6 +106,14 @@ std::optional<raft::PeerStatus> TopologyTracker::progress_of(raft::NodeId id,
   return reported;
 }
 
+// There is no leader for a moment during a transfer too. Clients that are told that the former one
+// is down close their connections, and some repeat their unanswered writes.
+bool TopologyTracker::hands_over(raft::NodeId former_leader) const {
+  const Monotonic silent = node_.clock.monotonic() - Monotonic(node_.state.up_to_date_ns.load());
+  return node_.peers.reaches(former_leader) &&
+         silent < std::chrono::milliseconds(config_->raft.election_timeout_ms) * 3 / 4;
+}
+
 // A member keeps its state until there is news. A new leader has heard from nobody yet.
 void TopologyTracker::set_health(Topology::Member& member, const raft::CoreStatus& status,
                                  const Topology& before, raft::NodeId leader) const {
@@ -117,7 +126,8 @@ void TopologyTracker::set_health(Topology::Member& member, const raft::CoreStatu
     return;
   }
   if (const Topology::Member* was = before.find(member.id)) {
-    member.down = was->down || (member.id == before.leader && leader == raft::kNoNode);
+    const bool has_left = member.id == before.leader && leader == raft::kNoNode;
+    member.down = was->down || (has_left && !hands_over(member.id));
     member.offset = was->offset;
   }
   const std::optional<raft::PeerStatus> progress = progress_of(member.id, status);

@@ -30,6 +30,7 @@ class TopologyTracker {
   raft::NodeId heard_leader(const raft::CoreStatus& status);
   std::optional<raft::PeerStatus> progress_of(raft::NodeId id,
                                               const raft::CoreStatus& status) const;
+  bool hands_over(raft::NodeId former_leader) const;
   void set_health(Topology::Member& member, const raft::CoreStatus& status, const Topology& before,
                   raft::NodeId leader) const;
 

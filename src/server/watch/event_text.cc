@@ -12,8 +12,8 @@ void EventText::set(const command::HistoryEvent& event) {
 }
 
 void EventText::replace(const command::HistoryEvent& event) {
-  constexpr size_t kKeptBytesMax = 1 << 20;
-  if (payload_.capacity() > kKeptBytesMax) payload_ = std::string();
+  constexpr size_t kPayloadCapacityMax = 1 << 20;
+  if (payload_.capacity() > kPayloadCapacityMax) payload_ = std::string();
   id_ = event.id;
   has_value_ = event.value.has_value();
   channel_.assign(kWatchPrefix).append(command::shown_key(event.key));

@@ -76,7 +76,8 @@ bool StateTransfer::follow(const command::HistoryEvent& event, bool replayed) {
   Tells tells = what_it_tells(event, replayed);
   const bool is_moved = event.kind->notify == command::NotifyClass::kGeneric && event.value;
   if (is_moved && subscription_.session->port->describes_keys) tells = Tells::kReplaced;
-  if (current_ && current_->key() == event.key) {
+  const bool interrupts = current_ && current_->key() == event.key;
+  if (interrupts) {
     if (tells == Tells::kPart) return current_->follow(event) || skip(event);
     current_.reset();
   }
@@ -86,7 +87,7 @@ bool StateTransfer::follow(const command::HistoryEvent& event, bool replayed) {
     if (unread != unread_.end()) take_unread(unread);
     return true;
   }
-  if (unread == unread_.end()) read_again(event.key);
+  if (unread == unread_.end()) read_again(event.key, interrupts);
   return tells == Tells::kReplaced && !begins_;
 }
 
@@ -96,16 +97,16 @@ bool StateTransfer::skip(const command::HistoryEvent& event) {
   return false;
 }
 
-void StateTransfer::read_again(std::string_view key) {
-  unread_.emplace(key);
+void StateTransfer::read_again(std::string_view key, bool was_interrupted) {
+  unread_.emplace(key, was_interrupted);
   unread_bytes_ += key.size() + BuildingSlice::kOverheadBytes;
   const size_t bytes_max =
       std::clamp(scanned_bytes_ / kScannedPerUnreadByte, kUnreadBytesMin, kUnreadBytesMax);
   if (unread_.size() > 1 && unread_bytes_ > bytes_max) start_over();
 }
 
-void StateTransfer::take_unread(std::set<std::string, std::less<>>::iterator key) {
-  unread_bytes_ -= key->size() + BuildingSlice::kOverheadBytes;
+void StateTransfer::take_unread(Unread::iterator key) {
+  unread_bytes_ -= key->first.size() + BuildingSlice::kOverheadBytes;
   unread_.erase(key);
 }
 
@@ -120,8 +121,10 @@ void StateTransfer::advance(uint64_t string_bytes_max, BuildingSlice& slice) {
   skipped_bytes_ = 0;
   string_bytes_max_ = string_bytes_max;
   if (current_ && !continue_key(slice)) return;
-  while (!unread_.empty()) {
-    if (slice.budget == 0 || !resend_key(slice)) return;
+  for (auto next = unread_.begin(); next != unread_.end();) {
+    const auto unread = next++;
+    if (unread->second && next_key_) continue;
+    if (slice.budget == 0 || !resend_key(unread, slice)) return;
   }
   const size_t budget = slice.budget;
   if (next_key_ && budget > 0) scan(slice);
@@ -130,9 +133,7 @@ void StateTransfer::advance(uint64_t string_bytes_max, BuildingSlice& slice) {
 
 // These three return whether the key is complete.
 
-bool StateTransfer::begin_key(std::string key, const storage::Record& record,
-                              BuildingSlice& slice) {
-  current_.emplace(std::move(key));
+bool StateTransfer::send_key(const storage::Record& record, BuildingSlice& slice) {
   if (subscription_.session->port->describes_keys) {
     slice.tell(
         {.id = record.header.created, .kind = &kKeyCreated, .key = current_->key(), .value = {}});
@@ -145,16 +146,15 @@ bool StateTransfer::begin_key(std::string key, const storage::Record& record,
 bool StateTransfer::continue_key(BuildingSlice& slice) {
   const std::optional<storage::Record> record = slice.keys.keys().stored(current_->key());
   if (!slice.reader.consistent()) return false;
-  if (record && !current_->advance(*record, string_bytes_max_, slice)) return false;
+  if (record) return send_key(*record, slice);
   // The repair of a database removes keys without an event.
-  if (!record) read_again(current_->key());
-  current_.reset();
-  return true;
+  start_over();
+  return false;
 }
 
 // The events of a collection only add to what the client has, so `del` precedes them.
-bool StateTransfer::resend_key(BuildingSlice& slice) {
-  std::string key = *unread_.begin();
+bool StateTransfer::resend_key(Unread::iterator unread, BuildingSlice& slice) {
+  std::string key = unread->first;
   const EventId newest = slice.keys.newest_change();
   const std::optional<storage::Record> record = slice.keys.keys().stored(key);
   const bool is_string = record && (record->header.type == storage::ValueType::kString ||
@@ -166,8 +166,10 @@ bool StateTransfer::resend_key(BuildingSlice& slice) {
                 .key = key,
                 .value = {}});
   }
-  take_unread(unread_.begin());
-  return !record || begin_key(std::move(key), *record, slice);
+  take_unread(unread);
+  if (!record) return true;
+  current_.emplace(std::move(key));
+  return send_key(*record, slice);
 }
 
 void StateTransfer::scan(BuildingSlice& slice) {
@@ -182,7 +184,8 @@ void StateTransfer::scan(BuildingSlice& slice) {
     if (!selection_.matches(key)) return true;
     std::string qualified = command::qualify(database_, key);
     if (!may_see(*subscription_.session, qualified)) return true;
-    return ended = begin_key(std::move(qualified), record, slice);
+    current_.emplace(std::move(qualified));
+    return ended = send_key(record, slice);
   };
   if (!bounds.ends_before(start)) slice.keys.keys().for_each_from(database_, start, visit);
   if (ended && slice.reader.consistent()) next_key_.reset();

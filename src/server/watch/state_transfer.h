@@ -8,8 +8,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -38,12 +38,16 @@ class StateTransfer {
   void advance(uint64_t string_bytes_max, BuildingSlice& slice);
 
  private:
+  // True for a key that was replaced while it was being sent. That may happen again and again, so
+  // it waits for the end of the scan.
+  using Unread = std::map<std::string, bool, std::less<>>;
+
   bool skip(const command::HistoryEvent& event);
-  void read_again(std::string_view key);
-  void take_unread(std::set<std::string, std::less<>>::iterator key);
-  bool begin_key(std::string key, const storage::Record& record, BuildingSlice& slice);
+  void read_again(std::string_view key, bool was_interrupted);
+  void take_unread(Unread::iterator key);
+  bool send_key(const storage::Record& record, BuildingSlice& slice);
   bool continue_key(BuildingSlice& slice);
-  bool resend_key(BuildingSlice& slice);
+  bool resend_key(Unread::iterator unread, BuildingSlice& slice);
   void scan(BuildingSlice& slice);
 
   const Subscription& subscription_;
@@ -54,7 +58,7 @@ class StateTransfer {
   std::optional<std::string> next_key_;  // of the scan, not qualified; nullopt: it has ended
   std::optional<KeyBuilding> current_;   // a key that was sent in part
   // Keys before `next_key_` that must be sent again.
-  std::set<std::string, std::less<>> unread_;
+  Unread unread_;
   size_t unread_bytes_ = 0;
   size_t scanned_bytes_ = 0;  // what it would cost to start over
   size_t skipped_bytes_ = 0;  // of the changes since the last slice

@@ -50,7 +50,10 @@ void WatchFeed::watch_from_now(Subscription& subscription, const FunctionRef<Eve
   Session& session = *subscription.session;
   listen(subscription);
   subscription.after = newest();
-  session.watcher.add(subscription, false);
+  Watcher& watcher = session.watcher;
+  watcher.add(subscription, false);
+  // An earlier watch waits for an id that this node has not reached.
+  if (subscription.after < watcher.position) watcher.go_back(subscription.after);
   if (subscription.state != nullptr) note_incomplete(subscription);
   queue(session);
 }

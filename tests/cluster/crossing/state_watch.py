@@ -32,9 +32,9 @@ class StateWatch(Activity):
         return Reader()
 
     def attempt(self):
-        since = time.monotonic()
+        since, path = time.monotonic(), self.subject.unix_socket
         try:
-            with harness.Client(None, timeout=WAIT_SECONDS, path=self.subject.unix_socket) as client:
+            with harness.Client(None, timeout=WAIT_SECONDS, path=path) as client:
                 found = self.read_state(client)
         except (ConnectionError, FileNotFoundError):
             return False

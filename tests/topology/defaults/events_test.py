@@ -295,10 +295,7 @@ def judge(checks, event, seen):
     checks.equal("every @state cache was exact at each sync", having("inexact"), [])
     checks.equal("no acknowledged write is lost", having("lost"), [])
     if event in ("transfer", "promote"):
-        # If node-redis hears from a Sentinel that the master is down, it drops its connections and
-        # repeats the unanswered writes. A Sentinel can report that in the middle of a transfer.
-        excused = {"node-redis, Sentinel"} & set(having("cut"))
-        checks.equal("no write is doubled", set(having("doubled")) - excused, set())
+        checks.equal("no write is doubled", having("doubled"), [])
     if event == "transfer":
         checks.equal("all programs had connections", len(having("connections")), len(seen))
         # A Sentinel client may close its own connections to follow the master.

@@ -64,7 +64,13 @@ void SecretPrefixes::send_undeclared() {
 }
 
 void SecretPrefixes::follow(std::vector<std::string> stored) {
-  if (std::exchange(stored_, stored) != stored) show();
+  if (stored == stored_) return;
+  // Events that the applier has dropped may make a loop read a whole batch from the history.
+  command::KeyInterest& interest = loop_.node().state.interest;
+  if (stored_.empty()) interest.add_all_names();
+  if (stored.empty()) interest.remove_all_names();
+  stored_ = std::move(stored);
+  show();
 }
 
 // For CONFIG GET. Only one loop does this, so an older list never replaces a newer one.
@@ -83,8 +89,10 @@ void SecretPrefixes::show() const {
 }
 
 Result<std::vector<std::string>> SecretPrefixes::wanted_by(
-    std::span<const RuntimeSettings::Pair> pairs) const {
+    const Session& session, std::span<const RuntimeSettings::Pair> pairs) const {
   const NodeServices& node = loop_.node();
+  // The transaction's writes are logged first.
+  if (session.running) return fail("ERR set {} outside of a transaction", kSecretsOption);
   RuntimeSettings tried(*node.settings.snapshot());
   if (Status valid = tried.set(pairs); !valid) return tl::unexpected(valid.error());
   if (node.state.loading.active()) {

@@ -23,11 +23,12 @@ class SecretPrefixes {
   void declare() {
     if (!undeclared_.empty()) send_undeclared();
   }
-  // Call this with what the replicated state has now.
+  // For loop 0. Call this with what the replicated state has now.
   void follow(std::vector<std::string> stored);
 
   // The list that a CONFIG SET with sets_secret_prefixes() asks for. The error is its reply.
-  Result<std::vector<std::string>> wanted_by(std::span<const RuntimeSettings::Pair> pairs) const;
+  Result<std::vector<std::string>> wanted_by(const Session& session,
+                                             std::span<const RuntimeSettings::Pair> pairs) const;
   // Replaces the cluster's list. `done` gets the reply for the client.
   void replace(const Session& session, const std::vector<std::string>& prefixes,
                std::function<void(std::string reply)> done);

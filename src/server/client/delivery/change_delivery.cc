@@ -20,6 +20,8 @@ namespace {
 
 // A watcher with more unsent than this is behind.
 constexpr size_t kUnsentBytesMax = 1 << 20;
+// The same if the history may lack values, so that a burst must not make a good reader fall behind.
+constexpr size_t kUnsentWithSecretsMax = 16 << 20;
 // The same while the loop's clients hold half of the memory that they may.
 constexpr size_t kUnsentBytesMin = 4 << 10;
 
@@ -58,10 +60,14 @@ bool ChangeDelivery::is_short_of_memory() const {
          pending_bytes_max_of(loop_.config()) / 2;
 }
 
+bool ChangeDelivery::has_secrets() const {
+  return !loop_.config().watch.history.secret_prefixes.empty();
+}
+
 size_t ChangeDelivery::unsent_bytes_max() const {
   const OutputBufferLimit& limit = loop_.config().server.output_buffer_pubsub;
-  size_t bytes_max = kUnsentBytesMax;
-  for (uint64_t bound : {limit.hard_bytes, limit.soft_bytes}) {
+  size_t bytes_max = has_secrets() ? kUnsentWithSecretsMax : kUnsentBytesMax;
+  for (uint64_t bound : {limit.hard_bytes, has_secrets() ? 0 : limit.soft_bytes}) {
     if (bound > 0) bytes_max = std::min<size_t>(bytes_max, bound / 2);
   }
   return bytes_max;
@@ -73,7 +79,7 @@ bool ChangeDelivery::has_room(Session& session) {
   const size_t unsent =
       connection.output_bytes() - std::min(connection.output_bytes(), session.watcher.state_unsent);
   if (unsent < unsent_bytes_max() &&
-      session.events_unsent < loop_.config().watch.watcher_buffer_size &&
+      (session.events_unsent < loop_.config().watch.watcher_buffer_size || has_secrets()) &&
       (unsent < kUnsentBytesMin || !is_short_of_memory())) {
     return true;
   }

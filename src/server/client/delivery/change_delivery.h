@@ -59,6 +59,7 @@ class ChangeDelivery final : public WatchSink {
   void unreadable(Session& session) override;
 
  private:
+  bool has_secrets() const;
   size_t unsent_bytes_max() const;
   bool is_short_of_memory() const;
   void send_text(Subscription& subscription, const EventText& text);
