@@ -12,6 +12,7 @@ namespace {
 
 using testing::ElementsAre;
 using testing::HasSubstr;
+using testing::StartsWith;
 
 class IdentityCore : public testing::Test {
  protected:
@@ -37,6 +38,12 @@ class IdentityCore : public testing::Test {
     const std::vector<Ask> asks = take<Ask>();
     for (const Ask& ask : asks) core->finished(ask.ticket, answer);
     return asks.empty() ? Words{} : asks.back().words;
+  }
+
+  // What the node says about its cluster to a node of the cluster with this claim.
+  std::string claim_against(const std::string& claim) {
+    core->question(9, {"lineage", claim, "7"});
+    return take<Reply>().at(0).text;
   }
 
   const raft::Member self{raft::NodeId(7), "self:1", "self:2", "west"};
@@ -127,6 +134,44 @@ TEST_F(IdentityCore, BelowTheLevelLeavesTheChoiceBetweenRivalsToAnOperator) {
     answer_with(state + rival);
   }
   EXPECT_TRUE(core->is_stopping());
+}
+
+// Otherwise two operators could stop both clusters at once.
+TEST_F(IdentityCore, DoesNotClaimToServeWhileItMayYield) {
+  facts.standing.hears_leader = true;
+  start(first.descendant(std::string(32, 'c'), 1), true);
+  const std::string rival = second.text() + "at rival:1;";
+  EXPECT_THAT(claim_against("serving " + rival), StartsWith("serving "));
+  core->take_over(2, {.confirmed = true, .yield_to = second.cluster});
+  const Ticket asked = take<Ask>().at(0).ticket;
+  EXPECT_THAT(claim_against("established " + rival), StartsWith("established "));
+  core->finished(asked, "established " + rival);
+  EXPECT_THAT(take<Report>().at(0).report.error().message, StartsWith("TRYAGAIN"));
+  EXPECT_THAT(claim_against("serving " + rival), StartsWith("serving "));
+}
+
+TEST_F(IdentityCore, AReadOnlyNodeDoesNotClaimToServe) {
+  facts.standing.hears_leader = true;
+  for (const bool read_only : {false, true}) {
+    Stored stored;
+    stored.identity.emplace().lineage = first.descendant(std::string(32, 'c'), 1);
+    core.emplace(Options{.self = self, .listed = {}, .read_only = read_only}, stored);
+    core->observe(facts);
+    EXPECT_THAT(claim_against("serving " + second.text()),
+                StartsWith(read_only ? "established " : "serving "));
+  }
+}
+
+TEST_F(IdentityCore, AnEmptyNodeWaitsForItsSilentListBeforeItJoinsACaller) {
+  core.emplace(Options{self, {"self:1", "other:1"}, 2}, Stored{});
+  for (const int seconds : {0, 29, 30}) {
+    core->observe({std::chrono::seconds(seconds)});
+    core->question(1, {"lineage", "serving " + second.text() + "at caller:1;", "7"});
+    core->look();
+    answer_with(silence);
+    EXPECT_EQ(answer_with("11 11"), seconds == 30 ? Words{"level"} : Words{});
+  }
+  EXPECT_EQ(take<Begin>().at(0).cluster, second.cluster);
 }
 
 TEST_F(IdentityCore, DoesNotStopForADescendantWhoseFounderIsStillAMember) {
