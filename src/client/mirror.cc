@@ -164,6 +164,9 @@ void Mirror::take_change(const Event& event) {
 }
 
 void Mirror::enqueue(Change change) {
+  // A key that is sent again has the revision of its last change, which is old after SWAPDB.
+  change.revision = attempt_.newest_revision =
+      std::max({attempt_.newest_revision, change.revision, revision() + 1});
   const auto& [key, field] = change.item;
   attempt_.pending_bytes +=
       sizeof change + key.size() + (field ? field->size() : 0) + change.value.size();

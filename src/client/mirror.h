@@ -37,7 +37,7 @@ class Mirror final : private LocalLink::Owner {
     virtual ~Copy() = default;
     virtual void clear() = 0;
     // Only kSet and kRemove, unless wants_all_changes(). Without a field, both also remove all
-    // fields and members of the key.
+    // fields and members of the key. After the load, their revisions never go down.
     virtual void apply(const Change& change) = 0;
     // The changes so far make a whole state. `loaded`: it is the first since clear().
     virtual void commit(bool loaded) = 0;
@@ -122,6 +122,7 @@ class Mirror final : private LocalLink::Owner {
     std::string described;
     uint64_t created = 0;
     std::string content_id;
+    uint64_t newest_revision = 0;  // of the changes after the load
     std::optional<EventId> synced;
     // Those before `synced_changes` lead to the state at `synced`.
     std::vector<Change> pending;

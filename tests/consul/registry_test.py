@@ -152,6 +152,27 @@ class Querying(Case):
         self.redis("DEL", "services/web")
         self.assertEqual(ids(self.agent.get(WEB)), ["web/a"])
 
+    def test_older_keys_that_arrive_by_a_swap_raise_the_index(self):
+        with self.agent.server.client() as other:
+            other.pipeline([("SELECT", 1), ("SET", "services/web/a", "127.0.0.1:1")])
+        self.redis("SET", "services/web/b", "127.0.0.1:2")
+        self.redis("DEL", "services/web/b")
+        before = self.agent.get(WEB).index
+        self.redis("SWAPDB", 0, 1)
+        after = self.agent.get(WEB)
+        self.assertEqual(ids(after), ["web/a"])
+        self.assertGreater(after.index, before)
+
+    def test_a_burst_of_renames_leaves_other_services_alone(self):
+        self.redis("SET", "services/db/a", "127.0.0.1:1")
+        before = self.agent.get("/v1/health/service/db").index
+        with self.agent.server.client() as client:
+            client.pipeline([("SET", number, "127.0.0.1:2") for number in range(500)])
+            renames = [("RENAME", number, f"services/web/{number}") for number in range(500)]
+            client.pipeline([("MULTI",), *renames, ("EXEC",)])
+        self.assertEqual(len(ids(self.agent.get(WEB))), 500)
+        self.assertEqual(self.agent.get("/v1/health/service/db").index, before)
+
     def test_a_change_wakes_only_the_queries_that_it_concerns(self):
         register(self.agent, "web", "a")
         register(self.agent, "db", "b", Tags=["x"])

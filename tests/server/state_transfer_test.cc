@@ -188,6 +188,20 @@ TEST(StateWatch, BuildsKeysOfEveryTypeAndGoesOnWithTheirChanges) {
                                    "sync 10-0", "del 11-0 k:a", "sync 11-0"));
 }
 
+TEST(StateWatch, SparesAMirrorTheElementsThatItHasNoUseFor) {
+  const PortPolicy of_mirror{.describes_keys = true};
+  StateRig rig;
+  rig.session.port = &of_mirror;
+  for (const char* line : {"SADD a m", "ZADD b 1 m", "RPUSH c x", "XADD d 1-1 f v"}) {
+    rig.run(words(line));
+  }
+  rig.subscribe("*");
+  rig.settle();
+  EXPECT_THAT(rig.got, ElementsAre("reset 4-0", "created 1-0 a", "sadd 1-0 a=m", "created 2-0 b",
+                                   "omitted 2-0 b", "created 3-0 c", "omitted 3-0 c",
+                                   "created 4-0 d", "omitted 4-0 d", "sync 4-0"));
+}
+
 TEST(StateWatch, SendsACollectionThatHasComeAsAWholeBeforeTheNextSync) {
   StateRig rig;
   rig.run(words("SADD source m"));

@@ -100,15 +100,11 @@ void LiveCatalog::clear() {
   abandoned_timer_.cancel();
   catalog_ = std::make_shared<Catalog>(settings_);
   load_begun_ = clock_.monotonic();
-  revision_ = 0;
 }
 
-// The journal needs ascending revisions, but a key that is sent again has that of its last change.
 void LiveCatalog::apply(const Change& change) {
   Change dated = change;
-  if (mirror_.is_loaded()) {
-    dated.revision = revision_ = std::max({revision_, change.revision, revision() + 1});
-  } else if (change.revision <= mirror_.load_revision()) {
+  if (!mirror_.is_loaded() && change.revision <= mirror_.load_revision()) {
     dated.revision = 0;  // only a later change can repair a group that was left out
   }
   const std::optional<Settings::Place> place = settings_.place_of(change.item.first);

@@ -58,7 +58,6 @@ class LiveCatalog final : private client::Mirror::Copy {
   std::shared_ptr<Catalog> catalog_;
   std::shared_ptr<Catalog> served_;  // the same once it is loaded
   Monotonic served_until_{0};        // otherwise
-  uint64_t revision_ = 0;            // of the newest change after the load
   Monotonic load_begun_{0};
   Monotonic load_time_{0};
   int pauses_per_load_ = 1;

@@ -44,6 +44,7 @@ struct PortPolicy {
   // PING makes its watches send a `sync`, if other keys have changed since the last one.
   bool ping_syncs = false;
   // A watch `@state` precedes each key with the event `created`, and sends moved strings again.
+  // It omits the elements of lists, sorted sets and streams. That is what client::Mirror needs.
   bool describes_keys = false;
   // Replaces reads.default_consistency.
   std::optional<Consistency> consistency = std::nullopt;

@@ -21,6 +21,8 @@ constexpr size_t kScannedPerUnreadByte = 16;
 
 // See PortPolicy::describes_keys. Its id is that of the key's creation.
 constexpr command::EventKind kKeyCreated{"created"};
+// Stands for all elements of a key that no mirror has a use for.
+constexpr command::EventKind kElementsOmitted{"omitted"};
 
 // What a change tells a client about its key.
 enum class Tells : uint8_t {
@@ -59,6 +61,7 @@ StateTransfer::StateTransfer(const Subscription& subscription)
     : subscription_(subscription),
       database_(command::split_key(subscription.target).database),
       selection_(selection_of(subscription)),
+      describes_keys_(subscription.session->port->describes_keys),
       next_key_(selection_.bounds().from) {}
 
 void StateTransfer::start_over() {
@@ -75,7 +78,7 @@ bool StateTransfer::follow(const command::HistoryEvent& event, bool replayed) {
   if (next_key_ && command::shown_key(event.key) >= *next_key_) return skip(event);
   Tells tells = what_it_tells(event, replayed);
   const bool is_moved = event.kind->notify == command::NotifyClass::kGeneric && event.value;
-  if (is_moved && subscription_.session->port->describes_keys) tells = Tells::kReplaced;
+  if (is_moved && describes_keys_) tells = Tells::kReplaced;
   const bool interrupts = current_ && current_->key() == event.key;
   if (interrupts) {
     if (tells == Tells::kPart) return current_->follow(event) || skip(event);
@@ -100,8 +103,10 @@ bool StateTransfer::skip(const command::HistoryEvent& event) {
 void StateTransfer::read_again(std::string_view key, bool was_interrupted) {
   unread_.emplace(key, was_interrupted);
   unread_bytes_ += key.size() + BuildingSlice::kOverheadBytes;
+  // The users of a mirror get errors while it starts over.
+  const size_t bytes_min = describes_keys_ ? kUnreadBytesMax : kUnreadBytesMin;
   const size_t bytes_max =
-      std::clamp(scanned_bytes_ / kScannedPerUnreadByte, kUnreadBytesMin, kUnreadBytesMax);
+      std::clamp(scanned_bytes_ / kScannedPerUnreadByte, bytes_min, kUnreadBytesMax);
   if (unread_.size() > 1 && unread_bytes_ > bytes_max) start_over();
 }
 
@@ -134,13 +139,17 @@ void StateTransfer::advance(uint64_t string_bytes_max, BuildingSlice& slice) {
 // These three return whether the key is complete.
 
 bool StateTransfer::send_key(const storage::Record& record, BuildingSlice& slice) {
-  if (subscription_.session->port->describes_keys) {
-    slice.tell(
-        {.id = record.header.created, .kind = &kKeyCreated, .key = current_->key(), .value = {}});
-  }
-  if (!current_->advance(record, string_bytes_max_, slice)) return false;
-  current_.reset();
-  return true;
+  using enum storage::ValueType;
+  const auto tell = [&](const command::EventKind& kind, EventId id) {
+    return slice.tell({.id = id, .kind = &kind, .key = current_->key(), .value = {}});
+  };
+  if (describes_keys_) tell(kKeyCreated, record.header.created);
+  const storage::ValueType type = record.header.type;
+  const bool omits = describes_keys_ && (type == kList || type == kZset || type == kStream);
+  const bool is_complete = omits ? tell(kElementsOmitted, record.header.modified)
+                                 : current_->advance(record, string_bytes_max_, slice);
+  if (is_complete) current_.reset();
+  return is_complete;
 }
 
 bool StateTransfer::continue_key(BuildingSlice& slice) {

@@ -53,6 +53,7 @@ class StateTransfer {
   const Subscription& subscription_;
   const uint32_t database_;
   const KeySelection selection_;
+  const bool describes_keys_;
   uint64_t string_bytes_max_ = 0;  // of the current slice
   bool begins_ = true;
   std::optional<std::string> next_key_;  // of the scan, not qualified; nullopt: it has ended
