@@ -276,8 +276,8 @@ size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
   live.through = state_.revision.load(std::memory_order_relaxed);
   live.last = executed_.history.last;
   // Clients that subscribed in the meantime may have read the state before these changes.
-  const bool dropped = !wanted || live.events.dropped_any();
-  const bool unheard = dropped && state_.interest.version() != listeners;
+  const bool unheard =
+      state_.interest.version() != listeners && (!wanted || live.events.may_lack_wanted());
   if (unheard || (wanted && weight_ > kLiveBytesMax) || live.events.overflowed()) {
     clients_.events_skipped();
     live = LiveEvents();

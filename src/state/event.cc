@@ -1,5 +1,7 @@
 #include "state/event.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 
 namespace kvorum::command {
@@ -19,11 +21,20 @@ void EventBatch::add(EventId id, const EventKind& kind, std::string_view key,
 bool EventBatch::wants_long_value(std::string_view key) {
   constexpr size_t kBytesMax = 64 << 20;
   if (interest_ != nullptr && !interest_->has_value_of(key)) {
-    dropped_any_ = true;
+    if (interest_->has(key)) {
+      without_value_.emplace_back(key);
+    } else {
+      dropped_any_ = true;
+    }
     return false;
   }
   overflowed_ |= bytes_.size() > kBytesMax;
   return !overflowed_;
+}
+
+bool EventBatch::may_lack_wanted() const {
+  const auto is_wanted = [this](const std::string& key) { return interest_->has_value_of(key); };
+  return dropped_any_ || std::ranges::any_of(without_value_, is_wanted);
 }
 
 void EventBatch::add_notice(EventId before, const EventKind& notice, std::string_view key,

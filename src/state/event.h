@@ -266,8 +266,8 @@ class EventBatch {
   size_t size() const { return events_.size(); }
   bool empty() const { return events_.empty(); }
   size_t bytes() const { return bytes_.size() + events_.size() * sizeof(Piece); }
-  // Whether any event or value was dropped because its key is not in `interest`.
-  bool dropped_any() const { return dropped_any_; }
+  // Whether an event or a value was dropped that a newer listener in `interest` may want.
+  bool may_lack_wanted() const;
   // Valid until the batch changes.
   HistoryEvent operator[](size_t number) const;
   // Removes all events after the first `size`.
@@ -308,6 +308,7 @@ class EventBatch {
   WantedNotices notices_;
   bool dropped_any_ = false;
   bool overflowed_ = false;
+  std::vector<std::string> without_value_;  // keys whose long value nobody wanted
   std::vector<Piece> events_;
   std::string bytes_;
 };

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The history never records the values of keys with a prefix in watch.history.secret_prefixes."""
 
+import re
 import subprocess
 import unittest
 
@@ -66,6 +67,18 @@ class Secrets(unittest.TestCase):
             value = SECRET * 10
             client.call("MSET", *(word for at in range(20_000) for word in (f"s/{at}", value)))
             self.assertTrue(all(watcher.message()[3].endswith(value) for _ in range(20_000)))
+
+    def test_a_slow_watcher_stays_within_the_soft_output_limit(self):
+        with harness.running("kvorum", "--watch.history.secret-prefixes", "s/") as server:
+            client, live, resuming = (server.client() for _ in range(3))
+            live.call("SUBSCRIBE", "__watch__:k")
+            client.pipeline([("SET", "k", bytes(100_000))] * 300)
+            resuming.call("SUBSCRIBE", "__watch__@0-0:k")
+            for _ in range(200):  # each turn of the loop may send another slice
+                listed = client.call("CLIENT", "LIST", "TYPE", "pubsub")
+            unsent = sorted(map(int, re.findall(rb"omem=(\d+)", listed)))
+            self.assertLess(unsent[0], 2 << 20)
+            self.assertLess(unsent[1], 9 << 20)
 
     def test_changes_from_before_the_prefix_stay_readable(self):
         with harness.running("kvorum") as server:

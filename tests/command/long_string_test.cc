@@ -352,7 +352,10 @@ TEST(LongValues, AreOnlyAssembledForListenersThatLookAtThem) {
   interest.add_key("watched");
   EventBatch events(&interest);
   EXPECT_FALSE(events.wants_long_value("other"));
-  EXPECT_TRUE(events.dropped_any());
+  interest.add_key("unrelated");
+  EXPECT_FALSE(events.may_lack_wanted());
+  interest.add_key("other");
+  EXPECT_TRUE(events.may_lack_wanted());
   EXPECT_TRUE(events.wants_long_value("watched"));
   events.add({1, 0}, events::kSet, "other", std::string(65 << 20, 'x'));
   EXPECT_FALSE(events.wants_long_value("watched"));

@@ -20,7 +20,7 @@ namespace {
 
 // A watcher with more unsent than this is behind.
 constexpr size_t kUnsentBytesMax = 1 << 20;
-// The same if the history may lack values, so that a burst must not make a good reader fall behind.
+// The same for a watcher that would lose values by falling behind.
 constexpr size_t kUnsentWithSecretsMax = 16 << 20;
 // The same while the loop's clients hold half of the memory that they may.
 constexpr size_t kUnsentBytesMin = 4 << 10;
@@ -60,15 +60,17 @@ bool ChangeDelivery::is_short_of_memory() const {
          pending_bytes_max_of(loop_.config()) / 2;
 }
 
-bool ChangeDelivery::has_secrets() const {
-  return !loop_.config().watch.history.secret_prefixes.empty();
+// The history lacks the values of secret keys, so a burst must not send a good reader there.
+bool ChangeDelivery::must_stay_live(const Session& session) const {
+  return !loop_.config().watch.history.secret_prefixes.empty() && !session.watcher.behind;
 }
 
-size_t ChangeDelivery::unsent_bytes_max() const {
+size_t ChangeDelivery::unsent_bytes_max(bool stays_live) const {
   const OutputBufferLimit& limit = loop_.config().server.output_buffer_pubsub;
-  size_t bytes_max = has_secrets() ? kUnsentWithSecretsMax : kUnsentBytesMax;
-  for (uint64_t bound : {limit.hard_bytes, has_secrets() ? 0 : limit.soft_bytes}) {
-    if (bound > 0) bytes_max = std::min<size_t>(bytes_max, bound / 2);
+  size_t bytes_max = stays_live ? kUnsentWithSecretsMax : kUnsentBytesMax;
+  if (limit.hard_bytes > 0) bytes_max = std::min<size_t>(bytes_max, limit.hard_bytes / 2);
+  if (limit.soft_bytes > 0) {
+    bytes_max = std::min<size_t>(bytes_max, limit.soft_bytes / (stays_live ? 1 : 2));
   }
   return bytes_max;
 }
@@ -78,8 +80,9 @@ bool ChangeDelivery::has_room(Session& session) {
   if (connection.output_bytes() == 0) session.events_unsent = session.watcher.state_unsent = 0;
   const size_t unsent =
       connection.output_bytes() - std::min(connection.output_bytes(), session.watcher.state_unsent);
-  if (unsent < unsent_bytes_max() &&
-      (session.events_unsent < loop_.config().watch.watcher_buffer_size || has_secrets()) &&
+  const bool stays_live = must_stay_live(session);
+  if (unsent < unsent_bytes_max(stays_live) &&
+      (session.events_unsent < loop_.config().watch.watcher_buffer_size || stays_live) &&
       (unsent < kUnsentBytesMin || !is_short_of_memory())) {
     return true;
   }
@@ -90,7 +93,7 @@ bool ChangeDelivery::has_room(Session& session) {
 // Changes come first. So a reader that keeps up with them never needs the history for its state.
 size_t ChangeDelivery::room_for_state(Session& session, size_t wanted) {
   if (session.closing) return 0;
-  const size_t room = std::min({wanted, unsent_bytes_max() / 2 + 1,
+  const size_t room = std::min({wanted, unsent_bytes_max(false) / 2 + 1,
                                 is_short_of_memory() ? kUnsentBytesMin : kUnsentBytesMax});
   const size_t unsent = session.connection->output_bytes();
   if (unsent == 0) session.events_unsent = 0;

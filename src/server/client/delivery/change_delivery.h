@@ -59,8 +59,8 @@ class ChangeDelivery final : public WatchSink {
   void unreadable(Session& session) override;
 
  private:
-  bool has_secrets() const;
-  size_t unsent_bytes_max() const;
+  bool must_stay_live(const Session& session) const;
+  size_t unsent_bytes_max(bool stays_live) const;
   bool is_short_of_memory() const;
   void send_text(Subscription& subscription, const EventText& text);
   void notify_keyspace(const command::HistoryEvent& event);
