@@ -58,6 +58,7 @@ void TopologyTracker::update(const raft::CoreStatus& status) {
   auto now = std::make_shared<Topology>();
   now->self = status.id;
   now->leader = heard_leader(status);
+  if (now->leader != raft::kNoNode) last_leader_ = now->leader;
   now->term = status.hard_state.term.value();
   now->quorum = status.configuration.voters.size() / 2 + 1;
   for (const raft::Member& configured : status.configuration.members) {
@@ -126,7 +127,7 @@ void TopologyTracker::set_health(Topology::Member& member, const raft::CoreStatu
     return;
   }
   if (const Topology::Member* was = before.find(member.id)) {
-    const bool has_left = member.id == before.leader && leader == raft::kNoNode;
+    const bool has_left = member.id == last_leader_ && leader == raft::kNoNode;
     member.down = was->down || (has_left && !hands_over(member.id));
     member.offset = was->offset;
   }

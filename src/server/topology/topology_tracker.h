@@ -48,6 +48,7 @@ class TopologyTracker {
 
   // Used by the raft stage.
   raft::NodeId followed_;
+  raft::NodeId last_leader_;  // also while there is none
   Monotonic heard_at_{0};
   std::string report_;  // from `followed_`, see report_on_members()
 };
