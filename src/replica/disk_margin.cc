@@ -35,6 +35,7 @@ void DiskMargin::follow_shortage(const storage::StoreStats& stats, uint64_t min_
   // Checkpoints and log segments move the free space back and forth across the minimum.
   if (!low && stats.disk_bytes_free >= 2 * min_free_bytes) shortage_.reset();
   if (low && !shortage_) shortage_ = Shortage{.reusable_least = reusable_before};
+  state_.disk_marginal.store(shortage_.has_value());
   if (!shortage_) return;
   Shortage& shortage = *shortage_;
   shortage.reusable_least = std::min(shortage.reusable_least, stats.file_bytes_reusable);

@@ -166,6 +166,8 @@ struct NodeState {
   std::atomic<bool> additions_stop{false};
   // Written by DiskMargin: the pages that a burst of small commands changes could fill the disk.
   std::atomic<bool> disk_tight{false};
+  // Written by DiskMargin: the disk was low, and has gained so little that it may soon be again.
+  std::atomic<bool> disk_marginal{false};
   bool short_of_disk() const { return disk_tight.load() || disk_low.load(); }
 
   // Written by the control loop: the size of the store and the log (0: not measured), and the room.

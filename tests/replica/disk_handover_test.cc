@@ -88,6 +88,27 @@ TEST_F(DiskHandoverTest, HandsOverToAVoterThatHasRoom) {
   EXPECT_THAT(successors, ElementsAre(kThirdVoter));
 }
 
+TEST_F(DiskHandoverTest, ChoosesAVoterAtItsMarginOnlyIfItsOwnDiskStaysLow) {
+  lead();
+  for (int second = 0; second < 30; ++second) {
+    state.disk_low = second % 10 != 0;
+    handover.heard(kThirdVoter, {"disk", "marginal"}, now);
+    advance();
+  }
+  EXPECT_THAT(successors, IsEmpty());
+  advance();
+  EXPECT_THAT(successors, ElementsAre(kThirdVoter));
+}
+
+TEST_F(DiskHandoverTest, ChoosesAVoterAtItsMarginAtOnceIfItCannotLog) {
+  lead();
+  advance();
+  state.disk_low = state.log_blocked = true;
+  handover.heard(kThirdVoter, {"disk", "marginal"}, now);
+  advance();
+  EXPECT_THAT(successors, ElementsAre(kThirdVoter));
+}
+
 TEST_F(DiskHandoverTest, StaysWhenNobodyIsKnownToHaveRoom) {
   lead();
   state.log_blocked = true;

@@ -31,6 +31,16 @@ class DiskMarginTest : public testing::Test {
   DiskMargin margin_{state_};
 };
 
+TEST_F(DiskMarginTest, IsMarginalUntilTheDiskHasTwiceItsMinimum) {
+  fill();
+  state_.disk_low = false;
+  for (const uint64_t free : {2 * kMinFree - 1, 2 * kMinFree}) {
+    stats_.disk_bytes_free = free;
+    keep_free();
+    EXPECT_EQ(state_.disk_marginal.load(), free < 2 * kMinFree);
+  }
+}
+
 TEST_F(DiskMarginTest, CountsRemovalsThatFreeNoBlock) {
   fill();
   stats_.removed_bytes += 10;

@@ -12,12 +12,15 @@ namespace {
 constexpr std::string_view kAboutDisk = "disk";
 constexpr std::string_view kAboutSyncs = "disk-sync";
 constexpr std::string_view kFree = "free";
+constexpr std::string_view kMarginal = "marginal";
 constexpr std::string_view kFull = "full";
 constexpr std::string_view kRefuses = "refuses";
 // A note may be lost, so it is repeated, and stays valid a little longer than that.
 constexpr std::chrono::seconds kTellRoomEvery{1};
 constexpr std::chrono::seconds kBelievedFor{3};
 constexpr std::chrono::seconds kTryEvery{1};
+// Equal disks at their margin are low in turn, each until its next checkpoint.
+constexpr std::chrono::seconds kLowPassesWithin{10};
 // Longer than an election takes, unless the voters wait for their disks.
 constexpr std::chrono::seconds kLeaderlessFor{5};
 
@@ -42,8 +45,10 @@ bool DiskHandover::heard(raft::NodeId from, const std::vector<std::string>& note
   }
   if (note[0] != kAboutDisk) return false;
   if (note[1] == kRefuses && from == core_.leader()) leader_refuses_until_ = now + kBelievedFor;
-  if (note[1] == kFree) {
-    good_[from].reported_at = now;
+  if (note[1] == kFree || note[1] == kMarginal) {
+    GoodDisk& disk = good_[from];
+    disk.reported_at = now;
+    disk.is_marginal = note[1] == kMarginal;
   } else {
     good_.erase(from);
   }
@@ -52,6 +57,7 @@ bool DiskHandover::heard(raft::NodeId from, const std::vector<std::string>& note
 
 void DiskHandover::advance(Monotonic now) {
   judge_additions(now);
+  if (!state_.refuses_writes()) had_room_at_ = now;
   const bool measured = measure(now);
   std::erase_if(good_,
                 [now](const auto& disk) { return now - disk.second.reported_at > kBelievedFor; });
@@ -105,7 +111,10 @@ void DiskHandover::tell_leader(Monotonic now) {
   told_ = core_.leader();
   told_unfit_ = unfit;
   told_at_ = now;
-  tell_(told_, {0, {std::string(kAboutDisk), std::string(unfit ? kFull : kFree)}});
+  const bool marginal =
+      state_.disk_marginal.load() && core_.configuration().level.has_space_budget();
+  const std::string_view room = marginal ? kMarginal : kFree;
+  tell_(told_, {0, {std::string(kAboutDisk), std::string(unfit ? kFull : room)}});
   if (!sync_time_) return;
   const bool slow = now < counts_as_slow_until_ || core_.disk_stalls();
   const auto time = slow ? UINT32_MAX : *sync_time_ / std::chrono::microseconds(1);
@@ -139,12 +148,15 @@ void DiskHandover::judge_speed(Monotonic now) {
 bool DiskHandover::hand_over(Monotonic now, const std::string& reason, bool to_faster) {
   if (good_.empty() || now - tried_at_ < kTryEvery) return false;
   const raft::CoreStatus status = core_.status();
+  const bool may_pass =
+      state_.disk_low.load() && !state_.log_blocked.load() && now - had_room_at_ < kLowPassesWithin;
   const raft::PeerStatus* best = nullptr;
   for (const raft::PeerStatus& peer : status.progress) {
     if (!good_.contains(peer.id) || !peer.recently_active) continue;
     if (!raft::contains(status.configuration.voters, peer.id)) continue;
     // Writes wait during a handover, and this voter would not catch up in time.
     if (peer.match.next() < status.first) continue;
+    if (may_pass && good_.at(peer.id).is_marginal) continue;
     if (to_faster && !is_much_faster(peer.id)) continue;
     if (best == nullptr || peer.match > best->match) best = &peer;
   }

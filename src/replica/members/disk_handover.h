@@ -28,6 +28,7 @@ class DiskHandover {
   void set_stall_time(std::chrono::milliseconds time) { stall_time_ = time; }
   // Returns false if the note is about something else.
   //   note = "disk" ("free" | "full")     "full" also stands for a damaged or wrong store
+  //        | "disk" "marginal"            free, but see NodeState::disk_marginal; since level 11
   //        | "disk-sync" microseconds     how long its recent syncs took
   //        | "disk" "refuses"             from a leader whose disk is full
   bool heard(raft::NodeId from, const std::vector<std::string>& note, Monotonic now);
@@ -42,6 +43,7 @@ class DiskHandover {
   struct GoodDisk {
     Monotonic reported_at{0};
     std::optional<Monotonic> sync_time = {};
+    bool is_marginal = false;
   };
 
   bool is_unfit() const;
@@ -63,6 +65,8 @@ class DiskHandover {
   raft::NodeId told_;
   bool told_unfit_ = false;
   Monotonic told_at_{0};
+
+  Monotonic had_room_at_{0};
   Monotonic tried_at_{0};  // when a handover was last attempted
 
   bool additions_stop_ = false;
