@@ -72,6 +72,14 @@ def wait_writable(node):
     harness.wait_until(lambda: pipeline(node, write) == ["OK", 1], what, SECONDS, 0.05)
 
 
+def all_compared(cluster):
+    """Fails if they differ. A member takes no part while it compacts, as after a full disk."""
+    (reply,) = pipeline(cluster.wait_leader(), [("RAFT", "CHECK")])
+    if isinstance(reply, harness.ReplyError) and not str(reply).startswith("TRYAGAIN"):
+        raise reply
+    return all(f" {node.id}=" in str(reply) for node in cluster.nodes)
+
+
 def make_hash(key, fields, size):
     return "HSET", key, *(word for at in range(fields) for word in (at, NOISE[at : at + size]))
 
@@ -253,7 +261,7 @@ class Random(unittest.TestCase):
             clients.remove([("FLUSHALL",)])
             for node in cluster.nodes:
                 wait_writable(node)
-            cluster.wait_leader().call("RAFT", "CHECK")  # fails if the members differ
+            harness.wait_until(lambda: all_compared(cluster), "all members compare", SECONDS, 0.05)
 
     def test_seeds(self):
         first = int(os.environ.get("KVORUM_SEED", random.randrange(1 << 31)))
