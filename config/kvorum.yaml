@@ -578,6 +578,12 @@ watch:
     # CONFIG SET watch.history.max_age
     #max_age: 86400
 
+    # Prefixes of the keys whose values the history never records, in all databases. A final * is
+    # ignored. The list applies to the whole cluster: a start adds to it, and a change at run time
+    # replaces it.
+    # CONFIG SET watch.history.secret_prefixes
+    #secret_prefixes: []
+
 tracking:
   # Maximum number of keys remembered for client-side caching (CLIENT TRACKING), divided equally
   # among the client threads. Above it, the node invalidates some keys in the clients' caches. 0

@@ -370,7 +370,7 @@ void add_watch(Rows& rows) {
                   "Maximum age of changes in the history, in seconds. 0 means no limit. The "
                   "leader's setting applies to all nodes of a cluster."});
   rows.push_back({"watch.history.secret_prefixes", "watch.history.secret_prefixes", "", kAtRunTime,
-                  list(FIELD(watch.history.secret_prefixes)),
+                  key_prefixes(FIELD(watch.history.secret_prefixes)),
                   "Prefixes of the keys whose values the history never records, in all databases. "
                   "A final * is ignored. The list applies to the whole cluster: a start adds to "
                   "it, and a change at run time replaces it."});

@@ -284,6 +284,21 @@ Value list(ListField field) {
           .is_list = true};
 }
 
+// A pattern or a list in YAML's syntax would be taken literally, and match no key.
+Value key_prefixes(ListField field) {
+  Value value = list(field);
+  value.parse = [inner = value.parse](Config& config, std::string_view text) -> MaybeError {
+    const auto is_prefix = [](const std::string& word) {
+      return word.find('*') >= word.size() - 1 && word.find_first_of("[\"'") != 0;
+    };
+    if (std::ranges::all_of(split_words(text), is_prefix)) return inner(config, text);
+    const std::string expected =
+        "prefixes separated by spaces, without quotes, brackets or patterns";
+    return ValueError{expected, "argument must be " + expected};
+  };
+  return value;
+}
+
 Value words(TextField field) {
   Value value = text(field);
   value.type = "LIST";

@@ -100,6 +100,8 @@ Value path(TextField field);
 // Empty, or the name of a site: see is_site_name().
 Value site_name(TextField field);
 Value list(ListField field);
+// A list of the beginnings of keys. Each may end with *.
+Value key_prefixes(ListField field);
 // A list that is kept as one text, with its words separated by spaces.
 Value words(TextField field);
 Value limit(LimitField field);

@@ -68,6 +68,14 @@ class Secrets(unittest.TestCase):
             client.call("MSET", *(word for at in range(20_000) for word in (f"s/{at}", value)))
             self.assertTrue(all(watcher.message()[3].endswith(value) for _ in range(20_000)))
 
+    def test_a_list_that_would_protect_nothing_is_refused(self):
+        with harness.running("kvorum", "--watch.history.secret-prefixes", "s/") as server:
+            client = server.client()
+            for wrong in ('["a/", "b/"]', "[a/]", '"a/"', "a/ 'b/'", "user:*:token"):
+                with self.assertRaisesRegex(harness.ReplyError, "separated by spaces"):
+                    client.call("CONFIG", "SET", OPTION, wrong)
+            self.assertEqual(client.call("CONFIG", "GET", OPTION)[1], b"s/")
+
     def test_a_slow_watcher_stays_within_the_soft_output_limit(self):
         with harness.running("kvorum", "--watch.history.secret-prefixes", "s/") as server:
             client, live, resuming = (server.client() for _ in range(3))

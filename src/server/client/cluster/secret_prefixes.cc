@@ -79,7 +79,7 @@ void SecretPrefixes::show() const {
   if (secret_prefixes_of(loop_.config()) == stored_) return;
   std::string text;
   for (const std::string& prefix : stored_) {
-    text.append(prefix).append(prefix.empty() || prefix.ends_with('*') ? "* " : " ");
+    text.append(prefix).append(prefix.empty() ? "* " : " ");
   }
   const RuntimeSettings::Pair pair{kSecretsOption, text};
   if (const Status set = loop_.node().settings.set({&pair, 1}); !set) {
