@@ -156,7 +156,7 @@ void QueuedReplies::send(Session& session, OpenRequest& request, const WriteTarg
 
 void QueuedReplies::send_plain(Session& session, const WriteTarget& target,
                                const WriteReply& reply) {
-  if (!target.silent) session.connection->out().append(reply.bytes);
+  if (!target.silent) session.connection->send_common(reply.bytes);
   if (reply.riders != nullptr && !target.transaction) {
     riders_.account(session, reply);
   } else {

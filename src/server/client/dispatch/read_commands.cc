@@ -29,11 +29,7 @@ Verdict ReadCommands::run(Session& session, const Call& call) {
   }
   if (const std::optional<Verdict> held = holds_.before_read(session, call)) return *held;
   Attempt tried = attempt(session, call, nullptr);
-  const Verdict verdict = finish(session, call, tried);
-  if (tried.reply.buffer().size() >= tried.reply_at + kSharedReplyBytesMin) {
-    session.connection->share_output(tried.reply.buffer(), tried.reply_at);
-  }
-  return verdict;
+  return finish(session, call, tried);
 }
 
 Verdict ReadCommands::wait_unless_malformed(Session& session, const Call& call) {
@@ -90,6 +86,7 @@ Verdict ReadCommands::finish(Session& session, const Call& call, Attempt& tried)
   if (session.tracking != nullptr) {
     tracking_.note_read(session, *call.spec, call.args, last_change_of(short_reads_.revision()));
   }
+  if (out.size() >= at + kSharedReplyBytesMin) session.connection->share_output(out, at);
   return Verdict::kDone;
 }
 

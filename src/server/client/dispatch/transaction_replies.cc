@@ -86,7 +86,7 @@ bool TransactionReplies::assemble(Session& session) {
     if (session.deferred) return false;
   }
   answers_.measure_reply(session, {exec_, {}}, running.reply.size());
-  session.connection->send(std::move(running.reply));
+  session.connection->send_common(std::move(running.reply));
   answers_.account_scripts(session, running.scripts, running.reached);
   const WriteReference write = running.write;
   session.running.reset();
