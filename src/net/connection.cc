@@ -294,6 +294,7 @@ std::span<iovec> Connection::gather_output(std::span<iovec> pieces) {
 
 void Connection::consume_output(size_t bytes) {
   output_.consume(bytes);
+  sent_bytes_ += bytes;
   released_bytes_ -= std::min(bytes, released_bytes_);
 }
 

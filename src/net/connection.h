@@ -82,6 +82,8 @@ class Connection {
   void share_output(const std::string& buffer, size_t start);
   // Bytes not accepted by the kernel yet.
   size_t output_bytes() const { return output_.size() + socket_.unsent_bytes(); }
+  // Since the connection was made.
+  uint64_t sent_bytes() const { return sent_bytes_; }
   // Requests one on_drained call once output_bytes() is zero, soon if it already is.
   void want_drained();
   // Nothing is sent until release_output(), which sends immediately, or until `bytes_max` wait.
@@ -186,7 +188,8 @@ class Connection {
   size_t wanted_ = 0;
   size_t hold_bytes_max_ = 0;  // 0: the output is not held
   size_t released_bytes_ = 0;  // at the front of held output
-  size_t held_ = 0;            // as last reported to the set
+  uint64_t sent_bytes_ = 0;
+  size_t held_ = 0;  // as last reported to the set
   Monotonic created_at_;
   Monotonic active_at_;
   // Index of this connection in the set.

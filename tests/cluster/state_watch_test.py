@@ -123,6 +123,10 @@ class OneNode(unittest.TestCase):
 
             states = [stalled(("PSUBSCRIBE", "__watch__@state:k*")) for _ in range(50)]
             readers = [stalled(*[("GET", "large")] * 30) for _ in range(100)]
+            script = ("EVAL", "return redis.call('GET', KEYS[1])", 1, "large")
+            for read in ([("MULTI",), ("GET", "large"), ("EXEC",)], [script]):
+                for _ in range(100):
+                    stalled(*read * 30)
             listeners = [stalled(("SUBSCRIBE", "__watch__:large", "news")) for _ in range(100)]
             value = os.urandom(1 << 20)
             self.assertEqual(writer.pipeline([("SET", "large", value), ("PUBLISH", "news", value)]),
@@ -133,6 +137,29 @@ class OneNode(unittest.TestCase):
             received = [listeners[-1].message()[2] for _ in range(4)]
             self.assertEqual([text[-len(value):] for text in received[2:]], [value, value])
             self.assertEqual(states[-1].message()[0], b"psubscribe")
+
+    def test_a_reader_that_stalls_in_its_state_is_closed_although_changes_go_on(self):
+        with harness.running("kvorum", "--watch.stalled-reader-timeout-s", "1") as server:
+            writer = server.client()
+            fill(writer, "k", 2000, bytes(4000))
+            copy = Copy(harness.Client(None, path=server.unix_socket), "k*")
+
+            def is_dropped():
+                writer.call("SET", "k", 1)
+                return b"watch_watchers_dropped:1" in writer.call("INFO", "everything")
+
+            harness.wait_until(is_dropped, "the reader is closed", pause=0.05)
+            copy.client.close()
+
+    def test_a_burst_does_not_restart_it_without_a_history(self):
+        with harness.running("kvorum", "--watch.history.max-bytes", "0") as server:
+            writer = server.client()
+            fill(writer, "kb", 2000, bytes(4000))
+            copy = Copy(harness.Client(None, path=server.unix_socket), "k*")
+            while not copy.values:
+                copy.take()
+            fill(writer, "ka", 1000, bytes(4000))
+            self.assertEqual((len(copy.at_sync()), copy.resets), (3000, 1))
 
     def test_it_starts_over_when_the_user_may_read_more_or_less(self):
         with harness.running("kvorum") as server:

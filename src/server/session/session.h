@@ -251,9 +251,9 @@ struct Session {
   size_t queued_counted = 0;  // what the loop has counted besides the buffers (MemoryShare)
   // Events appended to the output since it was last empty.
   uint64_t events_unsent = 0;
-  // For a watcher that is behind: its unsent output when this last changed, and the time of the
-  // change.
-  size_t unsent_seen = 0;
+  // For a watcher that waits for room: what its connection had sent at its last progress, and when
+  // that was.
+  uint64_t sent_seen = 0;
   Monotonic unsent_since{0};
   // Since when the output buffer has been above its soft limit; nullopt if it is below.
   std::optional<Monotonic> over_soft_limit_since;

@@ -6,6 +6,7 @@ namespace kvorum::server {
 
 void Watcher::add(Subscription& watch, bool is_ahead) {
   all.insert(&watch);
+  states += watch.state != nullptr ? 1 : 0;
   watch.number = ++newest;
   by_key.add(watch.target, watch);
   if (is_ahead) ahead.emplace(watch.after, &watch);
@@ -16,6 +17,7 @@ void Watcher::add(Subscription& watch, bool is_ahead) {
 }
 
 void Watcher::remove(Subscription& watch) {
+  states -= watch.state != nullptr ? 1 : 0;
   by_key.remove(watch.target, watch);
   ahead.erase({watch.after, &watch});
   for (Watches* some : {&all, &incomplete, &marked, &unmarked, &beginning}) some->erase(&watch);

@@ -30,15 +30,16 @@ struct Watcher {
   bool slow = false;    // is behind because its connection had no room
   EventId position;     // it has got all that it wants up to here
   EventId last_event;   // the newest event that it has got
+  size_t states = 0;    // its number of watches `@state`
+  // What the connection had not sent after the last slice of a state. Changes have room besides it.
+  size_t state_unsent = 0;
 
   Watches all;
   PatternIndex by_key;  // the same
   // Watches `@state` that lack keys. While there is one, the session gets no `sync`.
   Watches incomplete;
   uint32_t lost_views = 0;  // in a row, while their keys were read
-  // What the connection had not sent after the last slice of a state. Changes have room besides it.
-  size_t state_unsent = 0;
-  Watches marked;     // those that get `sync` marks
+  Watches marked;           // those that get `sync` marks
   Watches beginning;  // marked watches that must get a mark with their start before any change
   Watches unmarked;   // marked watches that get a mark once the history and the states are read
   // Watches that begin after what the feed has seen, ordered by their start.

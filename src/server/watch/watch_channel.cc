@@ -26,7 +26,8 @@ Result<WatchChannel> parse_watch_channel(std::string_view name) {
   if (start == kNow || channel.with_state) return channel;
   channel.after = EventId::parse(start);
   if (!channel.after) {
-    return fail("'{}' is no event id: give <revision>-<n>, or 'now'", start.substr(0, 64));
+    return fail("'{}' is no event id: give <revision>-<n>, or 'now', or 'state'",
+                start.substr(0, 64));
   }
   return channel;
 }

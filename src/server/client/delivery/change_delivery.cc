@@ -20,8 +20,8 @@ namespace {
 
 // A watcher with more unsent than this is behind.
 constexpr size_t kUnsentBytesMax = 1 << 20;
-// The same for a watcher that would lose values by falling behind.
-constexpr size_t kUnsentWithSecretsMax = 16 << 20;
+// The same for a watcher that the history could not serve.
+constexpr size_t kUnsentWhileLiveMax = 16 << 20;
 // The same while the loop's clients hold half of the memory that they may.
 constexpr size_t kUnsentBytesMin = 4 << 10;
 
@@ -60,14 +60,17 @@ bool ChangeDelivery::is_short_of_memory() const {
          pending_bytes_max_of(loop_.config()) / 2;
 }
 
-// The history lacks the values of secret keys, so a burst must not send a good reader there.
+// A burst must not make a good reader fall behind if the history lacks the values of secret keys,
+// or if its state would start over because there is no history.
 bool ChangeDelivery::must_stay_live(const Session& session) const {
-  return !loop_.config().watch.history.secret_prefixes.empty() && !session.watcher.behind;
+  if (session.watcher.behind) return false;
+  return !loop_.config().watch.history.secret_prefixes.empty() ||
+         (session.watcher.states > 0 && loop_.node.state.history_max_bytes.load() == 0);
 }
 
 size_t ChangeDelivery::unsent_bytes_max(bool stays_live) const {
   const OutputBufferLimit& limit = loop_.config().server.output_buffer_pubsub;
-  size_t bytes_max = stays_live ? kUnsentWithSecretsMax : kUnsentBytesMax;
+  size_t bytes_max = stays_live ? kUnsentWhileLiveMax : kUnsentBytesMax;
   if (limit.hard_bytes > 0) bytes_max = std::min<size_t>(bytes_max, limit.hard_bytes / 2);
   if (limit.soft_bytes > 0) {
     bytes_max = std::min<size_t>(bytes_max, limit.soft_bytes / (stays_live ? 1 : 2));
@@ -140,7 +143,11 @@ void ChangeDelivery::event(Subscription& subscription, const command::HistoryEve
     write_message(subscription, pattern ? text_.channel() : subscription.name, text_.payload(),
                   frame_.bytes);
   }
-  session.connection->out().append(frame_.bytes);
+  std::string& out = session.connection->out();
+  const size_t before = out.size();
+  out.append(frame_.bytes);
+  // has_room() keeps a watcher within its limits, so not every small event needs to be counted.
+  if (before > 0 && before / kUnsentBytesMin == out.size() / kUnsentBytesMin) return;
   session.connection->count_held();
   output_.check(session);
 }
@@ -237,12 +244,13 @@ bool ChangeDelivery::up_to_date() const {
   return known != 0 && now - known <= recently.count();
 }
 
-// A watcher that is behind receives nothing more until its connection has sent everything. If that
-// makes no progress for a long time, the client is considered gone.
+// A watcher gets no more of the history or of a state until its connection has sent everything. If
+// that makes no progress for a long time, the client is considered gone.
 void ChangeDelivery::cut_stalled_watcher(Session& session) {
-  const size_t unsent = session.connection->output_bytes();
-  if (!session.watcher.behind || unsent == 0 || unsent != session.unsent_seen) {
-    session.unsent_seen = unsent;
+  const bool lacks_more = session.watcher.behind || !session.watcher.incomplete.empty();
+  const uint64_t sent = session.connection->sent_bytes();
+  if (!lacks_more || session.connection->output_bytes() == 0 || sent != session.sent_seen) {
+    session.sent_seen = sent;
     session.unsent_since = loop_.now();
     return;
   }
