@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs a linter over the files of its language that exempt.txt does not list.
 
-usage: linters.py exempt|flake8|mypy|shellcheck|eslint [tree]
+usage: linters.py exempt|flake8|mypy|shellcheck|eslint|go_vet [tree]
 
 `exempt` checks the list itself. clang_tidy.py reads it too, for C++ outside the product.
 """
@@ -11,6 +11,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 
 from tidy import ROOT, require
 from tree import CODE, Tree
@@ -29,6 +30,8 @@ def language(tree, path):
     """None for files that cannot be exempt: data, and the product's C++."""
     if path.endswith(CODE):
         return None if path.startswith(PRODUCT) else "c++"
+    if path.endswith(".go"):
+        return "go"
     for name, endings in ENDINGS.items():
         if path.endswith(endings) or re.match(rf"#!.*\b{INTERPRETERS[name]}\b", tree.text(path)):
             return name
@@ -88,7 +91,14 @@ def eslint(tree):
     return run(tree, files, f"{modules}/.bin/eslint", *options, NODE_PATH=modules)
 
 
-LINTERS = {each.__name__: each for each in (flake8, mypy, shellcheck, eslint)}
+def go_vet(tree):
+    """Each file is a program, and uses Debian's libraries."""
+    with tempfile.TemporaryDirectory() as cache:
+        env = {"GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOCACHE": cache}
+        return any([run(tree, [path], "go", "vet", **env) for path in new_files(tree, "go")])
+
+
+LINTERS = {each.__name__: each for each in (flake8, mypy, shellcheck, eslint, go_vet)}
 
 if __name__ == "__main__":
     check = check_list if sys.argv[1] == "exempt" else LINTERS[sys.argv[1]]

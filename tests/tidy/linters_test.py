@@ -56,6 +56,10 @@ class Linters(unittest.TestCase):
     def test_eslint(self):
         self.expect("eslint", ".js", "console.log(unknown);\n", "no-undef")
 
+    def test_go_vet(self):
+        program = "package main\nfunc main() { x := 1; x = x }\n"
+        self.expect("go_vet", ".go", program, "self-assignment")
+
     def test_the_list_names_only_files_that_exist(self):
         self.write(EXEMPT, "# A comment.\ntools/moved.py\n")
         self.assertIn("there is no tools/moved.py", self.lint(1, "linters.py", "exempt"))

@@ -24,6 +24,7 @@ import harness  # noqa: E402
 
 HERE = pathlib.Path(__file__).resolve().parent
 MODULES = os.environ.get("KVORUM_NODE_MODULES", str(harness.ROOT / "build/clients/node_modules"))
+GO_PATH = "/usr/share/gocode"  # Debian's libraries
 STEP = "conf/step"
 ESTABLISHED = "01"  # in /proc/net/tcp
 
@@ -32,8 +33,18 @@ def python_with_redis_py7():
     return os.environ.get("KVORUM_REDIS_PY7") or harness.missing("redis-py 7 ($KVORUM_REDIS_PY7)")
 
 
-def libraries():
-    """The command for each library."""
+def compile_go_client(folder):
+    harness.require_program("go")
+    if not pathlib.Path(GO_PATH, "src/gopkg.in/redis.v5").is_dir():
+        harness.missing("go-redis (golang-gopkg-redis.v5-dev)")
+    program = pathlib.Path(folder, "client")
+    env = {**os.environ, "GO111MODULE": "off", "GOPATH": GO_PATH, "GOCACHE": f"{folder}/cache"}
+    subprocess.run(["go", "build", "-o", program, HERE / "client.go"], env=env, check=True)
+    return program
+
+
+def libraries(folder):
+    """The command for each library. Compiled programs are put into the folder."""
     harness.require_program("node")
     for package in ("ioredis", "redis6"):
         if not pathlib.Path(MODULES, package).is_dir():
@@ -45,6 +56,8 @@ def libraries():
         if answer.returncode != 0:
             harness.missing(f"redis-py for {python}")
         commands[f"redis-py {answer.stdout.strip()}"] = [python, "-B", HERE / "client.py"]
+    if harness.FULL_SIZE:
+        commands["go-redis"] = [compile_go_client(folder)]
     return commands
 
 

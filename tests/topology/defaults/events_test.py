@@ -4,13 +4,15 @@ haproxy.cfg and through Sentinel. Meanwhile the leadership is transferred, the l
 every node is restarted, and the majority is paused.
 
 After each event, the test prints what each library has seen. docs/guides/client-libraries.md
-summarizes these tables. $KVORUM_REDIS_PY7 is a Python that has redis-py 7.
+summarizes these tables. $KVORUM_REDIS_PY7 is a Python that has redis-py 7. KVORUM_FULL_SIZE=1 adds
+go-redis.
 """
 
 import collections
 import contextlib
 import pathlib
 import sys
+import tempfile
 import threading
 import time
 
@@ -305,12 +307,11 @@ def judge(checks, event, seen):
 
 def main():
     harness.require_program(HAPROXY)
-    commands = libraries()
     checks = harness.Checks()
     totals = collections.Counter()
     print(LEGEND)
     with contextlib.ExitStack() as stack:
-        scene = Scene(stack, commands)
+        scene = Scene(stack, libraries(stack.enter_context(tempfile.TemporaryDirectory())))
         scene.observe(lambda: None)  # waits for the programs, and discards the counts of the start
         for event in EVENTS:
             begun = time.monotonic()
