@@ -28,7 +28,7 @@ LEFT_OUT = (
     r".*/cluster\.(elements|events|history|lifetimes|linearizability.*|proxy|queues)",
     r".*/cluster\.(sequential|stream_groups|waiters)",
     # They test the commit's own packages, benchmarks and lists of options.
-    r".*/((packaging|kubernetes|benchmarks)\..*|docs\.reference)",
+    r".*/((packaging|kubernetes|benchmarks)\..*|docs\.(reference|generated))",
     # They repeat other tests for a long time, or run those of earlier releases.
     r".*/(process\.torture|cluster\.(crossing_all|crash_points_all|programs_of_.*))",
     # It expects refusals of large transactions. Its successor sets the limits that it tests.
