@@ -580,7 +580,7 @@ watch:
 
     # Prefixes of the keys whose values the history never records, in all databases. A final * is
     # ignored. The list applies to the whole cluster: a start adds to it, and a change at run time
-    # replaces it.
+    # replaces it. If it is empty, all are recorded.
     # CONFIG SET watch.history.secret_prefixes
     #secret_prefixes: []
 

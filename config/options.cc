@@ -373,7 +373,7 @@ void add_watch(Rows& rows) {
                   key_prefixes(FIELD(watch.history.secret_prefixes)),
                   "Prefixes of the keys whose values the history never records, in all databases. "
                   "A final * is ignored. The list applies to the whole cluster: a start adds to "
-                  "it, and a change at run time replaces it."});
+                  "it, and a change at run time replaces it. If it is empty, all are recorded."});
 }
 
 void add_tracking(Rows& rows) {

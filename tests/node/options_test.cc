@@ -433,6 +433,13 @@ void history_age(Running& node) {
   EXPECT_TRUE(eventually([&] { return node.client.text("XLEN", "__watch__:k") == "0"; }));
 }
 
+void secret_prefixes(Running& node) {
+  node.set("watch.history.secret_prefixes", "k");
+  node.client.run("SET", "k", "hidden");
+  const std::string events = node.client.text("XRANGE", "__watch__:k", "-", "+");
+  EXPECT_THAT(events, AllOf(HasSubstr("set"), Not(HasSubstr("hidden"))));
+}
+
 void tracked_keys(Running& node) {
   TrackingClient cache(node.harness);
   cache.run("CLIENT", "TRACKING", "ON");
@@ -542,6 +549,7 @@ const std::map<std::string, Show>& effects() {
       {"watch.stalled_reader_timeout_s", stalled_reader},
       {"watch.history.max_bytes", history_bytes},
       {"watch.history.max_age", history_age},
+      {"watch.history.secret_prefixes", secret_prefixes},
       {"tracking-table-max-keys", tracked_keys},
       {"loglevel", log_level},
       {"slowlog-log-slower-than", slow_commands},
