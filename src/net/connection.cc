@@ -161,6 +161,17 @@ void Connection::feed(std::string_view bytes) {
   if (delivers()) process_again();
 }
 
+bool Connection::feed_end() {
+  if (input_ended_ || closing()) return true;
+  if (paused_ || again_) return false;
+  input_ended();
+  return true;
+}
+
+void Connection::feed_reset() {
+  fail(ECONNRESET);
+}
+
 void Connection::deliver(std::string_view input, bool is_scratch) {
   wanted_ = 0;
   size_t used = handler_->on_input(*this, input);
@@ -175,7 +186,7 @@ void Connection::deliver(std::string_view input, bool is_scratch) {
 void Connection::input_ended() {
   if (socket_.handshaking()) return close(CloseReason::kPeerClosed);
   input_ended_ = true;
-  event_del(read_event_.get());
+  if (read_event_) event_del(read_event_.get());
   read_armed_ = false;
   if (close_when_flushed_) return;
   if (!handler_->on_input_end(*this)) close(CloseReason::kPeerClosed);

@@ -99,6 +99,11 @@ class Connection {
   size_t input_bytes() const { return input_.size(); }
   // For a connection to a LocalPeer: adds input, and offers the waiting output again.
   void feed(std::string_view bytes);
+  // The LocalPeer has ended its side. Like a socket, the connection only notices that once its
+  // handler has seen the input and while it reads. Until then the result is false; try again later.
+  [[nodiscard]] bool feed_end();
+  // The LocalPeer is gone, as after a reset.
+  void feed_reset();
   // Requests another on_input call in this turn.
   void process_again();
   // Delays on_input for new bytes until at least `size` bytes are available. A parser that knows

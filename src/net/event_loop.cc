@@ -10,6 +10,7 @@
 #include "base/compartment.h"
 #include "net/connection_set.h"
 #include "net/resolver.h"
+#include "net/timer.h"
 
 namespace kvorum::net {
 
@@ -69,17 +70,22 @@ void EventLoop::FreeBase::operator()(event_base* base) const {
   event_base_free(base);
 }
 
-EventLoop::EventLoop() : base_(make_base()), now_(clock_.monotonic()) {
+EventLoop::EventLoop(LoopDriver* driver)
+    : driver_(driver),
+      base_(stepped() ? nullptr : make_base()),
+      now_(stepped() ? driver->now() : clock_.monotonic()),
+      connections_(std::make_unique<ConnectionSet>(*this)) {
+  if (stepped()) return;
   // Edge-triggered: every write to an eventfd is an edge, so the eventfd never has to be read.
   waker_event_.reset(
       event_new(base_.get(), waker_.fd(), EV_READ | EV_PERSIST | EV_ET, on_wake, this));
   CHECK(waker_event_ != nullptr && event_add(waker_event_.get(), nullptr) == 0);
-  connections_ = std::make_unique<ConnectionSet>(*this);
 }
 
 EventLoop::~EventLoop() = default;
 
 void EventLoop::run() {
+  CHECK(!stepped());
   thread_.store(std::this_thread::get_id());
   const BeforeHalt hang_up([this] { shut_down_sockets(base_.get(), *connections_); });
   run_contained([this] {
@@ -92,6 +98,25 @@ void EventLoop::run() {
   });
   thread_.store(std::thread::id());
   stopping_.store(false);
+}
+
+void EventLoop::step(const std::function<void()>& feed) {
+  CHECK(stepped());
+  now_ = driver_->now();
+  look_again_ = false;
+  feed();
+  // As with sockets, handlers get their input before the stages are drained.
+  connections_->attend();
+  // A timer that is set meanwhile waits for the next step, even if it has no delay.
+  const TimerPlace end(now_, timers_set_);
+  while (!timers_.empty() && timers_.begin()->first < end) timers_.begin()->second->fire_stepped();
+  if (finish_turn()) look_again_ = true;
+}
+
+std::optional<Monotonic> EventLoop::next_step() const {
+  if (look_again_) return now_;
+  if (timers_.empty()) return std::nullopt;
+  return timers_.begin()->first.first;
 }
 
 void EventLoop::stop() {

@@ -1,16 +1,19 @@
 // EventLoop: runs a thread's epoll through libevent and hosts the stages placed on that thread. The
 // loop and its connections, timers and listeners belong to the thread that runs it. Other threads
 // may only call stop(), post to mailboxes that use the loop's waker, and borrow the loop while it
-// sleeps.
+// sleeps. A stepped loop has neither a thread nor sockets: its LoopDriver runs each turn.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -23,21 +26,31 @@ namespace kvorum::net {
 
 class ConnectionSet;
 class Resolver;
+class Timer;
 
 struct FreeEvent {
   void operator()(event* e) const;
 };
 using EventPtr = std::unique_ptr<event, FreeEvent>;
 
+// Runs a stepped loop on a clock of its own, as the simulation does. It must call step() some time
+// after each wake(), but not from inside it, and when next_step() is due.
+class LoopDriver : public Waker {
+ public:
+  virtual Monotonic now() const = 0;
+};
+
 class EventLoop {
  public:
-  EventLoop();
+  EventLoop() : EventLoop(nullptr) {}
+  // With a driver, which must outlive it, the loop is stepped and can only connect to LocalPeers.
+  explicit EventLoop(LoopDriver* driver);
   // Closes the remaining connections without calling their handlers.
   ~EventLoop();
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
-  Waker& waker() { return waker_; }
+  Waker& waker() { return stepped() ? static_cast<Waker&>(*driver_) : waker_; }
   // A hint for any thread: the loop is waiting for events.
   bool asleep() const { return waker_.lent(); }
   // For any thread. If the loop is waiting for events, the caller runs `work` itself instead of
@@ -69,6 +82,12 @@ class EventLoop {
   // For any thread, also before run().
   void stop();
 
+  bool stepped() const { return driver_ != nullptr; }
+  // One turn of a stepped loop. `feed` takes the place of epoll: it may add and feed connections.
+  void step(const std::function<void()>& feed);
+  // When a stepped loop needs its next step, unless it is woken before. It may be in the past.
+  std::optional<Monotonic> next_step() const;
+
   // Always true while the loop does not run.
   bool in_loop_thread() const {
     std::thread::id runner = thread_.load();
@@ -88,6 +107,11 @@ class EventLoop {
   }
 
  private:
+  friend class Timer;
+
+  // When a timer of a stepped loop is due, and a number that keeps equal times in order.
+  using TimerPlace = std::pair<Monotonic, uint64_t>;
+
   struct FreeBase {
     void operator()(event_base* base) const;
   };
@@ -99,6 +123,10 @@ class EventLoop {
   void end_poll();
   void flush_borrowed();
 
+  LoopDriver* const driver_;
+  // The armed timers of a stepped loop.
+  std::map<TimerPlace, Timer*> timers_;
+  uint64_t timers_set_ = 0;
   // Declared in this order because events must be freed before their base.
   std::unique_ptr<event_base, FreeBase> base_;
   EventWaker waker_;

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "net/event_loop.h"
 
@@ -15,7 +16,7 @@ namespace kvorum::net {
 class Timer {
  public:
   Timer(EventLoop& loop, std::function<void()> callback);
-  ~Timer() = default;
+  ~Timer();
   Timer(const Timer&) = delete;
   Timer& operator=(const Timer&) = delete;
 
@@ -29,13 +30,20 @@ class Timer {
   bool armed() const;
 
  private:
+  friend class EventLoop;
+
   void set(std::chrono::milliseconds delay, bool again);
   static void fired(int fd, short what, void* self);
+  void arm_stepped(std::chrono::milliseconds delay);
+  void fire_stepped();
 
   EventLoop& loop_;
   // Shared with a running callback, which may destroy the timer.
   std::shared_ptr<std::function<void()>> callback_;
   EventPtr event_;
+  // These replace the event on a stepped loop.
+  std::optional<EventLoop::TimerPlace> place_;
+  std::optional<std::chrono::milliseconds> period_;
 };
 
 }  // namespace kvorum::net
