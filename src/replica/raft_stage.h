@@ -48,6 +48,8 @@ class RaftStage final : public Stage {
             const Clock& clock, NodeState& state, ClientGateway& clients, PeerGateway& peers,
             Waker& waker);
 
+  const Clock& clock() const { return clock_; }
+
   void attach(LogWriter& log_writer, Applier& applier);
   // Without it, a member that falls behind during its snapshot gets another one.
   void attach(LogReader& log_reader) { log_reader_ = &log_reader; }

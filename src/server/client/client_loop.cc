@@ -64,8 +64,8 @@ void ClientLoop::Reads::resume(Session& session) {
   session.resume(loop_.now());
 }
 
-ClientLoop::ClientLoop(uint32_t number, NodeServices& node)
-    : context_(number, node),
+ClientLoop::ClientLoop(uint32_t number, NodeServices& node, net::LoopDriver* driver)
+    : context_(number, node, driver),
       // The number of requests in progress limits completions, watch.event_queue_size events.
       mailbox_(kUnboundedMailbox, context_.events.waker()),
       output_limits_(context_),
@@ -105,6 +105,7 @@ ClientLoop::~ClientLoop() {
 
 void ClientLoop::start() {
   housekeeping_.every(kHousekeepingPeriod);
+  if (events().stepped()) return;
   thread_ = start_thread([this] { events().run(); });
   pthread_setname_np(thread_.native_handle(), fmt::format("client-{}", number()).c_str());
 }
@@ -258,6 +259,13 @@ Session& ClientLoop::add_embedded(std::shared_ptr<net::LocalPeer> peer, uint64_t
   Session& session = add_session(std::move(client), connection, session_id, kEmbeddedPort);
   session.no_evict = true;
   return session;
+}
+
+Session& ClientLoop::add_local(std::shared_ptr<net::LocalPeer> peer, uint64_t session_id) {
+  auto client = std::make_unique<Client>(*this);
+  net::Connection& connection = events().connections().add(std::move(peer), *client);
+  node().loops.clients().fetch_add(1);
+  return add_session(std::move(client), connection, session_id, kDataPort);
 }
 
 // From clients of other machines.

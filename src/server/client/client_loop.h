@@ -50,7 +50,8 @@ class Transactions;
 
 class ClientLoop final : public Stage {
  public:
-  ClientLoop(uint32_t number, NodeServices& node);
+  // With a driver, the loop is stepped and starts no thread.
+  ClientLoop(uint32_t number, NodeServices& node, net::LoopDriver* driver = nullptr);
   ~ClientLoop() override;
 
   void start();
@@ -123,6 +124,8 @@ class ClientLoop final : public Stage {
 
   // A session of the host program. It does not count towards server.max_clients.
   Session& add_embedded(std::shared_ptr<net::LocalPeer> peer, uint64_t session_id);
+  // A session of the data port without a socket, for the simulation.
+  Session& add_local(std::shared_ptr<net::LocalPeer> peer, uint64_t session_id);
   // The counters, and what is counted only on request.
   LoopStats collect_stats();
   // CONFIG RESETSTAT.

@@ -75,6 +75,7 @@ WriteBatcher::WriteBatcher(uint32_t loop, replica::RaftStage& raft, size_t entry
                            size_t in_flight_bytes_max, uint64_t value_bytes_max)
     : loop_(loop),
       raft_(raft),
+      clock_(raft.clock()),
       entry_bytes_max_(entry_bytes_max),
       in_flight_bytes_max_(in_flight_bytes_max),
       value_bytes_max_(value_bytes_max),
@@ -154,7 +155,7 @@ bool WriteBatcher::finish_turn() {
   using enum BatchTiming::Next;
   const BatchTiming::Next next =
       targets_.empty() ? kSend
-                       : timing_.decide(targets_.size(), !sent_.empty(), SystemClock().monotonic());
+                       : timing_.decide(targets_.size(), !sent_.empty(), clock_.monotonic());
   if (next == kSend) flush();
   return next != kLookAgain;
 }
@@ -176,6 +177,7 @@ void WriteBatcher::flush() {
   sent_.push_back(
       {std::exchange(targets_, {}), data.size(), std::exchange(handled_building_, 0), false, {}});
   targets_.reserve(sent_.back().targets.size());
+  sent_.back().sent_at = clock_.monotonic();
   sent_.back().riders = origin.riders = std::exchange(riders_, nullptr);
   sent_.back().rider_targets = std::exchange(rider_targets_, {});
   riding_in_flight_ += riding_building_;
@@ -228,7 +230,7 @@ void WriteBatcher::complete(replica::BatchOutcome outcome, const Deliver& delive
     last_failed_ = !done->outcome.error.empty();
     deliver_all(done, deliver);
     if (!timing_.gathers()) continue;
-    timing_.answered(SystemClock().monotonic());
+    timing_.answered(clock_.monotonic());
     for (const WriteTarget& each : done->targets) timing_.expect(each.session_id);
     for (const WriteTarget& each : targets_) timing_.has_written(each.session_id);
   }

@@ -122,7 +122,7 @@ class WriteBatcher {
   const WriteTarget& target(uint64_t batch, size_t item) const;
   // How long ago a batch in flight was sent.
   Monotonic age(uint64_t batch) const {
-    return SystemClock().monotonic() - sent_.at(batch - first_sent_).sent_at;
+    return clock_.monotonic() - sent_.at(batch - first_sent_).sent_at;
   }
 
   // If a connection has no writes in flight, all its writes are at or before this one.
@@ -140,7 +140,7 @@ class WriteBatcher {
     uint64_t handled_bytes = 0;
     bool answered = false;
     replica::BatchOutcome outcome;
-    Monotonic sent_at = SystemClock().monotonic();
+    Monotonic sent_at{0};
     std::shared_ptr<const command::Riders> riders = {};
     std::vector<WriteTarget> rider_targets = {};
     uint64_t riding_bytes = 0;
@@ -155,6 +155,7 @@ class WriteBatcher {
 
   const uint32_t loop_;
   replica::RaftStage& raft_;
+  const Clock& clock_;
   const size_t entry_bytes_max_;
   const size_t in_flight_bytes_max_;
 

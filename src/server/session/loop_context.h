@@ -17,8 +17,8 @@
 namespace kvorum::server {
 
 struct LoopContext {
-  LoopContext(uint32_t loop_number, NodeServices& services)
-      : number(loop_number), node(services), settings(services.settings) {}
+  LoopContext(uint32_t loop_number, NodeServices& services, net::LoopDriver* driver = nullptr)
+      : number(loop_number), node(services), settings(services.settings), events(driver) {}
 
   Monotonic now() const { return events.now(); }
   // For timeouts: like now(), but it stands still during large work (replica::LargeWork).
