@@ -22,10 +22,11 @@ std::string describe(const SimulationReport& sum, uint64_t runs, double seconds)
   return fmt::format(
       "{} runs in {:.1f} s, {:.1f} million messages a minute: {} messages, {} events, {} nodes, {} "
       "elections, {} crashes, {} snapshots, {} batches acknowledged, {} not, {} reads, "
-      "{} write-backs, {} crashes within them",
+      "{} write-backs, {} crashes within them, {} replies in {} runs with client loops",
       runs, seconds, static_cast<double>(sum.messages) * 60 / seconds / 1e6, sum.messages,
       sum.events, sum.nodes, sum.elections, sum.crashes, sum.snapshots, sum.acknowledged,
-      sum.errors, sum.reads, sum.working.write_backs, sum.working.crashes);
+      sum.errors, sum.reads, sum.working.write_backs, sum.working.crashes, sum.loop_replies,
+      sum.runs_with_loops);
 }
 
 }  // namespace kvorum::sim

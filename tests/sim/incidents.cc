@@ -15,6 +15,8 @@ constexpr Time kReadsFor = 4 * kSecond;
 constexpr Time kNoticedAfter = 2 * kSecond;
 // Long enough for keys to exceed their deadline by more than expiry may take.
 constexpr Time kNoRoomFor = 6 * kSecond;
+// Long enough for a pipeline to miss its deadline if its requests time out one after the other.
+constexpr Time kCutOffFor = 6 * kSecond;
 // Members start to compare their states some seconds after an election, and confirm each difference
 // with a second comparison.
 constexpr Time kRebuiltWithin = 12 * kSecond;
@@ -41,6 +43,7 @@ Time Incidents::begin() {
   const raft::NodeId some = configuration.voters[world_.random(configuration.voters.size())];
   Node& node = *simulation_.find(some);
   const bool follower = &node != leader;
+  if (simulation_.has_client_loops() && follower && world_.seed() % 3 == 0) return cut_off(node);
   switch (world_.random(8)) {
     case 0:
       return follower ? read_without_pause(node) : 0;
@@ -64,6 +67,18 @@ Time Incidents::read_without_pause(Node& follower) {
   world_.trace("n{} is asked for reads on and on", follower.id());
   follower.connections().read_for(kReadsFor);
   return kReadsFor;
+}
+
+// Its clients must get their errors in time, and the others must not wait for its blocked clients.
+Time Incidents::cut_off(Node& follower) {
+  world_.trace("n{} is cut off", follower.id());
+  follower.trouble_for(kCutOffFor + kLasts);
+  for (const Node* other : simulation_.running_nodes()) {
+    simulation_.network().cut(follower.id(), other->id());
+    simulation_.network().cut(other->id(), follower.id());
+  }
+  world_.after(kCutOffFor, [this] { simulation_.network().mend_all(); });
+  return kCutOffFor + kLasts;
 }
 
 // If one of the others is so far behind that it may need a snapshot, a leader whose disk hangs

@@ -16,6 +16,7 @@ class Incidents {
 
  private:
   Time read_without_pause(Node& follower);
+  Time cut_off(Node& follower);
   Time hang_disk(Node& leader);
   bool others_keep_up(const Node& leader);
   Time fill_disks();

@@ -5,6 +5,8 @@
 
 #include "base/feature_level.h"
 #include "base/logger.h"
+#include "server/commands/command_rows.h"
+#include "tests/sim/clients/resp_clients.h"
 #include "tests/sim/cluster/connections.h"
 #include "tests/sim/cluster/mutated_commands.h"
 
@@ -31,6 +33,15 @@ raft::Member member(NodeId id) {
   return {id, fmt::format("n{}:1", id), fmt::format("n{}:2", id)};
 }
 
+// From a stream of its own, so that the runs without loops do not depend on it.
+bool runs_client_loops(const SimulationOptions& options) {
+  if (options.mutation != Mutation::kNone) {
+    return std::ranges::find(kMutations, options.mutation, &MutationName::mutation)->needs_loops;
+  }
+  uint64_t random = options.seed ^ 0x6c6f6f7073;
+  return options.hazards.client_loops && splitmix64(random) % 2 == 0;
+}
+
 }  // namespace
 
 void SimulationReport::add(const SimulationReport& other) {
@@ -44,13 +55,20 @@ void SimulationReport::add(const SimulationReport& other) {
   snapshots += other.snapshots;
   nodes += other.nodes;
   site_moves += other.site_moves;
+  runs_with_loops += other.runs_with_loops;
+  loop_replies += other.loop_replies;
   working.add(other.working);
 }
 
 Simulation::Simulation(const SimulationOptions& options)
     : options_(options), world_(options.seed, options.trace), judge_(world_) {
   set_log_level(options.trace ? LogLevel::kInfo : LogLevel::kOff);
-  add_commands(table_, options.mutation);
+  if (runs_client_loops(options)) {
+    server::add_all_rows(table_);
+    resp_clients_ = std::make_unique<RespClients>(*this);
+  } else {
+    add_commands(table_, options.mutation);
+  }
   choose_options();
   network_ = std::make_unique<Network>(*this);
   machines_ = std::make_unique<Machines>(*this);
@@ -291,6 +309,7 @@ SimulationReport Simulation::run_phases() {
   world_.run_until(world_.now() + 300 * kMillisecond);
   faults_->schedule();
   watchers_->start();
+  if (resp_clients_) resp_clients_->start();
   world_.run_until(kFaultTime);
   end_faults();
   world_.run_until(world_.now() + kSettleTime);
@@ -301,10 +320,12 @@ SimulationReport Simulation::run_phases() {
   if (options_.liveness) {
     writes_->expect_success();
     reads_->expect_success();
+    if (resp_clients_) resp_clients_->expect_success();
     lasts += incidents_->begin();
   }
   world_.run_until(world_.now() + lasts);
   loaded_ = false;
+  if (resp_clients_) resp_clients_->finish();
   world_.run_until(world_.now() + kAnswerTime);
   // A key may be expiring at this moment.
   for (int i = 0; i < 20 && !(members_stand_together() && watchers_->know_everything()); ++i) {
@@ -340,6 +361,7 @@ bool Simulation::members_stand_together() {
 
 void Simulation::check_recovered() {
   Node* chief = leader();
+  if (chief != nullptr && resp_clients_) resp_clients_->check_final_state(*chief);
   if (!options_.liveness) {
     if (chief != nullptr) writes_->check_final_state(*chief);
     return;
@@ -381,6 +403,8 @@ SimulationReport Simulation::report() {
   report.snapshots = network_->snapshots_installed();
   report.nodes = nodes_.size();
   report.site_moves = sites_.moves();
+  report.runs_with_loops = resp_clients_ ? 1 : 0;
+  report.loop_replies = resp_clients_ ? resp_clients_->replies() : 0;
   report.working = working_counts_;
   return report;
 }

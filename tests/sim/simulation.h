@@ -26,6 +26,8 @@
 
 namespace kvorum::sim {
 
+class RespClients;
+
 // Faults besides losses, crashes and slowness.
 struct Hazards {
   bool rollbacks = true;        // transactions of the store fail at any step
@@ -42,6 +44,8 @@ struct Hazards {
   bool sites = true;         // replicas at a distant site, and moves of the voters
   // A member restarts with another election timeout.
   bool changed_timeouts = true;
+  // In half of the seeds, the nodes also run real client loops.
+  bool client_loops = true;
 };
 
 struct SimulationOptions {
@@ -67,6 +71,8 @@ struct SimulationReport {
   uint64_t snapshots = 0;
   uint64_t nodes = 0;
   uint64_t site_moves = 0;
+  uint64_t runs_with_loops = 0;
+  uint64_t loop_replies = 0;
   WorkingCounts working;
 
   void add(const SimulationReport& other);
@@ -87,6 +93,8 @@ class Simulation {
   Sites& sites() { return sites_; }
   Writes& writes() { return *writes_; }
   Reads& reads() { return *reads_; }
+  bool has_client_loops() const { return resp_clients_ != nullptr; }
+  RespClients& resp_clients() { return *resp_clients_; }
   Mutation mutation() const { return options_.mutation; }
   const command::CommandTable& table() const { return table_; }
   const std::map<std::string, Image>& snapshots() const { return network_->snapshots(); }
@@ -156,6 +164,7 @@ class Simulation {
   std::unique_ptr<Machines> machines_;
   std::unique_ptr<Writes> writes_;
   std::unique_ptr<Reads> reads_;
+  std::unique_ptr<RespClients> resp_clients_;  // null without client loops
   std::unique_ptr<Faults> faults_;
   std::unique_ptr<Incidents> incidents_;
 };

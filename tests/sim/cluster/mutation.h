@@ -60,6 +60,8 @@ struct MutationName {
   bool delays = false;
   // True if only scripts can reveal it.
   bool needs_scripts = false;
+  // True if it is a bug of the client loops (loop_tamper.h). Runs with other mutations have none.
+  bool needs_loops = false;
 };
 
 inline constexpr std::array kMutations = {

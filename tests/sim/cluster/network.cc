@@ -6,6 +6,7 @@
 #include "peer/codec.h"
 #include "peer/frame_reader.h"
 #include "replica/members/known_incarnations.h"
+#include "tests/sim/cluster/node_loops.h"
 #include "tests/sim/simulation.h"
 
 namespace kvorum::sim {
@@ -162,6 +163,7 @@ void Network::deliver(NodeId from, NodeId to, const peer::Message& message) {
   Node* node = simulation_.find(to);
   if (node == nullptr || !node->running()) return;
   node->heard_from(from, message);
+  if (node->loops() != nullptr && node->loops()->from_peer(from, message)) return;
   if (simulation_.mutation() == Mutation::kAssumeOwnTimeout) {
     return node->raft().post(RaftStage::FromPeer{from, with_promise_of(*node, message)});
   }

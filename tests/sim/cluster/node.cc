@@ -9,6 +9,7 @@
 #include "tests/sim/clients/watchers.h"
 #include "tests/sim/cluster/connections.h"
 #include "tests/sim/cluster/mutated_commands.h"
+#include "tests/sim/cluster/node_loops.h"
 #include "tests/sim/simulation.h"
 
 namespace kvorum::sim {
@@ -38,6 +39,7 @@ struct Node::Stages {
   std::unique_ptr<replica::LogReader> log_reader;  // takes its turns with the log writer
   std::unique_ptr<NodeWatches> watches;
   std::unique_ptr<Connections> connections;
+  std::unique_ptr<NodeLoops> loops;
 
   Stage& stage(Kind kind) {
     switch (kind) {
@@ -78,6 +80,10 @@ bool Node::paused() const {
   return paused_until_ > world_.now();
 }
 
+Time Node::time_awake() const {
+  return std::max(world_.now(), paused_until_) - time_paused_;
+}
+
 void Node::recover_from_faults() {
   delays_ = {kMillisecond / 5, kMillisecond, kMillisecond, kMillisecond};
   if (paused()) time_paused_ -= paused_until_ - world_.now();
@@ -96,6 +102,9 @@ const replica::NodeState& Node::state() const {
 }
 Connections& Node::connections() {
   return *stages_->connections;
+}
+NodeLoops* Node::loops() {
+  return stages_ != nullptr ? stages_->loops.get() : nullptr;
 }
 NodeWatches& Node::watches() {
   return *stages_->watches;
@@ -127,6 +136,7 @@ void Node::start() {
     world_.trace("n{}: its clock is wrong by {} days", id_, days);
   }
   turns_ = {};
+  members_ = std::make_shared<const std::vector<raft::Member>>();
   crash_pending_ = false;
   simulation_.machines().starts(*this);
   disk_.set_hook([this](bool sync) { on_disk_operation(sync); });
@@ -221,6 +231,9 @@ void Node::open_stages() {
   stages_ = std::move(stages);
   stages_->connections = std::make_unique<Connections>(simulation_, *this, *stages_->raft);
   stages_->connections->start();
+  if (simulation_.has_client_loops() && !diverged_) {
+    stages_->loops = std::make_unique<NodeLoops>(simulation_, *this, state, *stages_->snapshotter);
+  }
   if (simulation_.mutation() == Mutation::kFreezeTime) freeze_time();
 }
 
@@ -495,39 +508,6 @@ void Node::logged(const raft::Entry& entry) {
   if (identity && identity->node == id_) simulation_.writes().believe_done(entry.data);
 }
 
-void Node::batch_done(uint32_t, replica::BatchOutcome outcome) {
-  simulation_.judge().reached(raft::Index(state().applied_index.load()));
-  stages_->connections->batch_done(std::move(outcome));
-}
-
-void Node::events(std::shared_ptr<const replica::LiveEvents> events) {
-  if (simulation_.mutation() == Mutation::kSwallowEvents && world_.one_in(50)) return;
-  if (tells_all_) simulation_.judge().events(id_, seen_, events->events);
-  if (stages_ != nullptr) watches().live(std::move(events));
-}
-
-void Node::events_skipped() {
-  seen_ = {store().applied_state().revision, kUnknownChange};
-  watches().missed();
-}
-
-void Node::published(std::string, std::string message, bool) {
-  simulation_.writes().scripts().published(id_, incarnation_, message);
-}
-
-void Node::read_granted(uint32_t, uint64_t context, bool granted, raft::Index index) {
-  stages_->connections->read_granted(context, granted, index);
-}
-
-void Node::applied_moved(raft::Index index) {
-  if (has_spoiled_state()) {
-    simulation_.judge().reached(index);
-  } else {
-    simulation_.judge().applied(id_, store().applied_state(), store().hash());
-  }
-  stages_->connections->applied_moved();
-}
-
 void Node::send(NodeId to, peer::Message message) {
   if (being_rebuilt()) check_proposes_nothing(message);
   simulation_.network().send(*this, to, std::move(message));
@@ -549,6 +529,7 @@ void Node::heard_from(NodeId from, const peer::Message& message) {
 }
 
 void Node::members_changed(const std::vector<raft::Member>& members) {
+  members_ = std::make_shared<const std::vector<raft::Member>>(members);
   simulation_.machines().members_changed(id_, members);
   world_.trace("n{} has links to {} members", id_, members.size());
 }

@@ -25,8 +25,13 @@
 namespace kvorum::sim {
 
 class Connections;
+class NodeLoops;
 class NodeWatches;
 class Simulation;
+
+inline constexpr uint32_t kClientLoopsMax = 2;
+// The stages know Connections as one more loop behind the real ones.
+inline constexpr uint32_t kConnectionsLoop = kClientLoopsMax;
 
 // The monotonic clock runs at its own rate. The wall clock is correct until it is changed.
 class NodeClock final : public Clock {
@@ -76,6 +81,8 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   bool paused() const;
   // The total duration of its pauses.
   Time time_paused() const { return time_paused_; }
+  // A clock that stands still during its pauses.
+  Time time_awake() const;
   // Called for each message. Looks up the sender if there is no link to it.
   void heard_from(raft::NodeId from, const peer::Message& message);
   // Changes with every start. Requests to an earlier incarnation are never answered.
@@ -125,6 +132,10 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   void checkpoint(std::function<void(Image)> taken);
   // Its clients, while it is running.
   Connections& connections();
+  // Null if this incarnation has no client loops, or has ended.
+  NodeLoops* loops();
+  // The members that it has links to.
+  std::shared_ptr<const std::vector<raft::Member>> members() const { return members_; }
   // Its watchers. Only while it is running and not inside an operation.
   NodeWatches& watches();
   bool watches_busy() const { return busy() || paused(); }
@@ -166,7 +177,8 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   };
 
   void batch_done(uint32_t loop, replica::BatchOutcome outcome) override;
-  void batch_executed(uint32_t, uint64_t, const std::vector<command::ReachedRevision>&) override {}
+  void batch_executed(uint32_t loop, uint64_t batch,
+                      const std::vector<command::ReachedRevision>& reached) override;
   void events(std::shared_ptr<const replica::LiveEvents> events) override;
   void read_granted(uint32_t loop, uint64_t context, bool granted, raft::Index index) override;
   void events_skipped() override;
@@ -233,6 +245,7 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   uint64_t steps_until_rollback_ = 0;  // counts steps of store transactions
   MemberOptions options_;
   std::map<raft::NodeId, peer::Router> routers_;
+  std::shared_ptr<const std::vector<raft::Member>> members_;
   uint64_t operations_left_ = 0;
   EventId seen_;
   bool tells_all_ = false;  // reports changes even without watchers

@@ -1,0 +1,26 @@
+// LoopTamper: where a mutation with `needs_loops` interferes with one client loop.
+#pragma once
+
+#include "base/waker.h"
+
+namespace kvorum::server {
+class ClientLoop;
+}  // namespace kvorum::server
+
+namespace kvorum::sim {
+
+class Simulation;
+
+struct LoopTamper final : Stage {
+  LoopTamper(Simulation& run, server::ClientLoop& victim) : simulation(run), loop(victim) {}
+
+  // Before each step of the loop.
+  void between_steps() {}
+  // Within a step, right behind each drain() of the loop, and so before the end of its turn.
+  bool drain() override { return false; }
+
+  Simulation& simulation;
+  server::ClientLoop& loop;
+};
+
+}  // namespace kvorum::sim

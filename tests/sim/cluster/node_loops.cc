@@ -1,0 +1,215 @@
+#include "tests/sim/cluster/node_loops.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "raft/configuration.h"
+#include "server/client/cluster/surveys.h"
+#include "server/client/loop_group.h"
+#include "server/commands/command_rows.h"
+#include "server/peer_services.h"
+#include "server/topology/topology.h"
+#include "tests/sim/cluster/loop_tamper.h"
+#include "tests/sim/simulation.h"
+
+namespace kvorum::sim {
+
+namespace {
+
+constexpr Time kStepDelayMax = kMillisecond / 5;
+// During the faults, the thread of a loop sometimes loses its processor.
+constexpr Time kLongStepDelayMax = 20 * kMillisecond;
+
+Config config_of_loops(World& world, const Node& node) {
+  Config config;
+  config.server.request_timeout_ms =
+      static_cast<uint32_t>(node.options().stage.request_timeout / std::chrono::milliseconds(1));
+  // Limits that follow from it must not depend on the machine.
+  config.storage.cache_bytes = uint64_t{1} << 30;
+  // Then events are dropped, and blocked clients depend on the history or on the report of a gap.
+  if (world.one_in(4)) config.watch.event_queue_size = 1;
+  return config;
+}
+
+}  // namespace
+
+// Steps one loop, and plays the part of epoll for it.
+class NodeLoops::Driver final : public net::LoopDriver {
+ public:
+  Driver(Simulation& simulation, Node& node)
+      : simulation_(simulation), world_(simulation.world()), node_(node) {}
+
+  // Before anything else is hosted on the loop.
+  void attach(server::ClientLoop& loop) {
+    loop_ = &loop;
+    loop.events().host(tamper_.emplace(simulation_, loop));
+  }
+  void add(std::shared_ptr<Pipe> pipe) {
+    pipes_.push_back(std::move(pipe));
+    wake();
+  }
+
+  Monotonic now() const override { return node_.clock().monotonic(); }
+  void wake() override {
+    if (std::exchange(woken_, true)) return;
+    const bool slow = simulation_.faulty() && world_.one_in(100);
+    node_.when_awake(1 + world_.random(slow ? kLongStepDelayMax : kStepDelayMax),
+                     [this] { step(); });
+  }
+
+ private:
+  void step() {
+    woken_ = false;
+    try {
+      tamper_->between_steps();
+      loop_->events().step([this] { feed(); });
+    } catch (const ProcessDied& died) {
+      world_.violated("a client loop of n{} died: {}", node_.id(), died.message);
+    }
+    for (const auto& pipe : pipes_) pipe->pass_output();
+    std::erase_if(pipes_, [](const auto& pipe) { return pipe->closed(); });
+    set_alarm();
+  }
+
+  void feed() {
+    for (const auto& pipe : pipes_) {
+      if (!pipe->accepted()) {
+        loop_->users().refresh();  // as drain() does before it accepts a socket
+        pipe->accept(*loop_->add_local(pipe, pipe->session_id()).connection);
+      }
+      pipe->feed(world_);
+    }
+  }
+
+  void set_alarm() {
+    const std::optional<Monotonic> due = loop_->events().next_step();
+    if (!due || due == alarm_) return;
+    if (*due <= now()) return wake();
+    alarm_ = due;
+    const auto left = std::chrono::ceil<std::chrono::microseconds>(*due - now());
+    node_.when_awake(node_.clock().world_time(static_cast<Time>(left.count())), [this, due] {
+      if (alarm_ != due) return;
+      alarm_.reset();
+      wake();
+    });
+  }
+
+  Simulation& simulation_;
+  World& world_;
+  Node& node_;
+  server::ClientLoop* loop_ = nullptr;
+  std::optional<LoopTamper> tamper_;
+  std::vector<std::shared_ptr<Pipe>> pipes_;
+  std::optional<Monotonic> alarm_;
+  bool woken_ = false;
+};
+
+// A link is up while its other end runs. As with a real one, nobody notices that it was cut.
+class NodeLoops::Links final : public server::PeerServices {
+ public:
+  Links(Simulation& simulation, Node& node) : simulation_(simulation), node_(node) {}
+
+  std::shared_ptr<const std::vector<raft::Member>> members() const override {
+    return node_.members();
+  }
+  bool reaches(raft::NodeId member) const override {
+    const Node* other = simulation_.find(member);
+    return other != nullptr && other != &node_ && other->running() &&
+           simulation_.machines().dials(node_.id(), member);
+  }
+  std::vector<raft::NodeId> reached_members(server::Audience audience) const override {
+    const auto all = members();
+    const raft::Member* self = raft::find_member(*all, node_.id());
+    std::vector<raft::NodeId> reached;
+    for (const raft::Member& member : *all) {
+      const bool near =
+          !member.replica || (self != nullptr && self->replica && self->site == member.site);
+      if ((near || audience == server::Audience::kAll) && reaches(member.id)) {
+        reached.push_back(member.id);
+      }
+    }
+    return reached;
+  }
+  void send(raft::NodeId to, peer::Message message) override {
+    simulation_.network().send(node_, to, std::move(message));
+  }
+  void send_later(raft::NodeId to, peer::Message message) override { send(to, std::move(message)); }
+  void broadcast(peer::Message message) override {
+    for (const raft::NodeId member : reached_members(server::Audience::kAll)) send(member, message);
+  }
+
+  void set_users_required(bool) override {}
+  void note_users_known() override {}
+  void post_add(std::string, replica::AdminDone) override { CHECK(false, "not simulated"); }
+  void post_takeover(identity::TakeoverRequest, server::TakeoverDone) override {
+    CHECK(false, "not simulated");
+  }
+  identity::Lineage lineage() const override { return {}; }
+  std::vector<std::string> rivals() const override { return {}; }
+
+ private:
+  Simulation& simulation_;
+  Node& node_;
+};
+
+// Like Node::make_loops. The values of the clients are too small for long reads.
+NodeLoops::NodeLoops(Simulation& simulation, Node& node, replica::NodeState& state,
+                     replica::Snapshotter& snapshotter)
+    : settings_(config_of_loops(simulation.world(), node)),
+      identity_{node.id(), std::string(32, 'c'), std::string(40, 'e'), node.clock().wall_ms(),
+                simulation.world().random()},
+      links_(std::make_unique<Links>(simulation, node)),
+      loops_(std::make_unique<server::LoopGroup>()) {
+  history_table_.add(server::history_commands());
+  long_reads_ =
+      std::make_unique<server::LongReads>(node.store(), state, node.clock(), settings_, *loops_, 0);
+  services_.reset(new server::NodeServices{node.clock(), state, simulation.table(), history_table_,
+                                           settings_, node.store(), node.raft(), snapshotter,
+                                           *links_, *loops_, *long_reads_, identity_,
+                                           [](server::ShutdownMode) {}, server::FailedLogins(0)});
+  auto topology = std::make_shared<server::Topology>();
+  topology->self = node.id();
+  services_->publish_topology(std::move(topology));
+  const uint64_t count = 1 + simulation.world().random(kClientLoopsMax);
+  for (uint32_t number = 0; number < count; ++number) {
+    Driver& driver = *drivers_.emplace_back(std::make_unique<Driver>(simulation, node));
+    auto loop = std::make_unique<server::ClientLoop>(number, *services_, &driver);
+    driver.attach(*loop);
+    loops_->add(std::move(loop));
+    driver.wake();
+  }
+  loops_->use_cluster_ids(identity_.run);
+  loops_->start();
+}
+
+NodeLoops::~NodeLoops() = default;
+
+replica::ClientGateway& NodeLoops::gateway() {
+  return *loops_;
+}
+
+// Like Peers::peer_message.
+bool NodeLoops::from_peer(raft::NodeId from, const peer::Message& message) {
+  if (const auto* published = std::get_if<peer::PublishedMessage>(&message)) {
+    loops_->published_by(from, *published);
+    return true;
+  }
+  const auto* request = std::get_if<peer::Request>(&message);
+  if (request == nullptr || !server::is_survey_note(*request)) return false;
+  if (raft::find_member(*links_->members(), from) != nullptr) {
+    server::pass_survey_note(*services_, true, from, request->words);
+  }
+  return true;
+}
+
+std::shared_ptr<Pipe> NodeLoops::connect(Pipe::Reader reader) {
+  const uint64_t session_id = loops_->next_session_id();
+  Driver& driver = *drivers_[loops_->loop_of(session_id).number()];
+  auto pipe = std::make_shared<Pipe>(driver, session_id, std::move(reader));
+  driver.add(pipe);
+  return pipe;
+}
+
+}  // namespace kvorum::sim
