@@ -40,7 +40,7 @@ Connections::Connections(Simulation& simulation, Node& node, replica::RaftStage&
       raft_(raft),
       clock_(node),
       pending_reads_(*this),
-      writes_(0, raft, kBatchBytesMax, kInFlightBytesMax, kValueBytesMax),
+      writes_(kConnectionsLoop, raft, kBatchBytesMax, kInFlightBytesMax, kValueBytesMax),
       reader_(node.store(), node.state()) {
   constexpr std::array kConsistencies = {Consistency::kLinearizable, Consistency::kLease,
                                          Consistency::kEventual, Consistency::kEventual};
@@ -321,7 +321,7 @@ void Connections::applied_moved() {
 }
 
 void Connections::ask(uint64_t context, bool lease) {
-  raft_.post(replica::RaftStage::Read{0, context, lease});
+  raft_.post(replica::RaftStage::Read{kConnectionsLoop, context, lease});
 }
 
 Session* Connections::find(uint32_t slot, uint64_t) {
