@@ -461,7 +461,7 @@ void Node::tick() {
   topology_->look();
   if (state_.has_peers.load()) loops_.use_cluster_ids(identity_.run);
   certificates_.reload_if_requested();
-  scrubber_->look();
+  if (!gave_up_store_) scrubber_->look();  // its files are gone, which is no damage
   if (take_stop_signal()) stop();
   hand_over();
   if (on_tick_) on_tick_();

@@ -226,9 +226,14 @@ class Clients:
         self.absent.update(gone)
 
     def restart(self):
-        for node in self.choices.sample(self.cluster.nodes, self.choices.choice([1, 3])):
+        chosen = self.choices.sample(self.cluster.nodes, self.choices.choice([1, 3]))
+        for node in chosen:
             node.kill()
-        self.cluster.restart_dead()
+        # A member that has given up its store only answers once the others are back.
+        for node in chosen:
+            node.launch()
+        for node in chosen:
+            harness.wait_until(node.ready, f"node {node.name} answers PING", SECONDS)
 
     def step(self):
         steps = [self.grow, self.copy, self.copy_in_script, self.give_deadlines, self.delete]
