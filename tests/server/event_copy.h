@@ -51,7 +51,9 @@ class EventCopy {
     Contents all;
     for (const auto& [name, key] : keys_) {
       std::deque<std::string>& items = all[name] = key.items;
-      for (const auto& [element, value] : key.named) items.push_back(element + "=" + value);
+      for (const auto& [element, value] : key.named) {
+        items.emplace_back(element).append("=").append(value);
+      }
       if (!key.named.empty()) std::ranges::sort(items);
     }
     return all;
