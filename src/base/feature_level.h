@@ -115,6 +115,10 @@ class FeatureLevel {
   constexpr bool has_rival_takeovers() const { return number_ >= 11; }
   // The history leaves out the values of keys with certain prefixes.
   constexpr bool has_secret_prefixes() const { return number_ >= 11; }
+  // A transaction logs the PUBLISH commands that precede a script's messages.
+  constexpr bool has_logged_messages() const { return number_ >= 11; }
+  // Client loops send each other peer::LoopMessage, instead of requests and published messages.
+  constexpr bool has_loop_channel() const { return number_ >= 11; }
 
  private:
   uint32_t number_ = 0;
@@ -147,6 +151,8 @@ inline constexpr FeatureLevel kSites = first_level_with(&FeatureLevel::has_sites
 inline constexpr FeatureLevel kKeyRanges = first_level_with(&FeatureLevel::has_key_ranges);
 inline constexpr FeatureLevel kOneOrder = first_level_with(&FeatureLevel::has_one_order);
 inline constexpr FeatureLevel kManyDatabases = first_level_with(&FeatureLevel::has_many_databases);
+inline constexpr FeatureLevel kLoggedMessages =
+    first_level_with(&FeatureLevel::has_logged_messages);
 inline constexpr FeatureLevel kSecretPrefixes =
     first_level_with(&FeatureLevel::has_secret_prefixes);
 

@@ -133,25 +133,34 @@ enum Flag : uint32_t {
   // Changes the login or the protocol, or does not have exactly one reply. So it only works on a
   // Redis connection.
   kFlagNeedsConnection = 1 << 17,
-  kFlagSetsSession = 1 << 18,      // changes how the connection's later commands run
-  kFlagWhileSubscribed = 1 << 19,  // a RESP2 subscriber may send it
-  kFlagNeverQueued = 1 << 20,      // runs immediately, even between MULTI and EXEC
-  kFlagPops = 1 << 21,             // removes or delivers values, which arrive only in its reply
-  kFlagPublishes = 1 << 22,
-  // A local command that reads the store, but that @read must not grant (SYNC).
-  kFlagReadsStore = 1 << 23,
-  kFlagFreesSpace = 1 << 24,     // only removes, although it has no kFlagWrite
-  kFlagChangesShared = 1 << 25,  // client loops keep copies of what it changes, such as the users
-  kFlagSelectsKeys = 1 << 26,    // a write that finds its keys when it runs
-  kFlagForLeader = 1 << 27,      // a local command that is passed on to the leader
-  // A local command that replies at once, and neither depends on the earlier commands of its
-  // connection having run, nor changes how they are answered.
-  kFlagIndependent = 1 << 28,
+  kFlagSetsSession = 1 << 18,  // changes how the connection's later commands run
+  kFlagPops = 1 << 19,         // removes or delivers values, which arrive only in its reply
+  kFlagPublishes = 1 << 20,
+  kFlagFreesSpace = 1 << 21,     // only removes, although it has no kFlagWrite
+  kFlagChangesShared = 1 << 22,  // client loops keep copies of what it changes, such as the users
+  kFlagSelectsKeys = 1 << 23,    // a write that finds its keys when it runs
+  kFlagMovesValues = 1 << 24,    // gives values other names: that of its first key, or all
+  kFlagEditsString = 1 << 25,    // changes a part of a string, so only the chunks that it touches
+};
+
+// What a local command needs besides its connection and its node.
+enum class Needs : uint8_t {
+  kNothing,
+  kStore,   // it reads the store, although @read must not grant it (SYNC)
+  kLeader,  // it is passed on to the leader
+};
+
+// When the server's dispatch runs a local command.
+struct LocalRules {
+  Needs needs = Needs::kNothing;
+  // It replies at once, and neither depends on the earlier commands of its connection having run,
+  // nor changes how they are answered.
+  bool independent = false;
+  bool never_queued = false;      // it runs immediately, even between MULTI and EXEC
+  bool while_subscribed = false;  // a RESP2 subscriber may send it
   // A node serves it before it has the cluster's keys and users. It must not show a key, a user, an
   // option or another client, or change anything but its own connection.
-  kFlagWhileJoining = 1 << 29,
-  kFlagMovesValues = 1 << 30,   // gives values other names: that of its first key, or all
-  kFlagEditsString = 1U << 31,  // changes a part of a string, so only the chunks that it touches
+  bool while_joining = false;
 };
 
 // For the few commands that the server's dispatch has rules of their own for.
@@ -162,7 +171,15 @@ enum class Role : uint8_t {
   kSelect,
   kAuth,
   kHello,
+  kSubscribe,
+  kPatternSubscribe,
+  kShardSubscribe,
+  kUnsubscribe,  // of any kind
+  kSetsOptions,
+  kChangesUsers,
+  kCountsKeys,
   kListing,   // returns the keys that the user may read, and a watch may continue it
+  kArchive,   // reads the log for an archiver
   kTakeover,  // is made for a cluster without a leader
 };
 
@@ -219,7 +236,11 @@ struct CommandSpec {
   // By how much an argument may exceed the maximum size of a value.
   uint32_t value_frame_bytes = 0;
   Role role = Role::kNone;
+  LocalRules rules = {};
 };
+
+// In front of the name of PUBLISH or SPUBLISH: the row that publishes when its entry is applied.
+inline constexpr std::string_view kLoggedPrefix = "log";
 
 // The feature level that the cluster must have reached for this call.
 inline FeatureLevel level_of(const CommandSpec& spec, Args args) {
@@ -239,6 +260,15 @@ constexpr bool checks_permissions_late(const CommandSpec& spec) {
 constexpr bool is_pop(const CommandSpec& spec) {
   return has_flag(spec, kFlagPops);
 }
+// Whether its arguments may name watches besides channels.
+constexpr bool may_watch(const CommandSpec& spec) {
+  return spec.role == Role::kSubscribe || spec.role == Role::kPatternSubscribe;
+}
+
+constexpr bool subscribes(const CommandSpec& spec) {
+  return may_watch(spec) || spec.role == Role::kShardSubscribe;
+}
+
 constexpr bool edits_string(const CommandSpec& spec) {
   return has_flag(spec, kFlagEditsString);
 }

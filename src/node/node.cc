@@ -332,13 +332,10 @@ void Node::make_loops() {
   };
   topology_ = std::make_unique<TopologyTracker>(*services_, sentinel_ ? announce : nullptr);
   for (uint32_t number = 0; number < io_threads_of(config_); ++number) {
-    loops_.add(std::make_unique<ClientLoop>(number, *services_));
+    loops_.add(*services_);
   }
-  peers_->on_survey_note([this](raft::NodeId from, std::vector<std::string> note) {
-    pass_survey_note(*services_, loops_started_.load(), from, std::move(note));
-  });
-  peers_->on_published([this](raft::NodeId from, peer::PublishedMessage message) {
-    if (loops_started_.load()) loops_.published_by(from, std::move(message));
+  peers_->on_loop_message([this](raft::NodeId from, peer::Message message) {
+    loops_.from_peer(from, std::move(message));
   });
   // With a single loop, all writes come from it. While the disk is fast, it also runs the stages of
   // the write path itself.

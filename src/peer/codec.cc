@@ -30,6 +30,7 @@ namespace kvorum::peer {
 //   "forward" data
 //   "refused" incarnation sequence
 //   "publish" shard:flag channel message
+//   "loops" note-kind:number bulk:flag body
 //   "request" id word*
 //   "answer" id ok:flag text
 //
@@ -51,6 +52,7 @@ constexpr std::string_view kTimeoutNow = "timeout-now";
 constexpr std::string_view kForward = "forward";
 constexpr std::string_view kRefused = "refused";
 constexpr std::string_view kPublish = "publish";
+constexpr std::string_view kLoops = "loops";
 constexpr std::string_view kRequest = "request";
 constexpr std::string_view kAnswer = "answer";
 
@@ -198,6 +200,9 @@ struct MessageWriter {
   void operator()(const PublishedMessage& published) const {
     put_command(sink, kPublish, published.shard, std::string_view(published.channel),
                 std::string_view(published.message));
+  }
+  void operator()(const LoopMessage& message) const {
+    put_command(sink, kLoops, uint64_t{message.kind}, message.bulk, std::string_view(message.body));
   }
   void operator()(const Request& request) const {
     std::vector<std::string> words{to_word(kRequest), to_word(request.id)};
@@ -414,6 +419,14 @@ Message read_publish(WordReader& in) {
   return published;
 }
 
+Message read_loops(WordReader& in) {
+  LoopMessage message;
+  message.kind = static_cast<uint8_t>(std::min<uint64_t>(in.number(), UINT8_MAX));
+  message.bulk = in.flag();
+  message.body = in.text();
+  return message;
+}
+
 Message read_request(WordReader& in) {
   Request request;
   request.id = in.number();
@@ -446,6 +459,7 @@ constexpr std::array kKinds{
     Kind{kForward, read_forward},
     Kind{kRefused, read_refused},
     Kind{kPublish, read_publish},
+    Kind{kLoops, read_loops},
     Kind{kRequest, read_request},
     Kind{kAnswer, read_answer},
 };
@@ -463,6 +477,7 @@ struct WireBytes {
   size_t operator()(const PublishedMessage& published) const {
     return kFixed + published.channel.size() + published.message.size();
   }
+  size_t operator()(const LoopMessage& message) const { return kFixed + message.body.size(); }
   size_t operator()(const Request& request) const {
     size_t bytes = kFixed;
     for (const auto& word : request.words) bytes += word.size() + kHeader;

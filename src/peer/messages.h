@@ -24,7 +24,14 @@ struct BatchRefused {
   uint64_t sequence = 0;
 };
 
-// PUBLISH and SPUBLISH, forwarded to the subscribers on every node.
+// What the client loops of one member tell those of another (server/client/channel).
+struct LoopMessage {
+  uint8_t kind = 0;
+  bool bulk = false;  // it takes the bulk connection, in order with the others there
+  std::string body;
+};
+
+// Below feature level 11: PUBLISH and SPUBLISH, forwarded to the subscribers on every node.
 struct PublishedMessage {
   std::string channel;
   std::string message;
@@ -42,7 +49,7 @@ struct Answer {
   std::string text;  // the answer, or a complete error text
 };
 
-using Message =
-    std::variant<raft::Envelope, ForwardedBatch, BatchRefused, PublishedMessage, Request, Answer>;
+using Message = std::variant<raft::Envelope, ForwardedBatch, BatchRefused, PublishedMessage,
+                             Request, Answer, LoopMessage>;
 
 }  // namespace kvorum::peer

@@ -25,6 +25,7 @@ bool keeps_order(const Message& message) {
   if (envelope != nullptr) {
     return std::holds_alternative<raft::AppendRequest>(envelope->message);
   }
+  if (const auto* of_loops = std::get_if<LoopMessage>(&message)) return of_loops->bulk;
   return std::holds_alternative<ForwardedBatch>(message) ||
          std::holds_alternative<PublishedMessage>(message);
 }

@@ -185,6 +185,7 @@ class RaftStage final : public Stage {
   void from_peer(raft::NodeId from, peer::BatchRefused& refused);
   // These go from the network to the client loops.
   static void from_peer(raft::NodeId /*from*/, peer::PublishedMessage& /*message*/) {}
+  static void from_peer(raft::NodeId /*from*/, peer::LoopMessage& /*message*/) {}
   void from_peer(raft::NodeId from, peer::Request& request);
   void from_peer(raft::NodeId from, peer::Answer& answer);
   void heard_note(raft::NodeId from, const std::vector<std::string>& note);

@@ -67,6 +67,7 @@ struct BatchOutcome {
   // With an error: a state in which this node's newest batch has at most this index
   // (storage::Proposer) contains neither this batch nor a later one.
   raft::Index unexecuted_at = {};
+  bool timed_out = false;  // the error came after server.request_timeout_ms
 };
 
 // Notices, and the changes of revisions after `after`, up to `through`, to keys that anyone listens

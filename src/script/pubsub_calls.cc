@@ -60,6 +60,18 @@ constexpr command::CommandSpec publishing_row(std::string_view name, command::Wr
           .handler = write};
 }
 
+constexpr command::CommandSpec logged_row(std::string_view name, command::Write write) {
+  command::CommandSpec row = publishing_row(name, write);
+  row.flags |= command::kFlagOnlyInLog;
+  row.level = kLoggedMessages;
+  return row;
+}
+
+constexpr command::CommandSpec kLoggedMessageRows[] = {
+    logged_row("logpublish", {call_publish<false>}),
+    logged_row("logspublish", {call_publish<true>}),
+};
+
 constexpr command::CommandSpec counting_row(std::string_view name, int arity, command::Read read) {
   return {.name = name,
           .arity = arity,
@@ -83,6 +95,10 @@ constexpr command::CommandSpec kPubSubCallRows[] = {
 
 std::span<const command::CommandSpec> pubsub_calls() {
   return kPubSubCallRows;
+}
+
+std::span<const command::CommandSpec> logged_message_commands() {
+  return kLoggedMessageRows;
 }
 
 }  // namespace kvorum::script

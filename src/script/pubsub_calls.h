@@ -10,4 +10,7 @@ namespace kvorum::script {
 
 std::span<const command::CommandSpec> pubsub_calls();
 
+// PUBLISH and SPUBLISH as commands of a logged transaction, with command::kLoggedPrefix in front.
+std::span<const command::CommandSpec> logged_message_commands();
+
 }  // namespace kvorum::script

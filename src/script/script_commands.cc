@@ -6,6 +6,7 @@
 #include "script/commands.h"
 #include "script/digest.h"
 #include "script/invocation.h"
+#include "script/pubsub_calls.h"
 #include "script/rows.h"
 
 namespace kvorum::script {
@@ -221,6 +222,7 @@ std::optional<bool> declares_no_writes(Keyspace& keys, const command::CommandSpe
 void add_script_commands(command::CommandTable& table) {
   table.add(kScriptCommandRows);
   table.add(function_commands());
+  table.add(logged_message_commands());
 }
 
 }  // namespace kvorum::script

@@ -141,6 +141,11 @@ TEST(Codec, CarriesWhatIsNotRafts) {
     EXPECT_EQ(std::get<PublishedMessage>(publish).channel, data);
     EXPECT_EQ(std::get<PublishedMessage>(publish).message, "m" + data);
     EXPECT_TRUE(std::get<PublishedMessage>(publish).shard);
+
+    const Message of_loops = travel(LoopMessage{3, true, data});
+    EXPECT_EQ(std::get<LoopMessage>(of_loops).kind, 3);
+    EXPECT_TRUE(std::get<LoopMessage>(of_loops).bulk);
+    EXPECT_EQ(std::get<LoopMessage>(of_loops).body, data);
     const Message request = travel(Request{kMax, {data, "", data}});
     EXPECT_EQ(std::get<Request>(request).id, kMax);
     EXPECT_EQ(std::get<Request>(request).words, (std::vector<std::string>{data, "", data}));

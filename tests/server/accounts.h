@@ -8,7 +8,7 @@ namespace kvorum::server {
 inline void allow_all_keys(Session& session) {
   session.account = std::make_shared<const Account>(
       Account{.readable = {.in_named = {}, .elsewhere = {true, {}}}});
-  session.authenticated = true;
+  session.login.authenticated = true;
 }
 
 }  // namespace kvorum::server

@@ -9,18 +9,27 @@
 namespace kvorum::server {
 namespace {
 
-// The names of the rows with this flag, sorted.
-std::string rows_flagged(command::Flag flag) {
+// The names of the rows that have a property, sorted.
+template <class Has>
+std::string rows_where(Has has) {
   command::CommandTable table;
   add_all_rows(table);
   std::vector<std::string> names;
   for (const command::CommandSpec* row : table.all_rows()) {
-    if (has_flag(*row, flag)) names.emplace_back(row->name);
+    if (has(*row)) names.emplace_back(row->name);
   }
   std::ranges::sort(names);
   std::string text;
   for (const std::string& name : names) text += text.empty() ? name : " " + name;
   return text;
+}
+
+std::string rows_flagged(command::Flag flag) {
+  return rows_where([flag](const command::CommandSpec& row) { return has_flag(row, flag); });
+}
+
+std::string rows_with(bool command::LocalRules::*rule) {
+  return rows_where([rule](const command::CommandSpec& row) { return row.rules.*rule; });
 }
 
 // COMMAND does not report these flags, so the comparisons with Redis do not see them.
@@ -35,9 +44,9 @@ TEST(CommandFlags, MarkWhatCannotShareAConnection) {
 
 TEST(CommandFlags, MarkWhatRunsInSubscriptionsAndTransactions) {
   EXPECT_EQ(
-      rows_flagged(command::kFlagWhileSubscribed),
+      rows_with(&command::LocalRules::while_subscribed),
       "ping psubscribe punsubscribe quit reset ssubscribe subscribe sunsubscribe unsubscribe");
-  EXPECT_EQ(rows_flagged(command::kFlagNeverQueued), "discard exec multi quit reset watch");
+  EXPECT_EQ(rows_with(&command::LocalRules::never_queued), "discard exec multi quit reset watch");
 }
 
 TEST(CommandFlags, MarkWritesWhoseValuesArriveOnlyInTheReply) {

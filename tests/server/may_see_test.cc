@@ -30,12 +30,12 @@ class MaySee : public ::testing::Test {
     for (Session* session : {&friend_, &stranger_}) {
       session->id = session == &friend_ ? 1 : 2;
       allow_all_keys(*session);
-      session->authenticated = session == &friend_;
+      session->login.authenticated = session == &friend_;
     }
   }
 
   static void subscribe(PubSub& pubsub, Session& session, bool watch, const std::string& target) {
-    Subscription& subscription = session.patterns[target];
+    Subscription& subscription = session.subscriptions.patterns[target];
     subscription.session = &session;
     subscription.kind = SubscriptionKind::kPattern;
     subscription.name = subscription.target = target;
@@ -72,7 +72,7 @@ class MaySee : public ::testing::Test {
 TEST_F(MaySee, IsWhatAPasswordGives) {
   EXPECT_TRUE(may_see(friend_, "k"));
   EXPECT_FALSE(may_see(stranger_, "k"));
-  stranger_.authenticated = true;
+  stranger_.login.authenticated = true;
   EXPECT_TRUE(may_see(stranger_, "k"));
 }
 

@@ -228,12 +228,11 @@ TEST_P(StreamCommands, AreForgottenWithTheirConnection) {
   EXPECT_EQ(client_.text("SET", "k", "1"), "OK");
 }
 
-TEST_P(StreamCommands, AnswerAClientThatSendsNoMore) {
+TEST_P(StreamCommands, EndWithoutAReplyWhenTheClientSendsNoMore) {
   TestClient reader(harness_);
   reader.send("XREAD", "BLOCK", "0", "STREAMS", "__watch__:k", "$");
   ASSERT_TRUE(blocked());
   reader.end_output();
-  EXPECT_TRUE(reader.receive().is_null());
   EXPECT_TRUE(reader.closed_by_server());
 }
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/splitmix64.h"
-#include "server/client/loop_notes.h"
+#include "server/client/channel/channel.h"
 #include "server/client/waiting/pushes_in_flight.h"
 #include "server/client/waiting/waiter_exchange.h"
 
@@ -47,8 +47,8 @@ class LinesOfLoops {
     loops[loop].touched = true;
     return {number, loop};
   }
-  size_t turns(size_t loop, WaitingLines::Supply supply) const {
-    return loops[loop].lines.turns("k", "list", supply).size();
+  size_t offers(size_t loop, WaitingLines::Supply supply) const {
+    return loops[loop].lines.offers("k", "list", supply).size();
   }
   void send_notes(Loop& from) {
     for (const std::string& note : from.exchange.take_notes(from.applied, from.able)) {
@@ -65,7 +65,7 @@ class LinesOfLoops {
     }
   }
   void pass_patience(size_t first_loop = 0) {
-    for (uint64_t tick = 0; tick < WaiterExchange::kPatienceTicks + 2; ++tick) {
+    for (uint64_t tick = 0; tick < WaiterExchange::kSilentTicksMax + 2; ++tick) {
       for (size_t i = first_loop; i < loops.size(); ++i) loops[i].exchange.tick(loops[i].applied);
       exchange();
     }
@@ -87,7 +87,7 @@ class LinesOfLoops {
     loop.exchange.catch_up(loop.applied);
     if (std::exchange(loop.touched, false) && !loop.lines.first_idle("k").empty()) {
       const uint64_t length = log[loop.applied].length;
-      for (const auto turn : loop.lines.turns("k", "list", {length, length})) {
+      for (const auto turn : loop.lines.offers("k", "list", {length, length})) {
         loop.lines.begin_try(turn, "k");
         loop.tries.push_back(turn.number);
       }
@@ -164,8 +164,8 @@ TEST(WaitingLines, LeaveNoElementLyingAfterNotesWereLost) {
     for (size_t loop = 0; loop < all.loops.size(); ++loop) {
       const uint64_t last = all.join(loop).number;
       const WaitingLines& lines = all.loops[loop].lines;
-      ASSERT_FALSE(lines.turn_of_last(last, 0, {waiting, waiting})) << "seed " << seed;
-      ASSERT_TRUE(lines.turn_of_last(last, 0, {waiting + 1, waiting + 1})) << "seed " << seed;
+      ASSERT_FALSE(lines.offer_to_last(last, 0, {waiting, waiting})) << "seed " << seed;
+      ASSERT_TRUE(lines.offer_to_last(last, 0, {waiting + 1, waiting + 1})) << "seed " << seed;
     }
   }
 }
@@ -175,9 +175,9 @@ TEST(WaitingLines, NeedStoredElementsForBothIfTriesRace) {
   all.join(0, 2);
   all.exchange();
   all.join(1, 3);
-  EXPECT_EQ(all.turns(0, {0, 1}), 1U);
-  EXPECT_EQ(all.turns(1, {4, 9}), 0U);
-  EXPECT_EQ(all.turns(1, {5, 5}), 1U);
+  EXPECT_EQ(all.offers(0, {0, 1}), 1U);
+  EXPECT_EQ(all.offers(1, {4, 9}), 0U);
+  EXPECT_EQ(all.offers(1, {5, 5}), 1U);
 }
 
 TEST(WaitingLines, PassOverALoopWhileItIsSilentOrLagsOrCannotWrite) {
@@ -186,15 +186,15 @@ TEST(WaitingLines, PassOverALoopWhileItIsSilentOrLagsOrCannotWrite) {
     for (int i = 0; i < 10'000; ++i) all.join(0);
     all.pass_patience();
     all.join(1);
-    EXPECT_EQ(all.turns(1, {10'000, 10'000}), 0U);
+    EXPECT_EQ(all.offers(1, {10'000, 10'000}), 0U);
     all.loops[0].able = fault != "unable";
     all.loops[1].applied = fault == "lags" ? 1 : 0;
     all.pass_patience(fault == "silent" ? 1 : 0);
-    EXPECT_EQ(all.turns(1, {1, 1}), 1U) << fault;
+    EXPECT_EQ(all.offers(1, {1, 1}), 1U) << fault;
     all.loops[0].able = true;
     all.loops[0].applied = 1;
     all.pass_patience();
-    EXPECT_EQ(all.turns(1, {10'000, 10'000}), 0U) << fault;
+    EXPECT_EQ(all.offers(1, {10'000, 10'000}), 0U) << fault;
   }
 }
 

@@ -67,7 +67,7 @@ class WatchFeedTest : public ::testing::Test, public WatchSink {
   }
   // The same, without ending the turn.
   Subscription& begin_watch(Session& session, const std::string& name, bool pattern = false) {
-    auto& names = pattern ? session.patterns : session.channels;
+    auto& names = pattern ? session.subscriptions.patterns : session.subscriptions.channels;
     Subscription& subscription = names[name];
     const WatchChannel channel = *parse_watch_channel(name);
     subscription.session = &session;

@@ -19,7 +19,7 @@ using ::testing::IsEmpty;
 
 TEST_F(WatchFeedTest, ShowsNobodyWhatHeMayNotSee) {
   Session& stranger = session();
-  stranger.authenticated = false;
+  stranger.login.authenticated = false;
   const Subscription& live = watch(stranger, "__watch__@now:*", true);
   set("k");
   const Subscription& replayed = watch(stranger, "__watch__@0-0:k");
@@ -353,7 +353,7 @@ TEST_F(WatchFeedTest, NeedsNoHistoryForAWatchFromNow) {
   watch(session(), "__watch__:other");
   set("k", false);  // its events are still on their way
   Session& owner = session();
-  Subscription& now = owner.channels["now"];
+  Subscription& now = owner.subscriptions.channels["now"];
   now.session = &owner;
   now.watch = now.marked = now.marked_first = true;
   now.target = "k";
@@ -367,7 +367,7 @@ TEST_F(WatchFeedTest, NeedsNoHistoryForAWatchFromNow) {
 TEST_F(WatchFeedTest, GivesAWatchFromNowItsChangesBesideOneThatWaitsForItsId) {
   Session& both = session();
   watch(both, "__watch__@999-0:a");
-  Subscription& now = both.channels["now"];
+  Subscription& now = both.subscriptions.channels["now"];
   now.session = &both;
   now.watch = true;
   now.target = "b";
@@ -415,7 +415,7 @@ TEST_F(WatchFeedTest, LosesNothingInAnyOrderOfThings) {
           EventId after{last.revision - std::min(last.revision, chance(10)), 0};
           after = std::max(after, floor);
           const std::string name = fmt::format("__watch__@{}:*", after);
-          if (owner.patterns.contains(name)) break;
+          if (owner.subscriptions.patterns.contains(name)) break;
           watched.push_back({&watch(owner, name, true), after});
           break;
         }
@@ -464,7 +464,7 @@ TEST_F(WatchFeedTest, LosesNothingInAnyOrderOfThings) {
       ASSERT_EQ(seen, expected) << "from " << watch.after.to_string();
     }
     for (Session& owner : sessions_) {
-      for (auto& [name, subscription] : owner.patterns) feed_.unwatch(subscription);
+      for (auto& [name, subscription] : owner.subscriptions.patterns) feed_.unwatch(subscription);
     }
     sessions_.clear();
     room_.clear();

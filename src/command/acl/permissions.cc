@@ -58,12 +58,11 @@ std::optional<Denial> check_keys(const Patterns& allowed, const CommandSpec& spe
 std::optional<Denial> check_channels(const Patterns& allowed, const CommandSpec& spec, Args args) {
   if (allowed.all || (spec.flags & kFlagPubSub) == 0) return std::nullopt;
   const bool publishes = has_flag(spec, kFlagPublishes);
-  const bool by_pattern = spec.name == "psubscribe";
-  const bool may_watch = by_pattern || spec.name == "subscribe";
-  if (!publishes && !may_watch && spec.name != "ssubscribe") return std::nullopt;
+  const bool by_pattern = spec.role == Role::kPatternSubscribe;
+  if (!publishes && !subscribes(spec)) return std::nullopt;
   for (size_t i = 1; i < (publishes ? 2 : args.size()); ++i) {
     // Watches depend on the permissions for keys instead.
-    if (may_watch && is_watch_channel(args[i])) continue;
+    if (may_watch(spec) && is_watch_channel(args[i])) continue;
     if (by_pattern ? allowed.contain(args[i], kMayBoth) : allowed.allow(args[i], kMayBoth))
       continue;
     return Denial{Reason::kChannel, std::string(args[i]), i};

@@ -1,6 +1,7 @@
 #include "command/acl/user_versions.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -84,7 +85,12 @@ std::string refusal_by_rules(const User& user, const CommandTable& table, Args a
                              const WorkLimits& limits) {
   const CommandSpec& spec = *table.find(args);
   if (has_flag(spec, kFlagOnlyInLog)) {
-    const Args original = spec.name == "users" ? client_command_of(args[1]) : Args();
+    Args original = spec.name == "users" ? client_command_of(args[1]) : Args();
+    std::array<std::string_view, 3> message;
+    if (has_flag(spec, kFlagPublishes)) {
+      message = {spec.name.substr(kLoggedPrefix.size()), args[1], args[2]};
+      original = message;
+    }
     const CommandSpec* const row = original.empty() ? nullptr : table.find(original);
     const bool allowed =
         row != nullptr && !check(user, table, *row, original, {0, limits.databases});

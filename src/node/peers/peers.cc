@@ -13,7 +13,7 @@
 #include "peer/handshake.h"
 #include "peer/snapshot_protocol.h"
 #include "raft/configuration.h"
-#include "server/client/cluster/surveys.h"
+#include "server/client/channel/channel.h"
 
 namespace kvorum::server {
 
@@ -241,16 +241,18 @@ void Peers::peer_refused_us(raft::NodeId, std::string why) {
 }
 
 void Peers::peer_message(raft::NodeId from, peer::Message message) {
-  if (raft::find_member(*members(), from) == nullptr) {
+  const bool is_member = raft::find_member(*members(), from) != nullptr;
+  if (!is_member) {
     identity_->tell([from](identity::Core& core) { core.heard_from_stranger(from); });
   }
-  if (auto* published = std::get_if<peer::PublishedMessage>(&message)) {
-    return on_published_(from, std::move(*published));
-  }
-  auto* request = std::get_if<peer::Request>(&message);
-  if (request != nullptr && is_survey_note(*request)) {
-    if (raft::find_member(*members(), from) == nullptr) return;
-    return on_survey_note_(from, std::move(request->words));
+  if (LoopChannel::carries(message)) {
+    // A member that this node does not know yet may publish, but ask nothing.
+    const auto* typed = std::get_if<peer::LoopMessage>(&message);
+    const bool has_messages = typed != nullptr
+                                  ? typed->kind == static_cast<uint8_t>(NoteKind::kMessages)
+                                  : std::holds_alternative<peer::PublishedMessage>(message);
+    if (has_messages || is_member) on_loop_message_(from, std::move(message));
+    return;
   }
   large_messages_->pass({from, std::move(message)});
 }

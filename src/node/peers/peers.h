@@ -50,12 +50,10 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
     on_diverged_ = std::move(diverged);
     on_rebuilt_ = std::move(rebuilt);
   }
-  // Sets who gets the notes of server::Surveys, on the network's thread. Call this before start().
-  using SurveyNote = std::function<void(raft::NodeId from, std::vector<std::string> note)>;
-  void on_survey_note(SurveyNote heard) { on_survey_note_ = std::move(heard); }
-  // The same for published messages.
-  using MessageHeard = std::function<void(raft::NodeId from, peer::PublishedMessage message)>;
-  void on_published(MessageHeard heard) { on_published_ = std::move(heard); }
+  // Sets who gets the messages for the client loops, on the network's thread. Call this before
+  // start().
+  using LoopMessageHeard = std::function<void(raft::NodeId from, peer::Message message)>;
+  void on_loop_message(LoopMessageHeard heard) { on_loop_message_ = std::move(heard); }
   void start();
   // No more messages arrive after it returns. Call this before the raft stage ends.
   void stop();
@@ -125,8 +123,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   const Certificates& certificates_;
   std::function<void(std::string)> on_diverged_;
   std::function<void()> on_rebuilt_;
-  SurveyNote on_survey_note_;
-  MessageHeard on_published_;
+  LoopMessageHeard on_loop_message_;
   raft::Member self_;
   std::string stopped_path_;
   Asker asker_;

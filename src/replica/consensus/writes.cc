@@ -188,6 +188,7 @@ void Writes::tick() {
 void Writes::refuse(const BatchOrigin& origin, std::string_view error) {
   if (!origin.claim_answer()) return;
   BatchOutcome outcome{origin.batch, {}, std::string(error)};
+  outcome.timed_out = error == kBusy || error == kNoLeaderToWrite || error == kUncertain;
   // A batch that `order_` knows to be executed is no longer pending.
   const storage::Proposer* own = storage::find_proposer(order_.executed(), pending_batches_.node());
   if (own != nullptr) outcome.unexecuted_at = own->index;

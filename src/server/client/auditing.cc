@@ -10,8 +10,8 @@ namespace {
 constexpr size_t kAuditedTextBytesMax = 128;
 
 std::string encoded_author(const Session& session) {
-  const std::string_view name = std::string_view(session.name).substr(0, kAuditedTextBytesMax);
-  return command::Author{session.account->user.name, session.address, name}.encode();
+  const std::string_view name = std::string_view(session.info.name).substr(0, kAuditedTextBytesMax);
+  return command::Author{session.account->user.name, session.info.address, name}.encode();
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // ClientContext: gives a local command access to its connection, its loop and its node. The command
-// replies immediately through reply(), or later through defer().
+// replies immediately through reply(), or later through reply_later().
 #pragma once
 
 #include <chrono>
@@ -10,36 +10,26 @@
 
 #include "command/executable.h"
 #include "command/spec.h"
-#include "server/node_services.h"
-#include "server/session/session.h"
+#include "server/client/scheduler/scheduler.h"
+#include "server/session/loop_context.h"
 
 namespace kvorum::server {
 
 class ClientLoop;
 
-// Longer than any client waits, and short enough to be added to any point in time.
-inline constexpr std::chrono::milliseconds kTimeoutMax = std::chrono::hours(24 * 365 * 10);
-
-// How CLIENT UNBLOCK ends a command: as if it had timed out, or with an error.
-enum class Unblock : uint8_t { kTimeout, kError };
-inline constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
-
 using command::is_null_reply;
 
-// The right to reply to a command later, from any thread. The connection runs nothing else until
-// then, except behind PUBLISH. Copies share this right: only the first reply counts. If the client
-// has disconnected, the reply is dropped.
-class Deferred {
+// Names a request, so that any thread can reply to it. Only the first reply counts, and none if the
+// client has disconnected.
+class Responder {
  public:
-  Deferred(ClientLoop& loop, const Session& session)
-      : loop_(&loop),
-        session_(session.reference()),
-        number_(session.deferral),
-        protocol_(session.protocol) {}
+  Responder(LoopMailbox& loop, RequestId request, resp::Protocol protocol)
+      : loop_(&loop), request_(request), protocol_(protocol) {}
 
+  RequestId request() const { return request_; }
   resp::Protocol protocol() const { return protocol_; }
   // `reply` must be complete, and in this protocol.
-  void complete(std::string reply) const;
+  void complete(std::string reply) const { loop_->post_reply(request_, std::move(reply)); }
   // Writes the reply with `write(ReplyWriter&)`.
   template <class Write>
   void reply(Write&& write) const {
@@ -50,38 +40,51 @@ class Deferred {
   }
 
  private:
-  ClientLoop* loop_;
-  SessionReference session_;
-  uint64_t number_;
+  LoopMailbox* loop_;
+  RequestId request_;
   resp::Protocol protocol_;
 };
 
+// Adds the session's current command to its queue, as a request that is kElsewhere and a barrier.
+OpenRequest& hold_up(Session& session);
+
 class ClientContext {
  public:
-  ClientContext(Session& session, ClientLoop& loop, NodeServices& node, resp::ReplyWriter& reply)
-      : session_(session), loop_(loop), node_(node), reply_(reply) {}
+  // What is the same for all commands of a loop.
+  struct LoopParts {
+    ClientLoop& loop;
+    LoopContext& context;
+    Scheduler& scheduler;
+  };
+  // `request` is the command's number in the session's queue, if it has a place there.
+  ClientContext(Session& session, const LoopParts& parts, resp::ReplyWriter& reply,
+                uint64_t request = 0)
+      : session_(session), parts_(parts), reply_(reply), request_(request) {}
 
   Session& session() { return session_; }
-  ClientLoop& loop() { return loop_; }
-  NodeServices& node() { return node_; }
+  ClientLoop& loop() { return parts_.loop; }
+  NodeServices& node() { return parts_.context.node; }
+  const Config& config() const { return parts_.context.config(); }
   resp::ReplyWriter& reply() { return reply_; }
-
   // Where reply() writes if CLIENT REPLY suppresses nothing. For output that CLIENT REPLY must not
   // suppress.
   std::string& output();
 
-  Deferred defer();
-  // For commands that wait for the disk, which may hang. They fail with an error if it
-  // makes no progress.
-  Deferred defer_for_disk();
+  // The connection runs nothing else until the reply is there, except behind PUBLISH.
+  Responder reply_later();
+  // For commands that wait for the disk, which may hang. They fail with an error if it makes no
+  // progress.
+  Responder reply_after_disk();
+  // For a command that waits for what may never happen. Not in a transaction.
+  void block(std::shared_ptr<Waiter> waiter, Scheduler::Terms terms);
   // Closes the connection once the reply has been sent.
   void close_after_reply() { session_.closing = true; }
 
  private:
   Session& session_;
-  ClientLoop& loop_;
-  NodeServices& node_;
+  const LoopParts& parts_;
   resp::ReplyWriter& reply_;
+  const uint64_t request_;
 };
 
 }  // namespace kvorum::server

@@ -26,7 +26,7 @@ struct FilteredClient {
     return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(now - time).count());
   }
   std::string ip() const {
-    const std::string host = session.address.substr(0, session.address.rfind(':'));
+    const std::string host = session.info.address.substr(0, session.info.address.rfind(':'));
     return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
   }
 };
@@ -46,15 +46,15 @@ constexpr ClientProperty kClientProperties[] = {
      [](const FilteredClient& c) {
        return std::string(c.session.subscribed() ? "pubsub" : "normal");
      }},
-    {"addr", [](const FilteredClient& c) { return c.session.address; }},
-    {"laddr", [](const FilteredClient& c) { return c.session.local_address; }},
+    {"addr", [](const FilteredClient& c) { return c.session.info.address; }},
+    {"laddr", [](const FilteredClient& c) { return c.session.info.local_address; }},
     {"ip", [](const FilteredClient& c) { return c.ip(); }},
     {"user", [](const FilteredClient& c) { return c.session.account->user.name; }},
-    {"name", [](const FilteredClient& c) { return c.session.name; }},
-    {"lib-name", [](const FilteredClient& c) { return c.session.library_name; }},
-    {"lib-ver", [](const FilteredClient& c) { return c.session.library_version; }},
+    {"name", [](const FilteredClient& c) { return c.session.info.name; }},
+    {"lib-name", [](const FilteredClient& c) { return c.session.info.library_name; }},
+    {"lib-ver", [](const FilteredClient& c) { return c.session.info.library_version; }},
     {"db", [](const FilteredClient& c) { return std::to_string(c.session.database); }},
-    {"maxage", [](const FilteredClient& c) { return c.seconds_since(c.session.connected_at); },
+    {"maxage", [](const FilteredClient& c) { return c.seconds_since(c.session.info.connected_at); },
      ClientProperty::Match::kAtLeast},
     {"idle",
      [](const FilteredClient& c) {
@@ -64,7 +64,9 @@ constexpr ClientProperty kClientProperties[] = {
     {"flags", [](const FilteredClient& c) { return client_flags(c.session, c.asks); },
      ClientProperty::Match::kLetters, "OSMPxbtRBdcuAUreTIiEN"},
     {"capa",
-     [](const FilteredClient& c) { return std::string(c.session.follows_redirects ? "r" : ""); },
+     [](const FilteredClient& c) {
+       return std::string(c.session.info.follows_redirects ? "r" : "");
+     },
      ClientProperty::Match::kLetters, "r"},
 };
 

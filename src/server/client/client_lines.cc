@@ -32,7 +32,7 @@ int64_t redirect(const Session& session) {
 }
 
 std::string_view last_command(const Session& session, const AskingClient& asker) {
-  if (session.id != asker.id) return session.last_command;
+  if (session.id != asker.id) return session.info.last_command;
   return session.running ? "exec" : asker.command;
 }
 
@@ -43,21 +43,22 @@ bool is_unix_socket(std::string_view address) {
 }
 
 std::string client_flags(const Session& session, bool asks) {
+  const bool paused = session.requests.awaited() == Awaited::kEndOfPause;
   std::string letters;
   if (session.monitor) letters.push_back('O');
   if (session.subscribed()) letters.push_back('P');
   if (session.transaction.open) letters.push_back('x');
-  if ((session.deferred || session.paused) && !asks) letters.push_back('b');
+  if ((session.requests.is_held_up() || paused) && !asks) letters.push_back('b');
   if (session.tracking != nullptr) {
     letters.push_back('t');
     if (session.tracking->redirect_broken) letters.push_back('R');
     if (session.tracking->options.broadcast) letters.push_back('B');
   }
   if (session.closing) letters.push_back('c');
-  if (is_unix_socket(session.address)) letters.push_back('U');
+  if (is_unix_socket(session.info.address)) letters.push_back('U');
   if (session.consistency == Consistency::kEventual) letters.push_back('r');
   if (session.no_evict) letters.push_back('e');
-  if (session.no_touch) letters.push_back('T');
+  if (session.info.no_touch) letters.push_back('T');
   return letters.empty() ? "N" : letters;
 }
 
@@ -68,20 +69,21 @@ std::string client_line(const Session& session, Monotonic now, const AskingClien
   const size_t output = connection.output_bytes();
   const size_t queued = session.transaction.bytes;
   const size_t memory = sizeof(Session) + sizeof(net::Connection) + input + output + queued +
-                        session.name.size() + session.library_name.size() +
-                        session.library_version.size();
+                        session.info.name.size() + session.info.library_name.size() +
+                        session.info.library_version.size();
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} watch={} qbuf={} qbuf-free=0 argv-mem={} multi-mem={} rbs=0 rbp=0 obl={} oll=0 "
       "omem={} tot-mem={} events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
-      session.id, session.address, session.local_address, connection.fd(), session.name,
-      seconds(now - session.connected_at), asks ? 0 : seconds(now - connection.active_at()),
-      client_flags(session, asks), session.database, session.channels.size(),
-      session.patterns.size(), session.shard_channels.size(), queued_commands(session),
-      session.watched.size(), input, asks ? asker.argument_bytes : 0, queued, output, output,
-      memory, events(connection), last_command(session, asker), session.account->user.name,
-      redirect(session), static_cast<int>(session.protocol), session.library_name,
-      session.library_version);
+      session.id, session.info.address, session.info.local_address, connection.fd(),
+      session.info.name, seconds(now - session.info.connected_at),
+      asks ? 0 : seconds(now - connection.active_at()), client_flags(session, asks),
+      session.database, session.subscriptions.channels.size(),
+      session.subscriptions.patterns.size(), session.subscriptions.shard_channels.size(),
+      queued_commands(session), session.watched.size(), input, asks ? asker.argument_bytes : 0,
+      queued, output, output, memory, events(connection), last_command(session, asker),
+      session.account->user.name, redirect(session), static_cast<int>(session.protocol),
+      session.info.library_name, session.info.library_version);
 }
 
 }  // namespace kvorum::server

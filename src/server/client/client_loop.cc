@@ -13,7 +13,7 @@
 #include "replica/raft_stage.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/dispatch/dispatch.h"
-#include "server/client/loop_group.h"
+#include "server/client/loops.h"
 #include "server/client/slow_notes.h"
 #include "server/session/authentication.h"
 
@@ -54,47 +54,66 @@ class ClientLoop::Client final : public SessionHandler {
   ClientLoop& loop_;
 };
 
-void ClientLoop::Reads::ask(uint64_t context, bool lease) {
-  loop_.node.raft.post(replica::RaftStage::Read{loop_.number, context, lease});
-}
-Session* ClientLoop::Reads::find(uint32_t slot, uint64_t session_id) {
-  return loop_.sessions.find(slot, session_id);
-}
-void ClientLoop::Reads::resume(Session& session) {
-  session.resume(loop_.now());
+void ClientLoop::ask(uint64_t context, bool lease) {
+  node().raft.post(replica::RaftStage::Read{number(), context, lease});
 }
 
-ClientLoop::ClientLoop(uint32_t number, NodeServices& node, net::LoopDriver* driver)
-    : context_(number, node, driver),
+ClientLoop::ClientLoop(uint32_t number, NodeServices& node, Loops& loops, net::LoopDriver* driver)
+    : context_(number, node, loops, *this, driver),
       // The number of requests in progress limits completions, watch.event_queue_size events.
       mailbox_(kUnboundedMailbox, context_.events.waker()),
       output_limits_(context_),
       pacing_(context_, output_limits_),
       memory_(context_),
       monitors_(context_, output_limits_),
-      reads_(context_),
-      pending_reads_(reads_),
-      waits_(context_, pending_reads_),
+      scheduler_(*this),
+      read_points_(*this, scheduler_),
       reader_(node.store, node.state),
       writes_(number, node.raft, replica::kEntryBytesMax, log_memory_of(config()).inflight_bytes,
               write_limits_of(config(), context_.feature_level()).value_bytes),
-      users_(*this, node, number),
-      cluster_(std::make_unique<ClusterShare>(*this, context_)),
-      changes_(context_, output_limits_, subscribers_, tracking_, streams_, blocked_reads_,
-               blocked_writes_),
-      subscribers_(context_, reader_, output_limits_, changes_, cluster_->reports()),
+      changes_(context_, output_limits_, subscribers_, tracking_, scheduler_),
+      subscribers_(
+          context_, reader_, output_limits_, changes_,
+          [this](const Subscription& subscription, bool added, const OutputBufferLimit& limit) {
+            cluster_->reports().count(subscription, added, limit);
+          }),
       tracking_(context_, reader_, writes_, output_limits_, subscribers_),
-      streams_(context_, reader_, subscribers_),
-      blocked_reads_(context_, reader_, subscribers_),
-      blocked_writes_(context_, reader_, writes_, subscribers_),
+      cluster_(std::make_unique<ClusterShare>(context_, scheduler_, reader_, writes_, subscribers_,
+                                              tracking_.redirects())),
+      users_(cluster_->parts(), writes_),
+      streams_(context_, scheduler_, reader_, subscribers_),
+      blocked_writes_(context_, scheduler_, reader_, writes_),
       migrations_(context_, reader_, writes_),
-      replica_waits_(context_.events, node.state),
-      wind_down_(context_, blocked_writes_),
+      wind_down_(context_, scheduler_, blocked_writes_),
       left_messages_(context_, cluster_->publisher(), subscribers_),
-      dispatch_(std::make_unique<Dispatch>(*this, context_, pacing_)),
+      dispatch_(std::make_unique<Dispatch>(Dispatch::Parts{{*this, context_, scheduler_},
+                                                           read_points_,
+                                                           pacing_,
+                                                           output_limits_,
+                                                           memory_,
+                                                           monitors_,
+                                                           reader_,
+                                                           writes_,
+                                                           *cluster_,
+                                                           users_,
+                                                           tracking_,
+                                                           blocked_writes_,
+                                                           wind_down_})),
       housekeeping_(context_.events, [this] { housekeeping(); }),
+      deadline_timer_(context_.events,
+                      [this] {
+                        timer_set_for_ = kNoDeadline;
+                        scheduler_.expire();
+                      }),
       queued_events_max_(config().watch.event_queue_size),
       queued_event_bytes_max_(log_memory_of(config()).event_bytes) {
+  loops.enrol(context_);
+  loops.enrol(*this);
+  loops.enrol(monitors_);
+  loops.enrol(subscribers_);
+  loops.enrol(tracking_.redirects());
+  loops.enrol(blocked_writes_);
+  loops.enrol(blocked_writes_.chains());
   events().host(*this);
   events().on_turn_end([this] { finish_turn(); });
 }
@@ -123,8 +142,7 @@ Transactions& ClientLoop::transactions() {
 // Messages
 
 void ClientLoop::post_applied(raft::Index index) {
-  if (blocked_writes_.awaits_applied()) return post(Applied{index});
-  if (pending_reads_.awaits(index) || cluster_->applied_waits().any()) post(Applied{index});
+  if (blocked_writes_.awaits_applied() || scheduler_.awaits(index.value())) post(Applied{index});
 }
 
 void ClientLoop::post_executed(uint64_t batch,
@@ -150,7 +168,7 @@ bool ClientLoop::drain() {
   users_.refresh();
   cluster_->refresh();
   for (Message& message : inbox_) {
-    std::visit([this](auto& content) { handle(content); }, message);
+    std::visit([this](auto& content) { this->handle(content); }, message);
   }
   inbox_.clear();
   return true;
@@ -159,22 +177,24 @@ bool ClientLoop::drain() {
 void ClientLoop::handle(replica::BatchOutcome& outcome) {
   node().state.commit_times.note(writes_.age(outcome.batch));
   if (!outcome.slow.empty()) note_slow_writes(context_, writes_, outcome);
+  const bool timed_out = outcome.timed_out;
   writes_.complete(std::move(outcome), [this](const WriteTarget& target, const WriteReply& reply) {
     if (target.blocked != 0) return blocked_writes_.tried(target.blocked, reply);
     if (target.own) return cluster_->writes().answered(reply.bytes);
     if (target.migration != 0) return migrations_.removed(target.migration, reply);
     Session* session = sessions().find(target.slot, target.session_id);
-    if (target.deferral != 0) {
+    if (target.changes_users) {
       if (session != nullptr) users_.change_answered(*session, reply.bytes);
-      DeferredReply deferred{
-          {target.slot, target.session_id}, target.deferral, std::string(reply.bytes)};
-      return handle(deferred);
+      Reply message{{{target.slot, target.session_id}, target.request}, std::string(reply.bytes)};
+      return handle(message);
     }
     if (session == nullptr) return left_messages_.outcome(target, reply);
     dispatch_->outcome(*session, target, reply);
   });
   if (writes_.congested()) return;
-  waits_.resume_writes();
+  scheduler_.wake_all(Awaited::kRoom, [timed_out](Session& session) {
+    if (timed_out) session.deadlines.stall(session.input.received);
+  });
   blocked_writes_.resume();
 }
 
@@ -196,23 +216,18 @@ void ClientLoop::handle(Executed& message) {
 }
 
 void ClientLoop::handle(ReadGranted& message) {
-  pending_reads_.answered(message.context, message.granted, message.index);
-  pending_reads_.applied(raft::Index(node().state.applied_index.load()));
+  read_points_.answered(message.context, message.granted, message.index);
+  scheduler_.applied(node().state.applied_index.load());
 }
 
 void ClientLoop::handle(Applied& message) {
-  pending_reads_.applied(message.index);
-  cluster_->applied_waits().look();
+  scheduler_.applied(message.index.value());
 }
 
-void ClientLoop::handle(Task& task) {
-  task(*this);
-}
-
-void ClientLoop::handle(DeferredReply& message) {
-  Session* session = sessions().find(message.session);
+void ClientLoop::handle(Reply& message) {
+  Session* session = sessions().find(message.request.session);
   if (session != nullptr)
-    dispatch_->deferred_done(*session, message.number, std::move(message.reply));
+    dispatch_->replied(*session, message.request.number, std::move(message.reply));
 }
 
 void ClientLoop::handle(std::unique_ptr<LongRead>& read) {
@@ -242,12 +257,13 @@ Session& ClientLoop::add_session(std::unique_ptr<Client> client, net::Connection
   sessions().add(std::move(client), session_id);
   session.connection = &connection;
   session.port = &port;
-  session.address = connection.peer();
-  session.local_address = connection.local();
-  session.connected_at = now();
+  session.info.address = connection.peer();
+  session.info.local_address = connection.local();
+  session.info.connected_at = now();
   ++context_.stats.connections_accepted;
   reset(session);
-  session.certificate_pending = connection.encrypted() && port.login == PortPolicy::Login::kUsers;
+  session.login.certificate_pending =
+      connection.encrypted() && port.login == PortPolicy::Login::kUsers;
   return session;
 }
 
@@ -264,7 +280,7 @@ Session& ClientLoop::add_embedded(std::shared_ptr<net::LocalPeer> peer, uint64_t
 Session& ClientLoop::add_local(std::shared_ptr<net::LocalPeer> peer, uint64_t session_id) {
   auto client = std::make_unique<Client>(*this);
   net::Connection& connection = events().connections().add(std::move(peer), *client);
-  node().loops.clients().fetch_add(1);
+  context_.loops.clients().fetch_add(1);
   return add_session(std::move(client), connection, session_id, kDataPort);
 }
 
@@ -282,34 +298,27 @@ void ClientLoop::reset(Session& session) {
   session.protocol = resp::Protocol::kResp2;
   session.database = 0;
   users_.admit(session);
-  session.listing = Session::Listing::kNone;
-  session.name.clear();
+  session.login.listing = LoginState::Listing::kNone;
+  session.info.name.clear();
   session.choose_consistency(session.port->consistency.value_or(config().reads.default_consistency),
                              std::nullopt);
   session.reply_mode = ReplyMode::kOn;
   session.no_evict = false;
-  session.no_touch = false;
+  session.info.no_touch = false;
   session.rdb = {};
-}
-
-bool ClientLoop::unblock(uint64_t session_id, Unblock how) {
-  return streams_.unblock(session_id, how) || replica_waits_.unblock(session_id, how) ||
-         blocked_reads_.unblock(session_id, how) || blocked_writes_.unblock(session_id, how);
 }
 
 // The client sends no more, as `printf … | nc` does, or has left: what it asked for is still
 // answered, but it waits for nothing that may never happen, nor for what it sent behind that.
 bool ClientLoop::on_input_end(Session& session) {
-  session.input_ended = true;
-  session.closing |= session.blocked;
-  streams_.stop_blocking(session);
-  replica_waits_.unblock(session.id, Unblock::kTimeout);
-  blocked_reads_.unblock(session.id, Unblock::kTimeout);
-  blocked_writes_.unblock(session.id, Unblock::kTimeout);
+  session.input.ended = true;
+  scheduler_.cancel(session, Cancel::kClosing);
   if (session.requests.in_batch() > 0) writes_.withdraw_pops(session.id);
-  // A blocking command that has not begun yet may end now (Holds::times_out).
+  // A pop that has not begun yet may end now.
+  scheduler_.wake(session, Awaited::kRoom);
   if (session.connection->input_bytes() > 0) session.connection->process_again();
-  if (!session.owes_reply() && !session.resting) session.close_when_flushed();
+  if (session.departure.output_ended_at) return false;
+  if (!session.owes_reply() && !session.usage.resting) session.close_when_flushed();
   return true;
 }
 
@@ -320,17 +329,14 @@ void ClientLoop::on_drained(Session& session) {
 }
 
 void ClientLoop::on_closed(Session& session) {
-  streams_.drop(session);
-  replica_waits_.drop(session);
-  blocked_reads_.drop(session);
-  blocked_writes_.drop(session);
+  scheduler_.cancel(session, Cancel::kGone);
   if (session.requests.in_batch() > 0) writes_.withdraw_pops(session.id);
   tracking_.stop(session);
   subscribers_.unsubscribe_all(session);
   monitors_.set(session, false);
   left_messages_.adopt(session);
   memory_.count_queued(session, 0);
-  if (!session.port->in_process) node().loops.clients().fetch_sub(1);
+  if (!session.port->in_process) context_.loops.clients().fetch_sub(1);
   sessions().remove(session);
 }
 
@@ -342,36 +348,39 @@ void ClientLoop::finish_turn() {
   memory_.check();
   subscribers_.run_held();
   subscribers_.catch_up();
+  scheduler_.retry_woken();
   streams_.finish_turn();
   tracking_.finish_turn();
   tracking_.redirects().finish_turn();
-  blocked_reads_.finish_turn();
   blocked_writes_.finish_turn();
   cluster_->finish_turn();
   users_.finish_turn();
   if (!writes_.finish_turn()) events().look_again();
-  pending_reads_.finish_turn();
+  read_points_.finish_turn();
   dispatch_->finish_turn();
   reader_.finish_turn();
+  // A timer that fires too early is cheaper than one that is set in every turn.
+  if (const Monotonic next = scheduler_.next_deadline(); next < timer_set_for_) {
+    timer_set_for_ = next;
+    deadline_timer_.once(
+        std::chrono::ceil<std::chrono::milliseconds>(std::max(next - now(), Monotonic(0))));
+  }
 }
 
 void ClientLoop::housekeeping() {
   measure_rate();
   const replica::NodeState& state = node().state;
   writes_.timing().note_syncs(state.wal_syncs.load(), Monotonic(state.sync_times.sum_ns()),
-                              state.alone.load() && node().loops.size() == 1);
+                              state.alone.load() && context_.loops.size() == 1);
   users_.look_after();
   cluster_->look_after();
-  pending_reads_.look_after(context_.patient_now(),
-                            std::chrono::milliseconds(config().server.request_timeout_ms));
-  replica_waits_.look_after();
-  waits_.look_after();
+  read_points_.look_after();
   wind_down_.notice_promotion();
   blocked_writes_.look_after();
   queued_events_max_.store(config().watch.event_queue_size, std::memory_order_relaxed);
   changes_.mark_progress();
-  changes_.notice_foreign_ids(reader_);
-  if (blocked_reads_.blocked() + blocked_writes_.blocked() > 0) {
+  notice_foreign_ids();
+  if (!scheduler_.keys().empty()) {
     // If the view is lost, the next period looks again.
     static_cast<void>(reader_.look(
         [this](const command::DataView& view) { changes_.notice_swaps(view.databases()); }));
@@ -386,12 +395,23 @@ void ClientLoop::look_after(Session& session) {
   // As in Redis: whoever sends or receives anything is not idle, nor is a subscriber or a client
   // that waits for an answer.
   const Monotonic idle_limit = std::chrono::seconds(config().server.idle_timeout_s);
-  const Monotonic active_at = std::max(session.connection->active_at(), session.waited_until);
+  const Monotonic active_at = std::max(session.connection->active_at(), session.usage.waited_until);
   const bool idle = idle_limit.count() > 0 && now() - active_at > idle_limit;
   if (idle && !session.port->in_process && !session.subscribed() && !session.monitor &&
       !session.owes_reply()) {
     session.close_now();
   }
+}
+
+// Tells the clients that wait for an id which the cluster has not reached.
+void ClientLoop::notice_foreign_ids() {
+  WatchFeed& feed = subscribers_.feed();
+  if (feed.watchers_behind() == 0 && !streams_.any_ahead()) return;
+  // Read before the view, which then has at least what the node had at that time.
+  const Monotonic complete_at(node().state.up_to_date_ns.load());
+  const storage::AppliedState state = reader_.view().applied_state();
+  feed.lose_foreign(state, complete_at);
+  streams_.refuse_foreign(state, complete_at);
 }
 
 void ClientLoop::measure_rate() {
@@ -408,7 +428,7 @@ LoopStats ClientLoop::collect_stats() {
   LoopStats stats = context_.stats;
   const PubSub& pubsub = subscribers_.pubsub();
   const WatchFeed& feed = subscribers_.feed();
-  if (number() == 0) stats.connections_rejected += node().loops.turned_away().load();
+  if (number() == 0) stats.connections_rejected += context_.loops.turned_away().load();
   stats.input_bytes = events().connections().bytes_read() - input_bytes_before_;
   stats.output_bytes = events().connections().bytes_written() - output_bytes_before_;
   stats.channels = pubsub.channels({}, false).size();
@@ -417,12 +437,11 @@ LoopStats ClientLoop::collect_stats() {
   stats.watchers_behind = feed.watchers_behind();
   stats.watch_catch_ups = feed.catch_ups();
   stats.events_queued = queued_events_.load();
-  stats.blocked_clients = streams_.blocked() + replica_waits_.blocked() + blocked_reads_.blocked() +
-                          blocked_writes_.blocked();
+  stats.blocked_clients = scheduler_.blocked();
   tracking_.count(stats);
   sessions().for_each([&](const Session& session) {
     ++stats.clients;
-    stats.blocked_clients += session.paused ? 1 : 0;
+    stats.blocked_clients += session.requests.awaited() == Awaited::kEndOfPause ? 1 : 0;
     stats.subscribers += session.subscribed() ? 1 : 0;
     stats.watching_transactions += session.watched.empty() ? 0 : 1;
   });
@@ -431,7 +450,7 @@ LoopStats ClientLoop::collect_stats() {
 
 void ClientLoop::reset_stats() {
   context_.stats = {};
-  if (number() == 0) node().loops.turned_away().store(0);
+  if (number() == 0) context_.loops.turned_away().store(0);
   input_bytes_before_ = events().connections().bytes_read();
   output_bytes_before_ = events().connections().bytes_written();
   rate_commands_ = 0;

@@ -28,13 +28,10 @@
 #include "server/client/migrations.h"
 #include "server/client/monitors.h"
 #include "server/client/read_rules.h"
+#include "server/client/scheduler/read_points.h"
 #include "server/client/users.h"
-#include "server/client/waiting/blocked_reads.h"
 #include "server/client/waiting/blocked_writes.h"
-#include "server/client/waiting/pending_reads.h"
-#include "server/client/waiting/replica_waits.h"
 #include "server/client/waiting/stream_reads.h"
-#include "server/client/waiting/waits.h"
 #include "server/client/wind_down.h"
 #include "server/command_limits.h"
 #include "server/node_services.h"
@@ -48,10 +45,10 @@ class ClusterShare;
 class Dispatch;
 class Transactions;
 
-class ClientLoop final : public Stage {
+class ClientLoop final : public Stage, private LoopMailbox, private ReadPoints::Host {
  public:
   // With a driver, the loop is stepped and starts no thread.
-  ClientLoop(uint32_t number, NodeServices& node, net::LoopDriver* driver = nullptr);
+  ClientLoop(uint32_t number, NodeServices& node, Loops& loops, net::LoopDriver* driver = nullptr);
   ~ClientLoop() override;
 
   void start();
@@ -72,9 +69,8 @@ class ClientLoop final : public Stage {
     bool granted = false;
     raft::Index index;
   };
-  struct DeferredReply {
-    SessionReference session;
-    uint64_t number = 0;
+  struct Reply {
+    RequestId request;
     std::string reply;
   };
   // There were changes without events.
@@ -86,10 +82,13 @@ class ClientLoop final : public Stage {
     uint64_t batch = 0;
     std::vector<command::ReachedRevision> reached;
   };
-  using Message = std::variant<replica::BatchOutcome, Events, ReadGranted, Applied, DeferredReply,
-                               Task, Accepted, EventsSkipped, Executed, std::unique_ptr<LongRead>>;
+  using Message = std::variant<replica::BatchOutcome, Events, ReadGranted, Applied, Reply,
+                               std::function<void()>, Accepted, EventsSkipped, Executed,
+                               std::unique_ptr<LongRead>>;
   void post(Message message) { mailbox_.post(std::move(message)); }
-  void post_task(Task task) { post(std::move(task)); }
+  void post_task(Task task) {
+    post_call([this, run = std::move(task)] { run(*this); });
+  }
   // These post only what somebody on this loop needs.
   void post_events(Events events);
   void post_executed(uint64_t batch, const std::vector<command::ReachedRevision>& reached);
@@ -101,7 +100,7 @@ class ClientLoop final : public Stage {
   WindDown& wind_down() { return wind_down_; }
 
   // For the loop's thread only, from here on.
-  Monotonic now() const { return context_.now(); }
+  Monotonic now() const override { return context_.now(); }
   const Config& config() const { return context_.config(); }
   SessionTable& sessions() { return context_.sessions; }
   LoopStats& stats() { return context_.stats; }
@@ -112,15 +111,12 @@ class ClientLoop final : public Stage {
   MemoryShare& memory() { return memory_; }
   Users& users() { return users_; }
   ClusterShare& cluster() { return *cluster_; }
-  Waits& waits() { return waits_; }
+  Scheduler& scheduler() { return scheduler_; }
   Subscribers& subscribers() { return subscribers_; }
   Monitors& monitors() { return monitors_; }
   ClientTracking& tracking() { return tracking_; }
   StreamReads& streams() { return streams_; }
-  BlockedReads& blocked_reads() { return blocked_reads_; }
-  BlockedWrites& blocked_writes() { return blocked_writes_; }
   Migrations& migrations() { return migrations_; }
-  ReplicaWaits& replica_waits() { return replica_waits_; }
 
   // A session of the host program. It does not count towards server.max_clients.
   Session& add_embedded(std::shared_ptr<net::LocalPeer> peer, uint64_t session_id);
@@ -130,8 +126,6 @@ class ClientLoop final : public Stage {
   LoopStats collect_stats();
   // CONFIG RESETSTAT.
   void reset_stats();
-  // CLIENT UNBLOCK. False if the session is not blocked.
-  bool unblock(uint64_t session_id, Unblock how);
   // Returns a session to the state of a new connection (RESET).
   void reset(Session& session);
 
@@ -140,24 +134,24 @@ class ClientLoop final : public Stage {
  private:
   class Client;
 
-  // How PendingReads reaches the raft stage and this loop's sessions.
-  class Reads final : public PendingReadsHost {
-   public:
-    explicit Reads(LoopContext& loop) : loop_(loop) {}
-    void ask(uint64_t context, bool lease) override;
-    Session* find(uint32_t slot, uint64_t session_id) override;
-    void resume(Session& session) override;
-
-   private:
-    LoopContext& loop_;
-  };
+  void post_call(std::function<void()> call) override { post(std::move(call)); }
+  void post_reply(RequestId request, std::string reply) override {
+    post(Reply{request, std::move(reply)});
+  }
+  void post_read(std::unique_ptr<LongRead> read) override { post(std::move(read)); }
+  void resume(Session& session) override { session.resume(now()); }
+  void listen(std::string_view key, bool awaited) override { subscribers_.need_key(key, awaited); }
+  void ask(uint64_t context, bool lease) override;
+  Session* find(SessionReference session) override { return sessions().find(session); }
+  Monotonic request_time() const override { return context_.request_time(); }
+  Monotonic request_timeout() const override { return context_.request_timeout(); }
 
   void handle(replica::BatchOutcome& outcome);
   void handle(Events& events);
   void handle(ReadGranted& message);
   void handle(Applied& message);
-  void handle(DeferredReply& message);
-  void handle(Task& task);
+  void handle(Reply& message);
+  static void handle(std::function<void()>& call) { call(); }
   void handle(Accepted& message);
   void handle(EventsSkipped& message);
   void handle(Executed& message);
@@ -173,6 +167,7 @@ class ClientLoop final : public Stage {
   void finish_turn();
   void housekeeping();
   void look_after(Session& session);
+  void notice_foreign_ids();
   void measure_rate();
 
   // In this order because later parts use earlier ones. `changes_` also refers to later ones.
@@ -183,25 +178,24 @@ class ClientLoop final : public Stage {
   InputPacing pacing_;
   MemoryShare memory_;
   Monitors monitors_;
-  Reads reads_;
-  PendingReads pending_reads_;
-  Waits waits_;
+  Scheduler scheduler_;
+  ReadPoints read_points_;
   LocalReader reader_;
   WriteBatcher writes_;
-  Users users_;
-  std::unique_ptr<ClusterShare> cluster_;
   ChangeDelivery changes_;
   Subscribers subscribers_;
   ClientTracking tracking_;
+  std::unique_ptr<ClusterShare> cluster_;
+  Users users_;
   StreamReads streams_;
-  BlockedReads blocked_reads_;
   BlockedWrites blocked_writes_;
   Migrations migrations_;
-  ReplicaWaits replica_waits_;
   WindDown wind_down_;
   LeftMessages left_messages_;
   std::unique_ptr<Dispatch> dispatch_;
   net::Timer housekeeping_;
+  net::Timer deadline_timer_;
+  Monotonic timer_set_for_ = kNoDeadline;
   std::thread thread_;
 
   // Events in the mailbox. Those beyond the limit are dropped and read from the history later.

@@ -30,7 +30,7 @@ bool is_password_option(std::string_view name) {
 
 std::optional<std::string_view> password_set_by(const command::CommandSpec& spec,
                                                 command::Args args) {
-  if (spec.name != "config|set") return std::nullopt;
+  if (spec.role != command::Role::kSetsOptions) return std::nullopt;
   for (size_t i = 2; i + 1 < args.size(); i += 2) {
     if (is_password_option(args[i])) return args[i + 1];
   }

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "resp/decimal.h"
-#include "server/client/client_loop.h"
 #include "server/client/text.h"
+#include "server/client/users.h"
 #include "server/session/authentication.h"
 #include "server/topology/replication.h"
 
@@ -69,7 +69,8 @@ std::string_view refusal(const Session& session, const Users& users, const Hello
   return must_authenticate(session) ? kNotAuthenticated : std::string_view();
 }
 
-void describe_server(ClientContext& client) {
+void describe_server(ClientContext& client,
+                     FunctionRef<std::shared_ptr<const Topology>()> topology) {
   // The reply is in the protocol that HELLO has just chosen.
   resp::ReplyWriter reply(client.reply().buffer(), client.session().protocol);
   const std::string_view own_mode = client.session().port->mode;
@@ -86,11 +87,9 @@ void describe_server(ClientContext& client) {
   if (!own_mode.empty()) {
     reply.bulk(own_mode);
   } else {
-    reply.bulk(client.loop().config().server.mode == ServerMode::kCluster ? "cluster"
-                                                                          : "standalone");
+    reply.bulk(client.config().server.mode == ServerMode::kCluster ? "cluster" : "standalone");
     reply.bulk("role");
-    const auto topology = client.loop().wind_down().show_role(client.session());
-    reply.bulk(appears_as_replica(*topology, client.loop().config()) ? "replica" : "master");
+    reply.bulk(appears_as_replica(*topology(), client.config()) ? "replica" : "master");
   }
   reply.bulk("modules");
   reply.array(0);
@@ -98,16 +97,16 @@ void describe_server(ClientContext& client) {
 
 }  // namespace
 
-void hello(ClientContext& client, Args args) {
+void hello(ClientContext& client, Args args, Users& users,
+           FunctionRef<std::shared_ptr<const Topology>()> topology) {
   Session& session = client.session();
-  Users& users = client.loop().users();
   const Hello request = parse_hello(session.protocol, args);
   const std::string_view error = refusal(session, users, request);
   if (request.error.empty() && request.user) users.log_in(session, *request.user, request.password);
   if (!error.empty()) return client.reply().error(error);
-  if (request.name) session.name = *request.name;
+  if (request.name) session.info.name = *request.name;
   session.protocol = request.protocol;
-  describe_server(client);
+  describe_server(client, topology);
 }
 
 std::optional<Credentials> hello_credentials(Args args) {

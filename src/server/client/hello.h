@@ -1,9 +1,11 @@
 // HELLO: the handshake in which a client chooses its protocol, and may authenticate.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string_view>
 
+#include "base/function_ref.h"
 #include "command/spec.h"
 #include "resp/protocol.h"
 #include "server/client/client_context.h"
@@ -13,7 +15,9 @@ namespace kvorum::server {
 
 class Users;
 
-void hello(ClientContext& client, command::Args args);
+// `topology` is called if the reply has to name this node's role.
+void hello(ClientContext& client, command::Args args, Users& users,
+           FunctionRef<std::shared_ptr<const Topology>()> topology);
 
 struct Credentials {
   std::string_view user;

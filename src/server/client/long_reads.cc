@@ -6,10 +6,10 @@
 
 #include "base/splitmix64.h"
 #include "base/stage_thread.h"
-#include "server/client/loop_group.h"
 #include "server/client/transaction_reads.h"
 #include "server/client_memory.h"
 #include "server/command_limits.h"
+#include "server/session/loop_context.h"
 
 namespace kvorum::server {
 
@@ -32,9 +32,8 @@ size_t bytes_of(const LongRead& read) {
 class LongReads::Worker final : public Stage {
  public:
   Worker(LongReads& pool, storage::Store& store, const replica::NodeState& state,
-         const Clock& clock, const RuntimeSettings& settings, LoopGroup& loops)
+         const Clock& clock, const RuntimeSettings& settings, replica::ClientGateway& loops)
       : pool_(pool),
-        loops_(loops),
         clock_(clock),
         settings_(settings),
         reader_(store.new_long_reader(), state),
@@ -51,7 +50,6 @@ class LongReads::Worker final : public Stage {
   void run(LongRead& read);
 
   LongReads& pool_;
-  LoopGroup& loops_;
   const Clock& clock_;
   SettingsView settings_;
   LocalReader reader_;
@@ -61,7 +59,8 @@ class LongReads::Worker final : public Stage {
 };
 
 LongReads::LongReads(storage::Store& store, const replica::NodeState& state, const Clock& clock,
-                     const RuntimeSettings& settings, LoopGroup& loops, uint32_t threads) {
+                     const RuntimeSettings& settings, replica::ClientGateway& loops,
+                     uint32_t threads) {
   while (workers_.size() < threads) {
     workers_.push_back(std::make_unique<Worker>(*this, store, state, clock, settings, loops));
   }
@@ -112,8 +111,8 @@ bool LongReads::Worker::drain() {
   run(*read);
   // Before the reply, so that they precede those of the client's next command.
   misses_.tell();
-  ClientLoop& loop = loops_.loop(read->loop);
-  loop.post(std::move(read));
+  LoopMailbox& loop = *read->loop;
+  loop.post_read(std::move(read));
   return true;
 }
 

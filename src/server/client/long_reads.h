@@ -16,6 +16,7 @@
 #include "base/mailbox.h"
 #include "base/waker.h"
 #include "config/runtime_settings.h"
+#include "replica/stage_messages.h"
 #include "resp/protocol.h"
 #include "server/client/local_reader.h"
 #include "server/session/session.h"
@@ -24,7 +25,7 @@
 
 namespace kvorum::server {
 
-class LoopGroup;
+class LoopMailbox;
 
 // One command, or a transaction that only reads.
 struct LongRead {
@@ -35,7 +36,7 @@ struct LongRead {
     kOverdue,   // it has waited too long for others
   };
 
-  uint32_t loop = 0;
+  LoopMailbox* loop = nullptr;
   SessionReference session;
   std::shared_ptr<const Account> account;
   std::weak_ptr<const void> client;  // expires when the session ends
@@ -81,7 +82,7 @@ class ReadBudget {
 class LongReads {
  public:
   LongReads(storage::Store& store, const replica::NodeState& state, const Clock& clock,
-            const RuntimeSettings& settings, LoopGroup& loops, uint32_t threads);
+            const RuntimeSettings& settings, replica::ClientGateway& loops, uint32_t threads);
   ~LongReads();
   LongReads(const LongReads&) = delete;
   LongReads& operator=(const LongReads&) = delete;

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/logger.h"
+#include "server/client/channel/channel.h"
 #include "server/client/cluster/surveys.h"
 #include "server/client/messages/message_exchange.h"
 
@@ -15,25 +16,33 @@ namespace {
 // only diagnostics.
 constexpr size_t kNotesQueuedMax = 10'000;
 
-// A planned stop waits at most so long for writes, and then for their replies to be sent.
+// A planned stop waits at most so long for writes, and then for their replies to be read.
 constexpr std::chrono::milliseconds kWindDownMax{7000};
-constexpr std::chrono::milliseconds kWindDownSending{1000};
+constexpr std::chrono::milliseconds kWindDownSending{2000};
 
 }  // namespace
 
 LoopGroup::LoopGroup() = default;
 LoopGroup::~LoopGroup() = default;
 
-void LoopGroup::add(std::unique_ptr<ClientLoop> loop) {
-  if (loops_.empty()) {
-    messages_ = std::make_unique<MessageExchange>(loop->node(), *this, loop->events().waker(),
-                                                  loop->subscribers());
-    loop->events().host(*messages_);
-  }
-  loops_.push_back(std::move(loop));
+ClientLoop& LoopGroup::add(NodeServices& node, net::LoopDriver* driver) {
+  const auto number = static_cast<uint32_t>(loops_.size());
+  ClientLoop& loop =
+      *loops_.emplace_back(std::make_unique<ClientLoop>(number, node, *this, driver));
+  if (number > 0) return loop;
+  node_ = &node;
+  channel_ = std::make_unique<LoopChannel>(
+      LoopChannel::Member{node.peers, node.clock, node.state.feature_level, node.identity.node,
+                          node.identity.run},
+      [this](raft::NodeId from, Note note) { heard(from, std::move(note)); });
+  messages_ =
+      std::make_unique<MessageExchange>(node, *this, loop.events().waker(), loop.subscribers());
+  loop.events().host(*messages_);
+  return loop;
 }
 
 void LoopGroup::start() {
+  running_.store(true);
   for (auto& loop : loops_) loop->start();
 }
 
@@ -82,21 +91,6 @@ void LoopGroup::accept_relayed(net::Fd socket, const net::Endpoints& client,
                                         std::make_unique<const net::Endpoints>(client), &port});
 }
 
-// The mailbox needs no limit, because every task belongs to a client that waits for a reply.
-LoopGroup::Everywhere::Everywhere(const std::vector<std::unique_ptr<ClientLoop>>& loops)
-    : loops_(loops), mailbox_(kUnboundedMailbox, waker_) {
-  waker_.attach(*this);
-}
-
-bool LoopGroup::Everywhere::drain() {
-  if (!mailbox_.drain(inbox_)) return false;
-  for (const ClientLoop::Task& task : inbox_) {
-    for (const auto& loop : loops_) loop->post_task(task);
-  }
-  inbox_.clear();
-  return true;
-}
-
 void LoopGroup::batch_done(uint32_t loop, replica::BatchOutcome outcome) {
   loops_[loop]->post(std::move(outcome));
 }
@@ -107,6 +101,7 @@ void LoopGroup::batch_executed(uint32_t loop, uint64_t batch,
 }
 
 void LoopGroup::events(std::shared_ptr<const replica::LiveEvents> events) {
+  note_replay();
   for (auto& loop : loops_) loop->post_events(events);
 }
 
@@ -115,6 +110,7 @@ void LoopGroup::read_granted(uint32_t loop, uint64_t context, bool granted, raft
 }
 
 void LoopGroup::applied_moved(raft::Index index) {
+  note_replay();
   messages_->post_applied(index);
   for (auto& loop : loops_) loop->post_applied(index);
 }
@@ -123,31 +119,37 @@ void LoopGroup::events_skipped() {
   for (auto& loop : loops_) loop->post(ClientLoop::EventsSkipped{});
 }
 
+// Clients may subscribe while the log is replayed, but its messages and changes are old.
+void LoopGroup::note_replay() {
+  if (node_->state.loading.active()) node_->replayed_revision.store(node_->state.revision.load());
+}
+
 void LoopGroup::published(std::string channel, std::string message, bool shard) {
-  messages_->post_from_script({channel, message, shard});
+  if (!node_->state.loading.active()) messages_->post_from_script({channel, message, shard});
 }
 
-void LoopGroup::published_by(raft::NodeId from, peer::PublishedMessage message) {
-  if (message.channel != kFlushedChannel)
-    return messages_->post_from_peer(from, std::move(message));
-  post_all([text = std::move(message.message)](ClientLoop& loop) { note_flushed(loop, text); });
+void LoopGroup::from_peer(raft::NodeId from, peer::Message message) {
+  std::optional<Note> note = LoopChannel::open(std::move(message));
+  if (note && (running_.load() || note->kind == NoteKind::kQuestion))
+    channel_->receive(from, std::move(*note));
 }
 
-void LoopGroup::post_to_subscribers(std::function<void(Subscribers&)> task, bool after_input) {
-  post_all([task = std::move(task), after_input](ClientLoop& loop) {
-    loop.subscribers().run_in_order(task, after_input);
-  });
-}
-
-void LoopGroup::post_in_order(uint32_t loop, std::function<void()> task) {
-  post_all([loop, task = std::move(task)](ClientLoop& each) {
-    if (each.number() == loop)
-      each.subscribers().run_in_order([task](Subscribers&) { task(); }, false);
-  });
-}
-
-void LoopGroup::post_to(uint32_t loop, std::function<void()> task) {
-  loops_[loop]->post_task([task = std::move(task)](ClientLoop&) { task(); });
+void LoopGroup::heard(raft::NodeId from, Note note) {
+  if (note.kind == NoteKind::kMessages || note.kind == NoteKind::kBundle) {
+    return messages_->post_from_peer(from, std::move(note));
+  }
+  if (note.kind != NoteKind::kWaiters && note.kind != NoteKind::kRedirects) {
+    return pass_survey_note(*this, running_.load(), from, note);
+  }
+  const auto body = std::make_shared<const std::string>(std::move(note.body));
+  for (uint32_t loop = 0; loop < size(); ++loop) {
+    if (note.kind == NoteKind::kWaiters) {
+      post_to<BlockedWrites>(loop, [body](BlockedWrites& writes) { writes.receive(*body); });
+    } else {
+      post_to<TrackingRedirects>(
+          loop, [from, body](TrackingRedirects& each) { each.receive(from, *body); });
+    }
+  }
 }
 
 void LoopGroup::announce(std::string channel, std::string message) {

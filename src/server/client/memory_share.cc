@@ -6,8 +6,6 @@
 
 #include "base/logger.h"
 #include "net/connection_set.h"
-#include "server/client/client_loop.h"
-#include "server/client/loop_group.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {
@@ -24,14 +22,14 @@ Holder::Kind kind_of(const Session& session) {
 
 // Whether the session's input reaches its parser now.
 bool parses_input(const Session& session) {
-  return !session.deferred && !session.closing && !session.resting &&
-         !session.requests.is_closed() && !session.chain.is_open();
+  return !session.closing && !session.usage.resting && !session.requests.is_closed() &&
+         !session.chain.is_open();
 }
 
 }  // namespace
 
 void MemoryShare::count_queued(Session& session, size_t queued) {
-  queued_bytes_ += queued - std::exchange(session.queued_counted, queued);
+  queued_bytes_ += queued - std::exchange(session.usage.queued_counted, queued);
 }
 
 void MemoryShare::check() {
@@ -50,13 +48,13 @@ void MemoryShare::exempt(const Session& session, size_t bytes) {
 
 // Returns their bytes.
 size_t MemoryShare::update_exemptions() {
-  const std::chrono::milliseconds patience(loop_.config().server.request_timeout_ms);
+  const std::chrono::milliseconds timeout(loop_.config().server.request_timeout_ms);
   size_t sum = 0;
   for (Exemption& each : exemptions_) {
     const Session* session = loop_.sessions.find(each.session);
     const size_t unsent = session != nullptr ? session->connection->output_bytes() : 0;
     if (unsent < std::exchange(each.unsent, unsent)) each.read_at = loop_.now();
-    const bool ends = &each != &exemptions_.back() && loop_.now() - each.read_at > patience;
+    const bool ends = &each != &exemptions_.back() && loop_.now() - each.read_at > timeout;
     each.bytes = ends ? 0 : std::min(each.bytes, unsent);
     sum += each.bytes;
   }
@@ -78,7 +76,7 @@ bool MemoryShare::drop_request(Session& session) {
       session.parser.announced_bytes() >= kDroppedBytesMin && parses_input(session);
   const size_t input = arriving ? connection.input_bytes() + session.parser.held_bytes() : 0;
   QueuedTransaction& transaction = session.transaction;
-  const size_t held = connection.held_bytes() + session.queued_counted;
+  const size_t held = connection.held_bytes() + session.usage.queued_counted;
   if (input + transaction.bytes <= held / 2) return false;
   if (transaction.open) {
     transaction = {};
@@ -92,7 +90,7 @@ bool MemoryShare::drop_request(Session& session) {
   log_warning(
       "client {} {} loses its request: it has {} bytes pending, and all clients together more "
       "than server.max_pending_bytes",
-      session.id, session.address, held);
+      session.id, session.info.address, held);
   return true;
 }
 
@@ -100,7 +98,7 @@ std::vector<Holder> MemoryShare::holders() const {
   std::vector<Holder> holders;
   loop_.sessions.for_each([&](const Session& session) {
     const net::Connection& connection = *session.connection;
-    size_t bytes = connection.held_bytes() + session.queued_counted;
+    size_t bytes = connection.held_bytes() + session.usage.queued_counted;
     // This input is about to be consumed.
     if (session.parser.drops() && parses_input(session)) bytes -= connection.input_bytes();
     for (const Exemption& each : exemptions_) {
@@ -113,7 +111,7 @@ std::vector<Holder> MemoryShare::holders() const {
 }
 
 void MemoryShare::post(std::function<void()> task) {
-  loop_.node.loops.loop(loop_.number).post_task([run = std::move(task)](ClientLoop&) { run(); });
+  loop_.mailbox.post_call(std::move(task));
 }
 
 void MemoryShare::close(const Holder& holder) {
@@ -121,9 +119,9 @@ void MemoryShare::close(const Holder& holder) {
   if (session == nullptr || session->connection->closed()) return;
   if (holder.kind != Holder::Kind::kStranger && drop_request(*session)) return;
   // Another thread has chosen it, and it has since got rid of its request.
-  const size_t held = session->connection->held_bytes() + session->queued_counted;
+  const size_t held = session->connection->held_bytes() + session->usage.queued_counted;
   if (held < holder.bytes / 2) return;
-  note_closed(fmt::format("client {} {}", session->id, session->address), holder.bytes);
+  note_closed(fmt::format("client {} {}", session->id, session->info.address), holder.bytes);
   session->close_now();
 }
 

@@ -15,15 +15,15 @@ constexpr std::string_view kNoReply = "IOERR error or timeout reading to target 
 
 }  // namespace
 
-MigrationTarget::MigrationTarget(net::EventLoop& loop, std::chrono::milliseconds patience)
-    : loop_(loop), patience_(patience), connector_(loop), timer_(loop, [this] { time_passed(); }) {}
+MigrationTarget::MigrationTarget(net::EventLoop& loop, std::chrono::milliseconds timeout)
+    : loop_(loop), timeout_(timeout), connector_(loop), timer_(loop, [this] { time_passed(); }) {}
 
 void MigrationTarget::call(const net::Address& address, Requests greeting, Requests commands,
                            Done done) {
   greeting_ = std::move(greeting);
   commands_ = std::move(commands);
   done_ = std::move(done);
-  connector_.connect(address, patience_,
+  connector_.connect(address, timeout_,
                      [this](Result<net::Fd> socket) { connected(std::move(socket)); });
 }
 
@@ -33,7 +33,7 @@ void MigrationTarget::connected(Result<net::Fd> socket) {
     return finish();
   }
   connection_ = &loop_.connections().add(*std::move(socket), *this);
-  timer_.once(patience_);
+  timer_.once(timeout_);
   send(greeting_);
 }
 
@@ -69,8 +69,8 @@ void MigrationTarget::replied(const resp::Value& reply) {
 
 void MigrationTarget::time_passed() {
   const Monotonic silent = loop_.now() - connection_->active_at();
-  if (silent >= patience_) return end(std::string(kNoReply));
-  timer_.once(std::chrono::ceil<std::chrono::milliseconds>(patience_ - silent));
+  if (silent >= timeout_) return end(std::string(kNoReply));
+  timer_.once(std::chrono::ceil<std::chrono::milliseconds>(timeout_ - silent));
 }
 
 void MigrationTarget::end(std::string failure) {

@@ -33,8 +33,8 @@ class MigrationTarget final : public net::ConnectionHandler {
   // The callback may destroy the target.
   using Done = std::function<void(Answer)>;
 
-  // The target may be silent for as long as `patience`.
-  MigrationTarget(net::EventLoop& loop, std::chrono::milliseconds patience);
+  // The target may be silent for as long as `timeout`.
+  MigrationTarget(net::EventLoop& loop, std::chrono::milliseconds timeout);
 
   // Sends `commands` after every one of `greeting` has succeeded. `done` is called once, later.
   void call(const net::Address& address, Requests greeting, Requests commands, Done done);
@@ -51,7 +51,7 @@ class MigrationTarget final : public net::ConnectionHandler {
   void finish();
 
   net::EventLoop& loop_;
-  const std::chrono::milliseconds patience_;
+  const std::chrono::milliseconds timeout_;
   net::Connector connector_;
   net::Timer timer_;
   net::Connection* connection_ = nullptr;

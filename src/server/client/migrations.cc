@@ -57,14 +57,14 @@ void Migrations::start(ClientContext& client, const MigrationRequest& request) {
   const uint64_t number = ++last_number_;
   const size_t bytes = copies.requests.bytes.size();
   bytes_ += bytes;
-  Migration migration{.deferred = client.defer(),
+  Migration migration{.responder = client.reply_later(),
                       .session = client.session().reference(),
                       .author = author_of_keys(client.node(), client.session()),
                       .caller = std::string(caller_of(client.session())),
                       .copy = request.copy,
                       .bytes = bytes,
                       .keys = std::move(copies.keys),
-                      .target = std::make_unique<MigrationTarget>(loop_.events, request.patience),
+                      .target = std::make_unique<MigrationTarget>(loop_.events, request.timeout),
                       .removals = {},
                       .error = {}};
   Migration& added = running_.emplace(number, std::move(migration)).first->second;
@@ -148,10 +148,10 @@ void Migrations::removed(uint64_t number, const WriteReply& reply) {
 
 void Migrations::finish_if_done(Running::iterator migration) {
   if (!migration->second.removals.empty()) return;
-  const Deferred deferred = migration->second.deferred;
+  const Responder responder = migration->second.responder;
   const std::string error = std::move(migration->second.error);
   running_.erase(migration);
-  deferred.reply(
+  responder.reply(
       [&error](resp::ReplyWriter& reply) { error.empty() ? reply.ok() : reply.error(error); });
 }
 

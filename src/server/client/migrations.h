@@ -27,7 +27,7 @@ namespace kvorum::server {
 
 struct MigrationRequest {
   net::Address target;
-  std::chrono::milliseconds patience{1000};
+  std::chrono::milliseconds timeout{1000};
   uint32_t database = 0;  // of the client
   int64_t target_database = 0;
   std::vector<std::string> keys;  // as the client knows them
@@ -48,7 +48,7 @@ class Migrations {
 
  private:
   struct Migration {
-    Deferred deferred;
+    Responder responder;
     SessionReference session;
     std::string author;
     std::string caller;

@@ -5,8 +5,8 @@
 
 #include "command/parse.h"
 #include "command/qualified_command.h"
-#include "server/client/client_loop.h"
-#include "server/client/loop_group.h"
+#include "net/connection.h"
+#include "server/client/loops.h"
 #include "server/client/select.h"
 #include "server/session/authentication.h"
 #include "server/watch/event_text.h"
@@ -25,7 +25,7 @@ void Monitors::show(const Session& session, uint32_t database, const command::Co
   // Redis shows no administrative commands either: they may hold what not everyone should see.
   if ((spec.flags & (command::kFlagSkipMonitor | command::kFlagAdmin)) != 0 && !runs_script(spec))
     return;
-  std::string from = session.address;
+  std::string from = session.info.address;
   // Redis shows "unix:<path>" here, and "<path>:0" in CLIENT LIST.
   if (from.ends_with(":0")) from = "unix:" + from.substr(0, from.size() - 2);
   show(database, from, spec, args);
@@ -56,8 +56,8 @@ void Monitors::show(uint32_t database, std::string_view from, const command::Com
       line->keys.push_back(qualified ? std::string(key) : command::qualify(database, key));
     }
   }
-  if (loop_.node.loops.size() == 1) return send(*line);
-  loop_.node.loops.post_all([line](ClientLoop& loop) { loop.monitors().send(*line); });
+  if (loop_.loops.size() == 1) return send(*line);
+  loop_.loops.post_to_each<Monitors>([line](Monitors& each) { each.send(*line); });
 }
 
 void Monitors::send(const Line& line) {

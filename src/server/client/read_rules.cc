@@ -11,6 +11,11 @@ bool lease_covers_view(const replica::NodeState& state, const Clock& clock) {
   return state.alone.load() || state.applied_index.load() >= state.commit_index.load();
 }
 
+bool knows_the_cluster(const replica::NodeState& state) {
+  return !state.loading.active() && !state.loading.prepares() &&
+         (state.up_to_date_ns.load() != 0 || state.lease_until_ns.load() != 0);
+}
+
 bool may_read(const Session& session, const replica::NodeState& state, const Clock& clock) {
   if (session.consistency == Consistency::kEventual) return true;
   if (session.input.command_end <= session.read_point.granted_to) return true;

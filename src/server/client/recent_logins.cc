@@ -18,24 +18,24 @@ void RecentLogins::follow(uint64_t shared_version) {
 void RecentLogins::note(Session& session, const command::acl::Caller& caller) {
   const replica::NodeState& state = node_.state;
   if (lease_covers_view(state, node_.clock) && state.shared_version.load() == shared_version_) {
-    return session.recent_login.reset();
+    return session.login.recent.reset();
   }
-  session.recent_login = std::make_unique<RecentLogin>(
+  session.login.recent = std::make_unique<RecentLogin>(
       RecentLogin{.at = node_.clock.monotonic(), .caller = caller.encode()});
   must_ask_ = true;
 }
 
 void RecentLogins::confirm(Session& session) const {
   // While it changes the users, is_revoked() lets every change pass. The reply decides.
-  const RecentLogin* login = session.recent_login.get();
+  const RecentLogin* login = session.login.recent.get();
   if (login != nullptr && !login->changes_users && login->at <= current_at_) {
-    session.recent_login.reset();
+    session.login.recent.reset();
   }
 }
 
 bool RecentLogins::is_revoked(Session& session, const command::acl::User& user) const {
   confirm(session);
-  const RecentLogin* login = session.recent_login.get();
+  const RecentLogin* login = session.login.recent.get();
   return login != nullptr && !login->changes_users &&
          !command::acl::Caller::decode(login->caller).may_log_in_as(user);
 }

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/client/loop_group.h"
+#include "server/client/loops.h"
 
 namespace kvorum::server {
 
@@ -10,7 +10,7 @@ namespace {
 
 void note_slow(const LoopContext& loop, replica::SlowNote note) {
   if (loop.number == 0) return loop.node.diagnostics.add(std::move(note), loop.config());
-  loop.node.loops.slow(std::move(note));
+  loop.loops.slow(std::move(note));
 }
 
 }  // namespace
@@ -18,7 +18,7 @@ void note_slow(const LoopContext& loop, replica::SlowNote note) {
 void note_slow_command(const LoopContext& loop, const Session& session,
                        const command::CommandSpec& spec, command::Args args, Monotonic elapsed) {
   note_slow(loop, replica::slow_command(spec, args, loop.node.clock.wall_ms(), elapsed,
-                                        session.address, session.name));
+                                        session.info.address, session.info.name));
 }
 
 void note_large(const LoopContext& loop, const Session& session, const command::CommandSpec& spec,
@@ -29,8 +29,8 @@ void note_large(const LoopContext& loop, const Session& session, const command::
   } else {
     note.args = replica::shortened(replica::redacted(spec, args));
   }
-  note.address = session.address;
-  note.client_name = session.name;
+  note.address = session.info.address;
+  note.client_name = session.info.name;
   note.bytes = static_cast<int64_t>(bytes);
   note_slow(loop, std::move(note));
 }
@@ -42,8 +42,8 @@ void note_slow_writes(const LoopContext& loop, const WriteBatcher& writes,
     const WriteTarget& target = writes.target(outcome.batch, write.item);
     const Session* session = loop.sessions.find(target.slot, target.session_id);
     if (session != nullptr && !write.note.args.empty()) {
-      write.note.address = session->address;
-      write.note.client_name = session->name;
+      write.note.address = session->info.address;
+      write.note.client_name = session->info.name;
     }
     note_slow(loop, std::move(write.note));
   }

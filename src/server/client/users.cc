@@ -9,10 +9,11 @@
 #include "net/connection.h"
 #include "server/client/auditing.h"
 #include "server/client/client_lines.h"
-#include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
+#include "server/client/delivery/subscribers.h"
 #include "server/client/disk_admission.h"
-#include "server/client/loop_group.h"
+#include "server/client/loops.h"
+#include "server/client/read_rules.h"
 #include "server/client/renamed_commands.h"
 #include "server/peer_services.h"
 #include "server/session/authentication.h"
@@ -45,15 +46,15 @@ void add_configured_protection(acl::User& user, const Config& config, const Node
 
 // For a revoked login. False: the client was told that its login is right, so it must be closed.
 bool forget_open_login(Session& session) {
-  const Login login = acl::Caller::decode(session.recent_login->caller).login;
-  session.recent_login.reset();
-  session.authenticated = session.let_in = false;
+  const Login login = acl::Caller::decode(session.login.recent->caller).login;
+  session.login.recent.reset();
+  session.login.authenticated = session.login.let_in = false;
   return login == Login::kOpen;
 }
 
 // Not `@state`, which starts over instead of being closed.
 bool is_watching(const Session& session) {
-  return std::ranges::any_of(session.patterns, [](const auto& each) {
+  return std::ranges::any_of(session.subscriptions.patterns, [](const auto& each) {
     return each.second.watch && each.second.state == nullptr;
   });
 }
@@ -98,9 +99,9 @@ std::shared_ptr<const Account> make_port_account(const Config& config, std::stri
 // Following the replicated state
 
 void Users::refresh() {
-  const bool joining = loop_.node().state.joining();
-  const uint64_t version = loop_.node().state.shared_version.load();
-  const bool has_versions = loop_.node().state.feature_level.load().has_users_versions();
+  const bool joining = loop_.node.state.joining();
+  const uint64_t version = loop_.node.state.shared_version.load();
+  const bool has_versions = loop_.node.state.feature_level.load().has_users_versions();
   if (version_) logins_.follow(*version_);
   if (version == version_ && joining == preliminary_ && !password_.is_outdated(loop_.config()) &&
       has_versions == users_version_.has_value()) {
@@ -109,7 +110,7 @@ void Users::refresh() {
   acl::StoredUsers stored;
   acl::SharedPassword password;
   raft::Configuration cluster;
-  LocalReader& reader = loop_.reader();
+  LocalReader& reader = parts_.reader;
   do {
     reader.finish_turn();  // the version is published before the applied index
   } while (!reader.look([&](const command::DataView& view) {
@@ -121,7 +122,7 @@ void Users::refresh() {
   const bool by_cluster = std::exchange(version_, version) != version || joining != preliminary_;
   password_.follow(std::move(password), cluster, acl::needs_no_login(stored), joining);
   replicated_ = !stored.empty();
-  if (!replicated_) stored = loop_.node().initial_users;
+  if (!replicated_) stored = loop_.node.initial_users;
   stored.emplace(acl::kDefaultUser, acl::encode(acl::open_user()));
   std::erase_if(accounts_,
                 [&stored](const auto& account) { return !stored.contains(account.first); });
@@ -130,11 +131,11 @@ void Users::refresh() {
   }
   stored_ = std::move(stored);
   const Account& stranger = *find(acl::kDefaultUser);
-  if (loop_.number() == 0) {
-    loop_.node().peers.set_users_required(!stranger.is_open() || stranger.restricted() != nullptr);
-    if (!joining) loop_.node().peers.note_users_known();
+  if (loop_.number == 0) {
+    loop_.node.peers.set_users_required(!stranger.is_open() || stranger.restricted() != nullptr);
+    if (!joining) loop_.node.peers.note_users_known();
   }
-  loop_.writes().set_users_version(users_version_);
+  writes_.set_users_version(users_version_);
   update_sessions(by_cluster);
   logins_.follow(version);
   preliminary_ = joining;
@@ -143,9 +144,9 @@ void Users::refresh() {
 std::shared_ptr<const Account> Users::make_account(std::string_view stored) const {
   auto account = std::make_shared<Account>();
   acl::User& user = account->user = acl::decode_user(stored);
-  account->readable = acl::readable_keys(user, loop_.node().table);
+  account->readable = acl::readable_keys(user, loop_.node.table);
   acl::User in_scripts{.name = user.name, .enabled = true, .selectors = user.selectors};
-  for (const std::string& rule : rules_against_renamed(loop_.config().redis, loop_.node().table)) {
+  for (const std::string& rule : rules_against_renamed(loop_.config().redis, loop_.node.table)) {
     for (acl::Selector& selector : in_scripts.selectors) selector.commands.push_back(rule);
   }
   if (!in_scripts.is_unrestricted()) {
@@ -163,7 +164,7 @@ void Users::apply_options(acl::User& user) const {
   const acl::PasswordHashes hashes = password_.hashes();
   // A node's configured users add no password to the cluster's.
   if (hashes.empty() || !password_.is_shared()) {
-    add_configured_protection(user, loop_.config(), loop_.node());
+    add_configured_protection(user, loop_.config(), loop_.node);
   }
   add_passwords(user, hashes);
 }
@@ -177,12 +178,12 @@ acl::User Users::current(std::string_view name) const {
 }
 
 bool Users::are_shared() const {
-  return has_cluster(loop_.config(), loop_.node());
+  return has_cluster(loop_.config(), loop_.node);
 }
 
 void Users::update_sessions(bool by_cluster) {
   std::map<std::shared_ptr<const Account>, bool> has_lost;
-  loop_.sessions().for_each([&](Session& session) {
+  loop_.sessions.for_each([&](Session& session) {
     if (session.port->login != PortPolicy::Login::kUsers) return;
     const std::shared_ptr<const Account> before = session.account;
     std::shared_ptr<const Account> now = find(before->user.name);
@@ -193,26 +194,27 @@ void Users::update_sessions(bool by_cluster) {
     session.account = now != nullptr ? now : std::make_shared<const Account>();
     const auto [lost, first] = has_lost.emplace(before, true);
     if (first && now != nullptr)
-      lost->second = !acl::covers(now->user, before->user, loop_.node().table);
-    const bool intruded = (revoked || session.provisional) && must_authenticate(session);
+      lost->second = !acl::covers(now->user, before->user, loop_.node.table);
+    const bool intruded = (revoked || session.login.provisional) && must_authenticate(session);
     renew_states(session, *before);
-    const bool outdated =
-        session.listing != Session::Listing::kNone && !see_the_same(*session.account, *before);
-    if (outdated) session.listing = Session::Listing::kOutdated;
+    const bool outdated = session.login.listing != LoginState::Listing::kNone &&
+                          !see_the_same(*session.account, *before);
+    if (outdated) session.login.listing = LoginState::Listing::kOutdated;
     const bool continues_copy = outdated && is_watching(session);
     if (!lost->second && !intruded && !continues_copy) return;
     session.transaction.broken |= session.transaction.open;
-    loop_.unblock(session.id, Unblock::kError);
-    if (now != nullptr && !continues_copy && may_keep_listening(session, *before)) return;
+    const bool stays = now != nullptr && !continues_copy && may_keep_listening(session, *before);
+    parts_.scheduler.cancel(session, stays ? Cancel::kPermissionsLost : Cancel::kClosing);
+    if (stays) return;
     // It may be waiting for the reply to this very change.
     session.closing = true;
-    if (!session.deferred) session.close_now();
+    if (!session.requests.is_held_up()) session.close_now();
   });
 }
 
 void Users::renew_states(Session& session, const Account& before) {
   if (session.watcher.all.empty() || see_the_same(*session.account, before)) return;
-  loop_.subscribers().feed().start_over(session);
+  parts_.subscribers.feed().start_over(session);
 }
 
 bool Users::may_keep_listening(const Session& session, const Account& before) const {
@@ -220,19 +222,19 @@ bool Users::may_keep_listening(const Session& session, const Account& before) co
   const auto allowed = [&](std::string_view command, std::string_view name, uint32_t database) {
     const std::string_view args[] = {command, name};
     return is_admitted(session) &&
-           !check(session, *loop_.node().table.find_name(command), args, database);
+           !check(session, *loop_.node.table.find_name(command), args, database);
   };
   const auto all_allowed = [&](std::string_view command,
-                               const Session::Subscriptions& subscriptions) {
+                               const SessionSubscriptions::ByName& subscriptions) {
     return std::ranges::all_of(subscriptions, [&](const auto& each) {
       return allowed(command, each.first, command::split_key(each.second.target).database);
     });
   };
   const bool keeps_copies = session.tracking != nullptr || is_watching(session);
   return !(sees_less && keeps_copies) && (!session.monitor || allowed("monitor", {}, 0)) &&
-         all_allowed("subscribe", session.channels) &&
-         all_allowed("psubscribe", session.patterns) &&
-         all_allowed("ssubscribe", session.shard_channels);
+         all_allowed("subscribe", session.subscriptions.channels) &&
+         all_allowed("psubscribe", session.subscriptions.patterns) &&
+         all_allowed("ssubscribe", session.subscriptions.shard_channels);
 }
 
 // Logging in
@@ -248,69 +250,67 @@ bool Users::are_protected(const Session& session) const {
 }
 
 bool Users::knows_the_cluster() const {
-  const replica::NodeState& state = loop_.node().state;
-  return !state.loading.active() && !state.loading.prepares() &&
-         (state.up_to_date_ns.load() != 0 || state.lease_until_ns.load() != 0);
+  return server::knows_the_cluster(loop_.node.state);
 }
 
 bool Users::are_outdated() const {
-  return loop_.node().state.users.leaders_version.load(std::memory_order_relaxed) >
+  return loop_.node.state.users.leaders_version.load(std::memory_order_relaxed) >
          users_version_.value_or(0);
 }
 
 bool Users::may_be_outdated() const {
   constexpr std::chrono::seconds kUsualStaleness{1};
-  const replica::NodeState& state = loop_.node().state;
+  const replica::NodeState& state = loop_.node.state;
   return are_checked_only_here() &&
          state.staleness(loop_.now()).value_or(Monotonic::max()) > kUsualStaleness;
 }
 
 bool Users::are_checked_only_here() const {
-  const replica::NodeState& state = loop_.node().state;
+  const replica::NodeState& state = loop_.node.state;
   return !users_version_ && state.leader_id.load() != 0 && !state.leader.load();
 }
 
 void Users::admit(Session& session) {
   if (session.port->login == PortPolicy::Login::kNone) {
     session.account = make_account(acl::encode(acl::open_user()));
-    session.authenticated = true;
+    session.login.authenticated = true;
     return;
   }
   if (uses_port_password(session)) {
     std::shared_ptr<const Account>& account = port_accounts_[session.port];
     if (account == nullptr) account = make_port_account(loop_.config(), session.port->password);
     session.account = account;
-    session.authenticated = false;
+    session.login.authenticated = false;
     return;
   }
   session.account = find(acl::kDefaultUser);
-  session.authenticated = session.let_in = session.certificate_pending = false;
-  session.provisional = true;
-  session.recent_login.reset();
+  session.login.authenticated = session.login.let_in = session.login.certificate_pending = false;
+  session.login.provisional = true;
+  session.login.recent.reset();
   confirm(session);
   if (session.account->is_open()) logins_.note(session, {Login::kOpen, acl::kDefaultUser});
 }
 
 void Users::confirm(Session& session) {
-  const bool settles = session.provisional && knows_the_cluster();
+  const bool settles = session.login.provisional && knows_the_cluster();
   refresh();
   logins_.confirm(session);
-  if (session.certificate_pending) try_certificate(session);
+  if (session.login.certificate_pending) try_certificate(session);
   if (settles) {
-    session.provisional = false;
-    session.authenticated |= session.account->is_open();
+    session.login.provisional = false;
+    session.login.authenticated |= session.account->is_open();
   }
-  session.let_in |= !session.provisional && session.account->is_open();
+  session.login.let_in |= !session.login.provisional && session.account->is_open();
 }
 
 void Users::try_certificate(Session& session) {
   if (session.connection->handshaking()) return;
   const std::vector<std::string> names = certified_users(session, loop_.config());
-  session.certificate_pending = !names.empty();
+  session.login.certificate_pending = !names.empty();
   for (const std::string& name : names) {
     std::shared_ptr<const Account> account = find(name);
     if (account == nullptr || !account->user.enabled) continue;
-    session.provisional = false;
+    session.login.provisional = false;
     session.transaction.broken |= session.transaction.open;
     logins_.note(session, {Login::kCertificate, name});
     return switch_account(session, std::move(account));
@@ -319,7 +319,7 @@ void Users::try_certificate(Session& session) {
 
 void Users::give_up_certificate(Session& session) {
   confirm(session);
-  if (!std::exchange(session.certificate_pending, false)) return;
+  if (!std::exchange(session.login.certificate_pending, false)) return;
   const std::vector<std::string> names = certified_users(session, loop_.config());
   if (!names.empty()) note_denial(session, names.front(), {acl::Denial::Reason::kCertificate, ""});
 }
@@ -340,7 +340,7 @@ bool Users::tolerates(const Session& session, std::string_view name,
                       std::string_view password) const {
   return name == acl::kDefaultUser && !uses_port_password(session) && must_authenticate(session) &&
          !is_right(session, name, password) && find(name)->user.enabled &&
-         password_.was_just_replaced(password, loop_.reader().now(loop_.now()));
+         password_.was_just_replaced(password, parts_.reader.now(loop_.now()));
 }
 
 bool Users::logs_in_by_setting(const Session& session, const command::CommandSpec& spec,
@@ -355,13 +355,13 @@ bool Users::log_in(Session& session, std::string_view name, std::string_view pas
     return false;
   }
   if (uses_port_password(session)) {
-    session.authenticated = true;
+    session.login.authenticated = true;
     session.parser.set_authenticated(true);
     return true;
   }
   std::shared_ptr<const Account> account = find(name);
   // That `default` accepts any password may be outdated.
-  if (!account->is_open() || name != acl::kDefaultUser) session.provisional = false;
+  if (!account->is_open() || name != acl::kDefaultUser) session.login.provisional = false;
   const std::string hash = acl::hash_password(password);
   logins_.note(session, session.port->of_node ? acl::Caller{Login::kCertificate, name}
                                               : acl::Caller{Login::kPassword, name, hash});
@@ -371,8 +371,8 @@ bool Users::log_in(Session& session, std::string_view name, std::string_view pas
 
 void Users::switch_account(Session& session, std::shared_ptr<const Account> account) {
   const std::shared_ptr<const Account> before = std::exchange(session.account, std::move(account));
-  session.certificate_pending = false;
-  session.authenticated = !session.provisional;
+  session.login.certificate_pending = false;
+  session.login.authenticated = !session.login.provisional;
   session.parser.set_authenticated(true);
   renew_states(session, *before);
   // Otherwise it would escape a revocation for the previous user.
@@ -394,9 +394,9 @@ std::optional<acl::Denial> Users::check(const Session& session, const command::C
   // At a low feature level, commands can name all low databases, whatever the option says.
   const uint32_t databases = std::max(loop_.config().server.databases, command::kLowDatabases);
   std::optional<acl::Denial> denial =
-      acl::check(*user, loop_.node().table, spec, args, {database, databases});
-  const bool by_pattern = spec.name == "psubscribe";
-  if (denial || (spec.name != "subscribe" && !by_pattern)) return denial;
+      acl::check(*user, loop_.node.table, spec, args, {database, databases});
+  const bool by_pattern = spec.role == command::Role::kPatternSubscribe;
+  if (denial || !may_watch(spec)) return denial;
   const bool has_database = std::ranges::any_of(user->selectors, [database](const auto& selector) {
     return selector.allows_database(database);
   });
@@ -415,7 +415,7 @@ std::optional<acl::Denial> Users::check(const Session& session, const command::C
 // Only the initial users can have rules that the other members may not understand.
 std::string Users::level_refusal(const Session& session, const command::CommandSpec& spec) const {
   const bool too_early = checks_permissions_late(spec) &&
-                         !loop_.node().state.feature_level.load().has_database_rules() &&
+                         !loop_.node.state.feature_level.load().has_database_rules() &&
                          session.account->user.limits_databases();
   return too_early ? database_rules_too_early() : std::string();
 }
@@ -426,7 +426,7 @@ void Users::note_denial(const Session& session, std::string_view user, const acl
                                            "key",      "auth",    "tls-cert"};
   constexpr size_t kBytesMax = 1024;
   constexpr size_t kQueuedMax = 10'000;
-  ++loop_.stats().denials[kReasons[static_cast<size_t>(denial.reason)]];
+  ++loop_.stats.denials[kReasons[static_cast<size_t>(denial.reason)]];
   if (denials_queued_.load() >= kQueuedMax) return;
   if (context.empty()) context = session.transaction.open ? "multi" : "toplevel";
   const std::string client = client_line(session, loop_.now(), {});
@@ -435,13 +435,13 @@ void Users::note_denial(const Session& session, std::string_view user, const acl
                       denial.object.substr(0, kBytesMax),
                       std::string(user.substr(0, kBytesMax)),
                       client.substr(0, std::min(kBytesMax, client.size() - 1)),
-                      loop_.node().clock.wall_ms()};
+                      loop_.node.clock.wall_ms()};
   denials_queued_.fetch_add(1);
-  auto add = [this, entry = std::move(entry)](ClientLoop& first) {
+  auto add = [this, entry = std::move(entry)](LoopContext& first) {
     denials_queued_.fetch_sub(1);
-    first.node().diagnostics.acl_log().add(entry, first.config().acl.log_max_entries);
+    first.node.diagnostics.acl_log().add(entry, first.config().acl.log_max_entries);
   };
-  loop_.number() == 0 ? add(loop_) : loop_.node().loops.loop(0).post_task(std::move(add));
+  loop_.number == 0 ? add(loop_) : loop_.loops.post_to<LoopContext>(0, std::move(add));
 }
 
 // Changes
@@ -461,23 +461,23 @@ Status Users::check_passwords(const acl::User& changed) const {
 }
 
 bool Users::can_log(command::Args change) const {
-  const FeatureLevel needed = level_of(*loop_.node().table.find(change), change);
-  return loop_.node().state.feature_level.load().allows(needed);
+  const FeatureLevel needed = level_of(*loop_.node.table.find(change), change);
+  return loop_.node.state.feature_level.load().allows(needed);
 }
 
 bool Users::send_initial() {
-  if (replicated_ || loop_.node().initial_users.empty()) return true;
+  if (replicated_ || loop_.node.initial_users.empty()) return true;
   std::vector<std::string_view> args{"users", "INITIAL"};
-  for (const auto& [name, user] : loop_.node().initial_users) args.push_back(user);
+  for (const auto& [name, user] : loop_.node.initial_users) args.push_back(user);
   if (!can_log(args)) return false;
-  loop_.writes().add({}, resp::Protocol::kResp2, args);
+  writes_.add({}, resp::Protocol::kResp2, args);
   return true;
 }
 
 void Users::send_password_report() {
   const std::string report = password_.due_report();
   const std::string_view args[] = {"users", "PASSWORD", report};
-  if (!report.empty()) loop_.writes().add({}, resp::Protocol::kResp2, args);
+  if (!report.empty()) writes_.add({}, resp::Protocol::kResp2, args);
 }
 
 void Users::change_password(ClientContext& client, std::string_view password) {
@@ -488,7 +488,7 @@ void Users::change_password(ClientContext& client, std::string_view password) {
 void Users::warn_if_others_have_password() {
   if (loop_.now() < next_question_ || !find(acl::kDefaultUser)->is_open()) return;
   next_question_ = loop_.now() + std::chrono::seconds(5);
-  loop_.cluster().surveys().ask_others({survey::kPassword}, [this](const SurveyWords& members) {
+  parts_.cluster.surveys().ask_others({survey::kPassword}, [this](const SurveyWords& members) {
     if (members.empty()) return;
     next_question_ = loop_.now() + std::chrono::minutes(10);
     log_warning(
@@ -500,14 +500,14 @@ void Users::warn_if_others_have_password() {
 
 void Users::look_after() {
   refresh();
-  if (loop_.number() == 0 && !shares_password() && !preliminary_ && knows_the_cluster()) {
+  if (loop_.number == 0 && !shares_password() && !preliminary_ && knows_the_cluster()) {
     warn_if_others_have_password();
   }
-  const replica::NodeState& state = loop_.node().state;
+  const replica::NodeState& state = loop_.node.state;
   const bool may_write =
       knows_the_cluster() && state.feature_level.load().has_users() && !state.refuses_writes();
-  const bool reports = loop_.number() == 0 && !password_.due_report().empty();
-  const bool has_initial = !replicated_ && !loop_.node().initial_users.empty();
+  const bool reports = loop_.number == 0 && !password_.due_report().empty();
+  const bool has_initial = !replicated_ && !loop_.node.initial_users.empty();
   if (may_write && (reports || has_initial) && loop_.now() >= next_try_) {
     next_try_ = loop_.now() + std::chrono::seconds(1);
     send_initial();
@@ -521,28 +521,31 @@ void Users::change(ClientContext& client, std::string_view kind,
   args.insert(args.end(), words.begin(), words.end());
   size_t bytes = 0;
   for (const std::string& word : words) bytes += sizeof(std::string) + word.size();
-  if (!disk_admits_users(loop_.node().state, bytes)) {
-    return client.reply().error(why_writes_are_refused(loop_.node().state));
+  if (!disk_admits_users(loop_.node.state, bytes)) {
+    return client.reply().error(why_writes_are_refused(loop_.node.state));
   }
   const std::string_view too_long =
-      length_refusal(bytes, loop_.config(), loop_.node().state.feature_level.load());
+      length_refusal(bytes, loop_.config(), loop_.node.state.feature_level.load());
   if (!too_long.empty()) return client.reply().error(too_long);
   if (!can_log(args) || !send_initial()) return client.reply().error(database_rules_too_early());
   if (kind == "SET") send_password_report();  // first, because the rules may revoke the password
   Session& session = client.session();
-  session.defer();
-  if (session.recent_login != nullptr) session.recent_login->changes_users = true;
-  loop_.writes().sign(logged_author(loop_.node(), session));
-  loop_.writes().set_caller(caller_of(session));
-  loop_.writes().add({.slot = session.slot, .session_id = session.id, .deferral = session.deferral},
-                     session.protocol, args);
+  const RequestId request = client.reply_later().request();
+  if (session.login.recent != nullptr) session.login.recent->changes_users = true;
+  writes_.sign(logged_author(loop_.node, session));
+  writes_.set_caller(caller_of(session));
+  writes_.add({.slot = session.slot,
+               .session_id = session.id,
+               .changes_users = true,
+               .request = request.number},
+              session.protocol, args);
 }
 
 void Users::change_answered(Session& session, std::string_view reply) {
-  if (session.recent_login == nullptr) return;
-  session.recent_login->changes_users = false;
-  if (!reply.starts_with('-')) return session.recent_login.reset();
-  const acl::Caller caller = acl::Caller::decode(session.recent_login->caller);
+  if (session.login.recent == nullptr) return;
+  session.login.recent->changes_users = false;
+  if (!reply.starts_with('-')) return session.login.recent.reset();
+  const acl::Caller caller = acl::Caller::decode(session.login.recent->caller);
   if (caller.may_log_in_as(session.account->user)) return;
   // The rest of its transaction is still to be run.
   forget_open_login(session);

@@ -11,6 +11,7 @@
 
 #include "command/acl/stored_users.h"
 #include "server/client/client_context.h"
+#include "server/client/cluster/cluster_parts.h"
 #include "server/client/default_password.h"
 #include "server/client/recent_logins.h"
 #include "server/session/account.h"
@@ -18,10 +19,16 @@
 
 namespace kvorum::server {
 
+class WriteBatcher;
+
 class Users {
  public:
-  Users(ClientLoop& loop, NodeServices& node, size_t loop_number)
-      : loop_(loop), password_(node, loop_number == 0), logins_(node) {}
+  Users(ClusterParts& loop, WriteBatcher& writes)
+      : parts_(loop),
+        loop_(loop.context),
+        writes_(writes),
+        password_(loop_.node, loop_.number == 0),
+        logins_(loop_.node) {}
 
   // Call this before commands run or changes are delivered. Cheap if nothing has changed.
   void refresh();
@@ -107,7 +114,9 @@ class Users {
   void send_password_report();
   void warn_if_others_have_password();
 
-  ClientLoop& loop_;
+  ClusterParts& parts_;
+  LoopContext& loop_;
+  WriteBatcher& writes_;
   // What the accounts were made of.
   std::optional<uint64_t> version_;
   std::optional<uint64_t> users_version_;

@@ -13,6 +13,9 @@ namespace kvorum::server {
 namespace {
 
 constexpr std::chrono::milliseconds kWindDownPeriod{2};
+constexpr std::chrono::seconds kUnreadRepliesAgeMax{5};
+constexpr std::chrono::seconds kLingerSilence{1};
+constexpr std::chrono::seconds kLingerMax{3};
 
 // If the client sends more after the socket is closed, the kernel resets the connection and drops
 // what the client has not acknowledged yet.
@@ -39,8 +42,36 @@ void WindDown::begin() {
 
 // Reads, and commands that wait for something, can be repeated on another node.
 bool WindDown::is_answered(const Session& session) const {
-  if (!session.requests.empty() || blocked_writes_.is_trying(session)) return false;
-  return !session.deferred || session.blocked || session.long_read;
+  const RequestQueue& queue = session.requests;
+  return queue.empty() || queue.has_long_read() ||
+         (queue.is_blocked() && !trying_.contains(session.id));
+}
+
+// A client that pipelines may send more before it looks at its replies. A closed socket would
+// answer that with a reset, and many libraries then drop what they have not read. So only this side
+// ends, and input is discarded for a while. False until the connection is closed.
+bool WindDown::end(Session& session) {
+  const Monotonic now = loop_.now();
+  net::Connection& connection = *session.connection;
+  std::optional<Monotonic>& ended_at = session.departure.output_ended_at;
+  if (!ended_at) {
+    scheduler_.cancel(session, Cancel::kGone);
+    const bool may_have_unread = now - session.usage.waited_until < kUnreadRepliesAgeMax &&
+                                 session.usage.waited_until > Monotonic(0);
+    if (!may_have_unread || session.input.ended || connection.relays() ||
+        connection.output_bytes() > 0) {
+      session.close_when_flushed();
+      return true;
+    }
+    session.closing = true;
+    ended_at = now;
+    connection.end_output();
+    connection.resume_reading();
+  }
+  const bool is_silent = now - std::max(*ended_at, connection.active_at()) >= kLingerSilence;
+  if (!is_silent && now - *ended_at < kLingerMax) return false;
+  session.close_now();
+  return true;
 }
 
 bool WindDown::is_served(const Session& session) const {
@@ -50,14 +81,13 @@ bool WindDown::is_served(const Session& session) const {
 
 void WindDown::look() {
   bool done = true;
+  trying_ = blocked_writes_.trying_sessions();
   loop_.sessions.for_each([&](Session& session) {
     // The client that sent SHUTDOWN takes the end of its connection for the end of the node.
-    if (session.stops_node || only_listens(session) || session.connection->closed()) return;
-    if (!is_served(session)) {
-      done = false;
-    } else if (!session.port->in_process) {
-      session.close_when_flushed();
-    }
+    if (session.departure.stops_node || only_listens(session) || session.connection->closed())
+      return;
+    const bool served = session.departure.output_ended_at || is_served(session);
+    done &= served && (session.port->in_process || end(session));
   });
   done_.store(done);
 }
@@ -66,7 +96,7 @@ std::shared_ptr<const Topology> WindDown::show_role(Session& session) {
   std::shared_ptr<const Topology> topology = loop_.node.topology();
   const bool is_own = session.port->in_process || session.connection->relays();
   if (!topology->leads() && loop_.config().sentinel.port != 0 && !is_own) {
-    session.saw_replica = shown_as_replica_ = true;
+    session.departure.saw_replica = shown_as_replica_ = true;
   }
   return topology;
 }
@@ -77,7 +107,7 @@ void WindDown::notice_promotion() {
     dismissing_ = true;
     promoted_at_ = loop_.now();
     loop_.sessions.for_each([](Session& session) {
-      session.dismissed = session.saw_replica && !session.rdb.on_drained;
+      session.departure.dismissed |= session.departure.saw_replica && !session.rdb.on_drained;
     });
   }
   if (dismissing_) close_dismissed();
@@ -87,17 +117,15 @@ void WindDown::close_dismissed() {
   const bool overdue = loop_.now() - promoted_at_ >
                        std::chrono::milliseconds(loop_.config().server.request_timeout_ms);
   dismissing_ = false;
+  trying_ = blocked_writes_.trying_sessions();
   loop_.sessions.for_each([&](Session& session) {
-    if (!session.dismissed || session.closing) return;
+    const bool lingers = session.departure.output_ended_at && !session.connection->closed();
+    if (!session.departure.dismissed || (session.closing && !lingers)) return;
     // A client that keeps getting messages may never have received everything.
     const bool endless =
         only_listens(session) || (overdue && (session.subscribed() || session.tracking));
-    if (endless ? is_answered(session) : is_served(session)) {
-      blocked_writes_.drop(session);
-      session.close_when_flushed();
-    } else {
-      dismissing_ = true;
-    }
+    const bool served = lingers || (endless ? is_answered(session) : is_served(session));
+    dismissing_ |= !served || !end(session);
   });
 }
 

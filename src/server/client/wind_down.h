@@ -1,6 +1,6 @@
 // WindDown: a client loop's part in a planned stop. The loop begins no more commands. Each
-// connection is closed once the commands that had begun are answered and its client has received
-// the replies. So a command that got no reply had no effect, unless the node's deadline ends this
+// connection ends once the commands that had begun are answered and its client has received the
+// replies. So a command that got no reply had no effect, unless the node's deadline ends this
 // first. In Sentinel mode, the connections that took this node for a replica end in the same way
 // when it becomes the leader: libraries only ask for the role again after they reconnect.
 // Used by the loop's thread, except for done().
@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <memory>
+#include <set>
 
 #include "net/timer.h"
 #include "server/client/waiting/blocked_writes.h"
@@ -17,8 +18,11 @@ namespace kvorum::server {
 
 class WindDown {
  public:
-  WindDown(LoopContext& loop, BlockedWrites& blocked_writes)
-      : loop_(loop), blocked_writes_(blocked_writes), timer_(loop.events, [this] { look(); }) {}
+  WindDown(LoopContext& loop, Scheduler& scheduler, BlockedWrites& blocked_writes)
+      : loop_(loop),
+        scheduler_(scheduler),
+        blocked_writes_(blocked_writes),
+        timer_(loop.events, [this] { look(); }) {}
 
   void begin();
   bool begun() const { return begun_; }
@@ -33,12 +37,15 @@ class WindDown {
  private:
   void look();
   void close_dismissed();
+  bool end(Session& session);
   bool is_answered(const Session& session) const;
   bool is_served(const Session& session) const;
 
   LoopContext& loop_;
+  Scheduler& scheduler_;
   BlockedWrites& blocked_writes_;
   net::Timer timer_;
+  std::set<uint64_t> trying_;  // see BlockedWrites::trying_sessions()
   bool begun_ = false;
   bool shown_as_replica_ = false;
   bool dismissing_ = false;

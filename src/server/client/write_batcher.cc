@@ -244,6 +244,7 @@ void WriteBatcher::deliver_all(const std::shared_ptr<SentBatch>& batch, const De
   WriteReply write;
   write.owner = batch;
   write.failed = !outcome.error.empty();
+  write.timed_out = outcome.timed_out;
   write.elapsed = outcome.elapsed / std::max<size_t>(items + riders, 1);
   if (write.failed) {
     outcome.error = "-" + outcome.error + "\r\n";

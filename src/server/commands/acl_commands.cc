@@ -167,7 +167,7 @@ void acl_cat(ClientContext& client, Args args) {
 void acl_dryrun(ClientContext& client, Args args) {
   resp::ReplyWriter& reply = client.reply();
   Session pretended;
-  pretended.authenticated = true;
+  pretended.login.authenticated = true;
   pretended.account = client.loop().users().find(args[2]);
   if (pretended.account == nullptr)
     return reply.error(fmt::format("ERR User '{}' not found", args[2]));
@@ -249,6 +249,7 @@ constexpr LocalFamily kAclAdmin = kServerAdmin.with(kLoadingStale);
 
 constexpr command::CommandSpec changing_users(command::CommandSpec row) {
   row.level = kUsers;
+  row.role = command::Role::kChangesUsers;
   return row;
 }
 

@@ -68,15 +68,15 @@ constexpr std::string_view kFeedIsBusy = "TRYAGAIN too many requests of archiver
 
 template <class Request>
 void ask_feed(ClientContext& client, Request request) {
-  const Deferred deferred = client.defer_for_disk();
-  request.done = [deferred](const auto& result) {
-    deferred.reply([&](resp::ReplyWriter& reply) {
+  const Responder responder = client.reply_after_disk();
+  request.done = [responder](const auto& result) {
+    responder.reply([&](resp::ReplyWriter& reply) {
       if (!result) return reply.error("TRYAGAIN " + result.error().message);
       write_from_feed(reply, *result);
     });
   };
   if (client.node().archive_feed->post(std::move(request))) return;
-  deferred.reply([](resp::ReplyWriter& reply) { reply.error(kFeedIsBusy); });
+  responder.reply([](resp::ReplyWriter& reply) { reply.error(kFeedIsBusy); });
 }
 
 void tell_feed(ClientContext& client, ArchiveFeed::Request request) {
@@ -207,7 +207,7 @@ void serve_archiver(ClientContext& client, command::Args args) {
       kArchiveActions, [&](const ArchiveAction& each) { return same_word(args[2], each.name); });
   if (action == std::end(kArchiveActions)) return client.reply().error(command::errors::kSyntax);
   // A report shows no data, and must arrive before the first checkpoint after a start.
-  if (session.provisional && action->run != archive_report) {
+  if (session.login.provisional && action->run != archive_report) {
     return client.reply().error("TRYAGAIN this node does not know yet if a password is required");
   }
   // A checkpoint would have only a part of Redis' files, and nothing in it would say so.

@@ -12,8 +12,8 @@ void answer_from_diagnostics(ClientContext& client,
   NodeServices& node = client.node();
   if (client.loop().number() == 0) return write(node.diagnostics, client.reply());
   node.loops.loop(0).post_task(
-      [deferred = client.defer(), write = std::move(write)](ClientLoop& loop) {
-        deferred.reply([&](resp::ReplyWriter& reply) { write(loop.node().diagnostics, reply); });
+      [responder = client.reply_later(), write = std::move(write)](ClientLoop& loop) {
+        responder.reply([&](resp::ReplyWriter& reply) { write(loop.node().diagnostics, reply); });
       });
 }
 

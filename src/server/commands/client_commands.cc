@@ -30,12 +30,12 @@ void client_id(ClientContext& client, Args) {
 
 void client_setname(ClientContext& client, Args args) {
   if (!valid_client_name(args[2])) return client.reply().error(kBadClientName);
-  client.session().name = args[2];
+  client.session().info.name = args[2];
   client.reply().ok();
 }
 
 void client_getname(ClientContext& client, Args) {
-  const std::string& name = client.session().name;
+  const std::string& name = client.session().info.name;
   if (name.empty()) return client.reply().null();
   client.reply().bulk(name);
 }
@@ -50,13 +50,14 @@ void client_setinfo(ClientContext& client, Args args) {
         fmt::format("ERR {} cannot contain spaces, newlines or special characters.", args[2]));
   }
   Session& session = client.session();
-  (is_name ? session.library_name : session.library_version) = args[3];
+  (is_name ? session.info.library_name : session.info.library_version) = args[3];
   client.reply().ok();
 }
 
 // All waiting connections check again whether they are paused.
 void look_again(ClientContext& client) {
-  client.node().loops.post_all([](ClientLoop& loop) { loop.waits().unpause(); });
+  client.node().loops.post_all(
+      [](ClientLoop& loop) { loop.scheduler().wake_all(Awaited::kEndOfPause); });
 }
 
 // As in Redis, a second pause may change what is paused and extend the pause, but never shorten it.
@@ -122,7 +123,7 @@ void client_no_evict(ClientContext& client, Args args) {
 }
 // The setting has no effect, because no access times are kept.
 void client_no_touch(ClientContext& client, Args args) {
-  set_switch(client, args[2], client.session().no_touch);
+  set_switch(client, args[2], client.session().info.no_touch);
 }
 
 std::string consistency_text(const Session& session) {
@@ -177,7 +178,7 @@ void client_consistency(ClientContext& client, Args args) {
 // Valkey's only capability is to follow redirections, and no node sends any.
 void client_capa(ClientContext& client, Args args) {
   for (std::string_view word : args.subspan(2)) {
-    client.session().follows_redirects |= same_word(word, "redirect");
+    client.session().info.follows_redirects |= same_word(word, "redirect");
   }
   client.reply().ok();
 }
@@ -270,7 +271,7 @@ constexpr std::string_view kVaries = "nondeterministic_output";
 constexpr CommandSpec kClientRows[] = {
     container_row({"connection", "@slow"}, "client", "2.4.0",
                   "A container for client connection commands"),
-    local_row(kConnectionPlain.with(kIndependent | kWhileJoining), "client|id", 2, "5.0.0", "O(1)",
+    local_row(kConnectionPlain.independent().while_joining(), "client|id", 2, "5.0.0", "O(1)",
               "Get the client ID of the current connection", "", client_id),
     local_row(kConnectionPlain, "client|info", 2, "6.2.0", "O(1)",
               "Describe the current connection", "", client_info, kVaries),
@@ -283,14 +284,14 @@ constexpr CommandSpec kClientRows[] = {
     local_row(kConnectionAdmin, "client|unpause", 2, "6.2.0",
               "O(N) where N is the number of paused clients", "End a pause of clients", "",
               client_unpause),
-    local_row(kConnectionPlain.with(command::kFlagNeedsConnection | kIndependent | kWhileJoining),
+    local_row(kConnectionPlain.with(command::kFlagNeedsConnection).independent().while_joining(),
               "client|reply", 3, "3.2.0", "O(1)", "Choose whether the server replies to commands",
               "<ON | OFF | SKIP>", client_reply),
-    local_row(kConnectionSetting.with(kWhileJoining), "client|setname", 3, "2.6.9", "O(1)",
+    local_row(kConnectionSetting.while_joining(), "client|setname", 3, "2.6.9", "O(1)",
               "Name the current connection", "connection-name", client_setname),
-    local_row(kConnectionPlain.with(kIndependent | kWhileJoining), "client|getname", 2, "2.6.9",
-              "O(1)", "Get the name of the current connection", "", client_getname),
-    local_row(kConnectionPlain.with(kWhileJoining), "client|setinfo", 4, "7.2.0", "O(1)",
+    local_row(kConnectionPlain.independent().while_joining(), "client|getname", 2, "2.6.9", "O(1)",
+              "Get the name of the current connection", "", client_getname),
+    local_row(kConnectionPlain.while_joining(), "client|setinfo", 4, "7.2.0", "O(1)",
               "Tell the client library of the current connection",
               "<LIB-NAME libname | LIB-VER libver>", client_setinfo),
     local_row(kConnectionAdmin.with(command::kFlagSetsSession), "client|no-evict", 3, "7.0.0",
@@ -300,7 +301,7 @@ constexpr CommandSpec kClientRows[] = {
               client_no_touch),
     local_row(kConnectionPlain, "client|capa", -3, "8.0.0", "O(1)",
               "Announce what the client supports", "capability [capability ...]", client_capa),
-    local_row(kConnectionSetting.with(kWhileJoining), "client|consistency", -2, "7.2.0", "O(1)",
+    local_row(kConnectionSetting.while_joining(), "client|consistency", -2, "7.2.0", "O(1)",
               "Show or choose what reads of the current connection promise",
               "[LINEARIZABLE | LEASE | EVENTUAL [MAXSTALE milliseconds]]", client_consistency),
     help_row({"connection", "@slow @connection", kLoadingStale}, "client|help", "5.0.0",

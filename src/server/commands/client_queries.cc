@@ -75,15 +75,15 @@ void reply_lines(ClientContext& client, const ClientFilter& filter,
     question = {survey::kClientsById};
     for (int64_t id : *ids) question.push_back(std::to_string(id));
   }
-  auto look_here = [&loop = client.loop(), deferred = client.defer(), look,
+  auto look_here = [&loop = client.loop(), responder = client.reply_later(), look,
                     ids = std::move(ids)](SurveyWords others) {
-    auto finish = [deferred, ids, others = std::move(others)](std::vector<Lines> answers) {
+    auto finish = [responder, ids, others = std::move(others)](std::vector<Lines> answers) {
       const std::string text = joined_lines(std::move(answers), others, ids);
-      deferred.reply([&](resp::ReplyWriter& reply) { reply.verbatim("txt", text); });
+      responder.reply([&](resp::ReplyWriter& reply) { reply.verbatim("txt", text); });
     };
     loop.node().loops.gather<Lines>(loop, look, finish);
   };
-  survey_others(client, question, look_here);
+  client.loop().cluster().surveys().ask_others(client.session(), question, look_here);
 }
 
 bool share_one_host(const Topology& topology) {
@@ -141,8 +141,8 @@ void client_kill(ClientContext& client, Args args) {
     });
     return killed;
   };
-  auto answer = [deferred = client.defer(), by_address_alone](int64_t killed) {
-    deferred.reply([&](resp::ReplyWriter& reply) {
+  auto answer = [responder = client.reply_later(), by_address_alone](int64_t killed) {
+    responder.reply([&](resp::ReplyWriter& reply) {
       if (!by_address_alone) return reply.integer(killed);
       if (killed == 0) return reply.error("ERR No such client");
       reply.ok();

@@ -225,8 +225,9 @@ constexpr CommandSpec kClusterModeRows[] = {
     slot_keys_row("cluster|getkeysinslot", 4, "List keys of a slot", "slot:integer count",
                   {get_keys_in_slot}),
     help_row(kSlotFamily, "cluster|help", "5.0.0", cluster_help),
-    local_row({"cluster", "@fast @connection", command::kFlagFast | kIndependent}, "asking", 1,
-              "3.0.0", "O(1)", "Accepted for cluster clients; has no effect", "", asking),
+    local_row(LocalFamily{"cluster", "@fast @connection", command::kFlagFast}.independent(),
+              "asking", 1, "3.0.0", "O(1)", "Accepted for cluster clients; has no effect", "",
+              asking),
 };
 
 constexpr CommandSpec kStandaloneRows[] = {

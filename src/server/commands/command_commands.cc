@@ -33,14 +33,14 @@ constexpr std::string_view kArguments = "O(N) where N is the number of arguments
 constexpr std::string_view kUnordered = "nondeterministic_output_order";
 
 constexpr CommandSpec kCommandRows[] = {
-    local_row(kCommand.with(kWhileJoining), "command", -1, "2.8.13", kPerCommand,
+    local_row(kCommand.while_joining(), "command", -1, "2.8.13", kPerCommand,
               "Describe all commands", "", answer<command::command_all>, kUnordered),
-    local_row(kCommand.with(kIndependent | kWhileJoining), "command|count", 2, "2.8.13", "O(1)",
+    local_row(kCommand.independent().while_joining(), "command|count", 2, "2.8.13", "O(1)",
               "Count the commands", "", answer<command::command_count>),
-    local_row(kCommand.with(kWhileJoining), "command|info", -2, "2.8.13", kAsked,
+    local_row(kCommand.while_joining(), "command|info", -2, "2.8.13", kAsked,
               "Describe some or all commands", "[command-name [command-name ...]]",
               answer<command::command_info>, kUnordered),
-    local_row(kCommand.with(kWhileJoining), "command|docs", -2, "7.0.0", kAsked,
+    local_row(kCommand.while_joining(), "command|docs", -2, "7.0.0", kAsked,
               "Document some or all commands", "[command-name [command-name ...]]",
               answer<command::command_docs>, kUnordered),
     local_row(kCommand, "command|list", -2, "7.0.0", kPerCommand, "List the names of commands",

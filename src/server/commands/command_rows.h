@@ -48,18 +48,35 @@ struct LocalFamily {
   uint32_t flags = 0;
   command::KeyRange keys = {};
   command::Role role = command::Role::kNone;
+  command::LocalRules rules = {};
 
   constexpr LocalFamily with(uint32_t more_flags) const {
-    return {group, categories, flags | more_flags, keys, role};
+    return {group, categories, flags | more_flags, keys, role, rules};
   }
   constexpr LocalFamily as(command::Role own) const {
-    return {group, categories, flags, keys, own};
+    return {group, categories, flags, keys, own, rules};
+  }
+  constexpr LocalFamily needs(command::Needs what) const {
+    LocalFamily changed = *this;
+    changed.rules.needs = what;
+    return changed;
+  }
+  constexpr LocalFamily independent() const { return set(&command::LocalRules::independent); }
+  constexpr LocalFamily never_queued() const { return set(&command::LocalRules::never_queued); }
+  constexpr LocalFamily while_subscribed() const {
+    return set(&command::LocalRules::while_subscribed);
+  }
+  // docs/operations/clusters.md lists these commands.
+  constexpr LocalFamily while_joining() const { return set(&command::LocalRules::while_joining); }
+
+ private:
+  constexpr LocalFamily set(bool command::LocalRules::*rule) const {
+    LocalFamily changed = *this;
+    changed.rules.*rule = true;
+    return changed;
   }
 };
 
-inline constexpr uint32_t kIndependent = command::kFlagIndependent;
-// docs/operations/clusters.md lists these commands.
-inline constexpr uint32_t kWhileJoining = command::kFlagWhileJoining;
 inline constexpr uint32_t kLoadingStale = command::kFlagLoading | command::kFlagStale;
 
 // Families that more than one file uses.
@@ -91,7 +108,8 @@ constexpr command::CommandSpec local_row(const LocalFamily& family, std::string_
           .syntax = syntax,
           .tips = tips,
           .handler = command::Local{run},
-          .role = family.role};
+          .role = family.role,
+          .rules = family.rules};
 }
 
 // A name with subcommands only.

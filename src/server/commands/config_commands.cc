@@ -95,9 +95,10 @@ void config_set(ClientContext& client, Args args) {
     if (shares_option || shares_password) {
       secrets.replace(client.session(), *prefixes, [](const std::string& /*reply*/) {});
     } else {
-      return secrets.replace(
-          client.session(), *prefixes,
-          [deferred = client.defer()](std::string reply) { deferred.complete(std::move(reply)); });
+      return secrets.replace(client.session(), *prefixes,
+                             [responder = client.reply_later()](std::string reply) {
+                               responder.complete(std::move(reply));
+                             });
     }
   }
   if (shares_password) {
@@ -155,14 +156,14 @@ void config_rewrite(ClientContext& client, Args args) {
 }
 
 void config_resetstat(ClientContext& client, Args) {
-  Deferred deferred = client.defer();
+  Responder responder = client.reply_later();
   auto forget = [](ClientLoop& loop) {
     loop.reset_stats();
     return char{};
   };
   // Not bool: the elements of a vector of bool share bytes, and several loops write to them.
-  client.node().loops.gather<char>(client.loop(), forget, [deferred](const std::vector<char>&) {
-    deferred.reply([](resp::ReplyWriter& reply) { reply.ok(); });
+  client.node().loops.gather<char>(client.loop(), forget, [responder](const std::vector<char>&) {
+    responder.reply([](resp::ReplyWriter& reply) { reply.ok(); });
   });
 }
 
@@ -192,8 +193,9 @@ constexpr CommandSpec kConfigRows[] = {
               "O(N) where N is the number of configuration parameters",
               "Get the values of configuration parameters", "parameter [parameter ...]",
               config_get),
-    local_row(kConfig, "config|set", -4, "2.0.0", "O(N) where N is the number of parameters given",
-              "Set configuration parameters", "parameter value [parameter value ...]", config_set,
+    local_row(kConfig.as(command::Role::kSetsOptions), "config|set", -4, "2.0.0",
+              "O(N) where N is the number of parameters given", "Set configuration parameters",
+              "parameter value [parameter value ...]", config_set,
               "request_policy:all_nodes response_policy:all_succeeded"),
     local_row(kConfig, "config|resetstat", 2, "2.0.0", "O(1)",
               "Reset the statistics that INFO reports", "", config_resetstat),

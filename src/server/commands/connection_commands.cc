@@ -94,38 +94,42 @@ void readwrite(ClientContext& client, Args) {
   client.reply().ok();
 }
 
+void greet(ClientContext& client, Args args) {
+  ClientLoop& loop = client.loop();
+  hello(client, args, loop.users(), [&] { return loop.wind_down().show_role(client.session()); });
+}
+
 constexpr LocalFamily kFast{"connection", "@fast @connection", command::kFlagFast};
 constexpr LocalFamily kAlways = kFast.with(kLoadingStale);
 constexpr LocalFamily kUnknown =
     kAlways.with(command::kFlagNoScript | command::kFlagNoAuth | command::kFlagNeedsConnection);
-constexpr LocalFamily kEnding =
-    kUnknown.with(command::kFlagWhileSubscribed | command::kFlagNeverQueued);
+constexpr LocalFamily kEnding = kUnknown.while_subscribed().never_queued();
 constexpr LocalFamily kGreeting =
     kUnknown.with(command::kFlagSkipMonitor | command::kFlagNoSlowlog);
 constexpr LocalFamily kCluster{"cluster", kAlways.categories,
                                kAlways.flags | command::kFlagSetsSession};
 
 constexpr CommandSpec kConnectionRows[] = {
-    local_row(kFast.with(command::kFlagWhileSubscribed | kIndependent | kWhileJoining), "ping", -1,
-              "1.0.0", "O(1)", "Ping the server", "[message]", ping),
-    local_row(kAlways.with(kIndependent | kWhileJoining), "echo", 2, "1.0.0", "O(1)",
+    local_row(kFast.while_subscribed().independent().while_joining(), "ping", -1, "1.0.0", "O(1)",
+              "Ping the server", "[message]", ping),
+    local_row(kAlways.independent().while_joining(), "echo", 2, "1.0.0", "O(1)",
               "Echo the given string", "message", echo),
-    local_row(kGreeting.with(kWhileJoining).as(command::Role::kAuth), "auth", -2, "1.0.0",
+    local_row(kGreeting.while_joining().as(command::Role::kAuth), "auth", -2, "1.0.0",
               "O(N) where N is the number of passwords defined for the user",
               "Authenticate to the server", "[username] password", auth),
-    local_row(kGreeting.with(kWhileJoining).as(command::Role::kHello), "hello", -1, "6.0.0", "O(1)",
+    local_row(kGreeting.while_joining().as(command::Role::kHello), "hello", -1, "6.0.0", "O(1)",
               "Handshake with the server",
-              "[protover [AUTH username password] [SETNAME clientname]]", hello),
-    local_row(kAlways.with(command::kFlagSetsSession | kIndependent).as(command::Role::kSelect),
+              "[protover [AUTH username password] [SETNAME clientname]]", greet),
+    local_row(kAlways.with(command::kFlagSetsSession).independent().as(command::Role::kSelect),
               "select", 2, "1.0.0", "O(1)",
               "Change the selected database for the current connection", "index", select),
-    local_row(kEnding.with(kWhileJoining), "quit", -1, "1.0.0", "O(1)", "Close the connection", "",
+    local_row(kEnding.while_joining(), "quit", -1, "1.0.0", "O(1)", "Close the connection", "",
               quit),
-    local_row(kEnding.with(kWhileJoining), "reset", 1, "6.2.0", "O(1)", "Reset the connection", "",
+    local_row(kEnding.while_joining(), "reset", 1, "6.2.0", "O(1)", "Reset the connection", "",
               reset),
-    local_row(kCluster.with(kWhileJoining), "readonly", 1, "3.0.0", "O(1)",
+    local_row(kCluster.while_joining(), "readonly", 1, "3.0.0", "O(1)",
               "Read from this node at once, perhaps not the newest state", "", readonly),
-    local_row(kCluster.with(kWhileJoining), "readwrite", 1, "3.0.0", "O(1)",
+    local_row(kCluster.while_joining(), "readwrite", 1, "3.0.0", "O(1)",
               "Read with the default consistency again", "", readwrite),
 };
 

@@ -244,12 +244,11 @@ void xread(ClientContext& client, Args args) {
   if (!check_reached(client, question->newest_start())) return;
   StreamReads& streams = client.loop().streams();
   const Session& session = client.session();
-  // A transaction never waits, and neither does a client that may have disconnected.
-  if (!request.block_ms || session.running || session.input_ended) {
+  // A transaction never waits.
+  if (!request.block_ms || session.running) {
     return streams.start(client, std::move(scan), std::move(question));
   }
-  std::optional<std::chrono::milliseconds> timeout;
-  if (*request.block_ms > 0) timeout = std::chrono::milliseconds(*request.block_ms);
+  const std::chrono::milliseconds timeout(*request.block_ms);
   streams.start_blocking(client, std::move(scan), std::move(question), timeout);
 }
 

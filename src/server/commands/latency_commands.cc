@@ -120,10 +120,10 @@ std::vector<const CommandSpec*> chosen_rows(const command::CommandTable& table, 
 
 void latency_histogram(ClientContext& client, Args args) {
   auto rows = chosen_rows(client.node().table, args.subspan(2));
-  Deferred deferred = client.defer();
+  Responder responder = client.reply_later();
   client.node().loops.gather<LoopStats>(
       client.loop(), [](ClientLoop& loop) { return loop.collect_stats(); },
-      [deferred, rows = std::move(rows)](std::vector<LoopStats> loops) {
+      [responder, rows = std::move(rows)](std::vector<LoopStats> loops) {
         LoopStats all;
         for (const LoopStats& stats : loops) all.add(stats);
         std::map<std::string_view, const CommandStats*> called;
@@ -132,7 +132,7 @@ void latency_histogram(ClientContext& client, Args args) {
           if (stats == all.by_command.end() || stats->second.calls == 0) continue;
           called.emplace(row->name, &stats->second);
         }
-        deferred.reply([&](resp::ReplyWriter& reply) {
+        responder.reply([&](resp::ReplyWriter& reply) {
           reply.map(called.size());
           for (const auto& [name, stats] : called) {
             reply.bulk(name);

@@ -74,7 +74,7 @@ std::optional<MigrationRequest> parse_migrate(Args args, resp::ReplyWriter& repl
     return std::nullopt;
   }
   if (*timeout > 0) {
-    request.patience =
+    request.timeout =
         std::min<std::chrono::milliseconds>(std::chrono::milliseconds(*timeout), kTimeoutMax);
   }
   request.target_database = *database;

@@ -42,22 +42,22 @@ Words words(SubscriptionKind kind) {
   return {"subscribe", "unsubscribe"};
 }
 
-Session::Subscriptions& subscriptions_of(Session& session, SubscriptionKind kind) {
+SessionSubscriptions::ByName& subscriptions_of(Session& session, SubscriptionKind kind) {
   switch (kind) {
     case SubscriptionKind::kPattern:
-      return session.patterns;
+      return session.subscriptions.patterns;
     case SubscriptionKind::kShardChannel:
-      return session.shard_channels;
+      return session.subscriptions.shard_channels;
     case SubscriptionKind::kChannel:
       break;
   }
-  return session.channels;
+  return session.subscriptions.channels;
 }
 
 // The number of subscriptions that a confirmation reports.
 size_t count_of(const Session& session, SubscriptionKind kind) {
-  return kind == SubscriptionKind::kShardChannel ? session.shard_channels.size()
-                                                 : session.subscriptions();
+  return kind == SubscriptionKind::kShardChannel ? session.subscriptions.shard_channels.size()
+                                                 : session.subscriptions.count();
 }
 
 void confirm(ClientContext& client, std::string_view word, const std::string* name,
@@ -97,8 +97,8 @@ bool fill_watch(ClientContext& client, Subscription& subscription) {
   }
   const bool selects = subscription.kind == SubscriptionKind::kPattern;
   if (selects && !check_selection(client, channel->target)) return false;
-  if (client.session().listing == Session::Listing::kOutdated && !channel->with_state) {
-    client.session().listing = Session::Listing::kNone;
+  if (client.session().login.listing == LoginState::Listing::kOutdated && !channel->with_state) {
+    client.session().login.listing = LoginState::Listing::kNone;
     client.reply().error("TRYAGAIN the user's permissions have changed; repeat FETCHALL");
     return false;
   }
@@ -119,8 +119,8 @@ bool fill_watch(ClientContext& client, Subscription& subscription) {
 // Why the connection may not have these subscriptions in addition; empty if it may.
 std::string_view refusal(ClientContext& client, const std::vector<Subscription>& wanted) {
   const Session& session = client.session();
-  size_t bytes = session.subscription_bytes;
-  size_t compared = session.compared_patterns;
+  size_t bytes = session.subscriptions.bytes;
+  size_t compared = session.subscriptions.compared_patterns;
   for (const Subscription& subscription : wanted) {
     if (subscriptions_of(client.session(), subscription.kind).contains(subscription.name)) continue;
     bytes += cost_of(subscription.name);
@@ -129,10 +129,11 @@ std::string_view refusal(ClientContext& client, const std::vector<Subscription>&
   if (bytes > session.port->subscription_bytes_max) return session.port->too_many_subscriptions;
   // What was allowed before remains allowed after the limits were lowered.
   const Config::Server& limits = client.loop().config().server;
-  if (bytes > std::max<size_t>(limits.max_subscription_bytes, session.subscription_bytes)) {
+  if (bytes > std::max<size_t>(limits.max_subscription_bytes, session.subscriptions.bytes)) {
     return "ERR too many subscriptions on one connection (server.max_subscription_bytes)";
   }
-  if (compared > std::max<size_t>(limits.max_compared_patterns, session.compared_patterns)) {
+  if (compared >
+      std::max<size_t>(limits.max_compared_patterns, session.subscriptions.compared_patterns)) {
     return "ERR too many patterns on one connection with more than a * at their end "
            "(server.max_compared_patterns)";
   }
@@ -171,7 +172,7 @@ void subscribe(ClientContext& client, Args args) {
 }
 
 void drop(ClientContext& client, SubscriptionKind kind, const std::string& name) {
-  Session::Subscriptions& subscriptions = subscriptions_of(client.session(), kind);
+  SessionSubscriptions::ByName& subscriptions = subscriptions_of(client.session(), kind);
   if (auto found = subscriptions.find(name); found != subscriptions.end()) {
     client.loop().subscribers().unsubscribe(found->second);
     subscriptions.erase(found);
@@ -211,14 +212,15 @@ void pubsub_channels(ClientContext& client, Args args) {
   // The name of a watch contains that of a key.
   const bool with_watches = client.session().account->readable.all();
   const std::string pattern(args.size() > 2 ? args[2] : "");
-  auto finish = [deferred = client.defer(), with_watches](SurveyWords names) {
+  auto finish = [responder = client.reply_later(), with_watches](SurveyWords names) {
     if (!with_watches) std::erase_if(names, is_watch_channel);
-    deferred.reply([all = Names(names.begin(), names.end())](resp::ReplyWriter& reply) {
+    responder.reply([all = Names(names.begin(), names.end())](resp::ReplyWriter& reply) {
       reply.array(all.size());
       for (const std::string& name : all) reply.bulk(name);
     });
   };
-  survey_all(client, {survey::kChannels, kShard ? "1" : "0", pattern}, finish);
+  client.loop().cluster().surveys().ask_all(
+      client.session(), {survey::kChannels, kShard ? "1" : "0", pattern}, finish);
 }
 
 template <bool kShard>
@@ -227,27 +229,32 @@ void pubsub_numsub(ClientContext& client, Args args) {
   const Names distinct(channels.begin(), channels.end());
   SurveyWords question{survey::kSubscribers, kShard ? "1" : "0"};
   question.insert(question.end(), distinct.begin(), distinct.end());
-  survey_all(client, question, [deferred = client.defer(), channels](const SurveyWords& answers) {
-    std::map<std::string_view, int64_t> counts;
-    for (size_t i = 0; i + 1 < answers.size(); i += 2) {
-      counts[answers[i]] += parse_number<uint32_t>(answers[i + 1]).value_or(0);
-    }
-    deferred.reply([&](resp::ReplyWriter& reply) {
-      reply.array(2 * channels.size());  // in RESP3 too, as in Redis
-      for (const std::string& channel : channels) {
-        reply.bulk(channel);
-        reply.integer(counts[channel]);
-      }
-    });
-  });
+  client.loop().cluster().surveys().ask_all(
+      client.session(), question,
+      [responder = client.reply_later(), channels](const SurveyWords& answers) {
+        std::map<std::string_view, int64_t> counts;
+        for (size_t i = 0; i + 1 < answers.size(); i += 2) {
+          counts[answers[i]] += parse_number<uint32_t>(answers[i + 1]).value_or(0);
+        }
+        responder.reply([&](resp::ReplyWriter& reply) {
+          reply.array(2 * channels.size());  // in RESP3 too, as in Redis
+          for (const std::string& channel : channels) {
+            reply.bulk(channel);
+            reply.integer(counts[channel]);
+          }
+        });
+      });
 }
 
 void pubsub_numpat(ClientContext& client, Args) {
-  survey_all(client, {survey::kPatterns}, [deferred = client.defer()](const SurveyWords& names) {
-    deferred.reply([count = Names(names.begin(), names.end()).size()](resp::ReplyWriter& reply) {
-      reply.integer(static_cast<int64_t>(count));
-    });
-  });
+  client.loop().cluster().surveys().ask_all(
+      client.session(), {survey::kPatterns},
+      [responder = client.reply_later()](const SurveyWords& names) {
+        responder.reply(
+            [count = Names(names.begin(), names.end()).size()](resp::ReplyWriter& reply) {
+              reply.integer(static_cast<int64_t>(count));
+            });
+      });
 }
 
 void pubsub_help(ClientContext& client, Args) {
@@ -270,9 +277,11 @@ void pubsub_help(ClientContext& client, Args) {
   client.reply().simple_lines(kLines);
 }
 
-constexpr LocalFamily kPubSub{"pubsub", "@pubsub @slow",
-                              command::kFlagPubSub | command::kFlagNoScript | kLoadingStale |
-                                  command::kFlagNeedsConnection | command::kFlagWhileSubscribed};
+constexpr LocalFamily kPubSub = LocalFamily{"pubsub", "@pubsub @slow",
+                                            command::kFlagPubSub | command::kFlagNoScript |
+                                                kLoadingStale | command::kFlagNeedsConnection}
+                                    .while_subscribed();
+constexpr LocalFamily kUnsubscribing = kPubSub.as(command::Role::kUnsubscribe);
 
 constexpr LocalFamily kCounts{"pubsub", "@pubsub @slow", command::kFlagPubSub | kLoadingStale};
 
@@ -281,27 +290,27 @@ constexpr LocalFamily kPublish{
     command::kFlagPubSub | command::kFlagFast | kLoadingStale | command::kFlagPublishes};
 
 constexpr CommandSpec kPubSubRows[] = {
-    local_row(kPubSub, "subscribe", -2, "2.0.0",
+    local_row(kPubSub.as(command::Role::kSubscribe), "subscribe", -2, "2.0.0",
               "O(N) where N is the number of channels to subscribe to.",
               "Listen for messages published to the given channels", "channel [channel ...]",
               subscribe<SubscriptionKind::kChannel>),
-    local_row(kPubSub, "unsubscribe", -1, "2.0.0",
+    local_row(kUnsubscribing, "unsubscribe", -1, "2.0.0",
               "O(N) where N is the number of channels to unsubscribe.",
               "Stop listening for messages posted to the given channels", "[channel [channel ...]]",
               unsubscribe<SubscriptionKind::kChannel>),
-    local_row(kPubSub, "psubscribe", -2, "2.0.0",
+    local_row(kPubSub.as(command::Role::kPatternSubscribe), "psubscribe", -2, "2.0.0",
               "O(N) where N is the number of patterns to subscribe to.",
               "Listen for messages published to channels matching the given patterns",
               "pattern [pattern ...]", subscribe<SubscriptionKind::kPattern>),
-    local_row(kPubSub, "punsubscribe", -1, "2.0.0",
+    local_row(kUnsubscribing, "punsubscribe", -1, "2.0.0",
               "O(N) where N is the number of patterns to unsubscribe.",
               "Stop listening for messages posted to channels matching the given patterns",
               "[pattern [pattern ...]]", unsubscribe<SubscriptionKind::kPattern>),
-    local_row(kPubSub, "ssubscribe", -2, "7.0.0",
+    local_row(kPubSub.as(command::Role::kShardSubscribe), "ssubscribe", -2, "7.0.0",
               "O(N) where N is the number of shard channels to subscribe to.",
               "Listen for messages published to the given shard channels",
               "shardchannel [shardchannel ...]", subscribe<SubscriptionKind::kShardChannel>),
-    local_row(kPubSub, "sunsubscribe", -1, "7.0.0",
+    local_row(kUnsubscribing, "sunsubscribe", -1, "7.0.0",
               "O(N) where N is the number of shard channels to unsubscribe.",
               "Stop listening for messages posted to the given shard channels",
               "[shardchannel [shardchannel ...]]", unsubscribe<SubscriptionKind::kShardChannel>),

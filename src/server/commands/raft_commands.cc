@@ -91,10 +91,10 @@ std::vector<Pair> describe(const raft::CoreStatus& status, NodeServices& node) {
 }
 
 void status(ClientContext& client, Args) {
-  Deferred deferred = client.defer();
+  Responder responder = client.reply_later();
   NodeServices& node = client.node();
-  node.raft.post(replica::RaftStage::Inspect{[deferred, &node](const raft::CoreStatus& status) {
-    deferred.reply([&](resp::ReplyWriter& reply) { write_map(reply, describe(status, node)); });
+  node.raft.post(replica::RaftStage::Inspect{[responder, &node](const raft::CoreStatus& status) {
+    responder.reply([&](resp::ReplyWriter& reply) { write_map(reply, describe(status, node)); });
   }});
 }
 
@@ -122,19 +122,19 @@ void write_members(resp::ReplyWriter& reply, const raft::CoreStatus& status,
 // Every node knows who the members are and which of them it reaches. Only the leader knows more.
 void members(ClientContext& client, Args) {
   NodeServices& node = client.node();
-  const auto told = [deferred = client.defer(), &node](bool ok, const std::string& text) {
+  const auto told = [responder = client.reply_later(), &node](bool ok, const std::string& text) {
     node.raft.post(replica::RaftStage::Inspect{
-        [deferred, &node, report = ok ? text : ""](const raft::CoreStatus& status) {
-          deferred.reply(
+        [responder, &node, report = ok ? text : ""](const raft::CoreStatus& status) {
+          responder.reply(
               [&](resp::ReplyWriter& reply) { write_members(reply, status, report, node.peers); });
         }});
   };
   node.raft.post(replica::RaftStage::Change{replica::DescribeMembers{}, told});
 }
 
-replica::Completion answer(const Deferred& deferred) {
-  return [deferred](Status done) {
-    deferred.reply([&](resp::ReplyWriter& reply) {
+replica::Completion answer(const Responder& responder) {
+  return [responder](Status done) {
+    responder.reply([&](resp::ReplyWriter& reply) {
       if (done) return reply.ok();
       reply.error("ERR " + done.error().message);
     });
@@ -142,7 +142,7 @@ replica::Completion answer(const Deferred& deferred) {
 }
 
 void snapshot(ClientContext& client, Args) {
-  client.node().snapshotter.post_checkpoint(answer(client.defer_for_disk()));
+  client.node().snapshotter.post_checkpoint(answer(client.reply_after_disk()));
 }
 
 void backup(ClientContext& client, Args args) {
@@ -156,14 +156,14 @@ void backup(ClientContext& client, Args args) {
       replica::place_of_backup(backup_folder_of(config), args[2], anywhere);
   if (!folder) return client.reply().error("ERR " + folder.error().message);
   node.snapshotter.post_checkpoint(
-      [&node, folder = *folder, done = answer(client.defer_for_disk())](const Status& taken) {
+      [&node, folder = *folder, done = answer(client.reply_after_disk())](const Status& taken) {
         taken ? node.backup_writer->post(folder, done) : done(taken);
       });
 }
 
-replica::AdminDone answer_change(const Deferred& deferred) {
-  return [deferred](bool done, const std::string& text) {
-    deferred.reply([&](resp::ReplyWriter& reply) {
+replica::AdminDone answer_change(const Responder& responder) {
+  return [responder](bool done, const std::string& text) {
+    responder.reply([&](resp::ReplyWriter& reply) {
       if (!done) return reply.error(text);
       if (text == "OK") return reply.ok();
       reply.bulk(text);
@@ -181,7 +181,7 @@ AuditedCommand audit_request(ClientContext& client, Args args, std::string_view 
 
 replica::AdminDone audit_and_answer(ClientContext& client, Args args) {
   return [audited = audit_request(client, args, args.size() > 2 ? args[2] : ""),
-          reply = answer_change(client.defer())](bool done, const std::string& text) {
+          reply = answer_change(client.reply_later())](bool done, const std::string& text) {
     done ? audited.note("done") : audited.note_error(text);
     reply(done, text);
   };
@@ -245,10 +245,10 @@ void take_over(ClientContext& client, Args args) {
   }
   std::optional<AuditedCommand> audited;
   if (request->confirmed) audited = audit_request(client, args, {});
-  auto answer = [deferred = client.defer(),
+  auto answer = [responder = client.reply_later(),
                  audited](const Result<identity::TakeoverReport>& report) {
     if (audited) report ? audited->note("done") : audited->note_error(report.error().message);
-    deferred.reply([&](resp::ReplyWriter& reply) {
+    responder.reply([&](resp::ReplyWriter& reply) {
       if (!report) return reply.error(report.error().message);
       std::vector<Pair> pairs;
       for (const auto& [name, value] : *report) pairs.push_back({name, value});
@@ -266,7 +266,7 @@ void take_over(ClientContext& client, Args args) {
 }
 
 void check(ClientContext& client, Args args) {
-  ask_leader(client, args, replica::CompareStates{}, answer_change(client.defer()));
+  ask_leader(client, args, replica::CompareStates{}, answer_change(client.reply_later()));
 }
 
 void help(ClientContext& client, Args) {
@@ -321,13 +321,13 @@ constexpr CommandSpec at_level(FeatureLevel level, CommandSpec row) {
   return row;
 }
 
-constexpr LocalFamily kLeaderAdmin = kServerAdmin.with(command::kFlagForLeader);
+constexpr LocalFamily kLeaderAdmin = kServerAdmin.needs(command::Needs::kLeader);
 
 constexpr CommandSpec kRaftRows[] = {
     container_row(kServerAdmin, "raft", "7.0.0", "A container for commands on the cluster"),
-    local_row(kServerAdmin.with(kLoadingStale | kWhileJoining), "raft|status", 2, "7.0.0", "O(1)",
+    local_row(kServerAdmin.with(kLoadingStale).while_joining(), "raft|status", 2, "7.0.0", "O(1)",
               "This node's role, term, leader, indexes, log and snapshot", "", status),
-    local_row(kServerAdmin.with(kLoadingStale | kWhileJoining), "raft|members", 2, "7.0.0",
+    local_row(kServerAdmin.with(kLoadingStale).while_joining(), "raft|members", 2, "7.0.0",
               "O(N) where N is the number of members", "The members of the cluster", "", members),
     local_row(kLeaderAdmin, "raft|add", 3, "7.0.0", "O(1), and as long as the change takes",
               "Add a node as a learner", "peer-address", add),
@@ -356,9 +356,9 @@ constexpr CommandSpec kRaftRows[] = {
               snapshot),
     local_row(kServerAdmin, "raft|backup", 3, "7.0.0", "O(N) where N is the size of the data",
               "Copy a checkpoint to a folder of the server's machine", "name", backup),
-    local_row(kServerAdmin.with(kLoadingStale | command::kFlagNoMulti), "raft|archive", -4, "7.0.0",
-              "O(N) where N is the size of the reply", "Serve an archive of the log",
-              "action argument [argument ...]", serve_archiver),
+    local_row(kServerAdmin.with(kLoadingStale | command::kFlagNoMulti).as(command::Role::kArchive),
+              "raft|archive", -4, "7.0.0", "O(N) where N is the size of the reply",
+              "Serve an archive of the log", "action argument [argument ...]", serve_archiver),
     help_row(kServerAdmin, "raft|help", "7.0.0", help),
 };
 

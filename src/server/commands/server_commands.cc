@@ -41,13 +41,13 @@ void info(ClientContext& client, Args args) {
       if (counts.keys != 0) request.databases.emplace_back(database, counts);
     }
   }));
-  Deferred deferred = client.defer();
+  Responder responder = client.reply_later();
   node.loops.gather<LoopStats>(
       client.loop(), [](ClientLoop& loop) { return loop.collect_stats(); },
-      [deferred, request, &node](std::vector<LoopStats> loops) {
+      [responder, request, &node](std::vector<LoopStats> loops) {
         LoopStats all;
         for (const LoopStats& stats : loops) all.add(stats);
-        deferred.reply([&](resp::ReplyWriter& reply) {
+        responder.reply([&](resp::ReplyWriter& reply) {
           reply.verbatim("txt", info_text(request, node, all));
         });
       });
@@ -65,28 +65,54 @@ void role(ClientContext& client, Args) {
   write_role(*topology, client.node().state.applied_index.load(), client.reply());
 }
 
-// Replies with the number of other members that have every write of this connection. All these
-// writes were acknowledged, so a majority has them. A wait for more members lasts until they are
-// added, or until its timeout.
-void wait_for_replicas(ClientContext& client, ReplicaWaits::Command asked, int64_t replicas,
+// WAIT and WAITAOF reply with the number of other members that have every write of the connection.
+// All these writes were acknowledged, so a majority has them on its disks. A wait for more members
+// lasts until they are added, or until its timeout.
+class ReplicaWaiter final : public Waiter {
+ public:
+  ReplicaWaiter(const replica::NodeState& state, int64_t wanted, bool of_disks)
+      : state_(state), wanted_(wanted), of_disks_(of_disks) {}
+
+  bool has_enough() const { return replicas() >= wanted_; }
+  std::optional<std::string> retry() override {
+    if (!has_enough()) return std::nullopt;
+    std::string text;
+    resp::ReplyWriter reply(text, resp::Protocol::kResp2);
+    write_timeout(reply);
+    return text;
+  }
+  void write_timeout(resp::ReplyWriter& reply) const override {
+    if (of_disks_) {
+      reply.array(2);
+      reply.integer(1);
+    }
+    reply.integer(replicas());
+  }
+
+ private:
+  int64_t replicas() const { return static_cast<int64_t>(state_.replicas_of_acknowledged.load()); }
+
+  const replica::NodeState& state_;
+  const int64_t wanted_;
+  const bool of_disks_;
+};
+
+void wait_for_replicas(ClientContext& client, bool of_disks, int64_t replicas,
                        std::string_view timeout_text) {
+  using std::chrono::milliseconds;
   const std::optional<int64_t> timeout_ms = resp::parse_integer(timeout_text);
   if (!timeout_ms) return client.reply().error("ERR timeout is not an integer or out of range");
   if (*timeout_ms < 0) return client.reply().error("ERR timeout is negative");
-  const Session& session = client.session();
-  ReplicaWaits& waits = client.loop().replica_waits();
-  // A transaction never waits, and neither does a client that may have disconnected.
-  if (replicas <= waits.replicas() || session.running || session.input_ended) {
-    return waits.write_reply(asked, client.reply());
-  }
-  std::optional<std::chrono::milliseconds> timeout;
-  if (*timeout_ms > 0) timeout = std::chrono::milliseconds(*timeout_ms);
-  waits.start(client, asked, replicas, timeout);
+  const ReplicaWaiter waiter(client.node().state, replicas, of_disks);
+  // A transaction never waits.
+  if (waiter.has_enough() || client.session().running) return waiter.write_timeout(client.reply());
+  client.block(std::make_shared<ReplicaWaiter>(waiter),
+               {.timeout = milliseconds(*timeout_ms), .period = milliseconds(100)});
 }
 
 void wait(ClientContext& client, Args args) {
   const std::optional<int64_t> replicas = command::parse_integer(args[1], client.reply());
-  if (replicas) wait_for_replicas(client, ReplicaWaits::Command::kWait, *replicas, args[2]);
+  if (replicas) wait_for_replicas(client, false, *replicas, args[2]);
 }
 
 void waitaof(ClientContext& client, Args args) {
@@ -97,7 +123,7 @@ void waitaof(ClientContext& client, Args args) {
   }
   const int64_t replicas = resp::parse_integer(args[2]).value_or(-1);
   if (replicas < 0) return client.reply().error("ERR value is out of range, must be positive");
-  wait_for_replicas(client, ReplicaWaits::Command::kWaitAof, replicas, args[3]);
+  wait_for_replicas(client, true, replicas, args[3]);
 }
 
 void module_list(ClientContext& client, Args) {
@@ -120,9 +146,9 @@ void lastsave(ClientContext& client, Args) {
 }
 
 void save(ClientContext& client, Args) {
-  Deferred deferred = client.defer_for_disk();
-  client.node().snapshotter.post_checkpoint([deferred](Status taken) {
-    deferred.reply([&](resp::ReplyWriter& reply) {
+  Responder responder = client.reply_after_disk();
+  client.node().snapshotter.post_checkpoint([responder](Status taken) {
+    responder.reply([&](resp::ReplyWriter& reply) {
       if (taken) return reply.ok();
       reply.error("ERR " + taken.error().message);
     });
@@ -172,8 +198,8 @@ void shutdown(ClientContext& client, Args args) {
     return client.reply().error("ERR syntax error");
   }
   if (abort) return client.reply().error("ERR No shutdown in progress.");
-  client.defer();
-  client.session().stops_node = true;
+  client.reply_later();
+  client.session().departure.stops_node = true;
   client.node().shutdown(mode);
 }
 
@@ -229,12 +255,12 @@ constexpr LocalFamily kFastAdmin{"server", "@admin @fast @dangerous",
                                  kLoadingStale | command::kFlagFast};
 
 constexpr CommandSpec kServerRows[] = {
-    local_row({"server", "@slow @dangerous", kLoadingStale | kWhileJoining}, "info", -1, "1.0.0",
-              "O(1)", "Get information and statistics about the server", "[section [section ...]]",
-              info),
-    local_row({"server", "@fast", kLoadingStale | command::kFlagFast | kIndependent}, "time", 1,
-              "2.6.0", "O(1)", "Return the current server time", "", time),
-    local_row(kFastAdmin.with(command::kFlagNoScript | kWhileJoining), "role", 1, "2.8.12", "O(1)",
+    local_row(LocalFamily{"server", "@slow @dangerous", kLoadingStale}.while_joining(), "info", -1,
+              "1.0.0", "O(1)", "Get information and statistics about the server",
+              "[section [section ...]]", info),
+    local_row(LocalFamily{"server", "@fast", kLoadingStale | command::kFlagFast}.independent(),
+              "time", 1, "2.6.0", "O(1)", "Return the current server time", "", time),
+    local_row(kFastAdmin.with(command::kFlagNoScript).while_joining(), "role", 1, "2.8.12", "O(1)",
               "Return the role of the instance in the context of replication", "", role),
     local_row(
         {"generic", "@slow @connection", command::kFlagNoScript}, "wait", 3, "3.0.0", "O(1)",

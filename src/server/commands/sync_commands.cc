@@ -47,8 +47,8 @@ constexpr command::CommandSpec kSyncRows[] = {
     local_row(kServerAdmin.with(kLoadingStale | command::kFlagNeedsConnection), "replconf", -1,
               "3.0.0", "O(1)", "Choose what SYNC sends", "[option value [option value ...]]",
               configure_sync),
-    local_row(kServerAdmin.with(command::kFlagNoMulti | command::kFlagNeedsConnection |
-                                command::kFlagReadsStore),
+    local_row(kServerAdmin.with(command::kFlagNoMulti | command::kFlagNeedsConnection)
+                  .needs(command::Needs::kStore),
               "sync", 1, "1.0.0", "O(N) where N is the size of the data",
               "Send all data as an RDB file", "", send_rdb_file),
     local_row(kServerAdmin.with(command::kFlagNoMulti | command::kFlagNeedsConnection), "psync", -3,

@@ -163,14 +163,14 @@ struct ReceiverSearch {
   Request request;
   uint64_t id = 0;
   SessionReference tracker;
-  Deferred deferred;
+  Responder responder;
   bool on_other_nodes = false;
 };
 
 void finish_search(ClientLoop& loop, const ReceiverSearch& search, std::optional<uint32_t> slot) {
   Session* tracker = loop.sessions().find(search.tracker);
   if (tracker == nullptr) return;
-  search.deferred.reply([&](resp::ReplyWriter& reply) {
+  search.responder.reply([&](resp::ReplyWriter& reply) {
     carry_out(loop, *tracker, redirected(search.request, search.id, slot), reply);
   });
 }
@@ -207,7 +207,7 @@ void tracking(ClientContext& client, Args args) {
       const bool on_other_nodes = may_reach_other_nodes(session) &&
                                   client.node().state.feature_level.load().has_one_order();
       return search_receiver(client.loop(), {std::move(request), id, session.reference(),
-                                             client.defer(), on_other_nodes});
+                                             client.reply_later(), on_other_nodes});
     }
     request = redirected(std::move(request), id, slot);
   }
@@ -281,7 +281,7 @@ constexpr CommandSpec kTrackingRows[] = {
               "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] "
               "[OPTOUT] [NOLOOP]",
               tracking),
-    local_row(kConnectionSetting.with(kIndependent), "client|caching", 3, "6.0.0", "O(1)",
+    local_row(kConnectionSetting.independent(), "client|caching", 3, "6.0.0", "O(1)",
               "Choose whether the keys of the next command are tracked", "<YES | NO>", caching),
     local_row(kConnectionPlain, "client|getredir", 2, "6.0.0", "O(1)",
               "Get the ID of the client that invalidations are redirected to", "", getredir),

@@ -38,7 +38,7 @@ void watch(ClientContext& client, Args args) {
 }
 
 void unwatch(ClientContext& client, Args) {
-  client.session().unwatch();
+  client.session().watched.clear();
   client.reply().ok();
 }
 
@@ -46,27 +46,27 @@ constexpr uint32_t kTransactionFlags =
     command::kFlagNoScript | command::kFlagSetsSession | kLoadingStale;
 constexpr LocalFamily kUnwatch{"transactions", "@fast @transaction",
                                kTransactionFlags | command::kFlagFast};
-constexpr LocalFamily kTransaction = kUnwatch.with(command::kFlagNeverQueued);
-constexpr LocalFamily kExec{
-    "transactions", "@slow @transaction",
-    kTransactionFlags | command::kFlagNoSlowlog | command::kFlagNeverQueued};
-constexpr LocalFamily kWatch{
-    kTransaction.group, kTransaction.categories, kTransaction.flags, {1, -1, 1}};
+constexpr LocalFamily kTransaction = kUnwatch.never_queued();
+constexpr LocalFamily kExec =
+    LocalFamily{"transactions", "@slow @transaction", kTransactionFlags | command::kFlagNoSlowlog}
+        .never_queued();
+constexpr LocalFamily kWatch =
+    LocalFamily{kUnwatch.group, kUnwatch.categories, kUnwatch.flags, {1, -1, 1}}.never_queued();
 
 constexpr CommandSpec kTransactionRows[] = {
     // If a joining node refused MULTI, the commands after it could run one by one.
-    local_row(kTransaction.with(kIndependent | kWhileJoining), "multi", 1, "1.2.0", "O(1)",
+    local_row(kTransaction.independent().while_joining(), "multi", 1, "1.2.0", "O(1)",
               "Mark the start of a transaction block", "", multi),
     local_row(kExec.as(command::Role::kExec), "exec", 1, "1.2.0",
               "Depends on commands in the transaction", "Execute all commands issued after MULTI",
               "", exec),
-    local_row(kTransaction.with(kIndependent | kWhileJoining), "discard", 1, "2.0.0",
+    local_row(kTransaction.independent().while_joining(), "discard", 1, "2.0.0",
               "O(N), when N is the number of queued commands",
               "Discard all commands issued after MULTI", "", discard),
     local_row(kWatch.as(command::Role::kWatch), "watch", -2, "2.2.0", "O(1) for every key.",
               "Watch the given keys to determine execution of the MULTI/EXEC block",
               "key [key ...]", watch),
-    local_row(kUnwatch.with(kIndependent | kWhileJoining), "unwatch", 1, "2.2.0", "O(1)",
+    local_row(kUnwatch.independent().while_joining(), "unwatch", 1, "2.2.0", "O(1)",
               "Forget about all watched keys", "", unwatch),
 };
 

@@ -5,6 +5,7 @@
 #include "command/parse.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
+#include "server/client/cluster/cluster_share.h"
 #include "server/client/cluster/surveys.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
@@ -17,24 +18,27 @@ using command::Args;
 using command::CommandSpec;
 
 void client_unblock(ClientContext& client, Args args) {
-  Unblock how = Unblock::kTimeout;
+  Cancel how = Cancel::kTimeout;
   if (args.size() > 4) {
     return client.reply().error(fmt::format(
         "ERR unknown subcommand or wrong number of arguments for '{}'. Try CLIENT HELP.", args[1]));
   }
   if (args.size() == 4 && same_word(args[3], "error")) {
-    how = Unblock::kError;
+    how = Cancel::kError;
   } else if (args.size() == 4 && !same_word(args[3], "timeout")) {
     return client.reply().error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
   }
   const std::optional<int64_t> number = command::parse_integer(args[2], client.reply());
   if (!number) return;
-  if (client.loop().unblock(static_cast<uint64_t>(*number), how)) return client.reply().integer(1);
+  if (unblock(client.loop().cluster().parts(), static_cast<uint64_t>(*number), how))
+    return client.reply().integer(1);
   const SurveyWords question{survey::kUnblock, std::to_string(*number),
-                             how == Unblock::kError ? "1" : "0"};
-  survey_all(client, question, [deferred = client.defer()](const SurveyWords& unblocked) {
-    deferred.reply([&](resp::ReplyWriter& reply) { reply.integer(unblocked.empty() ? 0 : 1); });
-  });
+                             how == Cancel::kError ? "1" : "0"};
+  client.loop().cluster().surveys().ask_all(
+      client.session(), question, [responder = client.reply_later()](const SurveyWords& unblocked) {
+        responder.reply(
+            [&](resp::ReplyWriter& reply) { reply.integer(unblocked.empty() ? 0 : 1); });
+      });
 }
 
 constexpr CommandSpec kUnblockRows[] = {

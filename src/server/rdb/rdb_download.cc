@@ -91,7 +91,7 @@ void start_rdb_download(ClientContext& client) {
   // In RESP3, another client could redirect its invalidations into the file.
   session.protocol = resp::Protocol::kResp2;
   session.rdb.on_drained = [download] { download->drained(); };
-  session.defer();
+  client.reply_later();
 }
 
 }  // namespace kvorum::server

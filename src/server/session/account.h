@@ -1,6 +1,7 @@
 // Account: a user, and what follows from its rules. Immutable; sessions share it.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -15,6 +16,20 @@ struct RecentLogin {
   std::string caller = {};
   // Its own change of the users is under way, whose outcome shows whether the login was right.
   bool changes_users = false;
+};
+
+// How a session came to its account. Users owns it.
+struct LoginState {
+  bool authenticated = false;
+  bool let_in = false;  // it sent commands while no password was required
+  // It connected while this node did not know yet whether the cluster requires a password.
+  bool provisional = false;
+  bool certificate_pending = false;  // its certificate may still log it in
+  std::unique_ptr<RecentLogin> recent;
+  // FETCHALL leaves out what the user may not read. So a copy that a watch continues is outdated
+  // once the user may read more or less.
+  enum class Listing : uint8_t { kNone, kCurrent, kOutdated };
+  Listing listing = Listing::kNone;
 };
 
 struct Account {

@@ -20,7 +20,7 @@ inline constexpr std::string_view kBadClientName =
 // Whether a connection has to authenticate before its next command. As in Redis, a connection that
 // has not authenticated may continue while no password is required.
 inline bool must_authenticate(const Session& session) {
-  return !session.authenticated && !session.account->is_open();
+  return !session.login.authenticated && !session.account->is_open();
 }
 
 // Whether it logs in with the password of its port, instead of as a user.
@@ -30,14 +30,14 @@ inline bool uses_port_password(const Session& session) {
 
 // As in Redis, a connection keeps receiving what it asked for while no password was required.
 inline bool is_admitted(const Session& session) {
-  return session.let_in || !must_authenticate(session);
+  return session.login.let_in || !must_authenticate(session);
 }
 
 // The caller that the log records for the session's writes (command/acl/caller.h).
 inline std::string_view caller_of(const Session& session) {
   if (session.port->login != PortPolicy::Login::kUsers) return command::acl::kNodeAsCaller;
-  if (session.recent_login != nullptr) return session.recent_login->caller;
-  return session.authenticated ? session.account->caller : session.account->open_caller;
+  if (session.login.recent != nullptr) return session.login.recent->caller;
+  return session.login.authenticated ? session.account->caller : session.account->open_caller;
 }
 
 // Whether a connection may be shown a qualified key: that it exists, that it changes, and what it

@@ -19,9 +19,9 @@ constexpr size_t kOutputBytesEach = 1 << 20;
 }  // namespace
 
 void InputPacing::begin(Session& session, size_t input) {
-  if (session.resting && input <= kHeldInputMax) return;
-  session.resting = has_to_read(session, input);
-  if (session.resting) session.connection->want_drained();
+  if (session.usage.resting && input <= kHeldInputMax) return;
+  session.usage.resting = has_to_read(session, input);
+  if (session.usage.resting) session.connection->want_drained();
 }
 
 size_t InputPacing::output_until_check(const Session& session, size_t unsent_before) const {
@@ -34,7 +34,7 @@ bool InputPacing::may_continue(Session& session, size_t unsent_before) {
 }
 
 void InputPacing::rest(Session& session, size_t input) {
-  session.resting = true;
+  session.usage.resting = true;
   if (has_to_read(session, input)) {
     session.connection->want_drained();
   } else {
@@ -54,15 +54,15 @@ bool InputPacing::has_to_read(const Session& session, size_t input) const {
 // The input of a blocked client is read all the same, as in Redis: nothing else would show that the
 // client has left.
 void InputPacing::limit_input(Session& session, size_t held) {
-  if (session.blocked && held > loop_.config().server.max_command_bytes) {
+  if (session.requests.is_blocked() && held > loop_.config().server.max_command_bytes) {
     log_warning(
         "client {} {} closed: it sent {} bytes behind a command that blocks, more than "
         "server.max_command_bytes",
-        session.id, session.address, held);
+        session.id, session.info.address, held);
     return session.close_now();
   }
-  const bool waits = session.owes_reply() || session.resting;
-  if (waits && !session.blocked && held > kHeldInputMax) {
+  const bool waits = session.owes_reply() || session.usage.resting;
+  if (waits && !session.requests.is_blocked() && held > kHeldInputMax) {
     session.connection->pause_reading();
   } else if (session.connection->reading_paused()) {
     session.connection->resume_reading();
@@ -70,14 +70,14 @@ void InputPacing::limit_input(Session& session, size_t held) {
 }
 
 void InputPacing::drained(Session& session) {
-  if (session.resting) next_turn_.push_back(session.reference());
+  if (session.usage.resting) next_turn_.push_back(session.reference());
 }
 
 void InputPacing::finish_turn() {
   while (!next_turn_.empty() && continued_at_ != loop_.now()) {
     Session* session = loop_.sessions.find(next_turn_.front());
     next_turn_.pop_front();
-    if (session == nullptr || !std::exchange(session->resting, false)) continue;
+    if (session == nullptr || !std::exchange(session->usage.resting, false)) continue;
     session->connection->process_again();
     continued_at_ = loop_.now();
   }

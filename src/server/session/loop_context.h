@@ -1,9 +1,12 @@
 // LoopContext: what all parts of one client loop share: the node, the current settings, the event
 // loop, the sessions and the counters. Belongs to the loop's thread; other threads may use only
-// `number`, `node` and what EventLoop permits.
+// `number`, `node`, `loops`, `mailbox` and what EventLoop permits.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
 
 #include "base/clock.h"
 #include "base/feature_level.h"
@@ -16,13 +19,36 @@
 
 namespace kvorum::server {
 
+class Loops;
+struct LongRead;
+
+// How any thread reaches a client loop. What one thread posts arrives in order.
+class LoopMailbox {
+ public:
+  virtual ~LoopMailbox() = default;
+  virtual void post_call(std::function<void()> call) = 0;
+  // For a request that is kBlocked or kElsewhere. Only its first reply counts.
+  virtual void post_reply(RequestId request, std::string reply) = 0;
+  virtual void post_read(std::unique_ptr<LongRead> read) = 0;
+};
+
 struct LoopContext {
-  LoopContext(uint32_t loop_number, NodeServices& services, net::LoopDriver* driver = nullptr)
-      : number(loop_number), node(services), settings(services.settings), events(driver) {}
+  LoopContext(uint32_t loop_number, NodeServices& services, Loops& all, LoopMailbox& own,
+              net::LoopDriver* driver)
+      : number(loop_number),
+        node(services),
+        loops(all),
+        mailbox(own),
+        settings(services.settings),
+        events(driver) {}
 
   Monotonic now() const { return events.now(); }
-  // For timeouts: like now(), but it stands still during large work (replica::LargeWork).
-  Monotonic patient_now() const { return now() - Monotonic(node.state.excused_ns.load()); }
+  // For server.request_timeout_ms: like now(), but it stands still while a large entry is being
+  // replicated or executed (replica::LargeWork).
+  Monotonic request_time() const { return now() - Monotonic(node.state.excused_ns.load()); }
+  Monotonic request_timeout() const {
+    return std::chrono::milliseconds(config().server.request_timeout_ms);
+  }
   FeatureLevel feature_level() const {
     return node.state.feature_level.load(std::memory_order_relaxed);
   }
@@ -35,6 +61,8 @@ struct LoopContext {
 
   const uint32_t number;
   NodeServices& node;
+  Loops& loops;
+  LoopMailbox& mailbox;
   mutable SettingsView settings;
   mutable CommandLimits kept_limits;
   net::EventLoop events;

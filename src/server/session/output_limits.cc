@@ -38,17 +38,17 @@ void OutputLimits::check(Session& session) {
   const OutputBufferLimit& limit = of(session);
   bool over_soft = limit.soft_bytes > 0 && unsent > limit.soft_bytes;
   if (!over_soft) {
-    session.over_soft_limit_since.reset();
-  } else if (!session.over_soft_limit_since) {
-    session.over_soft_limit_since = loop_.now();
+    session.usage.over_soft_limit_since.reset();
+  } else if (!session.usage.over_soft_limit_since) {
+    session.usage.over_soft_limit_since = loop_.now();
   }
   bool over = limit.hard_bytes > 0 && unsent > limit.hard_bytes;
-  over |= session.over_soft_limit_since &&
-          loop_.now() - *session.over_soft_limit_since > std::chrono::seconds(limit.soft_s);
+  over |= session.usage.over_soft_limit_since &&
+          loop_.now() - *session.usage.over_soft_limit_since > std::chrono::seconds(limit.soft_s);
   over |= unsent > kStrangerOutputMax && must_authenticate(session);
   if (!over || session.connection->closed()) return;
   log_warning("client {} {} closed: {} bytes unsent are over client-output-buffer-limit",
-              session.id, session.address, unsent);
+              session.id, session.info.address, unsent);
   ++loop_.stats.closed_for_output;
   session.close_now();
 }

@@ -1,6 +1,5 @@
 #include "server/session/session.h"
 
-#include "base/check.h"
 #include "net/connection.h"
 
 namespace kvorum::server {
@@ -17,15 +16,8 @@ OpenRequest& Session::enqueue(OpenRequest::State state) {
   return request;
 }
 
-void Session::defer() {
-  CHECK(!deferred, "a command is deferred twice");
-  deferred = true;
-  ++deferral;
-  deferred_silent = silent();
-}
-
 void Session::resume(Monotonic now) {
-  waited_until = now;
+  usage.waited_until = now;
   connection->process_again();
 }
 

@@ -1,12 +1,11 @@
-// Session: everything that the server knows about the client behind a connection. Used only by the
-// connection's loop. All commands wait in the same way: a command that cannot run yet stays in the
-// input, and is tried again when what it waits for has happened.
+// Session: everything that the server knows about the client behind a connection, in groups that
+// each have one owner. Used only by the connection's loop. A command that cannot be answered at
+// once waits in `requests`, and nowhere else.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,6 +18,7 @@
 #include "resp/protocol.h"
 #include "resp/request_parser.h"
 #include "server/session/account.h"
+#include "server/session/deadlines.h"
 #include "server/session/port_policy.h"
 #include "server/session/request_queue.h"
 #include "server/session/subscription.h"
@@ -32,9 +32,6 @@ class Connection;
 
 namespace kvorum::server {
 
-// When a login may be answered.
-enum class LoginTurn : uint8_t { kNow, kLater, kNever };
-
 // Positions in a connection's input, in bytes since it was opened.
 struct InputPositions {
   uint64_t next = 0;         // start of the next command
@@ -43,6 +40,7 @@ struct InputPositions {
   uint64_t kept = 0;         // start of what the connection still holds; see PopChain
   // What has arrived behind the current command. Only valid while that is dispatched.
   std::string_view following;
+  bool ended = false;  // the client sends nothing more
 };
 
 // What Pipelining knows about a connection.
@@ -58,6 +56,8 @@ struct PipelineState {
   // How large a value its writes in flight may have made, and the request that made it.
   uint64_t growth_bytes = 0;
   uint64_t growth_request = 0;
+  uint64_t script_stored_at = 0;  // the end of the last command whose script was sent to the log
+  bool woke_moves = false;        // see MoveChains
 };
 
 // The blocking writes that were sent together with what follows them (command/batch.h). If one
@@ -82,18 +82,51 @@ struct PopChain {
   }
 };
 
-// Up to where in its input a connection may read (see PendingReads).
+// Up to where in its input a connection may read. ReadPoints owns it.
 struct ReadPoint {
-  uint64_t request = 0;     // the number of the pending request; 0 if there is none
-  uint64_t asked_for = 0;   // what had arrived when that request was made
+  uint64_t ask = 0;         // the number of the open question to the leader; 0 if there is none
+  uint64_t asked_for = 0;   // what had arrived when that was asked
   uint64_t granted_to = 0;  // commands that end at or before this position may read
-  // When the oldest command that still waits for its read point first asked for it, and what had
-  // arrived by then.
-  std::optional<Monotonic> waits_since;
+  // The command that waits for it, when it began to, and what had arrived by then.
+  uint64_t command_end = 0;
+  Monotonic waits_since{0};
   uint64_t waits_to = 0;
-  // Commands that end at or before this position have waited too long, and why they are refused.
-  uint64_t refused_to = 0;
-  std::string_view refusal;
+  bool answered = false;  // by a leader, so only this node was too slow if that wait times out
+};
+
+// What CLIENT LIST shows.
+struct ClientInfo {
+  std::string name;
+  std::string library_name;
+  std::string library_version;
+  std::string address;
+  std::string local_address;
+  Monotonic connected_at{0};
+  std::string_view last_command = "NULL";  // a row's name, or "NULL" as in Redis
+  uint64_t commands = 0;
+  bool no_touch = false;
+  bool follows_redirects = false;  // CLIENT CAPA
+};
+
+// What a session takes of the loop's time and memory. InputPacing, MemoryShare and OutputLimits
+// each keep one field.
+struct Usage {
+  // Its input waits for the next turn, or until the client has read earlier replies.
+  bool resting = false;
+  size_t queued_counted = 0;  // what the loop has counted besides the buffers
+  // Since when the output buffer has been above its soft limit; nullopt if it is below.
+  std::optional<Monotonic> over_soft_limit_since;
+  // When its last wait ended. A client is not idle before it could respond to that.
+  Monotonic waited_until{0};
+};
+
+// How a planned stop or a promotion ends the session. WindDown owns it.
+struct Departure {
+  bool stops_node = false;  // it has sent SHUTDOWN
+  // It was told that this node is a replica, and has to reconnect after a promotion.
+  bool saw_replica = false;
+  bool dismissed = false;  // that has happened, so it begins no more commands
+  std::optional<Monotonic> output_ended_at;
 };
 
 // REPLCONF and SYNC.
@@ -103,95 +136,62 @@ struct RdbRequest {
   std::function<void()> on_drained;  // set by SYNC; owns the download
 };
 
-// Refers to a session that may end in the meantime.
-struct SessionReference {
-  uint32_t slot = 0;
-  uint64_t session_id = 0;
-};
-
 struct Session {
   uint64_t id = 0;    // CLIENT ID; never reused
   uint32_t slot = 0;  // where the loop stores it
-  SessionReference reference() const { return {slot, id}; }
   net::Connection* connection = nullptr;
-  resp::RequestParser parser;
-  resp::Protocol protocol = resp::Protocol::kResp2;
   const PortPolicy* port = &kDataPort;
+  bool closing = false;  // it begins no more commands, and ends once its output is sent
 
+  // What the client has chosen.
+  resp::Protocol protocol = resp::Protocol::kResp2;
   uint32_t database = 0;
-
-  std::shared_ptr<const Account> account;  // before AUTH, that of the default user
-  // FETCHALL leaves out what the user may not read. So a copy that a watch continues is outdated
-  // once the user may read more or less.
-  enum class Listing : uint8_t { kNone, kCurrent, kOutdated };
-  Listing listing = Listing::kNone;
-  bool authenticated = false;
-  std::unique_ptr<RecentLogin> recent_login;
-  bool let_in = false;  // it sent commands while no password was required
-  // It connected while this node did not know yet whether the cluster requires a password.
-  bool provisional = false;
-  bool certificate_pending = false;  // its certificate may still log it in
-  std::string name;
-  std::string library_name;
-  std::string library_version;
-  std::string address;
-  std::string local_address;
-  Monotonic connected_at{0};
-  std::string_view last_command = "NULL";  // a row's name, or "NULL" as in Redis
-  uint64_t commands = 0;
-
   Consistency consistency = Consistency::kLease;
   std::optional<uint64_t> max_stale_ms;
   ReplyMode reply_mode = ReplyMode::kOn;
   bool no_evict = false;
-  bool no_touch = false;
-  bool follows_redirects = false;  // CLIENT CAPA
-  bool monitor = false;
-  bool input_ended = false;  // the client sends nothing more
-  bool waits = false;        // is on one of the loop's waiting lists
-  bool paused = false;       // is on the waiting list of CLIENT PAUSE
-  bool closing = false;      // close once the output buffer is sent; no more input
-  bool stops_node = false;   // it has sent SHUTDOWN
-  // It was told that this node is a replica, and has to reconnect after a promotion (WindDown).
-  bool saw_replica = false;
-  bool dismissed = false;  // that has happened, so it begins no more commands
-  // The next command waits for the next turn, or until the client has read earlier replies.
-  bool resting = false;
-  // The last login that had to wait: where it ends in the input, and what LoginQueue has decided.
-  uint64_t login_end = 0;
-  LoginTurn login_turn = LoginTurn::kNow;
-  // When the last thing that it had waited for happened. A client is not idle before it could
-  // respond to that.
-  Monotonic waited_until{0};
+  ClientInfo info;
 
+  // Dispatch.
+  resp::RequestParser parser;
+  InputPositions input;
   RequestQueue requests;
+  Deadlines deadlines;
+  ReadPoint read_point;
   PipelineState pipeline;
   PopChain chain;
+
+  // Transactions.
+  QueuedTransaction transaction;
+  std::optional<RunningTransaction> running;
+  WatchedKeys watched;
+
+  // Users.
+  std::shared_ptr<const Account> account;  // before AUTH, that of the default user
+  LoginState login;
+
+  // What it receives without asking each time.
+  SessionSubscriptions subscriptions;
+  Watcher watcher;
+  std::unique_ptr<TrackingState> tracking;  // null while CLIENT TRACKING is off
+  bool monitor = false;
+  RdbRequest rdb;
+
+  Usage usage;
+  Departure departure;
+
+  SessionReference reference() const { return {slot, id}; }
   // Where a reply that is known now belongs.
   std::string& output();
   // Adds the current command to `requests`.
   OpenRequest& enqueue(OpenRequest::State state);
-  // A command was accepted that will be answered later (Deferred). Nothing else runs until then,
-  // and `requests` is empty.
-  bool deferred = false;
-  uint64_t deferral = 0;  // the number of the latest such command
-  bool deferred_silent = false;
-  void defer();
-  // Not null while the deferred command is in LongReads.
-  std::shared_ptr<const void> long_read;
-  // The deferred command waits for something that may never happen (WAIT, XREAD BLOCK). It also
-  // ends with CLIENT UNBLOCK, or when the client disconnects.
-  bool blocked = false;
-  bool woke_moves = false;  // see MoveChains
-  InputPositions input;
-  ReadPoint read_point;
-  uint64_t script_stored_at = 0;  // the end of the last command whose script was sent to the log
   // Whether the client is still to be answered. One that left during a CLIENT PAUSE is not kept
   // until the pause ends, as in Redis.
   bool owes_reply() const {
-    return !requests.empty() || deferred || read_point.request != 0 ||
-           awaited_report != Report::kNone || awaits_messages ||
-           (waits && !(paused && input_ended));
+    const Awaited awaited = requests.awaited();
+    return !requests.empty() ||
+           subscriptions.awaited_report != SessionSubscriptions::Report::kNone ||
+           (awaited != Awaited::kNothing && !(awaited == Awaited::kEndOfPause && input.ended));
   }
   // What it waited for has happened: its input is processed again.
   void resume(Monotonic now);
@@ -205,40 +205,11 @@ struct Session {
     max_stale_ms = max_stale;
     read_point = {};
   }
-
-  QueuedTransaction transaction;
-  std::optional<RunningTransaction> running;
-  WatchedKeys watched;
-  // WATCH was refused. If the client ignores this error, EXEC must not run without checking the
-  // keys.
-  bool watch_refused = false;
-  void unwatch() {
-    watched.clear();
-    watch_refused = false;
-  }
   // Ends MULTI and WATCH.
   void end_transaction() {
     transaction = {};
-    unwatch();
+    watched.clear();
   }
-
-  // Ordered, so that UNSUBSCRIBE without names confirms them in a stable order.
-  using Subscriptions = std::map<std::string, Subscription, std::less<>>;
-  Subscriptions channels;
-  Subscriptions patterns;
-  Subscriptions shard_channels;
-  size_t subscription_bytes = 0;  // of all subscriptions, approximately
-  size_t compared_patterns = 0;   // see PatternIndex
-  // Its output is held until a report has counted its subscriptions (SubscriberReports).
-  enum class Report : uint8_t { kNone, kNext, kInFlight };
-  Report awaited_report = Report::kNone;
-  // What other nodes had published when the input arrived up to here has been delivered.
-  uint64_t messages_arrived_to = 0;
-  bool awaits_messages = false;
-  Watcher watcher;
-  RdbRequest rdb;
-  std::unique_ptr<TrackingState> tracking;  // null while CLIENT TRACKING is off
-  size_t subscriptions() const { return channels.size() + patterns.size(); }
   // Call this at the end of every command. CLIENT REPLY SKIP only applies to one command.
   void end_skipping() {
     if (reply_mode == ReplyMode::kSkip) reply_mode = ReplyMode::kOn;
@@ -246,17 +217,9 @@ struct Session {
   }
   // Whether replies are dropped.
   bool silent() const { return is_silent(reply_mode); }
-  bool subscribed() const { return subscriptions() + shard_channels.size() > 0; }
-
-  size_t queued_counted = 0;  // what the loop has counted besides the buffers (MemoryShare)
-  // Events appended to the output since it was last empty.
-  uint64_t events_unsent = 0;
-  // For a watcher that waits for room: what its connection had sent at its last progress, and when
-  // that was.
-  uint64_t sent_seen = 0;
-  Monotonic unsent_since{0};
-  // Since when the output buffer has been above its soft limit; nullopt if it is below.
-  std::optional<Monotonic> over_soft_limit_since;
+  bool subscribed() const {
+    return subscriptions.count() + subscriptions.shard_channels.size() > 0;
+  }
 };
 
 }  // namespace kvorum::server

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -43,6 +44,26 @@ struct Subscription {
   uint64_t number = 0;                    // counts the watches of its session in their order
   bool from_now = false;                  // `after` is chosen when the feed gets it
   std::shared_ptr<StateTransfer> state;   // only for `@state`
+};
+
+// Those of one session. Subscribers owns them.
+struct SessionSubscriptions {
+  // Ordered, so that UNSUBSCRIBE without names confirms them in a stable order.
+  using ByName = std::map<std::string, Subscription, std::less<>>;
+  ByName channels;
+  ByName patterns;
+  ByName shard_channels;
+  size_t bytes = 0;              // approximately
+  size_t compared_patterns = 0;  // see PatternIndex
+  // The output is held until a report has counted them (SubscriberReports).
+  enum class Report : uint8_t { kNone, kNext, kInFlight };
+  Report awaited_report = Report::kNone;
+  // What other nodes had published when the input arrived up to here was asked for, and delivered.
+  uint64_t messages_asked_to = 0;
+  uint64_t messages_arrived_to = 0;
+
+  // As Redis counts them in a confirmation.
+  size_t count() const { return channels.size() + patterns.size(); }
 };
 
 // The approximate memory that a subscription with this name takes.

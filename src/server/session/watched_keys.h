@@ -29,6 +29,7 @@ class WatchedKeys {
   void clear() {
     keys_.clear();
     bytes_ = 0;
+    refused = false;
   }
   // Returns all keys, and stops watching them.
   std::vector<command::Watched> take() {
@@ -41,6 +42,10 @@ class WatchedKeys {
     bytes_ = 0;
     return taken;
   }
+
+  // WATCH was refused. If the client ignores this error, EXEC must not run without checking the
+  // keys.
+  bool refused = false;
 
  private:
   std::map<std::string, EventId, std::less<>> keys_;

@@ -33,6 +33,10 @@ struct Watcher {
   size_t states = 0;    // its number of watches `@state`
   // What the connection had not sent after the last slice of a state. Changes have room besides it.
   size_t state_unsent = 0;
+  uint64_t events_unsent = 0;  // appended to the output since it was last empty
+  // While it waits for room: what its connection had sent at its last progress, and when that was.
+  uint64_t sent_seen = 0;
+  Monotonic unsent_since{0};
 
   Watches all;
   PatternIndex by_key;  // the same

@@ -19,18 +19,18 @@ struct WriteTarget {
   bool silent = false;       // CLIENT REPLY OFF or SKIP: the reply is dropped
   bool transaction = false;  // an EXEC
   const command::CommandSpec* spec = nullptr;
-  uint64_t blocked = 0;       // not 0: a try of a write that waits (BlockedWrites)
-  uint64_t migration = 0;     // not 0: the removal of a key by MIGRATE (Migrations)
-  uint64_t script = 0;        // not 0: the script that it runs (WritingScripts)
-  uint64_t deferral = 0;      // not 0: it answers a deferred command (Users)
-  bool own = false;           // no client has sent it (OwnWrites)
-  bool pops = false;          // a transaction that contains a pop
-  bool brief = false;         // see command::is_brief()
-  uint64_t request = 0;       // not 0: its number in the session's RequestQueue
-  size_t depth = 0;           // how many requests of the session are in batches before it
-  bool chained = false;       // it belongs to the session's PopChain
-  bool may_block = false;     // and is one of its pops
-  uint64_t riding_bytes = 0;  // not 0: it is a rider of this weight (Pipelining)
+  uint64_t blocked = 0;        // not 0: a try of a write that waits (BlockedWrites)
+  uint64_t migration = 0;      // not 0: the removal of a key by MIGRATE (Migrations)
+  uint64_t script = 0;         // not 0: the script that it runs (WritingScripts)
+  bool changes_users = false;  // its reply is that of a local command (Users)
+  bool own = false;            // no client has sent it (OwnWrites)
+  bool pops = false;           // a transaction that contains a pop
+  bool brief = false;          // see command::is_brief()
+  uint64_t request = 0;        // not 0: its number in the session's RequestQueue
+  size_t depth = 0;            // how many requests of the session are in batches before it
+  bool chained = false;        // it belongs to the session's PopChain
+  bool may_block = false;      // and is one of its pops
+  uint64_t riding_bytes = 0;   // not 0: it is a rider of this weight (Pipelining)
 };
 
 struct WriteReply {
@@ -38,6 +38,7 @@ struct WriteReply {
   // True if `bytes` is an error for the whole batch: nothing was executed, or the outcome is
   // unknown.
   bool failed = false;
+  bool timed_out = false;  // it has failed because its time was over
   // For a transaction: where each command's reply ends, counted from the start of `bytes`.
   std::vector<size_t> element_ends;
   // For a transaction: how many changes it had made after each command.

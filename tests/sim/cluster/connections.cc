@@ -39,7 +39,6 @@ Connections::Connections(Simulation& simulation, Node& node, replica::RaftStage&
       node_(node),
       raft_(raft),
       clock_(node),
-      pending_reads_(*this),
       writes_(kConnectionsLoop, raft, kBatchBytesMax, kInFlightBytesMax, kValueBytesMax),
       reader_(node.store(), node.state()) {
   constexpr std::array kConsistencies = {Consistency::kLinearizable, Consistency::kLease,
@@ -59,12 +58,19 @@ Monotonic Connections::now() const {
   return node_.clock().monotonic();
 }
 
+Monotonic Connections::request_timeout() const {
+  return node_.options().stage.request_timeout;
+}
+
 void Connections::start() {
   look_after();
 }
 
 void Connections::look_after() {
-  post([this] { pending_reads_.look_after(now(), node_.options().stage.request_timeout); });
+  post([this] {
+    scheduler_.expire();
+    read_points_.look_after();
+  });
   const auto period = static_cast<Time>(std::chrono::microseconds(kLookAfterPeriod).count());
   node_.when_awake(period, [this] { look_after(); });
 }
@@ -129,7 +135,7 @@ void Connections::receive(Connection& connection, Request request) {
   connection.input.push_back(std::move(request));
   // The mutation: a read point is only valid for the input that existed when it arrived.
   const bool forgets = simulation_.mutation() == Mutation::kInputEndsReadPoint;
-  if (forgets && session.read_point.request != 0) session.read_point.asked_for = 0;
+  if (forgets && session.read_point.ask != 0) session.read_point.asked_for = 0;
   resume(session);
 }
 
@@ -151,12 +157,14 @@ void Connections::turn() {
     if (std::exchange(connection->attend, false)) run_commands(*connection);
   }
   writes_.flush();
-  pending_reads_.finish_turn();
+  read_points_.finish_turn();
   reader_.finish_turn();
 }
 
 void Connections::run_commands(Connection& connection) {
   Session& session = connection.session;
+  const bool has_waited = session.requests.awaited() == server::Awaited::kReadPoint;
+  if (has_waited && scheduler_.take_suspended(session)) read_points_.check_deadline(session);
   while (!connection.input.empty()) {
     Request& request = connection.input.front();
     session.input.command_end = request.end;
@@ -172,11 +180,11 @@ bool Connections::run(Connection& connection, Request& request) {
   if (!connection.writes.empty()) return ride(connection, request);
   begin(request);
   if (!may_read(session)) {
-    if (session.input.command_end > session.read_point.refused_to) {
-      pending_reads_.request(session, now());
+    if (session.input.command_end > session.deadlines.expired_to) {
+      read_points_.wait(session);
       return false;
     }
-    simulation_.reads().refused(node_, request.read, session.read_point.refusal);
+    simulation_.reads().refused(node_, request.read, server::ReadPoints::refusal(session));
   } else if (server::staleness(session, node_.state(), clock_).empty()) {
     simulation_.reads().run(node_, session, reader_, users_, request.read);
   }
@@ -308,24 +316,24 @@ void Connections::deliver(const server::WriteTarget& target, const server::Write
 
 void Connections::read_granted(uint64_t context, bool granted, raft::Index index) {
   post([this, context, granted, index] {
-    pending_reads_.answered(context, granted, index);
+    read_points_.answered(context, granted, index);
     const bool waits = simulation_.mutation() != Mutation::kReadBeforeApplied;
-    pending_reads_.applied(waits ? raft::Index(node_.state().applied_index.load()) : index);
+    scheduler_.applied(waits ? node_.state().applied_index.load() : index.value());
   });
 }
 
 void Connections::applied_moved() {
   if (int64_t until = node_.state().lease_until_ns.load(); until > 0) last_lease_ = until;
-  const raft::Index applied(node_.state().applied_index.load());
-  if (pending_reads_.awaits(applied)) post([this, applied] { pending_reads_.applied(applied); });
+  const uint64_t applied = node_.state().applied_index.load();
+  if (scheduler_.awaits(applied)) post([this, applied] { scheduler_.applied(applied); });
 }
 
 void Connections::ask(uint64_t context, bool lease) {
   raft_.post(replica::RaftStage::Read{kConnectionsLoop, context, lease});
 }
 
-Session* Connections::find(uint32_t slot, uint64_t) {
-  return &connections_[slot]->session;
+Session* Connections::find(server::SessionReference session) {
+  return &connections_[session.slot]->session;
 }
 
 void Connections::resume(Session& session) {

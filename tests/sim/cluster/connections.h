@@ -1,6 +1,6 @@
-// Connections: the clients of one incarnation of a node. Their commands take the same path as in a
-// client loop, from the parsed command to the reply, through the same code: sessions, read rules,
-// read points, write batches, the reader of the store. Only the sockets are missing.
+// Connections: clients of one incarnation of a node that look at its store directly, so that reads
+// can be checked against the log, and writes can claim any user. They share read rules, read points
+// and write batches with a client loop. RespClients drive the whole loop.
 #pragma once
 
 #include <deque>
@@ -12,7 +12,7 @@
 
 #include "server/client/local_reader.h"
 #include "server/client/read_rules.h"
-#include "server/client/waiting/pending_reads.h"
+#include "server/client/scheduler/read_points.h"
 #include "server/client/write_batcher.h"
 #include "server/session/session.h"
 #include "tests/sim/clients/reads.h"
@@ -33,7 +33,7 @@ class ReadClock final : public Clock {
   const Node& node_;
 };
 
-class Connections final : public server::PendingReadsHost {
+class Connections final : public server::ReadPoints::Host {
  public:
   Connections(Simulation& simulation, Node& node, replica::RaftStage& raft);
   ~Connections() override;
@@ -74,7 +74,12 @@ class Connections final : public server::PendingReadsHost {
   };
 
   void ask(uint64_t context, bool lease) override;
-  server::Session* find(uint32_t slot, uint64_t session_id) override;
+  server::Session* find(server::SessionReference session) override;
+  Monotonic now() const override;
+  Monotonic request_time() const override { return now(); }
+  Monotonic request_timeout() const override;
+  void post_reply(server::RequestId /*request*/, std::string /*reply*/) override {}
+  void listen(std::string_view /*key*/, bool /*awaited*/) override {}
   void resume(server::Session& session) override;
 
   Write draw_write();
@@ -95,14 +100,14 @@ class Connections final : public server::PendingReadsHost {
   bool lease_covers_mutated() const;
   void deliver(const server::WriteTarget& target, const server::WriteReply& reply);
   void check_time(const Request& request) const;
-  Monotonic now() const;
 
   Simulation& simulation_;
   World& world_;
   Node& node_;
   replica::RaftStage& raft_;
   const ReadClock clock_;
-  server::PendingReads pending_reads_;
+  server::Scheduler scheduler_{*this};
+  server::ReadPoints read_points_{*this, scheduler_};
   server::WriteBatcher writes_;
   server::LocalReader reader_;
   KnownUsers users_;

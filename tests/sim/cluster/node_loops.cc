@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "raft/configuration.h"
-#include "server/client/cluster/surveys.h"
+#include "server/client/channel/channel.h"
 #include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
 #include "server/peer_services.h"
@@ -41,7 +41,6 @@ class NodeLoops::Driver final : public net::LoopDriver {
   Driver(Simulation& simulation, Node& node)
       : simulation_(simulation), world_(simulation.world()), node_(node) {}
 
-  // Before anything else is hosted on the loop.
   void attach(server::ClientLoop& loop) {
     loop_ = &loop;
     loop.events().host(tamper_.emplace(simulation_, loop));
@@ -63,7 +62,6 @@ class NodeLoops::Driver final : public net::LoopDriver {
   void step() {
     woken_ = false;
     try {
-      tamper_->between_steps();
       loop_->events().step([this] { feed(); });
     } catch (const ProcessDied& died) {
       world_.violated("a client loop of n{} died: {}", node_.id(), died.message);
@@ -175,9 +173,7 @@ NodeLoops::NodeLoops(Simulation& simulation, Node& node, replica::NodeState& sta
   const uint64_t count = 1 + simulation.world().random(kClientLoopsMax);
   for (uint32_t number = 0; number < count; ++number) {
     Driver& driver = *drivers_.emplace_back(std::make_unique<Driver>(simulation, node));
-    auto loop = std::make_unique<server::ClientLoop>(number, *services_, &driver);
-    driver.attach(*loop);
-    loops_->add(std::move(loop));
+    driver.attach(loops_->add(*services_, &driver));
     driver.wake();
   }
   loops_->use_cluster_ids(identity_.run);
@@ -192,15 +188,8 @@ replica::ClientGateway& NodeLoops::gateway() {
 
 // Like Peers::peer_message.
 bool NodeLoops::from_peer(raft::NodeId from, const peer::Message& message) {
-  if (const auto* published = std::get_if<peer::PublishedMessage>(&message)) {
-    loops_->published_by(from, *published);
-    return true;
-  }
-  const auto* request = std::get_if<peer::Request>(&message);
-  if (request == nullptr || !server::is_survey_note(*request)) return false;
-  if (raft::find_member(*links_->members(), from) != nullptr) {
-    server::pass_survey_note(*services_, true, from, request->words);
-  }
+  if (!server::LoopChannel::carries(message)) return false;
+  if (raft::find_member(*links_->members(), from) != nullptr) loops_->from_peer(from, message);
   return true;
 }
 

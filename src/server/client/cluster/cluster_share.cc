@@ -3,31 +3,36 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/client/client_loop.h"
-#include "server/client/loop_group.h"
+#include "server/client/channel/channel.h"
+#include "server/client/local_reader.h"
+#include "server/client/loops.h"
 #include "server/client/messages/message_exchange.h"
+#include "server/client/read_rules.h"
 #include "server/peer_services.h"
 #include "state/keyspace.h"
 
 namespace kvorum::server {
 
-ClusterShare::ClusterShare(ClientLoop& loop, LoopContext& context)
-    : loop_(loop),
-      writes_(loop.writes()),
-      surveys_(loop),
-      applied_waits_(context),
-      options_(loop),
-      secrets_(loop),
+ClusterShare::ClusterShare(LoopContext& context, Scheduler& scheduler, LocalReader& reader,
+                           WriteBatcher& writes, Subscribers& subscribers,
+                           TrackingRedirects& redirects)
+    : loop_{context, scheduler, reader, subscribers, redirects, *this},
+      writes_(writes),
+      surveys_(loop_),
+      options_(loop_),
+      secrets_(loop_),
       reports_(context, writes_, surveys_),
       dead_reporters_(context, writes_, surveys_),
-      publisher_(context) {}
+      publisher_(context) {
+  context.loops.enrol(loop_);
+}
 
 void ClusterShare::refresh() {
-  const uint64_t version = loop_.node().state.shared_version.load();
+  const uint64_t version = loop_.context.node.state.shared_version.load();
   if (version == version_) return;
   command::StoredOption option;
   std::vector<std::string> secret_prefixes;
-  LocalReader& reader = loop_.reader();
+  LocalReader& reader = loop_.reader;
   do {
     reader.finish_turn();  // the version is published before the applied index
   } while (!reader.look([&](const command::DataView& view) {
@@ -36,7 +41,7 @@ void ClusterShare::refresh() {
     secret_prefixes = command::read_secret_prefixes(view.rows());
   }));
   version_ = version;
-  if (loop_.number() != 0) return;
+  if (loop_.context.number != 0) return;
   options_.follow(std::move(option));
   secrets_.follow(std::move(secret_prefixes));
   dead_reporters_.look(reporters_);
@@ -44,7 +49,7 @@ void ClusterShare::refresh() {
 
 uint64_t ClusterShare::receivers_elsewhere(std::string_view channel, bool shard) {
   constexpr size_t kKeptMax = 256;
-  const NodeServices& node = loop_.node();
+  const NodeServices& node = loop_.context.node;
   const uint64_t applied = node.state.applied_index.load();
   refresh();
   const auto is_own = [&node](const auto& reporter) { return reporter.node == node.identity.node; };
@@ -61,7 +66,7 @@ uint64_t ClusterShare::receivers_elsewhere(std::string_view channel, bool shard)
     return other != node.identity.node && node.peers.reaches(other);
   };
   // The message has been sent, so the last count has to do if the view is lost again and again.
-  static_cast<void>(loop_.reader().look([&](const command::DataView& view) {
+  static_cast<void>(loop_.reader.look([&](const command::DataView& view) {
     command::Keyspace keys(view, 0, 0);
     receivers = command::count_receivers(keys, channel, shard, counted);
   }));
@@ -69,23 +74,23 @@ uint64_t ClusterShare::receivers_elsewhere(std::string_view channel, bool shard)
 }
 
 void ClusterShare::finish_turn() {
-  if (loop_.number() == 0) loop_.node().loops.messages().finish_turn();
+  if (loop_.context.number == 0) loop_.context.loops.messages().finish_turn();
   publisher_.send();
   refresh();
   reports_.finish_turn(reporters_);
 }
 
 void ClusterShare::look_after() {
-  const bool caught_up = loop_.users().knows_the_cluster();
+  const bool caught_up = knows_the_cluster(loop_.context.node.state);
   refresh();
   if (caught_up) options_.caught_up();
   if (caught_up) secrets_.declare();
   receivers_.clear();  // links come and go
   surveys_.look_after();
-  applied_waits_.look();
-  if (loop_.number() != 0) return;
+  if (loop_.context.number != 0) return;
   dead_reporters_.look(reporters_);
-  loop_.node().loops.messages().look_after();
+  loop_.context.loops.messages().look_after();
+  loop_.context.loops.channel().look_after();
 }
 
 }  // namespace kvorum::server

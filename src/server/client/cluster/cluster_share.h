@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/string_hash.h"
-#include "server/client/cluster/applied_waits.h"
+#include "server/client/cluster/cluster_parts.h"
 #include "server/client/cluster/dead_reporters.h"
 #include "server/client/cluster/own_writes.h"
 #include "server/client/cluster/secret_prefixes.h"
@@ -24,11 +24,13 @@ namespace kvorum::server {
 
 class ClusterShare {
  public:
-  ClusterShare(ClientLoop& loop, LoopContext& context);
+  // Only keeps the references, so `subscribers` and `redirects` may be constructed later.
+  ClusterShare(LoopContext& context, Scheduler& scheduler, LocalReader& reader,
+               WriteBatcher& writes, Subscribers& subscribers, TrackingRedirects& redirects);
 
   OwnWrites& writes() { return writes_; }
   Surveys& surveys() { return surveys_; }
-  AppliedWaits& applied_waits() { return applied_waits_; }
+  ClusterParts& parts() { return loop_; }
   SharedOptions& options() { return options_; }
   SecretPrefixes& secrets() { return secrets_; }
   SubscriberReports& reports() { return reports_; }
@@ -45,10 +47,9 @@ class ClusterShare {
   void look_after();
 
  private:
-  ClientLoop& loop_;
+  ClusterParts loop_;
   OwnWrites writes_;
   Surveys surveys_;
-  AppliedWaits applied_waits_;
   SharedOptions options_;
   SecretPrefixes secrets_;
   SubscriberReports reports_;

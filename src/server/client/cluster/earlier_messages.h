@@ -4,14 +4,14 @@
 #pragma once
 
 #include "command/spec.h"
+#include "server/client/cluster/cluster_parts.h"
 
 namespace kvorum::server {
 
-class ClientLoop;
 struct Session;
 
-// True: the command cannot run yet, and the session is resumed once it can.
-bool waits_for_earlier_messages(ClientLoop& loop, Session& session,
+// True: the command cannot run yet, and is suspended.
+bool waits_for_earlier_messages(ClusterParts& loop, Session& session,
                                 const command::CommandSpec& spec, command::Args args);
 
 }  // namespace kvorum::server

@@ -5,9 +5,9 @@
 
 #include "base/logger.h"
 #include "config/options.h"
-#include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/loop_group.h"
+#include "server/client/loops.h"
+#include "server/client/read_rules.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {
@@ -34,39 +34,40 @@ std::vector<std::string> secrets_command(const char* how,
 }  // namespace
 
 bool sets_secret_prefixes(const command::CommandSpec& spec, command::Args args) {
-  if (spec.name != "config|set") return false;
+  if (spec.role != command::Role::kSetsOptions) return false;
   for (size_t i = 2; i + 1 < args.size(); i += 2) {
     if (config::find_config_name(args[i]) == config::find_config_name(kSecretsOption)) return true;
   }
   return false;
 }
 
-SecretPrefixes::SecretPrefixes(ClientLoop& loop)
-    : loop_(loop), undeclared_(secret_prefixes_of(loop.config())) {}
+SecretPrefixes::SecretPrefixes(ClusterParts& loop)
+    : loop_(loop), undeclared_(secret_prefixes_of(loop.context.config())) {}
 
 void SecretPrefixes::send_undeclared() {
-  const replica::NodeState& state = loop_.node().state;
+  const replica::NodeState& state = loop_.context.node.state;
   if (is_in_flight_ || state.loading.active() || state.read_only.load()) return;
   if (!state.feature_level.load().has_secret_prefixes()) {
-    if (loop_.number() != 0 || !loop_.users().knows_the_cluster() || state.joining()) return;
+    if (loop_.context.number != 0 || !knows_the_cluster(loop_.context.node.state) ||
+        state.joining())
+      return;
     if (std::exchange(has_warned_, true)) return;
     return log_warning("{} applies from feature level {} on: until then, all values are recorded",
                        kSecretsOption, kSecretPrefixes);
   }
   is_in_flight_ = true;
-  loop_.cluster().writes().send(secrets_command("ADD", undeclared_),
-                                [this](std::string_view reply) {
-                                  is_in_flight_ = false;
-                                  if (reply.starts_with('-')) return;
-                                  undeclared_.clear();
-                                  show();
-                                });
+  loop_.cluster.writes().send(secrets_command("ADD", undeclared_), [this](std::string_view reply) {
+    is_in_flight_ = false;
+    if (reply.starts_with('-')) return;
+    undeclared_.clear();
+    show();
+  });
 }
 
 void SecretPrefixes::follow(std::vector<std::string> stored) {
   if (stored == stored_) return;
   // Events that the applier has dropped may make a loop read a whole batch from the history.
-  command::KeyInterest& interest = loop_.node().state.interest;
+  command::KeyInterest& interest = loop_.context.node.state.interest;
   if (stored_.empty()) interest.add_all_names();
   if (stored.empty()) interest.remove_all_names();
   stored_ = std::move(stored);
@@ -75,14 +76,14 @@ void SecretPrefixes::follow(std::vector<std::string> stored) {
 
 // For CONFIG GET. Only one loop does this, so an older list never replaces a newer one.
 void SecretPrefixes::show() const {
-  if (loop_.number() != 0 || !undeclared_.empty()) return;
-  if (secret_prefixes_of(loop_.config()) == stored_) return;
+  if (loop_.context.number != 0 || !undeclared_.empty()) return;
+  if (secret_prefixes_of(loop_.context.config()) == stored_) return;
   std::string text;
   for (const std::string& prefix : stored_) {
     text.append(prefix).append(prefix.empty() ? "* " : " ");
   }
   const RuntimeSettings::Pair pair{kSecretsOption, text};
-  if (const Status set = loop_.node().settings.set({&pair, 1}); !set) {
+  if (const Status set = loop_.context.node.settings.set({&pair, 1}); !set) {
     log_warning("CONFIG GET does not show the cluster's {}: {}", kSecretsOption,
                 set.error().message);
   }
@@ -90,7 +91,7 @@ void SecretPrefixes::show() const {
 
 Result<std::vector<std::string>> SecretPrefixes::wanted_by(
     const Session& session, std::span<const RuntimeSettings::Pair> pairs) const {
-  const NodeServices& node = loop_.node();
+  const NodeServices& node = loop_.context.node;
   // The transaction's writes are logged first.
   if (session.running) return fail("ERR set {} outside of a transaction", kSecretsOption);
   RuntimeSettings tried(*node.settings.snapshot());
@@ -110,13 +111,14 @@ Result<std::vector<std::string>> SecretPrefixes::wanted_by(
 void SecretPrefixes::replace(const Session& session, const std::vector<std::string>& prefixes,
                              std::function<void(std::string reply)> done) {
   const auto answer = [this, then = std::move(done)](std::string_view reply) {
-    loop_.node().loops.loop(0).post_task([then, text = std::string(reply)](ClientLoop& first) {
-      first.cluster().refresh();
-      first.cluster().secrets().show();
-      then(text);
-    });
+    loop_.context.loops.post_to<ClusterParts>(
+        0, [then, text = std::string(reply)](ClusterParts& first) {
+          first.cluster.refresh();
+          first.cluster.secrets().show();
+          then(text);
+        });
   };
-  loop_.cluster().writes().send(secrets_command("SET", prefixes), answer, caller_of(session));
+  loop_.cluster.writes().send(secrets_command("SET", prefixes), answer, caller_of(session));
 }
 
 }  // namespace kvorum::server

@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "config/runtime_settings.h"
 #include "server/client/client_context.h"
+#include "server/client/cluster/cluster_parts.h"
 
 namespace kvorum::server {
 
@@ -17,7 +18,7 @@ bool sets_secret_prefixes(const command::CommandSpec& spec, command::Args args);
 
 class SecretPrefixes {
  public:
-  explicit SecretPrefixes(ClientLoop& loop);
+  explicit SecretPrefixes(ClusterParts& loop);
 
   // Call this before commands run. So each loop logs the node's option ahead of its first write.
   void declare() {
@@ -37,7 +38,7 @@ class SecretPrefixes {
   void send_undeclared();
   void show() const;
 
-  ClientLoop& loop_;
+  ClusterParts& loop_;
   std::vector<std::string> undeclared_;
   bool is_in_flight_ = false;
   bool has_warned_ = false;

@@ -8,6 +8,7 @@
 #include "command/shared/stored_options.h"
 #include "config/notify_flags.h"
 #include "server/client/client_context.h"
+#include "server/client/cluster/cluster_parts.h"
 
 namespace kvorum::server {
 
@@ -15,7 +16,7 @@ bool sets_shared_option(const command::CommandSpec& spec, command::Args args);
 
 class SharedOptions {
  public:
-  explicit SharedOptions(ClientLoop& loop);
+  explicit SharedOptions(ClusterParts& loop);
 
   // For a CONFIG SET with sets_shared_option() that has succeeded on this node. Replies once the
   // subscribers of all members are notified of every later change.
@@ -35,11 +36,11 @@ class SharedOptions {
  private:
   void store(const Session& session, NotifyFlags flags,
              std::function<void(std::string_view reply)> done);
-  void spread(const Deferred& deferred);
+  void spread(const Responder& responder);
   void apply();
   void update_loops(std::function<void()> done);
 
-  ClientLoop& loop_;
+  ClusterParts& loop_;
   // What the node was started with. It applies besides a value that was stored before that.
   NotifyFlags configured_;
   command::StoredOption stored_;

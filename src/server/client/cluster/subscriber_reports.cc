@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "net/connection.h"
-#include "server/client/loop_group.h"
+#include "server/client/loops.h"
 #include "server/client/messages/message_exchange.h"
 
 namespace kvorum::server {
@@ -13,7 +13,7 @@ namespace kvorum::server {
 namespace {
 
 // How long a confirmation waits for a report, and the loop after one that has failed.
-constexpr std::chrono::seconds kReportPatience{2};
+constexpr std::chrono::seconds kReportTimeout{2};
 constexpr size_t kReportWriteBytesMax = 256 << 10;
 // No channel is longer, whatever storage.max_key_bytes says.
 constexpr size_t kReportedNameBytesMax = 1 << 20;
@@ -49,7 +49,7 @@ void SubscriberReports::count(const Subscription& subscription, bool added,
   std::string topic = topic_of(subscription);
   if (added ? ++counts_[topic] == 1 : --counts_[topic] == 0) {
     if (!added) counts_.erase(topic);
-    loop_.node.loops.messages().post_topic(topic, added);
+    loop_.loops.messages().post_topic(topic, added);
   }
   if (registered_) changed_.insert(std::move(topic));
   if (changed_.size() > counts_.size() + kSpareChangesMax) {
@@ -58,11 +58,13 @@ void SubscriberReports::count(const Subscription& subscription, bool added,
   }
   loop_.events.look_again();
   Session& session = *subscription.session;
-  if (session.awaited_report == Session::Report::kNext || !can_write() || overdue()) return;
-  if (session.awaited_report == Session::Report::kInFlight) {
+  if (session.subscriptions.awaited_report == SessionSubscriptions::Report::kNext || !can_write() ||
+      overdue())
+    return;
+  if (session.subscriptions.awaited_report == SessionSubscriptions::Report::kInFlight) {
     covered_bytes_[session.id] = session.connection->withheld_bytes();
   }
-  session.awaited_report = Session::Report::kNext;
+  session.subscriptions.awaited_report = SessionSubscriptions::Report::kNext;
   session.connection->hold_output(held_bytes_max(limit));
   waiting_.push_back(session.reference());
 }
@@ -70,11 +72,12 @@ void SubscriberReports::count(const Subscription& subscription, bool added,
 bool SubscriberReports::can_write() const {
   const replica::NodeState& state = loop_.node.state;
   return loop_.feature_level().has_one_server() && state.leader_id.load() != 0 &&
-         !state.refuses_writes() && !(failed_ && loop_.patient_now() < began_ + kReportPatience);
+         !state.refuses_writes() && !state.loading.active() &&
+         !(failed_ && loop_.request_time() < began_ + kReportTimeout);
 }
 
 bool SubscriberReports::overdue() const {
-  return in_flight_ && loop_.patient_now() >= began_ + kReportPatience;
+  return in_flight_ && loop_.request_time() >= began_ + kReportTimeout;
 }
 
 void SubscriberReports::finish_turn(const std::vector<command::Reporter>& reporters) {
@@ -92,11 +95,12 @@ void SubscriberReports::finish_turn(const std::vector<command::Reporter>& report
 void SubscriberReports::begin_report() {
   in_flight_ = ever_reported_ = true;
   failed_ = false;
-  began_ = loop_.patient_now();
+  began_ = loop_.request_time();
   reported_ = std::exchange(waiting_, {});
   for (const SessionReference& reference : reported_) {
     Session* session = loop_.sessions.find(reference);
-    if (session != nullptr) session->awaited_report = Session::Report::kInFlight;
+    if (session != nullptr)
+      session->subscriptions.awaited_report = SessionSubscriptions::Report::kInFlight;
   }
   if (!std::exchange(registered_, true)) {
     for (const auto& [topic, count] : counts_) changed_.insert(changed_.end(), topic);
@@ -107,7 +111,7 @@ void SubscriberReports::begin_report() {
   while (!changed_.empty()) send_counts();
   open_parts_ = 1;
   // After a flush, the other members know a replica's topics, and no clock can hide a message.
-  if (MessageExchange& exchange = loop_.node.loops.messages(); exchange.orders()) {
+  if (MessageExchange& exchange = loop_.loops.messages(); exchange.orders()) {
     ++open_parts_;
     exchange.post_flush(loop_.number, false, [this] { end_part(); });
   }
@@ -152,7 +156,7 @@ void SubscriberReports::release(std::vector<SessionReference>& sessions) {
       session->connection->release_output(covered.mapped());
       continue;
     }
-    session->awaited_report = Session::Report::kNone;
+    session->subscriptions.awaited_report = SessionSubscriptions::Report::kNone;
     session->connection->release_output();
     session->resume(loop_.now());
   }

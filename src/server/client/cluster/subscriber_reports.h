@@ -51,7 +51,7 @@ class SubscriberReports {
   bool failed_ = false;    // the last report
   size_t open_parts_ = 0;  // its writes with their survey, and its flush
   size_t unanswered_writes_ = 0;
-  Monotonic began_{0};                      // on the patient clock
+  Monotonic began_{0};                      // see LoopContext::request_time()
   std::vector<SessionReference> reported_;  // they wait for the report in flight
   // For those that also wait for the next report, by id: the output before their later change.
   std::map<uint64_t, size_t> covered_bytes_;

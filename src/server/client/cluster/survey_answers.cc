@@ -10,9 +10,11 @@
 #include "net/connection.h"
 #include "server/client/client_filter.h"
 #include "server/client/client_lines.h"
-#include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/loop_group.h"
+#include "server/client/delivery/subscribers.h"
+#include "server/client/delivery/tracking_redirects.h"
+#include "server/client/loops.h"
+#include "server/client/scheduler/scheduler.h"
 
 namespace kvorum::server {
 
@@ -20,76 +22,79 @@ namespace {
 
 using Asked = std::span<const std::string>;
 
-SurveyWords answer_channels(ClientLoop& loop, Asked asked) {
-  return loop.subscribers().pubsub().channels(asked[1], asked[0] == "1");
+SurveyWords answer_channels(ClusterParts& loop, Asked asked) {
+  return loop.subscribers.pubsub().channels(asked[1], asked[0] == "1");
 }
 
-SurveyWords answer_subscribers(ClientLoop& loop, Asked asked) {
+SurveyWords answer_subscribers(ClusterParts& loop, Asked asked) {
   SurveyWords words;
   for (const std::string& channel : asked.subspan(1)) {
-    const size_t count = loop.subscribers().pubsub().subscribers(channel, asked[0] == "1");
+    const size_t count = loop.subscribers.pubsub().subscribers(channel, asked[0] == "1");
     if (count > 0) words.insert(words.end(), {channel, std::to_string(count)});
   }
   return words;
 }
 
-SurveyWords answer_patterns(ClientLoop& loop, Asked /*asked*/) {
-  return loop.subscribers().pubsub().patterns();
+SurveyWords answer_patterns(ClusterParts& loop, Asked /*asked*/) {
+  return loop.subscribers.pubsub().patterns();
 }
 
-SurveyWords describe_clients(ClientLoop& loop, const std::function<bool(const Session&)>& wanted) {
+SurveyWords describe_clients(ClusterParts& loop,
+                             const std::function<bool(const Session&)>& wanted) {
   SurveyWords words;
-  loop.sessions().for_each([&](const Session& session) {
+  loop.context.sessions.for_each([&](const Session& session) {
     if (!wanted(session)) return;
-    std::string line = client_line(session, loop.now(), {});
-    line.insert(line.size() - 1, fmt::format(" node={}", loop.node().identity.node));
+    std::string line = client_line(session, loop.context.now(), {});
+    line.insert(line.size() - 1, fmt::format(" node={}", loop.context.node.identity.node));
     words.insert(words.end(), {std::to_string(session.id), line});
   });
   return words;
 }
 
-SurveyWords answer_clients(ClientLoop& loop, Asked asked) {
+SurveyWords answer_clients(ClusterParts& loop, Asked asked) {
   const std::optional<ClientFilter> filter = ClientFilter::decode(asked[0]);
-  return describe_clients(
-      loop, [&](const Session& session) { return filter && filter->matches(session, loop.now()); });
+  return describe_clients(loop, [&](const Session& session) {
+    return filter && filter->matches(session, loop.context.now());
+  });
 }
 
-SurveyWords answer_clients_by_id(ClientLoop& loop, Asked asked) {
+SurveyWords answer_clients_by_id(ClusterParts& loop, Asked asked) {
   const std::set<std::string> ids(asked.begin(), asked.end());
   return describe_clients(
       loop, [&ids](const Session& session) { return ids.contains(std::to_string(session.id)); });
 }
 
-SurveyWords answer_kill(ClientLoop& loop, Asked asked) {
+SurveyWords answer_kill(ClusterParts& loop, Asked asked) {
   const std::optional<ClientFilter> filter = ClientFilter::decode(asked[0]);
   SurveyWords killed;
-  loop.sessions().for_each([&](Session& session) {
-    if (!filter || session.connection->closed() || !filter->matches(session, loop.now())) return;
+  loop.context.sessions.for_each([&](Session& session) {
+    if (!filter || session.connection->closed() || !filter->matches(session, loop.context.now()))
+      return;
     session.close_now();
     killed.push_back(std::to_string(session.id));
   });
   return killed;
 }
 
-SurveyWords answer_unblock(ClientLoop& loop, Asked asked) {
+SurveyWords answer_unblock(ClusterParts& loop, Asked asked) {
   const uint64_t id = parse_number<uint64_t>(asked[0]).value_or(0);
-  if (!loop.unblock(id, asked[1] == "1" ? Unblock::kError : Unblock::kTimeout)) return {};
-  return {asked[0]};
+  const bool ended = unblock(loop, id, asked[1] == "1" ? Cancel::kError : Cancel::kTimeout);
+  return ended ? SurveyWords{asked[0]} : SurveyWords{};
 }
 
-SurveyWords answer_redirect(ClientLoop& loop, Asked asked) {
-  TrackingRedirects& redirects = loop.tracking().redirects();
+SurveyWords answer_redirect(ClusterParts& loop, Asked asked) {
+  TrackingRedirects& redirects = loop.redirects;
   const uint64_t id = parse_number<uint64_t>(asked[0]).value_or(0);
   const std::optional<uint32_t> slot = redirects.slot_of(id);
   if (!slot) return {};
   redirects.accept_relay(parse_number<uint64_t>(asked[1]).value_or(0), {*slot, id});
-  return {std::to_string(loop.node().identity.node.value()), std::to_string(*slot)};
+  return {std::to_string(loop.context.node.identity.node.value()), std::to_string(*slot)};
 }
 
 struct LoopQuestion {
   std::string_view name;
   size_t words_min;
-  SurveyWords (*answer)(ClientLoop& loop, Asked asked);
+  SurveyWords (*answer)(ClusterParts& loop, Asked asked);
 };
 
 constexpr LoopQuestion kLoopQuestions[] = {
@@ -99,32 +104,33 @@ constexpr LoopQuestion kLoopQuestions[] = {
     {survey::kUnblock, 2, answer_unblock},           {survey::kRedirect, 2, answer_redirect},
 };
 
-void answer_when_applied(ClientLoop& loop, const SurveyWords& question, SurveyDone done) {
+void answer_when_applied(ClusterParts& loop, const SurveyWords& question, SurveyDone done) {
   const uint64_t index = parse_number<uint64_t>(question.back()).value_or(0);
   const bool of_option = question[0] == survey::kOptionSet;
-  loop.cluster().applied_waits().wait(index, [&loop, index, of_option, done = std::move(done)] {
-    if (!of_option || loop.node().state.applied_index.load() < index) return done({});
-    loop.cluster().options().adopt([done] { done({}); });
-  });
+  loop.cluster.surveys().when_applied(index,
+                                      [&loop, of_option, done = std::move(done)](bool reached) {
+                                        if (!of_option || !reached) return done({});
+                                        loop.cluster.options().adopt([done] { done({}); });
+                                      });
 }
 
 }  // namespace
 
-void answer_survey(ClientLoop& loop, const SurveyWords& question, SurveyDone done) {
+void answer_survey(ClusterParts& loop, const SurveyWords& question, SurveyDone done) {
   if (question.empty()) return done({});
   const std::string_view name = question[0];
-  if (name == survey::kRun) return done({std::to_string(loop.node().identity.run)});
-  if (name == survey::kPassword && !loop.config().server.requirepass.empty()) {
-    return done({std::to_string(loop.node().identity.node.value())});
+  if (name == survey::kRun) return done({std::to_string(loop.context.node.identity.run)});
+  if (name == survey::kPassword && !loop.context.config().server.requirepass.empty()) {
+    return done({std::to_string(loop.context.node.identity.node.value())});
   }
   if (name == survey::kApplied || name == survey::kOptionSet) {
     return answer_when_applied(loop, question, std::move(done));
   }
   const auto* row = std::ranges::find(kLoopQuestions, name, &LoopQuestion::name);
   if (row == std::end(kLoopQuestions) || question.size() <= row->words_min) return done({});
-  loop.node().loops.gather<SurveyWords>(
-      loop,
-      [row, question](ClientLoop& each) { return row->answer(each, Asked(question).subspan(1)); },
+  loop.context.loops.collect<ClusterParts, SurveyWords>(
+      loop.context.number,
+      [row, question](ClusterParts& each) { return row->answer(each, Asked(question).subspan(1)); },
       [done = std::move(done)](std::vector<SurveyWords> answers) {
         SurveyWords all;
         for (SurveyWords& words : answers) std::ranges::move(words, std::back_inserter(all));
@@ -132,8 +138,13 @@ void answer_survey(ClientLoop& loop, const SurveyWords& question, SurveyDone don
       });
 }
 
+bool unblock(ClusterParts& loop, uint64_t session_id, Cancel why) {
+  Session* const session = loop.scheduler.find_blocked(session_id);
+  return session != nullptr && loop.scheduler.cancel(*session, why);
+}
+
 bool may_reach_other_nodes(const Session& session) {
-  return !session.provisional && session.port->serves_data();
+  return !session.login.provisional && session.port->serves_data();
 }
 
 }  // namespace kvorum::server

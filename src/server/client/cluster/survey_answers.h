@@ -6,9 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "server/client/cluster/cluster_parts.h"
+#include "server/client/scheduler/scheduler.h"
+
 namespace kvorum::server {
 
-class ClientLoop;
 struct Session;
 
 using SurveyWords = std::vector<std::string>;
@@ -26,7 +28,7 @@ inline constexpr const char* kUnblock = "unblock";          // id error -> id?
 inline constexpr const char* kRedirect = "redirect";        // id relay -> (node slot)?
 inline constexpr const char* kRun = "run";                  // -> NodeIdentity::run
 inline constexpr const char* kPassword = "password";        // -> node?, if it has `requirepass`
-// -> nothing, behind all messages that the member has published (see kFlushedChannel)
+// -> nothing, behind all messages that the member has published (NoteKind::kFlushed)
 inline constexpr const char* kFlush = "flush";
 // index -> nothing, once that entry has taken effect. kOptionSet says that it was a CONFIG SET.
 inline constexpr const char* kApplied = "applied";
@@ -34,7 +36,10 @@ inline constexpr const char* kOptionSet = "option";
 }  // namespace survey
 
 // Calls `done` on this loop, perhaps before it returns. The last two questions are for loop 0.
-void answer_survey(ClientLoop& loop, const SurveyWords& question, SurveyDone done);
+void answer_survey(ClusterParts& loop, const SurveyWords& question, SurveyDone done);
+
+// CLIENT UNBLOCK for this loop. False if it has no such client in a blocked command.
+bool unblock(ClusterParts& loop, uint64_t session_id, Cancel why);
 
 // False while the session is provisional, and on ports without data.
 bool may_reach_other_nodes(const Session& session);

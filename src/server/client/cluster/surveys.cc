@@ -4,104 +4,61 @@
 #include <iterator>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/parse_number.h"
-#include "server/client/client_loop.h"
+#include "server/client/channel/channel.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/loop_group.h"
-#include "server/client/loop_notes.h"
+#include "server/client/loops.h"
 #include "server/peer_services.h"
 
 namespace kvorum::server {
 
 namespace {
 
-constexpr std::string_view kSurveyNote = "survey";
-constexpr std::string_view kSurveyedNote = "surveyed";
-constexpr std::chrono::seconds kSurveyPatience{1};
-
-std::string pack_words(const SurveyWords& words) {
-  std::string packed;
-  for (const std::string& word : words) ByteWriter(packed).string(word);
-  return packed;
-}
-
-// Empty if they are malformed.
-SurveyWords unpack_words(std::string_view packed) {
-  SurveyWords words;
-  ByteReader reader(packed);
-  while (reader.ok() && !reader.done()) words.emplace_back(reader.string());
-  if (!reader.ok()) words.clear();
-  return words;
-}
+constexpr std::chrono::seconds kSurveyTimeout{1};
+// Shorter, so that a member that lags does not count as silent.
+constexpr std::chrono::milliseconds kSurveyedEntryTimeout{700};
 
 }  // namespace
 
-bool is_survey_note(const peer::Request& request) {
-  if (request.id == 0 && is_loop_note(request.words)) return true;
-  return request.id == 0 && request.words.size() == 4 &&
-         (request.words[0] == kSurveyNote || request.words[0] == kSurveyedNote);
-}
-
-void pass_survey_note(NodeServices& node, bool serves_clients, raft::NodeId from,
-                      std::vector<std::string> note) {
-  if (is_loop_note(note)) return pass_loop_note(node, serves_clients, from, std::move(note));
-  if (note[0] == kSurveyNote && note[3] == pack_words({survey::kFlush})) {
-    const SurveyWords words{std::to_string(node.identity.node.value()), note[1], note[2]};
-    return node.peers.send(from,
-                           peer::PublishedMessage{std::string(kFlushedChannel), pack_words(words)});
-  }
-  if (note[0] == kSurveyNote) {
-    auto answer = [&node, from, asker = note[1], number = note[2]](const SurveyWords& words) {
-      node.peers.send(
-          from, peer::Request{0, {std::string(kSurveyedNote), asker, number, pack_words(words)}});
+void pass_survey_note(Loops& loops, bool running, raft::NodeId from, const Note& note) {
+  const SurveyWords parts = unpack_words(note.body);
+  if (parts.size() != 3) return;
+  SurveyWords words = unpack_words(parts[2]);
+  if (note.kind == NoteKind::kQuestion) {
+    const NoteKind kind =
+        words == SurveyWords{survey::kFlush} ? NoteKind::kFlushed : NoteKind::kAnswer;
+    auto answer = [&loops, from, kind, asker = parts[0],
+                   number = parts[1]](const SurveyWords& found) {
+      loops.channel().send(from, {kind, pack_words({asker, number, pack_words(found)})});
     };
-    if (!serves_clients) return answer({});
-    return node.loops.loop(0).post_task([answer, packed = std::move(note[3])](ClientLoop& loop) {
-      answer_survey(loop, unpack_words(packed), answer);
-    });
+    if (!running || kind == NoteKind::kFlushed) return answer({});
+    return loops.post_to<ClusterParts>(0,
+                                       [answer, question = std::move(words)](ClusterParts& loop) {
+                                         answer_survey(loop, question, answer);
+                                       });
   }
-  const std::optional<uint32_t> asker = parse_number<uint32_t>(note[1]);
-  const std::optional<uint64_t> number = parse_number<uint64_t>(note[2]);
-  if (!serves_clients || !asker || *asker >= node.loops.size() || !number) return;
-  node.loops.loop(*asker).post_task([from, number, packed = std::move(note[3])](ClientLoop& loop) {
-    loop.cluster().surveys().answered(from, *number, unpack_words(packed));
-  });
-}
-
-void note_flushed(ClientLoop& loop, std::string_view text) {
-  const SurveyWords words = unpack_words(text);
-  if (words.size() != 3 || words[1] != std::to_string(loop.number())) return;
-  loop.cluster().surveys().answered(raft::NodeId(parse_number<uint64_t>(words[0]).value_or(0)),
-                                    parse_number<uint64_t>(words[2]).value_or(0), {});
-}
-
-void survey_others(ClientContext& client, const SurveyWords& question, SurveyDone done) {
-  if (!may_reach_other_nodes(client.session())) return done({});
-  client.loop().cluster().surveys().ask_others(question, std::move(done));
-}
-
-void survey_all(ClientContext& client, const SurveyWords& question, SurveyDone done) {
-  auto ask_here = [&loop = client.loop(), question, done = std::move(done)](SurveyWords others) {
-    answer_survey(loop, question, [done, others = std::move(others)](SurveyWords words) {
-      words.insert(words.end(), others.begin(), others.end());
-      done(std::move(words));
-    });
+  const std::optional<uint32_t> asker = parse_number<uint32_t>(parts[0]);
+  const std::optional<uint64_t> number = parse_number<uint64_t>(parts[1]);
+  if (!running || !asker || *asker >= loops.size() || !number) return;
+  auto take = [from, asker, number, found = std::move(words)](ClusterParts& loop) {
+    if (loop.context.number == *asker) loop.cluster.surveys().answered(from, *number, found);
   };
-  survey_others(client, question, std::move(ask_here));
+  // Messages go to all loops, and only the same way keeps their order.
+  if (note.kind == NoteKind::kFlushed) return loops.post_to_each<ClusterParts>(std::move(take));
+  loops.post_to<ClusterParts>(*asker, std::move(take));
 }
 
-Surveys::Surveys(ClientLoop& loop) : loop_(loop), next_number_(loop.node().identity.run) {}
+Surveys::Surveys(ClusterParts& loop) : loop_(loop), next_number_(loop.context.node.identity.run) {}
 
 void Surveys::ask_others(const SurveyWords& question, SurveyDone done) {
-  if (!loop_.node().state.feature_level.load().has_one_server()) return done({});
+  if (!loop_.context.node.state.feature_level.load().has_one_server()) return done({});
   const uint64_t number = next_number_++;
-  Open& survey = open_[number] = {{}, {}, loop_.now() + kSurveyPatience, std::move(done)};
+  Open& survey = open_[number] = {{}, {}, loop_.context.now() + kSurveyTimeout, std::move(done)};
   // Every subscription waits for these two.
   const bool hurries =
       !question.empty() && (question[0] == survey::kFlush || question[0] == survey::kApplied);
   for (const raft::NodeId member :
-       loop_.node().peers.reached_members(hurries ? Audience::kNear : Audience::kAll)) {
+       loop_.context.node.peers.reached_members(hurries ? Audience::kNear : Audience::kAll)) {
     if (silent_.contains(member)) continue;
     survey.missing.insert(member);
     send(member, number, question);
@@ -109,10 +66,34 @@ void Surveys::ask_others(const SurveyWords& question, SurveyDone done) {
   if (survey.missing.empty()) finish(number);
 }
 
+void Surveys::ask_others(const Session& session, const SurveyWords& question, SurveyDone done) {
+  may_reach_other_nodes(session) ? ask_others(question, std::move(done)) : done({});
+}
+
+void Surveys::ask_all(const Session& session, const SurveyWords& question, SurveyDone done) {
+  ask_others(session, question, [this, question, done = std::move(done)](SurveyWords others) {
+    answer_survey(loop_, question, [done, others = std::move(others)](SurveyWords words) {
+      words.insert(words.end(), others.begin(), others.end());
+      done(std::move(words));
+    });
+  });
+}
+
+void Surveys::when_applied(uint64_t index, std::function<void(bool)> then) {
+  const std::atomic<uint64_t>& applied = loop_.context.node.state.applied_index;
+  if (applied.load() < missed_index_) return then(applied.load() >= index);
+  loop_.scheduler.when_applied(index, kSurveyedEntryTimeout,
+                               [this, index, done = std::move(then)](bool reached) {
+                                 if (!reached) missed_index_ = std::max(missed_index_, index);
+                                 done(reached);
+                               });
+  loop_.scheduler.applied(applied.load());
+}
+
 void Surveys::send(raft::NodeId member, uint64_t number, const SurveyWords& question) {
-  std::vector<std::string> note{std::string(kSurveyNote), std::to_string(loop_.number()),
-                                std::to_string(number), pack_words(question)};
-  loop_.node().peers.send(member, peer::Request{0, std::move(note)});
+  const SurveyWords parts{std::to_string(loop_.context.number), std::to_string(number),
+                          pack_words(question)};
+  loop_.context.loops.channel().send(member, {NoteKind::kQuestion, pack_words(parts)});
 }
 
 void Surveys::answered(raft::NodeId member, uint64_t number, SurveyWords words) {
@@ -132,12 +113,12 @@ void Surveys::finish(uint64_t number) {
 
 void Surveys::look_after() {
   const auto unreached = [this](raft::NodeId member) {
-    return !loop_.node().peers.reaches(member);
+    return !loop_.context.node.peers.reaches(member);
   };
   std::vector<uint64_t> over;
   for (auto& [number, survey] : open_) {
     std::erase_if(survey.missing, unreached);
-    if (survey.missing.empty() || loop_.now() >= survey.deadline) over.push_back(number);
+    if (survey.missing.empty() || loop_.context.now() >= survey.deadline) over.push_back(number);
   }
   for (const uint64_t number : over) finish(number);
   std::erase_if(silent_, unreached);

@@ -7,10 +7,8 @@
 #include "base/logger.h"
 #include "net/connection_set.h"
 #include "server/client/delivery/client_tracking.h"
-#include "server/client/loop_group.h"
-#include "server/client/waiting/blocked_reads.h"
-#include "server/client/waiting/blocked_writes.h"
-#include "server/client/waiting/stream_reads.h"
+#include "server/client/loops.h"
+#include "server/client/scheduler/scheduler.h"
 #include "state/collection/packed.h"
 #include "state/database.h"
 
@@ -56,7 +54,7 @@ void publish_fields(NotifyFlags flags, std::string_view key, std::string_view pa
 }  // namespace
 
 bool ChangeDelivery::is_short_of_memory() const {
-  return loop_.events.connections().held_bytes() * loop_.node.loops.size() >
+  return loop_.events.connections().held_bytes() * loop_.loops.size() >
          pending_bytes_max_of(loop_.config()) / 2;
 }
 
@@ -80,12 +78,13 @@ size_t ChangeDelivery::unsent_bytes_max(bool stays_live) const {
 
 bool ChangeDelivery::has_room(Session& session) {
   net::Connection& connection = *session.connection;
-  if (connection.output_bytes() == 0) session.events_unsent = session.watcher.state_unsent = 0;
+  if (connection.output_bytes() == 0)
+    session.watcher.events_unsent = session.watcher.state_unsent = 0;
   const size_t unsent =
       connection.output_bytes() - std::min(connection.output_bytes(), session.watcher.state_unsent);
   const bool stays_live = must_stay_live(session);
   if (unsent < unsent_bytes_max(stays_live) &&
-      (session.events_unsent < loop_.config().watch.watcher_buffer_size || stays_live) &&
+      (session.watcher.events_unsent < loop_.config().watch.watcher_buffer_size || stays_live) &&
       (unsent < kUnsentBytesMin || !is_short_of_memory())) {
     return true;
   }
@@ -99,7 +98,7 @@ size_t ChangeDelivery::room_for_state(Session& session, size_t wanted) {
   const size_t room = std::min({wanted, unsent_bytes_max(false) / 2 + 1,
                                 is_short_of_memory() ? kUnsentBytesMin : kUnsentBytesMax});
   const size_t unsent = session.connection->output_bytes();
-  if (unsent == 0) session.events_unsent = 0;
+  if (unsent == 0) session.watcher.events_unsent = 0;
   if (unsent < room) return room - unsent;
   session.connection->want_drained();
   return 0;
@@ -124,7 +123,7 @@ void ChangeDelivery::send_text(Subscription& subscription, const EventText& text
 }
 
 void ChangeDelivery::event(Subscription& subscription, const command::HistoryEvent& event) {
-  ++subscription.session->events_unsent;
+  ++subscription.session->watcher.events_unsent;
   ++loop_.stats.events_sent;
   Session& session = *subscription.session;
   if (session.closing) return;
@@ -162,10 +161,9 @@ void ChangeDelivery::mark(Subscription& subscription, WatchMark mark, EventId id
 
 void ChangeDelivery::passed(const command::HistoryEvent& event) {
   tracking_.passed(event);
-  streams_.passed(event);
-  blocked_reads_.passed(event);
-  blocked_writes_.passed(event);
-  notify_keyspace(event);
+  scheduler_.changed(event);
+  if (event.id.revision > loop_.node.replayed_revision.load(std::memory_order_relaxed))
+    notify_keyspace(event);
 }
 
 void ChangeDelivery::notice(const command::HistoryEvent& notice) {
@@ -174,9 +172,7 @@ void ChangeDelivery::notice(const command::HistoryEvent& notice) {
 
 void ChangeDelivery::gap() {
   tracking_.lost();
-  streams_.gap();
-  blocked_reads_.gap();
-  blocked_writes_.gap();
+  scheduler_.note_gap();
   log_warning(
       "changes were compacted before this node could tell its clients: watches were told `lost`, "
       "keyspace notifications are missing; raise watch.history.max_bytes or watch.history.max_age");
@@ -210,8 +206,7 @@ void ChangeDelivery::notify_keyspace(const command::HistoryEvent& event) {
 void ChangeDelivery::notice_swaps(const command::Databases& databases) {
   if (moved_spaces_ == databases.moved_spaces()) return;
   moved_spaces_ = databases.moved_spaces();
-  blocked_reads_.gap();
-  blocked_writes_.gap();
+  scheduler_.all_keys_changed();
 }
 
 void ChangeDelivery::mark_progress() {
@@ -219,16 +214,6 @@ void ChangeDelivery::mark_progress() {
   if (loop_.now() - progress_marked_at_ < interval) return;
   progress_marked_at_ = loop_.now();
   subscribers_.feed().mark_progress(up_to_date());
-}
-
-void ChangeDelivery::notice_foreign_ids(LocalReader& reader) {
-  WatchFeed& feed = subscribers_.feed();
-  if (feed.watchers_behind() == 0 && !streams_.any_ahead()) return;
-  // Read before the view, which then has at least what the node had at that time.
-  const Monotonic complete_at(loop_.node.state.up_to_date_ns.load());
-  const storage::AppliedState state = reader.view().applied_state();
-  feed.lose_foreign(state, complete_at);
-  streams_.refuse_foreign(state, complete_at);
 }
 
 // Whether this node has what its leader has committed, as far as it has heard recently. A node that
@@ -249,18 +234,20 @@ bool ChangeDelivery::up_to_date() const {
 void ChangeDelivery::cut_stalled_watcher(Session& session) {
   const bool lacks_more = session.watcher.behind || !session.watcher.incomplete.empty();
   const uint64_t sent = session.connection->sent_bytes();
-  if (!lacks_more || session.connection->output_bytes() == 0 || sent != session.sent_seen) {
-    session.sent_seen = sent;
-    session.unsent_since = loop_.now();
+  if (!lacks_more || session.connection->output_bytes() == 0 || sent != session.watcher.sent_seen) {
+    session.watcher.sent_seen = sent;
+    session.watcher.unsent_since = loop_.now();
     return;
   }
   const auto limit = std::chrono::seconds(loop_.config().watch.stalled_reader_timeout_s);
-  if (limit.count() == 0 || loop_.now() - session.unsent_since < limit) return;
+  // This may be the first look at a new connection.
+  const Monotonic since = std::max(session.watcher.unsent_since, session.info.connected_at);
+  if (limit.count() == 0 || loop_.now() - since < limit) return;
   if (session.connection->closed()) return;
   log_warning(
       "watcher {} {} closed: it has read nothing for {} s "
       "(watch.stalled_reader_timeout_s)",
-      session.id, session.address, limit.count());
+      session.id, session.info.address, limit.count());
   ++loop_.stats.watchers_dropped;
   session.close_now();
 }

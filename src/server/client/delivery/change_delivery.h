@@ -19,29 +19,22 @@
 
 namespace kvorum::server {
 
-class BlockedReads;
-class BlockedWrites;
 class ClientTracking;
-class StreamReads;
+class Scheduler;
 
 class ChangeDelivery final : public WatchSink {
  public:
   // Only keeps the references, so the other parts may be constructed later.
   ChangeDelivery(LoopContext& loop, OutputLimits& output, Subscribers& subscribers,
-                 ClientTracking& tracking, StreamReads& streams, BlockedReads& blocked_reads,
-                 BlockedWrites& blocked_writes)
+                 ClientTracking& tracking, Scheduler& scheduler)
       : loop_(loop),
         output_(output),
         subscribers_(subscribers),
         tracking_(tracking),
-        streams_(streams),
-        blocked_reads_(blocked_reads),
-        blocked_writes_(blocked_writes) {}
+        scheduler_(scheduler) {}
 
   // Tells marked watches regularly how far they are. Call it every now and then.
   void mark_progress();
-  // Tells clients that wait for an id which the cluster has not reached. Call it regularly.
-  void notice_foreign_ids(LocalReader& reader);
   // SWAPDB gives keys other values, but is no change of any key. Call this regularly while clients
   // wait for keys.
   void notice_swaps(const command::Databases& databases);
@@ -70,9 +63,7 @@ class ChangeDelivery final : public WatchSink {
   OutputLimits& output_;
   Subscribers& subscribers_;
   ClientTracking& tracking_;
-  StreamReads& streams_;
-  BlockedReads& blocked_reads_;
-  BlockedWrites& blocked_writes_;
+  Scheduler& scheduler_;
   Monotonic progress_marked_at_{0};
   std::optional<command::Databases::ByNumber<uint32_t>>
       moved_spaces_;  // as notice_swaps() last saw them

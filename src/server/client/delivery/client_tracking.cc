@@ -8,8 +8,9 @@
 #include "command/table.h"
 #include "net/connection.h"
 #include "resp/reply_writer.h"
-#include "server/client/client_loop.h"
-#include "server/client/loop_group.h"
+#include "server/client/delivery/subscribers.h"
+#include "server/client/loops.h"
+#include "server/client/write_batcher.h"
 #include "state/key_store.h"
 
 namespace kvorum::server {
@@ -217,7 +218,7 @@ void ClientTracking::finish_turn() {
 void ClientTracking::evict() {
   const uint64_t limit = loop_.config().tracking.table_max_keys;
   if (limit == 0) return;
-  const uint64_t keys_max = std::max<uint64_t>(limit / loop_.node.loops.size(), 1);
+  const uint64_t keys_max = std::max<uint64_t>(limit / loop_.loops.size(), 1);
   if (table_.keys() <= keys_max) return;
   table_.evict(keys_max, kEvictionsMax, splitmix64(random_),
                [this](Session& reader, std::string_view key) { tell(reader, array_of_key(key)); });

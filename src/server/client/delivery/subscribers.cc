@@ -6,7 +6,6 @@
 
 #include "net/common_bytes.h"
 #include "resp/reply_writer.h"
-#include "server/client/cluster/subscriber_reports.h"
 
 namespace kvorum::server {
 
@@ -41,8 +40,8 @@ void write_message_head(const Subscription& subscription, std::string_view chann
 
 void Subscribers::subscribe(Subscription& subscription) {
   Session& session = *subscription.session;
-  session.subscription_bytes += cost_of(subscription.name);
-  session.compared_patterns += is_compared(subscription) ? 1 : 0;
+  session.subscriptions.bytes += cost_of(subscription.name);
+  session.subscriptions.compared_patterns += is_compared(subscription) ? 1 : 0;
   if (session.port->hears_announcements) return announcements_.subscribe(subscription);
   subscription.since = loop_.node.clock.monotonic();
   if (subscription.from_now) {
@@ -55,7 +54,7 @@ void Subscribers::subscribe(Subscription& subscription) {
     feed_.watch(subscription);
   } else {
     pubsub().subscribe(subscription);
-    reports_.count(subscription, true, output_.of(session));
+    count_(subscription, true, output_.of(session));
   }
   update_listening();
   // The feed may still have to pass older changes.
@@ -66,20 +65,21 @@ void Subscribers::subscribe(Subscription& subscription) {
 
 void Subscribers::unsubscribe(Subscription& subscription) {
   Session& session = *subscription.session;
-  session.subscription_bytes -= cost_of(subscription.name);
-  session.compared_patterns -= is_compared(subscription) ? 1 : 0;
+  session.subscriptions.bytes -= cost_of(subscription.name);
+  session.subscriptions.compared_patterns -= is_compared(subscription) ? 1 : 0;
   if (session.port->hears_announcements) return announcements_.unsubscribe(subscription);
   if (subscription.watch) {
     feed_.unwatch(subscription);
   } else {
     pubsub().unsubscribe(subscription);
-    reports_.count(subscription, false, output_.of(session));
+    count_(subscription, false, output_.of(session));
   }
   update_listening();
 }
 
 void Subscribers::unsubscribe_all(Session& session) {
-  for (auto* subscriptions : {&session.channels, &session.patterns, &session.shard_channels}) {
+  for (auto* subscriptions : {&session.subscriptions.channels, &session.subscriptions.patterns,
+                              &session.subscriptions.shard_channels}) {
     for (auto& [name, subscription] : *subscriptions) unsubscribe(subscription);
     subscriptions->clear();
   }
@@ -90,15 +90,10 @@ void Subscribers::need_changes(ChangeReader reader, bool needs) {
   update_listening();
 }
 
-void Subscribers::await_key(std::string_view key) {
-  loop_.node.state.interest.add_key(key);
-  ++awaited_keys_;
-  update_listening();
-}
-
-void Subscribers::release_key(std::string_view key) {
-  loop_.node.state.interest.remove_key(key);
-  --awaited_keys_;
+void Subscribers::need_key(std::string_view key, bool needs) {
+  command::KeyInterest& interest = loop_.node.state.interest;
+  needs ? interest.add_key(key) : interest.remove_key(key);
+  needs ? ++awaited_keys_ : --awaited_keys_;
   update_listening();
 }
 

@@ -23,23 +23,24 @@
 
 namespace kvorum::server {
 
-class SubscriberReports;
-
 // Parts of a client loop that need the changes of all keys while they have clients to serve.
 enum class ChangeReader : uint8_t { kTracking, kStreams };
 
 class Subscribers {
  public:
+  // Called for every subscription to messages that begins or ends.
+  using Count = std::function<void(const Subscription&, bool added, const OutputBufferLimit&)>;
   // `sink` receives what the feed delivers.
   Subscribers(LoopContext& loop, LocalReader& reader, OutputLimits& output, WatchSink& sink,
-              SubscriberReports& reports)
+              Count count)
       : loop_(loop),
         reader_(reader),
         output_(output),
-        reports_(reports),
+        count_(std::move(count)),
         feed_(sink, loop.node.state.interest),
         state_views_(loop, feed_) {}
 
+  uint32_t loop_number() const { return loop_.number; }
   PubSub& pubsub() { return feed_.pubsub(); }
   WatchFeed& feed() { return feed_; }
 
@@ -64,9 +65,8 @@ class Subscribers {
   void run_held();
 
   void need_changes(ChangeReader reader, bool needs);
-  // The changes of one key, until it is released.
-  void await_key(std::string_view key);
-  void release_key(std::string_view key);
+  // The changes of one key.
+  void need_key(std::string_view key, bool needs);
   // Call this after notify-keyspace-events has changed.
   void update_listening();
   // For any thread.
@@ -81,7 +81,7 @@ class Subscribers {
   LoopContext& loop_;
   LocalReader& reader_;
   OutputLimits& output_;
-  SubscriberReports& reports_;
+  const Count count_;
   WatchFeed feed_;
   StateViews state_views_;
   PubSub announcements_;

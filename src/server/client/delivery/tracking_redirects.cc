@@ -10,8 +10,9 @@
 #include "base/splitmix64.h"
 #include "net/connection.h"
 #include "resp/reply_writer.h"
-#include "server/client/loop_group.h"
-#include "server/client/loop_notes.h"
+#include "server/client/channel/channel.h"
+#include "server/client/loops.h"
+#include "server/session/output_limits.h"
 
 namespace kvorum::server {
 
@@ -77,16 +78,14 @@ void TrackingRedirects::deliver_on_node(Session& tracker, const std::string& key
   const TrackingOptions& options = tracker.tracking->options;
   const SessionReference from = tracker.reference();
   const SessionReference to{options.redirect_slot, options.redirect};
-  ClientLoop& here = loop_.node.loops.loop(loop_.number);
-  ClientLoop& there = loop_.node.loops.loop_of(to.session_id);
-  if (&there == &here) {
+  const uint32_t there = loop_.loops.number_of(to.session_id);
+  if (there == loop_.number) {
     Session* receiver = loop_.sessions.find(to);
     return receiver != nullptr ? write_(*receiver, keys) : broke(from, to.session_id);
   }
-  there.post_task([this, &here, from, to, keys](ClientLoop& loop) {
-    Session* receiver = loop.sessions().find(to);
-    if (receiver != nullptr) return loop.tracking().redirects().write_(*receiver, keys);
-    here.post_task([this, from, to](ClientLoop&) { broke(from, to.session_id); });
+  loop_.loops.post_to<TrackingRedirects>(there, [this, from, to, keys](TrackingRedirects& other) {
+    if (Session* receiver = other.loop_.sessions.find(to)) return other.write_(*receiver, keys);
+    loop_.mailbox.post_call([this, from, to] { broke(from, to.session_id); });
   });
 }
 
@@ -109,7 +108,7 @@ void TrackingRedirects::send(raft::NodeId to, const Record& record) {
   std::string& note = notes_[to];
   const size_t bytes = note.size() + kRelayRecordHeadBytesMax + record.keys.size();
   if (!note.empty() && bytes > kOrderedNoteBytesMax) {
-    send_loop_note(loop_.node, to, LoopTopic::kRedirects, std::exchange(note, {}));
+    loop_.loops.channel().send(to, {NoteKind::kRedirects, std::exchange(note, {})});
   }
   ByteWriter writer(note);
   writer.u8(static_cast<uint8_t>(record.kind));
@@ -122,7 +121,7 @@ void TrackingRedirects::send(raft::NodeId to, const Record& record) {
 
 void TrackingRedirects::finish_turn() {
   for (auto& [to, note] : notes_) {
-    send_loop_note(loop_.node, to, LoopTopic::kRedirects, std::move(note));
+    loop_.loops.channel().send(to, {NoteKind::kRedirects, std::move(note)});
   }
   notes_.clear();
 }
@@ -137,7 +136,7 @@ void TrackingRedirects::receive(raft::NodeId from, std::string_view note) {
     if (!reader.ok() || record.kind > Kind::kMissed) return;
     if (record.kind >= Kind::kThere) {
       take_answer(record);
-    } else if (loop_.node.loops.loop_of(record.receiver.session_id).number() == loop_.number) {
+    } else if (loop_.loops.number_of(record.receiver.session_id) == loop_.number) {
       take(from, record);
     }
   }
@@ -200,7 +199,7 @@ bool TrackingRedirects::beat(uint64_t id, Outbound& relay) {
     return true;
   }
   log_warning("client {} {} closed: it redirects invalidations to node {}, which does not answer",
-              tracker->id, tracker->address, relay.node);
+              tracker->id, tracker->info.address, relay.node);
   tracker->close_now();
   // Nothing tracks its keys any more. The gap tells the receiver, if the link comes back in time.
   send(relay.node, {Kind::kEnd, id, relay.receiver, relay.sent + 1});

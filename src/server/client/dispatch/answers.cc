@@ -71,8 +71,8 @@ void Answers::measure_reply(const Session& session, const Call& call, size_t byt
   note_large(context_, session, *call.spec, call.args, replica::kEventLargeReply, bytes);
 }
 
-void Answers::measure_deferred_reply(const Session& session, size_t bytes) const {
-  const command::CommandSpec* spec = node_.table.find_name(session.last_command);
+void Answers::measure_later_reply(const Session& session, size_t bytes) const {
+  const command::CommandSpec* spec = node_.table.find_name(session.info.last_command);
   if (spec != nullptr) measure_reply(session, {spec, {}}, bytes);
 }
 
@@ -108,7 +108,7 @@ void Answers::account_scripts(Session& session, const command::ScriptTrace& trac
 }
 
 void end_caching(Session& session, const command::CommandSpec* spec) {
-  if (session.transaction.open || session.running || session.long_read) return;
+  if (session.transaction.open || session.running || session.requests.has_long_read()) return;
   if (spec != nullptr && spec->name.starts_with("client|")) return;
   session.tracking->caching = false;
 }

@@ -39,7 +39,7 @@ class Answers {
   // Answers with an error, which also breaks an open transaction. Always kDone.
   Verdict refuse(Session& session, const Call& call, std::string_view error);
   // The same, for a reason that the session's requests in flight may remove.
-  Verdict refuse_in_turn(Session& session, const Call& call, std::string_view error) {
+  Verdict refuse_when_idle(Session& session, const Call& call, std::string_view error) {
     return session.requests.empty() ? refuse(session, call, error) : Verdict::kWait;
   }
 
@@ -59,7 +59,7 @@ class Answers {
   // lack its arguments.
   void measure_request(const Session& session, const Call& call) const;
   void measure_reply(const Session& session, const Call& call, size_t bytes) const;
-  void measure_deferred_reply(const Session& session, size_t bytes) const;
+  void measure_later_reply(const Session& session, size_t bytes) const;
 
   // Whether account_scripts() needs the arguments of the commands that scripts call.
   bool wants_script_arguments(const Session& session) const;

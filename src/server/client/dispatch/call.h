@@ -15,8 +15,8 @@ struct Call {
   bool is(command::Role role) const { return spec != nullptr && spec->role == role; }
 };
 
-// kWait: nothing happened. The command stays in the input and is tried again when the session is
-// resumed.
+// kWait: nothing happened, and the command is tried again later. Unless it was suspended for
+// another reason, it awaits the earlier requests of its connection.
 enum class Verdict : uint8_t { kDone, kWait };
 
 }  // namespace kvorum::server

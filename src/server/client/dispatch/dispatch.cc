@@ -3,12 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/feature_level.h"
 #include "command/lookahead.h"
 #include "command/qualified_command.h"
-#include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
+#include "server/client/delivery/client_tracking.h"
+#include "server/client/memory_share.h"
+#include "server/client/users.h"
+#include "server/client/wind_down.h"
 #include "server/session/authentication.h"
+#include "server/session/input_pacing.h"
 
 namespace kvorum::server {
 
@@ -34,37 +39,38 @@ resp::RequestLimits request_limits(const Config& config, const Session& session)
 
 }  // namespace
 
-Dispatch::Dispatch(ClientLoop& loop, LoopContext& context, InputPacing& pacing)
-    : context_(context),
-      pacing_(pacing),
-      output_limits_(loop.output_limits()),
-      memory_(loop.memory()),
-      wind_down_(loop.wind_down()),
-      users_(loop.users()),
-      tracking_(loop.tracking()),
-      reader_(loop.reader()),
-      writes_(loop.writes()),
-      secrets_(loop.cluster().secrets()),
-      answers_(context, users_, loop.monitors(), tracking_),
-      holds_(context.node, loop.waits(), answers_),
-      short_reads_(context, reader_, answers_),
-      locals_(loop, context.node, users_, answers_),
-      pipelining_(context, answers_, short_reads_, writes_, tracking_, loop.blocked_writes(),
+Dispatch::Dispatch(const Parts& parts)
+    : context_(parts.loop.context),
+      scheduler_(parts.loop.scheduler),
+      pacing_(parts.pacing),
+      output_limits_(parts.output_limits),
+      memory_(parts.memory),
+      wind_down_(parts.wind_down),
+      users_(parts.users),
+      tracking_(parts.tracking),
+      reader_(parts.reader),
+      writes_(parts.writes),
+      secrets_(parts.cluster.secrets()),
+      answers_(context_, users_, parts.monitors, tracking_),
+      admission_(context_, scheduler_, parts.read_points, users_, answers_),
+      short_reads_(context_, reader_, answers_),
+      locals_(parts.loop, parts.cluster.parts(), users_, answers_),
+      pipelining_(context_, answers_, short_reads_, writes_, tracking_, parts.blocked_writes,
                   writing_scripts_),
-      read_commands_(context, answers_, holds_, short_reads_, pipelining_, locals_, tracking_,
-                     loop.blocked_reads()),
-      write_commands_(context, reader_, writes_, answers_, holds_, pipelining_, locals_,
-                      loop.blocked_writes(), writing_scripts_),
-      script_commands_(context, answers_, holds_, short_reads_, writes_, pipelining_,
+      read_commands_(context_, answers_, admission_, short_reads_, pipelining_, locals_, tracking_,
+                     reader_),
+      write_commands_(context_, reader_, writes_, answers_, admission_, pipelining_, locals_,
+                      parts.blocked_writes, writing_scripts_),
+      script_commands_(context_, answers_, admission_, short_reads_, writes_, pipelining_,
                        read_commands_, write_commands_, writing_scripts_),
-      rider_answers_(context, answers_, short_reads_, users_, tracking_),
-      transaction_replies_(context.node, answers_, locals_, tracking_),
-      queued_replies_(context, answers_, locals_, rider_answers_, transaction_replies_, tracking_,
-                      writing_scripts_),
-      transactions_(context, answers_, short_reads_, writes_, pipelining_, transaction_replies_,
-                    queued_replies_, users_, tracking_, loop.blocked_writes()),
-      dispatcher_(context, answers_, holds_, loop.waits(), users_, loop.monitors(),
-                  loop.blocked_writes().chains(),
+      rider_answers_(context_, answers_, short_reads_, users_, tracking_),
+      transaction_replies_(context_.node, answers_, locals_, tracking_),
+      queued_replies_(context_, scheduler_, answers_, locals_, rider_answers_, transaction_replies_,
+                      tracking_, writing_scripts_),
+      transactions_(context_, answers_, short_reads_, writes_, pipelining_, transaction_replies_,
+                    queued_replies_, users_, tracking_, parts.blocked_writes),
+      dispatcher_(context_, answers_, admission_, users_, parts.monitors,
+                  parts.blocked_writes.chains(),
                   {read_commands_, write_commands_, script_commands_, transactions_, locals_}) {}
 
 // Input
@@ -78,7 +84,7 @@ size_t Dispatch::on_input(Session& session, std::string_view input) {
   if (args_.capacity() > kArgumentsKept) args_ = std::vector<std::string_view>();
   // Consumed input still counts here, besides what became of it. The end of the turn checks too.
   if (consumed < kLargeInputBytes) memory_.check();
-  if (session.input_ended && !session.owes_reply() && !session.resting) {
+  if (session.input.ended && !session.owes_reply() && !session.usage.resting) {
     session.close_when_flushed();
   }
   return consumed;
@@ -104,7 +110,7 @@ void Dispatch::begin_commands() {
 // The command in `args_` has read the store, and `input` follows it.
 void Dispatch::look_ahead(const Session& session, std::string_view input) {
   const command::CommandSpec* const spec = context_.node.table.find(args_);
-  if (spec == nullptr || session.deferred || session.closing) return;
+  if (spec == nullptr || session.requests.is_held_up() || session.closing) return;
   static_cast<void>(reader_.look([&](const command::DataView& view) {
     command::Keyspace keys(view, 0, 0);
     keys.select(session.database);
@@ -113,17 +119,21 @@ void Dispatch::look_ahead(const Session& session, std::string_view input) {
 }
 
 size_t Dispatch::consume(Session& session, std::string_view input) {
-  if (wind_down_.begun() || session.dismissed) return input.size();
+  if (wind_down_.begun() || session.departure.dismissed) return input.size();
   InputPositions& at = session.input;
-  if (!session.closing) {
-    at.received = at.kept + input.size();
+  at.received = at.kept + input.size();
+  if (!session.closing && admission_.resume(session)) {
     const bool was_idle = session.requests.empty() && session.connection->output_bytes() == 0;
     run_commands(session, input);
     if (was_idle && session.requests.in_batch() > 0) keep_leading_replies(session);
     at.following = {};
   }
+  if (at.next < at.received) {
+    session.deadlines.note_input(at.next, at.received, context_.request_time(),
+                                 context_.request_timeout());
+  }
   // A command that asked for the end (CLIENT KILL of oneself) may still be answered later.
-  if (session.closing && !session.deferred) {
+  if (session.closing && session.requests.empty()) {
     session.close_when_flushed();
     return input.size();
   }
@@ -147,8 +157,8 @@ void Dispatch::keep_leading_replies(Session& session) const {
 }
 
 bool Dispatch::takes_commands(const Session& session) const {
-  return !session.deferred && !session.closing && !session.resting &&
-         !session.requests.is_closed() && !pipelining_.awaits_chain(session);
+  return !session.closing && !session.usage.resting && !session.requests.is_closed() &&
+         !pipelining_.awaits_chain(session);
 }
 
 void Dispatch::run_commands(Session& session, std::string_view input) {
@@ -185,7 +195,11 @@ void Dispatch::run_commands(Session& session, std::string_view input) {
 
     at.command_end = at.next + parsed.consumed;
     const uint64_t uses = reader_.uses();
-    if (dispatcher_.run(session, args_) == Verdict::kWait) return;
+    if (dispatcher_.run(session, args_) == Verdict::kWait) {
+      if (session.requests.awaited() == Awaited::kNothing)
+        scheduler_.suspend(session, Awaited::kEarlierRequests);
+      return;
+    }
     at.next = at.command_end;
     if (++ran >= look_ahead_at && reader_.uses() != uses && !at.following.empty()) {
       look_ahead(session, at.following);
@@ -214,33 +228,43 @@ void Dispatch::outcome(Session& session, const WriteTarget& target, const WriteR
 }
 
 void Dispatch::after_reply(Session& session) {
-  session.waited_until = context_.now();
+  session.usage.waited_until = context_.now();
   output_limits_.check(session);
   if (session.requests.in_batch() > 0) return;
   count_memory(session);
-  if (session.connection->input_bytes() > 0 || session.input_ended || session.closing ||
+  if (session.connection->input_bytes() > 0 || session.input.ended || session.closing ||
       session.parser.drops()) {
     session.connection->process_again();
   }
 }
 
-void Dispatch::deferred_done(Session& session, uint64_t deferral, std::string reply) {
-  if (!session.deferred) {
-    queued_replies_.promised(session, deferral, std::move(reply));
+void Dispatch::replied(Session& session, uint64_t number, std::string reply) {
+  RequestQueue& queue = session.requests;
+  if (number < queue.first() || queue.at(number).state == OpenRequest::State::kAnswered) return;
+  if (!queue.at(number).barrier) {
+    queued_replies_.replied(session, number, std::move(reply));
     return after_reply(session);
   }
-  if (session.deferral != deferral) return;
-  session.deferred = session.blocked = false;
+  if (end_hold_up(session).silent()) reply.clear();
   if (session.running) {
-    transaction_replies_.deferred_done(session, reply);
-  } else if (!session.deferred_silent) {
-    session.connection->out().append(reply);
-    memory_.note_write_reply(session, reply.size());
-    answers_.measure_deferred_reply(session, reply.size());
+    transaction_replies_.local_replied(session, reply);
+  } else {
+    const size_t bytes = reply.size();
+    session.connection->send(std::move(reply));
+    memory_.note_write_reply(session, bytes);
+    answers_.measure_later_reply(session, bytes);
   }
   // The command may have written, as BLMOVE does, and invalidations wait for its reply.
   if (session.tracking && !session.running) tracking_.note_answered(session, writes_.answered());
   session.resume(context_.now());
+}
+
+OpenRequest Dispatch::end_hold_up(Session& session) {
+  RequestQueue& queue = session.requests;
+  CHECK(queue.is_held_up() && queue.end() == queue.first() + 1, "a barrier is not alone");
+  scheduler_.note_reply(session);
+  queue.set_answered(queue.front());
+  return queue.pop();
 }
 
 // For a command with qualified keys that was checked against earlier users.
@@ -251,9 +275,10 @@ bool Dispatch::may_still_run(const Session& session, const Call& call) const {
 }
 
 void Dispatch::long_read_done(Session& session, LongRead& read) {
+  end_hold_up(session);
+  // A planned stop has left it without a reply, so a script must not write either.
+  if (session.departure.output_ended_at || session.connection->closing()) return;
   begin_commands();
-  session.deferred = false;
-  session.long_read.reset();
   if (read.is_transaction) {
     transaction_replies_.long_read_done(session, read);
   } else {

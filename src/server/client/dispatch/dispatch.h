@@ -12,6 +12,7 @@
 
 namespace kvorum::server {
 
+class ClusterShare;
 class SecretPrefixes;
 
 class InputPacing;
@@ -21,15 +22,30 @@ class WindDown;
 
 class Dispatch {
  public:
-  // The loop's other parts must exist.
-  Dispatch(ClientLoop& loop, LoopContext& context, InputPacing& pacing);
+  // What it uses of its loop.
+  struct Parts {
+    ClientContext::LoopParts loop;
+    ReadPoints& read_points;
+    InputPacing& pacing;
+    OutputLimits& output_limits;
+    MemoryShare& memory;
+    Monitors& monitors;
+    LocalReader& reader;
+    WriteBatcher& writes;
+    ClusterShare& cluster;
+    Users& users;
+    ClientTracking& tracking;
+    BlockedWrites& blocked_writes;
+    const WindDown& wind_down;
+  };
+  explicit Dispatch(const Parts& parts);
 
   // Runs the commands that can run. Returns how many bytes the connection may drop.
   size_t on_input(Session& session, std::string_view input);
 
   // Replies that come later.
   void outcome(Session& session, const WriteTarget& target, const WriteReply& reply);
-  void deferred_done(Session& session, uint64_t deferral, std::string reply);
+  void replied(Session& session, uint64_t number, std::string reply);
   void long_read_done(Session& session, LongRead& read);
 
   void finish_turn() { short_reads_.finish_turn(); }
@@ -45,9 +61,11 @@ class Dispatch {
   size_t consume(Session& session, std::string_view input);
   void count_memory(Session& session);
   void after_reply(Session& session);
+  OpenRequest end_hold_up(Session& session);
   bool may_still_run(const Session& session, const Call& call) const;
 
   LoopContext& context_;
+  Scheduler& scheduler_;
   InputPacing& pacing_;
   OutputLimits& output_limits_;
   MemoryShare& memory_;
@@ -61,7 +79,7 @@ class Dispatch {
   // In this order because later parts use earlier ones.
   WritingScripts writing_scripts_;
   Answers answers_;
-  Holds holds_;
+  Admission admission_;
   ShortReads short_reads_;
   LocalCommands locals_;
   Pipelining pipelining_;

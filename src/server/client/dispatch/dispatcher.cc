@@ -28,13 +28,8 @@ using command::Role;
 
 // Whether a local command reads the store, and so depends on the session's consistency level.
 bool reads_store(const CommandSpec& spec) {
-  return is_local(spec) &&
-         has_flag(spec, command::kFlagWrite | command::kFlagReadOnly | command::kFlagReadsStore);
-}
-
-// As in Redis, except for subscriptions: they would report changes from before the start.
-bool allowed_while_loading(const CommandSpec& spec) {
-  return has_flag(spec, command::kFlagLoading) && !has_flag(spec, command::kFlagPubSub);
+  return is_local(spec) && (has_flag(spec, command::kFlagWrite | command::kFlagReadOnly) ||
+                            spec.rules.needs == command::Needs::kStore);
 }
 
 std::string subscriber_refusal(const CommandSpec& spec) {
@@ -61,27 +56,18 @@ uint32_t database_of(const Session& session) {
   return session.transaction.database.value_or(session.database);
 }
 
-bool subscribes_to_messages(const Call& call) {
-  return has_flag(*call.spec, command::kFlagPubSub) &&
-         has_flag(*call.spec, command::kFlagWhileSubscribed) &&
+bool concerns_messages(const Call& call) {
+  return (subscribes(*call.spec) || call.is(Role::kUnsubscribe)) &&
          std::ranges::none_of(call.args, is_watch_channel);
 }
 
-bool subscribes_to_state(const Session& session, const Call& call) {
-  return has_flag(*call.spec, command::kFlagPubSub) &&
-         (call.spec->name == "subscribe" || call.spec->name == "psubscribe") &&
-         session.port->serves_data() && std::ranges::any_of(call.args, is_state_channel);
-}
-
-// Libraries do not repeat a subscription that has failed, and their program would keep its old copy
-// of the keys. So it has no deadline. The node's own clients do repeat it.
-bool waits_without_deadline(const Session& session, const Call& call) {
-  return subscribes_to_state(session, call) && !session.input_ended && !session.transaction.open &&
-         !session.port->of_node && !session.port->in_process;
+bool subscribes_to(bool (*is_channel)(std::string_view), const Session& session, const Call& call) {
+  return may_watch(*call.spec) && session.port->serves_data() &&
+         std::ranges::any_of(call.args, is_channel);
 }
 
 bool queues(const Session& session, const Call& call) {
-  return session.transaction.open && !has_flag(*call.spec, command::kFlagNeverQueued);
+  return session.transaction.open && !call.spec->rules.never_queued;
 }
 
 bool logs_in(const Call& call) {
@@ -119,9 +105,9 @@ bool knows_its_keys(storage::Store& store) {
 
 // For a node that serves what is left of a damaged store.
 bool needs_intact_store(const CommandSpec& spec, storage::Store& store) {
-  if (spec.name == "dbsize") return !knows_its_keys(store);
-  return (is_write(spec) && !runs_script(spec)) || has_flag(spec, command::kFlagForLeader) ||
-         spec.role == Role::kTakeover || spec.name == "raft|archive";
+  if (spec.role == Role::kCountsKeys) return !knows_its_keys(store);
+  return (is_write(spec) && !runs_script(spec)) || spec.rules.needs == command::Needs::kLeader ||
+         spec.role == Role::kTakeover || spec.role == Role::kArchive;
 }
 
 }  // namespace
@@ -148,11 +134,11 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   Call call{serves_data ? find_row(node_, args) : session.port->own_commands->find(args), args};
   if (call.spec == nullptr && is_http(args[0])) {
     log_warning("client {} {} closed: it speaks HTTP, perhaps a cross-protocol attack", session.id,
-                session.address);
+                session.info.address);
     session.close_now();
     return Verdict::kDone;
   }
-  if (session.certificate_pending && call.spec != nullptr) {
+  if (session.login.certificate_pending && call.spec != nullptr) {
     if (const std::optional<Verdict> held = await_certified_user(session, call)) return *held;
   }
   std::string error = refusal(session, call);
@@ -162,10 +148,10 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   }
   if (!session.requests.empty() && needs_empty_queue(session, call)) return Verdict::kWait;
   if (waits_without_deadline(session, call)) {
-    session.read_point.refused_to = 0;
+    session.deadlines.note_progress();
     const bool may_lack_data = node_.state.loading.active() || users_.are_preliminary();
     if (may_lack_data && session.input.command_end > session.read_point.granted_to) {
-      return holds_.until_read_point(session, call);
+      return admission_.until_read_point(session, call);
     }
   }
   if (serves_data && must_wait_until_joined(session, call)) return wait_until_joined(session, call);
@@ -175,16 +161,14 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   if (const auto denial = users_.check(session, *call.spec, args, database_of(session)))
     return deny(session, call, *denial);
   if (serves_data && needs_current_users(session, call)) {
-    return session.requests.empty() ? holds_.until_read_point(session, call) : Verdict::kWait;
+    return session.requests.empty() ? admission_.until_read_point(session, call) : Verdict::kWait;
   }
   if (!session.account->permissions.empty()) error = users_.level_refusal(session, *call.spec);
   if (!error.empty()) return answers_.refuse(session, call, error);
   call.args = qualified_.set(*call.spec, args, database_of(session));
   if (serves_data && paused(session, call)) return wait_while_paused(session, call);
   if (logs_in(call) || users_.logs_in_by_setting(session, *call.spec, args)) {
-    const LoginTurn turn = waits_.logins().ask(session, users_, args);
-    if (turn == LoginTurn::kLater) return Verdict::kWait;
-    if (turn == LoginTurn::kNever) return answers_.refuse(session, call, kTooManyLogins);
+    if (const auto held = admission_.before_login(session, {call.spec, args})) return *held;
   }
   if (is_write(*call.spec) && !is_blocking(*call.spec, args)) {
     moves_.note_write(session, *call.spec, call.args);
@@ -203,8 +187,8 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
 
 Verdict Dispatcher::refuse_dropped(Session& session) {
   const Call call{node_.table.find_name(session.parser.dropped_name()), {}};
-  session.watch_refused |= call.is(Role::kWatch);
-  return answers_.refuse_in_turn(session, call, kRequestDropped);
+  session.watched.refused |= call.is(Role::kWatch);
+  return answers_.refuse_when_idle(session, call, kRequestDropped);
 }
 
 // Checks
@@ -225,7 +209,8 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   const replica::Loading& loading = node_.state.loading;
   const bool replays = loading.active() && !waits_without_deadline(session, call);
   if ((replays || (loading.prepares() && !session.port->prepares)) &&
-      (!allowed_while_loading(spec) || needs_read_point(session, call))) {
+      (!has_flag(spec, command::kFlagLoading) || needs_read_point(session, call) ||
+       subscribes_to(is_watch_channel, session, call))) {
     return loading.refusal(node_.state.applied_index.load(), node_.clock.monotonic());
   }
   if (std::string early = replica::too_early(spec, call.args, node_.state); !early.empty())
@@ -239,7 +224,7 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
     return std::string(kNoSpace);
   }
   if (session.protocol == resp::Protocol::kResp2 && session.subscribed() &&
-      !has_flag(spec, command::kFlagWhileSubscribed)) {
+      !spec.rules.while_subscribed) {
     return subscriber_refusal(spec);
   }
   if (session.monitor &&
@@ -257,7 +242,7 @@ Verdict Dispatcher::deny(Session& session, const Call& call, const command::acl:
   users_.note_denial(session, user, denial);
   const bool of_option = denial.reason == command::acl::Denial::Reason::kSortOption;
   const std::string error = (of_option ? "ERR " : "NOPERM ") + denial.text(user);
-  session.watch_refused |= call.is(Role::kWatch);
+  session.watched.refused |= call.is(Role::kWatch);
   return answers_.refuse(session, call,
                          call.is(Role::kExec) ? abort_transaction(session, error) : error);
 }
@@ -270,8 +255,7 @@ bool Dispatcher::must_wait_until_joined(const Session& session, const Call& call
   // Unless the node's own options have a password, there is nothing to compare a login with.
   const bool has_password =
       call.is(Role::kAuth) || (call.is(Role::kHello) && hello_credentials(call.args));
-  return !has_flag(*call.spec, command::kFlagWhileJoining) ||
-         (has_password && !users_.are_protected(session));
+  return !call.spec->rules.while_joining || (has_password && !users_.are_protected(session));
 }
 
 Verdict Dispatcher::wait_until_joined(Session& session, const Call& call) {
@@ -290,15 +274,15 @@ bool Dispatcher::needs_newest_users(const Session& session, const Call& call) co
   const bool joining = users_.are_preliminary();
   return session.port->login == PortPolicy::Login::kUsers &&
          session.input.command_end > session.read_point.granted_to && !call.is(Role::kTakeover) &&
-         (!has_flag(*call.spec, command::kFlagWhileJoining) || (logs_in(call) && !joining));
+         (!call.spec->rules.while_joining || (logs_in(call) && !joining));
 }
 
 Verdict Dispatcher::wait_for_state(Session& session, const Call& call) {
   // Clients do not repeat a subscription that has failed, so it waits as long as a leader answers.
-  if (subscribes_to_messages(call) && !session.input_ended && was_only_behind(session.read_point)) {
-    session.read_point.refused_to = 0;
+  if (concerns_messages(call) && !session.input.ended && session.read_point.answered) {
+    session.deadlines.note_progress();
   }
-  const Verdict verdict = holds_.until_read_point(session, call);
+  const Verdict verdict = admission_.until_read_point(session, call);
   // Clients that ignore a failed SELECT would go on in the wrong database.
   session.closing |= verdict == Verdict::kDone && call.is(Role::kSelect);
   return verdict;
@@ -310,12 +294,12 @@ Verdict Dispatcher::wait_for_state(Session& session, const Call& call) {
 bool Dispatcher::needs_current_users(const Session& session, const Call& call) const {
   if (session.input.command_end <= session.read_point.granted_to) return false;
   if (!logs_in(call)) {
-    const bool for_leader = has_flag(*call.spec, command::kFlagForLeader);
-    const bool doubts = session.provisional ||
+    const bool for_leader = call.spec->rules.needs == command::Needs::kLeader;
+    const bool doubts = session.login.provisional ||
                         (for_leader ? users_.are_checked_only_here() : users_.may_be_outdated());
     if (!doubts || queues(session, call)) return false;
     return for_leader || call.is(Role::kExec) || is_write(*call.spec) ||
-           call.spec->level.has_users() || password_set_by(*call.spec, call.args) ||
+           call.is(Role::kChangesUsers) || password_set_by(*call.spec, call.args) ||
            sets_secret_prefixes(*call.spec, call.args) ||
            (node_.state.feature_level.load().has_one_server() &&
             sets_shared_option(*call.spec, call.args));
@@ -334,7 +318,7 @@ bool Dispatcher::needs_current_users(const Session& session, const Call& call) c
 bool Dispatcher::can_learn_of_users(const Session& session) const {
   const ReadPoint& point = session.read_point;
   return node_.state.leader_id.load() != 0 && !node_.state.loading.active() &&
-         session.input.command_end > std::max(point.granted_to, point.refused_to) &&
+         session.input.command_end > std::max(point.granted_to, session.deadlines.expired_to) &&
          !lease_covers_view(node_.state, node_.clock);
 }
 
@@ -342,7 +326,7 @@ bool Dispatcher::can_learn_of_users(const Session& session) const {
 // up after NOAUTH, so a node that cannot tell yet asks them to try again.
 std::optional<Verdict> Dispatcher::await_certified_user(Session& session, const Call& call) {
   if (can_learn_of_users(session)) {
-    return session.requests.empty() ? holds_.until_read_point(session, call) : Verdict::kWait;
+    return session.requests.empty() ? admission_.until_read_point(session, call) : Verdict::kWait;
   }
   if (users_.knows_the_cluster() && !users_.are_preliminary()) {
     users_.give_up_certificate(session);
@@ -351,6 +335,16 @@ std::optional<Verdict> Dispatcher::await_certified_user(Session& session, const 
                            "LOADING this node does not have the cluster's users yet; try again");
   }
   return std::nullopt;
+}
+
+// Libraries do not repeat a subscription that has failed, and their program would keep its old copy
+// of the keys. So a watch waits for the state, or for the end of a replay, whose changes are old.
+// The node's own clients do repeat it.
+bool Dispatcher::waits_without_deadline(const Session& session, const Call& call) const {
+  return subscribes_to(node_.state.loading.active() ? is_watch_channel : is_state_channel, session,
+                       call) &&
+         !session.input.ended && !session.transaction.open && !session.port->of_node &&
+         !session.port->in_process;
 }
 
 bool Dispatcher::paused(const Session& session, const Call& call) const {
@@ -380,14 +374,10 @@ bool Dispatcher::pauses_as_write(const Call& call) const {
 // A script that is missing here may have been loaded on another node a moment ago.
 Verdict Dispatcher::wait_while_paused(Session& session, const Call& call) {
   const bool may_lag = runs_script(*call.spec) && !may_read(session, node_.state, node_.clock) &&
-                       session.input.command_end > session.read_point.refused_to &&
+                       session.input.command_end > session.deadlines.expired_to &&
                        !to_.scripts.declares_no_writes(call).has_value();
-  if (!may_lag) {
-    waits_.wait_for_unpause(session);
-  } else if (session.requests.empty()) {
-    waits_.wait_for_read_point(session);
-  }
-  return Verdict::kWait;
+  if (!may_lag) return admission_.until_end_of_pause(session);
+  return session.requests.empty() ? admission_.until_read_point(session, call) : Verdict::kWait;
 }
 
 // Routing
@@ -396,7 +386,7 @@ Verdict Dispatcher::route(Session& session, const Call& call) {
   if (runs_script(*call.spec)) return to_.scripts.run(session, call);
   if (is_write(*call.spec)) return to_.writes.run(session, call);
   if (is_local(*call.spec)) return run_local(session, call);
-  if (session.woke_moves && session.consistency != Consistency::kEventual) {
+  if (session.pipeline.woke_moves && session.consistency != Consistency::kEventual) {
     if (session.requests.empty()) moves_.wait(session);
     return Verdict::kWait;
   }
@@ -419,26 +409,28 @@ Verdict Dispatcher::route_shown(Session& session, const Call& call) {
 
 // An EXEC that will run its commands.
 Verdict Dispatcher::run_transaction(Session& session, const Call& call) {
+  if (std::ranges::any_of(session.transaction.commands, changes_data)) {
+    if (const std::optional<Verdict> held = admission_.before_write(session, call)) return *held;
+  }
   if (!to_.transactions.is_sent_at_once(session)) {
     if (to_.transactions.ride(session, call)) return Verdict::kDone;
     const bool follows_messages = session.requests.in_batch() == 0 && only_publishes(session);
     if (!session.requests.empty() && !follows_messages) return Verdict::kWait;
-    if (!may_read(session, node_.state, node_.clock)) return holds_.until_read_point(session, call);
+    if (!may_read(session, node_.state, node_.clock))
+      return admission_.until_read_point(session, call);
   }
-  if (!to_.transactions.has_room(session)) {
-    waits_.wait_for_writes(session);
-    return Verdict::kWait;
-  }
+  if (!to_.transactions.has_room(session)) return admission_.until_room(session, call);
   to_.locals.run(session, call);
   return Verdict::kDone;
 }
 
 Verdict Dispatcher::run_local(Session& session, const Call& call) {
-  if (reads_store(*call.spec) || subscribes_to_state(session, call)) {
-    if (const std::optional<Verdict> held = holds_.before_read(session, call)) return *held;
+  if (reads_store(*call.spec) || subscribes_to(is_state_channel, session, call)) {
+    if (const std::optional<Verdict> held = admission_.before_read(session, call)) return *held;
   } else if (needs_read_point(session, call)) {
     if (call.is(Role::kExec)) return run_transaction(session, call);
-    if (!may_read(session, node_.state, node_.clock)) return holds_.until_read_point(session, call);
+    if (!may_read(session, node_.state, node_.clock))
+      return admission_.until_read_point(session, call);
   }
   if (to_.locals.awaits_messages(session, call)) return Verdict::kWait;
   if (has_flag(*call.spec, command::kFlagPublishes)) {
@@ -451,15 +443,15 @@ Verdict Dispatcher::run_local(Session& session, const Call& call) {
 
 void Dispatcher::after_command(Session& session, const Call& call) {
   ++stats_.commands;
-  ++session.commands;
-  session.last_command = call.spec->name;
-  if (call.is(Role::kListing) && session.listing == Session::Listing::kNone) {
-    session.listing = Session::Listing::kCurrent;
+  ++session.info.commands;
+  session.info.last_command = call.spec->name;
+  if (call.is(Role::kListing) && session.login.listing == LoginState::Listing::kNone) {
+    session.login.listing = LoginState::Listing::kCurrent;
   }
   answers_.measure_request(session, call);
   to_.scripts.after_command(session);
   // While an EXEC or a long read is running, its reply is still to come.
-  if (!session.running && !session.long_read) session.end_skipping();
+  if (!session.running && !session.requests.has_long_read()) session.end_skipping();
   if (session.tracking != nullptr) end_caching(session, call.spec);
 }
 

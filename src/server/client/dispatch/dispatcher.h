@@ -29,13 +29,12 @@ class Dispatcher {
     Transactions& transactions;
     LocalCommands& locals;
   };
-  Dispatcher(LoopContext& context, Answers& answers, Holds& holds, Waits& waits, Users& users,
+  Dispatcher(LoopContext& context, Answers& answers, Admission& admission, Users& users,
              Monitors& monitors, MoveChains& moves, const Routes& routes)
       : node_(context.node),
         stats_(context.stats),
         answers_(answers),
-        holds_(holds),
-        waits_(waits),
+        admission_(admission),
         users_(users),
         monitors_(monitors),
         moves_(moves),
@@ -58,6 +57,7 @@ class Dispatcher {
   bool needs_newest_users(const Session& session, const Call& call) const;
   Verdict wait_for_state(Session& session, const Call& call);
   bool needs_current_users(const Session& session, const Call& call) const;
+  bool waits_without_deadline(const Session& session, const Call& call) const;
   bool paused(const Session& session, const Call& call) const;
   bool pauses_as_write(const Call& call) const;
   Verdict wait_while_paused(Session& session, const Call& call);
@@ -71,8 +71,7 @@ class Dispatcher {
   NodeServices& node_;
   LoopStats& stats_;
   Answers& answers_;
-  Holds& holds_;
-  Waits& waits_;
+  Admission& admission_;
   Users& users_;
   Monitors& monitors_;
   MoveChains& moves_;

@@ -10,19 +10,8 @@
 
 namespace kvorum::server {
 
-namespace {
-
-// The handler has deferred its reply. The request waits for that instead of the whole session.
-void promise_reply(Session& session, OpenRequest& request) {
-  session.deferred = false;
-  request.state = OpenRequest::State::kPromised;
-  request.local->deferral = session.deferral;
-}
-
-}  // namespace
-
 bool LocalCommands::awaits_messages(Session& session, const Call& call) {
-  return waits_for_earlier_messages(loop_, session, *call.spec, call.args);
+  return waits_for_earlier_messages(cluster_, session, *call.spec, call.args);
 }
 
 void LocalCommands::run(Session& session, const Call& call) {
@@ -32,7 +21,7 @@ void LocalCommands::run(Session& session, const Call& call) {
   resp::ReplyWriter reply(out, session.protocol);
   ClientContext context = client(session, reply);
   std::get<command::Local>(call.spec->handler).run(context, call.args);
-  if (session.long_read) return;
+  if (session.requests.has_long_read()) return;
   answers_.set_lap(began);
   // The buffer may be shorter than before, because output shared with other connections is moved
   // out of it.
@@ -44,14 +33,15 @@ void LocalCommands::publish(Session& session, const Call& call) {
     return enqueue(session, {{call.spec, {call.args.begin(), call.args.end()}}});
   }
   run(session, call);
-  if (!session.deferred) return;
-  enqueue(session, {});
-  // The node holds the message until then.
-  session.requests.count(session.requests.back(), call.args.back().size());
-  promise_reply(session, session.requests.back());
+  if (!session.requests.is_held_up()) return;
+  OpenRequest& request = session.requests.back();
+  request.barrier = false;
+  session.requests.count(
+      request, sizeof(OpenRequest) + sizeof(OpenRequest::Local) + call.args.back().size());
 }
 
-void LocalCommands::run_queued(Session& session, const QueuedCommand& queued, std::string& out) {
+void LocalCommands::run_queued(Session& session, const QueuedCommand& queued, std::string& out,
+                               uint64_t request) {
   args_.assign(queued.args.begin(), queued.args.end());
   resp::ReplyWriter reply(out, session.protocol);
   // The user may have changed since the command was queued.
@@ -61,7 +51,7 @@ void LocalCommands::run_queued(Session& session, const QueuedCommand& queued, st
   if (const auto denial = users_.check(session, *queued.spec, args_, session.database)) {
     return reply.error("NOPERM " + denial->text(session.account->user.name));
   }
-  ClientContext context = client(session, reply);
+  ClientContext context(session, parts_, reply, request);
   std::get<command::Local>(queued.spec->handler).run(context, args_);
 }
 
@@ -73,13 +63,13 @@ void LocalCommands::enqueue(Session& session, OpenRequest::Local local) {
   session.requests.count(request, bytes);
 }
 
-void LocalCommands::run_due(Session& session, OpenRequest& request) {
+void LocalCommands::run_due(Session& session, uint64_t number) {
+  OpenRequest& request = session.requests.at(number);
   OpenRequest::Local& local = *request.local;
-  answers_.set_lap(node_.clock.monotonic());
-  run_queued(session, local.command, local.reply);
+  answers_.set_lap(parts_.context.node.clock.monotonic());
+  run_queued(session, local.command, local.reply, number);
   if (!local.in_transaction) answers_.account(session, {local.command.spec, args_}, local.reply);
-  if (session.deferred) return promise_reply(session, request);
-  session.requests.set_answered(request);
+  if (request.state == OpenRequest::State::kDue) session.requests.set_answered(request);
 }
 
 }  // namespace kvorum::server

@@ -1,6 +1,5 @@
-// LocalCommands: runs the handlers of commands that concern the connection or the node. These may
-// use the whole loop, so this is the only part of the dispatch that knows it. Used by the loop's
-// thread only.
+// LocalCommands: runs the handlers of commands that concern the connection or the node. Used by the
+// loop's thread only.
 #pragma once
 
 #include <string>
@@ -11,13 +10,16 @@
 
 namespace kvorum::server {
 
+struct ClusterParts;
+
 class LocalCommands {
  public:
-  LocalCommands(ClientLoop& loop, NodeServices& node, const Users& users, Answers& answers)
-      : loop_(loop), node_(node), users_(users), answers_(answers) {}
+  LocalCommands(const ClientContext::LoopParts& parts, ClusterParts& cluster, const Users& users,
+                Answers& answers)
+      : parts_(parts), cluster_(cluster), users_(users), answers_(answers) {}
 
   ClientContext client(Session& session, resp::ReplyWriter& reply) {
-    return {session, loop_, node_, reply};
+    return {session, parts_, reply};
   }
 
   // See waits_for_earlier_messages().
@@ -27,16 +29,17 @@ class LocalCommands {
   // The same for PUBLISH. It takes effect after the writes before it, and later commands do not
   // wait for it.
   void publish(Session& session, const Call& call);
-  // Runs a command that was read earlier.
-  void run_queued(Session& session, const QueuedCommand& queued, std::string& out);
+  // Runs a command that was read earlier. `request`: see ClientContext.
+  void run_queued(Session& session, const QueuedCommand& queued, std::string& out,
+                  uint64_t request = 0);
 
   // Adds a request that is kDue.
   static void enqueue(Session& session, OpenRequest::Local local);
-  void run_due(Session& session, OpenRequest& request);
+  void run_due(Session& session, uint64_t number);
 
  private:
-  ClientLoop& loop_;
-  NodeServices& node_;
+  const ClientContext::LoopParts parts_;
+  ClusterParts& cluster_;
   const Users& users_;
   Answers& answers_;
   std::vector<std::string_view> args_;  // of the last queued command

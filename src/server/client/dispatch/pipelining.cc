@@ -53,7 +53,7 @@ WriteTarget Pipelining::enqueue(Session& session, const Call& call) {
 
 void Pipelining::note_write(Session& session, const Call& call, uint64_t bytes) {
   PipelineState& pipeline = session.pipeline;
-  pipeline.writer_until = session.commands + kWriterCommands;
+  pipeline.writer_until = session.info.commands + kWriterCommands;
   bytes += hidden_growth(call);
   if (bytes < growth_of(session)) return;
   pipeline.growth_bytes = bytes;
@@ -90,13 +90,13 @@ uint64_t Pipelining::stored_bytes(std::string_view key) {
 
 bool Pipelining::batches_work(const Session& session) const {
   const replica::NodeState& state = context_.node.state;
-  return session.pipeline.alone_at != session.input.command_end && !session.provisional &&
+  return session.pipeline.alone_at != session.input.command_end && !session.login.provisional &&
          context_.feature_level().has_riding_reads() && state.leader_id.load() != 0 &&
          !state.refuses_writes() && !batcher_.congested();
 }
 
 bool Pipelining::holds_up_write(Session& session) {
-  if (session.input.following.empty() || session.woke_moves) return false;
+  if (session.input.following.empty() || session.pipeline.woke_moves) return false;
   const NodeServices& node = context_.node;
   return (is_behind_requests(session) || !may_read(session, node.state, node.clock)) &&
          batches_work(session) && write_follows(session);
@@ -194,7 +194,7 @@ bool Pipelining::ride(Session& session, const Call& call, std::span<const Call> 
 
 bool Pipelining::chains(Session& session, const Call& call) {
   // Going back to the pop could not undo what has happened to these.
-  const bool can_go_back = session.watched.empty() && !session.watch_refused &&
+  const bool can_go_back = session.watched.empty() && !session.watched.refused &&
                            session.reply_mode == ReplyMode::kOn &&
                            context_.node.monitors.load(std::memory_order_relaxed) == 0;
   if (!can_go_back || !context_.feature_level().has_chains() || !batches_work(session))
@@ -213,8 +213,7 @@ bool Pipelining::chains(Session& session, const Call& call) {
   return true;
 }
 
-bool Pipelining::overtakes_message(const Session& session, const Call& call) {
-  if (!session.requests.has_open_local() || !runs_script(*call.spec)) return false;
+bool Pipelining::may_publish(const Call& call) {
   bool publishes = true;
   const bool whole = short_reads_.inspect([&](command::Keyspace& keys) {
     publishes = script::may_publish(keys, *call.spec, call.args);

@@ -27,7 +27,7 @@ inline bool is_behind_requests(const Session& session) {
 
 // Whether a local command may run while earlier requests of its connection are unanswered.
 constexpr bool is_pipelined(const command::CommandSpec& spec) {
-  return has_flag(spec, command::kFlagIndependent | command::kFlagPublishes);
+  return spec.rules.independent || has_flag(spec, command::kFlagPublishes);
 }
 
 class Pipelining {
@@ -51,7 +51,7 @@ class Pipelining {
   // Whether the current command, which only reads, would have to wait, and a write behind it too.
   bool wants_to_ride(Session& session) {
     const bool writes =
-        !session.requests.empty() || session.commands < session.pipeline.writer_until;
+        !session.requests.empty() || session.info.commands < session.pipeline.writer_until;
     return writes && holds_up_write(session);
   }
   // Tries reads on the loop's view, and returns their weight: about the bytes of their replies and
@@ -74,7 +74,10 @@ class Pipelining {
             session.requests.end() >= chain.pops.front().request + chain.length_max);
   }
   // Whether a script would publish before an earlier PUBLISH of its connection.
-  bool overtakes_message(const Session& session, const Call& call);
+  bool overtakes_message(const Session& session, const Call& call) {
+    return session.requests.has_open_local() && runs_script(*call.spec) && may_publish(call);
+  }
+  bool may_publish(const Call& call);
 
  private:
   bool holds_up_write(Session& session);

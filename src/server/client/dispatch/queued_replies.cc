@@ -29,8 +29,13 @@ void QueuedReplies::outcome(Session& session, const WriteTarget& target, const W
   if (target.request < queue.first() || queue.at(target.request).state != RequestState::kInBatch) {
     return;
   }
+  if (!reply.failed) session.deadlines.note_progress();
+  if (reply.timed_out) {
+    session.deadlines.stall(session.input.received);
+    session.deadlines.expire_to(queue.at(target.request).received);
+  }
   // An entry is a read point for all that had arrived before it was proposed.
-  if (!reply.failed && !session.provisional) {
+  if (!reply.failed && !session.login.provisional) {
     uint64_t& granted_to = session.read_point.granted_to;
     granted_to = std::max(granted_to, queue.at(target.request).received);
   }
@@ -69,6 +74,7 @@ void QueuedReplies::take(Session& session, const WriteTarget& target, const Writ
 // and this time the pop blocks.
 void QueuedReplies::go_back(Session& session, uint64_t pop) {
   RequestQueue& queue = session.requests;
+  scheduler_.cancel(session, Cancel::kGone);  // a suspended request is read again too
   for (uint64_t number = pop; number < queue.end(); ++number) {
     if (number > pop) cancel_request(queue, queue.at(number));
     queue.at(number).after.clear();
@@ -92,19 +98,15 @@ void QueuedReplies::run_due(Session& session, uint64_t from) {
   for (uint64_t number = from; number < queue.end(); ++number) {
     OpenRequest& request = queue.at(number);
     if (request.state == RequestState::kInBatch) return;
-    if (request.state == RequestState::kDue) locals_.run_due(session, request);
+    if (request.state == RequestState::kDue) locals_.run_due(session, number);
   }
 }
 
-void QueuedReplies::promised(Session& session, uint64_t deferral, std::string reply) {
-  RequestQueue& queue = session.requests;
-  for (uint64_t number = queue.first_open(); number < queue.end(); ++number) {
-    OpenRequest& request = queue.at(number);
-    if (request.state != RequestState::kPromised || request.local->deferral != deferral) continue;
-    request.local->reply = std::move(reply);
-    queue.set_answered(request);
-    return send_answered(session);
-  }
+void QueuedReplies::replied(Session& session, uint64_t number, std::string reply) {
+  OpenRequest& request = session.requests.at(number);
+  request.local->reply = std::move(reply);
+  session.requests.set_answered(request);
+  send_answered(session);
 }
 
 void QueuedReplies::read_done(Session& session, uint64_t number) {

@@ -1,5 +1,5 @@
 // QueuedReplies: moves the requests of a connection through their states (RequestQueue), and sends
-// each reply when its request is the first. Outcomes arrive in the order of the requests; promised
+// each reply when its request is the first. Outcomes arrive in the order of the requests; other
 // replies arrive in any order. Used by the loop's thread only.
 #pragma once
 
@@ -15,9 +15,11 @@ namespace kvorum::server {
 
 class QueuedReplies {
  public:
-  QueuedReplies(LoopContext& context, Answers& answers, LocalCommands& locals, RiderAnswers& riders,
-                TransactionReplies& transactions, ClientTracking& tracking, WritingScripts& scripts)
+  QueuedReplies(LoopContext& context, Scheduler& scheduler, Answers& answers, LocalCommands& locals,
+                RiderAnswers& riders, TransactionReplies& transactions, ClientTracking& tracking,
+                WritingScripts& scripts)
       : context_(context),
+        scheduler_(scheduler),
         answers_(answers),
         locals_(locals),
         riders_(riders),
@@ -27,14 +29,14 @@ class QueuedReplies {
 
   // For a request that is kInBatch.
   void outcome(Session& session, const WriteTarget& target, const WriteReply& reply);
-  // For one that is kPromised. Does nothing if there is none with this number.
-  void promised(Session& session, uint64_t deferral, std::string reply);
+  // For one that is kElsewhere, and no barrier.
+  void replied(Session& session, uint64_t number, std::string reply);
   // For an EXEC that has read on the loop's view. Only its parts follow it.
   void read_done(Session& session, uint64_t number);
 
  private:
   void take(Session& session, const WriteTarget& target, const WriteReply& reply);
-  static void go_back(Session& session, uint64_t pop);
+  void go_back(Session& session, uint64_t pop);
   void run_due(Session& session, uint64_t from);
   void send_answered(Session& session);
   void send(Session& session, OpenRequest& request, const WriteTarget& target,
@@ -42,6 +44,7 @@ class QueuedReplies {
   void send_plain(Session& session, const WriteTarget& target, const WriteReply& reply);
 
   LoopContext& context_;
+  Scheduler& scheduler_;
   Answers& answers_;
   LocalCommands& locals_;
   RiderAnswers& riders_;

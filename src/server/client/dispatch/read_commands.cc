@@ -5,9 +5,10 @@
 #include <utility>
 
 #include "command/executable.h"
+#include "command/table.h"
 #include "server/client/delivery/client_tracking.h"
-#include "server/client/waiting/blocked_reads.h"
 #include "server/client/waiting/blocked_writes.h"
+#include "server/client_memory.h"
 
 namespace kvorum::server {
 
@@ -15,6 +16,39 @@ namespace {
 
 // A shorter reply is written faster than it is shared, and few connections hold many of them.
 constexpr size_t kSharedReplyBytesMin = 16 << 10;
+
+// XREAD BLOCK. It runs again whenever one of its keys has changed.
+class StreamWaiter final : public Waiter {
+ public:
+  // `words` are those of WaitingRead::resumed.
+  StreamWaiter(const LoopContext& loop, LocalReader& reader, const command::WaitingRead& read,
+               std::vector<std::string> words, resp::Protocol protocol)
+      : loop_(loop), reader_(reader), read_(read), words_(std::move(words)), protocol_(protocol) {}
+
+  std::optional<std::string> retry() override {
+    const std::vector<std::string_view> args(words_.begin(), words_.end());
+    std::string text;
+    resp::ReplyWriter reply(text, protocol_, reply_bytes_max(loop_.config()));
+    const bool whole = reader_.look([&](const command::DataView& view) {
+      text.clear();
+      command::Keyspace keys(view, reader_.now(loop_.now()), 0);
+      command::run_read({.run = read_.run_later}, keys, args, reply);
+    });
+    if (!whole || reply.incomplete()) {
+      text.clear();
+      resp::ReplyWriter(text, protocol_)
+          .error(whole ? kReplyTooLong : why_view_is_lost(loop_.node.state));
+    }
+    return is_null_reply(text) ? std::nullopt : std::optional(std::move(text));
+  }
+
+ private:
+  const LoopContext& loop_;
+  LocalReader& reader_;
+  const command::WaitingRead& read_;
+  const std::vector<std::string> words_;
+  const resp::Protocol protocol_;
+};
 
 }  // namespace
 
@@ -27,7 +61,7 @@ Verdict ReadCommands::run(Session& session, const Call& call) {
   if (!session.requests.empty() && (is_behind_requests(session) || may_block())) {
     return wait_unless_malformed(session, call);
   }
-  if (const std::optional<Verdict> held = holds_.before_read(session, call)) return *held;
+  if (const std::optional<Verdict> held = admission_.before_read(session, call)) return *held;
   Attempt tried = attempt(session, call, nullptr);
   return finish(session, call, tried);
 }
@@ -94,9 +128,8 @@ Verdict ReadCommands::finish(Session& session, const Call& call, Attempt& tried)
 // is taken back. False: it does not wait.
 bool ReadCommands::wait_for_more(Session& session, const Call& call, size_t reply_at) {
   const command::WaitingRead* waiting = command::read_of(*call.spec).waiting;
-  if (waiting == nullptr || session.input_ended) return false;
-  const std::optional<uint64_t> timeout_ms = waiting->timeout_ms(call.args);
-  if (!timeout_ms) return false;
+  if (waiting == nullptr) return false;
+  if (!waiting->timeout_ms(call.args)) return false;
   std::string& out = answers_.output(session);
   out.resize(std::min(reply_at, out.size()));
   std::vector<std::string> args;
@@ -107,8 +140,14 @@ bool ReadCommands::wait_for_more(Session& session, const Call& call, size_t repl
     reply.error(why_view_is_lost(context_.node.state));
     return true;
   }
-  ClientContext client = locals_.client(session, reply);
-  blocked_.start(client, *call.spec, std::move(args), *timeout_ms);
+  Scheduler::Terms terms{.timeout = *timeout_of(*call.spec, call.args)};
+  const std::vector<std::string_view> views(args.begin(), args.end());
+  for (const std::string_view key : command::keys_of(*call.spec, views))
+    terms.keys.emplace_back(key);
+  locals_.client(session, reply)
+      .block(std::make_shared<StreamWaiter>(context_, reader_, *waiting, std::move(args),
+                                            session.protocol),
+             std::move(terms));
   return true;
 }
 

@@ -6,13 +6,11 @@
 #include <cstdint>
 
 #include "resp/reply_writer.h"
-#include "server/client/dispatch/holds.h"
+#include "server/client/dispatch/admission.h"
 #include "server/client/dispatch/local_commands.h"
 #include "server/client/dispatch/pipelining.h"
 
 namespace kvorum::server {
-
-class BlockedReads;
 
 class ReadCommands {
  public:
@@ -28,22 +26,22 @@ class ReadCommands {
     bool is_whole() const { return looked == ShortReads::Looked::kWhole && !reply.incomplete(); }
   };
 
-  ReadCommands(LoopContext& context, Answers& answers, Holds& holds, ShortReads& short_reads,
-               Pipelining& pipelining, LocalCommands& locals, ClientTracking& tracking,
-               BlockedReads& blocked)
+  ReadCommands(LoopContext& context, Answers& answers, Admission& admission,
+               ShortReads& short_reads, Pipelining& pipelining, LocalCommands& locals,
+               ClientTracking& tracking, LocalReader& reader)
       : context_(context),
         answers_(answers),
-        holds_(holds),
+        admission_(admission),
         short_reads_(short_reads),
         pipelining_(pipelining),
         locals_(locals),
         tracking_(tracking),
-        blocked_(blocked) {}
+        reader_(reader) {}
 
   Verdict run(Session& session, const Call& call);
 
-  // The steps of run() after Holds::before_read, for scripts: attempt(), and then either finish()
-  // or take_back(). `trace` may be null.
+  // The steps of run() after Admission::before_read, for scripts: attempt(), and then either
+  // finish() or take_back(). `trace` may be null.
   Attempt attempt(Session& session, const Call& call, command::ScriptTrace* trace);
   Verdict finish(Session& session, const Call& call, Attempt& tried);
   void take_back(Attempt& tried);
@@ -57,12 +55,12 @@ class ReadCommands {
 
   LoopContext& context_;
   Answers& answers_;
-  Holds& holds_;
+  Admission& admission_;
   ShortReads& short_reads_;
   Pipelining& pipelining_;
   LocalCommands& locals_;
   ClientTracking& tracking_;
-  BlockedReads& blocked_;
+  LocalReader& reader_;
 };
 
 }  // namespace kvorum::server

@@ -59,7 +59,7 @@ std::optional<bool> ScriptCommands::declares_no_writes(const Call& call) {
 }
 
 Verdict ScriptCommands::try_as_read(Session& session, const Call& call) {
-  if (const std::optional<Verdict> held = holds_.before_read(session, call)) return *held;
+  if (const std::optional<Verdict> held = admission_.before_read(session, call)) return *held;
   ReadCommands::Attempt tried = reads_.attempt(session, call, &trace_);
   const Need need = tried.ran ? need_of(session, call) : Need::kNothing;
   if (need == Need::kNothing) {
@@ -70,7 +70,7 @@ Verdict ScriptCommands::try_as_read(Session& session, const Call& call) {
   const bool admitted = disk_admits(node_.state, trace_, call.args);
   trace_.begin(false);
   if (need == Need::kStore) return store(session, call);
-  return admitted ? writes_.run(session, call) : answers_.refuse_in_turn(session, call, kNoSpace);
+  return admitted ? writes_.run(session, call) : answers_.refuse_when_idle(session, call, kNoSpace);
 }
 
 ScriptCommands::Need ScriptCommands::need_of(const Session& session, const Call& call) const {
@@ -79,7 +79,7 @@ ScriptCommands::Need ScriptCommands::need_of(const Session& session, const Call&
   const bool writes_work = node_.state.leader_id.load() != 0 && !node_.state.refuses_writes();
   if (!writes_work) return Need::kNothing;
   if (trace_.not_stored) {
-    const bool tried = session.script_stored_at == session.input.command_end;
+    const bool tried = session.pipeline.script_stored_at == session.input.command_end;
     return tried ? Need::kNothing : Need::kStore;
   }
   // It may have been loaded on another node a moment ago.
@@ -93,8 +93,8 @@ Verdict ScriptCommands::store(Session& session, const Call& call) {
   const bool waits = session.consistency != Consistency::kEventual;
   const uint64_t handled = call.args[1].size();
   const bool has_room = !batcher_.congested() && batcher_.has_room_for(handled);
-  if (waits && !has_room) return holds_.until_room(session, call);
-  session.script_stored_at = session.input.command_end;
+  if (waits && !has_room) return admission_.until_room(session, call);
+  session.pipeline.script_stored_at = session.input.command_end;
   const std::string_view args[] = {"script", "cache", call.args[1]};
   const Call cache{node_.table.find(args), args};
   WriteTarget target =

@@ -13,13 +13,13 @@ namespace kvorum::server {
 
 class ScriptCommands {
  public:
-  ScriptCommands(const LoopContext& context, Answers& answers, Holds& holds,
+  ScriptCommands(const LoopContext& context, Answers& answers, Admission& admission,
                  ShortReads& short_reads, WriteBatcher& batcher, Pipelining& pipelining,
                  ReadCommands& reads, WriteCommands& writes, const WritingScripts& recent)
       : context_(context),
         node_(context.node),
         answers_(answers),
-        holds_(holds),
+        admission_(admission),
         short_reads_(short_reads),
         batcher_(batcher),
         pipelining_(pipelining),
@@ -51,7 +51,7 @@ class ScriptCommands {
   const LoopContext& context_;
   const NodeServices& node_;
   Answers& answers_;
-  Holds& holds_;
+  Admission& admission_;
   ShortReads& short_reads_;
   WriteBatcher& batcher_;
   Pipelining& pipelining_;

@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/splitmix64.h"
-#include "server/client/loop_group.h"
+#include "server/client/loops.h"
 #include "server/client_memory.h"
 
 namespace kvorum::server {
@@ -26,7 +27,7 @@ ShortReads::ShortReads(const LoopContext& context, LocalReader& reader, Answers&
     : context_(context),
       reader_(reader),
       answers_(answers),
-      misses_(context.node.state, context.node.loops),
+      misses_(context.node.state, context.loops),
       random_(context.node.clock.wall_us() + context.number) {}
 
 void ShortReads::set_limits(command::Keyspace& keys, const Session& session) {
@@ -46,15 +47,15 @@ size_t ShortReads::reply_bytes_here() const {
 
 bool ShortReads::pass_on(Session& session, std::unique_ptr<LongRead> read) {
   auto waits = std::make_shared<const bool>(true);
-  read->loop = context_.number;
+  read->loop = &context_.mailbox;
   read->session = session.reference();
   read->client = waits;
   read->account = session.account;
   read->since = context_.node.clock.monotonic();
   read->protocol = session.protocol;
   if (!context_.node.long_reads.post(std::move(read))) return false;
-  session.defer();
-  session.long_read = std::move(waits);
+  CHECK(session.requests.empty(), "a long read overtakes a request");
+  hold_up(session).local->long_read = std::move(waits);
   return true;
 }
 

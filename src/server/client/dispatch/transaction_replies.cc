@@ -52,8 +52,8 @@ void TransactionReplies::finish(Session& session, RunningTransaction running,
   if (assemble(session)) session.end_skipping();
 }
 
-void TransactionReplies::deferred_done(Session& session, std::string_view reply) {
-  if (!session.deferred_silent) session.running->reply.append(reply);
+void TransactionReplies::local_replied(Session& session, std::string_view reply) {
+  session.running->reply.append(reply);
   if (assemble(session)) session.end_skipping();
 }
 
@@ -83,7 +83,7 @@ bool TransactionReplies::assemble(Session& session) {
     } else {
       out.append(running.local_replies[running.next_local_reply++]);
     }
-    if (session.deferred) return false;
+    if (session.requests.is_held_up()) return false;
   }
   answers_.measure_reply(session, {exec_, {}}, running.reply.size());
   session.connection->send_common(std::move(running.reply));

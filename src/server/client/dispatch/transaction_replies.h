@@ -28,7 +28,7 @@ class TransactionReplies {
   // `reply` has those replies, from a batch. If it is empty, `running` has them.
   void finish(Session& session, RunningTransaction running, const WriteReply& reply);
   // The reply to a local command of the running transaction has arrived.
-  void deferred_done(Session& session, std::string_view reply);
+  void local_replied(Session& session, std::string_view reply);
 
  private:
   bool assemble(Session& session);

@@ -78,7 +78,7 @@ std::string abort_transaction(Session& session, std::string_view why) {
 void Transactions::watch(ClientContext& client, command::Args keys) {
   Session& session = client.session();
   if (std::string error = watch_refusal(session, keys); !error.empty()) {
-    session.watch_refused = true;
+    session.watched.refused = true;
     return client.reply().error(error);
   }
   std::vector<EventId> changes(keys.size());
@@ -86,7 +86,7 @@ void Transactions::watch(ClientContext& client, command::Args keys) {
     for (size_t i = 0; i < keys.size(); ++i) changes[i] = last_change(keyspace, keys[i]);
   });
   if (!whole) {
-    session.watch_refused = true;
+    session.watched.refused = true;
     return client.reply().error(why_view_is_lost(context_.node.state));
   }
   for (size_t i = 0; i < keys.size(); ++i) {
@@ -211,7 +211,30 @@ void Transactions::execute(ClientContext& client) {
   }
   if (!writes) return read(client, begin(session));
   const uint64_t handled_bytes = session.transaction.handled->bytes;
-  send(session, begin(session), handled_bytes);
+  RunningTransaction running = begin(session);
+  log_early_messages(running.commands);
+  send(session, std::move(running), handled_bytes);
+}
+
+// A script publishes when its entry is applied, and a local PUBLISH only afterwards. So one that
+// precedes such a script goes into the entry too.
+void Transactions::log_early_messages(std::vector<QueuedCommand>& commands) {
+  const auto publishes = [](const QueuedCommand& queued) {
+    return has_flag(*queued.spec, command::kFlagPublishes);
+  };
+  if (!context_.feature_level().has_logged_messages() || std::ranges::none_of(commands, publishes))
+    return;
+  bool script_follows = false;
+  for (size_t i = commands.size(); i-- > 0;) {
+    QueuedCommand& queued = commands[i];
+    if (script_follows && publishes(queued)) {
+      queued.args[0] = fmt::format("{}{}", command::kLoggedPrefix, queued.spec->name);
+      queued.spec = context_.node.table.find_name(queued.args[0]);
+    } else if (!script_follows && runs_script(*queued.spec) && changes_data(queued)) {
+      const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+      script_follows = pipelining_.may_publish({queued.spec, args});
+    }
+  }
 }
 
 RunningTransaction Transactions::begin(Session& session) {
@@ -278,7 +301,7 @@ void Transactions::send(Session& session, RunningTransaction running, uint64_t h
                            data_commands(running.commands, needs_commands(session, running)),
                            std::move(protocols), handled_bytes);
   blocked_.after_write();
-  session.unwatch();
+  session.watched.clear();
   keep(session, std::move(running));
 }
 
@@ -307,7 +330,7 @@ void Transactions::read(ClientContext& client, RunningTransaction running) {
   Session& session = client.session();
   std::vector<resp::Protocol> protocols = data_protocols(session, users_, running.commands);
   std::vector<command::Watched> watched = session.watched.take();
-  session.unwatch();
+  session.watched.clear();
   bool unchanged = false;
   uint64_t revision = 0;
   using Looked = ShortReads::Looked;

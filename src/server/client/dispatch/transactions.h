@@ -13,7 +13,7 @@ namespace kvorum::server {
 
 // Whether EXEC would only report that the transaction is discarded.
 inline bool will_abort(const Session& session) {
-  return session.transaction.broken || session.watch_refused;
+  return session.transaction.broken || session.watched.refused;
 }
 
 // Whether the transaction has nothing but messages, PING and the like.
@@ -56,6 +56,7 @@ class Transactions {
   std::string watch_refusal(const Session& session, command::Args keys) const;
   std::string add_to_queue(Session& session, const Call& call, bool logs_in);
   std::string send_refusal(const Session& session) const;
+  void log_early_messages(std::vector<QueuedCommand>& commands);
   RunningTransaction begin(Session& session);
   void keep(Session& session, RunningTransaction running);
   void send(Session& session, RunningTransaction running, uint64_t handled_bytes);

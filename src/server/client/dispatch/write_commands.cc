@@ -13,7 +13,8 @@
 namespace kvorum::server {
 
 Verdict WriteCommands::run(Session& session, const Call& call, std::optional<uint64_t> handled) {
-  if (batcher_.congested()) return holds_.until_room(session, call);
+  if (const std::optional<Verdict> held = admission_.before_write(session, call)) return *held;
+  if (batcher_.congested()) return admission_.until_room(session, call);
   if (session.requests.in_batch() * call.args.size() >= kWordsWhileShortMax &&
       context_.node.state.short_of_disk()) {
     return Verdict::kWait;
@@ -33,9 +34,9 @@ Verdict WriteCommands::run(Session& session, const Call& call, std::optional<uin
   }
   const WriteLoad load = handled ? WriteLoad{.handled = *handled} : load_of(call);
   if (load.returned > 0 && load.returned > context_.limits(level).reply_bytes()) {
-    return answers_.refuse_in_turn(session, call, kReturnsTooMuch);
+    return answers_.refuse_when_idle(session, call, kReturnsTooMuch);
   }
-  if (!batcher_.has_room_for(load.bytes())) return holds_.until_room(session, call);
+  if (!batcher_.has_room_for(load.bytes())) return admission_.until_room(session, call);
   if (is_blocking(*call.spec, call.args)) return run_blocking(session, call, load.bytes());
   if (bytes + load.bytes() > kDryRunBytesMax || !dry_runs_.answer(session, call)) {
     send(session, call, load.bytes());
@@ -69,7 +70,7 @@ void WriteCommands::send(Session& session, const Call& call, uint64_t handled) {
 bool WriteCommands::needs_read_point(const Session& session, const Call& call) const {
   const NodeServices& node = context_.node;
   return node.state.leader_id.load() != 0 &&
-         session.input.command_end > session.read_point.refused_to &&
+         session.input.command_end > session.deadlines.expired_to &&
          !may_read(session, node.state, node.clock) &&
          blocked_.could_overtake(*call.spec, call.args);
 }
@@ -80,7 +81,7 @@ Verdict WriteCommands::run_blocking(Session& session, const Call& call, uint64_t
     return Verdict::kDone;
   }
   if (!session.requests.empty()) return Verdict::kWait;
-  if (needs_read_point(session, call)) return holds_.until_read_point(session, call);
+  if (needs_read_point(session, call)) return admission_.until_read_point(session, call);
   answers_.lap();
   std::string& out = answers_.output(session);
   const size_t before = out.size();

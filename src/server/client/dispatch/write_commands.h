@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "server/client/dispatch/admission.h"
 #include "server/client/dispatch/dry_runs.h"
-#include "server/client/dispatch/holds.h"
 #include "server/client/dispatch/local_commands.h"
 #include "server/client/dispatch/pipelining.h"
 #include "server/client/write_batcher.h"
@@ -18,13 +18,13 @@ namespace kvorum::server {
 class WriteCommands {
  public:
   WriteCommands(LoopContext& context, LocalReader& reader, WriteBatcher& batcher, Answers& answers,
-                Holds& holds, Pipelining& pipelining, LocalCommands& locals, BlockedWrites& blocked,
-                const WritingScripts& scripts)
+                Admission& admission, Pipelining& pipelining, LocalCommands& locals,
+                BlockedWrites& blocked, const WritingScripts& scripts)
       : context_(context),
         reader_(reader),
         batcher_(batcher),
         answers_(answers),
-        holds_(holds),
+        admission_(admission),
         pipelining_(pipelining),
         locals_(locals),
         blocked_(blocked),
@@ -46,7 +46,7 @@ class WriteCommands {
   LocalReader& reader_;
   WriteBatcher& batcher_;
   Answers& answers_;
-  Holds& holds_;
+  Admission& admission_;
   Pipelining& pipelining_;
   LocalCommands& locals_;
   BlockedWrites& blocked_;

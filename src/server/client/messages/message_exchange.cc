@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/client/channel/channel.h"
 #include "server/client/delivery/subscribers.h"
+#include "server/client/loops.h"
 #include "server/node_services.h"
 #include "server/peer_services.h"
 
@@ -11,15 +13,12 @@ namespace kvorum::server {
 
 namespace {
 
-// Packets, and bundles below kOneOrder, travel on channels on which no client can publish.
-constexpr std::string_view kPacketChannel = "__watch__:packet";
-constexpr std::string_view kBundleChannel = "__watch__:bundle";
 // Further packets are dropped, and sent again.
 constexpr size_t kQueuedPacketBytesMax = 64 << 20;
 
 }  // namespace
 
-MessageExchange::MessageExchange(NodeServices& node, MessageLoops& loops, Waker& waker,
+MessageExchange::MessageExchange(NodeServices& node, Loops& loops, Waker& waker,
                                  Subscribers& subscribers)
     : node_(node),
       loops_(loops),
@@ -39,7 +38,7 @@ void MessageExchange::post_bundle(std::string messages, std::shared_ptr<Publicat
                                   bool ordered) {
   publication->missing.store(loops_.size() + (ordered ? 1 : 0));
   if (ordered) return mailbox_.post(OwnBundle{std::move(messages), std::move(publication)});
-  if (node_.state.has_peers.load()) broadcast(messages);
+  if (node_.state.has_peers.load()) loops_.channel().broadcast({NoteKind::kBundle, messages});
   post_delivery({{}, std::move(messages)}, std::move(publication));
 }
 
@@ -51,21 +50,19 @@ void MessageExchange::post_topic(std::string topic, bool added) {
   mailbox_.post(Topic{std::move(topic), added});
 }
 
-void MessageExchange::post_from_peer(raft::NodeId from, peer::PublishedMessage message) {
+void MessageExchange::post_from_peer(raft::NodeId from, Note note) {
   const Monotonic now = node_.clock.monotonic();
-  if (message.channel == kPacketChannel) {
-    const size_t bytes = sizeof(Input) + message.message.size();
-    static_cast<void>(mailbox_.try_post(Packet{from, std::move(message.message), now}, bytes));
-  } else if (message.channel == kBundleChannel) {
-    post_delivery({{}, std::move(message.message), now}, nullptr);
-  } else {
-    const auto shared = std::make_shared<const peer::PublishedMessage>(std::move(message));
-    loops_.post_to_subscribers(
-        [shared, now](Subscribers& subscribers) {
-          subscribers.publish(shared->channel, shared->message, shared->shard, now);
-        },
-        false);
-  }
+  if (note.kind == NoteKind::kBundle)
+    return post_delivery({{}, std::move(note.body), now}, nullptr);
+  const size_t bytes = sizeof(Input) + note.body.size();
+  static_cast<void>(mailbox_.try_post(Packet{from, std::move(note.body), now}, bytes));
+}
+
+void MessageExchange::post_in_order(uint32_t loop, std::function<void()> task) {
+  loops_.post_to_each<Subscribers>([loop, run = std::move(task)](Subscribers& subscribers) {
+    if (subscribers.loop_number() == loop)
+      subscribers.run_in_order([run](Subscribers&) { run(); }, false);
+  });
 }
 
 // In a cluster, an entry with a script is the first of its transaction, so all members give its
@@ -88,25 +85,16 @@ void MessageExchange::post_applied(raft::Index index) {
   if (awaits_applier_.load() && awaits_applier_.exchange(false)) mailbox_.post(Applied{});
 }
 
-void MessageExchange::broadcast(std::string messages) {
-  if (node_.state.feature_level.load().has_one_server()) {
-    return node_.peers.broadcast(
-        peer::PublishedMessage{std::string(kBundleChannel), std::move(messages)});
-  }
-  for_each_message(messages, [this](const ChannelMessage& each) {
-    node_.peers.broadcast(
-        peer::PublishedMessage{std::string(each.channel), std::string(each.text), each.shard});
-  });
-}
-
 void MessageExchange::post_delivery(Bundle bundle, std::shared_ptr<Publication> publication) {
   const bool is_own = publication != nullptr;
-  loops_.post_to_subscribers(
-      [this, shared = std::make_shared<const Bundle>(std::move(bundle)),
-       publication = std::move(publication)](Subscribers& subscribers) {
-        deliver(subscribers, *shared, publication.get());
-      },
-      is_own);
+  Subscribers::Delivery delivery = [this,
+                                    shared = std::make_shared<const Bundle>(std::move(bundle)),
+                                    own = std::move(publication)](Subscribers& subscribers) {
+    deliver(subscribers, *shared, own.get());
+  };
+  loops_.post_to_each<Subscribers>([run = std::move(delivery), is_own](Subscribers& subscribers) {
+    subscribers.run_in_order(run, is_own);
+  });
 }
 
 void MessageExchange::deliver(Subscribers& subscribers, const Bundle& bundle,
@@ -123,7 +111,9 @@ void MessageExchange::deliver(Subscribers& subscribers, const Bundle& bundle,
 }
 
 void MessageExchange::count_down(Publication& publication) {
-  if (publication.missing.fetch_sub(1) == 1) loops_.post_to(publication.loop, publication.done);
+  if (publication.missing.fetch_sub(1) == 1)
+    loops_.post_to<LoopContext>(publication.loop,
+                                [done = publication.done](LoopContext&) { done(); });
 }
 
 // Loop 0
@@ -142,7 +132,8 @@ bool MessageExchange::try_forward(const ChannelMessage& message, bool ordered) {
 }
 
 void MessageExchange::finish_turn() {
-  if (!broadcast_.empty()) broadcast(std::exchange(broadcast_, {}));
+  if (!broadcast_.empty())
+    loops_.channel().broadcast({NoteKind::kBundle, std::exchange(broadcast_, {})});
   if (!forwarded_.empty()) step(false);
 }
 
@@ -227,12 +218,7 @@ void MessageExchange::handle(Flush& flush) {
 
 void MessageExchange::send_packets(bool awaited) {
   for (auto& [to, packet] : output_.packets) {
-    peer::PublishedMessage message{std::string(kPacketChannel), std::move(packet)};
-    if (awaited) {
-      node_.peers.send(to, std::move(message));
-    } else {
-      node_.peers.send_later(to, std::move(message));
-    }
+    loops_.channel().send(to, {NoteKind::kMessages, std::move(packet)}, !awaited);
   }
   output_.packets.clear();
 }
@@ -258,7 +244,7 @@ void MessageExchange::carry_out() {
     unspread_.pop_front();
   }
   for (; output_.flushed > 0; --output_.flushed) {
-    loops_.post_in_order(flushes_.front().loop, std::move(flushes_.front().done));
+    post_in_order(flushes_.front().loop, std::move(flushes_.front().done));
     flushes_.pop_front();
   }
 }

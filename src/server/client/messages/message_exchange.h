@@ -13,12 +13,13 @@
 #include <vector>
 
 #include "base/mailbox.h"
-#include "peer/messages.h"
-#include "server/client/messages/message_loops.h"
+#include "server/client/channel/note.h"
 #include "server/client/messages/message_mesh.h"
 
 namespace kvorum::server {
 
+class Loops;
+class Subscribers;
 struct NodeServices;
 
 // A bundle whose publishers wait for their replies.
@@ -32,7 +33,7 @@ struct Publication {
 class MessageExchange final : public Stage {
  public:
   // `waker` and `subscribers` are those of loop 0.
-  MessageExchange(NodeServices& node, MessageLoops& loops, Waker& waker, Subscribers& subscribers);
+  MessageExchange(NodeServices& node, Loops& loops, Waker& waker, Subscribers& subscribers);
 
   // Whether messages go through the mesh.
   bool orders() const;
@@ -40,7 +41,10 @@ class MessageExchange final : public Stage {
   // See MessageMesh. `done` runs on `loop`, behind the messages.
   void post_flush(uint32_t loop, bool everyone, std::function<void()> done);
   void post_topic(std::string topic, bool added);
-  void post_from_peer(raft::NodeId from, peer::PublishedMessage message);
+  // For NoteKind::kMessages and NoteKind::kBundle.
+  void post_from_peer(raft::NodeId from, Note note);
+  // Runs `task` on a loop, behind the deliveries so far.
+  void post_in_order(uint32_t loop, std::function<void()> task);
   // For the applier. It reports an index after the messages up to that entry.
   void post_from_script(const ChannelMessage& message);
   void post_applied(raft::Index index);
@@ -87,13 +91,12 @@ class MessageExchange final : public Stage {
   void update_members();
   void send_packets(bool awaited);
   void carry_out();
-  void broadcast(std::string messages);
   void post_delivery(Bundle bundle, std::shared_ptr<Publication> publication);
   void deliver(Subscribers& subscribers, const Bundle& bundle, Publication* publication);
   void count_down(Publication& publication);
 
   NodeServices& node_;
-  MessageLoops& loops_;
+  Loops& loops_;
   Subscribers& subscribers_;
   Mailbox<Input> mailbox_;
   std::atomic<uint64_t> applied_index_;

@@ -36,8 +36,8 @@ constexpr size_t kToldTopicOverhead = 64;
 constexpr size_t kMeshItemHeadBytes = 32;
 constexpr std::chrono::milliseconds kClockSlack{250};
 
-MessageLink::Item mesh_item(MeshItem kind, std::initializer_list<uint64_t> numbers,
-                            std::string_view rest = {}) {
+ReliableLink::Item mesh_item(MeshItem kind, std::initializer_list<uint64_t> numbers,
+                             std::string_view rest = {}) {
   auto item = std::make_shared<std::string>();
   item->reserve(kMeshItemHeadBytes + rest.size());
   item->push_back(static_cast<char>(kind));
@@ -74,7 +74,7 @@ void MessageMesh::set_members(const std::vector<Member>& others, bool is_replica
   });
   for (const Member& member : others) {
     const bool is_new = !peers_.contains(member.id);
-    if (is_new) peers_.emplace(member.id, Peer{member, MessageLink(run_ + links_made_++)});
+    if (is_new) peers_.emplace(member.id, Peer{member, ReliableLink(run_ + links_made_++)});
     Peer& peer = peers_.at(member.id);
     peer.needs_summary |= peer.member.replica;
     peer.member = member;
@@ -98,7 +98,7 @@ void MessageMesh::note_term(uint64_t term) {
 }
 
 bool MessageMesh::has_leader() const {
-  return !is_replica_ && now() - leader_heard_at_ < kMessagePatience;
+  return !is_replica_ && now() - leader_heard_at_ < kMessageTimeout;
 }
 
 // A link may fail in one direction only.
@@ -181,7 +181,7 @@ BundleId MessageMesh::send_bundle(std::string_view messages, bool awaited) {
         {last_bundle_, mesh_number(now()), mesh_number(reaches_leader()), mesh_number(awaited)},
         sent);
   };
-  const MessageLink::Item whole = item_of(messages);
+  const ReliableLink::Item whole = item_of(messages);
   for (auto& [id, peer] : peers_) {
     if (!peer.member.replica || !peer.topics || !peer.confirms || peer.link.silent(now())) {
       peer.link.add(whole, now());
@@ -260,7 +260,7 @@ void MessageMesh::receive(raft::NodeId from, std::string_view packet, Monotonic 
   const uint64_t last_bundle = reader.varint();
   if (!peers_.contains(from) || run == kLogSource || run == run_) return;
   Peer& peer = peers_.at(from);
-  const std::optional<MessageLink::Arrival> arrival = peer.link.read(reader.rest(), arrived_at);
+  const std::optional<ReliableLink::Arrival> arrival = peer.link.read(reader.rest(), arrived_at);
   if (!arrival) return;
   peer.run = run;
   peer.confirms = confirms;
@@ -339,7 +339,7 @@ void MessageMesh::read_echo(Peer& peer, ByteReader& reader) const {
 // Progress
 
 bool MessageMesh::is_echoed(const Flush& flush) const {
-  if (now() - flush.since >= kMessagePatience) return true;
+  if (now() - flush.since >= kMessageTimeout) return true;
   return std::ranges::all_of(peers_, [&](const auto& each) {
     const Peer& peer = each.second;
     return peer.echoed >= flush.probe || (peer.member.replica && !flush.everyone) ||
@@ -348,7 +348,7 @@ bool MessageMesh::is_echoed(const Flush& flush) const {
 }
 
 bool MessageMesh::is_spread(const Spreading& spreading) const {
-  if (now() - spreading.since >= kMessagePatience) return true;
+  if (now() - spreading.since >= kMessageTimeout) return true;
   return std::ranges::all_of(spreading.ends, [this](const auto& end) {
     const auto peer = peers_.find(end.first);
     return peer == peers_.end() || peer->second.link.acknowledged() >= end.second ||

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "raft/types.h"
-#include "server/client/messages/message_link.h"
+#include "server/client/channel/link.h"
 #include "server/client/messages/message_order.h"
 #include "server/client/messages/topic_filter.h"
 
@@ -72,7 +72,7 @@ class MessageMesh {
  private:
   struct Peer {
     Member member;
-    MessageLink link;
+    ReliableLink link;
     uint64_t run = 0;
     uint64_t echoed = 0;     // the last probe that it has answered
     Monotonic probed_at{0};  // when that probe was made
@@ -126,7 +126,7 @@ class MessageMesh {
 
   uint64_t term_ = 0;    // the latest that is known to have had a leader
   raft::NodeId leader_;  // of that term, if it is another member and was heard
-  Monotonic leader_heard_at_ = -kMessagePatience;
+  Monotonic leader_heard_at_ = -kMessageTimeout;
   std::optional<Flush> settling_;  // begins with each term
   uint64_t commit_index_ = 0;      // the highest that any member has told
   uint64_t settled_index_ = 0;     // that index when this term had settled

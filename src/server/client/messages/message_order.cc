@@ -11,8 +11,8 @@ namespace {
 // Beyond these limits, order is given up rather than messages.
 constexpr size_t kHeldBundleBytesMax = 64 << 20;
 constexpr size_t kPendingReleasesMax = 200'000;
-// The leader itself may wait for kMessagePatience.
-constexpr auto kBundleHeldFor = 2 * kMessagePatience;
+// The leader itself may wait for kMessageTimeout.
+constexpr auto kBundleHeldFor = 2 * kMessageTimeout;
 constexpr std::chrono::minutes kSourceRememberedFor{1};
 
 }  // namespace
@@ -87,7 +87,7 @@ void MessageOrder::take_released(std::vector<Bundle>& out) {
 bool MessageOrder::waits_for(BundleId id, Monotonic since, Monotonic now) {
   Source& source = source_of(id, now);
   if (source.arrived >= id.number || source.arrived < source.missed) return false;
-  if (now - since < kMessagePatience && releases_.size() <= kPendingReleasesMax) return true;
+  if (now - since < kMessageTimeout && releases_.size() <= kPendingReleasesMax) return true;
   source.missed = id.number;
   return false;
 }

@@ -9,7 +9,7 @@
 #include <map>
 #include <vector>
 
-#include "server/client/messages/bundle.h"
+#include "server/client/channel/bundle.h"
 
 namespace kvorum::server {
 

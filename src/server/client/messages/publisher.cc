@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "server/client/delivery/subscribers.h"
-#include "server/client/loop_group.h"
+#include "server/client/loops.h"
 #include "server/client/messages/message_exchange.h"
 #include "server/watch/watch_channel.h"
 
@@ -26,10 +26,10 @@ std::string_view channel_refusal(std::string_view channel, const Config& config)
 
 void Publisher::publish(ClientContext* client, Subscribers& subscribers,
                         const ChannelMessage& message, uint64_t elsewhere) {
-  MessageExchange& exchange = loop_.node.loops.messages();
+  MessageExchange& exchange = loop_.loops.messages();
   const bool idle = waiting_.empty() && sent_.empty();
   ordered_ = exchange.orders() || (ordered_ && !idle);
-  if (idle && loop_.node.loops.size() == 1 && exchange.try_forward(message, ordered_)) {
+  if (idle && loop_.loops.size() == 1 && exchange.try_forward(message, ordered_)) {
     const size_t here = subscribers.publish(message.channel, message.text, message.shard);
     if (client != nullptr) client->reply().integer(static_cast<int64_t>(here + elsewhere));
     return;
@@ -41,7 +41,7 @@ void Publisher::publish(ClientContext* client, Subscribers& subscribers,
   }
   append_message(messages_, message);
   waiting_.push_back(
-      {client != nullptr ? std::optional(client->defer()) : std::nullopt, elsewhere});
+      {client != nullptr ? std::optional(client->reply_later()) : std::nullopt, elsewhere});
   if (messages_.size() >= kFullBundleBytes) send();
 }
 
@@ -54,8 +54,8 @@ void Publisher::send() {
   const size_t bytes = messages_.size() + waiting_.size() * sizeof(Waiting);
   sent_bytes_ += bytes;
   sent_.push_back({publication, std::exchange(waiting_, {}), bytes});
-  loop_.node.loops.messages().post_bundle(std::exchange(messages_, {}), std::move(publication),
-                                          ordered_);
+  loop_.loops.messages().post_bundle(std::exchange(messages_, {}), std::move(publication),
+                                     ordered_);
 }
 
 void Publisher::answer() {
@@ -66,8 +66,8 @@ void Publisher::answer() {
     for (size_t i = 0; i < sent.waiting.size(); ++i) {
       const Waiting& each = sent.waiting[i];
       const uint64_t all = sent.publication->receivers[i].load() + each.elsewhere;
-      if (!each.deferred) continue;
-      each.deferred->reply(
+      if (!each.responder) continue;
+      each.responder->reply(
           [all](resp::ReplyWriter& reply) { reply.integer(static_cast<int64_t>(all)); });
     }
   }

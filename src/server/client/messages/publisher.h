@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "server/client/channel/bundle.h"
 #include "server/client/client_context.h"
-#include "server/client/messages/bundle.h"
 #include "server/session/loop_context.h"
 
 namespace kvorum::server {
@@ -34,7 +34,7 @@ class Publisher {
 
  private:
   struct Waiting {
-    std::optional<Deferred> deferred;  // nothing: the client has left
+    std::optional<Responder> responder;  // nothing: the client has left
     uint64_t elsewhere = 0;
   };
   struct Sent {

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/glob.h"
-#include "server/client/messages/bundle.h"
+#include "server/client/channel/bundle.h"
 
 namespace kvorum::server {
 

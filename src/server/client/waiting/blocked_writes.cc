@@ -10,8 +10,8 @@
 #include "command/parse.h"
 #include "command/table.h"
 #include "server/client/auditing.h"
-#include "server/client/loop_group.h"
-#include "server/client/loop_notes.h"
+#include "server/client/channel/channel.h"
+#include "server/client/loops.h"
 #include "server/client/read_rules.h"
 #include "server/client/write_load.h"
 #include "server/session/authentication.h"
@@ -86,10 +86,6 @@ std::string keys_refusal(size_t count, const LoopContext& loop) {
   return "ERR waiting for so many keys would take more than server.max_pending_bytes";
 }
 
-void write_unblocked(Unblock how, resp::ReplyWriter& reply) {
-  how == Unblock::kError ? reply.error(kUnblocked) : reply.null_array();
-}
-
 }  // namespace
 
 std::optional<std::chrono::milliseconds> timeout_of(const command::CommandSpec& spec, Args args) {
@@ -107,6 +103,22 @@ std::optional<std::chrono::milliseconds> timeout_of(const command::CommandSpec& 
   return timeout ? std::optional(std::min(*timeout, kTimeoutMax)) : std::nullopt;
 }
 
+// What the scheduler knows of a taker.
+class BlockedWrites::Ticket final : public Waiter {
+ public:
+  Ticket(BlockedWrites& writes, uint64_t number) : writes_(writes), number_(number) {}
+
+  std::optional<std::string> retry() override {
+    for (const std::string& key : writes_.lines_.demand(number_).keys) writes_.keys_.set_ready(key);
+    return std::nullopt;
+  }
+  bool stop(Cancel /*why*/) override { return writes_.stop(number_); }
+
+ private:
+  BlockedWrites& writes_;
+  const uint64_t number_;
+};
+
 void BlockedWrites::start(ClientContext& client, const command::CommandSpec& spec, Args args,
                           uint64_t handled_bytes) {
   const command::Blocking& blocking = *std::get<command::Write>(spec.handler).blocking;
@@ -114,80 +126,67 @@ void BlockedWrites::start(ClientContext& client, const command::CommandSpec& spe
   if (!timeout) return;
   const std::string refusal = keys_refusal(args.size(), loop_);
   if (!refusal.empty()) return client.reply().error(refusal);
+
   Session& session = client.session();
-  session.blocked = true;
   in_use_ticks_ = kBlockingInUseTicks;
   WaitingLines::Demand demand = demand_of(spec, args);
-  for (const std::string& key : demand.keys) serve_if_touched(key);
+  for (const std::string& key : demand.keys) serve_if_ready(key);
   const uint64_t number = lines_.join(std::move(demand), loop_.node.clock.wall_us());
-  Waiter& waiter = waiters_
-                       .emplace(number, Waiter{.deferred = client.defer(),
-                                               .session = session.reference(),
-                                               .spec = &spec,
-                                               .words = {args.begin(), args.end()},
-                                               .deadline = {},
-                                               .ended = {}})
-                       .first->second;
-  waiter.args = views_of(waiter.words);
-  by_session_.emplace(session.id, number);
-  if (timeout->count() > 0) {
-    waiter.deadline = loop_.now() + std::min(*timeout, kTimeoutMax);
-    deadlines_.emplace(*waiter.deadline, number);
-    set_timer();
-  }
-  if (blocking.polls_for != nullptr && !blocking.polls_for(args).empty()) {
-    if (polling_.empty()) poll_timer_.every(kBlockedPollPeriod);
-    polling_.insert(number);
-  }
+  Taker& taker = takers_[number] = {.request = {session.reference(), session.requests.end()},
+                                    .protocol = session.protocol,
+                                    .spec = &spec,
+                                    .words = {args.begin(), args.end()}};
+  taker.args = views_of(taker.words);
   // First, so that whatever is not in the view yet comes as a change.
-  for (const std::string& key : lines_.demand(number).keys) {
-    if (keys_[key].waiters++ == 0) subscribers_.await_key(key);
-  }
-  if (is_move(waiter)) loop_.node.awaited_moves.add(args[1]);
-  try_newcomer(session, number, waiter, handled_bytes);
-  // The client may have left, so it does not wait for what may never happen.
-  if (session.input_ended) unblock(session.id, Unblock::kTimeout);
+  for (const std::string& key : lines_.demand(number).keys) keys_.add_taker(key);
+  if (is_move(taker)) loop_.node.awaited_moves.add(args[1]);
+  try_newcomer(session, number, taker, handled_bytes);
+
+  Scheduler::Terms terms{.timeout = *timeout};
+  const bool polls = blocking.polls_for != nullptr && !blocking.polls_for(args).empty();
+  if (polls) terms.period = kBlockedPollPeriod;
+  client.block(std::make_shared<Ticket>(*this, number), std::move(terms));
 }
 
-// The other loops do not hear of a client that has its turn at once.
-void BlockedWrites::try_newcomer(const Session& session, uint64_t number, Waiter& waiter,
+// The other loops do not hear of a client that gets an offer at once.
+void BlockedWrites::try_newcomer(const Session& session, uint64_t number, Taker& taker,
                                  uint64_t handled_bytes) {
-  const Finding found = look_at_keys(number, waiter);
-  waiter.since = found.newest;
-  const bool must_run = found.unclear || blocking(waiter).needs_keys;
-  if (found.turn && !must_run) {
+  const Finding found = look_at_keys(number, taker);
+  taker.since = found.newest;
+  const bool must_run = found.unclear || blocking(taker).needs_keys;
+  if (found.offer && !must_run) {
     const std::string& key = lines_.demand(number).keys[found.key];
     if (lines_.is_next(number)) {
-      lines_.begin_try(*found.turn, key);
-      return send(number, waiter, waiter.args, handled_bytes);
+      lines_.begin_try(*found.offer, key);
+      return send(number, taker, taker.args, handled_bytes);
     }
     // Its earlier keys have nothing, so its try needs no other key.
-    const Turn turn{number, found.turn->claim};
+    const Offer offer{number, found.offer->claim};
     if (found.skips) short_.insert(key);
-    if (found.skips || !try_key(key, turn, Basis::kStored)) exchange_.announce(number);
+    if (found.skips || !try_key(key, offer, Basis::kStored)) exchange_.announce(number);
     return;
   }
-  if (!found.turn) exchange_.announce(number);
+  if (!found.offer) exchange_.announce(number);
   // This node may lack something that was acknowledged before.
   if (must_run ||
       (lines_.is_alone(number) && !may_read(session, loop_.node.state, loop_.node.clock))) {
     lines_.begin_probe(number);
-    send(number, waiter, waiter.args, handled_bytes);
+    send(number, taker, taker.args, handled_bytes);
   }
 }
 
-BlockedWrites::Finding BlockedWrites::look_at_keys(uint64_t number, const Waiter& waiter) {
+BlockedWrites::Finding BlockedWrites::look_at_keys(uint64_t number, const Taker& taker) {
   const std::vector<std::string>& names = lines_.demand(number).keys;
   Finding found;
   const bool whole = reader_.look([&](const command::DataView& view) {
     Keyspace keys(view, reader_.now(loop_.now()), 0);
-    found = {.turn = {}, .newest = keys.newest_change()};
-    for (size_t i = 0; i < names.size() && !found.turn && !found.unclear; ++i) {
-      const uint64_t stored = blocking(waiter).serves(keys, waiter.args, names[i]);
-      found.turn = lines_.turn_of_last(number, i, supply_of(names[i], waiter, stored));
+    found = {.offer = {}, .newest = keys.newest_change()};
+    for (size_t i = 0; i < names.size() && !found.offer && !found.unclear; ++i) {
+      const uint64_t stored = blocking(taker).serves(keys, taker.args, names[i]);
+      found.offer = lines_.offer_to_last(number, i, supply_of(names[i], taker, stored));
       found.key = i;
       found.unclear = stored == 0 && keys.find_header(names[i], Keyspace::Miss::kQuiet);
-      found.skips |= stored > 0 && !found.turn;
+      found.skips |= stored > 0 && !found.offer;
     }
   });
   found.unclear |= !whole;
@@ -209,7 +208,7 @@ void BlockedWrites::note_write(const command::CommandSpec& spec, Args args, bool
   if (keys_.empty()) return;
   fed_batch_ = writes_.next().batch;
   for (const std::string_view key : command::keys_of(spec, args)) {
-    if (keys_.contains(key)) fed_.push_back({std::string(key), elements > 0});
+    if (keys_.find_taken(key) != nullptr) fed_.push_back({std::string(key), elements > 0});
   }
 }
 
@@ -217,138 +216,144 @@ void BlockedWrites::note_write(const command::CommandSpec& spec, Args args, bool
 // next such write, it could get the first element.
 void BlockedWrites::serve_fed() {
   // First, or guesses could keep a waiter from the elements that its other keys have.
-  serve_touched();
+  serve_ready();
   // Only the log shows which of several keys gets its elements first.
   const bool several =
       std::ranges::any_of(fed_, [this](const FedKey& fed) { return fed.key != fed_.front().key; });
   for (const auto& [key, counted] : fed_) {
-    if (several || !counted) keys_.at(key).unsettled_batch = fed_batch_;
+    if (several || !counted) keys_.find_taken(key)->unsettled_batch = fed_batch_;
   }
   for (const auto& [key, counted] : fed_) {
     for (const uint64_t first : lines_.first_idle(key)) {
-      const Waiter& waiter = waiters_.at(first);
-      const Turn guess{first, 0, true};
+      const Taker& taker = takers_.at(first);
+      const Offer guess{first, 0, true};
       if (counted) {
-        serve(key, first, supply_of(key, waiter, 0));
-      } else if (!stopped_ && !lines_.turns(key, lines_.demand(first).queue, {0, 1}).empty() &&
+        serve(key, first, supply_of(key, taker, 0));
+      } else if (!stopped_ && !lines_.offers(key, lines_.demand(first).queue, {0, 1}).empty() &&
                  may_try(key, guess)) {
         try_key(key, guess, Basis::kGuess);
       }
       // Together with the stored elements, there may be enough.
-      if (!waiter.in_flight) short_.insert(key);
+      if (!taker.in_flight) short_.insert(key);
     }
   }
   fed_.clear();
 }
 
-void BlockedWrites::send(uint64_t number, Waiter& waiter, Args args, uint64_t handled_bytes) {
-  waiter.in_flight = true;
+void BlockedWrites::send(uint64_t number, Taker& taker, Args args, uint64_t handled_bytes) {
+  taker.in_flight = true;
   ++tries_;
-  if (is_move(waiter)) {
-    waiter.feeds_move = loop_.node.awaited_moves.may_have(args[2]);
+  if (is_move(taker)) {
+    taker.feeds_move = loop_.node.awaited_moves.may_have(args[2]);
     chains_.move_sent();
+    // Whoever also waits at the destination is served by the key that had its elements before.
+    if (AwaitedKeys::Key* const destination = keys_.find_taken(args[2])) {
+      destination->unsettled_batch = writes_.next().batch;
+    }
   }
-  WriteTarget target{waiter.session.slot, waiter.session.session_id, false, false, waiter.spec};
+  WriteTarget target{taker.request.session.slot, taker.request.session.session_id, false, false,
+                     taker.spec};
   target.blocked = number;
-  target.brief = command::is_brief(*waiter.spec, args);
-  waiter.write = writes_.next();
-  if (const Session* session = loop_.sessions.find(waiter.session)) {
+  target.brief = command::is_brief(*taker.spec, args);
+  taker.write = writes_.next();
+  if (const Session* session = loop_.sessions.find(taker.request.session)) {
     writes_.sign(author_of_keys(loop_.node, *session));
     writes_.set_caller(caller_of(*session));
   }
-  writes_.add(target, waiter.deferred.protocol(), args, handled_bytes);
+  writes_.add(target, taker.protocol, args, handled_bytes);
 }
 
-void BlockedWrites::withdraw(uint64_t number, const Waiter& waiter) {
-  ClientLoop& own = loop_.node.loops.loop(loop_.number);
-  writes_.withdraw(waiter.write, [&own, number] {
-    own.post_task([number](ClientLoop& loop) { loop.blocked_writes().withdrawn(number); });
+// If the try has not left this node, its client need not wait for its outcome.
+void BlockedWrites::withdraw(uint64_t number, const Taker& taker) {
+  writes_.withdraw(taker.write, [this, number] {
+    loop_.mailbox.post_call([this, number] {
+      const auto found = takers_.find(number);
+      if (found == takers_.end() || !found->second.in_flight) return;
+      if (found->second.cancelled) scheduler_.finish_cancelled(found->second.request);
+      found->second.withdrawn = true;
+    });
   });
 }
 
-// The try will have no effect, so its client need not wait for its outcome.
-void BlockedWrites::withdrawn(uint64_t number) {
-  const auto found = waiters_.find(number);
-  if (found == waiters_.end() || std::exchange(found->second.gone, true)) return;
-  const Waiter& waiter = found->second;
-  by_session_.erase(waiter.session.session_id);
-  if (!waiter.ended) return;
-  waiter.deferred.reply([&](resp::ReplyWriter& reply) { write_unblocked(*waiter.ended, reply); });
+// False: it has to wait for the outcome of its try.
+bool BlockedWrites::stop(uint64_t number) {
+  const auto found = takers_.find(number);
+  CHECK(found != takers_.end(), "request {} has outlived its place in line", number);
+  Taker& taker = found->second;
+  if (!taker.in_flight) {
+    remove(found);
+    return true;
+  }
+  if (!std::exchange(taker.cancelled, true) && !taker.withdrawn) withdraw(number, taker);
+  return taker.withdrawn;
 }
 
 void BlockedWrites::stop() {
   stopped_ = true;
-  for (const auto& [number, waiter] : waiters_) {
-    if (waiter.in_flight) withdraw(number, waiter);
+  for (const auto& [number, taker] : takers_) {
+    if (taker.in_flight) withdraw(number, taker);
   }
 }
 
-bool BlockedWrites::is_trying(const Session& session) const {
-  const auto number = by_session_.find(session.id);
-  return number != by_session_.end() && waiters_.at(number->second).in_flight;
+std::set<uint64_t> BlockedWrites::trying_sessions() const {
+  std::set<uint64_t> sessions;
+  for (const auto& [number, taker] : takers_) {
+    if (taker.in_flight && !taker.withdrawn) sessions.insert(taker.request.session.session_id);
+  }
+  return sessions;
 }
 
 void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
-  const auto found = waiters_.find(number);
-  CHECK(found != waiters_.end() && found->second.in_flight, "nobody waits for write {}", number);
-  Waiter& waiter = found->second;
-  waiter.in_flight = false;
+  const auto found = takers_.find(number);
+  CHECK(found != takers_.end() && found->second.in_flight, "nobody waits for write {}", number);
+  Taker& taker = found->second;
+  taker.in_flight = false;
   --tries_;
   if (!reply.failed) stalled_ticks_ = 0;
-  if (is_move(waiter)) {
+  if (is_move(taker)) {
     // After an error, the element is still there for the next in line.
-    if (waiter.feeds_move || reply.bytes.starts_with('-')) loop_.node.awaited_moves.note_link();
+    if (taker.feeds_move || reply.bytes.starts_with('-')) loop_.node.awaited_moves.note_link();
     chains_.move_tried();
   }
-  if (waiter.gone) return remove(found);
-  const bool in_vain = found_nothing(reply.bytes) || (waiter.early && failed_without_effect(reply));
-  if (!in_vain) {
-    if (reply.bytes.starts_with('-')) loop_.stats.note_error(reply.bytes);
-    // It no longer waits for anything but this reply, which a node that stops must deliver.
-    if (Session* session = loop_.sessions.find(waiter.session)) session->blocked = false;
-    const Deferred deferred = waiter.deferred;
-    remove(found);
-    return deferred.complete(std::string(reply.bytes));
+  const bool in_vain = std::exchange(taker.withdrawn, false) || found_nothing(reply.bytes) ||
+                       (taker.early && failed_without_effect(reply));
+  if (in_vain && !taker.cancelled) {
+    lines_.end_try(number);
+    return exchange_.announce(number);
   }
-  if (waiter.ended) return answer(found, *waiter.ended);
-  lines_.end_try(number);
-  exchange_.announce(number);
-}
-
-void BlockedWrites::touch(const std::string& key) {
-  const auto found = keys_.find(key);
-  if (found == keys_.end() || std::exchange(found->second.touched, true)) return;
-  touched_.push_back(key);
-}
-
-void BlockedWrites::passed(const command::HistoryEvent& event) {
-  const auto found = keys_.empty() ? keys_.end() : keys_.find(event.key);
-  if (found == keys_.end()) return;
-  std::optional<EventId>& first = found->second.first_entry;
-  if (!first && event.kind->number == command::events::kXAdd.number) first = event.id;
-  touch(found->first);
-}
-
-void BlockedWrites::gap() {
-  for (const auto& [key, awaited] : keys_) touch(key);
+  if (in_vain) {
+    scheduler_.finish_cancelled(taker.request);
+  } else {
+    if (reply.bytes.starts_with('-')) loop_.stats.note_error(reply.bytes);
+    scheduler_.finish(taker.request, std::string(reply.bytes));
+  }
+  remove(found);
 }
 
 void BlockedWrites::resume() {
-  for (const std::string& key : std::exchange(crowded_, {})) touch(key);
+  for (const std::string& key : std::exchange(crowded_, {})) keys_.set_ready(key);
 }
 
 void BlockedWrites::finish_turn() {
   // Set before the index is read, so that no move of the index is missed.
-  const bool awaits = exchange_.is_behind() && !waiters_.empty();
+  const bool awaits = exchange_.is_behind() && !takers_.empty();
   if (awaits != awaits_applied_.load()) awaits_applied_.store(awaits);
   const uint64_t applied = loop_.node.state.applied_index.load();
   exchange_.catch_up(applied);
   pushes_.answered(writes_.answered().batch);
-  for (const std::string& key : std::exchange(short_, {})) touch(key);
-  serve_touched();
-  const bool able = !stopped_ && stalled_ticks_ < WaiterExchange::kPatienceTicks;
+  for (const std::string& key : std::exchange(short_, {})) keys_.set_ready(key);
+  serve_ready();
+  const bool able = !stopped_ && stalled_ticks_ < WaiterExchange::kSilentTicksMax;
   for (std::string& note : exchange_.take_notes(applied, able)) {
-    broadcast_loop_note(loop_.node, loop_.number, LoopTopic::kWaiters, std::move(note));
+    const replica::NodeState& state = loop_.node.state;
+    if (state.has_peers.load() && state.feature_level.load().has_one_order()) {
+      loop_.loops.channel().broadcast({NoteKind::kWaiters, note});
+    }
+    for (uint32_t other = 0; other < loop_.loops.size(); ++other) {
+      if (other == loop_.number) continue;
+      loop_.loops.post_to<BlockedWrites>(other,
+                                         [note](BlockedWrites& each) { each.receive(note); });
+    }
   }
   // After the notes, so that the next round of a chain knows who has left.
   chains_.finish_turn();
@@ -356,136 +361,75 @@ void BlockedWrites::finish_turn() {
 
 void BlockedWrites::look_after() {
   stalled_ticks_ = tries_ > 0 || !crowded_.empty() ? stalled_ticks_ + 1 : 0;
-  if (waiters_.empty() && in_use_ticks_ > 0) --in_use_ticks_;
+  if (takers_.empty() && in_use_ticks_ > 0) --in_use_ticks_;
   exchange_.tick(loop_.node.state.applied_index.load());
-  chains_.look_after();
 }
 
-void BlockedWrites::serve_touched() {
-  for (const std::string& key : std::exchange(touched_, {})) serve_if_touched(key);
+void BlockedWrites::serve_ready() {
+  for (const std::string& key : keys_.take_ready()) serve_if_ready(key);
 }
 
-void BlockedWrites::serve_if_touched(const std::string& key) {
-  const auto found = keys_.find(key);
-  if (found == keys_.end() || !std::exchange(found->second.touched, false)) return;
+void BlockedWrites::serve_if_ready(const std::string& key) {
+  AwaitedKeys::Key* const awaited = keys_.find_taken(key);
+  if (awaited == nullptr || !std::exchange(awaited->ready, false)) return;
   bool has_any = false;
   for (const uint64_t first : lines_.first_idle(key)) {
-    const Waiter& waiter = waiters_.at(first);
-    const uint64_t stored = served_by(key, waiter);
+    const Taker& taker = takers_.at(first);
+    const uint64_t stored = served_by(key, taker);
     has_any |= stored > 0;
-    serve(key, first, supply_of(key, waiter, stored));
+    serve(key, first, supply_of(key, taker, stored));
   }
-  if (!has_any) found->second.first_entry.reset();
+  if (!has_any) awaited->first_entry.reset();
 }
 
 // Serves the line in which the waiter `first` stands.
 void BlockedWrites::serve(const std::string& key, uint64_t first, WaitingLines::Supply supply) {
   if (stopped_ || supply.expected == 0) return;
-  for (const Turn turn : lines_.turns(key, lines_.demand(first).queue, supply)) {
-    if (!may_try(key, turn)) return;
-    if (!try_key(key, turn, turn.early ? Basis::kPush : Basis::kStored)) return;
+  for (const Offer offer : lines_.offers(key, lines_.demand(first).queue, supply)) {
+    if (!may_try(key, offer)) return;
+    if (!try_key(key, offer, offer.early ? Basis::kPush : Basis::kStored)) return;
   }
 }
 
-WaitingLines::Supply BlockedWrites::supply_of(const std::string& key, const Waiter& waiter,
+WaitingLines::Supply BlockedWrites::supply_of(const std::string& key, const Taker& taker,
                                               uint64_t stored) {
   pushes_.answered(writes_.answered().batch);
   const uint64_t visible = loop_.node.state.visible_index.load();
-  return {stored, pushes_.expected(key, waiter.spec->group, stored, visible)};
+  return {stored, pushes_.expected(key, taker.spec->group, stored, visible)};
 }
 
-uint64_t BlockedWrites::served_by(const std::string& key, const Waiter& waiter) {
+uint64_t BlockedWrites::served_by(const std::string& key, const Taker& taker) {
   uint64_t count = 0;
   const bool whole = reader_.look([&](const command::DataView& view) {
     Keyspace keys(view, reader_.now(loop_.now()), 0);
-    count = blocking(waiter).serves(keys, waiter.args, key);
+    count = blocking(taker).serves(keys, taker.args, key);
   });
   return whole ? count : 1;
 }
 
 // False: there is no room for it now.
-bool BlockedWrites::try_key(const std::string& key, Turn turn, Basis basis) {
-  Waiter& waiter = waiters_.at(turn.number);
-  const std::vector<std::string> words = words_of_try(key, turn);
+bool BlockedWrites::try_key(const std::string& key, Offer offer, Basis basis) {
+  Taker& taker = takers_.at(offer.number);
+  const std::vector<std::string> words = words_of_try(key, offer);
   const std::vector<std::string_view> args = views_of(words);
-  const uint64_t handled = write_load(*waiter.spec, args, reader_, loop_.now()).bytes();
+  const uint64_t handled = write_load(*taker.spec, args, reader_, loop_.now()).bytes();
   if (writes_.congested() || !writes_.has_room_for(handled)) {
     crowded_.push_back(key);
     return false;
   }
-  waiter.early = basis != Basis::kStored;
-  basis == Basis::kGuess ? lines_.begin_probe(turn.number) : lines_.begin_try(turn, key);
-  send(turn.number, waiter, args, handled);
+  taker.early = basis != Basis::kStored;
+  basis == Basis::kGuess ? lines_.begin_probe(offer.number) : lines_.begin_try(offer, key);
+  send(offer.number, taker, args, handled);
   return true;
 }
 
-bool BlockedWrites::unblock(uint64_t session_id, Unblock how) {
-  const auto number = by_session_.find(session_id);
-  if (number == by_session_.end()) return false;
-  const auto found = waiters_.find(number->second);
-  if (found->second.in_flight) {
-    found->second.ended = how;
-    withdraw(found->first, found->second);
-  } else {
-    answer(found, how);
-  }
-  return true;
-}
-
-void BlockedWrites::drop(const Session& session) {
-  const auto number = by_session_.find(session.id);
-  if (number == by_session_.end()) return;
-  const auto found = waiters_.find(number->second);
-  if (!found->second.in_flight) return remove(found);
-  withdraw(found->first, found->second);
-  found->second.gone = true;
-  by_session_.erase(number);
-}
-
-void BlockedWrites::answer(Waiters::iterator waiter, Unblock how) {
-  const Deferred deferred = waiter->second.deferred;
-  remove(waiter);
-  deferred.reply([how](resp::ReplyWriter& reply) { write_unblocked(how, reply); });
-}
-
-void BlockedWrites::remove(Waiters::iterator waiter) {
-  const uint64_t number = waiter->first;
-  if (is_move(waiter->second)) loop_.node.awaited_moves.remove(waiter->second.args[1]);
-  for (const std::string& key : lines_.demand(number).keys) {
-    const auto awaited = keys_.find(key);
-    if (--awaited->second.waiters > 0) continue;
-    keys_.erase(awaited);
-    subscribers_.release_key(key);
-  }
+void BlockedWrites::remove(Takers::iterator taker) {
+  const uint64_t number = taker->first;
+  if (is_move(taker->second)) loop_.node.awaited_moves.remove(taker->second.args[1]);
+  for (const std::string& key : lines_.demand(number).keys) keys_.remove_taker(key);
   exchange_.retract(number);
   lines_.remove({number, lines_.loop()});
-  if (waiter->second.deadline) deadlines_.erase({*waiter->second.deadline, number});
-  if (!waiter->second.gone) by_session_.erase(waiter->second.session.session_id);
-  if (polling_.erase(number) > 0 && polling_.empty()) poll_timer_.cancel();
-  waiters_.erase(waiter);
-}
-
-void BlockedWrites::time_passed() {
-  while (!deadlines_.empty() && deadlines_.begin()->first <= loop_.now()) {
-    const uint64_t number = deadlines_.begin()->second;
-    deadlines_.erase(deadlines_.begin());
-    const auto found = waiters_.find(number);
-    found->second.deadline.reset();
-    if (!found->second.gone) unblock(found->second.session.session_id, Unblock::kTimeout);
-  }
-  set_timer();
-}
-
-void BlockedWrites::poll() {
-  for (const uint64_t number : polling_) {
-    for (const std::string& key : lines_.demand(number).keys) touch(key);
-  }
-}
-
-void BlockedWrites::set_timer() {
-  if (deadlines_.empty()) return timer_.cancel();
-  const Monotonic left = deadlines_.begin()->first - loop_.now();
-  timer_.once(std::chrono::ceil<std::chrono::milliseconds>(std::max(left, Monotonic(0))));
+  takers_.erase(taker);
 }
 
 }  // namespace kvorum::server

@@ -1,6 +1,6 @@
 // BlockedWrites: the clients of a loop whose writes wait until a key has something for them
 // (BLPOP). Such a write is tried by sending it for replication, where it never waits: it replies
-// null if there is nothing. It is tried when it has its turn (WaitingLines), and there is room for
+// null if there is nothing. It is tried when it gets an offer (WaitingLines), and there is room for
 // what it handles (WriteBatcher). An early try counts on a write that is still in flight, and
 // shares its commit. A try that has not left this node is withdrawn when its client stops waiting.
 // Used by the loop's thread only.
@@ -15,16 +15,12 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "base/clock.h"
-#include "base/string_hash.h"
 #include "command/spec.h"
-#include "net/timer.h"
 #include "server/client/client_context.h"
-#include "server/client/delivery/subscribers.h"
 #include "server/client/local_reader.h"
 #include "server/client/waiting/move_chains.h"
 #include "server/client/waiting/pushes_in_flight.h"
@@ -32,7 +28,6 @@
 #include "server/client/waiting/waiting_lines.h"
 #include "server/client/write_batcher.h"
 #include "server/session/loop_context.h"
-#include "state/event.h"
 #include "state/keyspace.h"
 
 namespace kvorum::server {
@@ -44,18 +39,16 @@ std::optional<std::chrono::milliseconds> timeout_of(const command::CommandSpec& 
 
 class BlockedWrites {
  public:
-  BlockedWrites(LoopContext& loop, LocalReader& reader, WriteBatcher& writes,
-                Subscribers& subscribers)
+  BlockedWrites(LoopContext& loop, Scheduler& scheduler, LocalReader& reader, WriteBatcher& writes)
       : loop_(loop),
+        scheduler_(scheduler),
+        keys_(scheduler.keys()),
         reader_(reader),
         writes_(writes),
-        subscribers_(subscribers),
-        chains_(loop),
+        chains_(loop, scheduler),
         lines_(loop.node.identity.run + loop.number,
-               [this](const std::string& key) { touch(key); }),
-        exchange_(lines_),
-        timer_(loop.events, [this] { time_passed(); }),
-        poll_timer_(loop.events, [this] { poll(); }) {}
+               [this](const std::string& key) { keys_.set_ready(key); }),
+        exchange_(lines_) {}
 
   // Replies to the client's command once there is something for it, or null after its timeout.
   // There must be room for `handled_bytes` (WriteBatcher).
@@ -84,63 +77,46 @@ class BlockedWrites {
   // Call this every 100 ms.
   void look_after();
 
-  // Call this for every change that the feed passes.
-  void passed(const command::HistoryEvent& event);
-  // The feed skipped changes.
-  void gap();
   // There may be room for more tries.
   void resume();
   // Tries the writes whose keys have changed, and reports its waiters to the other loops.
   void finish_turn();
 
-  // False if the client does not wait here.
-  bool unblock(uint64_t session_id, Unblock how);
-  // The client is gone.
-  void drop(const Session& session);
-
   // The node stops: nothing is tried any more.
   void stop();
-  // Whether the client's write is in flight, so that it may have taken something.
-  bool is_trying(const Session& session) const;
+  // The CLIENT IDs of those whose write is in flight, so that it may have taken something.
+  std::set<uint64_t> trying_sessions() const;
 
-  size_t blocked() const { return by_session_.size(); }
   MoveChains& chains() { return chains_; }
 
  private:
-  struct Waiter {
-    Deferred deferred;
-    SessionReference session;
+  class Ticket;
+  // It stays while its try is in flight, also if its request has ended.
+  struct Taker {
+    RequestId request;
+    resp::Protocol protocol = resp::Protocol::kResp2;
     const command::CommandSpec* spec = nullptr;
     std::vector<std::string> words;
     std::vector<std::string_view> args = {};  // of `words`
-    std::optional<Monotonic> deadline;
-    EventId since = {};  // the newest change when it began to wait
+    EventId since = {};                       // the newest change when it began to wait
     bool in_flight = false;
-    WriteReference write = {};     // while in flight
-    bool early = false;            // its try counts on a write in flight
-    std::optional<Unblock> ended;  // while in flight
-    bool gone = false;             // the client left, or was answered, while in flight
-    bool feeds_move = false;       // its try moves to a list at which another move waits
+    WriteReference write = {};  // while in flight
+    bool early = false;         // its try counts on a write in flight
+    bool cancelled = false;     // while in flight
+    bool withdrawn = false;     // the try will have no effect
+    bool feeds_move = false;    // its try moves to a list at which another move waits
   };
-  // In the order in which they began to wait.
-  using Waiters = std::map<uint64_t, Waiter>;
-  using Turn = WaitingLines::Turn;
+  // By their numbers in the lines.
+  using Takers = std::map<uint64_t, Taker>;
+  using Offer = WaitingLines::Offer;
   // What a try counts on: the view, a push in flight, or a write that may add nothing.
   enum class Basis : uint8_t { kStored, kPush, kGuess };
-  struct AwaitedKey {
-    size_t waiters = 0;
-    bool touched = false;
-    // The first entry that a stream got since it had nothing for any waiter.
-    std::optional<EventId> first_entry = {};
-    // The last batch that may add elements for which no try follows in that batch.
-    uint64_t unsettled_batch = 0;
-  };
   // What a new waiter finds at its keys.
   struct Finding {
-    std::optional<Turn> turn;
-    size_t key = 0;        // of the turn
+    std::optional<Offer> offer;
+    size_t key = 0;        // of the offer
     bool unclear = false;  // a key has another type, or the view was lost
-    bool skips = false;    // a key before that of the turn has elements
+    bool skips = false;    // a key before that of the offer has elements
     EventId newest = {};   // of the view
   };
   // An awaited key that the write which is being added names.
@@ -149,40 +125,35 @@ class BlockedWrites {
     bool counted = false;  // in `pushes_`
   };
 
-  const command::Blocking& blocking(const Waiter& waiter) const {
-    return *std::get<command::Write>(waiter.spec->handler).blocking;
+  const command::Blocking& blocking(const Taker& taker) const {
+    return *std::get<command::Write>(taker.spec->handler).blocking;
   }
   // The first two arguments of a move are its source and its destination.
-  bool is_move(const Waiter& waiter) const { return blocking(waiter).only_first_key; }
-  void try_newcomer(const Session& session, uint64_t number, Waiter& waiter,
-                    uint64_t handled_bytes);
-  Finding look_at_keys(uint64_t number, const Waiter& waiter);
+  bool is_move(const Taker& taker) const { return blocking(taker).only_first_key; }
+  void try_newcomer(const Session& session, uint64_t number, Taker& taker, uint64_t handled_bytes);
+  Finding look_at_keys(uint64_t number, const Taker& taker);
   void note_write(const command::CommandSpec& spec, command::Args args, bool conditional);
   void serve_fed();
-  void send(uint64_t number, Waiter& waiter, command::Args args, uint64_t handled_bytes);
-  void withdraw(uint64_t number, const Waiter& waiter);
-  void withdrawn(uint64_t number);
-  void serve_touched();
-  void serve_if_touched(const std::string& key);
+  void send(uint64_t number, Taker& taker, command::Args args, uint64_t handled_bytes);
+  void withdraw(uint64_t number, const Taker& taker);
+  void serve_ready();
+  void serve_if_ready(const std::string& key);
   void serve(const std::string& key, uint64_t first, WaitingLines::Supply supply);
-  bool try_key(const std::string& key, Turn turn, Basis basis);
+  bool try_key(const std::string& key, Offer offer, Basis basis);
   // In key_choice.cc.
-  bool may_try(const std::string& key, Turn turn);
+  bool may_try(const std::string& key, Offer offer);
   bool has_earlier_key(const std::string& key, uint64_t number);
-  std::vector<std::string> words_of_try(const std::string& key, Turn turn) const;
-  WaitingLines::Supply supply_of(const std::string& key, const Waiter& waiter, uint64_t stored);
-  uint64_t served_by(const std::string& key, const Waiter& waiter);
-  void touch(const std::string& key);
-  void answer(Waiters::iterator waiter, Unblock how);
-  void remove(Waiters::iterator waiter);
-  void time_passed();
-  void set_timer();
-  void poll();
+  std::vector<std::string> words_of_try(const std::string& key, Offer offer) const;
+  WaitingLines::Supply supply_of(const std::string& key, const Taker& taker, uint64_t stored);
+  uint64_t served_by(const std::string& key, const Taker& taker);
+  bool stop(uint64_t number);
+  void remove(Takers::iterator taker);
 
   LoopContext& loop_;
+  Scheduler& scheduler_;
+  AwaitedKeys& keys_;
   LocalReader& reader_;
   WriteBatcher& writes_;
-  Subscribers& subscribers_;
   MoveChains chains_;
   WaitingLines lines_;
   WaiterExchange exchange_;
@@ -197,15 +168,8 @@ class BlockedWrites {
   uint32_t in_use_ticks_ = 0;
   size_t tries_ = 0;            // in flight
   uint64_t stalled_ticks_ = 0;  // for how long tries have been due without an outcome
-  Waiters waiters_;
-  std::unordered_map<uint64_t, uint64_t> by_session_;  // waiters by CLIENT ID
-  std::unordered_map<std::string, AwaitedKey, StringHash, std::equal_to<>> keys_;
-  std::vector<std::string> touched_;  // in the order of their changes
+  Takers takers_;
   std::vector<std::string> crowded_;  // there was no room for more tries
-  std::set<std::pair<Monotonic, uint64_t>> deadlines_;
-  net::Timer timer_;
-  std::set<uint64_t> polling_;  // waiters; see Blocking::polls_for
-  net::Timer poll_timer_;
   bool stopped_ = false;
 };
 

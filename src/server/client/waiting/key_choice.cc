@@ -18,26 +18,27 @@ constexpr size_t kKeysOfEarlyTryMax = 64;
 }  // namespace
 
 // False: the waiter may be served by another key. Those behind it wait as well.
-bool BlockedWrites::may_try(const std::string& key, Turn turn) {
-  const std::vector<std::string>& names = lines_.demand(turn.number).keys;
+bool BlockedWrites::may_try(const std::string& key, Offer offer) {
+  const std::vector<std::string>& names = lines_.demand(offer.number).keys;
   if (names.size() == 1) return true;
   const auto is_unsettled = [&](const std::string& other) {
-    return other != key && keys_.at(other).unsettled_batch > writes_.answered().batch;
+    return other != key && keys_.find_taken(other)->unsettled_batch > writes_.answered().batch;
   };
-  const bool allowed = turn.early ? names.size() <= kKeysOfEarlyTryMax &&
-                                        lines_.leads_other_lines(turn.number, key) &&
-                                        std::ranges::none_of(names, is_unsettled)
-                                  : !has_earlier_key(key, turn.number);
+  const bool allowed = offer.early ? names.size() <= kKeysOfEarlyTryMax &&
+                                         lines_.leads_other_lines(offer.number, key) &&
+                                         std::ranges::none_of(names, is_unsettled)
+                                   : !has_earlier_key(key, offer.number);
   if (allowed) return true;
   short_.insert(key);
-  if (turn.early)
-    keys_.at(key).unsettled_batch = std::max(fed_batch_, keys_.at(key).unsettled_batch);
+  if (offer.early)
+    keys_.find_taken(key)->unsettled_batch =
+        std::max(fed_batch_, keys_.find_taken(key)->unsettled_batch);
   return false;
 }
 
 bool BlockedWrites::has_earlier_key(const std::string& key, uint64_t number) {
   using Rank = std::pair<EventId, size_t>;
-  const Waiter& waiter = waiters_.at(number);
+  const Taker& taker = takers_.at(number);
   const std::vector<std::string>& names = lines_.demand(number).keys;
   const auto own = static_cast<size_t>(std::ranges::find(names, key) - names.begin());
   bool found = false;
@@ -48,15 +49,15 @@ bool BlockedWrites::has_earlier_key(const std::string& key, uint64_t number) {
       const auto header = keys.find_header(names[i], command::Keyspace::Miss::kQuiet);
       if (!header) return std::nullopt;
       const EventId ready = header->type == storage::ValueType::kStream
-                                ? keys_.at(names[i]).first_entry.value_or(header->modified)
+                                ? keys_.find_taken(names[i])->first_entry.value_or(header->modified)
                                 : header->created;
-      return Rank{std::max(ready, waiter.since), i};
+      return Rank{std::max(ready, taker.since), i};
     };
     const std::optional<Rank> rank = rank_of(own);
     found = false;
     for (size_t i = 0; rank && i < names.size() && !found; ++i) {
       const std::optional<Rank> other = i == own ? std::nullopt : rank_of(i);
-      found = other && *other < *rank && blocking(waiter).serves(keys, waiter.args, names[i]) > 0;
+      found = other && *other < *rank && blocking(taker).serves(keys, taker.args, names[i]) > 0;
     }
   });
   return whole && found;
@@ -64,15 +65,15 @@ bool BlockedWrites::has_earlier_key(const std::string& key, uint64_t number) {
 
 // Before an early try, the log may have writes to the other keys that this node has not seen. So
 // the try has these keys first.
-std::vector<std::string> BlockedWrites::words_of_try(const std::string& key, Turn turn) const {
-  const Waiter& waiter = waiters_.at(turn.number);
-  std::vector<std::string> names = lines_.demand(turn.number).keys;
-  if (!turn.early || names.size() == 1) return blocking(waiter).with_key(waiter.args, key);
+std::vector<std::string> BlockedWrites::words_of_try(const std::string& key, Offer offer) const {
+  const Taker& taker = takers_.at(offer.number);
+  std::vector<std::string> names = lines_.demand(offer.number).keys;
+  if (!offer.early || names.size() == 1) return blocking(taker).with_key(taker.args, key);
   std::erase(names, key);
-  std::vector<std::string> words = waiter.words;
-  const std::vector<std::string_view> places = command::keys_of(*waiter.spec, waiter.args);
+  std::vector<std::string> words = taker.words;
+  const std::vector<std::string_view> places = command::keys_of(*taker.spec, taker.args);
   const auto is_first = [&](std::string_view arg) { return arg.data() == places.front().data(); };
-  auto word = words.begin() + (std::ranges::find_if(waiter.args, is_first) - waiter.args.begin());
+  auto word = words.begin() + (std::ranges::find_if(taker.args, is_first) - taker.args.begin());
   for (size_t i = 0; i < places.size(); ++i) *word++ = i < names.size() ? names[i] : key;
   return words;
 }

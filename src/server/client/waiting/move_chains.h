@@ -9,24 +9,24 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
+#include <memory>
 #include <utility>
 #include <vector>
 
+#include "server/client/scheduler/scheduler.h"
 #include "server/session/loop_context.h"
 
 namespace kvorum::server {
 
 class MoveChains {
  public:
-  explicit MoveChains(LoopContext& loop) : loop_(loop) {}
+  MoveChains(LoopContext& loop, Scheduler& scheduler) : loop_(loop), scheduler_(scheduler) {}
 
   // Call this before a write is sent.
   void note_write(Session& session, const command::CommandSpec& spec, command::Args args) const;
-  // For a session with `woke_moves`. Clears the flag and resumes it once the moves are done.
+  // For a session with `woke_moves`. Clears the flag, and suspends its command until the moves are
+  // done.
   void wait(Session& session);
-  // Call this regularly.
-  void look_after();
 
   // The tries of this loop's moves. They end in the order in which they were sent.
   void move_sent() { ++sent_; }
@@ -37,22 +37,18 @@ class MoveChains {
  private:
   struct Reader {
     SessionReference session;
-    Monotonic deadline{0};
+    uint64_t command_end = 0;
     uint64_t links = 0;  // AwaitedMoves::links() when the round began
     size_t loops_missing = 0;
     uint32_t rounds = 0;
   };
-  using Readers = std::map<uint64_t, Reader>;  // in the order in which they began to wait
   using Report = std::function<void()>;
 
-  void begin_round(uint64_t number, Reader& reader);
-  void loop_done(uint64_t number);
-  void release(Readers::iterator reader);
+  void begin_round(const std::shared_ptr<Reader>& reader);
+  void loop_done(const std::shared_ptr<Reader>& reader);
 
   LoopContext& loop_;
-  Readers readers_;
-  uint64_t last_number_ = 0;
-
+  Scheduler& scheduler_;
   uint64_t sent_ = 0;
   uint64_t tried_ = 0;
   std::vector<Report> asked_;                     // in this turn

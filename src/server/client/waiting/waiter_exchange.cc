@@ -16,7 +16,7 @@ namespace {
 enum class WaiterNote : uint8_t { kChanges, kAll, kUnable, kRepeat };
 
 constexpr uint64_t kWaiterBeatTicks = 2;
-// Together they stay below the size up to which notes keep their order (loop_notes.h).
+// Together they stay below the size up to which notes keep their order (channel/note.h).
 constexpr size_t kWaiterNoteFullBytes = 24 << 10;
 constexpr size_t kAnnouncedBytesMax = 32 << 10;
 constexpr size_t kDeparturesMax = 100'000;
@@ -99,7 +99,7 @@ void WaiterExchange::receive(std::string_view note) {
   }
   const uint64_t sequence = reader.varint();
   const uint64_t applied = reader.varint();
-  const bool lags = applied < applied_at_[(ticks_ + 1) % kPatienceTicks];
+  const bool lags = applied < applied_at_[(ticks_ + 1) % kSilentTicksMax];
   if (kind >= WaiterNote::kUnable || !reader.ok() || lags) return forget(loop);
   const auto known = others_.find(loop);
   if (known == others_.end() || known->second.sequence != sequence) {
@@ -155,11 +155,11 @@ void WaiterExchange::catch_up(uint64_t applied) {
 }
 
 void WaiterExchange::tick(uint64_t applied) {
-  applied_at_[++ticks_ % kPatienceTicks] = applied;
+  applied_at_[++ticks_ % kSilentTicksMax] = applied;
   beat_due_ |= ticks_ % kWaiterBeatTicks == 0;
   for (auto next = others_.begin(); next != others_.end();) {
     const auto other = next++;
-    if (ticks_ - other->second.heard_at > kPatienceTicks) forget(other->first);
+    if (ticks_ - other->second.heard_at > kSilentTicksMax) forget(other->first);
   }
 }
 

@@ -22,7 +22,7 @@ namespace kvorum::server {
 
 class WaiterExchange {
  public:
-  static constexpr uint64_t kPatienceTicks = 10;
+  static constexpr uint64_t kSilentTicksMax = 10;
 
   explicit WaiterExchange(WaitingLines& lines) : lines_(lines) {}
 
@@ -52,7 +52,7 @@ class WaiterExchange {
 
   WaitingLines& lines_;
   uint64_t ticks_ = 0;
-  std::array<uint64_t, kPatienceTicks> applied_at_{};  // a ring, by tick
+  std::array<uint64_t, kSilentTicksMax> applied_at_{};  // a ring, by tick
 
   uint64_t sequence_ = 0;
   std::set<uint64_t> told_;

@@ -7,12 +7,12 @@ namespace kvorum::server {
 namespace {
 
 // `ahead` elements belong to earlier waiters. `races`: the try may reach the log before theirs.
-std::optional<WaitingLines::Turn> turn_behind(uint64_t ahead, bool races, uint64_t number,
-                                              const WaitingLines::Demand& demand,
-                                              WaitingLines::Supply supply) {
+std::optional<WaitingLines::Offer> offer_behind(uint64_t ahead, bool races, uint64_t number,
+                                                const WaitingLines::Demand& demand,
+                                                WaitingLines::Supply supply) {
   if (races ? supply.stored < ahead + demand.takes : supply.expected <= ahead) return std::nullopt;
   const uint64_t claim = demand.puts_back ? 0 : std::min(demand.takes, supply.expected - ahead);
-  return WaitingLines::Turn{number, claim, supply.stored <= ahead};
+  return WaitingLines::Offer{number, claim, supply.stored <= ahead};
 }
 
 }  // namespace
@@ -100,12 +100,12 @@ bool WaitingLines::leads_other_lines(uint64_t number, std::string_view key) cons
   return true;
 }
 
-std::optional<WaitingLines::Turn> WaitingLines::turn_of_last(uint64_t number, size_t key,
-                                                             Supply supply) const {
+std::optional<WaitingLines::Offer> WaitingLines::offer_to_last(uint64_t number, size_t key,
+                                                               Supply supply) const {
   const Entry& entry = own(number);
   const Line& line = *entry.lines[key];
   const uint64_t ahead = line.claimed + line.demanded - entry.demand.takes;
-  return turn_behind(ahead, line.places.size() > 1, number, entry.demand, supply);
+  return offer_behind(ahead, line.places.size() > 1, number, entry.demand, supply);
 }
 
 std::vector<uint64_t> WaitingLines::first_idle(std::string_view key) const {
@@ -118,10 +118,11 @@ std::vector<uint64_t> WaitingLines::first_idle(std::string_view key) const {
   return numbers;
 }
 
-std::vector<WaitingLines::Turn> WaitingLines::turns(const std::string& key,
-                                                    const std::string& queue, Supply supply) const {
+std::vector<WaitingLines::Offer> WaitingLines::offers(const std::string& key,
+                                                      const std::string& queue,
+                                                      Supply supply) const {
   const Line& line = keys_.at(key).at(queue);
-  std::vector<Turn> turns;
+  std::vector<Offer> offers;
   uint64_t ahead = line.claimed;
   bool races = false;
   auto idle = line.idle.begin();
@@ -132,21 +133,21 @@ std::vector<WaitingLines::Turn> WaitingLines::turns(const std::string& key,
       races = true;
       continue;
     }
-    const std::optional<Turn> turn = turn_behind(ahead, races, *idle++, entry->demand, supply);
-    if (!turn) break;
-    turns.push_back(*turn);
-    ahead += turn->claim;
+    const std::optional<Offer> offer = offer_behind(ahead, races, *idle++, entry->demand, supply);
+    if (!offer) break;
+    offers.push_back(*offer);
+    ahead += offer->claim;
   }
-  return turns;
+  return offers;
 }
 
-void WaitingLines::begin_try(Turn turn, const std::string& key) {
-  const Ticket ticket{turn.number, loop_};
+void WaitingLines::begin_try(Offer offer, const std::string& key) {
+  const Ticket ticket{offer.number, loop_};
   Entry& entry = entries_.at(ticket);
   release(ticket, entry);
   entry.tried_at = &keys_.at(key).at(entry.demand.queue);
-  entry.claim = turn.claim;
-  entry.tried_at->claimed += turn.claim;
+  entry.claim = offer.claim;
+  entry.tried_at->claimed += offer.claim;
 }
 
 void WaitingLines::begin_probe(uint64_t number) {

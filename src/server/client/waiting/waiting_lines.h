@@ -1,5 +1,5 @@
 // WaitingLines: the clients in blocking writes, by key, on this client loop and on all others
-// of the cluster, and whose turn it is. It does no I/O. Used by the loop's thread only.
+// of the cluster, and who is next. It does no I/O. Used by the loop's thread only.
 //
 // The tries of one loop reach the log in the order in which they are sent, but those of different
 // loops race. So a waiter behind one of another loop is only tried if the key has enough for both.
@@ -45,7 +45,7 @@ class WaitingLines {
     uint64_t expected = 0;  // after this loop's writes in flight; at least `stored`
   };
   // The permission to try a waiter of this loop.
-  struct Turn {
+  struct Offer {
     uint64_t number = 0;
     uint64_t claim = 0;  // how many elements it will take away
     bool early = false;  // the stored elements are not enough for it
@@ -66,22 +66,23 @@ class WaitingLines {
 
   // Whether anybody waits for the key, except in a try that is expected to succeed.
   bool is_awaited(std::string_view key) const;
-  // For the waiter that joined last: whether its lines have nobody else, or only tries with a turn.
+  // For the waiter that joined last: whether its lines have nobody else, or only tries with an
+  // offer.
   bool is_alone(uint64_t number) const;
   bool is_next(uint64_t number) const;
   // For any waiter of this loop that is not being tried: whether nobody is ahead of it in the lines
   // of its keys other than `key`.
   bool leads_other_lines(uint64_t number, std::string_view key) const;
   // For the waiter that joined last, in constant time. `key` is an index into its keys.
-  std::optional<Turn> turn_of_last(uint64_t number, size_t key, Supply supply) const;
+  std::optional<Offer> offer_to_last(uint64_t number, size_t key, Supply supply) const;
 
   // For each line of the key, the first waiter of this loop that is not being tried.
   std::vector<uint64_t> first_idle(std::string_view key) const;
   // Whom to try now, in this order. The line must exist.
-  std::vector<Turn> turns(const std::string& key, const std::string& queue, Supply supply) const;
+  std::vector<Offer> offers(const std::string& key, const std::string& queue, Supply supply) const;
 
-  void begin_try(Turn turn, const std::string& key);
-  // A try without a turn will probably find nothing, so nobody may pass its waiter meanwhile.
+  void begin_try(Offer offer, const std::string& key);
+  // A try without an offer will probably find nothing, so nobody may pass its waiter meanwhile.
   void begin_probe(uint64_t number);
   // The try or probe has found nothing. The waiter has its old place.
   void end_try(uint64_t number);
@@ -89,7 +90,7 @@ class WaitingLines {
  private:
   struct Entry;
   struct Line {
-    std::map<Ticket, const Entry*> places;  // all members but the tries with a turn
+    std::map<Ticket, const Entry*> places;  // all members but the tries with an offer
     uint64_t demanded = 0;                  // by `places`
     uint64_t claimed = 0;                   // by tries for this key
     std::set<uint64_t> idle;                // the waiters of this loop that are not being tried

@@ -1,6 +1,6 @@
-// MessageLink: carries items to and from one member, in order and exactly once, in packets that may
-// be lost. Items that the member does not take in time are dropped, and the member learns that. It
-// also relates the member's clock to ours. No I/O; used by one thread.
+// ReliableLink: carries items to and from one member, in order and exactly once, in packets that
+// may be lost. Items that the member does not take in time are dropped, and the member learns that.
+// It also relates the member's clock to ours. No I/O; used by one thread.
 //
 //   packet = id sent_at round oldest first end acknowledged other_id received gap_round item:bytes*
 //
@@ -17,11 +17,11 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "server/client/messages/bundle.h"
+#include "server/client/channel/bundle.h"
 
 namespace kvorum::server {
 
-class MessageLink {
+class ReliableLink {
  public:
   using Item = std::shared_ptr<const std::string>;  // never empty
   struct Arrival {
@@ -32,7 +32,7 @@ class MessageLink {
   };
 
   // `id` is not 0, and differs from that of every earlier link to this member.
-  explicit MessageLink(uint64_t id) : id_(id) {}
+  explicit ReliableLink(uint64_t id) : id_(id) {}
 
   void add(Item item, Monotonic now);
   uint64_t end() const { return end_; }
@@ -41,13 +41,15 @@ class MessageLink {
   bool stalled(Monotonic now) const;
   // No packet has come for so long that the member may have given up waiting for an echo.
   bool silent(Monotonic now) const {
-    return now - sampled_at_ >= Monotonic(kMessagePatience) * 3 / 4;
+    return now - sampled_at_ >= Monotonic(kMessageTimeout) * 3 / 4;
   }
   bool congested() const;
 
   void acknowledge_now() { urgent_ = true; }
   // An idle link also sends packets.
   bool has_packet(Monotonic now) const;
+  // Whether both ends have everything, and know it.
+  bool is_settled() const { return !urgent_ && !owes_answer_ && acknowledged_ == end_; }
   void write(std::string& packet, Monotonic now);
   // Drops items that are too old or too many.
   void trim(Monotonic now);

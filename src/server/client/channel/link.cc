@@ -1,11 +1,11 @@
-#include "server/client/messages/message_link.h"
+#include "server/client/channel/link.h"
 
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "base/bytes.h"
-#include "server/client/messages/bundle.h"
+#include "server/client/channel/bundle.h"
 
 namespace kvorum::server {
 
@@ -28,32 +28,32 @@ Monotonic link_time(uint64_t nanoseconds) {
 
 }  // namespace
 
-void MessageLink::add(Item item, Monotonic now) {
+void ReliableLink::add(Item item, Monotonic now) {
   if (acknowledged_ == end_) progress_at_ = now;
   const uint64_t begin = std::exchange(end_, end_ + item->size());
   kept_.push_back({std::move(item), begin, now});
 }
 
-bool MessageLink::stalled(Monotonic now) const {
-  return acknowledged_ < end_ && now - progress_at_ >= kMessagePatience;
+bool ReliableLink::stalled(Monotonic now) const {
+  return acknowledged_ < end_ && now - progress_at_ >= kMessageTimeout;
 }
 
-bool MessageLink::congested() const {
+bool ReliableLink::congested() const {
   return end_ - acknowledged_ > kLinkWindowBytes;
 }
 
-bool MessageLink::may_send_item() const {
+bool ReliableLink::may_send_item() const {
   return sent_items_ < kept_.size() && kept_[sent_items_].begin < acknowledged_ + kLinkWindowBytes;
 }
 
 // A packet without items also shows the receiver that earlier ones were lost.
-bool MessageLink::has_packet(Monotonic now) const {
+bool ReliableLink::has_packet(Monotonic now) const {
   if (urgent_ || may_send_item()) return true;
   if (owes_answer_ || acknowledged_ < end_) return now - written_at_ >= kBusyLinkPeriod;
   return now - written_at_ >= kIdleLinkPeriod;
 }
 
-void MessageLink::write(std::string& packet, Monotonic now) {
+void ReliableLink::write(std::string& packet, Monotonic now) {
   ByteWriter writer(packet);
   const uint64_t first = sent_items_ < kept_.size() ? kept_[sent_items_].begin : end_;
   for (const uint64_t field : {id_, static_cast<uint64_t>(now.count()), round_, oldest(), first,
@@ -68,13 +68,13 @@ void MessageLink::write(std::string& packet, Monotonic now) {
   urgent_ = owes_answer_ = false;
 }
 
-void MessageLink::drop_oldest() {
+void ReliableLink::drop_oldest() {
   kept_.pop_front();
   if (sent_items_ > 0) --sent_items_;
 }
 
 // The oldest item does not count, so that a single message may have any size.
-void MessageLink::trim(Monotonic now) {
+void ReliableLink::trim(Monotonic now) {
   // A large item on a narrow link stalls it too.
   const bool gone = stalled(now) && silent(now);
   const std::chrono::seconds age_max = gone ? kSilentLinkKeptFor : kLinkKeptFor;
@@ -83,8 +83,8 @@ void MessageLink::trim(Monotonic now) {
   while (!kept_.empty() && now - kept_.front().added_at > age_max) drop_oldest();
 }
 
-std::optional<MessageLink::Arrival> MessageLink::read(std::string_view packet,
-                                                      Monotonic arrived_at) {
+std::optional<ReliableLink::Arrival> ReliableLink::read(std::string_view packet,
+                                                        Monotonic arrived_at) {
   ByteReader reader(packet);
   const uint64_t id = reader.varint();
   const uint64_t sent_ns = reader.varint();
@@ -122,7 +122,7 @@ std::optional<MessageLink::Arrival> MessageLink::read(std::string_view packet,
   return arrival;
 }
 
-void MessageLink::note_acknowledged(uint64_t received, uint64_t gap_round, Monotonic now) {
+void ReliableLink::note_acknowledged(uint64_t received, uint64_t gap_round, Monotonic now) {
   if (received > acknowledged_) {
     acknowledged_ = received;
     progress_at_ = now;
@@ -134,7 +134,7 @@ void MessageLink::note_acknowledged(uint64_t received, uint64_t gap_round, Monot
 }
 
 // No packet arrives before it was sent. Old samples are forgotten, because a clock may stand still.
-void MessageLink::note_clock(uint64_t sent_ns, Monotonic arrived_at, bool is_new) {
+void ReliableLink::note_clock(uint64_t sent_ns, Monotonic arrived_at, bool is_new) {
   constexpr int64_t kTimePerDrift = 10'000;
   constexpr std::chrono::seconds kPeriod{2};
   const Monotonic sample = arrived_at - link_time(sent_ns);
@@ -146,7 +146,7 @@ void MessageLink::note_clock(uint64_t sent_ns, Monotonic arrived_at, bool is_new
   period_began_ = arrived_at;
 }
 
-Monotonic MessageLink::latest(uint64_t other_ns) const {
+Monotonic ReliableLink::latest(uint64_t other_ns) const {
   return link_time(other_ns) + offset_;
 }
 

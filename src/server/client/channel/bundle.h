@@ -14,7 +14,7 @@
 namespace kvorum::server {
 
 // How long messages wait for a member, for a leader or for the applier.
-inline constexpr std::chrono::seconds kMessagePatience{1};
+inline constexpr std::chrono::seconds kMessageTimeout{1};
 
 // A bundle of this size is sent before the turn ends.
 inline constexpr size_t kFullBundleBytes = 64 << 10;

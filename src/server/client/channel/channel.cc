@@ -1,0 +1,115 @@
+#include "server/client/channel/channel.h"
+
+#include <memory>
+#include <utility>
+
+#include "raft/configuration.h"
+#include "server/client/channel/old_forms.h"
+#include "server/peer_services.h"
+
+namespace kvorum::server {
+
+namespace {
+
+bool takes_link(NoteKind kind) {
+  return kind == NoteKind::kWaiters || kind == NoteKind::kRedirects;
+}
+
+}  // namespace
+
+LoopChannel::LoopChannel(const Member& self, Heard heard) : self_(self), heard_(std::move(heard)) {
+  waker_.attach(*this);
+}
+
+void LoopChannel::send(raft::NodeId to, Note note, bool later) {
+  if (takes_link(note.kind) && self_.level.load().has_loop_channel()) {
+    return mailbox_.post(Work{to, std::move(note)});
+  }
+  transmit(to, std::move(note), later);
+}
+
+void LoopChannel::broadcast(const Note& note) {
+  if (const FeatureLevel level = self_.level.load();
+      note.kind == NoteKind::kBundle && !level.has_loop_channel()) {
+    for (peer::Message& each : to_old_form(note, self_.id, level))
+      self_.peers.broadcast(std::move(each));
+    return;
+  }
+  for (const raft::NodeId member : self_.peers.reached_members(Audience::kAll)) send(member, note);
+}
+
+void LoopChannel::transmit(raft::NodeId to, Note note, bool later) {
+  const auto pass = [&](peer::Message message) {
+    later ? self_.peers.send_later(to, std::move(message))
+          : self_.peers.send(to, std::move(message));
+  };
+  // A member that has not applied the level yet answers a packet all the same.
+  const FeatureLevel level = self_.level.load();
+  if (!level.has_loop_channel() && note.kind != NoteKind::kLink) {
+    for (peer::Message& each : to_old_form(std::move(note), self_.id, level)) pass(std::move(each));
+    return;
+  }
+  const bool has_messages = note.kind == NoteKind::kMessages || note.kind == NoteKind::kBundle ||
+                            note.kind == NoteKind::kFlushed;
+  const bool bulk = has_messages || note.body.size() > kOrderedNoteBytesMax;
+  pass(peer::LoopMessage{static_cast<uint8_t>(note.kind), bulk, std::move(note.body)});
+}
+
+bool LoopChannel::carries(const peer::Message& message) {
+  return std::holds_alternative<peer::LoopMessage>(message) || is_old_form(message);
+}
+
+std::optional<Note> LoopChannel::open(peer::Message message) {
+  auto* const typed = std::get_if<peer::LoopMessage>(&message);
+  if (typed == nullptr) return from_old_form(std::move(message));
+  if (typed->kind >= kNoteKinds) return std::nullopt;
+  return Note{static_cast<NoteKind>(typed->kind), std::move(typed->body)};
+}
+
+void LoopChannel::receive(raft::NodeId from, Note note) {
+  if (note.kind == NoteKind::kLink) return mailbox_.post(Work{from, std::move(note)});
+  heard_(from, std::move(note));
+}
+
+// item = kind:u8 body
+void LoopChannel::work_on(raft::NodeId member, Note& note, Monotonic now) {
+  auto found = links_.find(member);
+  if (found == links_.end())
+    found = links_.try_emplace(member, (self_.run | 1) + 2 * links_made_++).first;
+  if (note.kind != NoteKind::kLink) {
+    note.body.insert(0, 1, static_cast<char>(note.kind));
+    return found->second.add(std::make_shared<const std::string>(std::move(note.body)), now);
+  }
+  const std::optional<ReliableLink::Arrival> arrival = found->second.read(note.body, now);
+  if (!arrival) return;
+  for (const std::string_view item : arrival->items) {
+    if (item.empty() || !takes_link(static_cast<NoteKind>(item[0]))) continue;
+    heard_(member, {static_cast<NoteKind>(item[0]), std::string(item.substr(1))});
+  }
+}
+
+bool LoopChannel::drain() {
+  if (!mailbox_.drain(inbox_)) return false;
+  const Monotonic now = self_.clock.monotonic();
+  for (Work& work : inbox_) {
+    if (work.member != raft::kNoNode) {
+      work_on(work.member, work.note, now);
+      continue;
+    }
+    std::erase_if(links_, [this](const auto& link) {
+      return raft::find_member(*self_.peers.members(), link.first) == nullptr;
+    });
+  }
+  inbox_.clear();
+  for (auto& [member, link] : links_) {
+    link.trim(now);
+    while (!link.is_settled() && link.has_packet(now) && self_.peers.reaches(member)) {
+      Note packet;
+      link.write(packet.body, now);
+      transmit(member, std::move(packet), false);
+    }
+  }
+  return true;
+}
+
+}  // namespace kvorum::server

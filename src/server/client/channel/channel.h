@@ -1,0 +1,71 @@
+// LoopChannel: the only way in which the client loops of a node talk to those of other members,
+// without the log. A note has a kind. Those about waiters and redirects arrive in order and once,
+// unless the member is unreachable for many seconds (ReliableLink). Any thread may use it;
+// whichever posts first also does the work.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/feature_level.h"
+#include "base/mailbox.h"
+#include "base/waker.h"
+#include "peer/messages.h"
+#include "server/client/channel/link.h"
+#include "server/client/channel/note.h"
+
+namespace kvorum::server {
+
+class PeerServices;
+
+class LoopChannel final : private Stage {
+ public:
+  struct Member {
+    PeerServices& peers;
+    const Clock& clock;
+    const std::atomic<FeatureLevel>& level;
+    raft::NodeId id;
+    uint64_t run = 0;  // see NodeIdentity
+  };
+  // Only passes the note on to a loop.
+  using Heard = std::function<void(raft::NodeId from, Note note)>;
+  LoopChannel(const Member& self, Heard heard);
+
+  // `later`: the network's thread sends it, behind what the caller does next.
+  void send(raft::NodeId to, Note note, bool later = false);
+  // To the members that this node has links to.
+  void broadcast(const Note& note);
+
+  // Whether a message of a peer is for the loops.
+  static bool carries(const peer::Message& message);
+  // Nothing if its kind is unknown.
+  static std::optional<Note> open(peer::Message message);
+  void receive(raft::NodeId from, Note note);
+  // Call this regularly. Sends lost packets again.
+  void look_after() { mailbox_.post(Work{}); }
+
+ private:
+  // A note to send on a link, a packet that has arrived, or without a member only the time.
+  struct Work {
+    raft::NodeId member;
+    Note note;
+  };
+
+  bool drain() override;
+  void transmit(raft::NodeId to, Note note, bool later);
+  void work_on(raft::NodeId member, Note& note, Monotonic now);
+
+  const Member self_;
+  const Heard heard_;
+  InlineWaker waker_;
+  Mailbox<Work> mailbox_{kUnboundedMailbox, waker_};
+  std::vector<Work> inbox_;
+  std::map<raft::NodeId, ReliableLink> links_;
+  uint64_t links_made_ = 0;
+};
+
+}  // namespace kvorum::server
