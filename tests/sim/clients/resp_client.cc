@@ -14,9 +14,6 @@ namespace {
 
 using ReplyType = resp::Value::Type;
 
-// False: the time for a reply only begins with the previous reply of its connection.
-constexpr bool kDeadlinesCountFromArrival = false;
-
 // A request may wait for a read point, and then for its write. The slack is for slow clocks and
 // stages, and for the period of a loop's housekeeping.
 Time reply_time_max(const Node& node) {
@@ -211,7 +208,7 @@ void RespClient::ended_with_nothing(const Open& open) {
   if (!count.empty() && resp::parse_integer(count[0]) > count_max_) {
     violated(open, "a write behind it was executed while it was blocked");
   }
-  if (ended_ || may_be_unblocked_) return;
+  if (may_be_unblocked_) return;
   const Time timeout = open.request.blocking->timeout;
   const Time waited = world_.now() - open.sent;
   // One microsecond is lost in each conversion between the clocks.
@@ -224,8 +221,7 @@ void RespClient::ended_with_nothing(const Open& open) {
 void RespClient::check_deadline(const Open& open) const {
   const std::optional<RespRequest::Blocking>& blocking = open.request.blocking;
   const auto later = [](Moment a, Moment b) { return a.awake > b.awake ? a : b; };
-  Moment since =
-      later(open.arrived, kDeadlinesCountFromArrival && !blocking ? last_unblocked_ : last_reply_);
+  Moment since = later(open.arrived, blocking ? last_reply_ : last_unblocked_);
   Time allowed = reply_time_max(node_);
   if (blocking && open.must_succeed && simulation_.resp_clients().must_serve(node_)) {
     allowed = kCalmLatenessMax;

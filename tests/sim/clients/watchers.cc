@@ -58,7 +58,7 @@ void NodeWatches::attach(WatchingClient& client) {
   attached_.back()->client = &client;
   client.node = this;
   client.session = &session;
-  server::Subscription& subscription = session.patterns["*"];
+  server::Subscription& subscription = session.subscriptions.patterns["*"];
   subscription.session = &session;
   subscription.kind = server::SubscriptionKind::kPattern;
   subscription.name = "*";
@@ -83,7 +83,7 @@ void NodeWatches::mark_progress() {
 
 void NodeWatches::detach(WatchingClient& client) {
   world_.trace("watcher {} leaves n{}", client.number, node_.id());
-  feed_.unwatch(client.session->patterns["*"]);
+  feed_.unwatch(client.session->subscriptions.patterns["*"]);
   std::erase_if(attached_, [&](const auto& attached) { return attached->client == &client; });
   client.node = nullptr;
   client.session = nullptr;

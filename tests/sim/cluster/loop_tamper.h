@@ -14,10 +14,8 @@ class Simulation;
 struct LoopTamper final : Stage {
   LoopTamper(Simulation& run, server::ClientLoop& victim) : simulation(run), loop(victim) {}
 
-  // Before each step of the loop.
-  void between_steps() {}
   // Within a step, right behind each drain() of the loop, and so before the end of its turn.
-  bool drain() override { return false; }
+  bool drain() override;
 
   Simulation& simulation;
   server::ClientLoop& loop;

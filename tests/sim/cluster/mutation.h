@@ -51,6 +51,9 @@ enum class Mutation : uint8_t {
   kRenewForAnyone,        // RENEW does not compare the value
   kFetchFirstId,          // FETCH tells clients to watch from before what it returns
   kTrustOldUsers,         // a write does not name its caller, so only its node checks it
+  kLoseReadyKeys,         // the scheduler forgets that an awaited key has changed
+  kTimeOutEarly,          // it ends a blocked request before its deadline
+  kForgetSuspended,       // it forgets a suspended request, instead of waking it
 };
 
 struct MutationName {
@@ -112,6 +115,16 @@ inline constexpr std::array kMutations = {
     MutationName{Mutation::kRenewForAnyone, "renew_for_anyone"},
     MutationName{Mutation::kFetchFirstId, "fetch_first_id"},
     MutationName{Mutation::kTrustOldUsers, "trust_old_users"},
+    MutationName{.mutation = Mutation::kLoseReadyKeys,
+                 .name = "lose_ready_keys",
+                 .delays = true,
+                 .needs_loops = true},
+    MutationName{
+        .mutation = Mutation::kTimeOutEarly, .name = "time_out_early", .needs_loops = true},
+    MutationName{.mutation = Mutation::kForgetSuspended,
+                 .name = "forget_suspended",
+                 .delays = true,
+                 .needs_loops = true},
 };
 
 }  // namespace kvorum::sim

@@ -21,6 +21,15 @@ constexpr int64_t kDay = int64_t{24} * 3600 * kSecond;
 // Entries are small here, but some must still be executed in parts.
 constexpr uint64_t kPartWeight = 1000;
 
+void publish_checkpoint(const storage::AppliedState& applied, replica::NodeState& state) {
+  state.checkpoint_index.store(applied.applied.index.value());
+  state.key_count.store(applied.key_count);
+  state.expiring_count.store(applied.expiring_count);
+  state.revision.store(applied.revision);
+  state.applied_stamp.store(applied.stamp);
+  state.applied_index.store(applied.applied.index.value());
+}
+
 }  // namespace
 
 using raft::NodeId;
@@ -188,12 +197,7 @@ void Node::open_stages() {
   recovered.defends_ms = promise_.begin_run(options_.core, clock_.monotonic());
   if (simulation_.mutation() == Mutation::kForgetPromise) recovered.defends_ms = 0;
   replica::NodeState& state = stages->state;
-  state.checkpoint_index.store(applied.applied.index.value());
-  state.key_count.store(applied.key_count);
-  state.expiring_count.store(applied.expiring_count);
-  state.revision.store(applied.revision);
-  state.applied_stamp.store(applied.stamp);
-  state.applied_index.store(applied.applied.index.value());
+  publish_checkpoint(applied, state);
   if (diverged_) state.rebuild_from.store(std::max<uint64_t>(1, applied.applied.index.value()));
   // The other values are only reported when they are watched.
   state.disk_low.store(disk_low_);
