@@ -43,14 +43,24 @@ class BackupTest : public testing::Test {
   const std::string folder = node.folder() + "/backup";
 };
 
+std::string cluster_of(TestClient& client) {
+  const resp::Value status = client.run("RAFT", "STATUS");
+  for (size_t i = 0; i + 1 < status.elements.size(); i += 2) {
+    if (status.elements[i].text == "cluster") return status.elements[i + 1].text;
+  }
+  ADD_FAILURE() << "RAFT STATUS names no cluster";
+  return {};
+}
+
 TEST_F(BackupTest, BeginsANewClusterBehindAllOldIds) {
   EXPECT_THAT(restore(), HasSubstr("restored 1 keys"));
-  const std::string old_cluster = client.text("RAFT", "STATUS");
+  const std::string old_cluster = cluster_of(client);
   client.run("SET", "k", "newer");
   node.stop();
   node.config().node.data_dir = node.folder() + "/restored";
   node.start();
   TestClient again(node);
+  EXPECT_NE(cluster_of(again), old_cluster);
   EXPECT_EQ(again.text("GET", "k"), "\"v\"");
   EXPECT_THAT(again.text("XREAD", "STREAMS", "__watch__:k", "2-0"), HasSubstr("COMPACTED"));
   EXPECT_EQ(again.text("SET", "k", "w"), "OK");
