@@ -30,7 +30,7 @@ kvorum_process_test(cluster.joining SCRIPT joining_test.py SECONDS 30 LABELS clu
 kvorum_process_test(cluster.snapshots SCRIPT snapshots_test.py SECONDS 12 LOAD 2 LABELS cluster
   IN_CI_WITH address)
 kvorum_process_test(cluster.shared_commits SCRIPT shared_commits_test.py SECONDS 15 LOAD 2
-  LABELS cluster long IN_CI_WITH thread)
+  LABELS cluster IN_CI_WITH thread)
 kvorum_process_test(cluster.audit SCRIPT audit_test.py SECONDS 12 LABELS cluster
   IN_CI_WITH address thread)
 kvorum_process_test(cluster.certificate_login SCRIPT certificate_login_test.py LABELS cluster

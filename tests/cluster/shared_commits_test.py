@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Commands between the writes of a connection share their commits, and get Redis' answers."""
 
+import itertools
 import os
 import pathlib
 import random
@@ -58,6 +59,11 @@ def plain(value):
     if isinstance(value, harness.ReplyError):
         return "-" + str(value).split()[0]
     return [plain(each) for each in value] if isinstance(value, list) else value
+
+
+def fetched(reply):
+    """The keys and values in a reply of FETCH or FETCHALL."""
+    return {entry[0]: entry[-1] for entry in reply[1]} if isinstance(reply, list) else reply
 
 
 def send(client, commands):
@@ -139,18 +145,28 @@ class Pipelines(unittest.TestCase):
         return server
 
     def test_a_thousand_commands_need_at_most_ten_syncs(self):
-        for place, node in self.nodes.items():
-            for tracking in ("OFF", "ON"):
-                client = self.enterContext(node.client())
-                client.call("HELLO", 3)
-                client.call("CLIENT", "TRACKING", tracking)
-                client.call("RPUSH", "jobs", *range(600))
-                for name, between in BETWEEN_WRITES.items():
-                    with self.subTest(name, place=place, tracking=tracking):
-                        step = [("SET", "k", "v"), *between]
-                        before = harness.syncs(node)
-                        client.pipeline(step * (1000 // len(step)))
-                        self.assertLessEqual(harness.syncs(node) - before, 10)
+        redis = self.redis()
+        for (place, node), tracking in itertools.product(self.nodes.items(), ("OFF", "ON")):
+            client, reference = (self.enterContext(each.client()) for each in (node, redis))
+            for each in client, reference:
+                each.call("FLUSHALL")
+                each.call("HELLO", 3)
+                each.call("CLIENT", "TRACKING", tracking)
+                each.call("RPUSH", "jobs", *range(600))
+            for name, between in BETWEEN_WRITES.items():
+                with self.subTest(name, place=place, tracking=tracking):
+                    step = [("SET", "k", "v"), *between]
+                    commands = step * (1000 // len(step))
+                    before = harness.syncs(node)
+                    replies = plain(client.pipeline(commands))
+                    self.assertLessEqual(harness.syncs(node) - before, 10)
+                    if name in ("FETCH", "FETCHALL"):  # Redis does not have them
+                        replies[1::2] = [fetched(reply) for reply in replies[1::2]]
+                        expected = ["OK", {b"k": b"v"}] * 500
+                    else:
+                        expected = plain(reference.pipeline(commands))
+                    for command, reply, wanted in zip(commands, replies, expected, strict=True):
+                        self.assertEqual(reply, wanted, command)
 
     def compare(self, redis, commands):
         with redis.client() as client:
@@ -255,7 +271,8 @@ class Pipelines(unittest.TestCase):
             client = self.enterContext(server.client())
             pad = ("SETRANGE", "k", size - 1, "x")
             script = ("EVAL", f"redis.call('SET', 'k', string.rep('x', {size}))", 0)
-            client.pipeline([("SELECT", 1), pad, ("SELECT", 0)])
+            replies = client.pipeline([("SELECT", 1), pad, ("SELECT", 0)])
+            self.assertEqual(replies, ["OK", size, "OK"])
             for grow in ("SWAPDB", 0, 1), pad, script, script:
                 replies = client.pipeline([grow, *[("GET", "k")] * 40, ("DEL", "k")])
                 self.assertEqual({len(plain(reply)) for reply in replies[1:-1]}, {size}, grow)
