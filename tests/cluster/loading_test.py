@@ -55,7 +55,7 @@ class Loading(unittest.TestCase):
             self.assertGreater(refused, 0, "the replay was too short for this test")
 
     def other_commands(self, client):
-        for command in (["GET", "last"], ["SET", "other", "2"], ["SUBSCRIBE", "__watch__:last"]):
+        for command in (["GET", "last"], ["SET", "other", "2"]):
             answer = ask(client, *command)
             # It may have ended in between.
             if not isinstance(answer, harness.ReplyError):

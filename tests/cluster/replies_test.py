@@ -98,11 +98,11 @@ class Replies(unittest.TestCase):
                 transaction = [("MULTI",), ("LPOP", "list"), ("EXEC",)]
                 leaving.send_raw(b"".join(harness.encode(*command) for command in transaction))
                 self.assertEqual([leaving.reply(), leaving.reply()], ["OK", "QUEUED"])
-            # Their ends have arrived once a later connection has been answered in the same way.
+            # Their ends have arrived once a later connection has been closed in the same way.
             last = self.connect()
             last.send("BLPOP", "list", 0)
             last.socket.shutdown(socket.SHUT_WR)
-            self.assertIsNone(last.reply())
+            self.assertEqual(last.input.read(), b"")
             self.wait_for_info("blocked_clients:0")
         self.client.call("SET", "after", 1)
         self.assertEqual(self.client.call("GET", "sent"), b"1")

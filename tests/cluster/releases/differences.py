@@ -53,6 +53,8 @@ EDITS = (
     without([THIRD], "cli/rollback_test.py", "only_what_is_needed"),
     # DNS serves more types of records.
     Edit([THIRD], "import/files_test.py", 'self.assertIn("1 records of the type HINFO"', "#"),
+    # A node that is loading confirms a watch afterwards instead of refusing it.
+    Edit([THIRD, FOURTH], "cluster/loading_test.py", ', ["SUBSCRIBE", "__watch__:last"]', ""),
     # There are more commands and feature levels, and values may be larger.
     without([SECOND], "docs/docs_test.py", "the_page_of_commands"),
     Edit([SECOND], "clients/command_table_test.py",
@@ -89,6 +91,9 @@ EDITS = (
 
     # Corrected: a write that fits no disk is refused, where it could end the nodes at every start.
     without([FOURTH], "cluster/deleting_test.py", "a_write_that_is_larger_than_the_disks"),
+    # Corrected: a blocked client that closes its side gets no reply, as in Redis.
+    Edit([THIRD, FOURTH], "cluster/replies_test.py", "self.assertIsNone(last.reply())",
+         'self.assertEqual(last.input.read(), b"")'),
     # Corrected: PUBLISH in a script counts its subscribers.
     Edit([SECOND], "cluster/scripts_test.py", "0, message), 0)", "0, message), 3)"),
     # Corrected: a takeover gives up a standby member only on request, and stops the old site.
