@@ -31,6 +31,9 @@ kvorum_process_test(cluster.snapshots SCRIPT snapshots_test.py SECONDS 12 LOAD 2
   IN_CI_WITH address)
 kvorum_process_test(cluster.shared_commits SCRIPT shared_commits_test.py SECONDS 15 LOAD 2
   LABELS cluster IN_CI_WITH thread)
+kvorum_process_test(cluster.transaction_messages SCRIPT transaction_messages_test.py LABELS cluster
+  IN_CI_WITH address)
+kvorum_process_test(cluster.deleted_waiter SCRIPT deleted_waiter_test.py LABELS cluster)
 kvorum_process_test(cluster.audit SCRIPT audit_test.py SECONDS 12 LABELS cluster
   IN_CI_WITH address thread)
 kvorum_process_test(cluster.certificate_login SCRIPT certificate_login_test.py LABELS cluster
@@ -98,6 +101,9 @@ kvorum_process_test(cluster.messages SCRIPT messages_test.py SECONDS 15 LOAD 2 L
 kvorum_process_test(cluster.one_server SCRIPT one_server_test.py SECONDS 30 LABELS cluster long)
 kvorum_process_test(cluster.pipelines SCRIPT pipelines_test.py SECONDS 12 LOAD 2
   LABELS cluster long)
+kvorum_process_test(cluster.pipeline_timeouts SCRIPT pipeline_timeouts_test.py SECONDS 30
+  LABELS cluster long)
+kvorum_process_test(cluster.planned_stop SCRIPT planned_stop_test.py SECONDS 12 LABELS cluster)
 kvorum_process_test(cluster.redirect SCRIPT redirect_test.py SECONDS 10 LABELS cluster)
 kvorum_process_test(cluster.replies SCRIPT replies_test.py SECONDS 8 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.scripts SCRIPT scripts_test.py SECONDS 14 LOAD 2 LABELS cluster long)
@@ -130,6 +136,8 @@ kvorum_process_test(cluster.largest_values_all SCRIPT largest/largest_values_tes
 kvorum_process_test(cluster.largest_requests SCRIPT largest/largest_requests_test.py SECONDS 40
   LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.loading SCRIPT loading_test.py SECONDS 15 LOAD 2 LABELS cluster long)
+kvorum_process_test(cluster.loading_subscribers SCRIPT loading_subscribers_test.py SECONDS 25 LOAD 2
+  LABELS cluster long)
 kvorum_process_test(cluster.membership SCRIPT membership_test.py SECONDS 70 LOAD 2
   LABELS cluster long)
 kvorum_process_test(cluster.pacer SCRIPT pacing/pacer_test.py LOAD 3 LABELS cluster long)
