@@ -31,6 +31,8 @@ kvorum_process_test(cluster.snapshots SCRIPT snapshots_test.py SECONDS 12 LOAD 2
   IN_CI_WITH address)
 kvorum_process_test(cluster.shared_commits SCRIPT shared_commits_test.py SECONDS 15 LOAD 2
   LABELS cluster IN_CI_WITH thread)
+kvorum_process_test(cluster.scenes SCRIPT scenes_test.py SECONDS 22 LOAD 2 LABELS cluster
+  IN_CI_WITH address)
 kvorum_process_test(cluster.transaction_messages SCRIPT transaction_messages_test.py LABELS cluster
   IN_CI_WITH address)
 kvorum_process_test(cluster.deleted_waiter SCRIPT deleted_waiter_test.py LABELS cluster)

@@ -1,0 +1,1 @@
+"""Scenes of several clients, which scenes_test.py plays against kvorum and Redis."""
