@@ -92,6 +92,22 @@ class PlannedStop(unittest.TestCase):
         self.expect_an_orderly_end(client)
         self.expect_only_the_answered_writes(node)
 
+    def test_a_script_that_gets_no_reply_writes_nothing(self):
+        """It computes on another thread, and only turns out to write after the stream has ended."""
+        node = self.start(1)
+        client = self.connect(node)
+        client.call("SET", "n", 0)
+        script = "for i = 1, 12000000 do end return redis.call('INCR', 'n')"
+        client.send("EVAL", script, 0)
+        harness.wait_until(lambda: b"flags=b" in node.call("CLIENT", "LIST")
+                           or node.call("GET", "n") == b"1", "the script runs", WAIT_SECONDS, 0)
+        node.process.terminate()
+        reply = client.input.read()
+        while node.running() and not is_reset_after_sending(client):
+            pass
+        self.assertEqual(node.process.wait(STOP_SECONDS), 0)
+        self.assertIn((reply, node.start().call("GET", "n")), [(b"", b"0"), (b":1\r\n", b"1")])
+
     def test_the_node_stops_although_a_silent_client_never_closes(self):
         node = self.start(1)
         client = self.connect(node)

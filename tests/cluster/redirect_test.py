@@ -72,13 +72,13 @@ class Redirect(unittest.TestCase):
         self.change("k")
         self.assertEqual(self.tracker.read(), [b"tracking-redir-broken", self.target])
 
-    def test_a_lost_invalidation_clears_the_cache(self):
+    def test_a_lost_invalidation_is_sent_again(self):
         self.tracker.call("GET", "k")
         self.cut_link()
         harness.wait_until(lambda: not self.is_listed(), "the link is down")
         self.here.call("INCR", "k")
         self.cluster.heal()
-        self.assertIsNone(self.invalidated())
+        self.assertEqual(self.invalidated(), [b"k"])
 
     def test_a_lasting_cut_closes_the_tracker_and_clears_the_cache(self):
         cut_off = self.tracker, self.receiver

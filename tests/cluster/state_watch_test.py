@@ -151,6 +151,25 @@ class OneNode(unittest.TestCase):
             harness.wait_until(is_dropped, "the reader is closed", pause=0.05)
             copy.client.close()
 
+    def test_a_new_connection_does_not_count_as_stalled(self):
+        """The node looks at some connections every 100 ms, also just after they have subscribed."""
+        options = ["--watch.stalled-reader-timeout-s", "5", "--enable-debug-command", "yes"]
+        with harness.running("kvorum", *options) as server:
+            sleeper = server.client()
+            sleeper.call("SET", "k", 1)
+            for _ in range(10):
+                with contextlib.ExitStack() as stack:
+                    clients = [stack.enter_context(harness.Client(None, path=server.unix_socket))
+                               for _ in range(50)]
+                    clients[-1].call("PING")
+                    # Afterwards, such a look is due in the turn that reads the subscriptions.
+                    sleeper.send("DEBUG", "SLEEP", 0.15)
+                    for client in clients:
+                        client.send("SUBSCRIBE", "__watch__@state:k")
+                    self.assertEqual(sleeper.reply(), "OK")
+                    for client in clients:
+                        self.assertEqual(client.message()[0], b"subscribe")
+
     def test_a_burst_does_not_restart_it_without_a_history(self):
         with harness.running("kvorum", "--watch.history.max-bytes", "0") as server:
             writer = server.client()

@@ -136,6 +136,9 @@ EDITS = (
     Edit([SECOND], "hostile/sessions_test.py", '"FLUSHDB", ', '"FLUSHDB", "DELALL", '),
     Edit([SECOND], "hostile/sessions_test.py", 'client.call("GET", "kept")',
          'client.call("GET", "kept") or client.pipeline([("SELECT", 1), ("GET", "kept")])[1]'),
+    # An invalidation that a link has lost is now sent again, so the cache need not be cleared.
+    Edit([FOURTH], "cluster/redirect_test.py", "self.assertIsNone(self.invalidated())",
+         'self.assertEqual(self.invalidated(), [b"k"])'),
     # Internals: the peer protocol, the dashboard's source, and the wording of the log.
     without([FIRST], "cluster/membership_test.py", "a_late_request_to_join"),
     without([FIRST], "cluster/membership_test.py", "a_node_of_another_cluster"),
