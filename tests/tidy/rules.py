@@ -225,6 +225,29 @@ def order_of_servers_folders(tree):
                 yield path, number, f"{full} is above it"
 
 
+def client_part(path):
+    """A folder of src/server/client, or a header there with its source. None for other files."""
+    found = re.match(r"src/server/client/(\w+)", path)
+    return found and found.group(1)
+
+
+@rule
+def no_circle_in_client_loop(tree):
+    graph = {}
+    for path in filter(client_part, tree.ending(*CODE)):
+        for number, _, _, full in includes(tree, path):
+            if client_part(full) not in (None, client_part(path)):
+                graph.setdefault(client_part(path), {})[client_part(full)] = (path, number)
+    for part, used in graph.items():
+        for first, (path, number) in used.items():
+            reached, left = set(), [first]
+            while left:
+                reached.add(other := left.pop())
+                left += graph.get(other, {}).keys() - reached
+            if part in reached:
+                yield path, number, f"{first} depends on {part} again"
+
+
 @rule
 def no_header_includes_itself(tree):
     """Neither directly nor through others."""

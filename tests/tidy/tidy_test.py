@@ -74,6 +74,13 @@ BAD = {
         {"src/server/folder.cc": '#include "server/session/session.h"\n'},
         {"src/server/elsewhere/x.cc": ""},
     ],
+    rules.no_circle_in_client_loop: [
+        {
+            "src/server/client/waiting/lines.h": HEADER,
+            "src/server/client/waiting/lines.cc": '#include "server/client/loop.h"\n',
+            "src/server/client/loop.cc": '#include "server/client/waiting/lines.h"\n',
+        },
+    ],
     rules.no_header_includes_itself: [
         {"raft/types.h": HEADER + '#include "raft/types.h"\n'},
         {"raft/types.h": HEADER + '#include "raft/core.h"\n'},
