@@ -9,6 +9,7 @@
 #include "net/connection.h"
 #include "server/client/client_context.h"
 #include "server/client/dispatch/call.h"
+#include "server/client_memory.h"
 #include "server/session/loop_context.h"
 
 namespace kvorum::server {
@@ -54,6 +55,10 @@ class Answers {
   // Counts a command that has run since lap(), or for `elapsed`.
   void account(Session& session, const Call& call, std::string_view reply);
   void account(Session& session, const Call& call, std::string_view reply, Monotonic elapsed);
+
+  // Whether a reply of this size may share its bytes with equal ones. A shared copy counts whole
+  // until it is sent, which would outlast the exemption of an oversized reply (MemoryShare).
+  bool may_share(size_t bytes) const { return bytes <= reply_bytes_max(context_.config()); }
 
   // For COMMANDLOG. account() measures the replies that it gets. The call of a later reply may
   // lack its arguments.
