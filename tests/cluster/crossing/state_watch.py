@@ -57,7 +57,7 @@ class StateWatch(Activity):
                 found.clear()
             elif event == b"del":
                 found.pop(key, None)
-            elif event == b"set":
+            elif event in (b"set", b"append"):  # both carry the whole value
                 found[key] = value[0]
                 self.rule.stopped.set()
                 while not (self.rule.released.wait(0.1) or self.scene.closed):
