@@ -107,6 +107,21 @@ struct UsualExtents {
   bool overcommitted = false;  // then an extent stays accessible while it is not committed
 } usual;
 
+// jemalloc aligns the blocks for its own records to large pages. Addresses that cannot be written
+// do not count towards `ulimit -d`, so they can hold the place.
+void* map_aligned_overflow(size_t bytes, size_t alignment) {
+  constexpr int kReserving = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
+  void* const range = mmap(nullptr, bytes + alignment, PROT_NONE, kReserving, -1, 0);
+  if (range == MAP_FAILED) return nullptr;
+  const size_t before = -reinterpret_cast<uintptr_t>(range) % alignment;
+  char* const address = static_cast<char*>(range) + before;
+  if (before > 0) munmap(range, before);
+  munmap(address + bytes, alignment - before);
+  if (overflow::map(address, bytes) != nullptr) return address;
+  munmap(address, bytes);
+  return nullptr;
+}
+
 void* map_extent(extent_hooks_t*, void* address, size_t bytes, size_t alignment, bool* zero,
                  bool* commit, unsigned arena) {
   const auto ordinary = [&] {
@@ -117,16 +132,18 @@ void* map_extent(extent_hooks_t*, void* address, size_t bytes, size_t alignment,
     *commit = false;
     return ahead;
   }
+  const bool aligned = alignment > static_cast<size_t>(getpagesize());
   const auto from_file = [&] {
-    const bool anywhere = address == nullptr && alignment <= static_cast<size_t>(getpagesize());
-    return anywhere ? overflow::map(nullptr, bytes) : nullptr;
+    return address == nullptr && !aligned ? overflow::map(nullptr, bytes) : nullptr;
   };
   if (overflow::is_needed_for(bytes)) {
     // A block that cannot grow in place is moved.
     if (void* const memory = from_file(); memory != nullptr || address != nullptr) return memory;
   }
   void* const memory = ordinary();
-  if (memory == nullptr) return from_file();
+  if (memory == nullptr) {
+    return address == nullptr && aligned ? map_aligned_overflow(bytes, alignment) : from_file();
+  }
   overflow::count_ordinary(static_cast<int64_t>(bytes));
   return memory;
 }

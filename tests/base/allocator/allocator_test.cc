@@ -2,6 +2,7 @@
 // tests/cluster/largest covers `ulimit -d`.
 
 #include <gtest/gtest.h>
+#include <jemalloc/jemalloc.h>
 #include <sys/resource.h>
 
 #include <cstdlib>
@@ -60,6 +61,30 @@ TEST_F(Allocator, PutsSmallBlocksBeyondTheLimitIntoFiles) {
   for (size_t i = 0; i < blocks.size(); ++i) {
     ASSERT_EQ(blocks[i], std::string(kBytes, static_cast<char>(i)));
   }
+}
+
+// jemalloc asks for such blocks to hold its own records, and cannot allocate without them.
+TEST_F(Allocator, PutsAnAlignedBlockIntoAFileIfTheLimitRefusesIt) {
+  constexpr size_t kAlignment = 2 << 20;
+  constexpr size_t kBytes = 4 * kAlignment;
+  extent_hooks_t* hooks = nullptr;
+  size_t pointer_bytes = sizeof(void*);
+  ASSERT_EQ(mallctl("arena.0.extent_hooks", &hooks, &pointer_bytes, nullptr, 0), 0);
+
+  rlimit before{};
+  ASSERT_EQ(getrlimit(RLIMIT_DATA, &before), 0);
+  const rlimit exhausted{kAlignment, before.rlim_max};
+  const uint64_t in_files = overflow::bytes();
+  bool zero = true;
+  bool commit = true;
+  ASSERT_EQ(setrlimit(RLIMIT_DATA, &exhausted), 0);
+  void* const block = hooks->alloc(hooks, nullptr, kBytes, kAlignment, &zero, &commit, 0);
+  ASSERT_EQ(setrlimit(RLIMIT_DATA, &before), 0);
+
+  ASSERT_NE(block, nullptr);
+  EXPECT_EQ(reinterpret_cast<uintptr_t>(block) % kAlignment, 0U);
+  EXPECT_EQ(overflow::bytes(), in_files + kBytes);
+  std::memset(block, 'x', kBytes);
 }
 
 }  // namespace
