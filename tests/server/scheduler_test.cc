@@ -156,6 +156,14 @@ TEST_F(Scheduling, GivesNoReplyToAClientThatCloses) {
   EXPECT_TRUE(first_.closing);
 }
 
+TEST_F(Scheduling, GoesOnWithAClientThatClosesIfItsTrySucceeds) {
+  block(first_, {})->stops = false;
+  EXPECT_TRUE(scheduler_.cancel(first_, Cancel::kClosing));
+  scheduler_.finish({first_.reference(), 1}, "+element\r\n");
+  EXPECT_THAT(replies_, ElementsAre(Pair(7, "+element\r\n")));
+  EXPECT_FALSE(first_.closing);
+}
+
 TEST_F(Scheduling, ForgetsASessionThatEnds) {
   block(first_, {.timeout = 1s, .period = 20ms, .keys = {"a"}})->stops = false;
   scheduler_.suspend(sessions_[1], Awaited::kEndOfPause, now_ + 1s);

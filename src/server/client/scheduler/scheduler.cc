@@ -142,6 +142,8 @@ void Scheduler::finish_cancelled(RequestId request) {
   const Wait* const wait = find(request);
   if (wait == nullptr) return;
   CHECK(wait->cancelled.has_value(), "a request ends without a reason");
+  // Not before: if a try in flight succeeds, the request has not blocked, and those behind it run.
+  wait->session->closing |= wait->cancelled >= Cancel::kClosing;
   std::string text;
   resp::ReplyWriter reply(text, wait->session->protocol);
   if (wait->cancelled == Cancel::kTimeout) wait->waiter->write_timeout(reply);
@@ -161,7 +163,6 @@ bool Scheduler::cancel(Session& session, Cancel why) {
   Wait& wait = waits_.at(session.slot);
   CHECK(wait.session == &session, "a blocked request has no wait");
   wait.cancelled = std::max(why, wait.cancelled.value_or(why));
-  session.closing |= why >= Cancel::kClosing;
   if (wait.waiter->stop(why) || why == Cancel::kGone) finish_cancelled(last_request(session));
   return true;
 }
