@@ -226,6 +226,19 @@ TEST_F(ReadPointsTest, AreRefusedWhenTheirIndexIsNotAppliedInTime) {
   EXPECT_EQ(first_.deadlines.expired_to, 100U) << "what came later has waited for less";
   EXPECT_THAT(ReadPoints::refusal(first_), StartsWith("TRYAGAIN "));
   EXPECT_FALSE(scheduler_.awaits(9));
+  scheduler_.applied(9);
+  EXPECT_FALSE(may_read(100)) << "it was answered already";
+}
+
+TEST_F(ReadPointsTest, AreRefusedWhenNobodyAnswersInTime) {
+  const uint64_t context = read(100);
+  pass(5s);
+  retry_read();
+  EXPECT_EQ(first_.deadlines.expired_to, 100U);
+  EXPECT_THAT(ReadPoints::refusal(first_), StartsWith("CLUSTERDOWN "));
+  grant(context, 1, 1);
+  EXPECT_FALSE(may_read(100));
+  EXPECT_THAT(resumed_, ElementsAre(7));
 }
 
 TEST_F(ReadPointsTest, AreAskedForAgainUntilTheirTimeIsOver) {
@@ -287,6 +300,7 @@ TEST_F(ReadPointsTest, ForgetThoseWhoLeft) {
   pass(1000s);
   EXPECT_THAT(resumed_, IsEmpty());
   EXPECT_FALSE(may_read(100));
+  EXPECT_FALSE(scheduler_.awaits(1));
 }
 
 }  // namespace
