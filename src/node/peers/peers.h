@@ -50,8 +50,8 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
     on_diverged_ = std::move(diverged);
     on_rebuilt_ = std::move(rebuilt);
   }
-  // Sets who gets the messages for the client loops, on the network's thread. Call this before
-  // start().
+  // Sets the callback for messages to the client loops. It runs on the network's thread. Call this
+  // before start().
   using LoopMessageHeard = std::function<void(raft::NodeId from, peer::Message message)>;
   void on_loop_message(LoopMessageHeard heard) { on_loop_message_ = std::move(heard); }
   void start();

@@ -128,8 +128,8 @@ class WriteBatcher {
   // If a connection has no writes in flight, all its writes are at or before this one.
   WriteReference answered() const { return {first_sent_ - 1, std::numeric_limits<size_t>::max()}; }
 
-  // Takes an outcome, and calls `deliver` for every item and rider of every batch that no earlier
-  // one holds back.
+  // Records an outcome. Then calls `deliver` for the items and riders of each finished batch,
+  // unless an earlier batch holds it back.
   using Deliver = std::function<void(const WriteTarget&, const WriteReply&)>;
   void complete(replica::BatchOutcome outcome, const Deliver& deliver);
 

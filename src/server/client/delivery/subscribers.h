@@ -28,7 +28,7 @@ enum class ChangeReader : uint8_t { kTracking, kStreams };
 
 class Subscribers {
  public:
-  // Called for every subscription to messages that begins or ends.
+  // Called whenever a Pub/Sub subscription begins or ends.
   using Count = std::function<void(const Subscription&, bool added, const OutputBufferLimit&)>;
   // `sink` receives what the feed delivers.
   Subscribers(LoopContext& loop, LocalReader& reader, OutputLimits& output, WatchSink& sink,

@@ -41,7 +41,7 @@ class ReadPoints {
   void finish_turn();
   // A second answer may lower the index. Call Scheduler::applied() afterwards.
   void answered(uint64_t context, bool granted, raft::Index index);
-  // Call this regularly. Lets those ask again who have got no answer.
+  // Call this regularly. Wakes the requests whose question failed, so that they ask again.
   void look_after();
 
  private:

@@ -107,7 +107,7 @@ class Scheduler {
   AwaitedKeys& keys() { return keys_; }
   // For blocked reads of the history, whose names may be patterns.
   PubSub& names() { return names_; }
-  // Call this for every change that the loop's feed passes.
+  // Call this with each change from the loop's feed.
   void changed(const command::HistoryEvent& event);
   // The feed skipped changes.
   void note_gap();

@@ -1,5 +1,5 @@
-// WaitingLines: the clients in blocking writes, by key, on this client loop and on all others
-// of the cluster, and who is next. It does no I/O. Used by the loop's thread only.
+// WaitingLines: tracks the clients in blocking writes, by key, across all client loops of the
+// cluster, and picks the next one to serve. It does no I/O. Used by the loop's thread only.
 //
 // The tries of one loop reach the log in the order in which they are sent, but those of different
 // loops race. So a waiter behind one of another loop is only tried if the key has enough for both.
