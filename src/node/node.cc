@@ -207,6 +207,7 @@ Status Node::open_storage() {
   if (!incarnation) return tl::unexpected(incarnation.error());
   if (Status s = begin_promises(); !s) return s;
   recovered.defends_ms = promised_ms_;
+  state_.loading.begin_replay();
   replayed_from_ = state.applied.index;
   replayed_to_ = known_committed(recovered, state);
   replay_reader_ = std::make_unique<replica::ReplayReader>(*store_, state_,

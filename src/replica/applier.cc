@@ -218,6 +218,7 @@ void Applier::install(Install& request) {
   }
   CHECK(replaced->applied == snapshot.meta.last, "the snapshot is not what it was said to be");
   Published after = published_of_store();
+  if (state_.loading.replays()) state_.loading.note_replayed(after.revision);
   if (command::AuditRecorder* audit = executor_.audit()) {
     audit->jumped({after.index.value(), after.items_done}, clock_.wall_ms(), after.history.last,
                   "this node has received a snapshot");
@@ -239,12 +240,17 @@ size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
   // in a later entry.
   const uint64_t listeners = state_.interest.version();
   const bool wanted = state_.interest.any();
+  // The loading may end as soon as these entries are published, and they are old all the same.
+  replays_ = state_.loading.replays();
+  const auto notifies = [this](const std::atomic<bool>& option) {
+    return !replays_ && option.load(std::memory_order_relaxed);
+  };
   // Without a history, dropped events could not be read back, so nothing is dropped.
   LiveEvents live(keeps_history() ? &state_.interest : nullptr,
-                  {.misses = state_.notifies_misses.load(std::memory_order_relaxed),
-                   .new_keys = state_.notifies_new_keys.load(std::memory_order_relaxed),
-                   .replaced_values = state_.notifies_replaced.load(std::memory_order_relaxed),
-                   .hash_fields = state_.notifies_fields.load(std::memory_order_relaxed)});
+                  {.misses = notifies(state_.notifies_misses),
+                   .new_keys = notifies(state_.notifies_new_keys),
+                   .replaced_values = notifies(state_.notifies_replaced),
+                   .hash_fields = notifies(state_.notifies_fields)});
   live.after = state_.revision.load(std::memory_order_relaxed);
   outcomes_.clear();
   slow_.clear();
@@ -267,6 +273,7 @@ size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
     if (executor_.take_shared_changed()) state_.shared_version.fetch_add(1);
     publish(executed_);
     for (command::ScriptMessage& message : executor_.take_messages()) {
+      if (replays_) continue;
       clients_.published(std::move(message.channel), std::move(message.text), message.shard);
     }
     done += attempted->entries;
@@ -339,6 +346,7 @@ std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBa
     return std::nullopt;
   }
   show_up_to(done.part ? executed_.index.next() : executed_.index);
+  if (replays_) state_.loading.note_replayed(executed_.revision);
   if (!transaction.commit()) return std::nullopt;
   return done;
 }

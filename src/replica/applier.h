@@ -154,6 +154,7 @@ class Applier final : public Stage {
   bool skipped_enough_ = false;  // see NodeState::rebuild_log_bytes
   raft::Index early_from_;       // after a rollback, early executions pause until this entry
   Published executed_;           // the state after the current transaction
+  bool replays_ = false;         // the current entries are old; see Loading::replays()
   // Results of the current entries. They are kept only if the transaction commits.
   std::vector<std::pair<const BatchOrigin*, BatchOutcome>> outcomes_;
   BatchOutcome begun_;          // of the current entry, parts of which may already be committed

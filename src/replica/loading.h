@@ -1,6 +1,6 @@
 // Loading: how much of its log a starting node has replayed, and how far its preparation is after
 // that (node/preparation.h). Until both have finished, clients get the answer -LOADING, as from a
-// Redis that is reading its data. Written by the control loop; read by any thread.
+// Redis that is reading its data. The control loop begins and ends it; any thread may read it.
 #pragma once
 
 #include <atomic>
@@ -14,9 +14,20 @@ namespace kvorum::replica {
 
 class Loading {
  public:
-  // Starts with the entry after `from` and ends with `to`.
+  // Before the first entry is executed. What is executed from now until end() is old, so its
+  // messages and changes are not announced again.
+  void begin_replay() { replays_.store(true); }
+  bool replays() const { return replays_.load(); }
+  // The applier calls this before it commits such changes, since a loop may then read them.
+  void note_replayed(uint64_t revision) { replayed_revision_.store(revision); }
+  bool was_replayed(uint64_t revision) const { return revision <= replayed_revision_.load(); }
+
+  // The replay takes so long that clients are told. It is of the entries after `from`, up to `to`.
   void begin(uint64_t from, uint64_t to, Monotonic now, UnixMillis wall);
-  void end() { active_.store(false); }
+  void end() {
+    replays_.store(false);
+    active_.store(false);
+  }
   bool active() const { return active_.load(std::memory_order_relaxed); }
   void begin_preparation(Monotonic now, UnixMillis wall);
   void set_prepared(uint64_t percent) { prepared_percent_.store(percent); }
@@ -36,6 +47,8 @@ class Loading {
   std::string refusal(uint64_t applied, Monotonic now) const;
 
  private:
+  std::atomic<bool> replays_{false};
+  std::atomic<uint64_t> replayed_revision_{0};
   std::atomic<bool> active_{false};
   std::atomic<bool> abandoned_{false};
   std::atomic<bool> prepares_{false};

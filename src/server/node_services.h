@@ -92,8 +92,6 @@ struct NodeServices {
   // CLIENT PAUSE: until when (monotonic; 0 if not paused), and whether only writes are paused.
   std::atomic<int64_t> paused_until_ns{0};
   std::atomic<bool> pause_writes_only{false};
-  // The changes up to this revision were replayed at the start, so they notify nobody again.
-  std::atomic<uint64_t> replayed_revision{0};
   // The number of connections that have sent MONITOR, on all loops.
   std::atomic<uint32_t> monitors{0};
   // Used only by loop 0's thread.

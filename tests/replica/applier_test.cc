@@ -39,25 +39,31 @@ class Listener final : public NoClients {
     last = live->last;
   }
   void events_skipped() override { heard.emplace_back("skipped"); }
+  void published(std::string /*channel*/, std::string message, bool /*shard*/) override {
+    messages.push_back(std::move(message));
+  }
 
   std::vector<std::string> heard;
   std::vector<uint64_t> changes;
   std::vector<std::string> replies;
+  std::vector<std::string> messages;
   EventId last;
 };
 
-// A clock that makes a client start to listen while an entry is being executed.
+// A clock that makes a client start to listen, or the loading end, while an entry is executed.
 class EventfulClock final : public Clock {
  public:
   explicit EventfulClock(NodeState& state) : state_(state) {}
   Monotonic monotonic() const override {
     if (begins_at_look > 0 && --begins_at_look == 0) state_.interest.add_all();
+    if (ends_loading) state_.loading.end();
     return Monotonic(0);
   }
   UnixMillis wall_ms() const override { return 1; }
   uint64_t wall_us() const override { return 1000; }
 
   mutable int begins_at_look = 0;
+  bool ends_loading = false;
 
  private:
   NodeState& state_;
@@ -215,6 +221,21 @@ TEST_F(ApplierTest, SaysThatEventsWereSkippedToWhoBeganToListenMeanwhile) {
   apply(batch);
   EXPECT_THAT(listener_.heard,
               ElementsAre("skipped", "done 2/1", "executed 2/2: 2", "1 events", "done 2/2"));
+}
+
+// The control loop may end the loading before the applier has told the loops of its last entries.
+TEST_F(ApplierTest, CountsTheLastEntriesOfAReplayAsOld) {
+  state_.loading.begin_replay();
+  clock_.ends_loading = true;
+  for (const std::string_view message : {"old", "new"}) {
+    command::BatchBuilder batch;
+    add(batch, {"SET", "a", message});
+    add(batch, {"EVAL", "redis.call('PUBLISH', 'news', ARGV[1])", "0", message});
+    apply(batch);
+  }
+  EXPECT_THAT(listener_.messages, ElementsAre("new"));
+  EXPECT_TRUE(state_.loading.was_replayed(1));
+  EXPECT_FALSE(state_.loading.was_replayed(2));
 }
 
 class FilteringApplierTest : public ApplierTest {

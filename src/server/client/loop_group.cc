@@ -101,7 +101,6 @@ void LoopGroup::batch_executed(uint32_t loop, uint64_t batch,
 }
 
 void LoopGroup::events(std::shared_ptr<const replica::LiveEvents> events) {
-  note_replay();
   for (auto& loop : loops_) loop->post_events(events);
 }
 
@@ -110,7 +109,6 @@ void LoopGroup::read_granted(uint32_t loop, uint64_t context, bool granted, raft
 }
 
 void LoopGroup::applied_moved(raft::Index index) {
-  note_replay();
   messages_->post_applied(index);
   for (auto& loop : loops_) loop->post_applied(index);
 }
@@ -119,13 +117,8 @@ void LoopGroup::events_skipped() {
   for (auto& loop : loops_) loop->post(ClientLoop::EventsSkipped{});
 }
 
-// Clients may subscribe while the log is replayed, but its messages and changes are old.
-void LoopGroup::note_replay() {
-  if (node_->state.loading.active()) node_->replayed_revision.store(node_->state.revision.load());
-}
-
 void LoopGroup::published(std::string channel, std::string message, bool shard) {
-  if (!node_->state.loading.active()) messages_->post_from_script({channel, message, shard});
+  messages_->post_from_script({channel, message, shard});
 }
 
 void LoopGroup::from_peer(raft::NodeId from, peer::Message message) {

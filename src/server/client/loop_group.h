@@ -74,7 +74,6 @@ class LoopGroup final : public Loops {
 
  private:
   void heard(raft::NodeId from, Note note);
-  void note_replay();
   bool messages_are_out();
 
   NodeServices* node_ = nullptr;

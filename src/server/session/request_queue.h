@@ -44,6 +44,7 @@ enum class Awaited : uint8_t {
   kMoves,     // see MoveChains
   kRoom,      // among the loop's writes in flight
   kEndOfPause,
+  kEndOfReplay,
   kLogin,  // see FailedLogins
 };
 

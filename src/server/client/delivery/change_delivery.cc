@@ -162,8 +162,7 @@ void ChangeDelivery::mark(Subscription& subscription, WatchMark mark, EventId id
 void ChangeDelivery::passed(const command::HistoryEvent& event) {
   tracking_.passed(event);
   scheduler_.changed(event);
-  if (event.id.revision > loop_.node.replayed_revision.load(std::memory_order_relaxed))
-    notify_keyspace(event);
+  if (!loop_.node.state.loading.was_replayed(event.id.revision)) notify_keyspace(event);
 }
 
 void ChangeDelivery::notice(const command::HistoryEvent& notice) {

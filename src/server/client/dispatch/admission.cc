@@ -14,7 +14,7 @@ namespace kvorum::server {
 
 namespace {
 
-// For what has no event: a login's gate opens, or the leader is lost.
+// For what has no event: a login's gate opens, the replay ends, or the leader is lost.
 constexpr std::chrono::milliseconds kAdmissionPeriod{100};
 constexpr std::chrono::seconds kLoginWaitMax{30};
 // A client that has ended its input has probably left, and only takes the place of others.
@@ -121,6 +121,11 @@ Verdict Admission::until_room(Session& session, const Call& call) {
 Verdict Admission::until_end_of_pause(Session& session) {
   session.deadlines.note_progress();
   scheduler_.suspend(session, Awaited::kEndOfPause, Monotonic(loop_.node.paused_until_ns.load()));
+  return Verdict::kWait;
+}
+
+Verdict Admission::until_end_of_replay(Session& session) {
+  scheduler_.suspend(session, Awaited::kEndOfReplay, loop_.now() + kAdmissionPeriod);
   return Verdict::kWait;
 }
 

@@ -37,6 +37,7 @@ class Admission {
   Verdict until_read_point(Session& session, const Call& call);
   Verdict until_room(Session& session, const Call& call);
   Verdict until_end_of_pause(Session& session);
+  Verdict until_end_of_replay(Session& session);
 
  private:
   std::optional<Verdict> before_stalled_write(Session& session, const Call& call);

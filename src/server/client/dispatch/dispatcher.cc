@@ -149,8 +149,8 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   if (!session.requests.empty() && needs_empty_queue(session, call)) return Verdict::kWait;
   if (waits_without_deadline(session, call)) {
     session.deadlines.note_progress();
-    const bool may_lack_data = node_.state.loading.active() || users_.are_preliminary();
-    if (may_lack_data && session.input.command_end > session.read_point.granted_to) {
+    if (node_.state.loading.active()) return admission_.until_end_of_replay(session);
+    if (users_.are_preliminary() && session.input.command_end > session.read_point.granted_to) {
       return admission_.until_read_point(session, call);
     }
   }
