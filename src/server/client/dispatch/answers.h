@@ -5,6 +5,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "net/connection.h"
 #include "server/client/client_context.h"
@@ -56,9 +57,15 @@ class Answers {
   void account(Session& session, const Call& call, std::string_view reply);
   void account(Session& session, const Call& call, std::string_view reply, Monotonic elapsed);
 
-  // Whether a reply of this size may share its bytes with equal ones. A shared copy counts whole
-  // until it is sent, which would outlast the exemption of an oversized reply (MemoryShare).
-  bool may_share(size_t bytes) const { return bytes <= reply_bytes_max(context_.config()); }
+  // Sends a finished reply, which shares its bytes with equal ones. An oversized one does not: a
+  // shared copy counts whole until it is sent, and so would outlast its exemption (MemoryShare).
+  template <class Text>
+  void send(Session& session, Text&& reply) {
+    if (reply.size() <= reply_bytes_max(context_.config())) {
+      return session.connection->send_common(std::forward<Text>(reply));
+    }
+    session.connection->send(std::string(std::forward<Text>(reply)));
+  }
 
   // For COMMANDLOG. account() measures the replies that it gets. The call of a later reply may
   // lack its arguments.

@@ -158,13 +158,7 @@ void QueuedReplies::send(Session& session, OpenRequest& request, const WriteTarg
 
 void QueuedReplies::send_plain(Session& session, const WriteTarget& target,
                                const WriteReply& reply) {
-  if (!target.silent) {
-    if (answers_.may_share(reply.bytes.size())) {
-      session.connection->send_common(reply.bytes);
-    } else {
-      session.connection->out().append(reply.bytes);
-    }
-  }
+  if (!target.silent) answers_.send(session, std::string_view(reply.bytes));
   if (reply.riders != nullptr && !target.transaction) {
     riders_.account(session, reply);
   } else {

@@ -86,11 +86,7 @@ bool TransactionReplies::assemble(Session& session) {
     if (session.requests.is_held_up()) return false;
   }
   answers_.measure_reply(session, {exec_, {}}, running.reply.size());
-  if (answers_.may_share(running.reply.size())) {
-    session.connection->send_common(std::move(running.reply));
-  } else {
-    session.connection->send(std::move(running.reply));
-  }
+  answers_.send(session, std::move(running.reply));
   answers_.account_scripts(session, running.scripts, running.reached);
   const WriteReference write = running.write;
   session.running.reset();
