@@ -109,7 +109,8 @@ struct UsualExtents {
 
 // jemalloc aligns the blocks for its own records to large pages. Addresses that cannot be written
 // do not count towards `ulimit -d`, so they can hold the place.
-void* map_aligned_overflow(size_t bytes, size_t alignment) {
+void* map_overflow(size_t bytes, size_t alignment) {
+  if (alignment <= static_cast<size_t>(getpagesize())) return overflow::map(nullptr, bytes);
   constexpr int kReserving = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
   void* const range = mmap(nullptr, bytes + alignment, PROT_NONE, kReserving, -1, 0);
   if (range == MAP_FAILED) return nullptr;
@@ -132,18 +133,15 @@ void* map_extent(extent_hooks_t*, void* address, size_t bytes, size_t alignment,
     *commit = false;
     return ahead;
   }
-  const bool aligned = alignment > static_cast<size_t>(getpagesize());
   const auto from_file = [&] {
-    return address == nullptr && !aligned ? overflow::map(nullptr, bytes) : nullptr;
+    return address == nullptr ? map_overflow(bytes, alignment) : nullptr;
   };
   if (overflow::is_needed_for(bytes)) {
     // A block that cannot grow in place is moved.
     if (void* const memory = from_file(); memory != nullptr || address != nullptr) return memory;
   }
   void* const memory = ordinary();
-  if (memory == nullptr) {
-    return address == nullptr && aligned ? map_aligned_overflow(bytes, alignment) : from_file();
-  }
+  if (memory == nullptr) return from_file();
   overflow::count_ordinary(static_cast<int64_t>(bytes));
   return memory;
 }
