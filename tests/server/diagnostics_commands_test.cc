@@ -70,6 +70,9 @@ TEST_P(Diagnosis, CommandDescribesTheTable) {
   EXPECT_GT(client_.run("COMMAND", "LIST").elements.size(), static_cast<size_t>(count) + 30);
   EXPECT_EQ(client_.run("COMMAND", "INFO", "get", "client|list").elements.size(), 2u);
   EXPECT_EQ(client_.run("COMMAND", "DOCS", "get").elements.size(), 2u);
+  // No client can send this row of the log.
+  EXPECT_EQ(client_.text("COMMAND", "INFO", "logpublish"), "[(nil)]");
+  EXPECT_EQ(client_.text("COMMAND", "DOCS", "logpublish"), "[]");
   EXPECT_EQ(client_.run("COMMAND", "DOCS").elements.size(), static_cast<size_t>(2 * count));
   EXPECT_EQ(client_.text("COMMAND", "GETKEYS", "MSET", "a", "1", "b", "2"), "[\"a\", \"b\"]");
   EXPECT_FALSE(client_.run("COMMAND", "GETKEYSANDFLAGS", "GET", "a").is_error());

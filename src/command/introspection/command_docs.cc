@@ -94,7 +94,7 @@ void command_docs(const CommandTable& table, Args args, ReplyWriter& reply) {
   } else {
     for (std::string_view name : args.subspan(2)) {
       const CommandSpec* row = table.find_name(name);
-      if (row != nullptr) rows.push_back(row);
+      if (row != nullptr && !has_flag(*row, kFlagOnlyInLog)) rows.push_back(row);
     }
   }
   reply.map(rows.size());

@@ -157,7 +157,8 @@ void command_info(const CommandTable& table, Args args, ReplyWriter& reply) {
   reply.array(args.size() - 2);
   for (std::string_view name : args.subspan(2)) {
     const CommandSpec* row = table.find_name(name);
-    row != nullptr ? write_info(table, *row, reply) : reply.null();
+    const bool is_command = row != nullptr && !has_flag(*row, kFlagOnlyInLog);
+    is_command ? write_info(table, *row, reply) : reply.null();
   }
 }
 
