@@ -247,6 +247,7 @@ TEST_F(ReadPointsTest, AreAskedForAgainUntilTheirTimeIsOver) {
     points_.answered(read(100), false, {});
     pass(1s);
     points_.look_after();
+    EXPECT_THAT(std::exchange(resumed_, {}), ElementsAre(7));
     retry_read();
   }
   EXPECT_EQ(asked_.size(), 5U);
