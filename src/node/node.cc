@@ -207,12 +207,14 @@ Status Node::open_storage() {
   if (!incarnation) return tl::unexpected(incarnation.error());
   if (Status s = begin_promises(); !s) return s;
   recovered.defends_ms = promised_ms_;
-  state_.loading.begin_replay();
   replayed_from_ = state.applied.index;
   replayed_to_ = known_committed(recovered, state);
   replay_reader_ = std::make_unique<replica::ReplayReader>(*store_, state_,
                                                            entries_up_to(recovered, replayed_to_));
+  const raft::EntryId last =
+      recovered.entries.empty() ? raft::EntryId() : recovered.entries.back()->id;
   make_stages(std::move(recovered), *incarnation);
+  applier_->set_last_recovered(last);
   if (!rebuilds()) raft_->recall(state.proposers);
   return ok();
 }

@@ -218,7 +218,6 @@ void Applier::install(Install& request) {
   }
   CHECK(replaced->applied == snapshot.meta.last, "the snapshot is not what it was said to be");
   Published after = published_of_store();
-  if (state_.loading.replays()) state_.loading.note_replayed(after.revision);
   if (command::AuditRecorder* audit = executor_.audit()) {
     audit->jumped({after.index.value(), after.items_done}, clock_.wall_ms(), after.history.last,
                   "this node has received a snapshot");
@@ -240,10 +239,13 @@ size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
   // in a later entry.
   const uint64_t listeners = state_.interest.version();
   const bool wanted = state_.interest.any();
-  // The loading may end as soon as these entries are published, and they are old all the same.
-  replays_ = state_.loading.replays();
-  const auto notifies = [this](const std::atomic<bool>& option) {
-    return !replays_ && option.load(std::memory_order_relaxed);
+  const bool replays = is_recovered(entries.front());
+  if (replays) {
+    const auto recovered = [this](const CommittedEntry& each) { return is_recovered(each); };
+    entries = Chunk(entries.begin(), std::ranges::partition_point(entries, recovered));
+  }
+  const auto notifies = [replays](const std::atomic<bool>& option) {
+    return !replays && option.load(std::memory_order_relaxed);
   };
   // Without a history, dropped events could not be read back, so nothing is dropped.
   LiveEvents live(keeps_history() ? &state_.interest : nullptr,
@@ -273,7 +275,7 @@ size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
     if (executor_.take_shared_changed()) state_.shared_version.fetch_add(1);
     publish(executed_);
     for (command::ScriptMessage& message : executor_.take_messages()) {
-      if (replays_) continue;
+      if (replays) continue;
       clients_.published(std::move(message.channel), std::move(message.text), message.shard);
     }
     done += attempted->entries;
@@ -346,9 +348,15 @@ std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBa
     return std::nullopt;
   }
   show_up_to(done.part ? executed_.index.next() : executed_.index);
-  if (replays_) state_.loading.note_replayed(executed_.revision);
+  if (is_recovered(entries.front())) state_.loading.note_replayed(executed_.revision);
   if (!transaction.commit()) return std::nullopt;
   return done;
+}
+
+// The term tells it from an entry that a later leader has put in its place.
+bool Applier::is_recovered(const CommittedEntry& committed) const {
+  const raft::EntryId id = committed.entry->id;
+  return id.index <= last_recovered_.index && id.term <= last_recovered_.term;
 }
 
 // If an entry takes long, reads can only go on once this node has committed all entries before it,

@@ -38,6 +38,9 @@ class Applier final : public Stage {
   void attach(RaftStage& raft, LogWriter& log_writer, Snapshotter& snapshotter);
   // Before the first entry is posted.
   void attach(command::AuditRecorder& audit) { executor_.set_audit(&audit); }
+  // Likewise. The log ended with this entry at the start. Subscribers may have heard of it and of
+  // those before it, so their messages and notifications are not sent again.
+  void set_last_recovered(raft::EntryId last) { last_recovered_ = last; }
   // Returns whether commands from another node could be executed here. Called from any thread.
   bool can_execute(std::string_view commands) const {
     return command::is_executable(table_, commands);
@@ -122,6 +125,7 @@ class Applier final : public Stage {
   std::optional<Attempt> attempt(Chunk entries, command::EventBatch* events,
                                  const Confirm& confirm);
   bool is_briefly_executed(const CommittedEntry& committed) const;
+  bool is_recovered(const CommittedEntry& committed) const;
   bool needs_own_transaction(const CommittedEntry& committed) const;
   void show_up_to(raft::Index index);
   command::Executed execute(const CommittedEntry& committed, storage::Transaction& transaction,
@@ -152,9 +156,9 @@ class Applier final : public Stage {
   std::vector<CommittedEntry> entries_;
   std::atomic<int> checks_{0};   // checks whose view is still open
   bool skipped_enough_ = false;  // see NodeState::rebuild_log_bytes
-  raft::Index early_from_;       // after a rollback, early executions pause until this entry
-  Published executed_;           // the state after the current transaction
-  bool replays_ = false;         // the current entries are old; see Loading::replays()
+  raft::EntryId last_recovered_;
+  raft::Index early_from_;  // after a rollback, early executions pause until this entry
+  Published executed_;      // the state after the current transaction
   // Results of the current entries. They are kept only if the transaction commits.
   std::vector<std::pair<const BatchOrigin*, BatchOutcome>> outcomes_;
   BatchOutcome begun_;          // of the current entry, parts of which may already be committed

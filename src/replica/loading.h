@@ -14,20 +14,14 @@ namespace kvorum::replica {
 
 class Loading {
  public:
-  // Before the first entry is executed. What is executed from now until end() is old, so its
-  // messages and changes are not announced again.
-  void begin_replay() { replays_.store(true); }
-  bool replays() const { return replays_.load(); }
-  // The applier calls this before it commits such changes, since a loop may then read them.
+  // The changes up to this revision are of entries from before the start, and notify nobody again.
+  // The applier says so before it commits them, since a loop may then read them.
   void note_replayed(uint64_t revision) { replayed_revision_.store(revision); }
   bool was_replayed(uint64_t revision) const { return revision <= replayed_revision_.load(); }
 
   // The replay takes so long that clients are told. It is of the entries after `from`, up to `to`.
   void begin(uint64_t from, uint64_t to, Monotonic now, UnixMillis wall);
-  void end() {
-    replays_.store(false);
-    active_.store(false);
-  }
+  void end() { active_.store(false); }
   bool active() const { return active_.load(std::memory_order_relaxed); }
   void begin_preparation(Monotonic now, UnixMillis wall);
   void set_prepared(uint64_t percent) { prepared_percent_.store(percent); }
@@ -47,7 +41,6 @@ class Loading {
   std::string refusal(uint64_t applied, Monotonic now) const;
 
  private:
-  std::atomic<bool> replays_{false};
   std::atomic<uint64_t> replayed_revision_{0};
   std::atomic<bool> active_{false};
   std::atomic<bool> abandoned_{false};

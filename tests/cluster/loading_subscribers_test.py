@@ -6,7 +6,7 @@ import shutil
 import time
 import unittest
 
-from nodes import WAIT_SECONDS, harness
+from nodes import WAIT_SECONDS, Cluster, harness
 
 # It takes long to execute, but only a few bytes in the log.
 SLOW = "redis.call('INCR', 'calls') redis.call('PUBLISH', 'news', 'old') for i = 1, 5e6 do end"
@@ -134,6 +134,25 @@ class OnKvorum(Cases, unittest.TestCase):
         client.call("SET", "calls", "the first change")
         for watcher in key, pattern:
             self.assertIn(b"the first change", watcher.read()[-1])
+
+
+class InACluster(unittest.TestCase):
+    def test_the_last_entries_before_a_crash_are_not_announced_again(self):
+        """A member does not know at its start that they were committed."""
+        script = "redis.call('SET', ARGV[1], 1) return redis.call('PUBLISH', 'news', ARGV[1])"
+        cluster = self.enterContext(Cluster(3, NOTIFY, proxied=False))
+        node = cluster.wait_leader()
+        for number in range(5):
+            node.call("EVAL", script, 0, f"old{number}")
+        cluster.wait_caught_up()
+        for each in cluster.nodes:
+            each.kill()
+        node.start()
+        subscriber = self.enterContext(harness.Client(node.port, timeout=WAIT_SECONDS))
+        subscriber.call("PSUBSCRIBE", "*")
+        cluster.restart_dead()
+        cluster.write("new", 1)
+        self.assertEqual(subscriber.read()[-2:], [b"__keyspace@0__:new", b"set"])
 
 
 if __name__ == "__main__":

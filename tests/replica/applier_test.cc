@@ -50,20 +50,18 @@ class Listener final : public NoClients {
   EventId last;
 };
 
-// A clock that makes a client start to listen, or the loading end, while an entry is executed.
+// A clock that makes a client start to listen while an entry is being executed.
 class EventfulClock final : public Clock {
  public:
   explicit EventfulClock(NodeState& state) : state_(state) {}
   Monotonic monotonic() const override {
     if (begins_at_look > 0 && --begins_at_look == 0) state_.interest.add_all();
-    if (ends_loading) state_.loading.end();
     return Monotonic(0);
   }
   UnixMillis wall_ms() const override { return 1; }
   uint64_t wall_us() const override { return 1000; }
 
   mutable int begins_at_look = 0;
-  bool ends_loading = false;
 
  private:
   NodeState& state_;
@@ -223,19 +221,32 @@ TEST_F(ApplierTest, SaysThatEventsWereSkippedToWhoBeganToListenMeanwhile) {
               ElementsAre("skipped", "done 2/1", "executed 2/2: 2", "1 events", "done 2/2"));
 }
 
-// The control loop may end the loading before the applier has told the loops of its last entries.
-TEST_F(ApplierTest, CountsTheLastEntriesOfAReplayAsOld) {
-  state_.loading.begin_replay();
-  clock_.ends_loading = true;
-  for (const std::string_view message : {"old", "new"}) {
+class ReplayingApplierTest : public ApplierTest {
+ protected:
+  static command::BatchBuilder set_and_publish(std::string_view text) {
     command::BatchBuilder batch;
-    add(batch, {"SET", "a", message});
-    add(batch, {"EVAL", "redis.call('PUBLISH', 'news', ARGV[1])", "0", message});
-    apply(batch);
+    add(batch, {"SET", "a", text});
+    add(batch, {"EVAL", "redis.call('PUBLISH', 'news', ARGV[1])", "0", text});
+    return batch;
   }
-  EXPECT_THAT(listener_.messages, ElementsAre("new"));
+
+  command::BatchBuilder first_ = set_and_publish("first");
+  command::BatchBuilder second_ = set_and_publish("second");
+};
+
+TEST_F(ReplayingApplierTest, AnnouncesOnlyTheEntriesFromAfterTheStart) {
+  applier_.set_last_recovered({raft::Term(1), raft::Index(1)});
+  apply(first_, second_);
+  EXPECT_THAT(listener_.messages, ElementsAre("second"));
   EXPECT_TRUE(state_.loading.was_replayed(1));
   EXPECT_FALSE(state_.loading.was_replayed(2));
+}
+
+TEST_F(ReplayingApplierTest, AnnouncesEntriesThatReplaceRecoveredOnes) {
+  applier_.set_last_recovered({raft::Term(0), raft::Index(2)});
+  apply(first_, second_);
+  EXPECT_THAT(listener_.messages, ElementsAre("first", "second"));
+  EXPECT_FALSE(state_.loading.was_replayed(1));
 }
 
 class FilteringApplierTest : public ApplierTest {
