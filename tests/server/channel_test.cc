@@ -3,8 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <random>
 #include <string>
@@ -83,6 +85,39 @@ TEST(LoopChannel, DeliversNotesOnceAndInOrderAlthoughPacketsAreLost) {
   ASSERT_EQ(two.heard.size(), kNotes);
   for (size_t i = 0; i < kNotes; ++i) EXPECT_EQ(two.heard[i].body, std::to_string(i));
   EXPECT_TRUE(one.sent.empty() && two.sent.empty()) << "a settled link is silent";
+}
+
+TEST(LoopChannel, SendsALargeNoteOnceAlthoughTheBulkConnectionIsSlow) {
+  ManualClock clock;
+  ChannelEnd one(1, clock, kFeatureLevelMax);
+  ChannelEnd two(2, clock, kFeatureLevelMax);
+  const auto is_bulk = [](const peer::Message& message) {
+    return std::get<peer::LoopMessage>(message).bulk;
+  };
+  const auto exchange = [&](bool with_bulk) {
+    for (auto [from, to] : {std::pair(&one, &two), std::pair(&two, &one)}) {
+      std::stable_partition(from->sent.begin(), from->sent.end(), std::not_fn(is_bulk));
+      while (!from->sent.empty() && (with_bulk || !is_bulk(from->sent.front())))
+        from->deliver_to(*to);
+      clock.advance_ms(50);
+      to->channel.look_after();
+    }
+  };
+  const std::string large(10 * kOrderedNoteBytesMax, 'k');
+  one.channel.broadcast({NoteKind::kRedirects, large});
+  for (int i = 0; i < 20; ++i) {
+    one.channel.broadcast({NoteKind::kRedirects, "small"});
+    exchange(false);
+  }
+  size_t waiting = 0;
+  for (const peer::Message& each : one.sent)
+    waiting += std::get<peer::LoopMessage>(each).body.size();
+  EXPECT_LT(waiting, 2 * large.size());
+
+  for (int i = 0; i < 3; ++i) exchange(true);
+  EXPECT_EQ(two.heard.size(), 21U);
+  one.channel.broadcast({NoteKind::kRedirects, "small"});
+  EXPECT_FALSE(is_bulk(one.sent.back())) << "it need not wait behind entries any more";
 }
 
 TEST(LoopChannel, CarriesEveryKindOfNoteAtEveryLevel) {

@@ -43,9 +43,8 @@ void LoopChannel::transmit(raft::NodeId to, Note note, bool later) {
     later ? self_.peers.send_later(to, std::move(message))
           : self_.peers.send(to, std::move(message));
   };
-  // A member that has not applied the level yet answers a packet all the same.
   const FeatureLevel level = self_.level.load();
-  if (!level.has_loop_channel() && note.kind != NoteKind::kLink) {
+  if (!level.has_loop_channel()) {
     for (peer::Message& each : to_old_form(std::move(note), self_.id, level)) pass(std::move(each));
     return;
   }
@@ -76,11 +75,12 @@ void LoopChannel::work_on(raft::NodeId member, Note& note, Monotonic now) {
   auto found = links_.find(member);
   if (found == links_.end())
     found = links_.try_emplace(member, (self_.run | 1) + 2 * links_made_++).first;
+  ReliableLink& link = found->second.reliable;
   if (note.kind != NoteKind::kLink) {
     note.body.insert(0, 1, static_cast<char>(note.kind));
-    return found->second.add(std::make_shared<const std::string>(std::move(note.body)), now);
+    return link.add(std::make_shared<const std::string>(std::move(note.body)), now);
   }
-  const std::optional<ReliableLink::Arrival> arrival = found->second.read(note.body, now);
+  const std::optional<ReliableLink::Arrival> arrival = link.read(note.body, now);
   if (!arrival) return;
   for (const std::string_view item : arrival->items) {
     if (item.empty() || !takes_link(static_cast<NoteKind>(item[0]))) continue;
@@ -101,15 +101,25 @@ bool LoopChannel::drain() {
     });
   }
   inbox_.clear();
-  for (auto& [member, link] : links_) {
-    link.trim(now);
-    while (!link.is_settled() && link.has_packet(now) && self_.peers.reaches(member)) {
-      Note packet;
-      link.write(packet.body, now);
-      transmit(member, std::move(packet), false);
-    }
-  }
+  for (auto& [member, link] : links_) send_packets(member, link, now);
   return true;
+}
+
+// At any level, since a member that has not applied the newest one yet must answer packets too.
+// Small packets follow a large one on its connection. If they overtook it, the receiver would take
+// it for lost, and it would be sent again for each of them.
+void LoopChannel::send_packets(raft::NodeId to, Link& link, Monotonic now) {
+  ReliableLink& reliable = link.reliable;
+  reliable.trim(now);
+  while (!reliable.is_settled() && reliable.has_packet(now) && self_.peers.reaches(to)) {
+    std::string packet;
+    reliable.write(packet, now);
+    const bool bulk =
+        packet.size() > kOrderedNoteBytesMax || reliable.acknowledged() < link.bulk_to;
+    if (bulk) link.bulk_to = reliable.end();
+    self_.peers.send(
+        to, peer::LoopMessage{static_cast<uint8_t>(NoteKind::kLink), bulk, std::move(packet)});
+  }
 }
 
 }  // namespace kvorum::server

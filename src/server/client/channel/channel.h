@@ -55,7 +55,15 @@ class LoopChannel final : private Stage {
     Note note;
   };
 
+  struct Link {
+    explicit Link(uint64_t id) : reliable(id) {}
+
+    ReliableLink reliable;
+    uint64_t bulk_to = 0;  // the items before this position may be on the bulk connection
+  };
+
   bool drain() override;
+  void send_packets(raft::NodeId to, Link& link, Monotonic now);
   void transmit(raft::NodeId to, Note note, bool later);
   void work_on(raft::NodeId member, Note& note, Monotonic now);
 
@@ -64,7 +72,7 @@ class LoopChannel final : private Stage {
   InlineWaker waker_;
   Mailbox<Work> mailbox_{kUnboundedMailbox, waker_};
   std::vector<Work> inbox_;
-  std::map<raft::NodeId, ReliableLink> links_;
+  std::map<raft::NodeId, Link> links_;
   uint64_t links_made_ = 0;
 };
 
