@@ -95,6 +95,20 @@ class Cases:
             self.assertEqual({type(reply) for reply in replies[2::3]}, {harness.ReplyError})
             self.expect(commands)
 
+    def test_a_message_reaches_a_subscription_of_its_own_transaction(self):
+        client = self.connect(self.servers[0])
+        client.call("HELLO", 3)
+        script = ("EVAL", WRITES_TOO, 1, "n", "PUBLISH", "other", "of the script")
+        for command in MULTI, ("SUBSCRIBE", "own"), ("PUBLISH", "own", "text"), script:
+            client.call(*command)
+        client.socket.sendall(b"EXEC\r\nECHO end\r\n")
+        received = b""
+        while not (b"$4\r\ntext" in received and b"$3\r\nend" in received):
+            part = client.socket.recv(4096)
+            self.assertTrue(part, received)
+            received += part
+        self.assertIn(b"message\r\n$3\r\nown\r\n$4\r\ntext", received)
+
     def test_a_transaction_that_watch_aborts_publishes_nothing(self):
         other = self.connect(self.servers[0])
         for server, ways in itertools.product(self.servers, (WAYS, WAYS[:2])):

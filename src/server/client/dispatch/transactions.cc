@@ -217,17 +217,21 @@ void Transactions::execute(ClientContext& client) {
 }
 
 // A script publishes when its entry is applied, and a local PUBLISH only afterwards. So one that
-// precedes such a script goes into the entry too.
+// precedes such a script goes into the entry too, unless it must wait for a change to the client's
+// own subscriptions.
 void Transactions::log_early_messages(std::vector<QueuedCommand>& commands) {
   const auto publishes = [](const QueuedCommand& queued) {
     return has_flag(*queued.spec, command::kFlagPublishes);
   };
   if (!context_.feature_level().has_logged_messages() || std::ranges::none_of(commands, publishes))
     return;
+  const auto subscribing = std::ranges::find_if(commands, [](const QueuedCommand& queued) {
+    return subscribes(*queued.spec) || queued.spec->role == command::Role::kUnsubscribe;
+  });
   bool script_follows = false;
-  for (size_t i = commands.size(); i-- > 0;) {
-    QueuedCommand& queued = commands[i];
-    if (script_follows && publishes(queued)) {
+  for (auto next = commands.end(); next != commands.begin();) {
+    QueuedCommand& queued = *--next;
+    if (script_follows && publishes(queued) && next < subscribing) {
       queued.args[0] = fmt::format("{}{}", command::kLoggedPrefix, queued.spec->name);
       queued.spec = context_.node.table.find_name(queued.args[0]);
     } else if (!script_follows && runs_script(*queued.spec) && changes_data(queued)) {
