@@ -19,7 +19,9 @@ WRITE, READ = "write", "read"
 SINGLE = [(WRITE, [("INCR", "n")]), (READ, [("GET", "k")])]
 TRANSACTIONS = [(WRITE, [MULTI, ("INCR", "n"), EXEC]), (READ, [MULTI, ("GET", "k"), EXEC])]
 SCRIPTS = [(WRITE, [("EVAL", WRITES, 1, "n")]), (READ, [("EVAL_RO", READS, 1, "k")])]
+POP = (WRITE, [("BLPOP", "empty", 0)])
 PIPELINES = {
+    "users first": [(WRITE, [("ACL", "SETUSER", "someone", "off")])] * ROUNDS + SINGLE,
     "single commands": SINGLE * ROUNDS,
     "reads first": SINGLE[::-1] * ROUNDS,
     "transactions": TRANSACTIONS * ROUNDS,
@@ -58,22 +60,43 @@ class PipelineTimeouts(unittest.TestCase):
             else:
                 self.assertRegex(str(reply), "^(CLUSTERDOWN|TRYAGAIN) ")
 
+    def leave_alone(self, cluster, node):
+        for other in cluster.nodes:
+            if other is not node:
+                other.kill()
+        harness.wait_until(lambda: (node.status() or {}).get("leader") == 0, "there is no leader")
+
+    def test_a_pop_behind_a_waiter_is_refused_too_and_the_waiter_stays(self):
+        cluster = self.enterContext(Cluster(3, OPTIONS, proxied=False))
+        node = cluster.follower()
+        waiter, newcomer = self.connect(node, "LEASE"), self.connect(node, "LEASE")
+        waiter.send("BLPOP", "jobs", 0)
+        harness.wait_until(lambda: b"blocked_clients:1" in node.call("INFO"), "it waits")
+        node.call("SET", "behind its first try", 1)
+        self.leave_alone(cluster, node)
+        newcomer.send("BLPOP", "jobs", 0)
+        self.assertRegex(str(newcomer.reply()), "^CLUSTERDOWN ")
+        cluster.restore()
+        cluster.write("k", "new")
+        node.call("RPUSH", "jobs", "job")
+        self.assertEqual(waiter.reply(), [b"jobs", b"job"])
+
     def test_a_mixed_pipeline_is_answered_within_one_timeout(self):
         cluster = self.enterContext(Cluster(3, OPTIONS, proxied=False))
         cluster.write("k", "old")
         cluster.wait_caught_up()
         node = cluster.follower()
-        for other in cluster.nodes:
-            if other is not node:
-                other.kill()
-        harness.wait_until(lambda: (node.status() or {}).get("leader") == 0, "there is no leader")
+        self.leave_alone(cluster, node)
         clients = []
-        for level, (name, groups) in itertools.product(("LEASE", "EVENTUAL"), PIPELINES.items()):
+        cases = list(itertools.product(("LEASE", "EVENTUAL"), PIPELINES.items()))
+        # At EVENTUAL, a pop that finds nothing simply waits.
+        cases.append(("LEASE", ("pops first", [POP] * ROUNDS + SINGLE)))
+        for level, (name, groups) in cases:
             with self.subTest(name, level=level):
                 client = self.connect(node, level)
                 self.expect_refusals(client, level, groups)
                 clients.append(client)
-        self.assertEqual(len(clients), 2 * len(PIPELINES), "pipelines that were answered")
+        self.assertEqual(len(clients), len(cases), "pipelines that were answered")
 
         cluster.restore()
         cluster.write("k", "new")

@@ -185,6 +185,7 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
     Session* session = sessions().find(target.slot, target.session_id);
     if (target.changes_users) {
       if (session != nullptr) users_.change_answered(*session, reply.bytes);
+      if (session != nullptr && reply.timed_out) session->deadlines.stall(session->input.received);
       Reply message{{{target.slot, target.session_id}, target.request}, std::string(reply.bytes)};
       return handle(message);
     }

@@ -425,6 +425,9 @@ Verdict Dispatcher::run_transaction(Session& session, const Call& call) {
 }
 
 Verdict Dispatcher::run_local(Session& session, const Call& call) {
+  if (call.is(Role::kChangesUsers)) {
+    if (const std::optional<Verdict> held = admission_.before_write(session, call)) return *held;
+  }
   if (reads_store(*call.spec) || subscribes_to(is_state_channel, session, call)) {
     if (const std::optional<Verdict> held = admission_.before_read(session, call)) return *held;
   } else if (needs_read_point(session, call)) {

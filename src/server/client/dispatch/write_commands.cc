@@ -66,11 +66,12 @@ void WriteCommands::send(Session& session, const Call& call, uint64_t handled) {
 }
 
 // Behind other waiters, a blocking write is only tried for a key that has something on this node.
-// So the node must have what was acknowledged. If no leader answers, the client simply waits.
+// So the node must have what was acknowledged. If it lags for too long, the client simply waits.
+// Without a leader, it is refused like the first in line.
 bool WriteCommands::needs_read_point(const Session& session, const Call& call) const {
   const NodeServices& node = context_.node;
-  return node.state.leader_id.load() != 0 &&
-         session.input.command_end > session.deadlines.expired_to &&
+  const bool has_waited = session.input.command_end <= session.deadlines.expired_to;
+  return (!has_waited || node.state.leader_id.load() == 0) &&
          !may_read(session, node.state, node.clock) &&
          blocked_.could_overtake(*call.spec, call.args);
 }

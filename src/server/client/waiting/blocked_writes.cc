@@ -325,6 +325,8 @@ void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
     scheduler_.finish_cancelled(taker.request);
   } else {
     if (reply.bytes.starts_with('-')) loop_.stats.note_error(reply.bytes);
+    if (Session* session = reply.timed_out ? loop_.sessions.find(taker.request.session) : nullptr)
+      session->deadlines.stall(session->input.received);
     scheduler_.finish(taker.request, std::string(reply.bytes));
   }
   remove(found);
