@@ -66,10 +66,12 @@ void DiskWatch::look(uint64_t bytes_min, uint64_t reserve_bytes) {
 // is not low, ordinary writes must fit, so they may take a part of the margin.
 OwnRoom DiskWatch::room_for_budget(uint64_t min_free_bytes, std::optional<uint64_t> used) const {
   const uint64_t free = std::min(room(), command::kNoLimit / 2);
-  const uint64_t above_margin = free - std::min(free, bytes_min_.load(std::memory_order_relaxed));
+  const uint64_t margin = bytes_min_.load(std::memory_order_relaxed);
+  const uint64_t above_margin = free - std::min(free, margin);
   const uint64_t of_margin = std::clamp(min_free_bytes / 4, kRoomBytesMin, kRoomOfMarginMax);
   const uint64_t spare = std::min((free - std::min(free, kNeverSpareBytes)) / 4, kSpareBytesMax);
-  return {state_.disk_low.load() ? 0 : above_margin / 2 + of_margin, spare, used};
+  return {state_.disk_low.load() ? 0 : above_margin / 2 + of_margin, spare, used,
+          margin - std::min(margin, free)};
 }
 
 void DiskWatch::wrote(uint64_t bytes) {

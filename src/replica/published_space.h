@@ -17,6 +17,7 @@ struct OwnRoom {
   uint64_t spare = 0;
   // SpaceBudget::used just before the disk was measured; nothing if that was not known yet.
   std::optional<uint64_t> used = {};
+  uint64_t lacking = 0;  // the bytes that must be freed before the disk takes writes again
 };
 
 class PublishedSpace {
@@ -44,18 +45,24 @@ class PublishedSpace {
   void measured(const OwnRoom& own) {
     own_used_.store(own.used.value_or(kUnknown), std::memory_order_relaxed);
     own_spare_.store(own.spare, std::memory_order_relaxed);
+    own_lacking_.store(own.lacking, std::memory_order_relaxed);
     own_room_.store(own.room, std::memory_order_relaxed);
   }
   std::optional<OwnRoom> own() const {
     const std::optional<uint64_t> room = known(own_room_);
     if (!room) return std::nullopt;
-    return OwnRoom{*room, own_spare_.load(std::memory_order_relaxed), known(own_used_)};
+    return OwnRoom{*room, own_spare_.load(std::memory_order_relaxed), known(own_used_),
+                   own_lacking_.load(std::memory_order_relaxed)};
   }
   // Whether writes have used so much of that room that the disk should be measured again.
   bool is_measure_due() const {
     const std::optional<OwnRoom> last = own();
     return last && last->used && last->room > 0 && used() > *last->used + last->room / 4;
   }
+
+  // For the raft stage of a leader: the least that another voter lacks; 0: all have room.
+  void set_lacking_elsewhere(uint64_t bytes) { lacking_elsewhere_.store(bytes); }
+  uint64_t lacking_elsewhere() const { return lacking_elsewhere_.load(); }
 
  private:
   static constexpr uint64_t kUnknown = UINT64_MAX;
@@ -71,6 +78,8 @@ class PublishedSpace {
   std::atomic<uint64_t> own_room_{kUnknown};
   std::atomic<uint64_t> own_spare_{0};
   std::atomic<uint64_t> own_used_{kUnknown};
+  std::atomic<uint64_t> own_lacking_{0};
+  std::atomic<uint64_t> lacking_elsewhere_{0};
 };
 
 }  // namespace kvorum::replica

@@ -54,7 +54,10 @@ bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats) {
   if (now < eager_until_ && stats.file_bytes_reusable > 0) {
     return paused >= (low ? kPauseWhileLow : kPauseAfterLow);
   }
-  if (is_sparse(stats)) return paused >= kPauseWhileSparse;
+  // A voter without room may be waiting until the leader's files would fit on its disk.
+  const bool is_awaited = state_.leader.load() && state_.space.lacking_elsewhere() > 0 &&
+                          stats.file_bytes_reusable >= kWorthwhileBytes;
+  if (is_sparse(stats) || is_awaited) return paused >= kPauseWhileSparse;
   // Entries that change no data, such as comparisons of the members, make no compaction due.
   const bool changed = changed_at_ >= asked_at_ || unfinished_.load();
   return changed && now - changed_at_ >= kQuiet && paused >= kQuiet;
@@ -62,15 +65,18 @@ bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats) {
 
 // The history keeps the values of removed keys, and no command removes it. So it stops growing on a
 // full disk, and then gives way. Only the leader's limit counts, and a leader whose disk stays low
-// has found no member with room.
+// has found no member with room. It gives way for another voter only if that would help it.
 void SpaceReclaimer::limit_history(const storage::StoreStats& stats) {
   const Monotonic now = clock_.monotonic();
-  if (!(state_.disk_low.load() || state_.space.is_used_up()) || !state_.leader.load()) {
+  const uint64_t history = state_.history_bytes.load();
+  const uint64_t lacking = state_.space.lacking_elsewhere();
+  const bool in_the_way =
+      state_.disk_low.load() || state_.space.is_used_up() || (lacking > 0 && lacking < history);
+  if (!in_the_way || !state_.leader.load()) {
     history_judged_at_ = now;
     state_.history_bytes_allowed.store(std::numeric_limits<uint64_t>::max());
     return;
   }
-  const uint64_t history = state_.history_bytes.load();
   if (state_.history_bytes_allowed.load() == std::numeric_limits<uint64_t>::max()) {
     state_.history_bytes_allowed.store(std::max(history, kWorthwhileBytes / 2));
   }

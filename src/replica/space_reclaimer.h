@@ -1,8 +1,8 @@
 // SpaceReclaimer: gives the disk the space that the store no longer needs. Removed rows and
 // checkpoints leave free space within the store's files, which only a compaction returns. It has
-// the snapshotter compact them when the disk is low, when most of them is free, and when clients
-// have changed nothing for a while. If the event history fills the disk, it has that shortened.
-// Owned by the control loop.
+// the snapshotter compact them when its disk or a voter's is low, when most of them is free, and
+// when clients have changed nothing for a while. If the event history fills the disk, it has that
+// shortened. Owned by the control loop.
 #pragma once
 
 #include <atomic>

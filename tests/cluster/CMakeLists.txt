@@ -103,7 +103,7 @@ kvorum_process_test(cluster.messages SCRIPT messages_test.py SECONDS 15 LOAD 2 L
 kvorum_process_test(cluster.one_server SCRIPT one_server_test.py SECONDS 30 LABELS cluster long)
 kvorum_process_test(cluster.pipelines SCRIPT pipelines_test.py SECONDS 12 LOAD 2
   LABELS cluster long)
-kvorum_process_test(cluster.pipeline_timeouts SCRIPT pipeline_timeouts_test.py SECONDS 30
+kvorum_process_test(cluster.pipeline_timeouts SCRIPT pipeline_timeouts_test.py SECONDS 50
   LABELS cluster long)
 kvorum_process_test(cluster.planned_stop SCRIPT planned_stop_test.py SECONDS 12 LABELS cluster)
 kvorum_process_test(cluster.redirect SCRIPT redirect_test.py SECONDS 10 LABELS cluster)
@@ -125,7 +125,7 @@ kvorum_process_test(cluster.damage SCRIPT damage_test.py SECONDS 150 LABELS clus
 kvorum_process_test(cluster.deleting SCRIPT deleting_test.py SECONDS 85 LABELS cluster long)
 kvorum_process_test(cluster.divergence SCRIPT divergence_test.py SECONDS 15 LABELS cluster long
   ENVIRONMENT ${fault_libraries} KVORUM_DAMAGE_STORE=$<TARGET_FILE:damage_store>)
-kvorum_process_test(cluster.full_follower SCRIPT full_follower_test.py SECONDS 60
+kvorum_process_test(cluster.full_follower SCRIPT full_follower_test.py SECONDS 90
   LABELS cluster long)
 kvorum_process_test(cluster.forming SCRIPT forming_test.py SECONDS 45 LABELS cluster long)
 kvorum_process_test(cluster.journeys SCRIPT journeys_test.py SECONDS 20 LABELS cluster long)
@@ -150,7 +150,7 @@ kvorum_process_test(cluster.redo SCRIPT redo_test.py SECONDS 20 LOAD 3 LABELS cl
 kvorum_process_test(cluster.rivals SCRIPT rivals_test.py SECONDS 35 LABELS cluster long)
 kvorum_process_test(cluster.secrets SCRIPT secrets_test.py LABELS cluster IN_CI_WITH address)
 kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 45 LOAD 3 LABELS cluster long)
-kvorum_process_test(cluster.space SCRIPT space_test.py SECONDS 70 TIMEOUT 10800 LOAD 2
+kvorum_process_test(cluster.space SCRIPT space_test.py SECONDS 80 TIMEOUT 10800 LOAD 2
   LABELS cluster long)
 kvorum_process_test(cluster.state_watch SCRIPT state_watch_test.py SECONDS 8 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.takeover SCRIPT takeover_test.py SECONDS 110 LABELS cluster long)

@@ -50,8 +50,9 @@ class FullFollower(unittest.TestCase):
         self.leader.call("DEL", *(f"key:{number}" for number in range(count)))
         self.leader.call("SAVE")
 
-    def wait_returns(self):
+    def wait_returns(self, meanwhile=lambda: None):
         def writes():
+            meanwhile()
             self.assertTrue(self.small.running(), self.small.log())
             try:
                 return self.small.call("SET", "back", 1, timeout=2)
@@ -72,6 +73,14 @@ class FullFollower(unittest.TestCase):
         self.assertNotIn(GIVES_UP, self.small.whole_log())
         self.remove(400)
         self.wait_returns()
+
+    def test_it_returns_although_the_files_of_a_busy_leader_are_half_empty(self):
+        self.start()
+        self.fill_small_store()
+        self.fill(400, 160)
+        self.leader.call("SAVE")
+        self.remove(240)
+        self.wait_returns(lambda: self.leader.call("INCR", "busy"))
 
     def test_it_returns_although_its_log_takes_most_of_the_disk(self):
         self.start()

@@ -144,6 +144,17 @@ class Directed(unittest.TestCase):
             self.assertEqual(node.restart().call("DEL", *keys), len(keys))
             wait_writable(node)
 
+    def test_the_history_gives_way_for_the_smallest_disk(self):
+        with capped_cluster([(900, 512), (900, 512), (235, 512)]) as cluster:
+            leader, _, smallest = cluster.nodes
+            for number in range(140):
+                self.assertEqual(leader.call("SET", "key", NOISE[number * 1000 :][:MIB]), "OK")
+            self.assertEqual(leader.call("FLUSHALL"), "OK")
+            cluster.wait_caught_up(SECONDS)
+            harness.wait_until(lambda: "older half" in leader.whole_log(), "it is cut", SECONDS)
+            wait_writable(smallest)
+            self.assertGreater(history_bytes(leader), 8 * MIB)
+
     def test_a_folder_that_version_1_0_could_not_open_any_more_opens(self):
         def unpack(node):
             unpack_release("a5265e36", "overfull", node.folder)

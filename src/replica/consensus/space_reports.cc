@@ -53,11 +53,12 @@ bool differs_much(SpaceBudget one, SpaceBudget other, uint64_t used) {
 }
 
 bool SpaceReports::heard(raft::NodeId from, const std::vector<std::string>& note) {
-  if (note.size() != 3 || note[0] != kAboutRoom) return false;
+  if (note.size() != 4 || note[0] != kAboutRoom) return false;
   const auto number = [](const std::string& word) {
     return std::min(parse_number<uint64_t>(word).value_or(0), command::kNoLimit);
   };
   reports_[from] = {.limit = number(note[1]), .spare = number(note[2])};
+  lacking_[from] = number(note[3]);
   valid_until_tick_[from] = ticks_.after(kRoomReportValidFor);
   return true;
 }
@@ -76,10 +77,20 @@ std::optional<SpaceBudget> SpaceReports::own() const {
   return SpaceBudget{.limit = measured->used.value_or(*used) + room, .spare = measured->spare};
 }
 
+void SpaceReports::publish_lacking() {
+  std::erase_if(lacking_, [this](const auto& each) {
+    return each.second == 0 || !reports_.contains(each.first);
+  });
+  uint64_t least = 0;
+  for (const auto& [node, bytes] : lacking_) least = least == 0 ? bytes : std::min(least, bytes);
+  state_.space.set_lacking_elsewhere(least);
+}
+
 void SpaceReports::tick() {
   std::erase_if(valid_until_tick_, [this](const auto& valid) {
     return valid.second < ticks_.now() && reports_.erase(valid.first) > 0;
   });
+  publish_lacking();
   const raft::NodeId leader = core_.leader();
   if (leader == raft::kNoNode || leader == self_ || !raft::is_voter(core_.configuration(), self_)) {
     return;
@@ -90,9 +101,10 @@ void SpaceReports::tick() {
   if (!news && ticks_.now() < repeat_tick_) return;
   told_ = report;
   repeat_tick_ = ticks_.after(kReportRoomEvery);
+  const uint64_t lacking = state_.space.own().value_or(OwnRoom()).lacking;
   peers_.send(leader, peer::Request{0,
                                     {std::string(kAboutRoom), std::to_string(report->limit),
-                                     std::to_string(report->spare)}});
+                                     std::to_string(report->spare), std::to_string(lacking)}});
 }
 
 // During a change of voters, the budget follows the new ones. The logged budget stays right while

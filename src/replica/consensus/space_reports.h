@@ -27,12 +27,11 @@ bool differs_much(command::SpaceBudget one, command::SpaceBudget other, uint64_t
 
 class SpaceReports {
  public:
-  SpaceReports(const raft::Core& core, const Ticks& ticks, const NodeState& state,
-               PeerGateway& peers)
+  SpaceReports(const raft::Core& core, const Ticks& ticks, NodeState& state, PeerGateway& peers)
       : core_(core), ticks_(ticks), state_(state), peers_(peers), self_(core.status().id) {}
 
   // Returns false if the note is about something else.
-  //   note = "disk-room" limit spare
+  //   note = "disk-room" limit spare lacking
   bool heard(raft::NodeId from, const std::vector<std::string>& note);
   void leader_changed();
   void tick();
@@ -43,14 +42,16 @@ class SpaceReports {
 
  private:
   std::optional<command::SpaceBudget> own() const;
+  void publish_lacking();
 
   const raft::Core& core_;
   const Ticks& ticks_;
-  const NodeState& state_;
+  NodeState& state_;
   PeerGateway& peers_;
   const raft::NodeId self_;
 
   RoomReports reports_;
+  std::map<raft::NodeId, uint64_t> lacking_;  // see OwnRoom
   std::map<raft::NodeId, uint64_t> valid_until_tick_;
   uint64_t complete_by_tick_ = 0;  // until then, a new leader waits for the reports of all voters
   // What this node has last reported to the current leader, or proposed as that leader.
