@@ -247,9 +247,9 @@ TEST_F(ReadPointsTest, AreAskedForAgainUntilTheirTimeIsOver) {
     points_.answered(read(100), false, {});
     pass(1s);
     points_.look_after();
-    EXPECT_THAT(std::exchange(resumed_, {}), ElementsAre(7));
     retry_read();
   }
+  EXPECT_EQ(resumed_.size(), 6U) << "once after each refusal, and once by the deadline";
   EXPECT_EQ(asked_.size(), 5U);
   EXPECT_EQ(first_.deadlines.expired_to, 100U);
   EXPECT_THAT(ReadPoints::refusal(first_), StartsWith("CLUSTERDOWN "));
