@@ -145,13 +145,21 @@ class Directed(unittest.TestCase):
             wait_writable(node)
 
     def test_the_history_gives_way_for_the_smallest_disk(self):
-        with capped_cluster([(900, 512), (900, 512), (235, 512)]) as cluster:
+        with capped_cluster([(900, 512)] * 3) as cluster:
             leader, _, smallest = cluster.nodes
             for number in range(140):
                 self.assertEqual(leader.call("SET", "key", NOISE[number * 1000 :][:MIB]), "OK")
             self.assertEqual(leader.call("FLUSHALL"), "OK")
             cluster.wait_caught_up(SECONDS)
-            harness.wait_until(lambda: "older half" in leader.whole_log(), "it is cut", SECONDS)
+            for each in cluster.nodes:
+                self.assertEqual(each.call("SAVE"), "OK")
+
+            def is_cut():
+                if "older half" in leader.whole_log():
+                    return True
+                take_all_but(44 * MIB, smallest.folder / "other")  # the log gives room back
+
+            harness.wait_until(is_cut, "the history is cut", SECONDS, 0.05)
             wait_writable(smallest)
             self.assertGreater(history_bytes(leader), 8 * MIB)
 
