@@ -101,7 +101,7 @@ class Cases:
         script = ("EVAL", WRITES_TOO, 1, "n", "PUBLISH", "other", "of the script")
         for command in MULTI, ("SUBSCRIBE", "own"), ("PUBLISH", "own", "text"), script:
             client.call(*command)
-        client.socket.sendall(b"EXEC\r\nECHO end\r\n")
+        client.send_raw(b"EXEC\r\nECHO end\r\n")
         received = b""
         while not (b"$4\r\ntext" in received and b"$3\r\nend" in received):
             part = client.socket.recv(4096)
