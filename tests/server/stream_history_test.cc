@@ -177,14 +177,19 @@ class HistoryGap : public ::testing::Test {
     reader_.send("XREAD", "BLOCK", "0", "STREAMS", name, "$");
     eventually(
         [&] { return clients_of(writer_).find("blocked_clients:1\\r") != std::string::npos; });
+    // A reader counts as blocked before it listens. Once its loop has answered a write and another
+    // command, it has ended that turn, and has dealt with all entries from before the reader came.
+    EXPECT_EQ(beside_reader_.text("DEL", "missing"), "0");
+    const auto beside = static_cast<uint64_t>(beside_reader_.run("CLIENT", "ID").integer);
+    auto& loops = harness_.node().services().loops;
+    EXPECT_EQ(&loops.loop_of(beside), &loops.loop_of(id));
     const auto held = std::make_shared<std::promise<void>>();
     std::future<void> is_held = held->get_future();
     std::promise<void> release;
-    harness_.node().services().loops.loop_of(id).post_task(
-        [held, released = release.get_future().share()](ClientLoop&) {
-          held->set_value();
-          released.wait();
-        });
+    loops.loop_of(id).post_task([held, released = release.get_future().share()](ClientLoop&) {
+      held->set_value();
+      released.wait();
+    });
     is_held.wait();
     const std::string value(1000, 'x');
     for (int i = 0; i < 50; ++i) {
@@ -199,7 +204,11 @@ class HistoryGap : public ::testing::Test {
                          config.watch.history.max_bytes = 10'000;
                        }};
   TestClient writer_{harness_};
+  // Connections go to the loops in turn.
   TestClient reader_{harness_};
+  TestClient on_third_loop_{harness_};
+  TestClient beside_writer_{harness_};
+  TestClient beside_reader_{harness_};
 };
 
 TEST_F(HistoryGap, EndsTheReplyOfABlockedReader) {
