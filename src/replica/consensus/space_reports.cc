@@ -57,9 +57,9 @@ bool SpaceReports::heard(raft::NodeId from, const std::vector<std::string>& note
   const auto number = [](const std::string& word) {
     return std::min(parse_number<uint64_t>(word).value_or(0), command::kNoLimit);
   };
-  reports_[from] = {.limit = number(note[1]), .spare = number(note[2])};
-  lacking_[from] = number(note[3]);
-  valid_until_tick_[from] = ticks_.after(kRoomReportValidFor);
+  reports_[from] = {.budget = {.limit = number(note[1]), .spare = number(note[2])},
+                    .lacking = number(note[3]),
+                    .valid_until_tick = ticks_.after(kRoomReportValidFor)};
   return true;
 }
 
@@ -78,18 +78,16 @@ std::optional<SpaceBudget> SpaceReports::own() const {
 }
 
 void SpaceReports::publish_lacking() {
-  std::erase_if(lacking_, [this](const auto& each) {
-    return each.second == 0 || !reports_.contains(each.first);
-  });
   uint64_t least = 0;
-  for (const auto& [node, bytes] : lacking_) least = least == 0 ? bytes : std::min(least, bytes);
+  for (const auto& [node, report] : reports_) {
+    if (report.lacking > 0 && (least == 0 || report.lacking < least)) least = report.lacking;
+  }
   state_.space.set_lacking_elsewhere(least);
 }
 
 void SpaceReports::tick() {
-  std::erase_if(valid_until_tick_, [this](const auto& valid) {
-    return valid.second < ticks_.now() && reports_.erase(valid.first) > 0;
-  });
+  std::erase_if(reports_,
+                [this](const auto& each) { return each.second.valid_until_tick < ticks_.now(); });
   publish_lacking();
   const raft::NodeId leader = core_.leader();
   if (leader == raft::kNoNode || leader == self_ || !raft::is_voter(core_.configuration(), self_)) {
@@ -112,13 +110,14 @@ void SpaceReports::tick() {
 std::optional<SpaceBudget> SpaceReports::due() {
   const std::optional<SpaceBudget> report = own();
   if (!report) return std::nullopt;
-  reports_[self_] = *report;
+  RoomReports budgets{{self_, *report}};
+  for (const auto& [node, other] : reports_) budgets.emplace(node, other.budget);
   const std::vector<raft::NodeId>& voters = core_.configuration().voters;
-  const auto has_reported = [this](raft::NodeId voter) { return reports_.contains(voter); };
+  const auto has_reported = [&](raft::NodeId voter) { return budgets.contains(voter); };
   if (ticks_.now() < complete_by_tick_ && !std::ranges::all_of(voters, has_reported)) {
     return std::nullopt;
   }
-  const std::optional<SpaceBudget> wanted = budget_of_majority(reports_, voters);
+  const std::optional<SpaceBudget> wanted = budget_of_majority(budgets, voters);
   const std::optional<SpaceBudget> logged = told_ ? told_ : state_.space.budget();
   const bool enough =
       wanted && logged && !differs_much(*logged, *wanted, state_.space.used().value_or(0));

@@ -41,6 +41,12 @@ class SpaceReports {
   void proposed(const command::SpaceBudget& budget) { told_ = budget; }
 
  private:
+  struct Report {
+    command::SpaceBudget budget;
+    uint64_t lacking = 0;  // see OwnRoom
+    uint64_t valid_until_tick = 0;
+  };
+
   std::optional<command::SpaceBudget> own() const;
   void publish_lacking();
 
@@ -50,9 +56,7 @@ class SpaceReports {
   PeerGateway& peers_;
   const raft::NodeId self_;
 
-  RoomReports reports_;
-  std::map<raft::NodeId, uint64_t> lacking_;  // see OwnRoom
-  std::map<raft::NodeId, uint64_t> valid_until_tick_;
+  std::map<raft::NodeId, Report> reports_;  // of the other voters
   uint64_t complete_by_tick_ = 0;  // until then, a new leader waits for the reports of all voters
   // What this node has last reported to the current leader, or proposed as that leader.
   std::optional<command::SpaceBudget> told_;
