@@ -269,6 +269,10 @@ constexpr bool subscribes(const CommandSpec& spec) {
   return may_watch(spec) || spec.role == Role::kShardSubscribe;
 }
 
+constexpr bool changes_subscriptions(const CommandSpec& spec) {
+  return subscribes(spec) || spec.role == Role::kUnsubscribe;
+}
+
 constexpr bool edits_string(const CommandSpec& spec) {
   return has_flag(spec, kFlagEditsString);
 }

@@ -117,6 +117,11 @@ const CommandSpec* CommandTable::find_name(std::string_view name) const {
   return entry == nullptr ? nullptr : entry->spec;
 }
 
+const CommandSpec* CommandTable::find_public(std::string_view name) const {
+  const CommandSpec* spec = find_name(name);
+  return spec != nullptr && has_flag(*spec, kFlagOnlyInLog) ? nullptr : spec;
+}
+
 std::vector<const CommandSpec*> CommandTable::all_rows() const {
   std::vector<const CommandSpec*> rows;
   for (const Entry& entry : slots_) {
@@ -146,10 +151,8 @@ std::vector<const CommandSpec*> CommandTable::subcommands(const CommandSpec& con
 
 std::string CommandTable::refusal(const CommandSpec* spec, Args args) const {
   if (spec == nullptr) {
-    FoldedName name;
-    const bool container =
-        args.size() > 1 && name.append(args[0]) && args[0].find('|') == std::string_view::npos &&
-        lookup(name.view()) != nullptr && !has_flag(*lookup(name.view())->spec, kFlagOnlyInLog);
+    const bool container = args.size() > 1 && args[0].find('|') == std::string_view::npos &&
+                           find_public(args[0]) != nullptr;
     return container ? unknown_subcommand(args) : unknown_command(args);
   }
   const auto count = static_cast<int64_t>(args.size());

@@ -22,6 +22,8 @@ class CommandTable {
   const CommandSpec* find(Args args) const;
   // A row by its full name ("get", "client|id").
   const CommandSpec* find_name(std::string_view name) const;
+  // The same, without the rows that only the log has.
+  const CommandSpec* find_public(std::string_view name) const;
   // Top-level rows, sorted by name. subcommands() returns those of one container.
   std::vector<const CommandSpec*> rows() const;
   std::vector<const CommandSpec*> subcommands(const CommandSpec& container) const;

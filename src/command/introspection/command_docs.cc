@@ -93,8 +93,7 @@ void command_docs(const CommandTable& table, Args args, ReplyWriter& reply) {
     rows = table.rows();
   } else {
     for (std::string_view name : args.subspan(2)) {
-      const CommandSpec* row = table.find_name(name);
-      if (row != nullptr && !has_flag(*row, kFlagOnlyInLog)) rows.push_back(row);
+      if (const CommandSpec* row = table.find_public(name)) rows.push_back(row);
     }
   }
   reply.map(rows.size());

@@ -156,9 +156,8 @@ void command_info(const CommandTable& table, Args args, ReplyWriter& reply) {
   if (args.size() == 2) return command_all(table, reply);
   reply.array(args.size() - 2);
   for (std::string_view name : args.subspan(2)) {
-    const CommandSpec* row = table.find_name(name);
-    const bool is_command = row != nullptr && !has_flag(*row, kFlagOnlyInLog);
-    is_command ? write_info(table, *row, reply) : reply.null();
+    const CommandSpec* row = table.find_public(name);
+    row != nullptr ? write_info(table, *row, reply) : reply.null();
   }
 }
 

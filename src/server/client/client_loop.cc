@@ -185,7 +185,7 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
     Session* session = sessions().find(target.slot, target.session_id);
     if (target.changes_users) {
       if (session != nullptr) users_.change_answered(*session, reply.bytes);
-      if (session != nullptr && reply.timed_out) session->deadlines.stall(session->input.received);
+      if (session != nullptr && reply.timed_out) session->note_timeout();
       Reply message{{{target.slot, target.session_id}, target.request}, std::string(reply.bytes)};
       return handle(message);
     }
@@ -194,7 +194,7 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
   });
   if (writes_.congested()) return;
   scheduler_.wake_all(Awaited::kRoom, [timed_out](Session& session) {
-    if (timed_out) session.deadlines.stall(session.input.received);
+    if (timed_out) session.note_timeout();
   });
   blocked_writes_.resume();
 }

@@ -215,6 +215,11 @@ struct Session {
     if (reply_mode == ReplyMode::kSkip) reply_mode = ReplyMode::kOn;
     if (reply_mode == ReplyMode::kSkipNext) reply_mode = ReplyMode::kSkip;
   }
+  // A request has timed out. The input up to `waited_to` has waited at least as long.
+  void note_timeout(uint64_t waited_to = 0) {
+    deadlines.stall(input.received);
+    deadlines.expire_to(waited_to);
+  }
   // Whether replies are dropped.
   bool silent() const { return is_silent(reply_mode); }
   bool subscribed() const {

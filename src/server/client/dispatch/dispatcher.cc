@@ -57,8 +57,7 @@ uint32_t database_of(const Session& session) {
 }
 
 bool concerns_messages(const Call& call) {
-  return (subscribes(*call.spec) || call.is(Role::kUnsubscribe)) &&
-         std::ranges::none_of(call.args, is_watch_channel);
+  return changes_subscriptions(*call.spec) && std::ranges::none_of(call.args, is_watch_channel);
 }
 
 bool subscribes_to(bool (*is_channel)(std::string_view), const Session& session, const Call& call) {

@@ -30,10 +30,7 @@ void QueuedReplies::outcome(Session& session, const WriteTarget& target, const W
     return;
   }
   if (!reply.failed) session.deadlines.note_progress();
-  if (reply.timed_out) {
-    session.deadlines.stall(session.input.received);
-    session.deadlines.expire_to(queue.at(target.request).received);
-  }
+  if (reply.timed_out) session.note_timeout(queue.at(target.request).received);
   // An entry is a read point for all that had arrived before it was proposed.
   if (!reply.failed && !session.login.provisional) {
     uint64_t& granted_to = session.read_point.granted_to;

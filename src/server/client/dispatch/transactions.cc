@@ -225,9 +225,8 @@ void Transactions::log_early_messages(std::vector<QueuedCommand>& commands) {
   };
   if (!context_.feature_level().has_logged_messages() || std::ranges::none_of(commands, publishes))
     return;
-  const auto subscribing = std::ranges::find_if(commands, [](const QueuedCommand& queued) {
-    return subscribes(*queued.spec) || queued.spec->role == command::Role::kUnsubscribe;
-  });
+  const auto subscribing = std::ranges::find_if(
+      commands, [](const QueuedCommand& queued) { return changes_subscriptions(*queued.spec); });
   bool script_follows = false;
   for (auto next = commands.end(); next != commands.begin();) {
     QueuedCommand& queued = *--next;

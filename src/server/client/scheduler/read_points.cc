@@ -40,8 +40,7 @@ void ReadPoints::check_deadline(Session& session) const {
     return;
   }
   point.ask = point.command_end = 0;
-  session.deadlines.stall(session.input.received);
-  session.deadlines.expire_to(point.waits_to);
+  session.note_timeout(point.waits_to);
 }
 
 void ReadPoints::finish_turn() {

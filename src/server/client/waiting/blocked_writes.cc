@@ -326,7 +326,7 @@ void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
   } else {
     if (reply.bytes.starts_with('-')) loop_.stats.note_error(reply.bytes);
     if (Session* session = reply.timed_out ? loop_.sessions.find(taker.request.session) : nullptr)
-      session->deadlines.stall(session->input.received);
+      session->note_timeout();
     scheduler_.finish(taker.request, std::string(reply.bytes));
   }
   remove(found);
