@@ -45,7 +45,7 @@ Status Node::heed_damage_note() {
   may_go_unaided_ = damaged_ && !damage_prevents_start(folder_);
   if (const auto spared = damaged_ ? store_given_up_to(folder_) : std::nullopt) {
     gave_up_store_ = true;
-    disk_.give_up_reserve();
+    disk_.give_up_whole_reserve();
     if (Status s = give_up_entries(folder_, *spared); !s) log_warning("{}", s.error().message);
   }
   if (damaged_) return ok();
@@ -72,10 +72,11 @@ Status Node::heed_damage_note() {
 // A snapshot may have been installed meanwhile.
 Status Node::finish_giving_up() {
   if (state_.applied_index.load() > state_.store_spared_to.load()) return ok();
+  disk_.give_up_whole_reserve();  // for the note
   return give_up_store(folder_, raft::Index(state_.store_spared_to.load()));
 }
 
-// The engine takes room from its own files once they are removed (storage/store/borrowed_room.h).
+// The engine takes room from its own files once they are removed (storage/store/overlaid_file.h).
 void Node::make_room_to_close() {
   const int waits = waits_for_room_.fetch_add(1);
   if (Status given_up = waits == 0 ? finish_giving_up() : ok(); !given_up) {

@@ -23,6 +23,8 @@ constexpr uint64_t kLookAfterBytes = 2 << 20;
 constexpr uint64_t kStoreFactor = 3;
 // Enough to open the folder: for a few small files and the engine's own records.
 constexpr uint64_t kBeginBytes = 16 << 20;
+// The part of the reserve that is kept for a start, which writes less than a tenth of it.
+constexpr uint64_t kStartBytes = 1 << 20;
 
 constexpr uint64_t kRoomBytesMin = 2 << 20;
 constexpr uint64_t kRoomOfMarginMax = 16 << 20;
@@ -59,7 +61,19 @@ void DiskWatch::look(uint64_t bytes_min, uint64_t reserve_bytes) {
   bytes_min_.store(bytes_min + reserve_bytes, std::memory_order_relaxed);
   written_.store(0, std::memory_order_relaxed);
   judge(bytes_min + reserve_bytes);
-  if (!state_.disk_low.load()) reserve_.resize(reserve_bytes);
+  const uint64_t start_bytes = std::min(kStartBytes, reserve_bytes / 2);
+  start_bytes_.store(start_bytes);
+  if (!state_.disk_low.load()) {
+    reserve_.resize(reserve_bytes);
+  } else if (reserve_.bytes() < start_bytes) {
+    reserve_.resize(std::min(start_bytes, room()));
+  }
+}
+
+bool DiskWatch::give_up_reserve() {
+  const uint64_t kept = start_bytes_.load();
+  if (kept == 0) return reserve_.give_up();
+  return reserve_.bytes() > kept && reserve_.resize(kept);
 }
 
 // Half, because a large write may be on the disk twice: spilled, and in the store. While the disk
@@ -104,7 +118,7 @@ void DiskWatch::wait_for_room() {
   waited_at_ns_.store(now_ns());
   set_low(true);
   end_if_stopping();
-  if (!reserve_.give_up()) std::this_thread::sleep_for(kWait);
+  if (!give_up_reserve()) std::this_thread::sleep_for(kWait);
 }
 
 void DiskWatch::begin_to_stop() {

@@ -29,8 +29,11 @@ class DiskWatch {
   // Called by the log writer: this much was logged, and will also be written to the store.
   void wrote(uint64_t bytes);
 
-  // Called from any thread. Returns false if there is no reserve.
-  bool give_up_reserve() { return reserve_.give_up(); }
+  // Called from any thread. Frees the reserve, except for what the next start needs: the engine
+  // cannot open a store without writing. Returns false if nothing was freed.
+  bool give_up_reserve();
+  // The same for all of it.
+  bool give_up_whole_reserve() { return reserve_.give_up(); }
   // Called from any thread whose write found the disk full. Returns when another attempt is
   // worthwhile.
   void wait_for_room();
@@ -48,6 +51,7 @@ class DiskWatch {
   NodeState& state_;
   DiskReserve reserve_;
   std::atomic<uint64_t> bytes_min_{0};    // includes the reserve
+  std::atomic<uint64_t> start_bytes_{0};  // of the reserve; 0 until the start is over
   std::atomic<uint64_t> written_{0};      // since the control loop's last check
   uint64_t unjudged_ = 0;                 // since the log writer's last check
   std::atomic<int64_t> waited_at_ns_{0};  // when a thread last waited for room

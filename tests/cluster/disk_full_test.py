@@ -147,6 +147,22 @@ class DiskFull(unittest.TestCase):
             finally:
                 server.close()
 
+    def test_starts_again_and_again_although_the_freed_reserve_is_used_up(self):
+        with SmallDisk() as disk:
+            server = harness.Server("kvorum", ARGUMENTS, parent=disk)
+            try:
+                server.start()
+                with server.client() as client:
+                    self.assertTrue(self.writable(client))
+                for start in range(4):
+                    take_all_room(disk / f"ballast{start}", server)
+                    server.kill()
+                    server.start()
+                    with server.client() as client:
+                        self.check_all(client, 1)
+            finally:
+                server.close()
+
     def uptime(self, client):
         return int(re.search(rb"uptime_in_seconds:(\d+)", client.call("INFO", "server"))[1])
 

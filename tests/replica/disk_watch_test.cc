@@ -51,7 +51,16 @@ TEST(DiskWatch, GivesTheReserveToWhoeverMustWrite) {
     storage::fill_disk(folder.path("store/ballast"), 0);
     disk.wait_for_room();
     CHECK(state.disk_low.load(), "writes are refused at once");
-    CHECK(free_bytes(folder.path()) == 8 * kMiB);
+    CHECK(free_bytes(folder.path()) == 7 * kMiB);
+    storage::fill_disk(folder.path("store/more"), 0);
+    disk.wait_for_room();
+    for (int start = 0; start < 3; ++start) {
+      CHECK(free_bytes(folder.path()) == 0, "the rest is kept for a start");
+      DiskWatch restarted(folder.path(), state);
+      restarted.begin();
+      CHECK(free_bytes(folder.path()) == kMiB);
+      restarted.look(10 * kMiB, 8 * kMiB);
+    }
   });
 }
 
