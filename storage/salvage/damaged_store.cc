@@ -94,10 +94,7 @@ Result<std::unique_ptr<DamagedStore>> DamagedStore::open(const std::string& stor
   const auto new_reader = [&tables = store->tables_] { return new_table_file_reader(tables); };
   store->set_ = std::make_unique<WorkingSet>(
       WorkingSetOptions{.bytes_max = kDamagedSetBytes, .new_backing_reader = new_reader}, *state);
-  store->set_->redo(*state, [&](const WorkingSet::MakeChange& make) {
-    for_each_postponed_change(**connection, make);
-    return true;
-  });
+  load_postponed_changes(**connection, *store->set_);
   store->repair();
   return store;
 }

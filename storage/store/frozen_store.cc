@@ -28,10 +28,7 @@ class FrozenEngine final : public FrozenStore {
               .new_backing_reader = [this] { return new_wt_reader(engine_); }},
              state),
         reader_(set_.new_long_reader()) {
-    set_.redo(state, [this](const WorkingSet::MakeChange& make) {
-      for_each_postponed_change(engine_.connection(), make);
-      return true;
-    });
+    load_postponed_changes(engine_.connection(), set_);
     view_ = &reader_->begin();
   }
   View& view() override { return *view_; }

@@ -8,6 +8,8 @@
 #include "base/damage.h"
 #include "storage/store/store_format.h"
 #include "storage/store/wt_backing.h"
+#include "storage/working_set/row_change.h"
+#include "storage/working_set/working_set.h"
 
 namespace kvorum::storage {
 namespace {
@@ -222,12 +224,14 @@ void write_postponed_changes(StoreEngine& engine, const AppliedState& state,
   steps.checkpoint();
 }
 
-void for_each_postponed_change(WtConnection& connection,
-                               const FunctionRef<void(const RowChange&)>& visit) {
-  PostponedSteps steps(connection);
-  for (auto changes = steps.next(); !changes.empty(); changes = steps.next()) {
-    for (const RowChange& change : changes) visit(change);
-  }
+void load_postponed_changes(WtConnection& connection, WorkingSet& set) {
+  set.redo(set.applied_state(), [&](const WorkingSet::MakeChange& make) {
+    PostponedSteps steps(connection);
+    for (auto changes = steps.next(); !changes.empty(); changes = steps.next()) {
+      for (const RowChange& change : changes) make(change);
+    }
+    return true;
+  });
 }
 
 }  // namespace kvorum::storage

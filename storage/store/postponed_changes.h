@@ -9,12 +9,12 @@
 #include <functional>
 #include <memory>
 
-#include "base/function_ref.h"
 #include "storage/store/store_engine.h"
 #include "storage/working_set/backing.h"
-#include "storage/working_set/row_change.h"
 
 namespace kvorum::storage {
+
+class WorkingSet;
 
 using FreeBytes = std::function<uint64_t()>;
 
@@ -27,8 +27,7 @@ bool has_postponed_changes(WtConnection& connection);
 // Completes it. `state` is that of the store.
 void write_postponed_changes(StoreEngine& engine, const AppliedState& state,
                              const FreeBytes& free_bytes);
-// In the order in which they have to be made.
-void for_each_postponed_change(WtConnection& connection,
-                               const FunctionRef<void(const RowChange&)>& visit);
+// Makes these changes in `set`, which then shows the store's state.
+void load_postponed_changes(WtConnection& connection, WorkingSet& set);
 
 }  // namespace kvorum::storage

@@ -67,8 +67,11 @@ class WtStore final : public Store {
         engine_(std::move(connection)),
         set_(working_set_options(), state),
         written_(state) {
+    // Writing them may wait for room, which only a running node can make.
     if (has_postponed_changes(engine_.connection())) {
-      write_postponed_changes(engine_, state, free_bytes_);
+      load_postponed_changes(engine_.connection(), set_);
+      set_.begin_write_back();
+      is_interrupted_.store(true);
     }
     fit_cache(folder_bytes(folder_));
     thread_.start("write-back", [this] { return maintain(); });
@@ -99,10 +102,12 @@ class WtStore final : public Store {
 
  private:
   WorkingSetOptions working_set_options();
+  void pause(std::chrono::microseconds time);
   bool maintain();
   bool is_held() const { return copies_.load() + scrubs_.load() > 0; }
   // The caller must hold `disk_` for the following.
   Result<std::unique_ptr<StoreBackup>> hold_checkpoint(std::atomic<int>& holders);
+  void complete_interrupted();
   Status write_back_now();
   Result<AppliedState> checkpoint_now();
   Status checkpoint_engine();
@@ -126,6 +131,7 @@ class WtStore final : public Store {
   AppliedState written_;        // of the last write-back
   std::atomic<int> copies_{0};  // BackupSources
   std::atomic<int> scrubs_{0};
+  std::atomic<bool> is_interrupted_{false};  // a write-back from before a crash is not complete
   std::atomic<bool> scrub_must_end_{false};
   std::atomic<bool> damaged_{false};  // according to the last scrub
   std::atomic<uint64_t> checkpoints_{0};
@@ -150,7 +156,13 @@ WorkingSetOptions WtStore::working_set_options() {
           .new_backing_reader = [this] { return new_wt_reader(engine_); },
           .fetch = [this](auto keys) { fetcher_.fetch(keys); },
           .wake = [this] { thread_.wake(); },
-          .pause = [this](std::chrono::microseconds time) { thread_.await_write_back(time); }};
+          .pause = [this](std::chrono::microseconds time) { pause(time); }};
+}
+
+void WtStore::pause(std::chrono::microseconds time) {
+  if (!is_interrupted_.load()) return thread_.await_write_back(time);
+  const std::lock_guard alone(disk_);
+  complete_interrupted();
 }
 
 bool WtStore::maintain() {
@@ -175,8 +187,16 @@ void WtStore::write_back() {
   static_cast<void>(write_back_now());
 }
 
+void WtStore::complete_interrupted() {
+  if (!is_interrupted_.exchange(false)) return;
+  write_postponed_changes(engine_, written_, free_bytes_);
+  set_.end_write_back();
+  thread_.note_write_back();
+}
+
 // One that has begun cannot be given up, so rows that the disk has no room for stay in memory.
 Status WtStore::write_back_now() {
+  complete_interrupted();
   std::optional<AppliedState> written;
   while (!written) {
     const Unwritten judged = set_.unwritten();
@@ -251,6 +271,7 @@ bool WtStore::compact(std::chrono::seconds time_max) {
 }
 
 Result<std::unique_ptr<StoreBackup>> WtStore::hold_checkpoint(std::atomic<int>& holders) {
+  complete_interrupted();
   const bool by_others = is_held();
   auto held = StoreBackup::open(engine_.connection(), options_, holders);
   if (held && by_others && (*held)->checkpoints() > kHeldCheckpointsMax) {
@@ -320,6 +341,7 @@ Result<AppliedState> WtStore::replace(const std::string& folder) {
   Result<AppliedState> state = state_in(folder);
   if (!state) return state;
   if (Status synced = sync_store_files(folder); !synced) return tl::unexpected(synced.error());
+  complete_interrupted();
   // The engine always takes a checkpoint when it closes. Take one now, so that nobody waits for it
   // at the gate.
   if (Status taken = checkpoint_engine(); !taken) return tl::unexpected(taken.error());

@@ -163,13 +163,9 @@ std::optional<AppliedState> WorkingSet::write_back(BackingWriter& backing, uint6
   std::unique_lock turn(turn_);
   if (unwritten().put_bytes() > bytes_max) return std::nullopt;
   const uint64_t written = draft_.written();
-  frozen_ = draft_.freeze();
+  freeze();
   const bool erased_all = frozen_.erased_all;
-  versions_.keep_changes(written, draft_.frozen());
-  publish(versions_.newest().state);
-  begun_.store(draft_.frozen());
   const Version& frozen = slot.hold();
-  pass_changes(true);
   turn.unlock();
 
   AppliedState state = frozen.state;
@@ -180,8 +176,26 @@ std::optional<AppliedState> WorkingSet::write_back(BackingWriter& backing, uint6
       frozen, written, listed_max, [&slot] { slot.release(); }, *options_.new_backing_reader(),
       backing);
   backing.finish(state);
+  end_write_back();
+  return state;
+}
 
-  turn.lock();
+void WorkingSet::begin_write_back() {
+  const std::lock_guard turn(turn_);
+  freeze();
+}
+
+void WorkingSet::freeze() {
+  const uint64_t written = draft_.written();
+  frozen_ = draft_.freeze();
+  versions_.keep_changes(written, draft_.frozen());
+  publish(versions_.newest().state);
+  begun_.store(draft_.frozen());
+  pass_changes(true);
+}
+
+void WorkingSet::end_write_back() {
+  std::unique_lock turn(turn_);
   draft_.finish_write_back();
   frozen_ = {};
   versions_.free_kept_changes();
@@ -190,7 +204,6 @@ std::optional<AppliedState> WorkingSet::write_back(BackingWriter& backing, uint6
   const bool wakes = publish(versions_.newest().state) && options_.wake;
   turn.unlock();
   if (wakes) options_.wake();
-  return state;
 }
 
 // While transactions come, they do this work. If it were done between them, each would have to wait

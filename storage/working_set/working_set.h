@@ -81,6 +81,10 @@ class WorkingSet {
   // returns false, so does this, and nothing has changed.
   using MakeChange = FunctionRef<void(const RowChange&)>;
   bool redo(const AppliedState& state, const FunctionRef<bool(const MakeChange&)>& changes);
+  // For a write-back that the caller makes itself. It has the changes so far, and the backing must
+  // have all of them at end_write_back(). No other write-back may come in between.
+  void begin_write_back();
+  void end_write_back();
 
   uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   // What the backing lacks.
@@ -119,6 +123,7 @@ class WorkingSet {
   // The share of the budgets that so many changes take.
   double backlog(uint64_t bytes, uint64_t rows) const;
   void wait_for_write_backs();
+  void freeze();
   bool tidy_step();
   SinceCut begin_change_set();
   void pass_changes(bool is_written_back);

@@ -46,6 +46,24 @@ class PostponedChanges : public testing::Test {
     set.write_back(*new_sparing_writer(engine, [] { return uint64_t{0}; }));
   }
 
+  // The engine announces each checkpoint. A copy of the files from then is what a crash would
+  // leave.
+  std::vector<std::string> crash_at_each_checkpoint() {
+    std::vector<std::string> crashed;
+    StoreOptions options;
+    options.engine_options = "verbose=[checkpoint]";
+    options.log = [&](StoreSeverity, std::string_view message) {
+      if (message.find("starting transaction") == std::string_view::npos) return;
+      std::filesystem::copy(folder_.path(),
+                            crashed.emplace_back(folder_.path(std::to_string(crashed.size()))));
+    };
+    write_back(options);
+    return crashed;
+  }
+  static bool is_interrupted(const std::string& folder) {
+    return has_postponed_changes(*open_engine({folder}, Presence::kMustExist).value());
+  }
+
   static void expect_whole(View& view) {
     const bool changed = view.applied_state().applied == entry(2);
     EXPECT_EQ(keys_in_order(view).size(), changed ? kKeys / 5 * 4 : kKeys);
@@ -71,24 +89,37 @@ TEST_F(PostponedChanges, NeedRoomForOnlyAPartOfThePages) {
   expect_opens_whole(folder_.path());
 }
 
-// The engine announces each checkpoint. A copy of the files from then is what a crash would leave.
 TEST_F(PostponedChanges, SurviveACrashAfterAnyCheckpoint) {
-  std::vector<std::string> crashed;
-  StoreOptions options;
-  options.engine_options = "verbose=[checkpoint]";
-  options.log = [&](StoreSeverity, std::string_view message) {
-    if (message.find("starting transaction") == std::string_view::npos) return;
-    std::filesystem::copy(folder_.path(),
-                          crashed.emplace_back(folder_.path(std::to_string(crashed.size()))));
-  };
-  write_back(options);
   int interrupted = 0;
-  for (const std::string& folder : crashed) {
-    interrupted +=
-        has_postponed_changes(*open_engine({folder}, Presence::kMustExist).value()) ? 1 : 0;
+  for (const std::string& folder : crash_at_each_checkpoint()) {
+    interrupted += is_interrupted(folder) ? 1 : 0;
     expect_opens_whole(folder);
   }
   EXPECT_GE(interrupted, 3);
+}
+
+// With the small cache, the transaction has to wait for them.
+TEST_F(PostponedChanges, AreNotWrittenByOpeningButBeforeLaterChanges) {
+  std::vector<std::string> crashed = crash_at_each_checkpoint();
+  std::erase_if(crashed, std::not_fn(is_interrupted));
+  ASSERT_GE(crashed.size(), 2U);
+  for (const std::string& folder : crashed) {
+    const auto store = open_store(folder, folder == crashed.front() ? 1 << 20 : 64 << 20);
+    std::filesystem::copy(folder, folder + ".opened");
+    EXPECT_TRUE(is_interrupted(folder + ".opened"));
+    EXPECT_EQ(store->is_behind(), folder == crashed.front());
+    const auto writer = store->new_writer();
+    Transaction& transaction = writer->begin();
+    transaction.put(name(kKeys - 5), made_at(kKeys + 1), "again");
+    ASSERT_TRUE(transaction.erase(name(1)));
+    ASSERT_TRUE(transaction.commit());
+    ASSERT_TRUE(store->checkpoint());
+    ASSERT_TRUE(store->backup(folder + ".backup"));
+    EXPECT_FALSE(is_interrupted(folder + ".backup"));
+    const auto copy = FrozenStore::open_verified(folder + ".backup", 8 << 20).value();
+    expect_whole(copy->view());
+    EXPECT_EQ(copy->view().get(name(kKeys - 5)).value().value, "again");
+  }
 }
 
 }  // namespace
