@@ -178,6 +178,7 @@ class SparingWriter final : public BackingWriter {
       erases_elements_ |= table == Table::kElements && !change.value;
     }
     if (!steps_) steps_ = std::make_unique<PostponedSteps>(engine_.connection());
+    engine_.connection().begin_step();
     steps_->append(step);
   }
 

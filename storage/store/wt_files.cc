@@ -45,8 +45,12 @@ constexpr size_t kTransferMax = size_t{1} << 30;
 thread_local WtFiles* opening_files = nullptr;
 
 struct OpenFile : WT_FILE_HANDLE {
+  explicit OpenFile(int descriptor) : WT_FILE_HANDLE{}, number(descriptor), content(descriptor) {}
+
   WtFiles* files = nullptr;
-  int number = -1;
+  const int number;
+  OverlaidFile content;
+  bool has_pages = false;  // others are not read by views, and may not be synced
   std::atomic<uint64_t> written_bytes{0};
 };
 
@@ -89,10 +93,18 @@ int sync_folder_of(WtFiles& files, WT_SESSION* session, const char* path) {
   return code;
 }
 
+// The engine takes these bytes for written, so it cannot go on after a failure.
+int flush_file(OpenFile& file, WT_SESSION* session) {
+  const int error = file.files->attempt([&] { return file.content.flush(); });
+  if (error == 0) return 0;
+  (void)file.files->failed(session, error, "write", file.name);
+  return WT_PANIC;
+}
+
 int close_file(WT_FILE_HANDLE* handle, WT_SESSION* session) {
   OpenFile& file = open_file(handle);
-  int code = 0;
-  file.files->room().closes(file.number);
+  int code = flush_file(file, session);
+  file.files->closes(file.content);
   if (::close(file.number) != 0) code = file.files->failed(session, errno, "close", file.name);
   std::free(file.name);
   delete &file;
@@ -115,13 +127,12 @@ int read_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, size
   OpenFile& file = open_file(handle);
   auto* to = static_cast<char*>(into);
   while (bytes > 0) {
-    const ssize_t count = ::pread(file.number, to, std::min(bytes, kTransferMax), offset);
+    const ssize_t count =
+        file.content.read(static_cast<uint64_t>(offset), {to, std::min(bytes, kTransferMax)});
     if (count < 0 && errno == EINTR) continue;
     if (count < 0) return file.files->unreadable(session, errno, "read", file.name);
     if (count == 0)
       return file.files->unreadable(session, WT_ERROR, "read beyond the end of", file.name);
-    file.files->room().complete(file.number, static_cast<uint64_t>(offset),
-                                {to, static_cast<size_t>(count)});
     to += count;
     offset += count;
     bytes -= static_cast<size_t>(count);
@@ -143,10 +154,17 @@ int write_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, siz
   OpenFile& file = open_file(handle);
   const auto* next = static_cast<const char*>(from);
   while (bytes > 0) {
+    const std::span piece(next, std::min(bytes, kTransferMax));
     ssize_t count = 0;
+    bool was_full = false;
+    // The owner first gets one chance to make room.
     const int error = file.files->attempt([&] {
-      return count = file.files->room().write(file.number, static_cast<uint64_t>(offset),
-                                              {next, std::min(bytes, kTransferMax)});
+      count = file.content.write(static_cast<uint64_t>(offset), piece);
+      if (count < 0 && WtFiles::means_full(errno) && std::exchange(was_full, true) &&
+          file.has_pages) {
+        count = file.content.hold(static_cast<uint64_t>(offset), piece);
+      }
+      return count;
     });
     if (error != 0) return file.files->failed(session, error, "write", file.name);
     file.files->note_step();
@@ -160,16 +178,13 @@ int write_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, siz
 
 int size_of_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t* size) {
   OpenFile& file = open_file(handle);
-  struct stat info {};
-  if (::fstat(file.number, &info) != 0) {
-    return file.files->failed(session, errno, "see the size of", file.name);
-  }
-  *size = info.st_size;
-  return 0;
+  *size = file.content.size();
+  return *size >= 0 ? 0 : file.files->failed(session, errno, "see the size of", file.name);
 }
 
 int sync_open_file(WT_FILE_HANDLE* handle, WT_SESSION* session) {
   OpenFile& file = open_file(handle);
+  if (const int code = flush_file(file, session); code != 0) return code;
   return sync_file(*file.files, session, file.number, file.name);
 }
 
@@ -181,7 +196,8 @@ int begin_to_sync_file(WT_FILE_HANDLE* handle, WT_SESSION* session) {
 
 int truncate_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t size) {
   OpenFile& file = open_file(handle);
-  const int error = file.files->attempt([&] { return ::ftruncate(file.number, size); });
+  const int error =
+      file.files->attempt([&] { return file.content.truncate(static_cast<uint64_t>(size)); });
   return error == 0 ? 0 : file.files->failed(session, error, "truncate", file.name);
 }
 
@@ -208,11 +224,11 @@ int open_named(WT_FILE_SYSTEM* system, WT_SESSION* session, const char* name,
       return code;
     }
   }
-  auto* file = new OpenFile{};
+  auto* file = new OpenFile(number);
   file->file_system = system;
   file->name = ::strdup(name);
   file->files = &files;
-  file->number = number;
+  file->has_pages = type == WT_FS_OPEN_FILE_TYPE_DATA;
   file->close = close_file;
   file->fh_lock = lock_file;
   file->fh_read = read_file;
@@ -221,7 +237,7 @@ int open_named(WT_FILE_SYSTEM* system, WT_SESSION* session, const char* name,
   file->fh_sync_nowait = begin_to_sync_file;
   file->fh_truncate = truncate_file;
   file->fh_write = write_file;
-  files.room().opened(number);
+  files.opened(file->content);
   will_pass(file);
   *handle = file;
   return 0;
@@ -322,6 +338,29 @@ int WtFiles::install(WT_CONNECTION* connection) {
     return connection->set_file_system(connection, frozen, nullptr);
   }
   return connection->set_file_system(connection, opening_files, nullptr);
+}
+
+void WtFiles::opened(OverlaidFile& file) {
+  const std::lock_guard alone(open_mutex_);
+  open_.push_back(&file);
+}
+
+void WtFiles::closes(OverlaidFile& file) {
+  const std::lock_guard alone(open_mutex_);
+  std::erase(open_, &file);
+}
+
+int WtFiles::flush() {
+  return attempt([this] {
+    const std::lock_guard alone(open_mutex_);
+    return std::ranges::all_of(open_, [](OverlaidFile* file) { return file->flush() == 0; }) ? 0
+                                                                                             : -1;
+  });
+}
+
+bool WtFiles::take_room_of_removed() {
+  const std::lock_guard alone(open_mutex_);
+  return std::ranges::any_of(open_, &OverlaidFile::give_room);
 }
 
 int WtFiles::unreadable(WT_SESSION* session, int error, std::string_view operation,

@@ -1,15 +1,17 @@
 // WtFiles: the file system that the engine uses. If a write finds the disk full, the engine fails,
-// and the process with it. So here such a write waits until there is room, and the disk merely
-// seems slow to the engine. Used by any thread.
+// and the process with it. So here such a write is held in memory (OverlaidFile), and the next sync
+// waits until there is room for it. The disk merely seems slow to the engine. Used by any thread.
 #pragma once
 
 #include <wiredtiger.h>
 
 #include <atomic>
 #include <cerrno>
+#include <mutex>
 #include <string_view>
+#include <vector>
 
-#include "storage/store/borrowed_room.h"
+#include "storage/store/overlaid_file.h"
 #include "storage/store/store.h"
 
 namespace kvorum::storage {
@@ -34,6 +36,7 @@ class WtFiles : public WT_FILE_SYSTEM {
   // Called by the engine that is being opened.
   static int install(WT_CONNECTION* connection);
 
+  static bool means_full(int error) { return error == ENOSPC || error == EDQUOT; }
   // Repeats `operation` until it succeeds, or fails for another reason than a full disk that
   // disk_full() takes care of. `operation` returns a negative number and sets errno when it fails.
   // Returns 0 or that errno.
@@ -41,16 +44,21 @@ class WtFiles : public WT_FILE_SYSTEM {
   int attempt(const Operation& operation) {
     while (operation() < 0) {
       const int error = errno;
-      const bool full = error == ENOSPC || error == EDQUOT;
+      const bool full = means_full(error);
       const bool again =
-          error == EINTR || (full && (room_.borrow() || (disk_full_ && disk_full_())));
+          error == EINTR || (full && (take_room_of_removed() || (disk_full_ && disk_full_())));
       if (again) continue;
       if (full) were_full_.store(true);
       return error;
     }
     return 0;
   }
-  BorrowedRoom& room() { return room_; }
+  // Waits until the disk has all held writes. Whoever changes pages calls this between its steps,
+  // so little more is ever held than the changed pages of the engine's cache. Returns 0 or an
+  // errno.
+  int flush();
+  void opened(OverlaidFile& file);
+  void closes(OverlaidFile& file);
   void note_step() const {
     if (watch_.steps != nullptr) watch_.steps->fetch_add(1, std::memory_order_relaxed);
   }
@@ -63,9 +71,12 @@ class WtFiles : public WT_FILE_SYSTEM {
   int unreadable(WT_SESSION* session, int error, std::string_view operation, const char* path);
 
  private:
+  bool take_room_of_removed();
+
   const DiskFull disk_full_;
   const EngineWatch& watch_;
-  BorrowedRoom room_;
+  std::mutex open_mutex_;
+  std::vector<OverlaidFile*> open_;
   WT_EXTENSION_API* engine_ = nullptr;
   std::atomic<bool> were_full_{false};
   std::atomic<bool> were_unreadable_{false};

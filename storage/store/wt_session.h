@@ -112,7 +112,11 @@ class WtConnection {
   Error opening_failed(int code, const std::string& folder);
   // From now on errors are logged, and a failure of the engine ends the process.
   void opened() { events_.opened(); }
-  void note_step() const { files_.note_step(); }
+  // Call this before each transaction of a write-back. It waits while the disk is full.
+  void begin_step() {
+    wt_check(files_.flush(), "write to the store");
+    files_.note_step();
+  }
   void resize_cache(uint64_t bytes) { cache_->resize(bytes); }
   // Whether the table of element rows exists. Looking for a missing table is slow.
   bool has_elements() const { return has_elements_.load(std::memory_order_acquire); }

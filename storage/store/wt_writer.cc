@@ -32,7 +32,7 @@ class WtWriter final : public BackingWriter {
   template <class Steps>
   bool attempt(const Steps& steps) {
     halt_if_failed();
-    engine_.connection().note_step();
+    engine_.connection().begin_step();
     session_.begin();
     int code = steps();
     if (code == 0) {

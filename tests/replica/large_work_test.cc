@@ -82,12 +82,6 @@ TEST_F(LargeWorkTest, ExcusesAnEntryOnlyWhileItsThreadWorks) {
   work_and_pass();
   work_and_pass();
   EXPECT_EQ(work_and_pass(), 0U);
-  state_.disk_low.store(true);
-  work_and_pass();
-  EXPECT_EQ(work_and_pass(), 11U) << "it spins on a disk without any room";
-  state_.disk_free_bytes.store(16 << 20);
-  work_and_pass();
-  EXPECT_EQ(work_and_pass(), 0U);
   pass(22);
   EXPECT_EQ(pass(100), 100U) << "it hangs";
 }

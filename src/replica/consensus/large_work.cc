@@ -25,7 +25,6 @@ constexpr uint64_t kSlowdown = 32;
 constexpr std::chrono::milliseconds kSamplePeriod{100};
 // A thread that uses less than this part of a processor is taken to hang.
 constexpr int kWorkingShare = 32;
-constexpr uint64_t kNoRoomBytes = 1 << 20;
 // A disk that takes longer for each MiB of a large entry is taken to stall.
 constexpr std::chrono::milliseconds kWritingOneMiB{125};
 constexpr std::chrono::seconds kUpToDateFor{1};
@@ -103,12 +102,10 @@ bool LargeWork::executes() {
                               state_.executing.processor_time(), state_.store_steps.load()});
   if (sample_.applied != before.applied) applied_tick_ = sample_.tick;
   const Monotonic elapsed = ticks_.due_at(sample_.tick) - ticks_.due_at(before.tick);
-  // The engine spins on a page that another of its threads cannot write for lack of room.
-  const bool may_spin = state_.disk_low.load() && state_.disk_free_bytes.load() < kNoRoomBytes;
-  executes_ =
-      before.applied == sample_.applied && before.processor_time && sample_.processor_time &&
-      ((!may_spin && *sample_.processor_time - *before.processor_time >= elapsed / kWorkingShare) ||
-       sample_.store_steps != before.store_steps);
+  executes_ = before.applied == sample_.applied && before.processor_time &&
+              sample_.processor_time &&
+              (*sample_.processor_time - *before.processor_time >= elapsed / kWorkingShare ||
+               sample_.store_steps != before.store_steps);
   return executes_;
 }
 

@@ -118,6 +118,39 @@ TEST(StoreDisk, WaitsForRoomAndContinues) {
   });
 }
 
+// The engine has to evict changed pages, and the reader needs the unchanged rows on these pages.
+TEST(StoreDisk, IsReadWhileAWriteBackWaitsForRoom) {
+  StoreFolder folder;
+  on_small_disk(folder.path(), 64, [&] {
+    ::alarm(120);  // ends a reader that waits too
+    constexpr uint64_t kKeys = 4000;
+    const std::string ballast = folder.path() + "/ballast";
+    std::atomic<int> times_full{0};
+    StoreOptions options{folder.path() + "/store", 8 << 20};
+    options.disk_full = [&] {
+      ++times_full;
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+      return true;
+    };
+    auto store = std::move(*Store::open(options));
+    for (uint64_t index = 1; index <= kKeys; ++index) put(*store->new_writer(), index, 1000);
+    store.reset();
+    store = std::move(*Store::open(options));
+    fill_disk(ballast, 0);
+    std::jthread writing([&] {
+      const auto writer = store->new_writer();
+      for (uint64_t index = 1; index <= kKeys; index += 20) put(*writer, index, 100'000);
+    });
+    while (times_full < 200) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    CHECK(contents(store->new_long_reader()->begin()).size() == kKeys);
+    fs::remove(ballast);
+    writing.join();
+    CHECK(store->checkpoint());
+    CHECK(store->scrub({}).verdict == ScrubResult::Verdict::kIntact);
+    CHECK(store->new_long_reader()->begin().get("k21")->value.size() == 100'000);
+  });
+}
+
 TEST(StoreDisk, KeepsNothingOfABackupThatHadNoRoom) {
   StoreFolder folder;
   on_small_disk(folder.path(), 64, [&] {

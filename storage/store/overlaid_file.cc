@@ -1,0 +1,138 @@
+#include "storage/store/overlaid_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace kvorum::storage {
+namespace {
+
+constexpr uint64_t kGivenPartBytes = 1 << 20;
+
+}  // namespace
+
+// Here and in write(), the flag is checked twice, because give_room() may make a hole meanwhile.
+ssize_t OverlaidFile::read(uint64_t offset, std::span<char> into) {
+  if (!holds_.load()) {
+    const ssize_t count =
+        ::pread(descriptor_, into.data(), into.size(), static_cast<off_t>(offset));
+    if (!holds_.load()) return count;
+  }
+  const std::lock_guard alone(mutex_);
+  return read_with_parts(offset, into);
+}
+
+ssize_t OverlaidFile::write(uint64_t offset, std::span<const char> bytes) {
+  if (!holds_.load()) {
+    const ssize_t count =
+        ::pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
+    if (!holds_.load()) return count;
+  }
+  return hold(offset, bytes);
+}
+
+ssize_t OverlaidFile::hold(uint64_t offset, std::span<const char> bytes) {
+  const std::lock_guard alone(mutex_);
+  holds_.store(true);
+  put(offset, {bytes.begin(), bytes.end()});
+  return std::ssize(bytes);
+}
+
+off_t OverlaidFile::size() {
+  const std::lock_guard alone(mutex_);
+  struct stat info {};
+  if (::fstat(descriptor_, &info) != 0) return -1;
+  return std::max(info.st_size, static_cast<off_t>(end_of_parts()));
+}
+
+int OverlaidFile::truncate(uint64_t size) {
+  const std::lock_guard alone(mutex_);
+  forget(size, UINT64_MAX);
+  return ::ftruncate(descriptor_, static_cast<off_t>(size));
+}
+
+// Readers get their turn after each part.
+int OverlaidFile::flush() {
+  while (holds_.load()) {
+    const std::lock_guard alone(mutex_);
+    if (is_removed()) break;
+    if (!parts_.empty()) {
+      const auto& [offset, bytes] = *parts_.begin();
+      const ssize_t count =
+          ::pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
+      if (count < 0) return -1;
+      forget(offset, offset + static_cast<uint64_t>(count));
+    }
+    holds_.store(!parts_.empty());
+  }
+  return 0;
+}
+
+bool OverlaidFile::give_room() {
+  if (!is_removed()) return false;
+  const std::lock_guard alone(mutex_);
+  holds_.store(true);
+  std::string part(kGivenPartBytes, '\0');
+  const ssize_t count = read_with_parts(given_to_, part);
+  if (count <= 0 || ::fallocate(descriptor_, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                                static_cast<off_t>(given_to_), count) != 0) {
+    return false;
+  }
+  part.resize(static_cast<size_t>(count));
+  put(given_to_, std::move(part));
+  given_to_ += static_cast<uint64_t>(count);
+  return true;
+}
+
+bool OverlaidFile::is_removed() const {
+  struct stat info {};
+  return ::fstat(descriptor_, &info) == 0 && info.st_nlink == 0;
+}
+
+ssize_t OverlaidFile::read_with_parts(uint64_t offset, std::span<char> into) const {
+  const ssize_t stored = ::pread(descriptor_, into.data(), into.size(), static_cast<off_t>(offset));
+  if (stored < 0) return stored;
+  uint64_t end = offset + static_cast<uint64_t>(stored);
+  // Parts may lie beyond the end on the disk.
+  if (stored == 0) {
+    end = std::clamp(end_of_parts(), offset, offset + into.size());
+    std::ranges::fill(into.first(end - offset), '\0');
+  }
+  auto part = parts_.upper_bound(offset);
+  if (part != parts_.begin()) --part;
+  for (; part != parts_.end() && part->first < end; ++part) {
+    const uint64_t from = std::max(part->first, offset);
+    const uint64_t to = std::min(part->first + part->second.size(), end);
+    if (from < to) part->second.copy(&into[from - offset], to - from, from - part->first);
+  }
+  return static_cast<ssize_t>(end - offset);
+}
+
+uint64_t OverlaidFile::end_of_parts() const {
+  return parts_.empty() ? 0 : parts_.rbegin()->first + parts_.rbegin()->second.size();
+}
+
+void OverlaidFile::put(uint64_t offset, std::string bytes) {
+  if (bytes.empty()) return;
+  forget(offset, offset + bytes.size());
+  parts_.emplace(offset, std::move(bytes));
+}
+
+void OverlaidFile::forget(uint64_t from, uint64_t to) {
+  for (const uint64_t cut : {to, from}) {
+    const auto after = parts_.lower_bound(cut);
+    if (after == parts_.begin()) continue;
+    auto& [offset, bytes] = *std::prev(after);
+    if (offset + bytes.size() <= cut) continue;
+    parts_.emplace(cut, bytes.substr(cut - offset));
+    bytes.resize(cut - offset);
+    bytes.shrink_to_fit();
+  }
+  parts_.erase(parts_.lower_bound(from), parts_.lower_bound(to));
+}
+
+}  // namespace kvorum::storage
