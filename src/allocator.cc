@@ -211,7 +211,9 @@ bool install_extent_hooks() {
   hooks.purge_forced = nullptr;  // jemalloc would expect zeros, but a file keeps its content
   set_for_arena(huge_arena(), "extent_hooks", &hooks);
   if (kvorum::machine_memory_bytes() > kAmpleMemoryBytes) return true;
-  for (const unsigned arena : {0U, 1U}) set_for_arena(arena, "extent_hooks", &hooks);
+  // Arena 1 may not exist yet. Then the first call creates it, but silently drops the hooks if
+  // another thread is creating it too.
+  for (const unsigned arena : {0U, 1U, 1U}) set_for_arena(arena, "extent_hooks", &hooks);
   set_for_arena(lasting_arena(), "extent_hooks", &hooks);
   return true;
 }

@@ -5,6 +5,7 @@
 #include <jemalloc/jemalloc.h>
 #include <sys/resource.h>
 
+#include <atomic>
 #include <cstdlib>
 #include <cstring>
 #include <thread>
@@ -35,6 +36,36 @@ class Allocator : public ::testing::Test {
 
   TempFolder folder_;
 };
+
+// The first allocation of the second thread creates the second arena.
+[[noreturn]] void exit_with_0_if_both_arenas_overflow() {
+  const rlimit roomy{64 * kLimitBytes, 64 * kLimitBytes};
+  if (setrlimit(RLIMIT_DATA, &roomy) != 0) std::_Exit(2);
+  dallocx(mallocx(kLimitBytes, 0), 0);  // creating that arena would wait for the other thread
+  std::atomic<bool> allocates{false};
+  std::thread other([&allocates] {
+    allocates.store(true);
+    dallocx(mallocx(1, 0), 0);
+  });
+  while (!allocates.load()) {
+  }
+  let_memory_overflow_into(::testing::TempDir());
+  other.join();
+  const auto hooks_of = [](const char* control) {
+    extent_hooks_t* hooks = nullptr;
+    size_t pointer_bytes = sizeof(void*);
+    if (mallctl(control, &hooks, &pointer_bytes, nullptr, 0) != 0) std::_Exit(2);
+    return hooks;
+  };
+  std::_Exit(hooks_of("arena.0.extent_hooks") == hooks_of("arena.1.extent_hooks") ? 0 : 1);
+}
+
+TEST(AllocatorDeathTest, AlsoCoversAThreadThatBeginsToAllocateDuringTheSetup) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");  // each attempt needs a new process
+  for (int attempt = 0; attempt < 100; ++attempt) {
+    EXPECT_EXIT(exit_with_0_if_both_arenas_overflow(), ::testing::ExitedWithCode(0), "");
+  }
+}
 
 TEST_F(Allocator, PutsAHugeBlockIntoAFileUntilItIsFreed) {
   for (int round = 0; round < 2; ++round) {
