@@ -169,7 +169,7 @@ Result<StoredState> Node::open_stored() {
 }
 
 Status Node::open_storage() {
-  disk_.begin();
+  const bool is_full = disk_.begin();
   opens_storage_ = true;
   const bool listens = !listeners_.empty();
   Result<StoredState> stored = open_stored();
@@ -181,7 +181,9 @@ Status Node::open_storage() {
   wal_ = std::move(stored->wal);
   storage::WalRecovery& recovery = stored->recovery;
   if (Status s = first_configuration(); !s) return s;
-  if (Status s = gave_up_store_ ? wal_->compact(store_->applied_state().applied.index) : ok(); !s) {
+  // Usually the next checkpoint shortens the log, but that checkpoint may need the log's room.
+  const bool shortens_log = gave_up_store_ || (is_full && !rebuilds());
+  if (Status s = shortens_log ? wal_->compact(store_->applied_state().applied.index) : ok(); !s) {
     return s;
   }
   state_.checkpoint_index.store(store_->applied_state().applied.index.value());

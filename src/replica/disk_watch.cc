@@ -45,10 +45,11 @@ int64_t now_ns() {
 DiskWatch::DiskWatch(std::string folder, NodeState& state)
     : folder_(std::move(folder)), state_(state), reserve_(folder_ + "/reserve") {}
 
-void DiskWatch::begin() {
-  const uint64_t free = free_disk_bytes(folder_).value_or(kBeginBytes);
-  if (free >= kBeginBytes || !reserve_.give_up()) return;
-  log_warning("the disk of {} is full: its reserve is used to start", folder_);
+bool DiskWatch::begin() {
+  if (free_disk_bytes(folder_).value_or(kBeginBytes) >= kBeginBytes) return false;
+  if (reserve_.give_up())
+    log_warning("the disk of {} is full: its reserve is used to start", folder_);
+  return true;
 }
 
 // If the disk does not report its free space, it counts as unlimited.
@@ -63,11 +64,10 @@ void DiskWatch::look(uint64_t bytes_min, uint64_t reserve_bytes) {
   judge(bytes_min + reserve_bytes);
   const uint64_t start_bytes = std::min(kStartBytes, reserve_bytes / 2);
   start_bytes_.store(start_bytes);
-  if (!state_.disk_low.load()) {
-    reserve_.resize(reserve_bytes);
-  } else if (reserve_.bytes() < start_bytes) {
-    reserve_.resize(std::min(start_bytes, room()));
-  }
+  if (!state_.disk_low.load()) reserve_.resize(reserve_bytes);
+  // A file system may not hand out its last blocks.
+  uint64_t wanted = reserve_.bytes() < start_bytes ? std::min(start_bytes, room()) : 0;
+  while (wanted > reserve_.bytes() && !reserve_.resize(wanted)) wanted /= 2;
 }
 
 bool DiskWatch::give_up_reserve() {

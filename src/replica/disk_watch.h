@@ -19,8 +19,8 @@ class DiskWatch {
   DiskWatch(std::string folder, NodeState& state);
 
   // Called before anything in the folder is opened. Opening needs a little space, which comes from
-  // the reserve if there is no other.
-  void begin();
+  // the reserve if there is no other. Returns whether the disk is that full.
+  bool begin();
   // Called by the control loop. `bytes_min` must stay free, and includes what the engine needs.
   // `reserve_bytes` is the size of the reserve once there is room for both.
   void look(uint64_t bytes_min, uint64_t reserve_bytes);

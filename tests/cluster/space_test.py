@@ -163,6 +163,21 @@ class Directed(unittest.TestCase):
             wait_writable(smallest)
             self.assertGreater(history_bytes(leader), 8 * MIB)
 
+    def test_a_start_without_room_removes_the_log_that_the_store_has(self):
+        with capped_cluster([(400, 512)]) as cluster:
+            node = cluster.nodes[0]
+            (segment,) = node.folder.glob("data/wal/*.wal")
+            os.link(segment, node.folder / "segment")
+            self.assertEqual(node.call("SET", "key", NOISE[: 4 * MIB]), "OK")
+            harness.wait_until(lambda: node.call("SAVE") and not segment.exists(), "a new segment")
+            node.kill()
+            # As after a crash right after the checkpoint, with too little room for another one.
+            os.rename(node.folder / "segment", segment)
+            os.truncate(node.folder / "data/reserve", MIB)
+            take_all_but(0, node.folder / "other")
+            self.assertEqual(node.start().call("GET", "key"), NOISE[: 4 * MIB])
+            self.assertFalse(segment.exists())
+
     def test_a_folder_that_version_1_0_could_not_open_any_more_opens(self):
         def unpack(node):
             unpack_release("a5265e36", "overfull", node.folder)
