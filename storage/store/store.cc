@@ -341,7 +341,6 @@ Result<AppliedState> WtStore::replace(const std::string& folder) {
   Result<AppliedState> state = state_in(folder);
   if (!state) return state;
   if (Status synced = sync_store_files(folder); !synced) return tl::unexpected(synced.error());
-  complete_interrupted();
   // The engine always takes a checkpoint when it closes. Take one now, so that nobody waits for it
   // at the gate.
   if (Status taken = checkpoint_engine(); !taken) return tl::unexpected(taken.error());
@@ -353,6 +352,7 @@ Result<AppliedState> WtStore::replace(const std::string& folder) {
     engine_.open();
   });
   written_ = *state;
+  is_interrupted_.store(false);
   damaged_.store(false);
   fit_cache(folder_bytes(folder_));
   redo_.note_checkpoint(written_);

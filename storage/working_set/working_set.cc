@@ -226,6 +226,8 @@ void WorkingSet::replace(const std::function<void(const Exchanged&)>& exchange) 
   const std::lock_guard turn(turn_);
   exchange([this](const AppliedState& state) {
     draft_.forget_all();
+    frozen_ = {};
+    versions_.free_kept_changes();
     publish(state);
     begun_.store(draft_.frozen());
     begin_change_set();

@@ -82,7 +82,8 @@ class WorkingSet {
   using MakeChange = FunctionRef<void(const RowChange&)>;
   bool redo(const AppliedState& state, const FunctionRef<bool(const MakeChange&)>& changes);
   // For a write-back that the caller makes itself. It has the changes so far, and the backing must
-  // have all of them at end_write_back(). No other write-back may come in between.
+  // have all of them at end_write_back(). No other write-back may come in between, and replace()
+  // gives it up.
   void begin_write_back();
   void end_write_back();
 

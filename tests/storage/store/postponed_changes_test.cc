@@ -122,5 +122,18 @@ TEST_F(PostponedChanges, AreNotWrittenByOpeningButBeforeLaterChanges) {
   }
 }
 
+TEST_F(PostponedChanges, AreDroppedWithTheStateThatASnapshotReplaces) {
+  const std::string snapshot = folder_.path("snapshot");
+  ASSERT_TRUE(open_store(folder_.path())->backup(snapshot));
+  const std::vector<std::string> crashed = crash_at_each_checkpoint();
+  const auto interrupted = std::ranges::find_if(crashed, is_interrupted);
+  ASSERT_NE(interrupted, crashed.end());
+  const auto store = open_store(*interrupted, 1 << 20);
+  ASSERT_TRUE(store->replace(snapshot));
+  EXPECT_FALSE(store->is_behind());
+  EXPECT_EQ(store->checkpoint().value().applied, entry(1));
+  expect_whole(store->new_long_reader()->begin());
+}
+
 }  // namespace
 }  // namespace kvorum::storage
