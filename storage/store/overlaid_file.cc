@@ -8,6 +8,8 @@
 #include <iterator>
 #include <utility>
 
+#include "base/disk.h"
+
 namespace kvorum::storage {
 namespace {
 
@@ -28,10 +30,14 @@ ssize_t OverlaidFile::read(uint64_t offset, std::span<char> into) {
 
 ssize_t OverlaidFile::write(uint64_t offset, std::span<const char> bytes) {
   if (!holds_.load()) {
-    const ssize_t count =
-        ::pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
+    const ssize_t count = write_to_disk(offset, bytes);
     if (!holds_.load()) return count;
   }
+  std::unique_lock alone(mutex_);
+  const ssize_t count = write_to_disk(offset, bytes);
+  if (count > 0) forget(offset, offset + static_cast<uint64_t>(count));
+  if (count >= 0 || !means_full_disk(errno)) return count;
+  alone.unlock();
   return hold(offset, bytes);
 }
 
@@ -62,8 +68,7 @@ int OverlaidFile::flush() {
     if (is_removed()) break;
     if (!parts_.empty()) {
       const auto& [offset, bytes] = *parts_.begin();
-      const ssize_t count =
-          ::pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
+      const ssize_t count = write_to_disk(offset, bytes);
       if (count < 0) return -1;
       forget(offset, offset + static_cast<uint64_t>(count));
     }
@@ -91,6 +96,10 @@ bool OverlaidFile::give_room() {
 bool OverlaidFile::is_removed() const {
   struct stat info {};
   return ::fstat(descriptor_, &info) == 0 && info.st_nlink == 0;
+}
+
+ssize_t OverlaidFile::write_to_disk(uint64_t offset, std::span<const char> bytes) const {
+  return ::pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
 }
 
 ssize_t OverlaidFile::read_with_parts(uint64_t offset, std::span<char> into) const {

@@ -22,7 +22,7 @@ class OverlaidFile {
   explicit OverlaidFile(int descriptor) : descriptor_(descriptor) {}
 
   ssize_t read(uint64_t offset, std::span<char> into);
-  // While any part is held, these bytes are held too.
+  // While any part is held, bytes that find no room are held too.
   ssize_t write(uint64_t offset, std::span<const char> bytes);
   // A write that needs no room on the disk.
   ssize_t hold(uint64_t offset, std::span<const char> bytes);
@@ -38,6 +38,7 @@ class OverlaidFile {
 
  private:
   bool is_removed() const;
+  ssize_t write_to_disk(uint64_t offset, std::span<const char> bytes) const;
   // The caller must hold the mutex for the following.
   ssize_t read_with_parts(uint64_t offset, std::span<char> into) const;
   uint64_t end_of_parts() const;

@@ -160,8 +160,7 @@ int write_file(WT_FILE_HANDLE* handle, WT_SESSION* session, wt_off_t offset, siz
     // The owner first gets one chance to make room.
     const int error = file.files->attempt([&] {
       count = file.content.write(static_cast<uint64_t>(offset), piece);
-      if (count < 0 && WtFiles::means_full(errno) && std::exchange(was_full, true) &&
-          file.has_pages) {
+      if (count < 0 && means_full_disk(errno) && std::exchange(was_full, true) && file.has_pages) {
         count = file.content.hold(static_cast<uint64_t>(offset), piece);
       }
       return count;

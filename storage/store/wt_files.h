@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/disk.h"
 #include "storage/store/overlaid_file.h"
 #include "storage/store/store.h"
 
@@ -36,7 +37,6 @@ class WtFiles : public WT_FILE_SYSTEM {
   // Called by the engine that is being opened.
   static int install(WT_CONNECTION* connection);
 
-  static bool means_full(int error) { return error == ENOSPC || error == EDQUOT; }
   // Repeats `operation` until it succeeds, or fails for another reason than a full disk that
   // disk_full() takes care of. `operation` returns a negative number and sets errno when it fails.
   // Returns 0 or that errno.
@@ -44,7 +44,7 @@ class WtFiles : public WT_FILE_SYSTEM {
   int attempt(const Operation& operation) {
     while (operation() < 0) {
       const int error = errno;
-      const bool full = means_full(error);
+      const bool full = means_full_disk(error);
       const bool again =
           error == EINTR || (full && (take_room_of_removed() || (disk_full_ && disk_full_())));
       if (again) continue;

@@ -1,11 +1,11 @@
 #include "storage/wal/wal.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <random>
 #include <utility>
 
 #include "base/check.h"
+#include "base/disk.h"
 #include "storage/wal/wal_format.h"
 #include "storage/wal/wal_recovery.h"
 #include "storage/wal/wal_scan.h"
@@ -29,7 +29,7 @@ constexpr uint64_t kSegmentBytesLow = 1 << 20;
 constexpr uint64_t kFreeBytesPerSegmentByte = 16;
 
 bool is_disk_full(const IoError& error) {
-  return error.number == ENOSPC || error.number == EDQUOT;
+  return means_full_disk(error.number);
 }
 
 uint64_t draw_log_id() {

@@ -60,6 +60,8 @@ TEST(OverlaidFile, ShowsAllWritesAndHasThemOnTheDiskAfterAFlush) {
       ASSERT_EQ(file.size(), std::ssize(expected));
       ASSERT_TRUE(overlaid_from(file, from) == expected.substr(from)) << "step " << step;
     }
+    ASSERT_EQ(file.write(0, std::string_view("room")), 4);
+    EXPECT_TRUE(overlaid_from(on_disk, 0).starts_with("room")) << "only what does not fit is held";
     ::close(descriptor);
   }
 }
