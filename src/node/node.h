@@ -162,6 +162,7 @@ class Node {
   std::unique_ptr<SentinelPort> sentinel_;  // null without sentinel.port
   std::unique_ptr<storage::FileSystem> files_;
   const std::unique_ptr<storage::FileSystem> reader_files_ = storage::make_posix_file_system();
+  std::atomic<bool> ready_{false};  // the store reads it, so it must outlive the store
   std::unique_ptr<storage::Store> store_;
   std::unique_ptr<storage::Wal> wal_;
 
@@ -216,7 +217,6 @@ class Node {
   raft::Index replayed_to_;  // clients are only served once the log is executed up to here
   Monotonic running_since_{0};
   Monotonic progress_told_at_{0};
-  std::atomic<bool> ready_{false};
   std::atomic<ShutdownMode> shutdown_mode_{ShutdownMode::kCheckpoint};
   // Until when a leader that is stopping waits for another one to take over (monotonic); 0 if it is
   // not stopping.

@@ -20,6 +20,8 @@ constexpr uint64_t kMetadataBytes = uint64_t{1} << 20;
 constexpr uint64_t kPageBytesMax = 16 << 10;
 constexpr uint64_t kUnwrittenRowsMin = 4096;
 
+constexpr std::chrono::milliseconds kAskOwnerEvery{500};
+
 uint64_t bytes_on_disk(uint64_t dirty_bytes) {
   return dirty_bytes + dirty_bytes / 8;
 }
@@ -87,6 +89,11 @@ Status DiskRoom::check_for(const Unwritten& unwritten) {
   return bytes > kDiskSlack ? check(bytes) : ok();
 }
 
+Status DiskRoom::check_in_replay(const Unwritten& unwritten) {
+  const bool replays = options_.is_replayed != nullptr && !options_.is_replayed->load();
+  return replays ? check(unwritten.put_bytes()) : ok();
+}
+
 // Whether there is room for what the engine has not written, and for so many bytes of rows.
 Status DiskRoom::check(uint64_t more_bytes) {
   StoreStats now;
@@ -100,9 +107,14 @@ Status DiskRoom::check(uint64_t more_bytes) {
     return checkpoint_fits(after);
   };
   if (fits()) return ok();
-  // The owner may have a reserve for this.
-  if (options_.disk_full) options_.disk_full();
-  if (fits()) return ok();
+  // The owner may have a reserve for this. If not, it waits a moment, which must not slow down
+  // every transaction.
+  if (const Monotonic time = SystemClock().monotonic();
+      options_.disk_full && time >= asks_owner_from_) {
+    asks_owner_from_ = time + kAskOwnerEvery;
+    options_.disk_full();
+    if (fits()) return ok();
+  }
   return fail("no checkpoint in {}: it may need {} MiB and the disk has {} MiB left",
               options_.folder, (now.disk_bytes_needed_min + bytes_on_disk(more_bytes)) >> 20,
               now.disk_bytes_free >> 20);

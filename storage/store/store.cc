@@ -160,9 +160,8 @@ WorkingSetOptions WtStore::working_set_options() {
 }
 
 void WtStore::pause(std::chrono::microseconds time) {
-  if (!is_interrupted_.load()) return thread_.await_write_back(time);
-  const std::lock_guard alone(disk_);
-  complete_interrupted();
+  if (is_interrupted_.load()) write_back();
+  thread_.await_write_back(time);
 }
 
 bool WtStore::maintain() {
@@ -196,13 +195,17 @@ void WtStore::complete_interrupted() {
 
 // One that has begun cannot be given up, so rows that the disk has no room for stay in memory.
 Status WtStore::write_back_now() {
+  const auto refuse = [this](const Status& why) {
+    set_.suspend_pauses(options_.additions_stop == nullptr || *options_.additions_stop);
+    return why;
+  };
+  if (Status fits = room_.check_in_replay(set_.unwritten()); !fits) return refuse(fits);
   complete_interrupted();
   std::optional<AppliedState> written;
   while (!written) {
     const Unwritten judged = set_.unwritten();
-    Status fits = room_.check_for(judged);
-    set_.suspend_pauses(!fits && (options_.additions_stop == nullptr || *options_.additions_stop));
-    if (!fits) return fits;
+    if (Status fits = room_.check_for(judged); !fits) return refuse(fits);
+    set_.suspend_pauses(false);
     // If a large transaction commits meanwhile, the room is judged again.
     written = set_.write_back(*new_sparing_writer(engine_, free_bytes_),
                               judged.put_bytes() + std::max<uint64_t>(free_bytes_() / 16, 1 << 20));

@@ -178,6 +178,21 @@ class Directed(unittest.TestCase):
             self.assertEqual(node.start().call("GET", "key"), NOISE[: 4 * MIB])
             self.assertFalse(segment.exists())
 
+    def test_a_replay_that_does_not_fit_on_the_disk_ends_and_is_read(self):
+        with capped_cluster([(700, 2048)]) as cluster:
+            node = cluster.nodes[0]
+            values = {f"key{number}": NOISE[number : number + 1000] for number in range(25_000)}
+            self.assertEqual(set(pipeline(node, [("SET", *row) for row in values.items()])), {"OK"})
+            node.kill()
+            os.truncate(node.folder / "data/reserve", 12 * MIB)
+            take_all_but(0, node.folder / "other")
+            for _ in range(2):
+                self.assertTrue(node.start().call("MGET", *values) == list(values.values()))
+                node.kill()
+            node.start()
+            os.remove(node.folder / "other")
+            wait_writable(node)
+
     def test_a_folder_that_version_1_0_could_not_open_any_more_opens(self):
         def unpack(node):
             unpack_release("a5265e36", "overfull", node.folder)

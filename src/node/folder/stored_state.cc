@@ -109,6 +109,7 @@ Result<StoredState> open_stored_state(const DataFolder& folder, const Config& co
   storage::StoreOptions store_opening = store_options(folder, config);
   if (care.disk_full) store_opening.disk_full = in_this_compartment(std::move(care.disk_full));
   store_opening.additions_stop = care.additions_stop;
+  store_opening.is_replayed = care.is_replayed;
   store_opening.watch = std::move(care.watch);
   const auto open_store = [&](const storage::WalRecovery& log) -> Status {
     if (Status usable = check_usable(folder, *checkpoint, log); !usable) return usable;
