@@ -107,6 +107,11 @@ Status DiskRoom::check(uint64_t more_bytes) {
     return checkpoint_fits(after);
   };
   if (fits()) return ok();
+  // After a start, the free blocks are not known yet.
+  if (checkpointed_file_bytes_.load() == 0) {
+    measure_reusable();
+    if (fits()) return ok();
+  }
   // The owner may have a reserve for this. If not, it waits a moment, which must not slow down
   // every transaction.
   if (const Monotonic time = SystemClock().monotonic();

@@ -67,6 +67,7 @@ TEST(StoreDisk, HasNoCheckpointWithoutRoomForIt) {
 TEST(StoreDisk, TakesACheckpointThatFitsIntoTheFiles) {
   StoreFolder folder;
   on_small_disk(folder.path(), 128, [&] {
+    const std::atomic<bool> is_replayed{false};
     auto store = open_store(folder.path() + "/store");
     auto writer = store->new_writer();
     uint64_t index = 0;
@@ -82,6 +83,13 @@ TEST(StoreDisk, TakesACheckpointThatFitsIntoTheFiles) {
     fill_disk(folder.path() + "/ballast", uint64_t{2} << 20);
     const auto taken = overwrite(2);
     CHECK(taken, "{}", taken.error().message);
+    writer.reset();
+    store.reset();
+    store = Store::open({.folder = folder.path() + "/store", .is_replayed = &is_replayed}).value();
+    writer = store->new_writer();
+    fill_disk(folder.path() + "/more", uint64_t{3} << 19);
+    const auto after_start = overwrite(2);
+    CHECK(after_start, "{}", after_start.error().message);
   });
 }
 
