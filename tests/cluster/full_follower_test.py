@@ -100,6 +100,20 @@ class FullFollower(unittest.TestCase):
         after = self.small.whole_log().partition(GIVES_UP)[2]
         self.assertGreater(int(re.search(r"keys at index (\d+)", after)[1]), 230)
 
+    def test_it_returns_although_it_keeps_up_in_memory(self):
+        self.start()
+        self.small.extra[self.small.extra.index("64MiB")] = "1GiB"
+        self.small.restart()
+        self.fill_small_store()
+        copies = [("COPY", f"key:{number}", f"copy:{number}") for number in range(150)]
+        removal = ("DEL", *(f"key:{number}" for number in range(160)))
+        with self.leader.client() as client:
+            replies = client.pipeline([("MULTI",), *copies, removal, ("EXEC",)])
+        self.assertEqual(replies[-1], [1] * 150 + [160])
+        self.leader.call("SAVE")
+        harness.wait_until(lambda: "no checkpoint" in self.small.whole_log(), "a refusal")
+        self.wait_returns(lambda: self.leader.call("INCR", "busy"))
+
     def test_it_keeps_its_store_until_the_snapshot_fits_and_is_offered_few(self):
         self.start("--raft.max-tail-bytes", "64KiB")
         self.fill_small_store()

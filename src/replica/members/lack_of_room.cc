@@ -61,15 +61,20 @@ bool LackOfRoom::heard(raft::NodeId from, const std::vector<std::string>& note) 
   return true;
 }
 
+// While checkpoints are refused, entries only change the memory, so not even removals make room.
+uint64_t LackOfRoom::progress() const {
+  return (state_.checkpoint_refused.load() ? state_.checkpoint_index : state_.applied_index).load();
+}
+
 bool LackOfRoom::is_stuck() const {
-  return state_.applied_index.load() == applied_ && !state_.snapshot_arrives.load() &&
+  return progress() == applied_ && !state_.snapshot_arrives.load() &&
          (state_.refuses_writes() || state_.snapshot_lacks_room.load()) &&
          core_.role() == raft::Role::kFollower && core_.leader() != raft::kNoNode;
 }
 
 void LackOfRoom::tick() {
   if (!is_stuck() || next_question_tick_ == 0) {
-    const uint64_t applied = state_.applied_index.load();
+    const uint64_t applied = progress();
     if (std::exchange(applied_, applied) != applied) state_.snapshot_lacks_room.store(false);
     next_question_tick_ = ticks_.after(kStuckAfter);
     awaits_answer_ = false;

@@ -1,7 +1,7 @@
 // LackOfRoom: brings back a follower that is stuck for lack of disk space, although the cluster's
-// data would fit on its disk. Its own old data are in the way, of the log's next entries or of a
-// snapshot. So it gives up its store, and is rebuilt like a damaged member (Divergence). It keeps
-// its term, its vote and the end of its log.
+// data would fit on its disk. Its own old data are in the way, of the log's next entries, of a
+// checkpoint or of a snapshot. So it gives up its store, and is rebuilt like a damaged member
+// (Divergence). It keeps its term, its vote and the end of its log.
 //
 // That must not leave any entry on fewer disks than a majority. So the leader first confirms that
 // a majority of intact voters has all that the follower has. Owned by the raft stage.
@@ -41,14 +41,14 @@ class LackOfRoom {
         peers_(peers) {}
 
   // Returns false if the note is about something else.
-  //   note = "stuck" applied              to the leader: I lack room, and execute no entries
-  //        | "spare" applied held bytes   the answer, if there are later ones: a majority without
-  //        you
-  //                                       has those up to `held`, and my store has this size
+  //   note = "stuck" applied              to the leader: I lack room, and store no later entries
+  //        | "spare" applied held bytes   the answer, if there are any: a majority without you has
+  //                                       those up to `held`, and my store has this size
   bool heard(raft::NodeId from, const std::vector<std::string>& note);
   void tick();
 
  private:
+  uint64_t progress() const;
   bool is_stuck() const;
   void answer(raft::NodeId member, raft::Index applied);
   void consider(raft::Index held, uint64_t leader_bytes);
