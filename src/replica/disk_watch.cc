@@ -68,6 +68,7 @@ void DiskWatch::look(uint64_t bytes_min, uint64_t reserve_bytes) {
   // A file system may not hand out its last blocks.
   uint64_t wanted = reserve_.bytes() < start_bytes ? std::min(start_bytes, room()) : 0;
   while (wanted > reserve_.bytes() && !reserve_.resize(wanted)) wanted /= 2;
+  state_.reserve_bytes.store(reserve_.bytes());
 }
 
 bool DiskWatch::give_up_reserve() {

@@ -87,6 +87,7 @@ struct NodeState {
   // Written by the control loop: the size of the store's files, and of the changes that they lack.
   std::atomic<uint64_t> store_file_bytes{0};
   std::atomic<uint64_t> store_dirty_bytes{0};
+  std::atomic<uint64_t> reserve_bytes{0};  // see DiskWatch
   // The id of a node that is joining; otherwise 0. Until the applied configuration lists it, its
   // keys and users are not the cluster's. Set by the node at its start, and cleared by the applier.
   std::atomic<uint64_t> joining_id{0};

@@ -125,7 +125,7 @@ kvorum_process_test(cluster.damage SCRIPT damage_test.py SECONDS 150 LABELS clus
 kvorum_process_test(cluster.deleting SCRIPT deleting_test.py SECONDS 85 LABELS cluster long)
 kvorum_process_test(cluster.divergence SCRIPT divergence_test.py SECONDS 15 LABELS cluster long
   ENVIRONMENT ${fault_libraries} KVORUM_DAMAGE_STORE=$<TARGET_FILE:damage_store>)
-kvorum_process_test(cluster.full_follower SCRIPT full_follower_test.py SECONDS 90
+kvorum_process_test(cluster.full_follower SCRIPT full_follower_test.py SECONDS 130
   LABELS cluster long)
 kvorum_process_test(cluster.forming SCRIPT forming_test.py SECONDS 45 LABELS cluster long)
 kvorum_process_test(cluster.journeys SCRIPT journeys_test.py SECONDS 20 LABELS cluster long)

@@ -39,9 +39,9 @@ class FullFollower(unittest.TestCase):
             for number in range(first, count):
                 client.call("SET", f"key:{number}", VALUE)
 
-    def fill_small_store(self):
+    def fill_small_store(self, count=160):
         """In steps, so that its log stays short."""
-        for first in range(0, 160, 20):
+        for first in range(0, count, 20):
             self.fill(first + 20, first)
             self.cluster.wait_equal()
             self.small.call("SAVE")
@@ -113,6 +113,24 @@ class FullFollower(unittest.TestCase):
         self.leader.call("SAVE")
         harness.wait_until(lambda: "no checkpoint" in self.small.whole_log(), "a refusal")
         self.wait_returns(lambda: self.leader.call("INCR", "busy"))
+
+    def test_after_a_start_it_has_the_leader_compact_and_counts_its_reserve(self):
+        self.start("--raft.max-tail-bytes", "64KiB")
+        self.fill_small_store(100)
+        self.small.stop()
+        self.fill(400, 100)
+        self.leader.call("SAVE")
+        self.remove(240)
+        self.small.extra[self.small.extra.index("8MiB")] = "32MiB"
+        (self.disk / "data/reserve").write_bytes(bytes(32 << 20))
+        self.small.launch()
+
+        def is_rebuilt():
+            self.leader.call("INCR", "busy")
+            return "data were replaced" in self.small.whole_log()
+
+        harness.wait_until(is_rebuilt, "a rebuild", 120, 0.1)
+        self.assertEqual(self.cluster.differences(), [])
 
     def test_it_keeps_its_store_until_the_snapshot_fits_and_is_offered_few(self):
         self.start("--raft.max-tail-bytes", "64KiB")

@@ -57,7 +57,8 @@ bool SpaceReports::heard(raft::NodeId from, const std::vector<std::string>& note
   const auto number = [](const std::string& word) {
     return std::min(parse_number<uint64_t>(word).value_or(0), command::kNoLimit);
   };
-  reports_[from] = {.budget = {.limit = number(note[1]), .spare = number(note[2])},
+  const SpaceBudget budget{.limit = number(note[1]), .spare = number(note[2])};
+  reports_[from] = {.budget = note[1].empty() ? std::nullopt : std::optional(budget),
                     .lacking = number(note[3]),
                     .valid_until_tick = ticks_.after(kRoomReportValidFor)};
   return true;
@@ -94,15 +95,17 @@ void SpaceReports::tick() {
     return;
   }
   const std::optional<SpaceBudget> report = own();
-  if (!report) return;
-  const bool news = !told_ || differs_much(*told_, *report, state_.space.used().value_or(0));
+  const uint64_t lacking = state_.space.own().value_or(OwnRoom()).lacking;
+  if (!report && (lacking == 0 || !core_.configuration().level.has_space_budget())) return;
+  const bool news =
+      report && (!told_ || differs_much(*told_, *report, state_.space.used().value_or(0)));
   if (!news && ticks_.now() < repeat_tick_) return;
   told_ = report;
   repeat_tick_ = ticks_.after(kReportRoomEvery);
-  const uint64_t lacking = state_.space.own().value_or(OwnRoom()).lacking;
-  peers_.send(leader, peer::Request{0,
-                                    {std::string(kAboutRoom), std::to_string(report->limit),
-                                     std::to_string(report->spare), std::to_string(lacking)}});
+  peers_.send(leader,
+              peer::Request{0,
+                            {std::string(kAboutRoom), report ? std::to_string(report->limit) : "",
+                             std::to_string(report ? report->spare : 0), std::to_string(lacking)}});
 }
 
 // During a change of voters, the budget follows the new ones. The logged budget stays right while
@@ -111,7 +114,9 @@ std::optional<SpaceBudget> SpaceReports::due() {
   const std::optional<SpaceBudget> report = own();
   if (!report) return std::nullopt;
   RoomReports budgets{{self_, *report}};
-  for (const auto& [node, other] : reports_) budgets.emplace(node, other.budget);
+  for (const auto& [node, other] : reports_) {
+    if (other.budget) budgets.emplace(node, *other.budget);
+  }
   const std::vector<raft::NodeId>& voters = core_.configuration().voters;
   const auto has_reported = [&](raft::NodeId voter) { return budgets.contains(voter); };
   if (ticks_.now() < complete_by_tick_ && !std::ranges::all_of(voters, has_reported)) {

@@ -32,6 +32,8 @@ class SpaceReports {
 
   // Returns false if the note is about something else.
   //   note = "disk-room" limit spare lacking
+  // The limit is empty if the voter has applied nothing since its start, as while it has no room
+  // for a snapshot.
   bool heard(raft::NodeId from, const std::vector<std::string>& note);
   void leader_changed();
   void tick();
@@ -42,7 +44,7 @@ class SpaceReports {
 
  private:
   struct Report {
-    command::SpaceBudget budget;
+    std::optional<command::SpaceBudget> budget;
     uint64_t lacking = 0;  // see OwnRoom
     uint64_t valid_until_tick = 0;
   };

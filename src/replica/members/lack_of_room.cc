@@ -103,12 +103,13 @@ void LackOfRoom::answer(raft::NodeId member, raft::Index applied) {
 void LackOfRoom::consider(raft::Index held, uint64_t leader_bytes) {
   const uint64_t own_bytes = state_.store_file_bytes.load() + state_.wal_bytes.load();
   const uint64_t free = state_.disk_free_bytes.load();
+  const uint64_t free_afterwards = free + own_bytes + state_.reserve_bytes.load();
   const uint64_t needed =
-      peer::room_for_snapshot(std::min(leader_bytes, free + own_bytes)) + kRebuildSlackBytes;
+      peer::room_for_snapshot(std::min(leader_bytes, free_afterwards)) + kRebuildSlackBytes;
   // Otherwise a quota is used up, or the disk is failing.
   const bool is_short = free < needed + 2 * state_.store_dirty_bytes.load();
   // A small store is not what fills the disk.
-  const bool helps = is_short && needed <= free + own_bytes && own_bytes >= kRebuildSlackBytes;
+  const bool helps = is_short && needed <= free_afterwards && own_bytes >= kRebuildSlackBytes;
   good_answers_ = helps && is_stuck() && core_.status().last.index <= held ? good_answers_ + 1 : 0;
   if (good_answers_ < kGoodAnswersMin) return;
   log_warning(
