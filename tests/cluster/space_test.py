@@ -10,6 +10,7 @@ import os
 import random
 import re
 import shutil
+import subprocess
 import time
 import unittest
 
@@ -45,6 +46,8 @@ def capped_cluster(machines, before_start=lambda node: None):
             node = CappedNode(name, disk, join, [], False, False, False)
             node.memory_mib = machines[name][1]
             cluster.nodes.append(node)
+            # The tests read the node's output, so a full disk must not cut it.
+            subprocess.check_call(["fallocate", "--keep-size", "-l", "1MiB", node.output.name])
             before_start(node)
             node.start()
         cluster.wait_voters(len(machines), SECONDS)
