@@ -62,8 +62,10 @@ bool LackOfRoom::heard(raft::NodeId from, const std::vector<std::string>& note) 
 }
 
 // While checkpoints are refused, entries only change the memory, so not even removals make room.
+// The node must refuse writes too, so that the leader does not count on it for another member.
 uint64_t LackOfRoom::progress() const {
-  return (state_.checkpoint_refused.load() ? state_.checkpoint_index : state_.applied_index).load();
+  const bool only_in_memory = state_.checkpoint_refused.load() && state_.refuses_writes();
+  return (only_in_memory ? state_.checkpoint_index : state_.applied_index).load();
 }
 
 bool LackOfRoom::is_stuck() const {
