@@ -116,6 +116,26 @@ class Revocation(unittest.TestCase):
         self.assertNotIn("OK", outcome(client))
         self.assertEqual(self.admin.call("ACL", "USERS"), [b"admin", b"default", b"rotated"])
 
+    def test_a_program_that_sets_the_password_on_each_member_may_outrun_the_change(self):
+        self.start([*OPTIONS, "--raft.secret", "between the members"], [])
+        for old, new in (("", "a"), ("a", "b")):
+            self.cluster.one_way(self.leader, self.late)
+            self.admin.call("CONFIG", "SET", "requirepass", new)
+            program, guesser, writer = (self.connect(self.late) for _ in range(3))
+            for client in (program, guesser, writer):
+                client.call(*(("AUTH", old) if old else ("PING",)))
+            program.send("CONFIG", "SET", "requirepass", new)
+            guesser.send("CONFIG", "SET", "requirepass", "guessed")
+            writer.send("SET", "forbidden", 1)
+            self.connect(self.late, "admin").send("SET", new, 1)
+            harness.wait_until(lambda: self.admin.call("EXISTS", new), "the writes are forwarded")
+            self.cluster.heal()
+            self.assertEqual(outcome(program), "OK")
+            for client in (guesser, writer):
+                self.assertRegex(outcome(client), "^NOAUTH")
+                self.assertRaisesRegex(harness.ReplyError, "NOAUTH", client.call, "GET", new)
+            self.assertIsNone(program.call("GET", "forbidden"))
+
     def test_a_login_just_before_a_change_of_its_password_stays(self):
         self.start(OPTIONS, ["app"])
         for _ in range(20):

@@ -110,9 +110,8 @@ bool DefaultPassword::stands_in(std::string_view password) const {
   return differs_from_option() && password == option_;
 }
 
-bool DefaultPassword::was_just_replaced(std::string_view password, UnixMillis now) const {
-  return differs_from_option() &&
-         password_.was_replaced(acl::hash_password(password), now - std::min(now, kNextMemberMs));
+bool DefaultPassword::was_just_replaced(std::string_view hash, UnixMillis now) const {
+  return differs_from_option() && password_.was_replaced(hash, now - std::min(now, kNextMemberMs));
 }
 
 std::string DefaultPassword::due_report() const {

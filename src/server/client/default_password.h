@@ -40,8 +40,8 @@ class DefaultPassword {
   bool differs_from_option() const;
   // Whether it is this node's option, for which the node's own clients get the cluster's password.
   bool stands_in(std::string_view password) const;
-  // Whether a CONFIG SET on another member has just replaced it.
-  bool was_just_replaced(std::string_view password, UnixMillis now) const;
+  // Whether a CONFIG SET on another member has just replaced the password with this hash.
+  bool was_just_replaced(std::string_view hash, UnixMillis now) const;
 
   // Arguments for USERS PASSWORD. The first is empty once the cluster has heard of this start.
   std::string due_report() const;

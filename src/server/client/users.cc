@@ -44,12 +44,9 @@ void add_configured_protection(acl::User& user, const Config& config, const Node
   user.password_hashes = std::move(wanted.password_hashes);
 }
 
-// For a revoked login. False: the client was told that its login is right, so it must be closed.
-bool forget_open_login(Session& session) {
-  const Login login = acl::Caller::decode(session.login.recent->caller).login;
+void forget_login(Session& session) {
   session.login.recent.reset();
   session.login.authenticated = session.login.let_in = false;
-  return login == Login::kOpen;
 }
 
 // Not `@state`, which starts over instead of being closed.
@@ -190,7 +187,8 @@ void Users::update_sessions(bool by_cluster) {
     if (now == before) return;
     if (now != nullptr && now->user.created != before->user.created) now = nullptr;
     const bool revoked = by_cluster && now != nullptr && logins_.is_revoked(session, now->user);
-    if (revoked && !forget_open_login(session)) now = nullptr;
+    if (revoked && !outlasts_its_login(session)) now = nullptr;
+    if (revoked) forget_login(session);
     session.account = now != nullptr ? now : std::make_shared<const Account>();
     const auto [lost, first] = has_lost.emplace(before, true);
     if (first && now != nullptr)
@@ -210,6 +208,15 @@ void Users::update_sessions(bool by_cluster) {
     session.closing = true;
     if (!session.requests.is_held_up()) session.close_now();
   });
+}
+
+// A client that was told that its login is right must be closed, unless a member with the newest
+// users would have told it the same (tolerates).
+bool Users::outlasts_its_login(const Session& session) const {
+  const acl::Caller caller = acl::Caller::decode(session.login.recent->caller);
+  return caller.login == Login::kOpen ||
+         (caller.login == Login::kPassword && caller.user == acl::kDefaultUser &&
+          password_.was_just_replaced(caller.password_hash, parts_.reader.now(loop_.now())));
 }
 
 void Users::renew_states(Session& session, const Account& before) {
@@ -340,7 +347,7 @@ bool Users::tolerates(const Session& session, std::string_view name,
                       std::string_view password) const {
   return name == acl::kDefaultUser && !uses_port_password(session) && must_authenticate(session) &&
          !is_right(session, name, password) && find(name)->user.enabled &&
-         password_.was_just_replaced(password, parts_.reader.now(loop_.now()));
+         password_.was_just_replaced(acl::hash_password(password), parts_.reader.now(loop_.now()));
 }
 
 bool Users::logs_in_by_setting(const Session& session, const command::CommandSpec& spec,
@@ -548,7 +555,7 @@ void Users::change_answered(Session& session, std::string_view reply) {
   const acl::Caller caller = acl::Caller::decode(session.login.recent->caller);
   if (caller.may_log_in_as(session.account->user)) return;
   // The rest of its transaction is still to be run.
-  forget_open_login(session);
+  forget_login(session);
   session.account = std::make_shared<const Account>();
   session.closing = true;
 }

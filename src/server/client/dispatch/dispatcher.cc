@@ -292,6 +292,11 @@ Verdict Dispatcher::wait_for_state(Session& session, const Call& call) {
 // another node must be able to log in.
 bool Dispatcher::needs_current_users(const Session& session, const Call& call) const {
   if (session.input.command_end <= session.read_point.granted_to) return false;
+  // Another member may just have been given this password (Users::logs_in_by_setting).
+  if (session.login.recent != nullptr && password_set_by(*call.spec, call.args) &&
+      users_.shares_password() && !queues(session, call) && can_learn_of_users(session)) {
+    return true;
+  }
   if (!logs_in(call)) {
     const bool for_leader = call.spec->rules.needs == command::Needs::kLeader;
     const bool doubts = session.login.provisional ||
