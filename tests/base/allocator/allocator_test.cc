@@ -105,7 +105,6 @@ TEST_F(Allocator, PutsAnAlignedBlockIntoAFileIfTheLimitRefusesIt) {
   rlimit before{};
   ASSERT_EQ(getrlimit(RLIMIT_DATA, &before), 0);
   const rlimit exhausted{kAlignment, before.rlim_max};
-  const uint64_t in_files = overflow::bytes();
   bool zero = true;
   bool commit = true;
   ASSERT_EQ(setrlimit(RLIMIT_DATA, &exhausted), 0);
@@ -114,7 +113,7 @@ TEST_F(Allocator, PutsAnAlignedBlockIntoAFileIfTheLimitRefusesIt) {
 
   ASSERT_NE(block, nullptr);
   EXPECT_EQ(reinterpret_cast<uintptr_t>(block) % kAlignment, 0U);
-  EXPECT_EQ(overflow::bytes(), in_files + kBytes);
+  EXPECT_EQ(overflow::forget(block, kBytes), kBytes);
   std::memset(block, 'x', kBytes);
 }
 
