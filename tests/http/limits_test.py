@@ -122,8 +122,8 @@ class Memory(WithPassword):
     def test_unread_events_count(self):
         for _ in range(4):
             self.assertIn(b" 200 ", self.connect(self.port, WATCH % b"event").recv(100))
-        for _ in range(4):
-            self.redis.call("SET", "event", bytes(MIB // 2))
+        # Escaped, it has 6 MiB for each watcher, of which the kernel takes at most 4.
+        self.redis.call("SET", "event", bytes(MIB))
         self.wait_evicted(1)
 
     def test_replies_that_wait_for_a_blocked_command_count(self):

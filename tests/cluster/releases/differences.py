@@ -136,6 +136,10 @@ EDITS = (
     Edit([SECOND], "hostile/sessions_test.py", '"FLUSHDB", ', '"FLUSHDB", "DELALL", '),
     Edit([SECOND], "hostile/sessions_test.py", 'client.call("GET", "kept")',
          'client.call("GET", "kept") or client.pipeline([("SELECT", 1), ("GET", "kept")])[1]'),
+    # Watchers now share the bytes of an event, so it takes a larger one to exceed the budget.
+    Edit([THIRD, FOURTH], "http/limits_test.py",
+         'for _ in range(4):\n            self.redis.call("SET", "event", bytes(MIB // 2))',
+         'self.redis.call("SET", "event", bytes(MIB))'),
     # An invalidation that a link has lost is now sent again, so the cache need not be cleared.
     Edit([FOURTH], "cluster/redirect_test.py", "self.assertIsNone(self.invalidated())",
          'self.assertEqual(self.invalidated(), [b"k"])'),
