@@ -2,12 +2,16 @@
 
 import dataclasses
 
-from steps import VALUE, Fill
+from steps import VALUE, Fill, commands, random_value
 from sweep_keys import script, sha
 
 KEYS = 10_000
 RESULTS = 1000
 PAGES = 50
+LARGE_VALUES = 500
+PLAYERS = 200_000
+PLACES = 100_000
+PEER_READ_BYTES = 16 * 1024
 
 
 @dataclasses.dataclass(frozen=True)
@@ -20,6 +24,16 @@ class Mix:
     fills: list[Fill]
     keys: int = KEYS
     ioredis: bool = False
+
+    def with_waitaof(self) -> "Mix":
+        """Waits after each step until the master and a replica have synced."""
+        length = len(commands(self.step))
+        steps_in_flight = self.in_flight // length
+        # Valkey 9.1 may never execute a request that it had read only partly when WAITAOF blocked.
+        if steps_in_flight * len(self.step) > PEER_READ_BYTES:
+            steps_in_flight = 1
+        step = f"{self.step}; WAITAOF 1 1 0 => *2"
+        return dataclasses.replace(self, step=step, in_flight=steps_in_flight * (length + 1))
 
 
 def strings(value: str, count: int = KEYS) -> list[Fill]:
@@ -37,6 +51,7 @@ def synthetic() -> list[Mix]:
         f"MULTI => +OK; SET key:<c> {VALUE} => +QUEUED; EXEC => *1"
     )
     return [
+        Mix("one-set", "one SET at a time", put, 1, 1, keys),
         Mix("set-get", "SET and GET in turn", put + get, 1, 200, keys),
         Mix("mostly-get", "90% GET, 10% SET", put + 9 * get, 1, 200, keys),
         Mix("set-publish", "SET and PUBLISH", put + publish, 1, 200, keys),
@@ -49,20 +64,50 @@ def synthetic() -> list[Mix]:
     ]
 
 
+def large_sets() -> list[Mix]:
+    def mix(name: str, about: str, size: int, connections: int, in_flight: int, keys: int) -> Mix:
+        value = random_value(size)
+        fills = [Fill(f"SET key:<i> {value}", count=keys)]
+        return Mix(name, about, f"SET key:<u> {value} => +OK", connections, in_flight, fills, keys)
+
+    return [
+        mix("set-4k", "SET of 4 KiB", 4096, 50, 4, KEYS),
+        mix("set-100k", "SET of 100 KB", 100_000, 10, 1, LARGE_VALUES),
+    ]
+
+
+def ranking() -> Mix:
+    step = "ZINCRBY ranking <u%100+1> player:<u>; ZREVRANGE ranking 0 9 WITHSCORES => *20"
+    fills = [Fill("ZADD ranking", "<u> player:<i>", PLAYERS)]
+    return Mix("ranking", f"ZINCRBY and the top ten of {PLAYERS:,}", step, 50, 4, fills, PLAYERS)
+
+
+def geo() -> Mix:
+    """The places lie in one square degree. A search takes the nearest ten of about 160."""
+    place = "10.<u%1000000:6> 50.<u%1000000:6>"
+    step = (
+        f"GEOADD places {place} place:<u> => :0;"
+        f"GEOSEARCH places FROMLONLAT {place} BYRADIUS 2 km ASC COUNT 10 => *10"
+    )
+    fills = [Fill("GEOADD places", f"{place} place:<i>", PLACES)]
+    return Mix("geo", "GEOADD and GEOSEARCH with COUNT", step, 50, 4, fills, PLACES)
+
+
 # The following mixes have the commands that MONITOR shows for the named libraries. The sizes of
 # values, the shares of commands and the concurrency are our choice, and the scripts are our own.
 
 
 def sessions() -> Mix:
     """A web request passes rate-limiter-flexible, and connect-redis loads and saves its session."""
-    value = "s" * 512
+    size = 512
+    value = random_value(size)
     limit = (
         "redis.call('SET', KEYS[1], '0', 'EX', '3600', 'NX') "
         "return {redis.call('INCRBY', KEYS[1], '1'), redis.call('PTTL', KEYS[1])}"
     )
     step = (
         f"EVALSHA {sha(limit)} 1 limit:<r> => *2;"
-        f"GET key:<r> => ${len(value)}; SET key:<r> {value} EX 86400 => +OK"
+        f"GET key:<r> => ${size}; SET key:<r> {value} EX 86400 => +OK"
     )
     fills = [*strings(value), Fill(f"SCRIPT LOAD {script(limit)}")]
     return Mix("sessions", "rate limit and session, 512 B", step, 2, 60, fills)
@@ -70,14 +115,15 @@ def sessions() -> Mix:
 
 def jobs() -> Mix:
     """bee-queue adds, takes and completes a job. Each connection has its own queue."""
-    value = "j" * 256
+    size = 256
+    value = random_value(size)
     add = (
         "redis.call('INCR', KEYS[1]) redis.call('HEXISTS', KEYS[2], ARGV[1]) "
         "redis.call('HSET', KEYS[2], ARGV[1], ARGV[2]) return redis.call('LPUSH', KEYS[3], ARGV[1])"
     )
     step = (
         f"EVALSHA {sha(add)} 3 id:<c> jobs:<c> waiting:<c> <r:6> {value} => :1;"
-        f"BRPOPLPUSH waiting:<c> active:<c> 10 => $6; HGET jobs:<c> <r:6> => ${len(value)};"
+        f"BRPOPLPUSH waiting:<c> active:<c> 10 => $6; HGET jobs:<c> <r:6> => ${size};"
         "SREM stalling:<c> <r:6> => :0; MULTI; LREM active:<c> 0 <r:6>; SREM stalling:<c> <r:6>;"
         f"HSET jobs:<c> <r:6> {value}; SADD done:<c> <r:6>; PUBLISH events {VALUE}; EXEC => *5"
     )
@@ -86,18 +132,28 @@ def jobs() -> Mix:
 
 def results() -> Mix:
     """Celery's result backend stores and announces a result, and a client fetches it."""
-    value = "r" * 4096
-    get = f"GET key:<r> => ${len(value)};"
+    size = 4096
+    value = random_value(size)
+    get = f"GET key:<r> => ${size};"
     step = f"{get} MULTI; SETEX key:<r> 86400 {value}; PUBLISH key:<r> {value}; EXEC => *2; {get}"
     return Mix("results", "task results, 4 KB", step, 16, 6, strings(value, RESULTS), RESULTS)
 
 
 def pages() -> Mix:
     """BentoCache reads pages, replaces one in ten, and announces that to the other processes."""
-    value = "p" * 100_000
-    step = 9 * f"GET key:<u> => ${len(value)};"
+    size = 100_000
+    value = random_value(size)
+    step = 9 * f"GET key:<u> => ${size};"
     step += f"SET key:<u> {value} PX 1800000 => +OK; PUBLISH replaced {VALUE} => :0"
     return Mix("pages", "page cache, 100 KB", step, 2, 22, strings(value, PAGES), PAGES)
 
 
-MIXES = {mix.name: mix for mix in (*synthetic(), sessions(), jobs(), results(), pages())}
+def applications() -> list[Mix]:
+    return [sessions(), jobs(), results(), pages()]
+
+
+MIXES = {
+    mix.name: mix
+    for group in (synthetic(), large_sets(), [ranking(), geo()], applications())
+    for mix in group
+}

@@ -16,6 +16,7 @@ import time
 from typing import Any, Iterator, Sequence
 
 import common
+import replicas
 from common import harness
 
 sys.path.insert(0, str(common.ROOT / "tests/cluster"))
@@ -55,7 +56,8 @@ class PeerServer(harness.Server):  # type: ignore[misc]
 
 
 class System:
-    """A peer if it has a `program`, otherwise kvorum. It is paused outside of `running`."""
+    """A peer if it has a `program`, otherwise kvorum. It is paused outside of `running`.
+    A peer with several `nodes` is a master with replicas."""
 
     def __init__(
         self, name: str, program: str = "", arguments: Sequence[str] = (), nodes: int = 1
@@ -78,7 +80,12 @@ class System:
         """With an empty folder. Discards what ran before."""
         self.close()
         parent = common.folder()
-        if self.nodes > 1:
+        if self.nodes > 1 and self.program:
+            arguments = replicas.ARGUMENTS + self.arguments
+            self.servers = [PeerServer(self.program, arguments) for _ in range(self.nodes)]
+            self.server, *others = [each.start() for each in self.servers]
+            replicas.attach(self.server, others)
+        elif self.nodes > 1:
             self.cluster = Cluster(self.nodes, self.arguments, proxied=False, parent=parent)
             self.servers = list(self.cluster.nodes)
         else:
@@ -129,6 +136,10 @@ class System:
         """Without a peer's child processes."""
         threads = (common.thread_times(server.process.pid) for server in self.servers)
         return float(sum(sum(each.values()) for each in threads))
+
+    def wait_for_replicas(self) -> None:
+        if self.nodes > 1 and self.program:
+            replicas.catch_up(self.server, self.servers[1:])
 
     def rewriting(self) -> bool:
         pattern = rb"aof_rewrite_(in_progress|scheduled):1"

@@ -17,7 +17,9 @@ import functools
 import json
 import os
 import pathlib
+import random
 import re
+import string
 import subprocess
 import sys
 from typing import Any
@@ -31,6 +33,7 @@ UNLIMITED = 1 << 60
 FILL_ELEMENTS = 1000  # in one command or pipeline
 FILL_SECONDS_MAX = 1800
 VALUE = "x" * 64
+VARYING_DIGITS = 12
 
 # Words that a step cannot spell, because they have blanks or are binary.
 named_words: dict[str, bytes] = {}
@@ -58,6 +61,14 @@ def word(name: str, content: bytes) -> str:
     """Returns a word that stands for `content` in steps."""
     named_words[f"${name}"] = content
     return f"${name}"
+
+
+def random_value(size: int) -> str:
+    """A word for `size` bytes that neither LZ4 nor LZF can shorten: a number that is drawn at each
+    use, and then fixed random text. The servers compress each value separately."""
+    alphabet = string.ascii_letters + string.digits
+    text = "".join(random.Random(size).choices(alphabet, k=size - VARYING_DIGITS))
+    return f"<u%{10**VARYING_DIGITS}:{VARYING_DIGITS}>{text}"
 
 
 def commands(step: str) -> list[tuple[list[str], str]]:

@@ -48,14 +48,22 @@ class Mixed(unittest.TestCase):
         for name, error in {"get-expire": "answered with $4", "ioredis-pipeline": "INCR"}.items():
             self.assertIn(error, self.error_of(MIXES[name], fills=strings("text", KEYS_MAX)))
 
+    def test_waitaof_keeps_the_steps_in_flight_unless_they_are_large(self):
+        for name, mix in MIXES.items():
+            both = (mix, mix.with_waitaof())
+            plain, waiting = (each.in_flight / len(steps.commands(each.step)) for each in both)
+            self.assertEqual(waiting, 1 if name in ("set-4k", "pages") else plain, name)
+
     def test_a_follower_on_a_slow_disk_is_compared_with_a_peer(self):
         harness.require_program("redis-server")
         command = [sys.executable, "-B", ROOT / "benchmarks/scenarios/mixed", "--load", LOAD]
         command += ["--peer", "redis-server", "--mixes", "push-pop", "--set-ups", "follower"]
-        command += ["--rounds", "1", "--seconds", str(SECONDS)]
+        command += ["--rounds", "1", "--seconds", str(SECONDS), "--no-waitaof"]
+        command += ["--baseline", harness.binary()]
         done = subprocess.run(command, capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"(?s)(geometric mean\*\*[ |]+\d.*){3}")
+        self.assertRegex(done.stdout, r"(?s)(geometric mean\*\*[ |]+\d.*){4}")
+        self.assertIn("with 2 replicas, +1 ms, always", done.stdout)
 
 
 if __name__ == "__main__":
