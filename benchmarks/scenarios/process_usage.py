@@ -1,5 +1,6 @@
 """What a server and its child processes have used. A peer rewrites its log in a child."""
 
+import contextlib
 import os
 import pathlib
 
@@ -23,3 +24,12 @@ def children_cpu_seconds(pid: int) -> float:
         seconds += sum(sum(common.thread_times(each).values()) for each in running)
         if children(pid) == running:  # otherwise a child may have been missed
             return seconds
+
+
+def written_bytes(pid: int) -> int:
+    """Including the children. The kernel adds a reaped child's count to its parent's."""
+    total = int(read(pid, "io").partition("\nwrite_bytes:")[2].split()[0])
+    for child in children(pid):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            total += written_bytes(child)
+    return total
