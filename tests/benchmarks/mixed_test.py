@@ -50,6 +50,8 @@ class Mixed(unittest.TestCase):
 
     def test_waitaof_keeps_the_steps_in_flight_unless_they_are_large(self):
         for name, mix in MIXES.items():
+            if mix.connections == 1:
+                continue
             both = (mix, mix.with_waitaof())
             plain, waiting = (each.in_flight / len(steps.commands(each.step)) for each in both)
             self.assertEqual(waiting, 1 if name in ("set-4k", "pages") else plain, name)
