@@ -16,7 +16,7 @@ import time
 import common
 import report
 from common import ROOT, harness
-from etcd import Etcd
+from etcd import ETCD_PROGRAM, Etcd
 
 sys.path.insert(0, str(ROOT / "tests/cluster"))
 from nodes import Cluster  # noqa: E402
@@ -234,7 +234,7 @@ def document(results, cells):
 def program_of(options):
     """The load generator; ends with what to install when something is not there."""
     program = pathlib.Path(options.load or ROOT / "build/release/benchmarks/load")
-    missing = [name for name in ("etcd", "redis-server") if shutil.which(name) is None]
+    missing = [name for name in (ETCD_PROGRAM, "redis-server") if shutil.which(name) is None]
     if not program.exists():
         missing.append(str(program))
     if missing:

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import shutil
 import subprocess
@@ -11,6 +12,7 @@ import urllib.request
 from common import harness
 
 START_SECONDS = 60
+ETCD_PROGRAM = os.environ.get("KVORUM_ETCD", "etcd")
 
 
 class Member:
@@ -28,7 +30,7 @@ class Member:
 
     def launch(self, members, log):
         self.process = subprocess.Popen(
-            ["etcd", "--name", self.name, "--data-dir", str(self.folder)]
+            [ETCD_PROGRAM, "--name", self.name, "--data-dir", str(self.folder)]
             + ["--listen-client-urls", self.client_url, "--advertise-client-urls", self.client_url]
             + ["--listen-peer-urls", self.peer_url, "--initial-cluster-state", "new"]
             + ["--initial-advertise-peer-urls", self.peer_url, "--initial-cluster"]
@@ -102,5 +104,5 @@ class Etcd:
 
     @staticmethod
     def version():
-        done = subprocess.run(["etcd", "--version"], capture_output=True, text=True)
+        done = subprocess.run([ETCD_PROGRAM, "--version"], capture_output=True, text=True)
         return done.stdout.split("\n", 1)[0].removeprefix("etcd Version: ")
