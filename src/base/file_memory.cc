@@ -15,6 +15,8 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "base/disk.h"
+
 namespace kvorum {
 namespace {
 
@@ -56,7 +58,7 @@ bool fill_with_zeros(int file, size_t bytes) {
 bool reserve_file_blocks(int file, size_t bytes) {
   overwrite_in_place(file);
   if (::fallocate(file, 0, 0, static_cast<off_t>(bytes)) == 0) return true;
-  return errno != ENOSPC && errno != EDQUOT && errno != EFBIG && fill_with_zeros(file, bytes);
+  return !means_full_disk(errno) && errno != EFBIG && fill_with_zeros(file, bytes);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/store/file_parts.h"
 #include "storage/store/read_only_files.h"
 #include "storage/store/store_folder.h"
 #include "storage/store/wt_files.h"
@@ -21,24 +22,20 @@ struct FrozenFiles::Content {
       const size_t count = std::min<uint64_t>(into.size(), original_bytes - offset);
       if (!original(offset, into.first(count))) return false;
     }
-    for (const auto& [at, data] : writes) {
-      const uint64_t from = std::max(at, offset);
-      const uint64_t to = std::min(at + data.size(), offset + into.size());
-      if (from < to) data.copy(&into[from - offset], to - from, from - at);
-    }
+    writes.lay_over(offset, into);
     return true;
   }
 
   void truncate(uint64_t size) {
     bytes = size;
     original_bytes = std::min(original_bytes, size);
-    for (auto& [at, data] : writes) data.resize(std::min(data.size(), size - std::min(size, at)));
+    writes.forget(size, UINT64_MAX);
   }
 
   Read original;
   uint64_t original_bytes = 0;
   uint64_t bytes = 0;
-  std::vector<std::pair<uint64_t, std::string>> writes;  // with their offsets, oldest first
+  FileParts writes;
 };
 
 struct FrozenFiles::Handle : WT_FILE_HANDLE {
@@ -85,7 +82,7 @@ struct FrozenFiles::Calls : EnginesMemory {
     const Calls call(handle);
     Content& content = content_of(handle);
     const auto at = static_cast<uint64_t>(offset);
-    content.writes.emplace_back(at, std::string(static_cast<const char*>(from), bytes));
+    content.writes.put(at, std::string(static_cast<const char*>(from), bytes));
     content.bytes = std::max(content.bytes, at + bytes);
     return 0;
   }

@@ -35,7 +35,7 @@ ssize_t OverlaidFile::write(uint64_t offset, std::span<const char> bytes) {
   }
   std::unique_lock alone(mutex_);
   const ssize_t count = write_to_disk(offset, bytes);
-  if (count > 0) forget(offset, offset + static_cast<uint64_t>(count));
+  if (count > 0) parts_.forget(offset, offset + static_cast<uint64_t>(count));
   if (count >= 0 || !means_full_disk(errno)) return count;
   alone.unlock();
   return hold(offset, bytes);
@@ -44,7 +44,7 @@ ssize_t OverlaidFile::write(uint64_t offset, std::span<const char> bytes) {
 ssize_t OverlaidFile::hold(uint64_t offset, std::span<const char> bytes) {
   const std::lock_guard alone(mutex_);
   holds_.store(true);
-  put(offset, {bytes.begin(), bytes.end()});
+  parts_.put(offset, {bytes.begin(), bytes.end()});
   return std::ssize(bytes);
 }
 
@@ -52,12 +52,12 @@ off_t OverlaidFile::size() {
   const std::lock_guard alone(mutex_);
   struct stat info {};
   if (::fstat(descriptor_, &info) != 0) return -1;
-  return std::max(info.st_size, static_cast<off_t>(end_of_parts()));
+  return std::max(info.st_size, static_cast<off_t>(parts_.end()));
 }
 
 int OverlaidFile::truncate(uint64_t size) {
   const std::lock_guard alone(mutex_);
-  forget(size, UINT64_MAX);
+  parts_.forget(size, UINT64_MAX);
   return ::ftruncate(descriptor_, static_cast<off_t>(size));
 }
 
@@ -67,10 +67,10 @@ int OverlaidFile::flush() {
     const std::lock_guard alone(mutex_);
     if (is_removed()) break;
     if (!parts_.empty()) {
-      const auto& [offset, bytes] = *parts_.begin();
+      const auto& [offset, bytes] = parts_.first();
       const ssize_t count = write_to_disk(offset, bytes);
       if (count < 0) return -1;
-      forget(offset, offset + static_cast<uint64_t>(count));
+      parts_.forget(offset, offset + static_cast<uint64_t>(count));
     }
     holds_.store(!parts_.empty());
   }
@@ -88,7 +88,7 @@ bool OverlaidFile::give_room() {
     return false;
   }
   part.resize(static_cast<size_t>(count));
-  put(given_to_, std::move(part));
+  parts_.put(given_to_, std::move(part));
   given_to_ += static_cast<uint64_t>(count);
   return true;
 }
@@ -108,40 +108,11 @@ ssize_t OverlaidFile::read_with_parts(uint64_t offset, std::span<char> into) con
   uint64_t end = offset + static_cast<uint64_t>(stored);
   // Parts may lie beyond the end on the disk.
   if (stored == 0) {
-    end = std::clamp(end_of_parts(), offset, offset + into.size());
+    end = std::clamp(parts_.end(), offset, offset + into.size());
     std::ranges::fill(into.first(end - offset), '\0');
   }
-  auto part = parts_.upper_bound(offset);
-  if (part != parts_.begin()) --part;
-  for (; part != parts_.end() && part->first < end; ++part) {
-    const uint64_t from = std::max(part->first, offset);
-    const uint64_t to = std::min(part->first + part->second.size(), end);
-    if (from < to) part->second.copy(&into[from - offset], to - from, from - part->first);
-  }
+  parts_.lay_over(offset, into.first(end - offset));
   return static_cast<ssize_t>(end - offset);
-}
-
-uint64_t OverlaidFile::end_of_parts() const {
-  return parts_.empty() ? 0 : parts_.rbegin()->first + parts_.rbegin()->second.size();
-}
-
-void OverlaidFile::put(uint64_t offset, std::string bytes) {
-  if (bytes.empty()) return;
-  forget(offset, offset + bytes.size());
-  parts_.emplace(offset, std::move(bytes));
-}
-
-void OverlaidFile::forget(uint64_t from, uint64_t to) {
-  for (const uint64_t cut : {to, from}) {
-    const auto after = parts_.lower_bound(cut);
-    if (after == parts_.begin()) continue;
-    auto& [offset, bytes] = *std::prev(after);
-    if (offset + bytes.size() <= cut) continue;
-    parts_.emplace(cut, bytes.substr(cut - offset));
-    bytes.resize(cut - offset);
-    bytes.shrink_to_fit();
-  }
-  parts_.erase(parts_.lower_bound(from), parts_.lower_bound(to));
 }
 
 }  // namespace kvorum::storage

@@ -8,10 +8,10 @@
 
 #include <atomic>
 #include <cstdint>
-#include <map>
 #include <mutex>
 #include <span>
-#include <string>
+
+#include "storage/store/file_parts.h"
 
 namespace kvorum::storage {
 
@@ -39,17 +39,14 @@ class OverlaidFile {
  private:
   bool is_removed() const;
   ssize_t write_to_disk(uint64_t offset, std::span<const char> bytes) const;
-  // The caller must hold the mutex for the following.
+  // The caller must hold the mutex.
   ssize_t read_with_parts(uint64_t offset, std::span<char> into) const;
-  uint64_t end_of_parts() const;
-  void put(uint64_t offset, std::string bytes);
-  void forget(uint64_t from, uint64_t to);
 
   const int descriptor_;
   std::atomic<bool> holds_{false};  // false: there are no parts, so the mutex is not needed
   std::mutex mutex_;
-  std::map<uint64_t, std::string> parts_;  // by offset; they do not overlap
-  uint64_t given_to_ = 0;                  // see give_room()
+  FileParts parts_;
+  uint64_t given_to_ = 0;  // see give_room()
 };
 
 }  // namespace kvorum::storage
