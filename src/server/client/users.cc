@@ -215,8 +215,12 @@ void Users::update_sessions(bool by_cluster) {
 bool Users::outlasts_its_login(const Session& session) const {
   const acl::Caller caller = acl::Caller::decode(session.login.recent->caller);
   return caller.login == Login::kOpen ||
-         (caller.login == Login::kPassword && caller.user == acl::kDefaultUser &&
-          password_.was_just_replaced(caller.password_hash, parts_.reader.now(loop_.now())));
+         (caller.login == Login::kPassword && is_just_replaced(caller.user, caller.password_hash));
+}
+
+bool Users::is_just_replaced(std::string_view name, std::string_view password_hash) const {
+  return name == acl::kDefaultUser && find(name)->user.enabled &&
+         password_.was_just_replaced(password_hash, parts_.reader.now(loop_.now()));
 }
 
 void Users::renew_states(Session& session, const Account& before) {
@@ -345,9 +349,8 @@ bool Users::is_right(const Session& session, std::string_view name,
 
 bool Users::tolerates(const Session& session, std::string_view name,
                       std::string_view password) const {
-  return name == acl::kDefaultUser && !uses_port_password(session) && must_authenticate(session) &&
-         !is_right(session, name, password) && find(name)->user.enabled &&
-         password_.was_just_replaced(acl::hash_password(password), parts_.reader.now(loop_.now()));
+  return !uses_port_password(session) && must_authenticate(session) &&
+         is_just_replaced(name, acl::hash_password(password)) && !is_right(session, name, password);
 }
 
 bool Users::logs_in_by_setting(const Session& session, const command::CommandSpec& spec,

@@ -105,6 +105,7 @@ class Users {
   // `by_cluster`: the replicated state has changed, and not only an option of this node.
   void update_sessions(bool by_cluster);
   bool outlasts_its_login(const Session& session) const;
+  bool is_just_replaced(std::string_view name, std::string_view password_hash) const;
   void try_certificate(Session& session);
   void switch_account(Session& session, std::shared_ptr<const Account> account);
   void renew_states(Session& session, const Account& before);
