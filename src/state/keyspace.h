@@ -210,6 +210,7 @@ class Keyspace {
   uint64_t returned_bytes() const { return returned_bytes_; }
   void count_returned(uint64_t bytes) { returned_bytes_ += bytes; }
   // True if the transaction cannot be committed.
+  bool may_write() const { return transaction_ != nullptr; }
   bool failed() const { return transaction_->failed(); }
   // Call these around each write. Its random numbers follow from its place among the changes. They
   // must not depend on the reads before it, because only nodes with a waiting client execute those.

@@ -157,6 +157,40 @@ TEST(SearchArea, IsCoveredByItsCells) {
   }
 }
 
+// The places lie on a grid, so many are equally far away or in the same position.
+TEST_P(GeoCommands, FindTheNearestInTheOrderOfAWholeSearch) {
+  std::mt19937_64 random(1);
+  for (int round = 0; round < 30; ++round) {
+    const GeoPosition center = round % 3 == 0 ? GeoPosition{180, 84} : random_position(random);
+    const double spacing = std::pow(10, 1 - round % 7);
+    const auto moved = [&](double degrees) {
+      return degrees + spacing * (static_cast<double>(random() % 11) - 5);
+    };
+    std::string add = "GEOADD grid";
+    for (int i = 0; i < 150; ++i) {
+      const double longitude = std::remainder(moved(center.longitude), 360);
+      add +=
+          fmt::format(" {} {} p{}", longitude, std::clamp(moved(center.latitude), -85.0, 85.0), i);
+    }
+    run(add);
+    const std::string search =
+        fmt::format("GEOSEARCH grid FROMMEMBER p0 BYRADIUS {} km ASC", 900 * spacing);
+    const auto names_of = [](const std::string& reply) {
+      std::vector<int> names;
+      for (size_t at = reply.find('p'); at != std::string::npos; at = reply.find('p', at + 1)) {
+        names.push_back(std::atoi(&reply[at + 1]));
+      }
+      return names;
+    };
+    std::vector<int> exact = names_of(run(search + " WITHDIST"));
+    ASSERT_FALSE(exact.empty());
+    for (const size_t count : {200U, 30U, 7U, 1U}) {
+      exact.resize(std::min(exact.size(), count));
+      ASSERT_EQ(names_of(run(fmt::format("{} COUNT {}", search, count))), exact) << round;
+    }
+  }
+}
+
 TEST(DistanceLimit, DecidesLikeTheExactDistance) {
   std::mt19937_64 random(1);
   for (int i = 0; i < 20'000; ++i) {
@@ -172,6 +206,7 @@ TEST(DistanceLimit, DecidesLikeTheExactDistance) {
     for (const double factor : {0.5, 1 - 1e-8, 1 - 1e-15, 1.0, 1 + 1e-8, 2.0}) {
       ASSERT_EQ(DistanceLimit(exact * factor).allows(a, b), exact <= exact * factor);
     }
+    ASSERT_TRUE(Surroundings(a, exact).may_contain(b));
   }
 }
 

@@ -125,6 +125,16 @@ bool DistanceLimit::allows(const GeoPosition& a, const GeoPosition& b) const {
   return distance_between(a, b) <= meters_;
 }
 
+// The margin is far more than any processor's errors.
+Surroundings::Surroundings(const GeoPosition& center, double meters) : center_(center) {
+  const double angle = (meters * 1.001 + 0.001) / kEarthRadius;
+  if (!(angle < 1)) return;
+  latitudes_ = angle / kRadiansPerDegree;
+  const double widest = std::sin(angle) / std::cos(center.latitude * kRadiansPerDegree);
+  // At 1, the circle reaches a pole.
+  if (widest < 0.9) longitudes_ = std::asin(widest) / kRadiansPerDegree;
+}
+
 GeoCell GeoCell::at(const GeoPosition& position, int steps) {
   return {steps, line_at(position.longitude, kLongitudeMax, steps),
           line_at(position.latitude, kLatitudeMax, steps)};

@@ -2,6 +2,7 @@
 // bits of longitude and latitude alternate, so a cell of a grid is a range of scores.
 #pragma once
 
+#include <cmath>
 #include <cstdint>
 #include <numbers>
 #include <string>
@@ -46,6 +47,25 @@ class DistanceLimit {
  private:
   double meters_;
   double haversine_;  // of its angle; 0: estimates are not precise enough for this limit
+};
+
+// The degrees around a center, outside of which all positions are further away than a distance.
+class Surroundings {
+ public:
+  Surroundings() = default;  // the whole map
+  Surroundings(const GeoPosition& center, double meters);
+  bool may_contain(const GeoPosition& position) const {
+    const double east = std::fabs(position.longitude - center_.longitude);
+    return std::fabs(position.latitude - center_.latitude) <= latitudes_ &&
+           (east <= longitudes_ || kFullCircle - east <= longitudes_);
+  }
+
+ private:
+  static constexpr double kFullCircle = 2 * kLongitudeMax;
+
+  GeoPosition center_;
+  double latitudes_ = kFullCircle;
+  double longitudes_ = kFullCircle;
 };
 
 // A cell of the grid that divides the map into 2^steps columns and as many rows.

@@ -111,11 +111,16 @@ SearchArea SearchArea::polygon(std::vector<GeoPosition> corners) {
 }
 
 AreaFilter::AreaFilter(const SearchArea& area)
-    : area_(area), across_(area.is_box ? area.width / 2 : area.radius), along_(area.height / 2) {}
+    : area_(area),
+      around_circle_(area.center, area.radius),
+      across_(area.is_box ? area.width / 2 : area.radius),
+      along_(area.height / 2) {}
 
 bool AreaFilter::contains(const GeoPosition& position) const {
   if (!area_.corners.empty()) return is_in_polygon(position, area_.corners);
-  if (!area_.is_box) return across_.allows(area_.center, position);
+  if (!area_.is_box) {
+    return around_circle_.may_contain(position) && across_.allows(area_.center, position);
+  }
   const GeoPosition beside{area_.center.longitude, position.latitude};
   const GeoPosition above{position.longitude, area_.center.latitude};
   return along_.allows(position, above) && across_.allows(position, beside);

@@ -28,6 +28,7 @@ class AreaFilter {
 
  private:
   const SearchArea& area_;
+  const Surroundings around_circle_;
   const DistanceLimit across_;  // the radius, or half of the width
   const DistanceLimit along_;   // half of the height
 };

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "command/geo/nearest_matches.h"
 #include "command/geo/search_area.h"
 #include "command/types/geo_common.h"
 #include "state/collection/sort_key.h"
@@ -251,52 +252,53 @@ class GeoSearchParser {
   bool has_radius_ = false;
 };
 
-struct GeoMatch {
-  std::string member;
-  double score = 0;
-  double distance = 0;  // in meters; only exact if it is shown or stored
-};
-
 // If the distances only decide the order, estimates will do, unless two are too close to tell.
 void measure_matches(std::vector<GeoMatch>& matches, const GeoSearch& search) {
   if (!search.with_distance && !search.store_distances) {
     if (search.sort == GeoSort::kNone || matches.empty()) return;
-    std::vector<double> estimates;
+    using Estimate = std::pair<double, double>;  // a distance, and the score that it is for
+    std::vector<Estimate> estimates;
     estimates.reserve(matches.size());
     for (GeoMatch& match : matches) {
       match.distance = estimated_distance(search.area.center, position_of(match.score));
-      estimates.push_back(match.distance);
+      estimates.emplace_back(match.distance, match.score);
     }
     std::ranges::sort(estimates);
-    const auto close = [](double a, double b) { return b - a <= 2 * b * kEstimateMargin; };
+    const auto close = [](const Estimate& a, const Estimate& b) {
+      return b.first - a.first <= 2 * b.first * kEstimateMargin && a.second != b.second;
+    };
     const bool distinct = std::ranges::adjacent_find(estimates, close) == estimates.end();
-    if (distinct && estimates.back() < kEarthRadius) return;
+    if (distinct && estimates.back().first < kEarthRadius) return;
   }
   for (GeoMatch& match : matches) {
     match.distance = distance_between(search.area.center, position_of(match.score));
   }
 }
 
-// `continues` is asked before each element that is examined.
+// `continues` is asked for each element, and learns whether that is examined closely.
 template <class Continues>
 std::vector<GeoMatch> matches_of(SortedSet& set, const GeoSearch& search,
                                  const Continues& continues) {
-  std::vector<GeoMatch> matches;
+  const bool nearest_first = search.sort == GeoSort::kNearestFirst;
+  NearestMatches found(search.area.center, nearest_first && !search.any ? search.count : 0);
   const AreaFilter filter(search.area);
   bool done = false;
   for (const GeoCell& cell : search.area.cells()) {
     const SortedRange range{.begin = sort_key(cell.first_score()),
                             .end = sort_key(cell.end_score())};
     set.for_each(range, [&](std::string_view member, double score) {
-      if (!continues()) return false;
-      if (filter.contains(position_of(score))) matches.push_back({std::string(member), score, 0});
-      done = search.any && matches.size() == search.count;
+      const GeoPosition position = position_of(score);
+      const bool examined = found.may_want(position);
+      if (!continues(examined)) return false;
+      if (examined && filter.contains(position)) found.add(member, score, position);
+      done = search.any && found.size() == search.count;
       return !done;
     });
     if (done) break;
   }
+  std::vector<GeoMatch> matches = found.take();
   measure_matches(matches, search);
-  if (search.sort == GeoSort::kNearestFirst) {
+  if (nearest_first) {
     std::ranges::stable_sort(matches, {}, &GeoMatch::distance);
   } else if (search.sort == GeoSort::kFarthestFirst) {
     std::ranges::stable_sort(matches, std::ranges::greater(), &GeoMatch::distance);
@@ -344,13 +346,15 @@ void geosearch(Keyspace& keys, Args args, ReplyWriter& reply) {
   constexpr uint64_t kCornersPerRead = 16;
   const uint64_t reads = kReadsPerDistance + search->area.corners.size() / kCornersPerRead;
   if (!search->store_at) {
-    return write_matches(
-        matches_of(set, *search, [&] { return spend_elements(keys, reads, reply); }), *search,
-        reply);
+    // What an entry is charged must not depend on estimates.
+    const auto continues = [&](bool examined) {
+      return spend_elements(keys, examined || keys.may_write() ? reads : 1, reply);
+    };
+    return write_matches(matches_of(set, *search, continues), *search, reply);
   }
   BulkChange change(keys, kSortedElementRows, kSortedElementBytes);
   const std::vector<GeoMatch> matches =
-      matches_of(set, *search, [&] { return change.read(reads); });
+      matches_of(set, *search, [&](bool /*examined*/) { return change.read(reads); });
   const bool searches = kDialect.center == GeoDialect::Center::kOption;
   store_matches(keys, matches, *search, change,
                 searches ? events::kGeoSearchStore : events::kGeoRadiusStore, reply);
