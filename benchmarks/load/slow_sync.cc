@@ -1,5 +1,5 @@
 // A library for LD_PRELOAD that makes every sync of a process take 1 ms longer, like a cloud disk.
-// Redis calls fdatasync. kvorum's log uses the kernel's asynchronous fdatasync, and collects the
+// Redis calls fdatasync. kvorum's log uses the kernel's asynchronous I/O, and collects the
 // result with io_getevents. In both cases the delay begins when the real sync has ended. To know
 // that moment, io_submit waits for it, so kvorum can work during the delay, but not before.
 

@@ -78,7 +78,7 @@ void encode(benchmark::State& state) {
   uint64_t sequence = 0;
   for (auto _ : state) {
     builder.clear();
-    for (const auto& entry : entries) builder.add(*entry);
+    for (const auto& entry : entries) builder.add(entry);
     benchmark::DoNotOptimize(builder.seal(1, ++sequence).data());
   }
   state.SetItemsProcessed(state.iterations() * state.range(0));

@@ -14,6 +14,16 @@
 
 namespace kvorum::storage {
 
+namespace {
+
+bool submit(uint64_t context, int descriptor, iocb request) {
+  request.aio_fildes = static_cast<uint32_t>(descriptor);
+  iocb* requests[] = {&request};
+  return context != 0 && ::syscall(SYS_io_submit, context, 1, requests) == 1;
+}
+
+}  // namespace
+
 // Uses the system calls directly, because glibc's aio starts threads of its own, and io_uring is
 // often disabled.
 
@@ -27,14 +37,20 @@ AsyncSync::~AsyncSync() {
 }
 
 bool AsyncSync::begin(int descriptor) {
-  if (context_ == 0) return false;
   iocb request{};
   request.aio_lio_opcode = IOCB_CMD_FDSYNC;
-  request.aio_fildes = static_cast<uint32_t>(descriptor);
-  iocb* requests[] = {&request};
-  if (::syscall(SYS_io_submit, context_, 1, requests) != 1) return false;
+  if (!submit(context_, descriptor, request)) return false;
   let_worker_start();
   return true;
+}
+
+bool AsyncSync::begin_write(int descriptor, uint64_t offset, std::string_view bytes) {
+  iocb request{};
+  request.aio_lio_opcode = IOCB_CMD_PWRITE;
+  request.aio_buf = reinterpret_cast<uintptr_t>(bytes.data());
+  request.aio_nbytes = bytes.size();
+  request.aio_offset = static_cast<int64_t>(offset);
+  return submit(context_, descriptor, request);
 }
 
 // The kernel's worker is queued on this processor, and often does not start before this thread
@@ -56,7 +72,7 @@ bool AsyncSync::ends_within(std::chrono::milliseconds patience) {
   return outcome_ || wait(&left);
 }
 
-int AsyncSync::finish() {
+int64_t AsyncSync::finish() {
   if (!outcome_) CHECK(wait(nullptr));
   return *std::exchange(outcome_, std::nullopt);
 }
@@ -71,7 +87,7 @@ bool AsyncSync::wait(timespec* patience) {
   } while (got < 0 && errno == EINTR);
   CHECK(got >= 0, "io_getevents: {}", std::strerror(errno));
   if (got == 0) return false;
-  outcome_ = event.res < 0 ? static_cast<int>(-event.res) : 0;
+  outcome_ = event.res;
   return true;
 }
 

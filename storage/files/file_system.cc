@@ -2,7 +2,9 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,6 +14,7 @@
 #include <utility>
 
 #include "storage/files/async_sync.h"
+#include "storage/files/block_buffer.h"
 
 namespace kvorum::storage {
 
@@ -31,11 +34,44 @@ auto uninterrupted(const Call& call) {
   return result;
 }
 
+// Other file systems may accept O_DIRECT, but block the caller, or need more room to overwrite.
+// Linux has told since 6.1 whether a file supports it.
+bool suits_direct_writes([[maybe_unused]] int descriptor) {
+#ifdef STATX_DIOALIGN
+  struct statfs disk {};
+  struct statx file {};
+  const auto divides_block = [](uint32_t bytes) {
+    return bytes != 0 && kDiskBlockBytes % bytes == 0;
+  };
+  return ::fstatfs(descriptor, &disk) == 0 &&
+         (disk.f_type == EXT4_SUPER_MAGIC || disk.f_type == XFS_SUPER_MAGIC) &&
+         divides_block(static_cast<uint32_t>(disk.f_bsize)) &&
+         ::statx(descriptor, "", AT_EMPTY_PATH, STATX_DIOALIGN, &file) == 0 &&
+         (file.stx_mask & STATX_DIOALIGN) != 0 && divides_block(file.stx_dio_mem_align) &&
+         divides_block(file.stx_dio_offset_align);
+#else
+  return false;
+#endif
+}
+
+// The same file again, whatever its name is now. -1: it cannot be written directly.
+int open_for_direct_writes(int descriptor) {
+  if (!suits_direct_writes(descriptor)) return -1;
+  const std::string link = fmt::format("/proc/self/fd/{}", descriptor);
+  return uninterrupted(
+      [&] { return ::open(link.c_str(), O_WRONLY | O_CLOEXEC | O_DIRECT | O_DSYNC); });
+}
+
 class PosixFile final : public File {
  public:
   PosixFile(int descriptor, std::string path, AsyncSync& async_sync)
       : descriptor_(descriptor), path_(std::move(path)), async_sync_(async_sync) {}
-  ~PosixFile() override { ::close(descriptor_); }
+  ~PosixFile() override {
+    // The disk must not read memory that has been used again.
+    if (!direct_blocks_.empty()) async_sync_.finish();
+    if (direct_descriptor_.value_or(-1) >= 0) ::close(*direct_descriptor_);
+    ::close(descriptor_);
+  }
   PosixFile(const PosixFile&) = delete;
   PosixFile& operator=(const PosixFile&) = delete;
 
@@ -102,7 +138,7 @@ class PosixFile final : public File {
   }
 
   bool begin_sync_data() override {
-    syncing_ = async_sync_.begin(descriptor_);
+    if (!syncing_) syncing_ = async_sync_.begin(descriptor_);
     return syncing_;
   }
 
@@ -112,8 +148,25 @@ class PosixFile final : public File {
 
   IoStatus finish_sync_data() override {
     if (!std::exchange(syncing_, false)) return sync_data();
-    if (int number = async_sync_.finish(); number != 0) return failed("fdatasync", path_, number);
-    return {};
+    const int64_t result = async_sync_.finish();
+    const std::string_view blocks = std::exchange(direct_blocks_, {});
+    if (result < 0) return failed("fdatasync", path_, static_cast<int>(-result));
+    if (std::cmp_equal(result, blocks.size())) return {};
+    // Like any write, it may end early. An ordinary one completes it, or finds the reason.
+    return write(direct_offset_, blocks).and_then([this] { return sync_data(); });
+  }
+
+  bool writes_directly() override {
+    if (!direct_descriptor_) direct_descriptor_ = open_for_direct_writes(descriptor_);
+    return *direct_descriptor_ >= 0;
+  }
+
+  bool begin_direct_write(uint64_t offset, std::string_view blocks) override {
+    syncing_ = writes_directly() && async_sync_.begin_write(*direct_descriptor_, offset, blocks);
+    if (!syncing_) return false;
+    direct_offset_ = offset;
+    direct_blocks_ = blocks;
+    return true;
   }
 
  private:
@@ -127,6 +180,10 @@ class PosixFile final : public File {
   const std::string path_;
   AsyncSync& async_sync_;
   bool syncing_ = false;
+  std::optional<int> direct_descriptor_;  // none: not asked for yet
+  // Of the direct write in progress.
+  uint64_t direct_offset_ = 0;
+  std::string_view direct_blocks_;
 };
 
 class PosixFileSystem final : public FileSystem {

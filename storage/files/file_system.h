@@ -46,6 +46,15 @@ class File {
   // finish_sync_data() would still have to wait.
   virtual bool sync_ends_within(std::chrono::milliseconds) { return true; }
   virtual IoStatus finish_sync_data() { return sync_data(); }
+
+  // Whether begin_direct_write() may succeed.
+  virtual bool writes_directly() { return false; }
+  // write() and begin_sync_data() in one step, which bypasses the kernel's cache. Only `blocks`
+  // become durable. They are whole blocks of allocated space, lie in a BlockBuffer, and must stay
+  // unchanged until finish_sync_data() or the end of this object. False: nothing has happened.
+  virtual bool begin_direct_write(uint64_t /*offset*/, std::string_view /*blocks*/) {
+    return false;
+  }
 };
 
 class FileSystem {

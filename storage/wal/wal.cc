@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/disk.h"
+#include "storage/files/block_buffer.h"
 #include "storage/wal/wal_format.h"
 #include "storage/wal/wal_recovery.h"
 #include "storage/wal/wal_scan.h"
@@ -18,11 +19,12 @@ using wal::FrameBuilder;
 using wal::kSectorBytes;
 using wal::Segment;
 
-// How much of a segment is filled with zeros at once, ahead of frames up to the second size.
-// Syncing blocks that were written before is cheaper, because the file system has no metadata to
-// write. For large frames this does not pay off: their space would be written twice.
-constexpr uint64_t kZerosAhead = 1 << 20;
+// Space is filled with zeros ahead of frames up to this size, for so many more of them. Syncing
+// blocks that were written before is cheaper, because the file system has no metadata to write. For
+// large frames this does not pay off: their space would be written twice.
 constexpr uint64_t kZeroedFrameMax = 16 << 10;
+constexpr uint64_t kZeroedFrames = 16;
+constexpr uint64_t kZerosAheadMin = 64 << 10;
 // Size of a segment that is created while the disk is low on space, or the log is at rest.
 constexpr uint64_t kSegmentBytesLow = 1 << 20;
 // A larger share could make the disk low for as long as the segment lasts.
@@ -65,8 +67,11 @@ class SegmentedWal final : public Wal {
       auto begun = start_segment(bytes);
       if (!begun || *begun == AppendOutcome::kDiskFull) return begun;
     }
-    auto outcome = write_frame();
+    auto outcome = newest_.file->writes_directly() ? write_blocks() : write_frame();
+    frame_.clear();
     if (outcome && *outcome == AppendOutcome::kWritten) {
+      segments_.back().end += bytes;
+      ++next_frame_;
       last_ = tail.last;
       hard_state_ = tail.hard_state;
       segments_.back().highest = std::max(segments_.back().highest, tail.highest);
@@ -159,7 +164,7 @@ class SegmentedWal final : public Wal {
         const raft::Index index = entry->id.index;
         CHECK(index != raft::Index() && index.prev() <= tail.last.index,
               "entry {} does not follow entry {}", index, tail.last.index);
-        frame_.add(*entry);
+        frame_.add(entry);
         tail.last = entry->id;
         tail.highest = std::max(tail.highest, index);
       }
@@ -167,31 +172,61 @@ class SegmentedWal final : public Wal {
     return tail;
   }
 
+  // Up to where zeros should follow the frame, which ends at `end`.
+  uint64_t end_of_zeros(uint64_t end) const {
+    if (end <= written_ || frame_.disk_bytes() > kZeroedFrameMax) return end;
+    const uint64_t ahead = std::max(kZeroedFrames * frame_.disk_bytes(), kZerosAheadMin);
+    return std::min(end + ahead, newest_.file_bytes);
+  }
+
   Result<AppendOutcome> write_frame() {
     const uint64_t at = segments_.back().end;
-    const std::string_view frame = frame_.seal(newest_.salt, next_frame_);
-    if (Status zeroed = zero_ahead(at + frame.size()); !zeroed) {
-      return tl::unexpected<Error>(std::move(zeroed.error()));
+    const uint64_t end = at + frame_.disk_bytes();
+    if (const uint64_t ahead = end_of_zeros(end); ahead > end) {
+      const IoStatus zeroed = write_zeros(*newest_.file, end, ahead);
+      if (zeroed) written_ = ahead;
+      // This is only an optimization. If there is no room for the zeros, frames may still fit.
+      if (!zeroed && !is_disk_full(zeroed.error())) return give_up(zeroed.error());
     }
-    if (IoStatus written = newest_.file->write(at, frame); !written) {
-      if (!is_disk_full(written.error())) return give_up(written.error());
-      return take_back(at, frame.size());
+    char* const frame = buffer_.prepare(end - at);
+    frame_.seal(newest_.salt, next_frame_, frame);
+    return write_cached(at, {frame, end - at});
+  }
+
+  // Writes the whole blocks that the frame lies in, as the kernel's cache would. The sectors of
+  // earlier frames get the bytes that they have, so a power cut cannot change them.
+  Result<AppendOutcome> write_blocks() {
+    const uint64_t at = segments_.back().end;
+    const uint64_t end = at + frame_.disk_bytes();
+    const uint64_t from = at - at % kDiskBlockBytes;
+    const uint64_t to =
+        std::min(rounded_up(end_of_zeros(end), kDiskBlockBytes), newest_.file_bytes);
+    if (last_block_.size() != at - from) {
+      IoResult<std::string> read = newest_.file->read(from, at - from);
+      if (!read) return give_up(read.error());
+      if (read->size() != at - from) return give_up({EIO, "its newest segment has become shorter"});
+      last_block_ = std::move(*read);
     }
-    segments_.back().end = at + frame.size();
-    ++next_frame_;
+    char* const memory = buffer_.prepare(to - from);
+    frame_.seal(newest_.salt, next_frame_, std::ranges::copy(last_block_, memory).out);
+    std::fill(memory + (end - from), memory + (to - from), '\0');
+    const std::string_view blocks(memory, to - from);
+    // A segment may end within a block.
+    if (to % kDiskBlockBytes != 0 || !newest_.file->begin_direct_write(from, blocks)) {
+      Result<AppendOutcome> outcome = write_cached(from, blocks);
+      if (!outcome || *outcome == AppendOutcome::kDiskFull) return outcome;
+    }
+    last_block_ = blocks.substr(end - end % kDiskBlockBytes - from, end % kDiskBlockBytes);
+    written_ = std::max(written_, to);
     return AppendOutcome::kWritten;
   }
 
-  // Called before a frame that ends at `end` is written. Prepares the space behind it for later
-  // frames.
-  Status zero_ahead(uint64_t end) {
-    if (end <= written_ || frame_.disk_bytes() > kZeroedFrameMax) return ok();
-    const uint64_t ahead = std::min(end + kZerosAhead, newest_.file_bytes);
-    IoStatus zeroed = write_zeros(*newest_.file, end, ahead);
-    if (zeroed) written_ = ahead;
-    // This is only an optimization. If there is no room for the zeros, frames may still fit.
-    if (!zeroed && !is_disk_full(zeroed.error())) return give_up(zeroed.error());
-    return ok();
+  // `bytes` contain the frame.
+  Result<AppendOutcome> write_cached(uint64_t offset, std::string_view bytes) {
+    const IoStatus written = newest_.file->write(offset, bytes);
+    if (written) return AppendOutcome::kWritten;
+    if (!is_disk_full(written.error())) return give_up(written.error());
+    return take_back(segments_.back().end, frame_.disk_bytes());
   }
 
   // Some file systems only notice during the write that the disk is full, and may have written part
@@ -238,8 +273,7 @@ class SegmentedWal final : public Wal {
     header.sequence = segments_.empty() ? 1 : segments_.back().sequence + 1;
     header.first_frame = next_frame_;
     const uint64_t used = wal::kSegmentHeaderBytes + first_.disk_bytes();
-    header.file_bytes =
-        (std::max(file_bytes, used) + kSectorBytes - 1) / kSectorBytes * kSectorBytes;
+    header.file_bytes = rounded_up(std::max(file_bytes, used), kSectorBytes);
     const std::string path = options_.folder + "/" + wal::segment_name(header.sequence);
     const std::string unfinished = path + std::string(wal::kUnfinishedSuffix);
 
@@ -260,6 +294,7 @@ class SegmentedWal final : public Wal {
     segments_.push_back(Segment{header.sequence, path, used, {}});
     newest_ = wal::OpenSegment{std::move(*file), header.file_bytes, header.salt()};
     written_ = used;
+    last_block_.clear();
     ++next_frame_;
     return AppendOutcome::kWritten;
   }
@@ -311,8 +346,10 @@ class SegmentedWal final : public Wal {
   const WalOptions options_;
   uint64_t log_id_ = 0;
   std::vector<Segment> segments_;  // oldest first; the last one is newest_
+  BlockBuffer buffer_;             // outlives the file, which may be writing from it
   wal::OpenSegment newest_;
-  uint64_t written_ = 0;  // newest_ was written up to here, if only with zeros
+  std::string last_block_;  // what newest_ has in its last, incomplete block; empty if unknown
+  uint64_t written_ = 0;    // newest_ was written up to here, if only with zeros
   uint64_t next_frame_;
   raft::EntryId last_;
   raft::HardState hard_state_;

@@ -1,6 +1,7 @@
 #include "storage/wal/wal_format.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <charconv>
 #include <cstring>
@@ -15,22 +16,41 @@ namespace {
 constexpr std::string_view kMagic = "kvorumWL";
 constexpr std::string_view kSegmentSuffix = ".wal";
 constexpr size_t kSequenceDigits = 16;
-// After a large frame, a builder frees its memory if it holds this much more than needed.
-constexpr size_t kIdleBufferBytes = 4 << 20;
 
 // The kinds are stored on disk and must never be reused.
 enum RecordKind : uint8_t { kStart = 1, kReset = 2, kHardState = 3, kEntry = 4 };
 
-constexpr size_t kVarintBytesMax = 10;
+// Lays content into the sectors of a frame, behind its header.
+class SectorWriter {
+ public:
+  SectorWriter(char* frame, uint32_t salt, uint32_t stamp)
+      : sector_(frame), checksum_(salt), stamp_(stamp) {}
 
-char* put_varint(char* out, uint64_t value) {
-  while (value >= 0x80) {
-    *out++ = static_cast<char>(value | 0x80);
-    value >>= 7;
+  void add(std::string_view content) {
+    checksum_ = crc32c(content, checksum_);
+    while (!content.empty()) {
+      const size_t copied = content.copy(sector_ + used_, kSectorContentBytes - used_);
+      content.remove_prefix(copied);
+      used_ += copied;
+      if (used_ < kSectorContentBytes) return;
+      put_u32_le(sector_ + kSectorContentBytes, stamp_);
+      sector_ += kSectorBytes;
+      used_ = 0;
+    }
   }
-  *out++ = static_cast<char>(value);
-  return out;
-}
+  // Fills up the last sector, and returns the checksum.
+  uint32_t finish() {
+    static constexpr std::array<char, kSectorContentBytes> kPadding{};
+    if (used_ > 0) add({kPadding.data(), kSectorContentBytes - used_});
+    return checksum_;
+  }
+
+ private:
+  char* sector_;
+  size_t used_ = kFrameHeaderBytes;
+  uint32_t checksum_;
+  const uint32_t stamp_;
+};
 
 }  // namespace
 
@@ -127,14 +147,13 @@ bool checksum_matches(std::string_view content, uint32_t salt, const FrameHeader
 }
 
 void FrameBuilder::clear() {
-  if (content_.capacity() > kIdleBufferBytes && content_.size() < content_.capacity() / 4) {
-    std::string().swap(content_);
-  }
-  content_.assign(kFrameHeaderBytes, '\0');
+  fields_.clear();
+  entries_.clear();
+  data_bytes_ = 0;
 }
 
 void FrameBuilder::add_marker(uint8_t kind, raft::EntryId last) {
-  ByteWriter writer(content_);
+  ByteWriter writer(fields_);
   writer.u8(kind);
   writer.varint(last.term.value());
   writer.varint(last.index.value());
@@ -148,47 +167,47 @@ void FrameBuilder::add_reset(raft::EntryId last) {
 }
 
 void FrameBuilder::add(const raft::HardState& hard_state) {
-  ByteWriter writer(content_);
+  ByteWriter writer(fields_);
   writer.u8(kHardState);
   writer.varint(hard_state.term.value());
   writer.varint(hard_state.vote.value());
   writer.varint(hard_state.commit.value());
 }
 
-void FrameBuilder::add(const raft::Entry& entry) {
-  char head[2 + 4 * kVarintBytesMax];
-  head[0] = kEntry;
-  char* end = put_varint(head + 1, entry.id.term.value());
-  end = put_varint(end, entry.id.index.value());
-  *end++ = static_cast<char>(entry.kind);
-  end = put_varint(end, entry.stamp);
-  end = put_varint(end, entry.data.size());
-  content_.append(head, static_cast<size_t>(end - head));
-  content_.append(entry.data);
+void FrameBuilder::add(raft::EntryPtr entry) {
+  ByteWriter writer(fields_);
+  writer.u8(kEntry);
+  writer.varint(entry->id.term.value());
+  writer.varint(entry->id.index.value());
+  writer.u8(static_cast<uint8_t>(entry->kind));
+  writer.varint(entry->stamp);
+  writer.varint(entry->data.size());
+  data_bytes_ += entry->data.size();
+  entries_.emplace_back(fields_.size(), std::move(entry));
 }
 
-std::string_view FrameBuilder::seal(uint32_t salt, uint64_t sequence) {
-  const size_t record_bytes = content_.size() - kFrameHeaderBytes;
+void FrameBuilder::seal(uint32_t salt, uint64_t sequence, char* frame) const {
+  const size_t record_bytes = fields_.size() + data_bytes_;
   CHECK(record_bytes <= kFrameRecordBytesMax, "a frame of {} bytes", record_bytes);
-  const size_t sectors = disk_bytes() / kSectorBytes;
-  content_.resize(sectors * kSectorContentBytes);
-
-  std::string_view covered = std::string_view(content_).substr(kFrameHeaderBytes);
-  char* header = content_.data();
-  put_u32_le(header, static_cast<uint32_t>(record_bytes));
-  put_u64_le(header + 4, sequence);
-  put_u32_le(header + 12, crc32c(covered, salt));
-  put_u32_le(header + 16, crc32c({header, kFrameHeaderBytes - 4}, salt));
-
-  // Start with the last sector, so that nothing is overwritten before it has been moved.
-  content_.resize(sectors * kSectorBytes);
-  const uint32_t stamp = frame_stamp(salt, sequence);
-  for (size_t i = sectors; i-- > 0;) {
-    char* sector = content_.data() + i * kSectorBytes;
-    std::memmove(sector, content_.data() + i * kSectorContentBytes, kSectorContentBytes);
-    put_u32_le(sector + kSectorContentBytes, stamp);
+  SectorWriter sectors(frame, salt, frame_stamp(salt, sequence));
+  const std::string_view fields = fields_;
+  size_t done = 0;
+  for (const auto& [place, entry] : entries_) {
+    sectors.add(fields.substr(done, place - done));
+    sectors.add(entry->data);
+    done = place;
   }
-  return content_;
+  sectors.add(fields.substr(done));
+  put_u32_le(frame, static_cast<uint32_t>(record_bytes));
+  put_u64_le(frame + 4, sequence);
+  put_u32_le(frame + 12, sectors.finish());
+  put_u32_le(frame + 16, crc32c({frame, kFrameHeaderBytes - 4}, salt));
+}
+
+std::string FrameBuilder::seal(uint32_t salt, uint64_t sequence) const {
+  std::string frame(disk_bytes(), '\0');
+  seal(salt, sequence, frame.data());
+  return frame;
 }
 
 bool RecordReader::next(Record& record) {

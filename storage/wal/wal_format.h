@@ -11,7 +11,9 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/result.h"
@@ -78,27 +80,29 @@ void join_sectors(std::string& sectors);
 // Returns whether `content`, from join_sectors(), matches the checksum in its header.
 bool checksum_matches(std::string_view content, uint32_t salt, const FrameHeader& header);
 
-// Builds one frame at a time, in a buffer that is reused.
+// Builds one frame at a time. The data of an entry is copied once, to its place in the frame.
 class FrameBuilder {
  public:
-  FrameBuilder() { clear(); }
   void clear();
-  bool empty() const { return content_.size() == kFrameHeaderBytes; }
-  uint64_t disk_bytes() const { return frame_disk_bytes(content_.size() - kFrameHeaderBytes); }
+  bool empty() const { return fields_.empty(); }
+  uint64_t disk_bytes() const { return frame_disk_bytes(fields_.size() + data_bytes_); }
 
   void add_start(raft::EntryId last);
   void add_reset(raft::EntryId last);
   void add(const raft::HardState& hard_state);
-  void add(const raft::Entry& entry);
+  void add(raft::EntryPtr entry);
 
-  // Returns the finished frame of disk_bytes(). It is valid until clear(), which must be called
-  // next.
-  std::string_view seal(uint32_t salt, uint64_t sequence);
+  // Writes the finished frame of disk_bytes().
+  void seal(uint32_t salt, uint64_t sequence, char* frame) const;
+  std::string seal(uint32_t salt, uint64_t sequence) const;
 
  private:
   void add_marker(uint8_t kind, raft::EntryId last);
 
-  std::string content_;
+  std::string fields_;  // the records without the data of entries
+  // Each with the place in fields_ where its data belongs.
+  std::vector<std::pair<size_t, raft::EntryPtr>> entries_;
+  size_t data_bytes_ = 0;
 };
 
 // The first record of a segment, unless that is a reset: the last entry of the log when the segment

@@ -4,7 +4,7 @@ if(TARGET kvorum AND NOT KVORUM_SANITIZE)
   if(KVORUM_BENCHMARKS)
     kvorum_process_test(benchmarks.cells SCRIPT sweep_test.py ARGUMENTS Cells SECONDS 15 LOAD 2
       LABELS long ENVIRONMENT KVORUM_COMMAND_LOAD=${CMAKE_BINARY_DIR}/benchmarks/command_load)
-    kvorum_process_test(benchmarks.mixed SCRIPT mixed_test.py SECONDS 6 LOAD 2
+    kvorum_process_test(benchmarks.mixed SCRIPT mixed_test.py SECONDS 11 LOAD 2
       LABELS long ENVIRONMENT KVORUM_COMMAND_LOAD=${CMAKE_BINARY_DIR}/benchmarks/command_load)
     kvorum_process_test(benchmarks.resume SCRIPT ../../benchmarks/scenarios/resume
       ARGUMENTS --kvorum ${CMAKE_BINARY_DIR}/kvorum --load ${CMAKE_BINARY_DIR}/benchmarks/watch_load

@@ -1,6 +1,6 @@
 // A library that is loaded before all others (LD_PRELOAD) and makes the disk of one process slow,
 // hanging or failing. It intercepts fsync and fdatasync for files under $KVORUM_FAULTY_FOLDER, and
-// the kernel's asynchronous fdatasync, which only a node's log uses. At each call it reads the file
+// the kernel's asynchronous I/O, which only a node's log uses. At each call it reads the file
 // $KVORUM_DISK_FAULTS, so a test may change it at any time:
 //
 //   control = ""                  no fault

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "storage/files/block_buffer.h"
 
 namespace kvorum::storage {
 
@@ -132,6 +133,25 @@ class FaultFile final : public File {
     return begun;
   }
 
+  bool writes_directly() override { return files_.writes_directly_; }
+
+  bool begin_direct_write(uint64_t offset, std::string_view blocks) override {
+    const auto address = reinterpret_cast<uintptr_t>(blocks.data());
+    CHECK((offset | address | blocks.size()) % kDiskBlockBytes == 0);
+    CHECK(offset + blocks.size() <= inode_->current.size());
+    CHECK(inode_->dirty.empty(), "a direct write makes no earlier one durable");
+    direct_offset_ = offset;
+    direct_blocks_ = blocks;
+    return true;
+  }
+
+  // The blocks are read as late as possible.
+  IoStatus finish_sync_data() override {
+    const std::string_view blocks = std::exchange(direct_blocks_, {});
+    const IoStatus written = blocks.empty() ? IoStatus() : write(direct_offset_, blocks);
+    return written ? sync_data() : written;
+  }
+
  private:
   IoStatus begin(Operation operation) {
     if (generation_ != files_.generation_) return failed("use after a restart", path_, EBADF);
@@ -152,6 +172,8 @@ class FaultFile final : public File {
   const FaultFileSystem::InodePtr inode_;
   const std::string path_;
   const uint64_t generation_;
+  uint64_t direct_offset_ = 0;
+  std::string_view direct_blocks_;
 };
 
 FaultFileSystem::FaultFileSystem() = default;

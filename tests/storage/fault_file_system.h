@@ -41,6 +41,8 @@ class FaultFileSystem final : public FileSystem {
   IoStatus remove(const std::string& path) override;
   IoStatus sync_folder(const std::string& folder) override;
 
+  void allow_direct_writes(bool allowed) { writes_directly_ = allowed; }
+
   // Faults. The nth operation of this kind (1 is the next) fails once with `number`. A failed write
   // has written the first half of its sectors. After a failed sync, the data can still be read, but
   // it is lost at a power cut, and no later sync saves it.
@@ -93,6 +95,7 @@ class FaultFileSystem final : public FileSystem {
   std::vector<NameChange> unsynced_names_;
   std::array<std::vector<PlannedFailure>, kOperations> failures_;
   std::array<uint64_t, kOperations> counts_{};
+  bool writes_directly_ = false;
   uint64_t operations_ = 0;
   uint64_t operations_left_ = UINT64_MAX;
   uint64_t capacity_ = UINT64_MAX;

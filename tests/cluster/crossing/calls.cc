@@ -3,9 +3,11 @@
 
 #include <fcntl.h>
 #include <linux/aio_abi.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <array>
@@ -42,6 +44,10 @@ int on_fsync(int file) asm("fsync");
 int on_fdatasync(int) asm("fdatasync") __attribute__((alias("fsync")));
 int on_statvfs(const char* path, struct statvfs* disk) asm("statvfs");
 int on_statvfs64(const char*, struct statvfs*) asm("statvfs64") __attribute__((alias("statvfs")));
+int on_fstatfs(int file, struct statfs* disk) asm("fstatfs");
+int on_fstatfs64(int, struct statfs*) asm("fstatfs64") __attribute__((alias("fstatfs")));
+int on_statx(int folder, const char* name, int flags, unsigned mask,
+             struct statx* found) asm("statx");
 long on_syscall(long number, long a, long b, long c, long d, long e, long f) asm("syscall");
 int on_insert(void* cursor) asm("__wt_btcur_insert");
 int on_compact(void* session) asm("__wt_compact");
@@ -114,7 +120,17 @@ void begin_async_sync(const iocb& request) {
   const auto file = static_cast<int>(request.aio_fildes);
   const std::string path = path_of(file);
   async_sync() = {};
-  if (!path.empty()) async_sync() = {record_of_sync(link_of(file)), rule_for("sync", path)};
+  if (path.empty()) return;
+  if (request.aio_lio_opcode == IOCB_CMD_PWRITE) {
+    pass_hold_point("write", path);
+    const auto noted =
+        note_change(link_of(file), request.aio_offset, static_cast<off_t>(request.aio_nbytes));
+    if ((::fcntl(file, F_GETFL) & O_DSYNC) != 0)
+      async_sync().record = record_of_durable_write(link_of(file));
+  } else {
+    async_sync().record = record_of_sync(link_of(file));
+  }
+  async_sync().rule = rule_for("sync", path);
 }
 
 std::chrono::nanoseconds duration_of(const timespec* patience) {
@@ -125,6 +141,7 @@ std::chrono::nanoseconds duration_of(const timespec* patience) {
 }  // namespace
 
 int on_open(const char* path, int flags, mode_t mode) {
+  if (disk_root != nullptr) flags &= ~O_DIRECT;  // a folder in memory may refuse it
   if ((flags & O_CREAT) != 0 && is_on_disk(path)) pass_hold_point("create", path);
   const bool truncates = (flags & O_TRUNC) != 0 && is_on_disk(path);
   if (!truncates) return ::openat(AT_FDCWD, path, flags, mode);
@@ -222,6 +239,24 @@ int on_statvfs(const char* path, struct statvfs* disk) {
   const int code = next(path, disk);
   if (code == 0 && is_on_disk(path) && disk_is_full()) disk->f_bavail = disk->f_bfree = 0;
   return code;
+}
+
+// $KVORUM_CROSSING_DIRECT decides whether the disk takes direct writes, whatever it really is.
+int on_fstatfs(int file, struct statfs* disk) {
+  static const auto next = original<decltype(on_fstatfs)>("fstatfs");
+  const int code = next(file, disk);
+  if (code != 0 || path_of(file).empty()) return code;
+  disk->f_type = std::getenv("KVORUM_CROSSING_DIRECT") != nullptr ? EXT4_SUPER_MAGIC : TMPFS_MAGIC;
+  return 0;
+}
+
+int on_statx(int folder, const char* name, int flags, unsigned mask, struct statx* found) {
+  static const auto next = original<decltype(on_statx)>("statx");
+  const int code = next(folder, name, flags, mask, found);
+  if (code != 0 || (mask & STATX_DIOALIGN) == 0 || path_of(folder).empty()) return code;
+  found->stx_mask |= STATX_DIOALIGN;
+  found->stx_dio_mem_align = found->stx_dio_offset_align = 512;
+  return 0;
 }
 
 long on_syscall(long number, long a, long b, long c, long d, long e, long f) {

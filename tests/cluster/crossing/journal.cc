@@ -106,6 +106,11 @@ std::string record_of_sync(const std::string& path) {
   return "synced " + inode.id + " " + time_now() + "\n";
 }
 
+std::string record_of_durable_write(const std::string& path) {
+  const Inode inode = journal >= 0 ? inode_of(path) : Inode{};
+  return inode.id.empty() ? "" : "written " + inode.id + "\n";
+}
+
 void append_record(const std::string& record) {
   static const auto write = original<decltype(::write)>("write");
   static std::mutex mutex;  // so that nothing follows a record that a kill has cut short

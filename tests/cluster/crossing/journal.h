@@ -3,8 +3,8 @@
 //
 //   record = "change" id time size offset length "\n" bytes   a file's size and bytes before it
 //          | "synced" id time "\n"                            earlier changes are durable
+//          | "written" id "\n"                                only the last change is
 //          | "folder" id time count "\n" (("d" | "f") id name "\n")*   its durable names
-//
 // An id names an inode. Each listed file has a hard link `kept/<id>`, which survives its removal.
 #pragma once
 
@@ -25,6 +25,7 @@ void open_journal(const std::string& root);
 // A sync covers only what came before its start, and only once it has ended. So this returns the
 // record of a file or folder at the start, and append_record() takes it at the end.
 std::string record_of_sync(const std::string& path);
+std::string record_of_durable_write(const std::string& path);
 void append_record(const std::string& record);
 
 }  // namespace crossing

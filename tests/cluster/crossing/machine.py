@@ -44,7 +44,8 @@ class Rule:
 class Machine:
     """Takes the place of a node's Disk. Only files below `disk` are affected."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, writes_directly=True):
+        self.writes_directly = writes_directly
         self.disk = folder.resolve() / "disk"
         self.control = folder / "control"
         self.rules = {}
@@ -59,7 +60,8 @@ class Machine:
         return os.environ.get("KVORUM_CROSSING_LIBRARY", str(built))
 
     def settings(self):
-        return [f"KVORUM_CROSSING_DISK={self.disk}", f"KVORUM_CROSSING_CONTROL={self.control}"]
+        places = [f"KVORUM_CROSSING_DISK={self.disk}", f"KVORUM_CROSSING_CONTROL={self.control}"]
+        return places + ["KVORUM_CROSSING_DIRECT=1"] * self.writes_directly
 
     def publish(self):
         new = self.control / "rules.new"
@@ -105,6 +107,9 @@ class Journal:
 
     def read_synced(self, _, inode, time):
         self.changes[inode] = [change for change in self.changes[inode] if change[0] > time]
+
+    def read_written(self, _, inode):
+        self.changes[inode].pop()
 
     def read_folder(self, records, inode, time, count):
         lines = [records.readline().decode() for _ in range(count)]

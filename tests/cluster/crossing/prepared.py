@@ -41,7 +41,7 @@ def data_of(node):
 
 def equip(node, options):
     """Gives a node an empty machine."""
-    node.disk = Machine(node.folder)
+    node.disk = Machine(node.folder, writes_directly=node.name != 2)
     node.output.truncate(0)
     configure(node, options)
     return node

@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "storage/wal/wal_tail.h"
 #include "tests/storage/fault_file_system.h"
 #include "tests/storage/wal/wal_testing.h"
 
@@ -136,6 +137,27 @@ TEST_P(FileSystemTest, CarriesALog) {
     ASSERT_TRUE(log) << log.error().message;
     ASSERT_EQ(recovery.entries.size(), i - 1);
     append(**log, {make_entry(1, i, std::string(100 * i, 'x'))});
+  }
+}
+
+// The reader has the kernel cache blocks that a direct write then changes.
+TEST_P(FileSystemTest, ShowsEachFrameToAReaderOfTheLog) {
+  WalRecovery recovery;
+  auto log = Wal::open(*files_, WalOptions{path("wal"), 300'000, 0}, raft::Index(), recovery);
+  ASSERT_TRUE(log) << log.error().message;
+  WalTail tail(*files_, path("wal"));
+  raft::EntryId last;
+  for (uint64_t i = 1; i <= 200; ++i) {
+    const size_t bytes = i % 50 == 0 ? 3'000'000 : i * i * 37 % 9000;
+    const raft::EntryPtr entry = make_entry(1, i, std::string(bytes, static_cast<char>(i)));
+    append(**log, {entry});
+    std::string found = "nothing";
+    const Result<bool> read = tail.read(last, entry->id, [&](const wal::EntryRecord& record) {
+      found = record.data;
+      return true;
+    });
+    ASSERT_TRUE(read.value_or(false) && found == entry->data) << i;
+    last = entry->id;
   }
 }
 

@@ -125,8 +125,13 @@ bool run_script(FileSystem& files, Expected& expected) {
   return true;
 }
 
+// The parameter says whether the disk takes direct writes.
+class WalCrash : public ::testing::TestWithParam<bool> {};
+INSTANTIATE_TEST_SUITE_P(Both, WalCrash, ::testing::Bool());
+
 uint64_t script_operations() {
   FaultFileSystem files;
+  files.allow_direct_writes(WalCrash::GetParam());
   Expected expected;
   EXPECT_TRUE(run_script(files, expected));
   return files.operations();
@@ -163,6 +168,7 @@ void at_every_cut(
     for (uint64_t seed = 0; seed < kSeeds; ++seed) {
       SCOPED_TRACE(fmt::format("power cut after {} operations, seed {}", cut, seed));
       FaultFileSystem files;
+      files.allow_direct_writes(WalCrash::GetParam());
       Expected expected;
       files.cut_power_after(cut);
       ASSERT_FALSE(run_script(files, expected));
@@ -172,14 +178,14 @@ void at_every_cut(
   }
 }
 
-TEST(WalCrash, PowerCutAfterEveryOperationLosesNothingAcknowledged) {
+TEST_P(WalCrash, PowerCutAfterEveryOperationLosesNothingAcknowledged) {
   at_every_cut([](FaultFileSystem& files, const Expected& expected, uint64_t seed) {
     files.crash(seed);
     check_log(files, expected);
   });
 }
 
-TEST(WalCrash, PowerCutDuringRecoveryLosesNothingAcknowledged) {
+TEST_P(WalCrash, PowerCutDuringRecoveryLosesNothingAcknowledged) {
   at_every_cut([](FaultFileSystem& files, const Expected& expected, uint64_t seed) {
     for (uint64_t round = 0; round < 3; ++round) {
       files.crash(seed + round);
@@ -191,7 +197,7 @@ TEST(WalCrash, PowerCutDuringRecoveryLosesNothingAcknowledged) {
   });
 }
 
-TEST(WalCrash, ProcessDiesAtEveryOperationAndThenThePowerGoes) {
+TEST_P(WalCrash, ProcessDiesAtEveryOperationAndThenThePowerGoes) {
   at_every_cut([](FaultFileSystem& files, const Expected& expected, uint64_t seed) {
     files.restart();
     OpenLog log = open_log(files, expected.after, kSegmentBytes);
@@ -205,7 +211,7 @@ TEST(WalCrash, ProcessDiesAtEveryOperationAndThenThePowerGoes) {
   });
 }
 
-TEST(WalCrash, FailureOfEveryOperationLosesNothingAcknowledged) {
+TEST_P(WalCrash, FailureOfEveryOperationLosesNothingAcknowledged) {
   using Operation = FaultFileSystem::Operation;
   for (Operation kind :
        {Operation::kCreate, Operation::kWrite, Operation::kAllocate, Operation::kSync,
@@ -213,6 +219,7 @@ TEST(WalCrash, FailureOfEveryOperationLosesNothingAcknowledged) {
     for (uint64_t nth = 1;; ++nth) {
       SCOPED_TRACE(fmt::format("operation kind {}, number {}", static_cast<int>(kind), nth));
       FaultFileSystem files;
+      files.allow_direct_writes(WalCrash::GetParam());
       Expected expected;
       files.fail(kind, nth, EIO);
       const bool finished = run_script(files, expected);

@@ -235,10 +235,10 @@ TEST_F(WalDamage, FrameCopiedFromAnotherSegmentIsRefused) {
 TEST_F(WalDamage, IntactFrameWithSenselessRecordsIsRefused) {
   make_log(1);
   wal::FrameBuilder builder;
-  builder.add(*make_entry(1, 5));
+  builder.add(make_entry(1, 5));
   const wal::SegmentHeader header{kLogId, 1, 1, kSegmentBytes};
   std::string bytes = bytes_;
-  std::string_view frame = builder.seal(header.salt(), 3);
+  const std::string frame = builder.seal(header.salt(), 3);
   bytes.replace(kFirstEntryAt + kEntryBytes, frame.size(), frame);
   write_newest(bytes);
   expect_refused("entry 5 does not follow entry 1");

@@ -72,7 +72,7 @@ TEST(WalFormat, FramesOfEverySizeComeBackAsTheyWere) {
   for (size_t bytes = 0; bytes < 1600; ++bytes) {
     auto entry = make_entry(3, 9, std::string(bytes, '\0'));
     builder.clear();
-    builder.add(*entry);
+    builder.add(entry);
     const uint64_t expected_bytes = builder.disk_bytes();
     std::string frame(builder.seal(kSalt, bytes + 1));
     ASSERT_EQ(frame.size(), expected_bytes);
@@ -117,7 +117,7 @@ TEST(WalFormat, RecordsOfAllKindsFollowEachOther) {
 
 TEST(WalFormat, RecordsThatAreCutOrUnknownAreNotOk) {
   FrameBuilder builder;
-  builder.add(*make_entry(1, 1, "value"));
+  builder.add(make_entry(1, 1, "value"));
   std::string records = records_of(builder.seal(kSalt, 1), 1);
   Record record;
   for (size_t bytes = 1; bytes < records.size(); ++bytes) {
@@ -132,7 +132,7 @@ TEST(WalFormat, RecordsThatAreCutOrUnknownAreNotOk) {
 
 TEST(WalFormat, FrameOfAnotherSegmentIsNone) {
   FrameBuilder builder;
-  builder.add(*make_entry(1, 1));
+  builder.add(make_entry(1, 1));
   std::string frame(builder.seal(SegmentHeader{1, 1, 1, 0}.salt(), 1));
   FrameHeader header;
   EXPECT_TRUE(decode_frame_header(frame, SegmentHeader{1, 1, 1, 0}.salt(), header));
