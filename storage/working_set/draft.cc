@@ -53,7 +53,12 @@ void Draft::count(const Row& change, bool added) {
   const uint64_t bytes = PieceHeap::bytes_of(change) + kEntryBytes;
   unwritten_.bytes += added ? bytes : -bytes;
   added ? ++unwritten_.rows : --unwritten_.rows;
-  if (change.is(Piece::kErasure)) unwritten_.erasure_bytes += bytes;
+  if (change.is(Piece::kErasure)) {
+    unwritten_.erasure_bytes += bytes;
+  } else if (change.changed_since(heap_.cut())) {
+    const uint64_t content = uint64_t{change.key_bytes} + change.value_bytes;
+    put_bytes_ += added ? content : -content;
+  }
 }
 
 // An erasure of the same key stays: it hides the stored row if this one is erased again.
@@ -73,7 +78,8 @@ void Draft::put(Table table, std::string_view key, std::string_view front, std::
   }
   const bool fresh = old != nullptr ? is_fresh(*old) : entry.known || is_new;
   const bool since_cut = old != nullptr ? is_new_since_cut(*old) : fresh;
-  const int flags = Piece::kChange | (fresh ? Piece::kFresh : 0) | (since_cut ? Piece::kNew : 0);
+  const int flags = Piece::kChange | (fresh ? Piece::kFresh : 0) | (since_cut ? Piece::kNew : 0) |
+                    (table == Table::kHistory ? Piece::kOfHistory : 0);
   Row* const row = tree.new_row(static_cast<uint8_t>(flags), key, front, back);
   row->used = old != nullptr ? 1 : 0;
   count(*row, true);
@@ -179,13 +185,11 @@ void Draft::note_erasure(const RowChange& erasure) {
 }
 
 SinceCut Draft::cut(uint64_t erasure_bytes_max) {
-  const uint64_t grown = unwritten_.bytes - std::min(unwritten_.bytes, unwritten_bytes_at_cut_);
-  // A row takes at least a quarter of its memory in a ChangeSet.
-  SinceCut since{heap_.cut(), std::exchange(erased_, std::string()), grown / 4};
+  SinceCut since{heap_.cut(), std::exchange(erased_, std::string()), put_bytes_};
   heap_.cut_before_new();
   erased_bytes_max_ = erasure_bytes_max;
   erased_bytes_committed_ = 0;
-  unwritten_bytes_at_cut_ = unwritten_.bytes;
+  put_bytes_ = put_bytes_committed_ = 0;
   return since;
 }
 
@@ -208,6 +212,7 @@ void Draft::describe(Version& version) {
   end_surplus();
   erased_bytes_committed_ = erased_ ? erased_->size() : 0;
   for (size_t i = 0; i < kTableCount; ++i) version.tables[i] = tables_[i].version();
+  put_bytes_committed_ = put_bytes_;
   version.unwritten = unwritten_;
 }
 
@@ -221,6 +226,7 @@ void Draft::roll_back(const Version& newest) {
   if (erased_) erased_->resize(erased_bytes_committed_);
   end_surplus();
   heap_.roll_back();
+  put_bytes_ = put_bytes_committed_;
   unwritten_ = newest.unwritten;
 }
 

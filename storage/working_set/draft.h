@@ -166,7 +166,8 @@ class Draft {
   std::optional<std::string> erased_;
   size_t erased_bytes_max_ = 0;
   size_t erased_bytes_committed_ = 0;
-  uint64_t unwritten_bytes_at_cut_ = 0;
+  uint64_t put_bytes_ = 0;  // the keys and values of its rows
+  uint64_t put_bytes_committed_ = 0;
 };
 
 template <class Each>

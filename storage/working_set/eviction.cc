@@ -28,7 +28,7 @@ void Eviction::written_back() {
 bool Eviction::sweep_leaf(Table table, std::string& hand) {
   return draft_.rows(table).sweep(hand, [written = draft_.written()](const Row& row) {
     if (row.changed_since(written)) return false;
-    if (row.is(Piece::kSpilled) || !row.was_used()) return true;
+    if (row.is(Piece::kSpilled) || row.is(Piece::kOfHistory) || !row.was_used()) return true;
     row.set_used(false);
     return false;
   });

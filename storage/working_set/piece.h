@@ -19,12 +19,13 @@ inline void prefetch_line(const void* address) {
 struct Piece {
   enum Flag : uint8_t {
     kNode = 1,
-    kSpilled = 2,   // lies in the SpillArea
-    kChange = 4,    // a row that a transaction made; it must be written back
-    kErasure = 8,   // a change that removes the row with its key
-    kFresh = 16,    // a change that replaces no stored row, so erasing it needs no erasure
-    kNew = 32,      // a change that replaces no row of the last cut (ChangeSet)
-    kLasting = 64,  // belongs to a tree whose rows stay after a write-back
+    kSpilled = 2,      // lies in the SpillArea
+    kChange = 4,       // a row that a transaction made; it must be written back
+    kErasure = 8,      // a change that removes the row with its key
+    kFresh = 16,       // a change that replaces no stored row, so erasing it needs no erasure
+    kNew = 32,         // a change that replaces no row of the last cut (ChangeSet)
+    kLasting = 64,     // belongs to a tree whose rows stay after a write-back
+    kOfHistory = 128,  // lies in the HistoryArea. As an argument: it may
   };
 
   uint64_t born() const { return uint64_t{born_high} << 32 | born_low; }

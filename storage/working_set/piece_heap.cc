@@ -33,11 +33,16 @@ PieceHeap::Memory PieceHeap::allocate(size_t bytes, uint8_t flags, bool may_spil
   }
   const size_t allocated = allocated_bytes(bytes);
   bytes_ += allocated;
-  if (allocated > kSparePieceBytesMax) return {::operator new(bytes), flags};
+  if ((flags & Piece::kOfHistory) != 0) {
+    if (void* const address = history_.allocate(bytes)) return {address, flags};
+    flags ^= Piece::kOfHistory;
+  }
   const size_t size = allocated / kSpareUnitBytes;
-  if (spares_[size] == nullptr) {
+  if (size >= spares_.size() || spares_[size] == nullptr) {
     const bool apart = (flags & Piece::kLasting) != 0 && bytes_ >= kApartFromBytes;
-    return {apart ? allocate_lasting(allocated) : ::operator new(allocated), flags};
+    // Only a small piece can become a spare, which must have room for any piece of its size.
+    const size_t needed = size < spares_.size() ? allocated : bytes;
+    return {apart ? allocate_lasting(needed) : ::operator new(needed), flags};
   }
   --spare_counts_[size];
   Spare* const spare = std::exchange(spares_[size], spares_[size]->next);
@@ -52,6 +57,7 @@ void PieceHeap::free(const Piece* piece) {
   if (piece->is(Piece::kSpilled)) return spill_.release(piece);
   const size_t allocated = bytes_of(*piece);
   bytes_ -= allocated;
+  if (piece->is(Piece::kOfHistory)) return history_.release(piece);
   void* const memory = const_cast<Piece*>(piece);
   const size_t size = allocated / kSpareUnitBytes;
   if (size >= spares_.size() || spare_counts_[size] == kSparesMax) return ::operator delete(memory);
@@ -142,6 +148,7 @@ void PieceHeap::free_unsettled() {
 
 void PieceHeap::commit(Garbage& garbage) {
   settle();
+  history_.commit();
   std::swap(garbage, retired_);
   garbage_bytes_ += std::exchange(retired_bytes_, 0);
   shared_ = version_++;
@@ -159,6 +166,7 @@ void PieceHeap::free_new(const TreeNode* root) {
 
 void PieceHeap::roll_back() {
   settle();
+  history_.roll_back();
   retired_ = {};
   retired_bytes_ = 0;
 }

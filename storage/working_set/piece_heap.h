@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/working_set/history_area.h"
 #include "storage/working_set/spill_area.h"
 #include "storage/working_set/tree_node.h"
 
@@ -90,6 +91,8 @@ class PieceHeap {
   void stop_spilling() { spill_beyond_ = kNever; }
   bool has_spilled() const { return !spill_.empty(); }
 
+  HistoryArea& history_area() { return history_; }
+
   // In memory, with and without garbage.
   uint64_t bytes() const { return bytes_; }
   uint64_t live_bytes() const { return bytes_ - garbage_bytes_ - retired_bytes_; }
@@ -129,6 +132,7 @@ class PieceHeap {
   std::array<Spare*, kSparePieceBytesMax / kSpareUnitBytes + 1> spares_{};
   std::array<uint32_t, kSparePieceBytesMax / kSpareUnitBytes + 1> spare_counts_{};
 
+  HistoryArea history_;
   SpillArea spill_;
   uint64_t spill_beyond_ = kNever;
   uint64_t version_ = 1;

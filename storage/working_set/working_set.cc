@@ -34,6 +34,8 @@ constexpr uint64_t kLoneCommitsMin = 32;
 // Smaller trees stay in the processor's caches, where copying their nodes costs little.
 constexpr uint64_t kCachedBytes = 1 << 20;
 
+// The unused parts of its pages do not count towards the budget.
+constexpr uint64_t kHistoryAreaBudgetMin = 512 << 20;
 constexpr uint64_t kNotedErasureBytesMax = 16 << 20;
 
 }  // namespace
@@ -147,7 +149,9 @@ void WorkingSet::commit(const AppliedState& state) {
   lone_commits_.store(viewed || missed ? 0 : lone_commits_.load() + 1, std::memory_order_relaxed);
   const bool wanted = wants_write_back();
   publish(state);
-  const bool wakes = !wanted && wants_write_back() && options_.wake;
+  const bool needs_page =
+      options_.bytes_max >= kHistoryAreaBudgetMin && heap_.history_area().take_request();
+  const bool wakes = (needs_page || (!wanted && wants_write_back())) && options_.wake;
   turn_.unlock();
   if (wakes) options_.wake();
 }
@@ -209,6 +213,7 @@ void WorkingSet::end_write_back() {
 // While transactions come, they do this work. If it were done between them, each would have to wait
 // for a thread that may not be running.
 bool WorkingSet::tidy() {
+  heap_.history_area().prepare();
   const std::unique_lock turn(turn_, std::try_to_lock);
   if (!turn || std::exchange(commits_tidied_, commits_) != commits_) return false;
   return tidy_step();
