@@ -223,13 +223,19 @@ void Core::Impl::checkpointed(SnapshotMeta snapshot) {
   compact();
 }
 
+void Core::Impl::note_everywhere(Index index) {
+  everywhere_ = index;
+  compact();
+}
+
 void Core::Impl::compact() {
   // Without peers, only what this node itself still needs is kept.
   size_t tail_max = alone_ ? 0 : options_.tail_bytes_max;
   log_.compact({.checkpoint = checkpoint_,
                 .soft_max = tail_max,
                 .hard_max = 2 * tail_max,
-                .awaited_from = awaited_from()});
+                .awaited_from = awaited_from(),
+                .everywhere = everywhere_});
 }
 
 bool Core::Impl::begin_restore(EntryId last) {
@@ -258,9 +264,22 @@ void Core::Impl::restore(SnapshotMeta snapshot) {
   on_configuration_changed();
 }
 
+bool Core::Impl::is_patient() const {
+  return patient_ && role_ == Role::kFollower && reads_.forwarded.empty() &&
+         reads_.granted <= log_.emitted();
+}
+
+// While restoring, entries that the snapshot already contains must not be applied after it. Small
+// entries take less time together, so a patient follower collects them until the next tick.
+bool Core::Impl::emission_due() const {
+  constexpr size_t kCollectedBytesMax = 8 << 10;
+  if (restoring_ || !log_.has_emittable()) return false;
+  return !is_patient() || emitted_tick_ != now_ || log_.unapplied_bytes() >= kCollectedBytesMax;
+}
+
 bool Core::Impl::has_ready() const {
-  return write_due() || !outbox_.empty() || (!restoring_ && log_.has_emittable()) ||
-         !granted_.empty() || !lost_.empty() || !snapshot_peers_.empty() || reads_can_move() ||
+  return write_due() || !outbox_.empty() || emission_due() || !granted_.empty() || !lost_.empty() ||
+         !snapshot_peers_.empty() || reads_can_move() ||
          (lead_.peers_stale && !lead_.peers.empty());
 }
 
@@ -269,8 +288,10 @@ Ready Core::Impl::take_ready() {
   feed_all();
   Ready ready;
   ready.persist = take_writes();
-  // While restoring, entries that the snapshot already contains must not be applied after it.
-  if (!restoring_) ready.committed = log_.take_emittable(options_.committed_bytes_max);
+  if (emission_due()) {
+    ready.committed = log_.take_emittable(options_.committed_bytes_max);
+    emitted_tick_ = now_;
+  }
   ready.messages = std::exchange(outbox_, {});
   ready.reads = std::exchange(granted_, {});
   ready.lost_reads = std::exchange(lost_, {});
@@ -348,6 +369,15 @@ void Core::applied(Index index) {
 }
 void Core::checkpointed(SnapshotMeta snapshot) {
   impl_->checkpointed(std::move(snapshot));
+}
+Index Core::everywhere() const {
+  return impl_->everywhere();
+}
+void Core::note_everywhere(Index index) {
+  impl_->note_everywhere(index);
+}
+void Core::set_patient(bool patient) {
+  impl_->set_patient(patient);
 }
 void Core::read_index(uint64_t context, bool lease) {
   impl_->read_index(context, lease);

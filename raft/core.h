@@ -175,6 +175,13 @@ class Core {
   // The state machine has a checkpoint at `snapshot`. Older entries are kept only as far as
   // tail_bytes_max allows for slow peers.
   void checkpointed(SnapshotMeta snapshot);
+  // All members are known to have the entries up to this one, so few of those are kept in memory. A
+  // leader finds that out, and the owner of a follower may tell it.
+  Index everywhere() const;
+  void note_everywhere(Index index);
+  // Whether nobody but reads waits for commits here. A patient follower may learn of them a tick
+  // later (AppendReply::patient), and hand the entries out after another.
+  void set_patient(bool patient);
   // Requests a linearizable read point, which is returned in Ready::reads or lost_reads. A follower
   // asks its leader. With `lease`, a leader that holds its lease grants it without a round.
   void read_index(uint64_t context, bool lease);

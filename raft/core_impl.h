@@ -31,6 +31,9 @@ class Core::Impl {
   void excuse_disk() { disk_excused_tick_ = now_; }
   void applied(Index index);
   void checkpointed(SnapshotMeta snapshot);
+  Index everywhere() const { return everywhere_; }
+  void note_everywhere(Index index);
+  void set_patient(bool patient) { patient_ = patient; }
   void read_index(uint64_t context, bool lease);
   Status transfer_leadership(NodeId target);
   void snapshot_sent(NodeId peer, EntryId last, bool delivered);
@@ -111,6 +114,8 @@ class Core::Impl {
   void send(NodeId to, Message&& message) { send_as(term_, to, std::move(message)); }
   void send_as(Term term, NodeId to, Message&& message);
   void compact();
+  bool is_patient() const;
+  bool emission_due() const;
 
   // election.cc
   uint64_t random();
@@ -162,6 +167,7 @@ class Core::Impl {
   Index send_entries(Progress& peer);
   Index send_entries(Progress& peer, EntryId previous, std::vector<EntryPtr> entries);
   bool has_window(const Progress& peer) const;
+  bool may_wait_for_commit(const Progress& peer) const;
   bool is_paced(const Progress& peer) const;
   UnixMillis lacks_since(const Progress& peer) const;
   void look_at_peers();
@@ -230,8 +236,11 @@ class Core::Impl {
   RaftLog log_;
   ConfigurationHistory configurations_;
   Index checkpoint_;
-  bool restoring_ = false;  // a snapshot is being installed: the log must not grow
-  bool alone_ = false;      // there are no other members
+  Index everywhere_;
+  bool patient_ = false;
+  uint64_t emitted_tick_ = 0;  // when entries were last handed out to be applied
+  bool restoring_ = false;     // a snapshot is being installed: the log must not grow
+  bool alone_ = false;         // there are no other members
 
   // Elections.
   uint64_t timer_tick_ = 0;     // when the election timer was last reset

@@ -9,6 +9,7 @@ namespace kvorum::raft {
 namespace {
 
 constexpr size_t kOrdinaryEntryBytesMax = 1 << 20;
+constexpr size_t kUnneededTailBytesMax = 2 << 20;
 
 }  // namespace
 
@@ -152,6 +153,7 @@ void RaftLog::compact(const Tail& tail) {
   // `applied` is at most `persisted`.
   while (base_.index < applied_) {
     size_t kept_max = first_index() <= tail.checkpoint ? tail.soft_max : tail.hard_max;
+    if (first_index() <= tail.everywhere) kept_max = std::min(kept_max, kUnneededTailBytesMax);
     const bool awaited = tail.awaited_from && first_index() >= *tail.awaited_from;
     const bool large = largest_bytes_ > std::max(tail.soft_max / 2, kOrdinaryEntryBytesMax);
     if (awaited && large) kept_max += 2 * largest_bytes_;

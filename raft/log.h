@@ -73,6 +73,7 @@ class RaftLog {
     // The first entry that a peer which answers still lacks. From here on, two entries that are
     // large compared with the limits do not count. Otherwise each could cost that peer a snapshot.
     std::optional<Index> awaited_from = {};
+    Index everywhere = {};  // only a new member could need the entries up to this one
   };
   // Drops applied entries from the front.
   void compact(const Tail& tail);

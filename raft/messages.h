@@ -43,6 +43,9 @@ struct AppendReply {
   // Accepted: how long the sender will not vote for another node, counted from when it received the
   // round. The leader's lease depends only on these promises.
   uint64_t defends_ms = 0;
+  // Accepted: nobody on the sender waits for commits. While appends follow each other closely, it
+  // learns the commit index from the next one, or at the next tick.
+  bool patient = false;
 };
 
 // A follower asks its leader for a read point.

@@ -47,7 +47,9 @@ struct Progress {
   Index probed;             // probing: the last entry sent with the probe; 0 if none
   Inflight inflight;
   uint64_t fed_tick = 0;        // when it was last sent all entries
-  bool waits_for_tick = false;  // the window is nearly used up, and an append was held back
+  bool waits_for_tick = false;  // an append or a commit index was held back
+  bool patient = false;         // see AppendReply
+  uint32_t recent_appends = 0;  // halved at each tick
   UnixMillis lacks_since = 0;   // see PeerStatus; kept for when the entry has left the memory
   uint64_t acked_round = 0;
   std::optional<uint64_t> acked_tick;  // when acked_round was sent

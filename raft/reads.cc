@@ -71,6 +71,9 @@ void Core::Impl::grant(const Read& read, Index index) {
     granted_.push_back({read.context, index});
   } else {
     send(read.origin, ReadIndexReply{.context = read.context, .granted = true, .index = index});
+    // The read waits until its node knows this index to be committed.
+    if (Progress* peer = find_peer(read.origin))
+      lead_.peers_stale |= std::exchange(peer->patient, false);
   }
 }
 
@@ -119,6 +122,7 @@ void Core::Impl::on_read_index_reply(NodeId from, const ReadIndexReply& reply) {
   auto it = from == leader_ ? reads_.forwarded.find(reply.context) : reads_.forwarded.end();
   if (it == reads_.forwarded.end()) return;
   if (reply.granted) {
+    reads_.granted = std::max(reads_.granted, reply.index);
     grant(it->second, reply.index);
   } else {
     lose(it->second);

@@ -30,6 +30,7 @@ struct Reads {
   std::vector<Read> waiting;
   std::deque<ReadBatch> batches;       // leader: ascending rounds
   std::map<uint64_t, Read> forwarded;  // follower: by the number sent to the leader, ascending
+  Index granted;                       // follower: the highest index that a read has got
   uint64_t next_number = 0;            // starts at a random value: see CoreOptions::random_seed
 };
 

@@ -145,7 +145,8 @@ void Core::Impl::acknowledge() {
                             .match = durable_match(),
                             .rejected = {},
                             .conflict = {},
-                            .defends_ms = defends_ms()});
+                            .defends_ms = defends_ms(),
+                            .patient = is_patient()});
 }
 
 }  // namespace kvorum::raft

@@ -134,7 +134,7 @@ void Core::Impl::feed(Progress& peer) {
   }
   const bool caught_up = peer.next > log_.last_index() && peer.match >= log_.base().index;
   if (caught_up && now_ >= peer.needs_files_until_tick) peer.needed_from = Index{};
-  peer.waits_for_tick = is_paced(peer);
+  peer.waits_for_tick = is_paced(peer) || may_wait_for_commit(peer);
   if (peer.commit_sent < log_.committed() && !peer.waits_for_tick) send_heartbeat(peer);
 }
 
@@ -149,6 +149,12 @@ bool Core::Impl::is_paced(const Progress& peer) const {
   return peer.inflight.appends() >= options_.eager_appends_max && peer.fed_tick == now_;
 }
 
+// Another append is likely to come soon, and to bring the commit index with it.
+bool Core::Impl::may_wait_for_commit(const Progress& peer) const {
+  constexpr uint32_t kBusyAppends = 8;
+  return peer.patient && peer.fed_tick == now_ && peer.recent_appends >= kBusyAppends;
+}
+
 UnixMillis Core::Impl::lacks_since(const Progress& peer) const {
   if (peer.match >= log_.last_index()) return 0;
   if (peer.match >= log_.base().index) return log_.at(peer.match.next())->stamp;
@@ -157,10 +163,14 @@ UnixMillis Core::Impl::lacks_since(const Progress& peer) const {
 
 // At every tick.
 void Core::Impl::look_at_peers() {
+  Index everywhere = log_.committed();
   for (Progress& peer : lead_.peers) {
     peer.lacks_since = lacks_since(peer);
+    peer.recent_appends /= 2;
     lead_.peers_stale |= std::exchange(peer.waits_for_tick, false);
+    everywhere = std::min(everywhere, peer.match);
   }
+  note_everywhere(everywhere);
 }
 
 std::optional<Index> Core::Impl::awaited_from() const {
@@ -190,6 +200,7 @@ Index Core::Impl::send_entries(Progress& peer, EntryId previous, std::vector<Ent
   if (peer.state == ReplicationState::kReplicate) peer.inflight.add(last, bytes);
   peer.sent = std::max(peer.sent, last);
   peer.commit_sent = request.commit;
+  ++peer.recent_appends;
   send(peer.id, std::move(request));
   return last;
 }
@@ -198,6 +209,7 @@ void Core::Impl::on_append_reply(NodeId from, const AppendReply& reply) {
   Progress* peer = role_ == Role::kLeader ? find_peer(from) : nullptr;
   if (peer == nullptr || reply.round > lead_.round) return;
   peer->contact_tick = now_;
+  peer->patient = reply.patient;
   if (reply.round > peer->acked_round) {
     peer->acked_round = reply.round;
     if (auto tick = tick_of_round(reply.round)) peer->acked_tick = *tick;

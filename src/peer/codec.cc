@@ -19,8 +19,9 @@ namespace kvorum::peer {
 //
 //   "append" envelope previous-term previous-index commit round entry*
 //   "append-reply" envelope accepted:flag round match (rejected | defends-ms) conflict-term
-//                  conflict-index
-//                  `rejected` if refused, otherwise `defends-ms`, which older members ignore
+//                  (conflict-index | patient:flag)
+//                  the first of each pair if refused, otherwise the second, which older members
+//                  ignore
 //   "vote" envelope pre-vote:flag last-term last-index transfer:flag
 //   "vote-reply" envelope pre-vote:flag granted:flag
 //   "read-index" envelope context lease:flag
@@ -159,7 +160,7 @@ struct BodyWriter {
   void operator()(const raft::AppendReply& reply) const {
     put_envelope(sink, kAppendReply, envelope, reply.accepted, reply.round, reply.match,
                  reply.accepted ? reply.defends_ms : reply.rejected.value(), reply.conflict.term,
-                 reply.conflict.index);
+                 reply.accepted ? uint64_t{reply.patient} : reply.conflict.index.value());
   }
   void operator()(const raft::VoteRequest& vote) const {
     put_envelope(sink, kVote, envelope, vote.pre_vote, vote.last.term, vote.last.index,
@@ -201,8 +202,12 @@ struct MessageWriter {
     put_command(sink, kPublish, published.shard, std::string_view(published.channel),
                 std::string_view(published.message));
   }
-  void operator()(const LoopMessage& message) const {
-    put_command(sink, kLoops, uint64_t{message.kind}, message.bulk, std::string_view(message.body));
+  void operator()(LoopMessage& message) const {
+    put_start(sink.text(), 4, kLoops);
+    put_bulk(sink.text(), to_word(uint64_t{message.kind}));
+    put_bulk(sink.text(), to_word(message.bulk));
+    const auto body = std::make_shared<const std::string>(std::move(message.body));
+    put_data(sink, {}, body, *body);
   }
   void operator()(const Request& request) const {
     std::vector<std::string> words{to_word(kRequest), to_word(request.id)};
@@ -344,6 +349,7 @@ raft::Message read_append_reply(WordReader& in) {
     reply.rejected = raft::Index(rejected_or_promise);
   }
   reply.conflict = in.entry_id();
+  if (reply.accepted) reply.patient = std::exchange(reply.conflict.index, {}) != raft::Index();
   return reply;
 }
 

@@ -21,7 +21,8 @@ constexpr size_t kSmallestBulkBytes = 6;  // "$0\r\n\r\n"
 constexpr size_t kReservedWordsMax = 1024;
 // hiredis moves all its unread input after each KiB that it has read, so it gets little at a time.
 constexpr size_t kFeedBytes = 4096;
-constexpr size_t kLongWordBytes = 1 << 20;
+constexpr size_t kLongWordBytes = 2 * kFeedBytes;
+constexpr size_t kHugeWordBytes = 1 << 20;
 // What follows the "$" of an empty bulk string.
 constexpr std::string_view kEmptyBulkRest = "0\r\n\r\n";
 
@@ -104,7 +105,8 @@ bool FrameReader::collect_long_word(std::string_view input) {
   const std::string_view piece = input.substr(from - released_, word.end - from);
   fed_ = from + piece.size();
   // Growing would copy all of it again. The pages are only touched as they are filled.
-  if (fed_ - word.begin >= kLongWordBytes) word.bytes.reserve(word.end - word.begin);
+  if (!reads_huge_word() || fed_ - word.begin >= kHugeWordBytes)
+    word.bytes.reserve(word.end - word.begin);
   word.bytes.append(piece);
   if (fed_ < word.end) {
     wanted_bytes_ = input.size() + 1;
@@ -114,6 +116,10 @@ bool FrameReader::collect_long_word(std::string_view input) {
   CHECK(redisReaderFeed(reader_.get(), kEmptyBulkRest.data(), kEmptyBulkRest.size()) == REDIS_OK,
         "out of memory");
   return true;
+}
+
+bool FrameReader::reads_huge_word() const {
+  return long_word_ && long_word_->end - long_word_->begin >= kHugeWordBytes;
 }
 
 size_t FrameReader::release_input() {

@@ -52,6 +52,8 @@ class FrameReader {
   // After an incomplete frame: how many bytes the caller must now take from the front of its input.
   // More than 0 only while a long word arrives. Calling this is optional.
   size_t release_input();
+  // After an incomplete frame: whether a word of a MiB or more is arriving.
+  bool reads_huge_word() const;
 
  private:
   struct FreeReader {

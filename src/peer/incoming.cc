@@ -62,7 +62,8 @@ size_t Incoming::on_input(net::Connection& connection, std::string_view input) {
     if (!*frame) {
       const size_t released = frames_.release_input();
       used += released;
-      if (released > 0 && stage_ == Stage::kLink) context_.handler.peer_sends_much();
+      if (released > 0 && frames_.reads_huge_word() && stage_ == Stage::kLink)
+        context_.handler.peer_sends_much();
       connection.want_input(frames_.wanted_bytes());
       break;
     }

@@ -83,6 +83,8 @@ TEST(Codec, CarriesAppendReplies) {
   EXPECT_EQ(accepted.round, 5u);
   EXPECT_EQ(accepted.match, raft::Index(6));
   EXPECT_EQ(accepted.defends_ms, kMax);
+  EXPECT_FALSE(accepted.patient);
+  EXPECT_TRUE(travel_in_envelope(raft::AppendReply{.accepted = true, .patient = true}).patient);
   const auto refused = travel_in_envelope(raft::AppendReply{
       .accepted = false, .round = 5, .rejected = raft::Index(kMax), .conflict = id(8, 9)});
   EXPECT_FALSE(refused.accepted);

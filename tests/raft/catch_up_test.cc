@@ -210,5 +210,23 @@ TEST(Replication, APeerThatCannotApplyGetsFewAppendsUntilItCan) {
   EXPECT_EQ(cluster.applied_text(3), cluster.applied_text(1));
 }
 
+TEST(Replication, KeepsALongTailOnlyWhileAMemberLacksIt) {
+  Cluster cluster({1, 2, 3});
+  cluster.elect(1);
+  cluster.isolate(3);
+  const Index lacked = cluster.core(1).last_index().next();
+  for (int i = 0; i < 6; ++i) cluster.propose(1, std::string(900'000, 'x'));
+  const auto tick_and_tell = [&] {
+    cluster.tick_all(4);
+    cluster.core(2).note_everywhere(cluster.core(1).everywhere());
+  };
+  tick_and_tell();
+  for (const uint64_t id : {1U, 2U}) EXPECT_EQ(cluster.core(id).first_index(), lacked);
+  cluster.heal();
+  tick_and_tell();
+  EXPECT_TRUE(cluster.node(1).snapshot_peers.empty());
+  for (const uint64_t id : {1U, 2U}) EXPECT_EQ(cluster.core(id).first_index(), lacked + 4);
+}
+
 }  // namespace
 }  // namespace kvorum::raft::test
