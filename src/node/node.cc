@@ -43,9 +43,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kDiskPeriod{500};
 constexpr std::chrono::milliseconds kLookPeriod{500};
-// The maximum size of the file that reserves disk space. This space is part of
-// storage.min_free_bytes, and is freed when the disk is full.
-constexpr uint64_t kReserveBytesMax = 64 << 20;
 // In less memory, huge buffers that were just freed could take a large share.
 constexpr uint64_t kRoomyCacheBytes = uint64_t{4} << 30;
 // How often a starting node checks whether it can serve clients.
@@ -161,6 +158,7 @@ Result<StoredState> Node::open_stored() {
   };
   return open_stored_state(folder_, config_,
                            {disk_full,
+                            [this] { return disk_.note_lack_of_room(); },
                             &state_.disk_tight,
                             &state_.disk_free_bytes,
                             &state_.additions_stop,
@@ -294,6 +292,7 @@ void Node::make_stages(raft::Recovered recovered, const replica::Incarnation& in
   write_host_.host(*log_writer_);
   applier_ =
       std::make_unique<replica::Applier>(*store_, table_, clock_, state_, loops_, write_host_);
+  if (!state_.read_only.load()) applier_->allow_early_execution();
   write_host_.host(*applier_);
   snapshotter_ = std::make_unique<replica::Snapshotter>(*store_, clock_, state_, loops_,
                                                         snapshotter_thread_.waker());
@@ -459,7 +458,7 @@ void Node::hand_over() {
 }
 
 void Node::tick() {
-  if (state_.space.is_measure_due()) measure_disk();
+  if (state_.space.is_measure_due() || disk_.is_look_due()) measure_disk();
   raft_->post(replica::RaftStage::Tick{});
   topology_->look();
   if (state_.has_peers.load()) loops_.use_cluster_ids(identity_.run);
@@ -494,7 +493,7 @@ storage::StoreStats Node::measure_disk() {
   state_.store_dirty_bytes.store(stats.cache_bytes_dirty);
   // The room that a store was given up for is for the snapshot.
   disk_.look(margin_.look(stats, min_free_bytes),
-             gave_up_store_ ? 0 : std::min(min_free_bytes, kReserveBytesMax));
+             gave_up_store_ ? 0 : replica::reserve_bytes_for(stats, min_free_bytes));
   state_.space.measured(disk_.room_for_budget(min_free_bytes, used));
   return stats;
 }
@@ -548,6 +547,7 @@ void Node::shut_down() {
   replay_reader_.reset();
   if (!ready_.load()) state_.loading.abandon();
   write_host_.stop();
+  applier_->take_back_early();
   if (noting_level_.valid()) noting_level_.wait();
   save_feature_level();
   if (shutdown_mode_.load() == ShutdownMode::kCheckpoint && !begins_again()) {

@@ -31,7 +31,6 @@ constexpr uint64_t kAwaitedBytes = 16 << 10;
 constexpr uint64_t kLiveBytesMax = 64 << 20;
 constexpr int64_t kQuickEntryNs = 10'000'000;
 constexpr int64_t kPaceFading = 8;
-constexpr uint64_t kEarlyPauseEntries = 16;
 
 void publish_history(NodeState& state, const storage::HistoryState& history) {
   state.history_max_bytes.store(history.max_bytes, std::memory_order_relaxed);
@@ -85,9 +84,9 @@ void Applier::post_apply(std::vector<CommittedEntry> entries) {
 
 bool Applier::is_brief(const Message& message) {
   const auto* entries = std::get_if<std::vector<CommittedEntry>>(&message);
-  return entries != nullptr && std::ranges::all_of(*entries, [](const CommittedEntry& each) {
-           return each.origin && each.origin->brief;
-         });
+  if (entries == nullptr) return !std::holds_alternative<Install>(message);
+  return std::ranges::all_of(
+      *entries, [](const CommittedEntry& each) { return each.origin && each.origin->brief; });
 }
 
 void Applier::post(Message message) {
@@ -116,16 +115,25 @@ void Applier::handle_inbox() {
   const auto lengthy = static_cast<int>(std::ranges::count(inbox_, false, is_brief));
   state_.executing.begin();
   entries_.clear();
+  std::optional<CommittedEntry> proposed;
+  bool is_overdue = false;
   for (Message& message : inbox_) {
     if (auto* posted = std::get_if<std::vector<CommittedEntry>>(&message)) {
       std::move(posted->begin(), posted->end(), std::back_inserter(entries_));
+    } else if (auto* next = std::get_if<Proposed>(&message)) {
+      proposed = std::move(next->entry);
+    } else if (std::holds_alternative<Overdue>(message)) {
+      is_overdue = true;
     } else {
       apply(entries_);
+      take_back_early();
       install(std::get<Install>(message));
     }
   }
   inbox_.clear();
   apply(entries_);
+  if (is_overdue) take_back_early();
+  if (proposed && may_execute_early(*proposed)) execute_early(*std::move(proposed));
   state_.executing.end();
   lengthy_.fetch_sub(lengthy);
 }
@@ -133,6 +141,7 @@ void Applier::handle_inbox() {
 // Empties `entries`.
 void Applier::apply(std::vector<CommittedEntry>& entries) {
   if (state_.rebuild_from.load(std::memory_order_relaxed) != 0) return skip(entries);
+  if (!entries.empty()) settle_early(entries.front().entry->id);
   // Do not execute entries that a snapshot contains, or that were executed early.
   const raft::Index applied(state_.applied_index.load(std::memory_order_relaxed));
   std::erase_if(entries, [applied](const CommittedEntry& committed) {
@@ -145,35 +154,6 @@ void Applier::apply(std::vector<CommittedEntry>& entries) {
     rest = rest.subspan(count);
   }
   entries.clear();
-}
-
-// A brief transaction saves more than this would, but cannot be rolled back.
-bool Applier::may_execute_early(const CommittedEntry& logged) {
-  const raft::Index index = logged.entry->id.index;
-  const bool possible = idle() && index.value() == state_.applied_index.load() + 1 && quick() &&
-                        is_briefly_executed(logged) && state_.rebuild_from.load() == 0 &&
-                        !state_.loading.active();
-  return possible && index >= early_from_ && !writer_->prefers_brief() &&
-         !writer_->take_hindered_loads();
-}
-
-void Applier::execute_early(CommittedEntry logged, const AwaitSync& await_sync) {
-  const uint64_t listeners = state_.interest.version();
-  state_.executing.begin();
-  const size_t kept = apply_some({&logged, 1}, [&] {
-    await_sync();
-    // A client that began to listen during the sync may need events that were not collected.
-    return is_posted_next(logged.entry->id) && state_.interest.version() == listeners;
-  });
-  state_.executing.end();
-  if (kept == 0) early_from_ = raft::Index(logged.entry->id.index.value() + kEarlyPauseEntries);
-}
-
-// The messages stay in the inbox for the next drain().
-bool Applier::is_posted_next(raft::EntryId id) {
-  if (inbox_.empty() && !mailbox_.drain(inbox_)) return false;
-  const auto* entries = std::get_if<std::vector<CommittedEntry>>(&inbox_.front());
-  return entries != nullptr && entries->front().entry->id == id;
 }
 
 // A wrong state must not be changed any further. After a snapshot has replaced it, these entries
@@ -234,16 +214,38 @@ void Applier::install(Install& request) {
 
 // Executes the first entry, and as many of the next ones as fit into its transaction. Returns how
 // many.
-size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
-  // Read this before anything is executed: a change proposed after a subscription was confirmed is
-  // in a later entry.
-  const uint64_t listeners = state_.interest.version();
-  const bool wanted = state_.interest.any();
+size_t Applier::apply_some(Chunk entries) {
   const bool replays = is_recovered(entries.front());
   if (replays) {
     const auto recovered = [this](const CommittedEntry& each) { return is_recovered(each); };
     entries = Chunk(entries.begin(), std::ranges::partition_point(entries, recovered));
   }
+  Round round = begin_round(replays);
+  size_t done = 0;
+  for (bool part = true; part;) {
+    if (state_.short_of_disk()) {
+      if (const auto index = checkpoint_while_it_fits(store_, state_))
+        log_writer_->post_compact(*index);
+    }
+    const Mark before = mark(round.live.events);
+    const std::optional<Attempt> attempted = attempt(entries.subspan(done), round);
+    if (!attempted) {
+      take_back(before, round.live.events);
+      continue;
+    }
+    done += attempted->entries;
+    part = attempted->part;
+    if (weight_ > kLiveBytesMax) round.live.events.clear();
+  }
+  end_round(std::move(round), entries[done - 1].entry->id);
+  return done;
+}
+
+Applier::Round Applier::begin_round(bool replays) {
+  // Read this before anything is executed: a change proposed after a subscription was confirmed is
+  // in a later entry.
+  const uint64_t listeners = state_.interest.version();
+  const bool wanted = state_.interest.any();
   const auto notifies = [replays](const std::atomic<bool>& option) {
     return !replays && option.load(std::memory_order_relaxed);
   };
@@ -258,43 +260,23 @@ size_t Applier::apply_some(Chunk entries, const Confirm& confirm) {
   slow_.clear();
   weight_ = 0;
   began_ = clock_.monotonic();
-  command::AuditRecorder* const audit = executor_.audit();
-  size_t done = 0;
-  for (bool part = true; part;) {
-    if (state_.short_of_disk()) checkpoint_while_it_fits(store_);
-    const Mark before = mark(live.events);
-    const auto attempted = attempt(entries.subspan(done), wanted ? &live.events : nullptr, confirm);
-    if (!attempted) {
-      executor_.rolled_back();
-      if (audit != nullptr) audit->rolled_back();
-      take_back(before, live.events);
-      if (confirm) return 0;
-      continue;
-    }
-    if (audit != nullptr) audit->committed({executed_.index.value(), executed_.items_done});
-    if (executor_.take_shared_changed()) state_.shared_version.fetch_add(1);
-    publish(executed_);
-    for (command::ScriptMessage& message : executor_.take_messages()) {
-      if (replays) continue;
-      clients_.published(std::move(message.channel), std::move(message.text), message.shard);
-    }
-    done += attempted->entries;
-    part = attempted->part;
-    if (weight_ > kLiveBytesMax) live.events.clear();
-  }
+  return {listeners, wanted, replays, std::move(live)};
+}
+
+void Applier::end_round(Round round, raft::EntryId last) {
+  LiveEvents& live = round.live;
+  const bool wanted = round.wants_events;
   live.through = state_.revision.load(std::memory_order_relaxed);
   live.last = executed_.history.last;
   // Clients that subscribed in the meantime may have read the state before these changes.
   const bool unheard =
-      state_.interest.version() != listeners && (!wanted || live.events.may_lack_wanted());
+      state_.interest.version() != round.listeners && (!wanted || live.events.may_lack_wanted());
   if (unheard || (wanted && weight_ > kLiveBytesMax) || live.events.overflowed()) {
     clients_.events_skipped();
     live = LiveEvents();
   }
   hand_out(std::move(live));
-  raft_->post(RaftStage::Applied{entries[done - 1].entry->id, std::move(executed_.proposers),
-                                 executed_.history});
-  return done;
+  raft_->post(RaftStage::Applied{last, std::move(executed_.proposers), executed_.history});
 }
 
 Applier::Mark Applier::mark(const command::EventBatch& events) const {
@@ -302,6 +284,8 @@ Applier::Mark Applier::mark(const command::EventBatch& events) const {
 }
 
 void Applier::take_back(const Mark& mark, command::EventBatch& events) {
+  executor_.rolled_back();
+  if (command::AuditRecorder* audit = executor_.audit()) audit->rolled_back();
   events.cut(mark.events);
   // The first of these may have been started in an earlier transaction.
   if (outcomes_.size() > mark.outcomes) begun_ = std::move(outcomes_[mark.outcomes].second);
@@ -312,12 +296,20 @@ void Applier::take_back(const Mark& mark, command::EventBatch& events) {
   begun_.slow.clear();
 }
 
-std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBatch* events,
-                                                 const Confirm& confirm) {
-  using command::Executed;
-  const bool brief = !confirm && writer_->prefers_brief() && !state_.short_of_disk() &&
-                     is_briefly_executed(entries.front());
+std::optional<Applier::Attempt> Applier::attempt(Chunk entries, Round& round) {
+  const bool brief =
+      writer_->prefers_brief() && !state_.short_of_disk() && is_briefly_executed(entries.front());
   storage::Transaction& transaction = brief ? writer_->begin_brief() : writer_->begin();
+  const std::optional<Attempt> done = execute_some(entries, transaction, round, brief);
+  if (!done) transaction.rollback();
+  return done && commit(transaction, round, done->part) ? done : std::nullopt;
+}
+
+std::optional<Applier::Attempt> Applier::execute_some(Chunk entries,
+                                                      storage::Transaction& transaction,
+                                                      Round& round, bool brief) {
+  using command::Executed;
+  command::EventBatch* const events = round.wants_events ? &round.live.events : nullptr;
   Attempt done;
   uint64_t bytes_max = kTransactionBytes;
   for (uint64_t bytes = 0; done.entries < entries.size() && bytes < bytes_max;) {
@@ -328,10 +320,7 @@ std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBa
     }
     if (committed.origin) bytes_max = kAwaitedBytes;
     const Executed executed = execute(committed, transaction, events);
-    if (executed == Executed::kFailed) {
-      transaction.rollback();
-      return std::nullopt;
-    }
+    if (executed == Executed::kFailed) return std::nullopt;
     weight_ += executor_.weight();
     done.part = executed == Executed::kPart;
     if (done.part) break;
@@ -343,14 +332,23 @@ std::optional<Applier::Attempt> Applier::attempt(Chunk entries, command::EventBa
     if (is_check(*committed.entry)) break;
   }
   executed_ = published_of(transaction);
-  if (confirm && (done.part || !confirm())) {
-    transaction.rollback();
-    return std::nullopt;
-  }
-  show_up_to(done.part ? executed_.index.next() : executed_.index);
-  if (is_recovered(entries.front())) state_.loading.note_replayed(executed_.revision);
-  if (!transaction.commit()) return std::nullopt;
   return done;
+}
+
+bool Applier::commit(storage::Transaction& transaction, const Round& round, bool part) {
+  show_up_to(part ? executed_.index.next() : executed_.index);
+  if (round.replays) state_.loading.note_replayed(executed_.revision);
+  if (!transaction.commit()) return false;
+  if (command::AuditRecorder* audit = executor_.audit()) {
+    audit->committed({executed_.index.value(), executed_.items_done});
+  }
+  if (executor_.take_shared_changed()) state_.shared_version.fetch_add(1);
+  publish(executed_);
+  for (command::ScriptMessage& message : executor_.take_messages()) {
+    if (round.replays) continue;
+    clients_.published(std::move(message.channel), std::move(message.text), message.shard);
+  }
+  return true;
 }
 
 // The term tells it from an entry that a later leader has put in its place.

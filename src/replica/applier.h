@@ -54,13 +54,17 @@ class Applier final : public Stage {
   // restarts and executes the later entries.
   void post_rebuild(Snapshot snapshot, Completion done);
 
-  // Early execution, for the log writer while the disk syncs `logged`. The entry is executed in a
-  // transaction that nobody sees, and then `await_sync` is called. The transaction is kept only if
-  // the raft stage has meanwhile posted that entry as committed. Otherwise it is rolled back, and
-  // the entry is executed as usual when its turn comes.
-  using AwaitSync = std::function<void()>;
-  bool may_execute_early(const CommittedEntry& logged);
-  void execute_early(CommittedEntry logged, const AwaitSync& await_sync);
+  // Early execution (applier_early.cc). Allow it before the first entry is posted, and only if the
+  // store's views show nothing of an open transaction.
+  void allow_early_execution() { executes_early_ = true; }
+  // For the raft stage: this entry is likely to be committed next.
+  void post_proposed(CommittedEntry proposed);
+  // For the raft stage. An early execution that has lasted for a whole tick is rolled back.
+  void tick();
+  // For the thread that runs this stage, or once that has ended. An entry that is taken back is
+  // executed as usual when its turn comes.
+  bool has_executed_early() const { return early_.has_value(); }
+  void take_back_early();
 
   // Whether no entry is waiting to be executed.
   bool idle() const { return mailbox_.empty() && inbox_.empty(); }
@@ -94,7 +98,11 @@ class Applier final : public Stage {
     Completion done;
     bool keeps_log = false;
   };
-  using Message = std::variant<std::vector<CommittedEntry>, Install>;
+  struct Proposed {
+    CommittedEntry entry;
+  };
+  struct Overdue {};  // the early execution
+  using Message = std::variant<std::vector<CommittedEntry>, Install, Proposed, Overdue>;
 
   static bool is_brief(const Message& message);
   void post(Message message);
@@ -102,10 +110,16 @@ class Applier final : public Stage {
   void apply(std::vector<CommittedEntry>& entries);
   void skip(std::vector<CommittedEntry>& entries);
   void install(Install& request);
-  // For an early execution: whether its transaction may be committed.
-  using Confirm = std::function<bool()>;
-  size_t apply_some(Chunk entries, const Confirm& confirm = nullptr);
-  bool is_posted_next(raft::EntryId id);
+  size_t apply_some(Chunk entries);
+  // The entries whose replies and events are handed out together.
+  struct Round {
+    uint64_t listeners = 0;  // KeyInterest::version() before anything was executed
+    bool wants_events = false;
+    bool replays = false;
+    LiveEvents live;
+  };
+  Round begin_round(bool replays);
+  void end_round(Round round, raft::EntryId last);
   void begin_check(const raft::Entry& entry);
   // The sizes before an attempt, so that it can be undone.
   struct Mark {
@@ -122,8 +136,24 @@ class Applier final : public Stage {
     size_t entries = 0;  // executed completely
     bool part = false;   // part of the next entry was executed as well
   };
-  std::optional<Attempt> attempt(Chunk entries, command::EventBatch* events,
-                                 const Confirm& confirm);
+  std::optional<Attempt> attempt(Chunk entries, Round& round);
+  // Nothing: the transaction must be rolled back.
+  std::optional<Attempt> execute_some(Chunk entries, storage::Transaction& transaction,
+                                      Round& round, bool brief);
+  bool commit(storage::Transaction& transaction, const Round& round, bool part);
+
+  struct Early {
+    CommittedEntry proposed;
+    Round round;
+    Mark before;
+    storage::Transaction* transaction = nullptr;
+  };
+  bool may_execute_early(const CommittedEntry& proposed);
+  void execute_early(CommittedEntry proposed);
+  // Keeps the early execution if it is that of this entry, which is committed next.
+  void settle_early(raft::EntryId committed);
+  void end_early();
+
   bool is_briefly_executed(const CommittedEntry& committed) const;
   bool is_recovered(const CommittedEntry& committed) const;
   bool needs_own_transaction(const CommittedEntry& committed) const;
@@ -157,6 +187,10 @@ class Applier final : public Stage {
   std::atomic<int> checks_{0};   // checks whose view is still open
   bool skipped_enough_ = false;  // see NodeState::rebuild_log_bytes
   raft::EntryId last_recovered_;
+  bool executes_early_ = false;
+  std::optional<Early> early_;
+  std::atomic<uint64_t> early_index_{0};  // of early_; 0: none
+  uint64_t early_index_at_tick_ = 0;      // belongs to the raft stage
   raft::Index early_from_;  // after a rollback, early executions pause until this entry
   Published executed_;      // the state after the current transaction
   // Results of the current entries. They are kept only if the transaction commits.

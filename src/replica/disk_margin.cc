@@ -12,6 +12,12 @@ constexpr uint64_t kBurstBytesMax = 1 << 30;
 
 }  // namespace
 
+// It has to take the changed pages in the engine's cache, which grows with the files.
+uint64_t reserve_bytes_for(const storage::StoreStats& stats, uint64_t min_free_bytes) {
+  const uint64_t mib = std::clamp<uint64_t>(stats.file_bytes / 16 >> 20, 32, 64);
+  return std::min(min_free_bytes, mib << 20);
+}
+
 uint64_t DiskMargin::look(const storage::StoreStats& stats, uint64_t min_free_bytes) {
   follow_shortage(stats, min_free_bytes);
   // Otherwise the next checkpoint would take them out of the margin, and removals would have to
@@ -20,8 +26,10 @@ uint64_t DiskMargin::look(const storage::StoreStats& stats, uint64_t min_free_by
       stats.cache_bytes_dirty - std::min(stats.cache_bytes_dirty, stats.file_bytes_reusable);
   const uint64_t margin = std::max(min_free_bytes + unwritten - room_made(stats, min_free_bytes),
                                    stats.disk_bytes_needed);
-  const uint64_t burst = std::min(stats.file_bytes, kBurstBytesMax);
+  const uint64_t burst = std::min(stats.file_bytes + 2 * unwritten, kBurstBytesMax);
   state_.disk_tight.store(low_ || stats.disk_bytes_free < margin + burst);
+  state_.disk_room_bytes.store(stats.disk_bytes_free -
+                               std::min(stats.disk_bytes_free, min_free_bytes));
   return margin;
 }
 

@@ -14,6 +14,9 @@
 
 namespace kvorum::replica {
 
+// The size of the file that reserves disk space (DiskWatch), besides the margin.
+uint64_t reserve_bytes_for(const storage::StoreStats& stats, uint64_t min_free_bytes);
+
 class DiskMargin {
  public:
   explicit DiskMargin(NodeState& state) : state_(state) {}

@@ -71,6 +71,11 @@ void DiskWatch::look(uint64_t bytes_min, uint64_t reserve_bytes) {
   state_.reserve_bytes.store(reserve_.bytes());
 }
 
+bool DiskWatch::is_look_due() const {
+  return written_.load(std::memory_order_relaxed) >
+         std::max(state_.disk_room_bytes.load() / 32, kLookAfterBytes / 2);
+}
+
 bool DiskWatch::give_up_reserve() {
   const uint64_t kept = start_bytes_.load();
   if (kept == 0) return reserve_.give_up();
@@ -115,11 +120,15 @@ void DiskWatch::set_low(bool low) {
   }
 }
 
-void DiskWatch::wait_for_room() {
+bool DiskWatch::note_lack_of_room() {
   waited_at_ns_.store(now_ns());
   set_low(true);
+  return give_up_reserve();
+}
+
+void DiskWatch::wait_for_room() {
   end_if_stopping();
-  if (!give_up_reserve()) std::this_thread::sleep_for(kWait);
+  if (!note_lack_of_room()) std::this_thread::sleep_for(kWait);
 }
 
 void DiskWatch::begin_to_stop() {

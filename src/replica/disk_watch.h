@@ -24,6 +24,8 @@ class DiskWatch {
   // Called by the control loop. `bytes_min` must stay free, and includes what the engine needs.
   // `reserve_bytes` is the size of the reserve once there is room for both.
   void look(uint64_t bytes_min, uint64_t reserve_bytes);
+  // Whether so much was logged since then that wrote() would judge far too cautiously.
+  bool is_look_due() const;
   // Called by the control loop after look(). `used`: see OwnRoom.
   OwnRoom room_for_budget(uint64_t min_free_bytes, std::optional<uint64_t> used) const;
   // Called by the log writer: this much was logged, and will also be written to the store.
@@ -34,6 +36,8 @@ class DiskWatch {
   bool give_up_reserve();
   // The same for all of it.
   bool give_up_whole_reserve() { return reserve_.give_up(); }
+  // The same as give_up_reserve(), and the disk counts as low for a moment.
+  bool note_lack_of_room();
   // Called from any thread whose write found the disk full. Returns when another attempt is
   // worthwhile.
   void wait_for_room();

@@ -28,13 +28,6 @@ bool has_many_writes(const raft::EntryPtr& entry) {
          command::BatchReader(entry->data).items() >= kEntryWritesMax;
 }
 
-// Syncs may be slow because the machine is busy. Then one in the background is slower than a plain
-// one, which only a larger batch makes up for.
-bool gains_from_early_execution(const CommittedEntry& logged, bool quick_disk) {
-  const size_t riders = logged.origin->riders ? logged.origin->riders->size() : 0;
-  return command::BatchReader(logged.entry->data).items() + riders >= (quick_disk ? 8 : 64);
-}
-
 }  // namespace
 
 LogWriter::LogWriter(std::unique_ptr<storage::Wal> wal, raft::HardState hard_state, DiskWatch& disk,
@@ -55,10 +48,10 @@ void LogWriter::attach(RaftStage& raft, Applier& applier) {
   applier_ = &applier;
 }
 
-void LogWriter::post_persist(raft::PersistRequest request, std::optional<CommittedEntry> early) {
+void LogWriter::post_persist(raft::PersistRequest request) {
   const bool many = std::ranges::any_of(request.entries, has_many_writes);
   const size_t bytes = std::max(bytes_of(request), many ? kEntryBytesMax : 0);
-  mailbox_.post(Persist{std::move(request), std::move(early)}, bytes);
+  mailbox_.post(std::move(request), bytes);
 }
 
 void LogWriter::post_compact(raft::Index index) {
@@ -83,10 +76,9 @@ bool LogWriter::quick() const {
 bool LogWriter::drain() {
   if (!mailbox_.drain(inbox_)) return false;
   for (Message& message : inbox_) {
-    if (auto* persist = std::get_if<Persist>(&message)) {
-      if (persist->request.hard_state) hard_state_ = *persist->request.hard_state;
-      if (unwritten_.empty()) early_ = std::move(persist->early);
-      unwritten_.push_back(std::move(persist->request));
+    if (auto* persist = std::get_if<raft::PersistRequest>(&message)) {
+      if (persist->hard_state) hard_state_ = *persist->hard_state;
+      unwritten_.push_back(std::move(*persist));
     } else if (auto* request = std::get_if<Compact>(&message)) {
       compact_to_ = std::max(compact_to_, request->index);
     } else if (auto* request = std::get_if<Reset>(&message)) {
@@ -124,33 +116,13 @@ void LogWriter::write() {
     return;
   }
   state_.log_blocked.store(false);
-  under_way_ = UnderWay{unwritten_.back().token, bytes, clock_.monotonic() - began};
+  under_way_ = UnderWay{unwritten_.back().token, bytes, began, clock_.monotonic() - began};
   unwritten_.clear();
-  std::optional<CommittedEntry> early = std::exchange(early_, std::nullopt);
-  if (early && gains_from_early_execution(*early, quick()) && applier_->may_execute_early(*early)) {
-    return sync_and_execute(*std::move(early));
-  }
   // If there is nothing else to do, and this thread may wait, a plain sync is faster.
   const bool idle = applier_->idle();
   if (idle && !quick()) return finish();
   wal_->begin_sync();
   if (!idle || !finish_soon()) mailbox_.post(Finish{});
-}
-
-// The applier's transaction keeps write-backs out, so it does not wait long for the disk.
-void LogWriter::sync_and_execute(CommittedEntry early) {
-  const Monotonic began = clock_.monotonic();
-  if (!wal_->begin_sync()) return finish();
-  applier_->execute_early(std::move(early), [&] {
-    Monotonic& elapsed = under_way_->elapsed;
-    elapsed += clock_.monotonic() - began;
-    // If it has ended, its time is not known.
-    if (wal_->sync_ends_within(std::chrono::milliseconds(0))) {
-      elapsed = std::min(elapsed, Monotonic(usual_sync_ns_.load(std::memory_order_relaxed)));
-    }
-    finish_within_patience();
-  });
-  if (under_way_) mailbox_.post(Finish{});
 }
 
 // Returns false if the disk takes longer than a client loop may be blocked. Then the stage's own
@@ -164,7 +136,7 @@ bool LogWriter::finish_soon() {
 bool LogWriter::finish_within_patience() {
   const Monotonic began = clock_.monotonic();
   const bool ended = wal_->sync_ends_within(kSyncPatience);
-  under_way_->elapsed += clock_.monotonic() - began;
+  note_wait(began);
   disk_keeps_waiting_.store(!ended, std::memory_order_relaxed);
   if (ended) finish();
   return ended;
@@ -172,15 +144,26 @@ bool LogWriter::finish_within_patience() {
 
 void LogWriter::finish() {
   if (!under_way_) return;
-  UnderWay written = *std::exchange(under_way_, std::nullopt);
   const Monotonic began = clock_.monotonic();
+  // The applier shares this thread, so it could not notice that its transaction is overdue.
+  if (applier_->has_executed_early() && !wal_->sync_ends_within(kSyncPatience)) {
+    applier_->take_back_early();
+  }
   if (Status synced = wal_->sync(); !synced) {
     die("write-ahead log: {}", synced.error().message);
   }
-  written.elapsed += clock_.monotonic() - began;
+  note_wait(began);
+  const UnderWay written = *std::exchange(under_way_, std::nullopt);
   disk_keeps_waiting_.store(false, std::memory_order_relaxed);
   account(written);
   raft_->post(RaftStage::Persisted{written.token});
+}
+
+// If the stage has not had to wait, the sync has ended at an unknown time while the applier worked.
+void LogWriter::note_wait(Monotonic since) {
+  constexpr std::chrono::microseconds kWaitMin{20};
+  const Monotonic now = clock_.monotonic();
+  if (now - since >= kWaitMin) under_way_->elapsed = now - under_way_->began;
 }
 
 void LogWriter::account(const UnderWay& written) {

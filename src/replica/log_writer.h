@@ -1,6 +1,6 @@
 // LogWriter: the stage that owns the write-ahead log. Everything in its mailbox becomes one frame
 // and one sync (group commit). While the disk syncs a frame, the applier executes entries on the
-// same thread: earlier ones, or on a sole member the first of that frame. A failed write or sync
+// same thread: earlier ones, or on a leader the first of that frame. A failed write or sync
 // ends the process. A full disk holds writes back, and the node refuses new ones until there is
 // room.
 #pragma once
@@ -32,8 +32,7 @@ class LogWriter final : public Stage {
 
   void attach(RaftStage& raft, Applier& applier);
 
-  // `early` is the request's first entry, if it may be executed during the sync.
-  void post_persist(raft::PersistRequest request, std::optional<CommittedEntry> early = {});
+  void post_persist(raft::PersistRequest request);
   // Entries up to `index` are in a checkpoint. Those that an archive or a member
   // lacks stay while there is room (NodeState::compaction_postponed).
   void post_compact(raft::Index index);
@@ -50,10 +49,6 @@ class LogWriter final : public Stage {
   bool drain() override;
 
  private:
-  struct Persist {
-    raft::PersistRequest request;
-    std::optional<CommittedEntry> early;
-  };
   struct Compact {
     raft::Index index;
   };
@@ -62,20 +57,21 @@ class LogWriter final : public Stage {
   };
   struct Retry {};
   struct Finish {};  // the sync in progress
-  using Message = std::variant<Persist, Compact, Reset, Retry, Finish>;
+  using Message = std::variant<raft::PersistRequest, Compact, Reset, Retry, Finish>;
 
   // A write whose sync is in progress.
   struct UnderWay {
     raft::WriteToken token;
     size_t bytes = 0;
-    Monotonic elapsed{0};  // time spent waiting for the disk so far
+    Monotonic began{0};
+    Monotonic elapsed{0};  // for so long, the disk is known to have worked on it
   };
 
   void write();
-  void sync_and_execute(CommittedEntry early);
   bool finish_soon();
   bool finish_within_patience();
   void finish();
+  void note_wait(Monotonic since);
   void account(const UnderWay& written);
   void compact(raft::Index index);
   void remove_segments(raft::Index index);
@@ -93,7 +89,6 @@ class LogWriter final : public Stage {
   Mailbox<Message> mailbox_;
   std::vector<Message> inbox_;
   std::vector<raft::PersistRequest> unwritten_;  // in order; empty unless the disk is full
-  std::optional<CommittedEntry> early_;          // of the first of them
   raft::Index compact_to_;
   std::vector<storage::WalBatch> batches_;
   std::optional<UnderWay> under_way_;

@@ -167,6 +167,8 @@ struct NodeState {
   std::atomic<bool> additions_stop{false};
   // Written by DiskMargin: the pages that a burst of small commands changes could fill the disk.
   std::atomic<bool> disk_tight{false};
+  // Written by DiskMargin: what is free beyond storage.min_free_bytes.
+  std::atomic<uint64_t> disk_room_bytes{std::numeric_limits<uint64_t>::max()};
   // Written by DiskMargin: the disk was low, and has gained so little that it may soon be again.
   std::atomic<bool> disk_marginal{false};
   bool short_of_disk() const { return disk_tight.load() || disk_low.load(); }
@@ -209,6 +211,9 @@ struct NodeState {
   // The interest of all client loops. It is extended before a subscription is confirmed, so no
   // change after the confirmation is missed.
   command::KeyInterest interest;
+  // Set by the client loops, and cleared by the raft stage: a client has sent a command, or waits
+  // for something that an entry may bring.
+  std::atomic<bool> has_active_clients{false};
   // Whether notify-keyspace-events asks for these notices. Set before CONFIG SET is answered.
   std::atomic<bool> notifies_misses{false};
   std::atomic<bool> notifies_new_keys{false};

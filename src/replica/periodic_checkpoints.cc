@@ -14,6 +14,10 @@ constexpr std::chrono::seconds kWhileDiskIsLow{1};
 // After a crash, the entries since the last checkpoint or redo file take about as long again.
 constexpr std::chrono::nanoseconds kApplyTimeForRedo = std::chrono::milliseconds(200);
 constexpr std::chrono::nanoseconds kApplyTimeMax = std::chrono::seconds(2);
+constexpr uint64_t kLogBytesOnAnyDisk = 4 << 20;
+// A node rests if it has logged less than this, from look to look, for a share of the interval.
+constexpr uint64_t kRestingBytesMax = 256 << 10;
+constexpr int kRestsPerInterval = 20;
 
 }  // namespace
 
@@ -28,7 +32,18 @@ bool PeriodicCheckpoints::due(const Config::Storage& options) const {
   }
   const std::chrono::nanoseconds applying(state_.apply_times.sum_ns() - saved_apply_ns_);
   return clock_.monotonic() - asked_at_ >= interval || applying >= kApplyTimeMax ||
-         state_.wal_appended_bytes.load() - asked_bytes_ >= options.checkpoint_log_bytes;
+         state_.wal_appended_bytes.load() - asked_bytes_ >= log_bytes_max(options);
+}
+
+// After a burst of writes, a checkpoint frees their log, redo files and memory. It may rewrite the
+// whole store, so the burst must be worth that.
+uint64_t PeriodicCheckpoints::log_bytes_max(const Config::Storage& options) const {
+  uint64_t bytes = options.checkpoint_log_bytes;
+  const Monotonic interval = std::chrono::seconds(options.checkpoint_interval_s);
+  if (clock_.monotonic() - busy_at_ >= interval / kRestsPerInterval) {
+    bytes = std::min(bytes, std::max(bytes / 16, state_.store_file_bytes.load() / 32));
+  }
+  return std::min(bytes, std::max(state_.disk_room_bytes.load() / 8, kLogBytesOnAnyDisk));
 }
 
 void PeriodicCheckpoints::extend_redo(storage::Store& store) {
@@ -41,9 +56,11 @@ void PeriodicCheckpoints::extend_redo(storage::Store& store) {
 void PeriodicCheckpoints::look(const Config::Storage& options, storage::Store& store,
                                Snapshotter& snapshotter) {
   extend_redo(store);
+  const uint64_t logged = state_.wal_appended_bytes.load();
+  if (logged - std::exchange(seen_bytes_, logged) > kRestingBytesMax) busy_at_ = clock_.monotonic();
   if (!due(options)) return;
   asked_at_ = clock_.monotonic();
-  asked_bytes_ = state_.wal_appended_bytes.load();
+  asked_bytes_ = logged;
   saved_apply_ns_ = state_.apply_times.sum_ns();
   // The log can't grow any more, and only a checkpoint can shorten it.
   if (state_.log_blocked.load()) disk_.give_up_reserve();

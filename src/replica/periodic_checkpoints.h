@@ -29,6 +29,7 @@ class PeriodicCheckpoints {
  private:
   void extend_redo(storage::Store& store);
   bool due(const Config::Storage& options) const;
+  uint64_t log_bytes_max(const Config::Storage& options) const;
   // Called by the snapshotter.
   void ended(const Status& taken);
 
@@ -37,6 +38,8 @@ class PeriodicCheckpoints {
   DiskWatch& disk_;
   Monotonic asked_at_;
   uint64_t asked_bytes_ = 0;
+  uint64_t seen_bytes_ = 0;  // at the last look
+  Monotonic busy_at_{0};
   uint64_t saved_apply_ns_ = 0;  // the applier's time that a start need not spend again
 };
 

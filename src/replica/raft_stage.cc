@@ -54,6 +54,7 @@ RaftStage::RaftStage(raft::Core core, const Incarnation& incarnation, RaftStageO
       grace_(core_, options_, ticks_, state, time_, writes_.order()),
       space_(core_, ticks_, state, peers),
       users_(core_, ticks_, state, peers),
+      tail_(core_, state, peers),
       upkeep_(core_, options_, state, time_, writes_.order(), space_),
       polls_(core_, incarnation.number, ticks_, state, clients, peers),
       reads_(core_, options_, ticks_, clock, state, time_, polls_, clients),
@@ -88,6 +89,7 @@ bool RaftStage::drain() {
   if (!mailbox_.drain(inbox_)) return false;
   // Every tick that is due is processed before later events. The lease relies on that.
   ticks_.advance(core_, clock_.monotonic());
+  judge_patience();
   for (Message& message : inbox_) {
     grace_.advance();
     std::visit([this](auto& content) { handle(content); }, message);
@@ -117,6 +119,15 @@ bool RaftStage::drain() {
   polls_.advance();
   status_.publish();
   return true;
+}
+
+void RaftStage::judge_patience() {
+  constexpr std::chrono::seconds kPatientAfter{1};
+  if (state_.has_active_clients.exchange(false, std::memory_order_relaxed)) {
+    patient_from_tick_ = ticks_.after(kPatientAfter);
+  }
+  core_.set_patient(ticks_.now() >= patient_from_tick_ && !writes_.has_pending() &&
+                    !state_.interest.any());
 }
 
 void RaftStage::follow_leader() {
@@ -310,7 +321,7 @@ void RaftStage::heard_note(raft::NodeId from, const std::vector<std::string>& no
   if (disk_handover_.heard(from, note, clock_.monotonic()) || store_checks_.heard(from, note))
     return;
   if (lack_of_room_.heard(from, note)) return;
-  if (space_.heard(from, note) || users_.heard(note)) return;
+  if (space_.heard(from, note) || users_.heard(note) || tail_.heard(note)) return;
   divergence_.heard(from, note);
   administration_.reported(from, note);
 }
@@ -335,6 +346,8 @@ void RaftStage::handle(Tick&) {
   administration_.measured_disk({state_.disk_used_bytes.load(), state_.disk_free_bytes.load()},
                                 ticks_.now());
   writes_.tick();
+  applier_->tick();
+  tail_.tick();
   store_checks_.tick();
   divergence_.tick();
   lack_of_room_.tick();
@@ -353,12 +366,14 @@ void RaftStage::handle(Act& message) {
 void RaftStage::perform(raft::Ready ready) {
   if (ready.persist) {
     large_.logging(*ready.persist);
-    // Only a sole member knows that its own sync will commit an entry.
+    const std::vector<raft::EntryPtr>& entries = ready.persist->entries;
     std::optional<CommittedEntry> early;
-    if (state_.alone.load() && !ready.persist->entries.empty()) {
-      early = writes_.for_early_execution(ready.persist->entries.front());
+    if (core_.role() == raft::Role::kLeader && !entries.empty() &&
+        entries.front()->id.index == core_.commit_index().next()) {
+      early = writes_.for_early_execution(entries.front());
     }
-    log_writer_->post_persist(std::move(*ready.persist), std::move(early));
+    log_writer_->post_persist(std::move(*ready.persist));
+    if (early) applier_->post_proposed(*std::move(early));
   }
   for (raft::Envelope& envelope : ready.messages) {
     const raft::NodeId to = envelope.to;

@@ -20,6 +20,7 @@
 #include "replica/consensus/options.h"
 #include "replica/consensus/read_requests.h"
 #include "replica/consensus/status_publisher.h"
+#include "replica/consensus/tail_notes.h"
 #include "replica/consensus/ticks.h"
 #include "replica/consensus/upkeep.h"
 #include "replica/consensus/writes.h"
@@ -192,6 +193,7 @@ class RaftStage final : public Stage {
   bool can_execute(const peer::Message& message) const;
 
   void set_options();
+  void judge_patience();
   void follow_leader();
   void executed(raft::EntryId last, std::vector<storage::Proposer> proposers);
   void perform(raft::Ready ready);
@@ -222,6 +224,7 @@ class RaftStage final : public Stage {
   Grace grace_;
   SpaceReports space_;
   UsersNotes users_;
+  TailNotes tail_;
   Upkeep upkeep_;
   ReadPolls polls_;
   ReadRequests reads_;
@@ -232,6 +235,7 @@ class RaftStage final : public Stage {
   // The leader, and its term, of which the parts were last told.
   raft::NodeId known_leader_;
   raft::Term known_term_;
+  uint64_t patient_from_tick_ = 0;
   bool told_of_entries_ = false;  // logged that others send entries that can't be executed here
 };
 

@@ -13,6 +13,8 @@ namespace kvorum::replica {
 namespace {
 
 constexpr std::chrono::seconds kQuiet{60};
+constexpr std::chrono::seconds kQuietAfterBurst{5};
+constexpr uint64_t kMuchBytes = 32 << 20;
 // From the start of one compaction to the next.
 constexpr std::chrono::seconds kPauseWhileLow{1};
 constexpr std::chrono::seconds kPauseAfterLow{3};
@@ -60,7 +62,9 @@ bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats) {
   if (is_sparse(stats) || is_awaited) return paused >= kPauseWhileSparse;
   // Entries that change no data, such as comparisons of the members, make no compaction due.
   const bool changed = changed_at_ >= asked_at_ || unfinished_.load();
-  return changed && now - changed_at_ >= kQuiet && paused >= kQuiet;
+  const bool gains_much = stats.file_bytes_reusable >= std::max(stats.file_bytes / 4, kMuchBytes);
+  return changed && now - changed_at_ >= (gains_much ? kQuietAfterBurst : kQuiet) &&
+         paused >= kQuiet;
 }
 
 // The history keeps the values of removed keys, and no command removes it. So it stops growing on a
@@ -89,15 +93,22 @@ void SpaceReclaimer::limit_history(const storage::StoreStats& stats) {
   state_.history_bytes_allowed.store(history / 2);
 }
 
-void checkpoint_while_it_fits(storage::Store& store) {
+std::optional<raft::Index> checkpoint_while_it_fits(storage::Store& store, const NodeState& state) {
   constexpr uint64_t kDirtyBytesMin = 1 << 20;
   const storage::StoreStats stats = store.stats();
-  const uint64_t dirty_max = std::max(kDirtyBytesMin, stats.disk_bytes_free / 4);
-  if (stats.cache_bytes_dirty + stats.page_bytes_unwritten < dirty_max) return;
-  store.write_back();
-  if (store.stats().cache_bytes_dirty < dirty_max / 2) return;
+  const uint64_t share_of_room = std::max(state.disk_room_bytes.load() / 4, 2 * kDirtyBytesMin);
+  if (state.disk_low.load() || stats.cache_bytes_dirty < share_of_room) {
+    const uint64_t dirty_max = std::max(kDirtyBytesMin, stats.disk_bytes_free / 4);
+    if (stats.cache_bytes_dirty + stats.page_bytes_unwritten < dirty_max) return std::nullopt;
+    const uint64_t file_bytes = stats.file_bytes;
+    store.write_back();
+    const storage::StoreStats after = store.stats();
+    const bool has_grown = after.file_bytes > file_bytes;
+    if (after.cache_bytes_dirty < dirty_max / 2 && !has_grown) return std::nullopt;
+  }
   // The periodic checkpoints report a refusal.
-  static_cast<void>(store.checkpoint());
+  const Result<storage::AppliedState> taken = store.checkpoint();
+  return taken ? std::optional(taken->applied.index) : std::nullopt;
 }
 
 }  // namespace kvorum::replica

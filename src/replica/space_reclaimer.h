@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 
 #include "base/clock.h"
 #include "replica/node_state.h"
@@ -41,7 +42,9 @@ class SpaceReclaimer {
 
 // Called by the applier between transactions on a nearly full disk. Even a removal needs room, for
 // the rest of each page that it changes. So this takes a checkpoint before the changed pages
-// outgrow the disk. Later ones reuse the space that it frees.
-void checkpoint_while_it_fits(storage::Store& store);
+// outgrow the disk. Later ones reuse the space that it frees. It also takes one before unwritten
+// changes and their log make the disk low, so that a burst of writes slows down and is not refused.
+// Returns the index of its checkpoint, if it has taken one.
+std::optional<raft::Index> checkpoint_while_it_fits(storage::Store& store, const NodeState& state);
 
 }  // namespace kvorum::replica

@@ -22,10 +22,8 @@ std::string file_of(Table table) {
   return fmt::format("{}.wt", uri.substr(uri.find(':') + 1));
 }
 
-// The engine's description of a file lists them as `WiredTigerCheckpoint.7=(addr="0181…",…)`.
-std::string newest_checkpoint(WtSession& session, const std::string& file) {
-  constexpr std::string_view kName = "WiredTigerCheckpoint.";
-  constexpr std::string_view kAddress = "addr=\"";
+// What the engine has recorded about a file; empty if it does not know the file.
+std::string description_of(WtSession& session, const std::string& file) {
   WtWalk metadata(session, "metadata:");
   const std::string uri = "file:" + file;
   const char* description = "";
@@ -34,6 +32,18 @@ std::string newest_checkpoint(WtSession& session, const std::string& file) {
     wt_check(code, "list the checkpoints");
     wt_check(metadata.get()->get_value(metadata.get(), &description), "list the checkpoints");
   }
+  return description;
+}
+
+// Our tables have one of these two.
+uint64_t unit_bytes_in(std::string_view description) {
+  return description.find("allocation_size=512,") != std::string_view::npos ? 512 : 4096;
+}
+
+// A description lists them as `WiredTigerCheckpoint.7=(addr="0181…",…)`.
+std::string newest_checkpoint(std::string_view description) {
+  constexpr std::string_view kName = "WiredTigerCheckpoint.";
+  constexpr std::string_view kAddress = "addr=\"";
   std::string_view rest = description;
   uint64_t newest = 0;
   std::string address;
@@ -86,9 +96,10 @@ Result<std::unique_ptr<DamagedStore>> DamagedStore::open(const std::string& stor
   WtSession session(**connection);
   for (size_t number = 0; number < kTableCount; ++number) {
     const auto table = static_cast<Table>(number);
+    const std::string description = description_of(session, file_of(table));
     store->tables_[number] = std::make_unique<const TableFile>(
-        fmt::format("{}/{}", folder, file_of(table)), newest_checkpoint(session, file_of(table)),
-        table == Table::kKeys);
+        fmt::format("{}/{}", folder, file_of(table)), newest_checkpoint(description),
+        unit_bytes_in(description), table == Table::kKeys);
     store->found_damage_ |= !store->holes(table).empty();
   }
   const auto new_reader = [&tables = store->tables_] { return new_table_file_reader(tables); };

@@ -1,7 +1,7 @@
 // The part of WiredTiger 3.2's format that our tables use. Little-endian.
 //
 //   checkpoint = 1 address …                           of the root
-//   address    = offset:number size:number checksum:number    in units of 4096; offset 0 is 4096
+//   address    = offset:number size:number checksum:number    in units; offset 0 is the second
 //   block      = unused:16 used:u32 count:u32 type:u8 flags:u8 unused:2
 //                size:u32 checksum:u32 unused:4 content      CRC-32C, with zeros in its own place
 //   content    = (key value?)*                         type 7, a leaf; `count` is of cells
@@ -26,7 +26,6 @@
 namespace kvorum::storage {
 namespace {
 
-constexpr uint64_t kBlockUnitBytes = 4096;
 constexpr uint64_t kBlockBytesMax = uint64_t{1} << 32;
 constexpr size_t kBlockUsedAt = 16;
 constexpr size_t kBlockCountAt = 20;
@@ -76,13 +75,12 @@ std::optional<uint64_t> take_number(std::string_view& rest) {
   return number + (two_bytes ? kTwoBytesFrom : kMoreBytesFrom);
 }
 
-std::optional<TableFile::Block> block_at(std::string_view address) {
+std::optional<TableFile::Block> block_at(std::string_view address, uint64_t unit_bytes) {
   const auto offset = take_number(address);
   const auto size = take_number(address);
   const auto checksum = take_number(address);
-  if (!offset || !size || !checksum || *size > kBlockBytesMax / kBlockUnitBytes)
-    return std::nullopt;
-  return TableFile::Block{(*offset + 1) * kBlockUnitBytes, *size * kBlockUnitBytes, *checksum};
+  if (!offset || !size || !checksum || *size > kBlockBytesMax / unit_bytes) return std::nullopt;
+  return TableFile::Block{(*offset + 1) * unit_bytes, *size * unit_bytes, *checksum};
 }
 
 std::optional<Cell> take_cell(std::string_view& rest) {
@@ -106,9 +104,11 @@ std::optional<Cell> take_cell(std::string_view& rest) {
 
 }  // namespace
 
-TableFile::TableFile(const std::string& path, std::string_view checkpoint, bool escaped)
-    : path_(path), file_(path, O_RDONLY | O_NONBLOCK), escaped_(escaped) {
-  const std::optional<Block> root = checkpoint.empty() ? Block{} : block_at(checkpoint.substr(1));
+TableFile::TableFile(const std::string& path, std::string_view checkpoint, uint64_t unit_bytes,
+                     bool escaped)
+    : path_(path), file_(path, O_RDONLY | O_NONBLOCK), unit_bytes_(unit_bytes), escaped_(escaped) {
+  const std::optional<Block> root =
+      checkpoint.empty() ? Block{} : block_at(checkpoint.substr(1), unit_bytes_);
   if (!root || root->bytes != 0) add_leaves(root, {}, 0);
   if (leaves_.empty()) leaves_.emplace_back();
   leaves_.front().first.clear();
@@ -126,7 +126,8 @@ void TableFile::add_leaves(const std::optional<Block>& block, const std::string&
   if (!page || page->is_leaf) return leaves_.push_back({first, page ? *block : Block{}, !page});
   for (const Row& child : page->rows) {
     if (child.value.empty()) continue;
-    add_leaves(block_at(child.value), &child == page->rows.data() ? first : child.key, depth + 1);
+    add_leaves(block_at(child.value, unit_bytes_), &child == page->rows.data() ? first : child.key,
+               depth + 1);
   }
 }
 
@@ -164,7 +165,7 @@ std::optional<std::string> TableFile::read_block(const Block& block) const {
 }
 
 std::optional<std::string> TableFile::read_overflow(std::string_view address) const {
-  std::optional<std::string> block = read_block(block_at(address).value_or(Block{}));
+  std::optional<std::string> block = read_block(block_at(address, unit_bytes_).value_or(Block{}));
   if (!block || (*block)[kBlockTypeAt] != kOverflowBlock) return std::nullopt;
   return block->substr(kBlockContentAt, get_u32_le(&(*block)[kBlockCountAt]));
 }

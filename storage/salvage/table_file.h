@@ -28,7 +28,8 @@ class TableFile {
 
   // Reads every page once. `checkpoint` is the engine's address of one; empty: the table has no
   // rows. With `escaped`, the file has its keys as escape_key() returns them.
-  TableFile(const std::string& path, std::string_view checkpoint, bool escaped);
+  TableFile(const std::string& path, std::string_view checkpoint, uint64_t unit_bytes,
+            bool escaped);
 
   // In ascending order.
   const std::vector<KeyRange>& holes() const { return holes_; }
@@ -57,6 +58,7 @@ class TableFile {
 
   const std::string path_;
   const Descriptor file_;
+  const uint64_t unit_bytes_;  // of addresses
   const bool escaped_;
   std::vector<Leaf> leaves_;
   std::vector<KeyRange> holes_;

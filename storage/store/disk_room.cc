@@ -20,8 +20,6 @@ constexpr uint64_t kMetadataBytes = uint64_t{1} << 20;
 constexpr uint64_t kPageBytesMax = 16 << 10;
 constexpr uint64_t kUnwrittenRowsMin = 4096;
 
-constexpr std::chrono::milliseconds kAskOwnerEvery{500};
-
 uint64_t bytes_on_disk(uint64_t dirty_bytes) {
   return dirty_bytes + dirty_bytes / 8;
 }
@@ -83,15 +81,11 @@ DiskRoom::Limit DiskRoom::limit() const {
           .wants_checkpoint = file_bytes > checkpointed_file_bytes_.load() + half_free};
 }
 
-// A few rows stay in the engine's cache, and their pages can then be judged exactly.
+// A few rows stay in the engine's cache, and their pages can then be judged exactly. But during the
+// replay, nobody could make room if those pages did not fit.
 Status DiskRoom::check_for(const Unwritten& unwritten) {
   const uint64_t bytes = unwritten.put_bytes();
-  return bytes > kDiskSlack ? check(bytes) : ok();
-}
-
-Status DiskRoom::check_in_replay(const Unwritten& unwritten) {
-  const bool replays = options_.is_replayed != nullptr && !options_.is_replayed->load();
-  return replays ? check(unwritten.put_bytes()) : ok();
+  return replays() || bytes > kDiskSlack ? check(bytes) : ok();
 }
 
 // Whether there is room for what the engine has not written, and for so many bytes of rows.
@@ -112,14 +106,7 @@ Status DiskRoom::check(uint64_t more_bytes) {
     measure_reusable();
     if (fits()) return ok();
   }
-  // The owner may have a reserve for this. If not, it waits a moment, which must not slow down
-  // every transaction.
-  if (const Monotonic time = SystemClock().monotonic();
-      options_.disk_full && time >= asks_owner_from_) {
-    asks_owner_from_ = time + kAskOwnerEvery;
-    options_.disk_full();
-    if (fits()) return ok();
-  }
+  if (options_.free_reserve && options_.free_reserve() && fits()) return ok();
   return fail("no checkpoint in {}: it may need {} MiB and the disk has {} MiB left",
               options_.folder, (now.disk_bytes_needed_min + bytes_on_disk(more_bytes)) >> 20,
               now.disk_bytes_free >> 20);

@@ -29,8 +29,7 @@ class DiskRoom {
 
   // Whether these changes can be written back, and what the engine has then can be written.
   Status check_for(const Unwritten& unwritten);
-  // The same for a write-back of any size, but only during the replay of the log.
-  Status check_in_replay(const Unwritten& unwritten);
+  bool replays() const { return options_.is_replayed != nullptr && !options_.is_replayed->load(); }
   Status check_for_checkpoint() { return check(0); }
 
   // `removed_bytes`: StoreEngine::removed_bytes() before it. Returns the size of the files.
@@ -44,7 +43,6 @@ class DiskRoom {
 
   StoreEngine& engine_;
   const StoreOptions& options_;
-  Monotonic asks_owner_from_{0};
   std::atomic<uint64_t> checkpointed_file_bytes_{0};
   std::atomic<uint64_t> reusable_bytes_{0};
   std::atomic<uint64_t> removed_at_checkpoint_{0};

@@ -42,7 +42,7 @@ uint64_t engine_bytes_max(const StoreOptions& options) {
 }
 
 uint64_t engine_bytes_for(const StoreOptions& options, uint64_t file_bytes) {
-  constexpr uint64_t kUnitBytes = 64 << 20;
+  constexpr uint64_t kUnitBytes = 16 << 20;
   return std::min(engine_bytes_max(options), (1 + file_bytes / 32 / kUnitBytes) * kUnitBytes);
 }
 
@@ -199,7 +199,9 @@ Status WtStore::write_back_now() {
     set_.suspend_pauses(options_.additions_stop == nullptr || *options_.additions_stop);
     return why;
   };
-  if (Status fits = room_.check_in_replay(set_.unwritten()); !fits) return refuse(fits);
+  if (is_interrupted_.load() && room_.replays()) {
+    if (Status fits = room_.check_for(set_.unwritten()); !fits) return refuse(fits);
+  }
   complete_interrupted();
   std::optional<AppliedState> written;
   while (!written) {

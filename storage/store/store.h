@@ -366,6 +366,11 @@ struct StoreOptions {
   // While this is false, not even a small write-back begins without room for its checkpoint. The
   // replay of the log would wait for it, and clients wait for the replay.
   const std::atomic<bool>* is_replayed = nullptr;
+  // Called before a write-back or a checkpoint is refused. True: there is more room now.
+  std::function<bool()> free_reserve = {};
+  // For a new store: the pages of its keys take multiples of 512 bytes instead of 4096. Every
+  // version opens such a store, but version 1.0 cannot salvage it.
+  bool small_blocks = true;
 };
 
 struct StoreStats {

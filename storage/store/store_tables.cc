@@ -135,10 +135,14 @@ Status check_tables(WtConnection& connection, WtSession& session, const std::str
 
 // A crash may interrupt this anywhere. The format is written last, and shows that the store is
 // complete.
-Status make_tables(WtConnection& connection, WtSession& session, const std::string& folder) {
+Status make_tables(WtConnection& connection, WtSession& session, const StoreOptions& options) {
+  const std::string& folder = options.folder;
   WT_SESSION* engine = session.get();
   for (const TableSpec& table : kTables) {
-    int code = engine->create(engine, table.uri, table.options);
+    const bool small_blocks = options.small_blocks && std::string_view(table.uri) == kKeysUri;
+    const std::string layout =
+        fmt::format("{}{}", table.options, small_blocks ? ",allocation_size=512" : "");
+    int code = engine->create(engine, table.uri, layout.c_str());
     if (code != 0) return tl::unexpected(connection.opening_failed(code, folder));
   }
   char applied[kAppliedBytesMin];
@@ -160,7 +164,8 @@ Status make_tables(WtConnection& connection, WtSession& session, const std::stri
   return take_checkpoint(session, folder);
 }
 
-Status prepare_tables(WtConnection& connection, const std::string& folder, Presence presence) {
+Status prepare_tables(WtConnection& connection, const StoreOptions& options, Presence presence) {
+  const std::string& folder = options.folder;
   WtSession session(connection);
   Result<bool> created = has_last_table(connection, session, folder);
   if (!created) return tl::unexpected(created.error());
@@ -176,7 +181,7 @@ Status prepare_tables(WtConnection& connection, const std::string& folder, Prese
   if (presence != Presence::kMakeIfMissing) {
     return fail("the store in {} is not whole: its making or copying was cut short", folder);
   }
-  return make_tables(connection, session, folder);
+  return make_tables(connection, session, options);
 }
 
 Result<AppliedState> read_state(WT_CURSOR* meta, const std::string& folder) {
@@ -267,7 +272,7 @@ Result<std::unique_ptr<WtConnection>> open_tables(const StoreOptions& options, P
   auto connection = WtConnection::open(folder, engine_options(options), options.log,
                                        options.disk_full, options.watch);
   if (!connection) return connection;
-  if (Status ready = prepare_tables(**connection, folder, presence); !ready) {
+  if (Status ready = prepare_tables(**connection, options, presence); !ready) {
     return tl::unexpected(ready.error());
   }
   return connection;

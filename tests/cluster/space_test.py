@@ -191,10 +191,33 @@ class Directed(unittest.TestCase):
             take_all_but(0, node.folder / "other")
             for _ in range(2):
                 self.assertTrue(node.start().call("MGET", *values) == list(values.values()))
+                with self.assertRaisesRegex(harness.ReplyError, "no checkpoint"):
+                    node.call("SAVE")
                 node.kill()
             node.start()
             os.remove(node.folder / "other")
             wait_writable(node)
+
+    def test_half_of_a_small_disk_takes_values_beside_the_whole_history(self):
+        with capped_cluster([(600, 4096)]) as cluster:
+            node = cluster.nodes[0]
+            for first in range(0, 300 * 256, 256):
+                writes = [("SET", at, NOISE[at : at + 4096]) for at in range(first, first + 256)]
+                self.assertEqual(set(pipeline(node, writes)), {"OK"}, f"after {first // 256} MiB")
+            self.assertGreater(history_bytes(node), 127 * MIB)
+
+    def test_a_node_at_rest_gives_back_the_room_that_a_burst_took(self):
+        with capped_cluster([(4096, 4096)]) as cluster:
+            node = cluster.nodes[0]
+            for at in range(400):
+                writes = [("SET", key, NOISE[at : at + 16384]) for key in range(64)]
+                self.assertEqual(set(pipeline(node, writes)), {"OK"})
+
+            def has_settled():
+                return shutil.disk_usage(node.folder).used < history_bytes(node) + 100 * MIB
+
+            # Sooner than the periodic checkpoint.
+            harness.wait_until(has_settled, "the folder shrinks", 45, 0.1)
 
     def test_a_folder_that_version_1_0_could_not_open_any_more_opens(self):
         def unpack(node):
@@ -308,12 +331,24 @@ class Random(unittest.TestCase):
     def run_seed(self, seed):
         choices = random.Random(seed)
         machines = [(choices.randint(230, 400), choices.choice([256, 384, 512])) for _ in range(3)]
+        # A follower that is much smaller than the majority often has to give up its store.
+        is_lopsided = harness.sized(False, seed % 4 == 0)
+        if is_lopsided:
+            disks = [230 if at == seed % 3 else choices.choice([520, 800]) for at in range(3)]
+            machines = [(disk, memory) for disk, (_, memory) in zip(disks, machines)]
         with capped_cluster(machines) as cluster:
             clients = Clients(cluster, choices)
             while clients.refused == 0:
                 clients.step()
             for _ in range(12):
                 clients.step()
+            if is_lopsided:
+                for step in (Node.kill, Node.launch):
+                    for node in cluster.nodes:
+                        step(node)
+                for node in cluster.nodes:
+                    if node.name != seed % 3:
+                        harness.wait_until(node.ready, "the majority is back", SECONDS)
             clients.check()
             clients.remove([("FLUSHALL",)])
             for node in cluster.nodes:

@@ -301,6 +301,7 @@ TEST_F(ApplierTest, TellsOfEveryKeyWhileThereIsNoHistory) {
 class EarlyExecution : public ApplierTest {
  protected:
   EarlyExecution() {
+    applier_.allow_early_execution();
     state_.feature_level.store(kOneOrder);
     state_.space.publish(std::nullopt);
   }
@@ -323,6 +324,11 @@ class EarlyExecution : public ApplierTest {
     EXPECT_EQ(state_.applied_index.load(), 0u);
     EXPECT_EQ(store_.get().new_reader()->begin().applied_state().key_count, 0u);
   }
+  bool executes_early(const CommittedEntry& entry) {
+    applier_.post_proposed(entry);
+    applier_.drain();
+    return applier_.has_executed_early();
+  }
   void commit(const CommittedEntry& entry) { applier_.post_apply({entry}); }
   std::string run(std::string_view line) {
     applier_.drain();
@@ -334,59 +340,61 @@ class EarlyExecution : public ApplierTest {
 };
 
 TEST_F(EarlyExecution, ShowsAnEntryOnlyAfterItsCommitAndExecutesItOnce) {
-  applier_.execute_early(logged_, [this] {
-    expect_nothing_shown();
-    applier_.post_apply({logged_, increment(1, 2, "n")});
-  });
-  EXPECT_EQ(listener_.replies, one_reply_);
+  ASSERT_TRUE(executes_early(logged_));
+  expect_nothing_shown();
+  applier_.post_apply({logged_, increment(1, 2, "n")});
   EXPECT_EQ(run("INCR n"), "3");
-  EXPECT_EQ(listener_.replies.size(), 2u);
+  EXPECT_THAT(listener_.replies, ElementsAre(":1\r\n", ":2\r\n"));
 }
 
 TEST_F(EarlyExecution, IsRepeatedIfTheCommitComesLate) {
-  applier_.execute_early(logged_, [] {});
+  ASSERT_TRUE(executes_early(logged_));
+  for (const bool is_open : {true, false}) {
+    applier_.tick();
+    applier_.drain();
+    ASSERT_EQ(applier_.has_executed_early(), is_open);
+  }
   expect_nothing_shown();
   commit(logged_);
+  applier_.drain();
+  ASSERT_FALSE(executes_early(increment(1, 2, "n"))) << "the next may be late too";
   EXPECT_EQ(run("INCR n"), "2");
   EXPECT_EQ(listener_.replies, one_reply_);
-  EXPECT_FALSE(applier_.may_execute_early(increment(1, 2, "n"))) << "the next may be late too";
 }
 
 TEST_F(EarlyExecution, LeavesNoTraceIfAnotherEntryTakesItsPlace) {
-  applier_.execute_early(logged_, [this] { commit(increment(2, 1, "other")); });
-  expect_nothing_shown();
+  ASSERT_TRUE(executes_early(logged_));
+  commit(increment(2, 1, "other"));
   EXPECT_EQ(run("EXISTS n"), "0");
   EXPECT_EQ(run("EXISTS other"), "1");
+  EXPECT_EQ(listener_.replies, one_reply_);
 }
 
 TEST_F(EarlyExecution, GivesEventsToAClientThatBeganToListenDuringTheSync) {
-  applier_.execute_early(logged_, [this] {
-    state_.interest.add_all();
-    commit(logged_);
-  });
+  ASSERT_TRUE(executes_early(logged_));
+  state_.interest.add_all();
+  commit(logged_);
   applier_.drain();
   EXPECT_EQ(listener_.heard, (std::vector<std::string>{"executed 2/1: 1", "1 events", "done 2/1"}));
 }
 
 TEST_F(EarlyExecution, DoesNotAnswerABatchThatTimedOutDuringTheSync) {
-  applier_.execute_early(logged_, [this] {
-    EXPECT_TRUE(logged_.origin->claim_answer());
-    commit({logged_.entry, std::nullopt});
-  });
+  ASSERT_TRUE(executes_early(logged_));
+  EXPECT_TRUE(logged_.origin->claim_answer());
+  commit({logged_.entry, std::nullopt});
   EXPECT_EQ(run("INCR n"), "2");
   EXPECT_TRUE(listener_.replies.empty());
 }
 
 TEST_F(EarlyExecution, IsNotForAnEntryThatMayNotFit) {
   state_.space.publish(command::SpaceBudget{.limit = 1 << 20});
-  EXPECT_FALSE(applier_.may_execute_early(logged_));
+  EXPECT_FALSE(executes_early(logged_));
 }
 
-TEST_F(EarlyExecution, IsOnlyForTheNextEntryOfAnIdleApplier) {
-  EXPECT_TRUE(applier_.may_execute_early(logged_));
-  EXPECT_FALSE(applier_.may_execute_early(increment(1, 2, "n")));
+TEST_F(EarlyExecution, IsOnlyForTheNextEntry) {
+  EXPECT_FALSE(executes_early(increment(1, 2, "n")));
   commit(logged_);
-  EXPECT_FALSE(applier_.may_execute_early(logged_));
+  EXPECT_FALSE(executes_early(logged_));
 }
 
 TEST_F(ApplierTest, RollsBackAScriptThatFollowsBriefEntries) {

@@ -75,5 +75,16 @@ TEST(BatchTiming, GivesUpOnWritersThatStayAwayAndOnADiskThatHangs) {
   EXPECT_EQ(timing.decide(5, true, 2020ms), BatchNext::kSend);
 }
 
+TEST(BatchTiming, GathersOnlyWhileTheDiskTakesMostOfACommit) {
+  BatchTiming timing;
+  timing.note_commit(30ms);
+  timing.note_syncs(1, 2ms, true);
+  EXPECT_FALSE(timing.gathers());
+  timing.note_commit(30ms);
+  timing.note_commit(3ms);
+  timing.note_syncs(2, 4ms, true);
+  EXPECT_TRUE(timing.gathers());
+}
+
 }  // namespace
 }  // namespace kvorum::server

@@ -80,6 +80,7 @@ storage::StoreOptions store_options(const DataFolder& folder, const Config& conf
   options.cache_bytes = store_bytes_of(config);
   options.readers_max =
       2 * io_threads_of(config) + long_read_threads_of(config) + config.embedded.readers + 4;
+  options.small_blocks = !config.raft.hold_feature_level;
   options.log = in_this_compartment(log_store);
   return options;
 }
@@ -108,6 +109,7 @@ Result<StoredState> open_stored_state(const DataFolder& folder, const Config& co
   StoredState state;
   storage::StoreOptions store_opening = store_options(folder, config);
   if (care.disk_full) store_opening.disk_full = in_this_compartment(std::move(care.disk_full));
+  store_opening.free_reserve = std::move(care.free_reserve);
   store_opening.additions_stop = care.additions_stop;
   store_opening.is_replayed = care.is_replayed;
   store_opening.watch = std::move(care.watch);

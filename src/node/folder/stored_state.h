@@ -33,6 +33,7 @@ storage::StoreOptions store_options(const DataFolder& folder, const Config& conf
 // WalOptions.
 struct DiskCare {
   std::function<bool()> disk_full = {};
+  std::function<bool()> free_reserve = {};
   const std::atomic<bool>* disk_low = nullptr;
   const std::atomic<uint64_t>* disk_free_bytes = nullptr;
   const std::atomic<bool>* additions_stop = nullptr;

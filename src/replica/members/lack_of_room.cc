@@ -54,7 +54,7 @@ bool LackOfRoom::heard(raft::NodeId from, const std::vector<std::string>& note) 
   }
   const std::optional<uint64_t> held = parse_number<uint64_t>(note[2]);
   const std::optional<uint64_t> bytes = parse_number<uint64_t>(note[3]);
-  if (held && bytes && from == core_.leader() && *applied == applied_ &&
+  if (held && bytes && from == core_.leader() && *applied == progress_ &&
       std::exchange(awaits_answer_, false)) {
     consider(raft::Index(*held), *bytes);
   }
@@ -69,7 +69,7 @@ uint64_t LackOfRoom::progress() const {
 }
 
 bool LackOfRoom::is_stuck() const {
-  return progress() == applied_ && !state_.snapshot_arrives.load() &&
+  return progress() == progress_ && !state_.snapshot_arrives.load() &&
          (state_.refuses_writes() || state_.snapshot_lacks_room.load()) &&
          core_.role() == raft::Role::kFollower && core_.leader() != raft::kNoNode;
 }
@@ -77,7 +77,7 @@ bool LackOfRoom::is_stuck() const {
 void LackOfRoom::tick() {
   if (!is_stuck() || next_question_tick_ == 0) {
     const uint64_t applied = progress();
-    if (std::exchange(applied_, applied) != applied) state_.snapshot_lacks_room.store(false);
+    if (std::exchange(progress_, applied) != applied) state_.snapshot_lacks_room.store(false);
     next_question_tick_ = ticks_.after(kStuckAfter);
     awaits_answer_ = false;
     good_answers_ = 0;
@@ -85,7 +85,7 @@ void LackOfRoom::tick() {
   if (ticks_.now() < next_question_tick_ || state_.store_spared_to.load() != 0) return;
   next_question_tick_ = ticks_.after(kAskForSpareEvery);
   if (std::exchange(awaits_answer_, true)) good_answers_ = 0;
-  peers_.send(core_.leader(), peer::Request{0, {"stuck", std::to_string(applied_)}});
+  peers_.send(core_.leader(), peer::Request{0, {"stuck", std::to_string(progress_)}});
 }
 
 void LackOfRoom::answer(raft::NodeId member, raft::Index applied) {

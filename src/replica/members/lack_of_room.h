@@ -60,7 +60,7 @@ class LackOfRoom {
   const Divergence& divergence_;
   PeerGateway& peers_;
 
-  uint64_t applied_ = 0;  // where this node may be stuck
+  uint64_t progress_ = 0;  // where this node may be stuck
   uint64_t next_question_tick_ = 0;
   bool awaits_answer_ = false;
   int good_answers_ = 0;  // in a row

@@ -2,7 +2,7 @@
 // leave in bursts, so the next look at the sockets may find more writes to share a sync.
 //
 // On a slow disk, clients that wait for their replies fall into two groups that take turns, and
-// each write waits for two syncs. So a loop that has the disk to itself gathers: it keeps the batch
+// each write waits for two syncs. So the only loop of a leader gathers: it keeps the batch
 // until the previous one is answered, and briefly waits for those clients to write again. One write
 // of each is enough: a client that sends its requests one by one works while the disk syncs.
 #pragma once
@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <unordered_set>
 #include <utility>
 
@@ -22,12 +23,19 @@ class BatchTiming {
  public:
   enum class Next : uint8_t { kSend, kLookAgain, kAwaitOutcome };
 
-  // Call this regularly, with the totals of the log. `sole`: all entries come from this loop.
+  // Call this regularly, with the totals of the log. `sole`: this is the only loop of a leader.
   void note_syncs(uint64_t count, Monotonic time, bool sole) {
     const auto recent = static_cast<int64_t>(count - std::exchange(syncs_, count));
     const Monotonic took = time - std::exchange(time_of_syncs_, time);
     if (recent > 0) sync_ = std::min<Monotonic>(took / recent, kSyncMax);
-    if (!sole) sync_ = Monotonic(0);
+    // With distant members, batches must overlap.
+    const std::optional<Monotonic> commit = std::exchange(fastest_commit_, std::nullopt);
+    if (recent > 0 && commit) is_distant_ = *commit > 2 * took / recent + kSlowSync;
+    if (!sole || is_distant_) sync_ = Monotonic(0);
+  }
+  // A batch has waited so long for its commit.
+  void note_commit(Monotonic time) {
+    fastest_commit_ = std::min(fastest_commit_.value_or(time), time);
   }
   bool gathers() const { return sync_ >= kSlowSync; }
 
@@ -71,7 +79,9 @@ class BatchTiming {
 
   uint64_t syncs_ = 0;
   Monotonic time_of_syncs_{0};
-  Monotonic sync_{0};       // the recent average; 0 if unknown, or if the loop is not `sole`
+  Monotonic sync_{0};  // the recent average; 0 if unknown, or if the loop is not `sole`
+  std::optional<Monotonic> fastest_commit_;  // since note_syncs()
+  bool is_distant_ = false;
   size_t writes_ = 0;       // at the last decision
   size_t sent_writes_ = 0;  // of the previous batch
   std::unordered_set<uint64_t> expected_;

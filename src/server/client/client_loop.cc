@@ -175,7 +175,9 @@ bool ClientLoop::drain() {
 }
 
 void ClientLoop::handle(replica::BatchOutcome& outcome) {
-  node().state.commit_times.note(writes_.age(outcome.batch));
+  const Monotonic age = writes_.age(outcome.batch);
+  node().state.commit_times.note(age);
+  writes_.timing().note_commit(age - outcome.elapsed);
   if (!outcome.slow.empty()) note_slow_writes(context_, writes_, outcome);
   const bool timed_out = outcome.timed_out;
   writes_.complete(std::move(outcome), [this](const WriteTarget& target, const WriteReply& reply) {
@@ -360,6 +362,7 @@ void ClientLoop::finish_turn() {
   read_points_.finish_turn();
   dispatch_->finish_turn();
   reader_.finish_turn();
+  report_activity();
   // A timer that fires too early is cheaper than one that is set in every turn.
   if (const Monotonic next = scheduler_.next_deadline(); next < timer_set_for_) {
     timer_set_for_ = next;
@@ -368,11 +371,20 @@ void ClientLoop::finish_turn() {
   }
 }
 
+// The program around an embedded node may read without this loop.
+void ClientLoop::report_activity() {
+  const uint64_t commands = context_.stats.commands;
+  if (std::exchange(reported_commands_, commands) != commands || scheduler_.awaits_any_index() ||
+      subscribers_.pubsub().awaits_messages() || config().embedded) {
+    node().state.has_active_clients.store(true, std::memory_order_relaxed);
+  }
+}
+
 void ClientLoop::housekeeping() {
   measure_rate();
   const replica::NodeState& state = node().state;
   writes_.timing().note_syncs(state.wal_syncs.load(), Monotonic(state.sync_times.sum_ns()),
-                              state.alone.load() && context_.loops.size() == 1);
+                              state.leader.load() && context_.loops.size() == 1);
   users_.look_after();
   cluster_->look_after();
   read_points_.look_after();

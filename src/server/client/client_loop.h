@@ -165,6 +165,7 @@ class ClientLoop final : public Stage, private LoopMailbox, private ReadPoints::
   bool is_protected(const Session& session) const;
 
   void finish_turn();
+  void report_activity();
   void housekeeping();
   void look_after(Session& session);
   void notice_foreign_ids();
@@ -211,6 +212,7 @@ class ClientLoop final : public Stage, private LoopMailbox, private ReadPoints::
   // When commands_per_second was last measured, and how many commands there were then.
   Monotonic rate_since_{0};
   uint64_t rate_commands_ = 0;
+  uint64_t reported_commands_ = 0;
 };
 
 }  // namespace kvorum::server

@@ -43,6 +43,9 @@ class PubSub {
   size_t watches() const { return watches_; }
   // The number of subscriptions that keyspace notifications can match.
   size_t notified() const { return notified_; }
+  bool awaits_messages() const {
+    return !channels_.empty() || !shard_channels_.empty() || !pattern_names_.empty();
+  }
 
   // Active channels (or shard channels) that match `pattern`; all for an empty pattern.
   std::vector<std::string> channels(std::string_view pattern, bool shard) const;

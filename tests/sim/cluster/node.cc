@@ -221,6 +221,7 @@ void Node::open_stages() {
       recovery.hard_state, stages->disk, clock_, state, *this, wakers_[kLog]);
   stages->applier = std::make_unique<replica::Applier>(stages->store, simulation_.table(), clock_,
                                                        state, *this, wakers_[kApply], kPartWeight);
+  if (stages->store.has_working_set()) stages->applier->allow_early_execution();
   stages->snapshotter = std::make_unique<replica::Snapshotter>(stages->store, clock_, state, *this,
                                                                wakers_[kSnapshot]);
   stages->watches = std::make_unique<NodeWatches>(simulation_, *this, state.interest);
@@ -377,6 +378,7 @@ void Node::drain(Kind kind) {
   }
   if (simulation_.mutation() == Mutation::kFollowLeadersClock) spoil_time();
   if (simulation_.mutation() == Mutation::kDueWorkAlone && kind == kApply) {
+    free_turn();
     do_due_work_alone(store(), clock_.wall_ms());
   }
   stages_->stage(kind).drain();
@@ -387,6 +389,10 @@ void Node::drain(Kind kind) {
   if (kind == kRaft && state().leader.load()) {
     simulation_.judge().leads(id_, raft::Term(state().term.load()));
   }
+}
+
+void Node::free_turn() {
+  if (stages_ != nullptr) stages_->applier->take_back_early();
 }
 
 bool Node::busy() const {

@@ -204,6 +204,7 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   std::optional<WorkingOptions> draw_working_options();
   void schedule_write_back();
   void before_write_back_step();
+  void free_turn();
   void on_disk_operation(bool sync);
   bool busy() const;
   void fall();

@@ -7,6 +7,7 @@ namespace kvorum::sim {
 
 void Node::spoil_state() {
   world_.trace("n{}: its state is spoiled", id_);
+  free_turn();
   store().spoil(world_.chance(50));
   spoiled_ = true;
 }

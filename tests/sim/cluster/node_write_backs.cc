@@ -9,7 +9,7 @@ std::optional<WorkingOptions> Node::draw_working_options() {
   if (!budget) return std::nullopt;
   world_.trace("n{} has a working set of {} bytes", id_, *budget);
   return WorkingOptions{*budget, [this] { before_write_back_step(); },
-                        &simulation_.working_counts()};
+                        &simulation_.working_counts(), [this] { free_turn(); }};
 }
 
 // Like the thread of the real store, but also at moments when no write-back is wanted.

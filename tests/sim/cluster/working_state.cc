@@ -112,9 +112,13 @@ class WorkingState::LoadCounter final : public storage::BackingReader {
 
 WorkingState::WorkingState(WorkingOptions options, const command::testing::MemoryStore& content)
     : counts_(*options.counts),
+      free_turn_(std::move(options.free_turn)),
       backing_(tables_of(content)),
       first_revision_(backing_.content().state.revision) {
-  backing_.set_before_step(std::move(options.before_step));
+  backing_.set_before_step([this, before_step = std::move(options.before_step)] {
+    if (before_step) before_step();
+    free_turn_();
+  });
   storage::WorkingSetOptions set_options;
   set_options.bytes_max = options.bytes_max;
   // The working set makes its own reader while it is constructed. Later ones belong to views.
@@ -127,6 +131,7 @@ WorkingState::WorkingState(WorkingOptions options, const command::testing::Memor
 
 void WorkingState::write_back() {
   CHECK(!writing_back_);
+  free_turn_();
   writing_back_ = true;
   try {
     set_->write_back(backing_);

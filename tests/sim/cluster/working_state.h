@@ -25,6 +25,8 @@ struct WorkingOptions {
   // Called before each step of a write-back. It may use the store, or throw.
   std::function<void()> before_step;
   WorkingCounts* counts = nullptr;
+  // Called where the real store would wait for an open transaction. It must end that.
+  std::function<void()> free_turn = [] {};
 };
 
 class WorkingState {
@@ -44,6 +46,7 @@ class WorkingState {
   class LoadCounter;
 
   WorkingCounts& counts_;
+  const std::function<void()> free_turn_;
   storage::MapBacking backing_;
   uint64_t first_revision_;  // later ones were made in this working set
   std::unique_ptr<storage::WorkingSet> set_;

@@ -124,5 +124,21 @@ TEST_F(DamagedStoreTest, AViewIsLostOnlyIfItNeedsALostKey) {
   }
 }
 
+TEST(DamagedStore, ReadsKeysInBlocksOfEitherSize) {
+  for (const bool small_blocks : {true, false}) {
+    const StoreFolder folder;
+    {
+      const auto store = *Store::open({.folder = folder.path(), .small_blocks = small_blocks});
+      const auto writer = store->new_writer();
+      Transaction& transaction = writer->begin();
+      transaction.put("key", made_at(1, 0, 0), "value");
+      ASSERT_TRUE(transaction.commit());
+    }
+    EXPECT_EQ(std::filesystem::file_size(folder.path() + "/keys.wt") < 8192, small_blocks);
+    const auto damaged = *DamagedStore::open(folder.path());
+    EXPECT_EQ(damaged->rows().new_reader()->begin().get("key").value().value, "value");
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::storage

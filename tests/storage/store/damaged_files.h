@@ -60,7 +60,7 @@ inline void omit_last_leaf(const std::string& path) {
   constexpr size_t kCellsAt = 20;
   constexpr size_t kTypeAt = 24;
   const std::string file = bytes_of_file(path);
-  for (size_t offset = 4096; offset < file.size(); offset += 4096) {
+  for (size_t offset = 512; offset < file.size(); offset += 512) {
     if (file[offset + kTypeAt] != 6 || get_u64_le(&file[offset]) != 0) continue;
     return forge_block(path, offset, [](std::string& block) {
       put_u32_le(&block[kCellsAt], get_u32_le(&block[kCellsAt]) - 2);

@@ -122,6 +122,7 @@ class Scheduler {
   void applied(uint64_t index);
   // Whether applied() has anything to do. Any thread.
   bool awaits(uint64_t index) const { return lowest_index_.load() <= index; }
+  bool awaits_any_index() const { return awaits(UINT64_MAX - 1); }
 
   // Ends or retries what is due. Call this at next_deadline().
   void expire();

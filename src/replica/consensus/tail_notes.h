@@ -1,0 +1,34 @@
+// TailNotes: a leader tells its members which entries all of them have. A follower keeps entries in
+// memory only for a peer that may lack them if the follower comes to lead. Owned by the raft stage.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "raft/core.h"
+#include "replica/node_state.h"
+#include "replica/peer_gateway.h"
+
+namespace kvorum::replica {
+
+class TailNotes {
+ public:
+  TailNotes(raft::Core& core, const NodeState& state, PeerGateway& peers)
+      : core_(core), state_(state), peers_(peers) {}
+
+  // Returns false if the note is about something else.
+  //   note = "everywhere" index
+  bool heard(const std::vector<std::string>& note);
+  void tick();
+
+ private:
+  raft::Core& core_;
+  const NodeState& state_;
+  PeerGateway& peers_;
+  raft::Index told_;
+  uint64_t told_at_bytes_ = 0;  // NodeState::wal_appended_bytes
+  raft::Index untold_until_;    // the end of the log at that time
+};
+
+}  // namespace kvorum::replica
