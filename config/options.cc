@@ -283,9 +283,11 @@ void add_storage(Rows& rows) {
        "Maximum number of elements that a write such as SUNIONSTORE or COPY may change without "
        "naming them. Set it to keep such writes short, because all other writes wait for them. A "
        "member of a sorted set counts as 3. Use at least 16384, or 0 for no limit."});
-  rows.push_back({"storage.checkpoint_interval_s", "storage.checkpoint_interval_s", "", kAtRunTime,
-                  number(FIELD(storage.checkpoint_interval_s), 1, kSecondsMax),
-                  "Seconds between checkpoints of the data, if there were writes."});
+  rows.push_back(
+      {"storage.checkpoint_interval_s", "storage.checkpoint_interval_s", "", kAtRunTime,
+       number(FIELD(storage.checkpoint_interval_s), 1, kSecondsMax),
+       "Seconds between checkpoints of the data, if there were writes. After a burst "
+       "of writes, one is taken once the node has been quiet for a twentieth of this time."});
   rows.push_back({"storage.checkpoint_log_bytes", "storage.checkpoint_log_bytes", "", kAtRunTime,
                   bytes(FIELD(storage.checkpoint_log_bytes), kMiB, kTiB),
                   "Amount of new log after which a checkpoint is taken early. The node caps it at "
@@ -296,7 +298,7 @@ void add_storage(Rows& rows) {
   rows.push_back(
       {"storage.min_free_bytes", "storage.min_free_bytes", "", kAtRunTime,
        bytes(FIELD(storage.min_free_bytes), 0, kTiB),
-       "Free disk space below which writes fail with NOSPACE; reads continue. Up to 64 MiB of it "
+       "Free disk space below which writes fail with NOSPACE; reads continue. Up to 64 MiB more "
        "are reserved in a file in the data folder, in case other programs fill the disk."});
   rows.push_back({"storage.archive_log_bytes", "storage.archive_log_bytes", "", kAtStart,
                   bytes(FIELD(storage.archive_log_bytes), 0, kTiB),

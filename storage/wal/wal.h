@@ -1,5 +1,5 @@
 // Wal: the write-ahead log, a node's only log. It is one stream of entries and hard state, in
-// checksummed frames in segment files. One append() is one frame, one write and one fdatasync.
+// checksummed frames in segment files. One append() is one frame, written and synced at once.
 // Owned by one thread. A failed write or sync is never retried: the caller must end the process. A
 // full disk is the exception: the log stays as it was (see AppendOutcome).
 #pragma once

@@ -18,6 +18,7 @@ kvorum_test(raft_test
     paper_test.cc
     quorum_test.cc
     read_index_test.cc
+    patience_test.cc
     replica_test.cc
     replication_test.cc
     restart_test.cc restore_test.cc

@@ -1,7 +1,7 @@
 // Followers on which nobody waits for commits.
 #include <gtest/gtest.h>
 
-#include "cluster.h"
+#include "tests/raft/cluster.h"
 
 namespace kvorum::raft::test {
 namespace {

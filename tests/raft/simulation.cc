@@ -128,6 +128,7 @@ void Simulation::catch_up(Node& node) {
   while (node.next_tick <= now_) {
     node.next_tick += node.tick_length;
     node.core->tick();
+    if (chance(2)) node.core->set_patient(chance(50));
   }
 }
 
