@@ -9,6 +9,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <new>
 #include <optional>
 #include <string>
@@ -89,6 +91,35 @@ void set_for_arena(std::optional<unsigned> arena, const char* name, Value value)
   const std::string control = "arena." + std::to_string(*arena) + "." + name;
   // NOLINTNEXTLINE(bugprone-sizeof-expression): the hooks are passed as a pointer
   mallctl(control.c_str(), nullptr, nullptr, &value, sizeof(Value));
+}
+
+size_t figure_of_arena(unsigned arena, const char* name) {
+  const std::string control = "stats.arenas." + std::to_string(arena) + "." + name;
+  size_t figure = 0;
+  size_t bytes = sizeof(figure);
+  return mallctl(control.c_str(), &figure, &bytes, nullptr, 0) == 0 ? figure : 0;
+}
+
+// Small blocks lie in slabs, each of which has places of one size.
+struct SlabUse {
+  size_t free_places = 0;
+  size_t places = 0;
+  size_t bytes = 0;
+};
+
+// All zero if this jemalloc cannot tell.
+SlabUse slab_of(const void* block) {
+  static const auto query = [] {
+    std::array<size_t, 3> name{};
+    size_t length = name.size();
+    const bool known =
+        mallctlnametomib("experimental.utilization.batch_query", name.data(), &length) == 0;
+    return known ? std::optional(name) : std::nullopt;
+  }();
+  SlabUse use;
+  size_t bytes = sizeof(use);
+  if (query) mallctlbymib(query->data(), query->size(), &use, &bytes, &block, sizeof(block));
+  return use;
 }
 
 // A thread's usual cache would mix the arenas.
@@ -226,6 +257,22 @@ void* kvorum::allocate_lasting(size_t bytes) {
   thread_local const int flags = flags_for_lasting();
   void* const memory = bytes < kHugeBytes ? mallocx(bytes, flags) : nullptr;
   return memory != nullptr ? memory : ::operator new(bytes);
+}
+
+uint64_t kvorum::lasting_hole_bytes() {
+  const std::optional<unsigned> arena = lasting_arena();
+  uint64_t epoch = 1;  // setting it refreshes the figures
+  if (!arena || mallctl("epoch", nullptr, nullptr, &epoch, sizeof(epoch)) != 0) return 0;
+  const size_t held = figure_of_arena(*arena, "pactive") * static_cast<size_t>(getpagesize());
+  const size_t used =
+      figure_of_arena(*arena, "small.allocated") + figure_of_arena(*arena, "large.allocated");
+  return held - std::min(held, used);
+}
+
+// jemalloc fills its oldest slabs first. So if all such blocks are copied, the newest become empty.
+bool kvorum::lies_among_holes(const void* block) {
+  const SlabUse slab = slab_of(block);
+  return slab.free_places > slab.places / 16;
 }
 
 // Their arena gives them back at once, so the kernel would have to clear new pages for each long

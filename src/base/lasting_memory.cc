@@ -8,6 +8,14 @@ namespace kvorum {
   return ::operator new(bytes);
 }
 
+[[gnu::weak]] uint64_t lasting_hole_bytes() {
+  return 0;
+}
+
+[[gnu::weak]] bool lies_among_holes(const void*) {
+  return false;
+}
+
 [[gnu::weak]] void let_huge_blocks_last() {}
 
 [[gnu::weak]] void let_memory_overflow_into(const std::string&) {}

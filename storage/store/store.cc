@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/compartment.h"
+#include "base/lasting_memory.h"
 #include "storage/store/disk_room.h"
 #include "storage/store/postponed_changes.h"
 #include "storage/store/redo_files.h"
@@ -156,7 +157,8 @@ WorkingSetOptions WtStore::working_set_options() {
           .new_backing_reader = [this] { return new_wt_reader(engine_); },
           .fetch = [this](auto keys) { fetcher_.fetch(keys); },
           .wake = [this] { thread_.wake(); },
-          .pause = [this](std::chrono::microseconds time) { pause(time); }};
+          .pause = [this](std::chrono::microseconds time) { pause(time); },
+          .holes = {lasting_hole_bytes, lies_among_holes}};
 }
 
 void WtStore::pause(std::chrono::microseconds time) {

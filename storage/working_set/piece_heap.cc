@@ -65,10 +65,11 @@ void PieceHeap::free(const Piece* piece) {
   spares_[size] = new (memory) Spare{spares_[size]};
 }
 
-PieceHeap::~PieceHeap() {
-  for (Spare* spare : spares_) {
+void PieceHeap::free_spares() {
+  for (Spare*& spare : spares_) {
     while (spare != nullptr) ::operator delete(std::exchange(spare, spare->next));
   }
+  spare_counts_ = {};
 }
 
 Row* PieceHeap::make_row(uint8_t flags, std::string_view key, size_t value_bytes, bool may_spill) {

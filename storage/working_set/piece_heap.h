@@ -29,7 +29,7 @@ struct Garbage {
 class PieceHeap {
  public:
   explicit PieceHeap(std::string spill_folder) : spill_(std::move(spill_folder)) {}
-  ~PieceHeap();
+  ~PieceHeap() { free_spares(); }
   PieceHeap(const PieceHeap&) = delete;
   PieceHeap& operator=(const PieceHeap&) = delete;
 
@@ -82,6 +82,9 @@ class PieceHeap {
   void free_retired(const Piece* piece);
   // Replaces the last tree of `garbage` by its parts.
   void take_apart(Garbage& garbage);
+
+  // Gives the freed memory that waits for new pieces back to the allocator.
+  void free_spares();
 
   // Rows and leaves spill while more than `bytes` are in memory, if this version has made at least
   // `own_bytes`.

@@ -278,19 +278,24 @@ void Tree::remove_if_needless(std::string_view marker) {
   if (before.previous().known && after.next().known) remove();
 }
 
-bool Tree::sweep(std::string& hand, const std::function<bool(const Row&)>& evicts) {
+bool Tree::pass_leaf(std::string& hand) {
   at_.seek(root_, Probe(hand));
   located_ = false;
   const Row* const next = at_.upper_separator();
   hand = next != nullptr ? next->key() : std::string_view();
+  for (unsigned i = at_.index(); i < at_.leaf()->count; ++i) prefetch_line(at_.leaf()->rows[i]);
+  return next != nullptr;
+}
+
+bool Tree::sweep(std::string& hand, const std::function<bool(const Row&)>& evicts) {
+  const bool has_next = pass_leaf(hand);
   const TreeNode& seen = *at_.leaf();
-  for (unsigned i = at_.index(); i < seen.count; ++i) prefetch_line(seen.rows[i]);
   uint32_t evicted = 0;
   for (unsigned i = at_.index(); i < seen.count; ++i) {
     if (seen.is_marker(i) || evicts(*seen.rows[i])) evicted |= 1U << i;
   }
   // A copy brings a spilled leaf back to memory.
-  if (evicted == 0 && !seen.is(Piece::kSpilled)) return next != nullptr;
+  if (evicted == 0 && !seen.is(Piece::kSpilled)) return has_next;
   TreeNode& leaf = *own_path();
   for (unsigned i = leaf.count; i-- > 0;) {
     if ((evicted >> i & 1) == 0) continue;
@@ -302,7 +307,21 @@ bool Tree::sweep(std::string& hand, const std::function<bool(const Row&)>& evict
     leaf.remove(i);
   }
   rebalance();
-  return next != nullptr;
+  return has_next;
+}
+
+bool Tree::move_pieces(std::string& hand, const FunctionRef<bool(const Piece&)>& moves) {
+  const bool has_next = pass_leaf(hand);
+  if (moves(*at_.leaf())) own_path();
+  for (unsigned i = at_.index(); i < at_.leaf()->count; ++i) {
+    const Row& row = *at_.leaf()->rows[i];
+    if (at_.leaf()->is_marker(i) || !moves(row)) continue;
+    Row* const copy = new_row(0, row.key(), {}, row.value());
+    copy->set_used(row.was_used());
+    own_path()->rows[i] = copy;
+    heap_.retire(&row);
+  }
+  return has_next;
 }
 
 }  // namespace kvorum::storage

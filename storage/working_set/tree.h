@@ -67,8 +67,12 @@ class Tree {
   // Forgets the markers, and the rows that `evicts` selects, from `hand` to the end of its leaf.
   // Then `hand` is the beginning of the next leaf. False: there is none.
   bool sweep(std::string& hand, const std::function<bool(const Row&)>& evicts);
+  // The same walk, but copies the leaf and the rows that `moves` selects. Copies are no changes.
+  bool move_pieces(std::string& hand, const FunctionRef<bool(const Piece&)>& moves);
 
  private:
+  // Goes to `hand`, fetches the rest of its leaf, and sets `hand` to the next leaf if there is one.
+  bool pass_leaf(std::string& hand);
   bool is_before_next_leaf(std::string_view key) const;
   bool is_next(std::string_view key);
   TreeNode* own_path();

@@ -15,6 +15,8 @@ namespace {
 // What each commit tidies besides its own share: about 50 microseconds of each.
 constexpr size_t kTidiedLeaves = 32;
 constexpr size_t kTidiedPieces = 1024;
+// From one call of tidy() to the next.
+constexpr uint64_t kCalmCommitsMax = 64;
 // A commit sweeps a leaf for each so many bytes that it added, up to a few milliseconds of work.
 constexpr uint64_t kBytesPerSweptLeaf = 256;
 constexpr uint64_t kSweptLeavesMax = 4096;
@@ -46,7 +48,8 @@ WorkingSet::WorkingSet(WorkingSetOptions options, const AppliedState& state)
       versions_(heap_),
       draft_(heap_, options_.new_backing_reader(), roomy_bytes()),
       // The rest is for garbage, and for what a transaction adds.
-      eviction_(heap_, draft_, options_.bytes_max / 8 * 7) {
+      eviction_(heap_, draft_, options_.bytes_max / 8 * 7),
+      packing_(heap_, draft_, options_.holes) {
   publish(state);
 }
 
@@ -204,19 +207,26 @@ void WorkingSet::end_write_back() {
   frozen_ = {};
   versions_.free_kept_changes();
   eviction_.written_back();
+  packing_.written_back();
   commits_tidied_ = commits_;
   const bool wakes = publish(versions_.newest().state) && options_.wake;
   turn.unlock();
   if (wakes) options_.wake();
 }
 
-// While transactions come, they do this work. If it were done between them, each would have to wait
-// for a thread that may not be running.
+// While transactions come, they evict and free. If that were done between them, each would have to
+// wait for a thread that may not be running. Packing only goes on between a few of them.
 bool WorkingSet::tidy() {
   heap_.history_area().prepare();
   const std::unique_lock turn(turn_, std::try_to_lock);
-  if (!turn || std::exchange(commits_tidied_, commits_) != commits_) return false;
-  return tidy_step();
+  if (!turn) return false;
+  const uint64_t commits = commits_ - std::exchange(commits_tidied_, commits_);
+  if (commits == 0 && tidy_step()) return true;
+  if (commits > kCalmCommitsMax || eviction_.has_work() || !packing_.step(unwritten().bytes)) {
+    return false;
+  }
+  publish(versions_.newest().state);
+  return true;
 }
 
 bool WorkingSet::tidy_step() {

@@ -18,6 +18,7 @@
 #include "storage/working_set/backing.h"
 #include "storage/working_set/draft.h"
 #include "storage/working_set/eviction.h"
+#include "storage/working_set/packing.h"
 #include "storage/working_set/turn.h"
 #include "storage/working_set/versions.h"
 
@@ -36,6 +37,7 @@ struct WorkingSetOptions {
   // Called before a transaction if write-backs are behind. It waits for about so long, or until a
   // write-back has ended. Empty: transactions never wait.
   std::function<void(std::chrono::microseconds)> pause = {};
+  MemoryHoles holes = {};
 };
 
 class WorkingSet {
@@ -65,7 +67,7 @@ class WorkingSet {
   void suspend_pauses(bool suspended) { pauses_suspended_.store(suspended); }
   // A second budget for unwritten changes, since each may rewrite a page on the disk. Not 0.
   void limit_unwritten_rows(uint64_t rows) { rows_max_.store(rows); }
-  // Evicts and frees a little, as each commit does. True: call it again.
+  // Evicts and frees a little, as each commit does, or packs a few rows. True: call it again.
   bool tidy();
   // Forgets everything. `exchange` is called with the turn, and with a function that it must call
   // with the new state before anybody can read the new backing.
@@ -138,6 +140,7 @@ class WorkingSet {
   Versions versions_;
   Draft draft_;
   Eviction eviction_;
+  Packing packing_;
   Unwritten frozen_;             // of the running write-back
   uint64_t live_before_ = 0;     // PieceHeap::live_bytes() of the newest version
   uint64_t commits_ = 0;         // of transactions

@@ -12,7 +12,7 @@ endif()
 file(GLOB store_tests CONFIGURE_DEPENDS store/*.cc working_set/*.cc salvage/*.cc)
 kvorum_single_threaded(store_tests store store_elements store_history store_isolation
   store_new_history store_proposers store_rollback store_writer wt_reader model working_set
-  record_compression tree_node)
+  record_compression tree_node packing)
 set(seconds 3600)
 if(KVORUM_SANITIZE)
   set(seconds 1800)  # kvorum_test doubles it

@@ -5,10 +5,13 @@
 #include <jemalloc/jemalloc.h>
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdlib>
 #include <cstring>
+#include <random>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/lasting_memory.h"
@@ -36,6 +39,25 @@ class Allocator : public ::testing::Test {
 
   TempFolder folder_;
 };
+
+TEST(LastingMemory, HasFewHolesOnceTheBlocksAmongThemAreCopied) {
+  constexpr size_t kBlockBytes = 2560;
+  std::vector<void*> all(20'000);
+  for (void*& block : all) block = allocate_lasting(kBlockBytes);
+  std::vector<void*> kept;
+  for (size_t i = 0; i < all.size(); ++i) {
+    i % 2 == 0 ? kept.push_back(all[i]) : ::operator delete(all[i]);
+  }
+  const uint64_t kept_bytes = kept.size() * kBlockBytes;
+  EXPECT_GT(lasting_hole_bytes(), kept_bytes / 4 * 3);
+  std::ranges::shuffle(kept, std::mt19937(1));
+  for (void*& block : kept) {
+    if (lies_among_holes(block))
+      ::operator delete(std::exchange(block, allocate_lasting(kBlockBytes)));
+  }
+  EXPECT_LT(lasting_hole_bytes(), kept_bytes / 8);
+  for (void* block : kept) ::operator delete(block);
+}
 
 // The first allocation of the second thread creates the second arena.
 [[noreturn]] void exit_with_0_if_both_arenas_overflow() {

@@ -1,4 +1,4 @@
-// Random changes, rollbacks, reads and write-backs, also within each other, compared with a map.
+// Random changes, rollbacks, reads, write-backs and packing, also interleaved, compared with a map.
 // The budgets range from none, so that everything is evicted, to more than is ever needed.
 #include <random>
 
@@ -239,6 +239,9 @@ class WorkingSetModel : public WorkingSetTest, public testing::WithParamInterfac
 
 TEST_P(WorkingSetModel, AgreesWithAMap) {
   constexpr std::array<uint64_t, 4> kBudgets = {0, 30'000, 150'000, 1 << 30};
+  uint64_t hole_bytes = 0;
+  holes_ = {[&hole_bytes] { return hole_bytes += 1 << 30; },
+            [this](const void*) { return below(2) == 0; }};
   open(kBudgets[GetParam() / 2 % kBudgets.size()]);
   begin_to_follow();
   backing_.set_before_step([this] {
@@ -258,6 +261,7 @@ TEST_P(WorkingSetModel, AgreesWithAMap) {
       set_->tidy();
     } else if (choice < 99) {
       write_back();
+      for (size_t left = below(8); left > 0; --left) set_->tidy();
     } else {
       views_.clear();
       open(kBudgets[below(kBudgets.size())]);

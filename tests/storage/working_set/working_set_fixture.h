@@ -22,12 +22,12 @@ class WorkingSetTest : public testing::Test {
     writer_.reset();
     set_.reset();
     set_ = std::make_unique<WorkingSet>(
-        WorkingSetOptions{
-            .bytes_max = bytes_max,
-            .spill_folder = folder_.path(""),
-            .spill_after_bytes = spill_after_bytes,
-            .new_backing_reader = [this] { return backing_.new_reader(); },
-            .fetch = [this](auto keys) { fetched_.assign(keys.begin(), keys.end()); }},
+        WorkingSetOptions{.bytes_max = bytes_max,
+                          .spill_folder = folder_.path(""),
+                          .spill_after_bytes = spill_after_bytes,
+                          .new_backing_reader = [this] { return backing_.new_reader(); },
+                          .fetch = [this](auto keys) { fetched_.assign(keys.begin(), keys.end()); },
+                          .holes = holes_},
         backing_.content().state);
     writer_ = set_->new_writer();
     reader_ = set_->new_reader();
@@ -47,6 +47,7 @@ class WorkingSetTest : public testing::Test {
   StoreFolder folder_{new_folder_in(testing::TempDir())};
   MapBacking backing_;
   std::vector<std::string> fetched_;  // by the last call
+  MemoryHoles holes_;                 // for the next open()
   std::unique_ptr<WorkingSet> set_;
   std::unique_ptr<Writer> writer_;
   std::unique_ptr<Reader> reader_;
