@@ -36,7 +36,7 @@ TEST(Crc32c, GivesThePublishedValues) {
 
 TEST(Crc32c, IsTheSameWithAndWithoutTheInstruction) {
   std::mt19937 random(1);
-  std::string bytes(300, '\0');
+  std::string bytes(2500, '\0');
   for (char& byte : bytes) byte = static_cast<char>(random());
   for (size_t offset = 0; offset < 9; ++offset) {
     for (size_t size = 0; offset + size <= bytes.size(); size += 7) {
