@@ -271,9 +271,12 @@ bool BatchReader::next(BatchItem& item) {
       ok_ = read_args(command->args);
       break;
     }
-    case kKindTransaction:
-      ok_ = read_transaction(item.emplace<BatchTransaction>());
+    case kKindTransaction: {
+      auto* transaction = std::get_if<BatchTransaction>(&item);
+      if (transaction == nullptr) transaction = &item.emplace<BatchTransaction>();
+      ok_ = read_transaction(*transaction);
       break;
+    }
     case kKindExpireDue:
       item.emplace<BatchExpireDue>().most = reader_.varint();
       ok_ = reader_.ok();
@@ -318,7 +321,9 @@ bool BatchReader::read_args(std::vector<std::string_view>& args) {
   return reader_.ok();
 }
 
+// Reuses the memory that `transaction` has.
 bool BatchReader::read_transaction(BatchTransaction& transaction) {
+  transaction.watches.clear();
   const uint64_t watches = reader_.varint();
   if (!fits(watches)) return false;
   for (uint64_t i = 0; i < watches; ++i) {
@@ -333,8 +338,10 @@ bool BatchReader::read_transaction(BatchTransaction& transaction) {
   const uint64_t commands = reader_.varint();
   if (!fits(commands)) return false;
   for (uint64_t i = 0; i < commands; ++i) {
-    if (!read_args(transaction.commands.emplace_back())) return false;
+    if (i == transaction.commands.size()) transaction.commands.emplace_back();
+    if (!read_args(transaction.commands[i])) return false;
   }
+  transaction.commands.resize(commands);
   return reader_.ok();
 }
 

@@ -22,6 +22,20 @@ std::string sample_batch() {
   return data;
 }
 
+TEST(Batch, LeavesNothingOfALongerTransactionInTheItem) {
+  using Commands = std::vector<std::vector<std::string>>;
+  BatchBuilder builder;
+  builder.add_transaction(std::vector<Watched>{{"w", {}}},
+                          Commands{{"SET", "a", "1"}, {"DEL", "b"}});
+  builder.add_transaction({}, Commands{{"INCR", "c"}});
+  const std::string data = builder.take();
+  BatchReader reader(data);
+  BatchItem item;
+  ASSERT_TRUE(reader.next(item) && reader.next(item));
+  EXPECT_TRUE(std::get<BatchTransaction>(item).watches.empty());
+  EXPECT_EQ(std::get<BatchTransaction>(item).commands, (std::vector<Views>{{"INCR", "c"}}));
+}
+
 TEST(Batch, ReadsBackWhatWasAdded) {
   const std::string data = sample_batch();
   BatchReader reader(data);
