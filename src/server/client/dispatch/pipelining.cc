@@ -9,6 +9,7 @@
 #include "server/client/read_rules.h"
 #include "server/client/waiting/blocked_writes.h"
 #include "state/collection/stored.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 
@@ -28,6 +29,17 @@ constexpr uint64_t kLoopRidingBytesMax = 32 << 20;
 uint64_t growth_of(const Session& session) {
   const PipelineState& pipeline = session.pipeline;
   return pipeline.growth_request >= session.requests.first() ? pipeline.growth_bytes : 0;
+}
+
+// The reply to a GET is about as long as its value, which need not be copied to find that out.
+std::optional<size_t> plain_value_bytes(command::Keyspace& keys, const Call& call) {
+  if (call.spec->name != "get") return std::nullopt;
+  keys.select(command::split_key(call.args[0]).database);
+  const std::optional<storage::Record> record = keys.find_stored(call.args[1]);
+  if (!record) return 0;
+  const bool is_plain = record->header.type == storage::ValueType::kString &&
+                        record->value.size() < kRiderReplyBytesMax / 2;
+  return is_plain ? std::optional(record->value.size()) : std::nullopt;
 }
 
 }  // namespace
@@ -152,7 +164,9 @@ std::optional<uint64_t> Pipelining::weigh(Session& session, std::span<const Call
       if (!command::admissible(*call.spec, call.args, limits.arguments(), reply)) reply.leave_out();
       if (reply.incomplete()) break;
       for (const std::string_view arg : call.args) weight += arg.size() + 1;
-      command::run_read(command::read_of(*call.spec), keys, call.args, reply);
+      const std::optional<size_t> bytes = plain_value_bytes(keys, call);
+      weight += bytes.value_or(0);
+      if (!bytes) command::run_read(command::read_of(*call.spec), keys, call.args, reply);
     }
     weight -= keys.steps_left();
   });
