@@ -150,9 +150,14 @@ class PosixFile final : public File {
     if (!std::exchange(syncing_, false)) return sync_data();
     const int64_t result = async_sync_.finish();
     const std::string_view blocks = std::exchange(direct_blocks_, {});
-    if (result < 0) return failed("fdatasync", path_, static_cast<int>(-result));
     if (std::cmp_equal(result, blocks.size())) return {};
-    // Like any write, it may end early. An ordinary one completes it, or finds the reason.
+    const bool is_refused = !blocks.empty() && (result == -EINVAL || result == -EAGAIN);
+    if (result < 0 && !is_refused) {
+      return failed(blocks.empty() ? "fdatasync" : "write and fdatasync", path_,
+                    static_cast<int>(-result));
+    }
+    if (is_refused) ::close(*std::exchange(direct_descriptor_, -1));
+    // Like any write, it may also end early. An ordinary one completes it, or finds the reason.
     return write(direct_offset_, blocks).and_then([this] { return sync_data(); });
   }
 

@@ -19,12 +19,12 @@ using wal::FrameBuilder;
 using wal::kSectorBytes;
 using wal::Segment;
 
-// Space is filled with zeros ahead of frames up to this size, for so many more of them. Syncing
-// blocks that were written before is cheaper, because the file system has no metadata to write. For
-// large frames this does not pay off: their space would be written twice.
+// Space is filled with zeros ahead of frames up to this size. Syncing blocks that were written
+// before is cheaper, because the file system has no metadata to write. For large frames this does
+// not pay off: their space would be written twice.
 constexpr uint64_t kZeroedFrameMax = 16 << 10;
-constexpr uint64_t kZeroedFrames = 16;
-constexpr uint64_t kZerosAheadMin = 64 << 10;
+// That delays one in 512 single writes, by about as long as a few syncs take.
+constexpr uint64_t kZerosAhead = 256 << 10;
 // Size of a segment that is created while the disk is low on space, or the log is at rest.
 constexpr uint64_t kSegmentBytesLow = 1 << 20;
 // A larger share could make the disk low for as long as the segment lasts.
@@ -175,8 +175,7 @@ class SegmentedWal final : public Wal {
   // Up to where zeros should follow the frame, which ends at `end`.
   uint64_t end_of_zeros(uint64_t end) const {
     if (end <= written_ || frame_.disk_bytes() > kZeroedFrameMax) return end;
-    const uint64_t ahead = std::max(kZeroedFrames * frame_.disk_bytes(), kZerosAheadMin);
-    return std::min(end + ahead, newest_.file_bytes);
+    return std::min(end + kZerosAhead, newest_.file_bytes);
   }
 
   Result<AppendOutcome> write_frame() {

@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "storage/files/block_buffer.h"
 #include "storage/wal/wal_tail.h"
 #include "tests/storage/fault_file_system.h"
 #include "tests/storage/wal/wal_testing.h"
@@ -31,7 +32,8 @@ class FileSystemTest : public ::testing::TestWithParam<bool> {
       root_ = ".";
       return;
     }
-    std::string pattern = ::testing::TempDir() + "kvorum_files_XXXXXX";
+    // The usual folder may be in memory, where nothing is written directly.
+    std::string pattern = "/var/tmp/kvorum_files_XXXXXX";
     ASSERT_NE(::mkdtemp(pattern.data()), nullptr);
     root_ = pattern;
     files_ = make_posix_file_system();
@@ -159,6 +161,22 @@ TEST_P(FileSystemTest, ShowsEachFrameToAReaderOfTheLog) {
     ASSERT_TRUE(read.value_or(false) && found == entry->data) << i;
     last = entry->id;
   }
+}
+
+// The kernel refuses memory that is not aligned, but only says so in the write's outcome.
+TEST(PosixFileSystem, CompletesADirectWriteThatTheKernelRefuses) {
+  std::string pattern = "/var/tmp/kvorum_files_XXXXXX";
+  ASSERT_NE(::mkdtemp(pattern.data()), nullptr);
+  auto files = make_posix_file_system();
+  const std::unique_ptr<File> file = files->open(pattern + "/a", Mode::kCreateNew).value();
+  std::filesystem::remove_all(pattern);
+  ASSERT_TRUE(file->allocate(kDiskBlockBytes));
+  const std::string memory(kDiskBlockBytes + 1, 'x');
+  const std::string_view block = std::string_view(memory).substr(1);
+  ASSERT_TRUE(file->begin_direct_write(0, block) || file->write(0, block));
+  EXPECT_TRUE(file->finish_sync_data());
+  EXPECT_EQ(file->read(0, kDiskBlockBytes).value(), block);
+  EXPECT_FALSE(file->writes_directly());
 }
 
 TEST(PosixFileSystem, WriteThatCantBeFinishedIsAnError) {
