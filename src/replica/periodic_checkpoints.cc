@@ -40,7 +40,7 @@ bool PeriodicCheckpoints::due(const Config::Storage& options) const {
 uint64_t PeriodicCheckpoints::log_bytes_max(const Config::Storage& options) const {
   uint64_t bytes = options.checkpoint_log_bytes;
   const Monotonic interval = std::chrono::seconds(options.checkpoint_interval_s);
-  if (clock_.monotonic() - busy_at_ >= interval / kRestsPerInterval) {
+  if (busy_at_ > asked_at_ && clock_.monotonic() - busy_at_ >= interval / kRestsPerInterval) {
     bytes = std::min(bytes, std::max(bytes / 16, state_.store_file_bytes.load() / 32));
   }
   return std::min(bytes, std::max(state_.disk_room_bytes.load() / 8, kLogBytesOnAnyDisk));
