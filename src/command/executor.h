@@ -126,6 +126,8 @@ class Executor {
     expired_ = 0;
     messages_.clear();
   }
+  // After a rollback, if other entries may take the place of those that were executed.
+  void forget_abandoned() { abandoned_.clear(); }
   // What scripts have published. Call this after every commit.
   std::vector<ScriptMessage> take_messages() { return std::exchange(messages_, {}); }
   // Whether users may have changed since the last call.

@@ -521,6 +521,7 @@ void Node::look_after_disk() {
 void Node::shut_down() {
   notify_service_manager("STOPPING=1");
   disk_.begin_to_stop();
+  applier_->end_early_execution();
   tick_timer_.reset();
   // The applier may be waiting for a write-back that has no room.
   if (gives_up_store()) state_.additions_stop.store(true);
@@ -547,7 +548,6 @@ void Node::shut_down() {
   replay_reader_.reset();
   if (!ready_.load()) state_.loading.abandon();
   write_host_.stop();
-  applier_->take_back_early();
   if (noting_level_.valid()) noting_level_.wait();
   save_feature_level();
   if (shutdown_mode_.load() == ShutdownMode::kCheckpoint && !begins_again()) {

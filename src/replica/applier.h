@@ -56,13 +56,15 @@ class Applier final : public Stage {
 
   // Early execution (applier_early.cc). Allow it before the first entry is posted, and only if the
   // store's views show nothing of an open transaction.
-  void allow_early_execution() { executes_early_ = true; }
+  void allow_early_execution() { executes_early_.store(true); }
+  // For any thread, before the ticks end. Others may be waiting for the open transaction.
+  void end_early_execution();
   // For the raft stage: this entry is likely to be committed next.
   void post_proposed(CommittedEntry proposed);
   // For the raft stage. An early execution that has lasted for a whole tick is rolled back.
   void tick();
-  // For the thread that runs this stage, or once that has ended. An entry that is taken back is
-  // executed as usual when its turn comes.
+  // For the thread that runs this stage. An entry that is taken back is executed as usual when its
+  // turn comes.
   bool has_executed_early() const { return early_.has_value(); }
   void take_back_early();
 
@@ -187,7 +189,7 @@ class Applier final : public Stage {
   std::atomic<int> checks_{0};   // checks whose view is still open
   bool skipped_enough_ = false;  // see NodeState::rebuild_log_bytes
   raft::EntryId last_recovered_;
-  bool executes_early_ = false;
+  std::atomic<bool> executes_early_{false};
   std::optional<Early> early_;
   std::atomic<uint64_t> early_index_{0};  // of early_; 0: none
   uint64_t early_index_at_tick_ = 0;      // belongs to the raft stage

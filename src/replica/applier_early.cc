@@ -15,7 +15,11 @@ constexpr uint64_t kFewWrites = 16;
 }  // namespace
 
 void Applier::post_proposed(CommittedEntry proposed) {
-  if (executes_early_) post(Proposed{std::move(proposed)});
+  if (executes_early_.load()) post(Proposed{std::move(proposed)});
+}
+
+void Applier::end_early_execution() {
+  if (executes_early_.exchange(false)) post(Overdue{});
 }
 
 // An open transaction keeps write-backs out, so it does not wait long for its commit.
@@ -26,6 +30,7 @@ void Applier::tick() {
 
 // With many writes, a brief transaction saves more than this would, but cannot be rolled back.
 bool Applier::may_execute_early(const CommittedEntry& proposed) {
+  if (!executes_early_.load()) return false;
   const raft::Index index = proposed.entry->id.index;
   const bool has_few_writes = command::BatchReader(proposed.entry->data).items() <= kFewWrites;
   const bool possible = !early_ && index.value() == state_.applied_index.load() + 1 && quick() &&
@@ -66,6 +71,7 @@ void Applier::take_back_early() {
   if (!early_) return;
   early_->transaction->rollback();
   take_back(early_->before, early_->round.live.events);
+  executor_.forget_abandoned();
   early_from_ = early_->proposed.entry->id.index + kEarlyPauseEntries;
   end_early();
 }

@@ -120,7 +120,7 @@ void LogWriter::write() {
   unwritten_.clear();
   // If there is nothing else to do, and this thread may wait, a plain sync is faster.
   const bool idle = applier_->idle();
-  if (idle && !quick()) return finish();
+  if (idle && !quick() && !applier_->has_executed_early()) return finish();
   wal_->begin_sync();
   if (!idle || !finish_soon()) mailbox_.post(Finish{});
 }
@@ -189,9 +189,10 @@ void LogWriter::compact(raft::Index index) {
   };
   const uint64_t needed = state_.catch_up_index.load();
   const uint64_t room = state_.refuses_writes() ? 0 : state_.disk_free_bytes.load() / 2;
+  // On a small disk, checkpoints follow each other so closely that even a quick archive is behind.
+  const uint64_t spare = state_.short_of_disk() ? state_.disk_room_bytes.load() / 4 : room;
   std::array claims{
-      Claim{state_.archived_index.load(),
-            state_.short_of_disk() ? 0 : state_.archive_log_bytes.load()},
+      Claim{state_.archived_index.load(), std::min(state_.archive_log_bytes.load(), spare)},
       Claim{needed != 0 ? needed - 1 : index.value(), state_.catch_up_log_bytes.load()}};
   if (claims[1].after < claims[0].after) std::swap(claims[0], claims[1]);
   for (const Claim& claim : claims) {

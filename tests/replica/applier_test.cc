@@ -56,12 +56,14 @@ class EventfulClock final : public Clock {
   explicit EventfulClock(NodeState& state) : state_(state) {}
   Monotonic monotonic() const override {
     if (begins_at_look > 0 && --begins_at_look == 0) state_.interest.add_all();
-    return Monotonic(0);
+    return now += step;
   }
   UnixMillis wall_ms() const override { return 1; }
   uint64_t wall_us() const override { return 1000; }
 
   mutable int begins_at_look = 0;
+  Monotonic step{0};  // from look to look
+  mutable Monotonic now{0};
 
  private:
   NodeState& state_;
@@ -360,6 +362,41 @@ TEST_F(EarlyExecution, IsRepeatedIfTheCommitComesLate) {
   ASSERT_FALSE(executes_early(increment(1, 2, "n"))) << "the next may be late too";
   EXPECT_EQ(run("INCR n"), "2");
   EXPECT_EQ(listener_.replies, one_reply_);
+}
+
+TEST_F(EarlyExecution, LetsACheckpointThroughWhenTheNodeStops) {
+  ASSERT_TRUE(executes_early(logged_));
+  applier_.end_early_execution();
+  applier_.drain();
+  ASSERT_FALSE(applier_.has_executed_early());
+  EXPECT_TRUE(store_.get().checkpoint());
+  expect_nothing_shown();
+}
+
+TEST_F(EarlyExecution, DoesNotBeginAfterTheNodeHasBegunToStop) {
+  applier_.post_proposed(logged_);
+  applier_.end_early_execution();
+  applier_.drain();
+  EXPECT_FALSE(applier_.has_executed_early());
+}
+
+TEST_F(EarlyExecution, IsTakenBackBeforeTheLogWaitsForASlowDisk) {
+  const auto persist = [this](const CommittedEntry& committed) {
+    raft::PersistRequest request;
+    request.entries = {committed.entry};
+    log_writer_->post_persist(std::move(request));
+    while (log_writer_->drain()) {
+    }
+  };
+  clock_.step = std::chrono::milliseconds(10);
+  persist(logged_);
+  clock_.step = {};
+  ASSERT_FALSE(log_writer_->quick());
+  ASSERT_TRUE(executes_early(logged_));
+  files_.stall_syncs();
+  persist(increment(1, 2, "n"));
+  EXPECT_EQ(state_.wal_syncs.load(), 2U);
+  EXPECT_FALSE(applier_.has_executed_early());
 }
 
 TEST_F(EarlyExecution, LeavesNoTraceIfAnotherEntryTakesItsPlace) {

@@ -100,6 +100,27 @@ TEST_F(LogWriterFixture, LetsTheApplierWorkWhileTheDiskSyncs) {
   EXPECT_FALSE(writer->drain());
 }
 
+TEST_F(LogWriterFixture, KeepsALittleLogForTheArchiveOnATightDisk) {
+  open();
+  for (uint64_t i = 1; i <= 8; ++i) {
+    writer->post_persist(entries(i, i, kSegmentBytes / 2));
+    writer->drain();
+  }
+  const uint64_t bytes = state.wal_bytes.load();
+  state.archived_index.store(1);
+  state.archive_log_bytes.store(1 << 30);
+  state.disk_free_bytes.store(1 << 30);
+  state.disk_tight.store(true);
+  const auto compact_with_room = [this](uint64_t room) {
+    state.disk_room_bytes.store(room);
+    writer->post_compact(raft::Index(8));
+    writer->drain();
+    return state.wal_bytes.load();
+  };
+  EXPECT_GT(compact_with_room(4 * bytes), bytes / 4 * 3);
+  EXPECT_LT(compact_with_room(bytes), bytes / 4);
+}
+
 TEST_F(LogWriterFixture, FinishesASyncWithNothingElseToDo) {
   open();
   post_apply();

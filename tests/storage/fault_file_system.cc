@@ -133,6 +133,9 @@ class FaultFile final : public File {
     return begun;
   }
 
+  bool begin_sync_data() override { return is_stalled_ = files_.stalls_syncs_; }
+  bool sync_ends_within(std::chrono::milliseconds) override { return !is_stalled_; }
+
   bool writes_directly() override { return files_.writes_directly_; }
 
   bool begin_direct_write(uint64_t offset, std::string_view blocks) override {
@@ -147,6 +150,7 @@ class FaultFile final : public File {
 
   // The blocks are read as late as possible.
   IoStatus finish_sync_data() override {
+    is_stalled_ = false;
     const std::string_view blocks = std::exchange(direct_blocks_, {});
     const IoStatus written = blocks.empty() ? IoStatus() : write(direct_offset_, blocks);
     return written ? sync_data() : written;
@@ -172,6 +176,7 @@ class FaultFile final : public File {
   const FaultFileSystem::InodePtr inode_;
   const std::string path_;
   const uint64_t generation_;
+  bool is_stalled_ = false;
   uint64_t direct_offset_ = 0;
   std::string_view direct_blocks_;
 };

@@ -47,6 +47,8 @@ class FaultFileSystem final : public FileSystem {
   // has written the first half of its sectors. After a failed sync, the data can still be read, but
   // it is lost at a power cut, and no later sync saves it.
   void fail(Operation operation, uint64_t nth, int number);
+  // From now on, no sync in the background ends before somebody waits for it without a limit.
+  void stall_syncs() { stalls_syncs_ = true; }
   // Growing files beyond this total size fails with ENOSPC.
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
   // After this many more changing operations everything fails, until crash() or restart().
@@ -96,6 +98,7 @@ class FaultFileSystem final : public FileSystem {
   std::array<std::vector<PlannedFailure>, kOperations> failures_;
   std::array<uint64_t, kOperations> counts_{};
   bool writes_directly_ = false;
+  bool stalls_syncs_ = false;
   uint64_t operations_ = 0;
   uint64_t operations_left_ = UINT64_MAX;
   uint64_t capacity_ = UINT64_MAX;
