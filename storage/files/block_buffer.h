@@ -31,7 +31,7 @@ class BlockBuffer {
   }
 
  private:
-  static constexpr size_t kSmallBytes = 128 << 10;
+  static constexpr size_t kSmallBytes = 288 << 10;  // for a small frame and its zeros
   static constexpr size_t kLargePageBytes = 2 << 20;
 
   struct Free {
