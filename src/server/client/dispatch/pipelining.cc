@@ -32,14 +32,15 @@ uint64_t growth_of(const Session& session) {
 }
 
 // The reply to a GET is about as long as its value, which need not be copied to find that out.
-std::optional<size_t> plain_value_bytes(command::Keyspace& keys, const Call& call) {
+std::optional<size_t> get_reply_bytes(command::Keyspace& keys, const Call& call) {
+  constexpr size_t kFramingBytes = 16;
   if (call.spec->name != "get") return std::nullopt;
   keys.select(command::split_key(call.args[0]).database);
   const std::optional<storage::Record> record = keys.find_stored(call.args[1]);
-  if (!record) return 0;
+  if (!record) return kFramingBytes;
   const bool is_plain = record->header.type == storage::ValueType::kString &&
                         record->value.size() < kRiderReplyBytesMax / 2;
-  return is_plain ? std::optional(record->value.size()) : std::nullopt;
+  return is_plain ? std::optional(record->value.size() + kFramingBytes) : std::nullopt;
 }
 
 }  // namespace
@@ -164,7 +165,7 @@ std::optional<uint64_t> Pipelining::weigh(Session& session, std::span<const Call
       if (!command::admissible(*call.spec, call.args, limits.arguments(), reply)) reply.leave_out();
       if (reply.incomplete()) break;
       for (const std::string_view arg : call.args) weight += arg.size() + 1;
-      const std::optional<size_t> bytes = plain_value_bytes(keys, call);
+      const auto bytes = calls.size() == 1 ? get_reply_bytes(keys, call) : std::nullopt;
       weight += bytes.value_or(0);
       if (!bytes) command::run_read(command::read_of(*call.spec), keys, call.args, reply);
     }
