@@ -166,6 +166,14 @@ class Level0(UpgradeCase):
             self.assertIn(b"index", client.call("RAFT", "CHECK"))
 
 
+class NewStore(unittest.TestCase):
+    def test_has_blocks_that_version_1_0_can_salvage_while_the_level_is_held(self):
+        for options, has_small_blocks in ((HOLD, False), ([], True)):
+            with Cluster(1, options, proxied=False) as cluster:
+                metadata = (cluster.nodes[0].folder / "data/store/WiredTiger.wt").read_bytes()
+                self.assertEqual(b"allocation_size=512," in metadata, has_small_blocks)
+
+
 class Level3(UpgradeCase):
     KEYS, EVENTS = 27, 31
 
