@@ -12,6 +12,14 @@ constexpr size_t kPackedBytesMax = 128 << 10;
 
 }  // namespace
 
+// A burst has made new holes behind the hand, so the pass begins again.
+void Packing::written_back(uint64_t bytes) {
+  is_judged_ = !holes_.bytes;
+  if (!is_burst(bytes)) return;
+  table_.reset();
+  hand_.clear();
+}
+
 bool Packing::step(uint64_t unwritten_bytes) {
   if ((is_judged_ && !table_) || !is_calm(unwritten_bytes)) return false;
   if (!std::exchange(is_judged_, true) && !table_ && is_worthwhile()) table_ = Table::kKeys;
@@ -24,8 +32,7 @@ bool Packing::step(uint64_t unwritten_bytes) {
 // Further writes would fill the holes anyway. And while a view holds the old rows, each copy only
 // takes more memory.
 bool Packing::is_calm(uint64_t unwritten_bytes) const {
-  return unwritten_bytes <= heap_.live_bytes() / 32 &&
-         heap_.bytes() - heap_.live_bytes() <= kCalmGarbageBytesMax;
+  return !is_burst(unwritten_bytes) && heap_.bytes() - heap_.live_bytes() <= kCalmGarbageBytesMax;
 }
 
 bool Packing::is_worthwhile() {

@@ -25,12 +25,13 @@ class Packing {
   Packing(PieceHeap& heap, Draft& draft, MemoryHoles holes)
       : heap_(heap), draft_(draft), holes_(std::move(holes)) {}
 
-  // Call this after each write-back. Only rows that the backing has are moved.
-  void written_back() { is_judged_ = !holes_.bytes; }
+  // Call this after each write-back, with its amount. Only rows that the backing has are moved.
+  void written_back(uint64_t bytes);
   // Does a fraction of a millisecond's work. False: there is none now. True: publish the draft.
   bool step(uint64_t unwritten_bytes);
 
  private:
+  bool is_burst(uint64_t changed_bytes) const { return changed_bytes > heap_.live_bytes() / 32; }
   bool is_calm(uint64_t unwritten_bytes) const;
   bool is_worthwhile();
   void move_some();

@@ -204,10 +204,9 @@ void WorkingSet::freeze() {
 void WorkingSet::end_write_back() {
   std::unique_lock turn(turn_);
   draft_.finish_write_back();
-  frozen_ = {};
+  packing_.written_back(std::exchange(frozen_, {}).bytes);
   versions_.free_kept_changes();
   eviction_.written_back();
-  packing_.written_back();
   commits_tidied_ = commits_;
   const bool wakes = publish(versions_.newest().state) && options_.wake;
   turn.unlock();

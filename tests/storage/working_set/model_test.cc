@@ -247,6 +247,7 @@ TEST_P(WorkingSetModel, AgreesWithAMap) {
   backing_.set_before_step([this] {
     if (below(4) == 0) below(2) == 0 ? transact() : read();
     if (below(16) == 0) set_->cut_changes();
+    if (below(16) == 0) set_->tidy();
   });
   const int steps = scaled(kSanitized ? 400 : 2000, 150, 80);
   for (int step = 0; step < steps && !HasFailure(); ++step) {

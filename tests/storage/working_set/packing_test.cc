@@ -74,6 +74,27 @@ TEST_F(RowPacking, LeavesAChangeForTheNextWriteBack) {
   EXPECT_EQ(backing_.rows_written(), uint64_t{kRows + 1});
 }
 
+TEST_F(RowPacking, LeavesAChangeThatIsBeingWrittenBack) {
+  set_->write_back(backing_);
+  put(1, 'b');
+  const void* const changed = address_of(0);
+  scattered_.insert(changed);
+  set_->begin_write_back();
+  tidy();
+  EXPECT_GT(questions_, 0U);
+  EXPECT_EQ(address_of(0), changed);
+}
+
+TEST_F(RowPacking, BeginsAgainAfterAnotherBurst) {
+  set_->write_back(backing_);
+  while (scattered_.size() > kRows / 2) ASSERT_TRUE(set_->tidy());
+  put(kRows / 4, 'b');
+  const void* const behind_the_hand = address_of(0);
+  scattered_.insert(behind_the_hand);
+  write_back_and_tidy();
+  EXPECT_FALSE(scattered_.contains(behind_the_hand));
+}
+
 TEST_F(RowPacking, WaitsForTheEndOfABurst) {
   set_->write_back(backing_);
   put(kRows / 4, 'b');
