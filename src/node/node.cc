@@ -508,7 +508,7 @@ void Node::look_after_disk() {
   // No checkpoint while the data must be replaced, because the log has to reach back to the
   // snapshot that replaces them.
   if (state_.rebuild_from.load() == 0) checkpoints_.look(options, *store_, *snapshotter_);
-  reclaimer_.look(stats, *snapshotter_);
+  reclaimer_.look(stats, checkpoints_.busy_at(), *snapshotter_);
   archive_feed_->look();
   scrubber_->set_options(options);
   look_for_recovery();

@@ -25,6 +25,8 @@ class PeriodicCheckpoints {
 
   // Called regularly.
   void look(const Config::Storage& options, storage::Store& store, Snapshotter& snapshotter);
+  // When a burst of writes was last seen.
+  Monotonic busy_at() const { return busy_at_; }
 
  private:
   void extend_redo(storage::Store& store);

@@ -34,9 +34,10 @@ bool is_sparse(const storage::StoreStats& stats) {
 
 }  // namespace
 
-void SpaceReclaimer::look(const storage::StoreStats& stats, Snapshotter& snapshotter) {
+void SpaceReclaimer::look(const storage::StoreStats& stats, Monotonic busy_at,
+                          Snapshotter& snapshotter) {
   limit_history(stats);
-  if (!compaction_due(stats) || snapshotter.busy() || running_.exchange(true)) return;
+  if (!compaction_due(stats, busy_at) || snapshotter.busy() || running_.exchange(true)) return;
   asked_at_ = clock_.monotonic();
   asked_index_ = state_.applied_index.load();
   snapshotter.post_compaction([this](bool more) {
@@ -45,7 +46,7 @@ void SpaceReclaimer::look(const storage::StoreStats& stats, Snapshotter& snapsho
   });
 }
 
-bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats) {
+bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats, Monotonic busy_at) {
   const Monotonic now = clock_.monotonic();
   const uint64_t revision = state_.revision.load();
   if (std::exchange(revision_, revision) != revision) changed_at_ = now;
@@ -60,11 +61,13 @@ bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats) {
   const bool is_awaited = state_.leader.load() && state_.space.lacking_elsewhere() > 0 &&
                           stats.file_bytes_reusable >= kWorthwhileBytes;
   if (is_sparse(stats) || is_awaited) return paused >= kPauseWhileSparse;
-  // Entries that change no data, such as comparisons of the members, make no compaction due.
-  const bool changed = changed_at_ >= asked_at_ || unfinished_.load();
+  const auto has_rested = [&](Monotonic since, Monotonic quiet) {
+    return (since >= asked_at_ || unfinished_.load()) && now - since >= quiet;
+  };
   const bool gains_much = stats.file_bytes_reusable >= std::max(stats.file_bytes / 4, kMuchBytes);
-  return changed && now - changed_at_ >= (gains_much ? kQuietAfterBurst : kQuiet) &&
-         paused >= kQuiet;
+  // Entries that change no data, such as comparisons of the members, make no compaction due.
+  return paused >= kQuiet &&
+         (has_rested(changed_at_, kQuiet) || (gains_much && has_rested(busy_at, kQuietAfterBurst)));
 }
 
 // The history keeps the values of removed keys, and no command removes it. So it stops growing on a

@@ -1,8 +1,8 @@
 // SpaceReclaimer: gives the disk the space that the store no longer needs. Removed rows and
 // checkpoints leave free space within the store's files, which only a compaction returns. It has
-// the snapshotter compact them when its disk or a voter's is low, when most of them is free, and
-// when clients have changed nothing for a while. If the event history fills the disk, it has that
-// shortened. Owned by the control loop.
+// the snapshotter compact them when its disk or a voter's is low, when most of them is free, after
+// a burst of writes, and when clients have changed nothing for a while. If the event history fills
+// the disk, it has that shortened. Owned by the control loop.
 #pragma once
 
 #include <atomic>
@@ -21,11 +21,11 @@ class SpaceReclaimer {
  public:
   SpaceReclaimer(const Clock& clock, NodeState& state) : clock_(clock), state_(state) {}
 
-  // Called regularly.
-  void look(const storage::StoreStats& stats, Snapshotter& snapshotter);
+  // Called regularly. `busy_at`: see PeriodicCheckpoints.
+  void look(const storage::StoreStats& stats, Monotonic busy_at, Snapshotter& snapshotter);
 
  private:
-  bool compaction_due(const storage::StoreStats& stats);
+  bool compaction_due(const storage::StoreStats& stats, Monotonic busy_at);
   void limit_history(const storage::StoreStats& stats);
 
   const Clock& clock_;

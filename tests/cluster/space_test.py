@@ -214,6 +214,7 @@ class Directed(unittest.TestCase):
                 self.assertEqual(set(pipeline(node, writes)), {"OK"})
 
             def has_settled():
+                node.call("INCR", "trickle")
                 return shutil.disk_usage(node.folder).used < history_bytes(node) + 100 * MIB
 
             # Sooner than the periodic checkpoint.
