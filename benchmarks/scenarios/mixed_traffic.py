@@ -12,6 +12,7 @@ LARGE_VALUES = 500
 PLAYERS = 200_000
 PLACES = 100_000
 PEER_READ_BYTES = 16 * 1024
+WAITAOF_CONNECTIONS_MIN = 10
 
 
 @dataclasses.dataclass(frozen=True)
@@ -24,6 +25,10 @@ class Mix:
     fills: list[Fill]
     keys: int = KEYS
     ioredis: bool = False
+
+    def suits_waitaof(self) -> bool:
+        """A peer stalls whenever all of its connections wait, as a few of them mostly do."""
+        return self.connections >= WAITAOF_CONNECTIONS_MIN
 
     def with_waitaof(self) -> "Mix":
         """Waits after each step until the master and a replica have synced."""

@@ -50,11 +50,11 @@ class Mixed(unittest.TestCase):
 
     def test_waitaof_keeps_the_steps_in_flight_unless_they_are_large(self):
         for name, mix in MIXES.items():
-            if mix.connections == 1:
+            if not mix.suits_waitaof():
                 continue
             both = (mix, mix.with_waitaof())
             plain, waiting = (each.in_flight / len(steps.commands(each.step)) for each in both)
-            self.assertEqual(waiting, 1 if name in ("set-4k", "pages") else plain, name)
+            self.assertEqual(waiting, 1 if name == "set-4k" else plain, name)
 
     def test_a_follower_on_a_slow_disk_is_compared_with_a_peer(self):
         harness.require_program("redis-server")
