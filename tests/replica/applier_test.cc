@@ -87,6 +87,7 @@ class ApplierTest : public ::testing::Test {
         std::make_unique<RaftStage>(raft::Core(options, nothing), replica::Incarnation{1, 0},
                                     RaftStageOptions{}, clock_, state_, listener_, peers_, waker_);
     applier_.attach(*raft_, *log_writer_, snapshotter_);
+    log_writer_->attach(*raft_, applier_);
   }
 
   // Executes batches of loop 2 immediately, one entry for each.
