@@ -62,7 +62,7 @@ bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats, Monotonic 
                           stats.file_bytes_reusable >= kWorthwhileBytes;
   if (is_sparse(stats) || is_awaited) return paused >= kPauseWhileSparse;
   const auto has_rested = [&](Monotonic since, Monotonic quiet) {
-    return (since >= asked_at_ || unfinished_.load()) && now - since >= quiet;
+    return (since > asked_at_ || unfinished_.load()) && now - since >= quiet;
   };
   const bool gains_much = stats.file_bytes_reusable >= std::max(stats.file_bytes / 4, kMuchBytes);
   // Entries that change no data, such as comparisons of the members, make no compaction due.
