@@ -209,16 +209,31 @@ class Directed(unittest.TestCase):
     def test_a_node_at_rest_gives_back_the_room_that_a_burst_took(self):
         with capped_cluster([(4096, 4096)]) as cluster:
             node = cluster.nodes[0]
-            for at in range(400):
-                writes = [("SET", key, NOISE[at : at + 16384]) for key in range(64)]
-                self.assertEqual(set(pipeline(node, writes)), {"OK"})
+            self.overwrite_in_a_burst(node)
 
             def has_settled():
-                node.call("INCR", "trickle")
                 return shutil.disk_usage(node.folder).used < history_bytes(node) + 100 * MIB
 
             # Sooner than the periodic checkpoint.
             harness.wait_until(has_settled, "the folder shrinks", 45, 0.1)
+
+    def test_the_store_shrinks_after_a_burst_although_a_few_writes_go_on(self):
+        with capped_cluster([(4096, 4096)]) as cluster:
+            node = cluster.nodes[0]
+            self.overwrite_in_a_burst(node)
+
+            def has_settled():
+                node.call("INCR", "renewals")
+                segment = 64 * MIB  # of the log, which stays in use
+                used = shutil.disk_usage(node.folder).used
+                return used < history_bytes(node) + segment + 100 * MIB
+
+            harness.wait_until(has_settled, "the folder shrinks", 45, 0.1)
+
+    def overwrite_in_a_burst(self, node):
+        for at in range(400):
+            writes = [("SET", key, NOISE[at : at + 16384]) for key in range(64)]
+            self.assertEqual(set(pipeline(node, writes)), {"OK"})
 
     def test_a_folder_that_version_1_0_could_not_open_any_more_opens(self):
         def unpack(node):
