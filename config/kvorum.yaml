@@ -490,7 +490,8 @@ storage:
   # CONFIG SET storage.max_bulk_rows
   #max_bulk_rows: 0
 
-  # Seconds between checkpoints of the data, if there were writes.
+  # Seconds between checkpoints of the data, if there were writes. After a burst of writes, one is
+  # taken once the node has been quiet for a twentieth of this time.
   # CONFIG SET storage.checkpoint_interval_s
   #checkpoint_interval_s: 60
 
@@ -502,7 +503,7 @@ storage:
   # Size of one file of the write-ahead log.
   #wal_segment_bytes: 64MiB
 
-  # Free disk space below which writes fail with NOSPACE; reads continue. Up to 64 MiB of it are
+  # Free disk space below which writes fail with NOSPACE; reads continue. Up to 64 MiB more are
   # reserved in a file in the data folder, in case other programs fill the disk.
   # CONFIG SET storage.min_free_bytes
   #min_free_bytes: 64MiB
