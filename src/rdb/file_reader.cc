@@ -82,8 +82,7 @@ bool FileReader::read_record(FileItem& item) {
       item = {.kind = FileItem::Kind::kLibrary, .body = string()};
       return true;
     case kModuleAuxiliary:
-      item = {.kind = FileItem::Kind::kModuleData, .name = module_name(length())};
-      skip_module_fields();
+      item = read_module_section();
       return true;
     case kIdleTime:
       skip("l");
@@ -204,12 +203,30 @@ void FileReader::skip_array() {
 }
 
 // Each field starts with a tag from 1 to 5: signed, unsigned, float, double, string. 0 ends them.
-void FileReader::skip_module_fields() {
+bool FileReader::skip_module_fields() {
   constexpr std::string_view kLayoutByTag = "ll48s";
+  bool is_empty = true;
   while (const uint64_t tag = length()) {
-    if (tag > kLayoutByTag.size()) return reject("invalid data of a module");
+    if (tag > kLayoutByTag.size()) {
+      reject("invalid data of a module");
+      return false;
+    }
+    const size_t start = taken_.size();
     skip(kLayoutByTag.substr(tag - 1, 1));
+    is_empty = is_empty && taken_.find_first_not_of('\0', start) == std::string::npos;
   }
+  return is_empty;
+}
+
+//   section = module-id 2 when { field } 0       `when` is before or after the keys
+FileItem FileReader::read_module_section() {
+  constexpr uint64_t kUnsignedTag = 2;
+  std::string name = module_name(length());
+  if (length() != kUnsignedTag) reject("invalid data of a module");
+  skip("l");
+  return {
+      .kind = skip_module_fields() ? FileItem::Kind::kUnusedModule : FileItem::Kind::kModuleData,
+      .name = std::move(name)};
 }
 
 // In a layout, `s` is a string, `l` a length, `t` a score as text, and a digit that many bytes.

@@ -14,7 +14,8 @@
 namespace kvorum::rdb {
 
 struct FileItem {
-  enum class Kind : uint8_t { kKey, kLibrary, kModuleData, kEnd };
+  // Modules write a section even if they were never used. kUnusedModule is such a section.
+  enum class Kind : uint8_t { kKey, kLibrary, kModuleData, kUnusedModule, kEnd };
 
   Kind kind = Kind::kEnd;
   uint64_t db = 0;        // of the key; at the end, the one in which the replication stream starts
@@ -61,7 +62,9 @@ class FileReader {
   void skip_stream(uint64_t type);
   void skip_producers();
   void skip_array();
-  void skip_module_fields();
+  // True if each was a zero or an empty string, which is how a module counts nothing.
+  bool skip_module_fields();
+  FileItem read_module_section();
   bool skip_value(uint64_t type);
   void read_header();
   void read_end();

@@ -57,6 +57,10 @@ Status load_into(Target& target, const std::string& path, const Config::Redis& o
         "node, and use 'kvorum import'",
         path, report.first_not_copied(), options.dir);
   }
+  if (!report.unused_modules().empty()) {
+    log_warning("Redis had modules that stored nothing ({}). kvorum lacks their commands",
+                fmt::join(report.unused_modules(), ", "));
+  }
   return target.release().map([&] { log_info("loaded {}: {}", path, report.summary()); });
 }
 

@@ -16,6 +16,12 @@ void Report::not_copied(std::string_view name, std::string_view reason) {
   cli::report("not copied: " + finding);
 }
 
+void Report::unused_module(const std::string& name) {
+  constexpr size_t kModulesMax = 100;
+  if (unused_modules_.size() == kModulesMax || !unused_modules_.insert(name).second) return;
+  cli::report(fmt::format("warning: skipped the empty section of the module {}", name));
+}
+
 void Report::differs(std::string_view name, std::string_view how) {
   ++differences_;
   cli::report(fmt::format("differs: {}: {}", cli::printable(name), cli::printable(how)));

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,8 @@ class Report {
  public:
   // Names may contain any bytes.
   void not_copied(std::string_view name, std::string_view reason);
+  // Only warns, because nothing is lost.
+  void unused_module(const std::string& name);
   void differs(std::string_view name, std::string_view how);
   // Counts keys that were compared, whether they are equal or not.
   void add_compared(uint64_t keys) { compared_ += keys; }
@@ -21,12 +24,14 @@ class Report {
 
   // The name and the reason; empty if there is none.
   const std::string& first_not_copied() const { return first_not_copied_; }
+  const std::set<std::string>& unused_modules() const { return unused_modules_; }
   uint64_t compared() const { return compared_; }
   bool clean() const { return not_copied_ == 0 && differences_ == 0; }
   std::string summary() const;
 
  private:
   std::string first_not_copied_;
+  std::set<std::string> unused_modules_;
   uint64_t compared_ = 0;
   uint64_t copied_ = 0;
   uint64_t replayed_ = 0;

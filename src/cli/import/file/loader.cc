@@ -83,6 +83,7 @@ void Loader::add_item(rdb::FileItem& item, const rdb::FileReader& reader) {
   if (item.kind == rdb::FileItem::Kind::kLibrary) {
     return writer_.add(0, {"FUNCTION", "LOAD", "REPLACE", item.body});
   }
+  if (item.kind == rdb::FileItem::Kind::kUnusedModule) return report_.unused_module(item.name);
   report_.not_copied("data of the module " + item.name, "kvorum has no modules");
 }
 

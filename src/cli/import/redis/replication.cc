@@ -184,6 +184,9 @@ Status Replication::copy_keys(uint64_t file_bytes_max) {
       case rdb::FileItem::Kind::kModuleData:
         context_.report.not_copied("data of the module " + item->name, "kvorum has no modules");
         break;
+      case rdb::FileItem::Kind::kUnusedModule:
+        context_.report.unused_module(item->name);
+        break;
       case rdb::FileItem::Kind::kEnd:
         position_.db = item->db;
         return ok();
