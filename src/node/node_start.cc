@@ -6,6 +6,7 @@
 #include "base/logger.h"
 #include "node/node.h"
 #include "node/process.h"
+#include "node/ready_line.h"
 #include "server/topology/topology_tracker.h"
 #include "state/key_store.h"
 
@@ -65,8 +66,7 @@ void Node::become_ready() {
   open_to_clients();
   ready_.store(true);
   for (const auto& listener : listeners_) log_info("ready for clients on {}", listener->text());
-  // Programs that start Redis wait for these words.
-  if (config_.redis.replaced) log_info("Ready to accept connections");
+  if (config_.redis.replaced) print_ready_line(config_);
   notify_service_manager("READY=1");
 }
 

@@ -68,6 +68,12 @@ void Daemon::detach() {
   to_parent_ = net::Fd();
 }
 
+void fill_standard_streams() {
+  int fd = STDIN_FILENO;
+  while (fd >= 0 && fd <= STDERR_FILENO) fd = ::open("/dev/null", O_RDWR);
+  if (fd >= 0) close(fd);
+}
+
 void notify_service_manager(std::string_view state) {
   // The service is the host program, not the node inside it.
   if (Compartment::current() != nullptr) return;

@@ -40,4 +40,8 @@ class Daemon {
 // Sends `state`, such as "READY=1", to the socket in NOTIFY_SOCKET. Does nothing if there is none.
 void notify_service_manager(std::string_view state);
 
+// Opens /dev/null for each standard stream that is closed, so that no file of the node takes its
+// place. Call this before anything is opened.
+void fill_standard_streams();
+
 }  // namespace kvorum::server

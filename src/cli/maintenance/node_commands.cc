@@ -54,6 +54,7 @@ struct NodeCommand {
 constexpr int kRemovedStatus = 3;
 
 int run_until_stopped(NodeCall call) {
+  server::fill_standard_streams();
   server::Daemon daemon;
   Status set_up = call.startup.config.redis.daemonize ? daemon.fork() : ok();
   if (set_up) set_up = set_up_logger(call.startup.config.log);
