@@ -32,6 +32,7 @@ enum class DebugCommand : uint8_t { kNo, kLocal, kYes };
 enum class ClientCertificates : uint8_t { kOff, kOptional, kRequired };
 enum class CertificateUser : uint8_t { kOff, kCommonName, kUri };
 enum class LogFormat : uint8_t { kText, kJson };
+enum class EndpointType : uint8_t { kIp, kHostname, kUnknown };
 
 struct Config {
   struct Server {
@@ -234,6 +235,10 @@ struct Config {
     uint64_t rotate_bytes = 100 << 20;  // 0: never
     uint64_t rotate_files = 5;
     bool follows_path = false;  // Redis' `logfile`, which is rotated without a signal
+    // Redis' `syslog-*`: the lines also go to the system's log.
+    bool syslog = false;
+    std::string syslog_ident = "redis";
+    int syslog_facility = 16;  // local0, as numbered in RFC 5424
   } log;
 
   struct Slowlog {
@@ -252,10 +257,27 @@ struct Config {
     uint64_t monitor_threshold_ms = 0;  // 0: off
   } latency;
 
-  // The values that CONFIG SET gave to Redis' options without an effect (tuning_options.cc).
+  // The values that were given to Redis' options without an effect (tuning_options.cc).
   std::map<std::string, int64_t> tuning;
+  std::map<std::string, std::string> tuning_texts;
 
-  // What only a redis.conf or Redis' flags can set (redis_options.cc).
+  // Where clients find this node, in Redis' options (announce_options.cc). Empty and 0: not given.
+  struct Announce {
+    std::string replica_ip;
+    uint16_t replica_port = 0;
+    std::string cluster_ip;
+    uint16_t cluster_port = 0;
+    uint16_t cluster_tls_port = 0;
+    std::string client_ipv4;
+    std::string client_ipv6;
+    uint16_t client_port = 0;
+    uint16_t client_tls_port = 0;
+    std::string hostname;
+    EndpointType endpoint_type = EndpointType::kIp;
+    std::string availability_zone;
+  } announce;
+
+  // What only Redis' options can set (redis_options.cc).
   struct Redis {
     bool replaced = false;  // the node runs in place of a Redis, and has its defaults
     bool has_conf = false;  // the configuration file is a redis.conf
@@ -266,6 +288,7 @@ struct Config {
     bool appendonly = false;
     bool loads_truncated = true;
     bool daemonize = false;
+    bool tls_replication = false;
     uint64_t maxmemory = 0;
     bool names_users = false;            // with `user` or `aclfile`
     bool protects_default_user = false;  // their rules replace `requirepass`
@@ -316,6 +339,10 @@ uint64_t store_bytes_of(const Config& config);
 uint64_t pending_bytes_max_of(const Config& config);
 // dns.cache_bytes; by default half of the budget, and at least 256 MiB.
 uint64_t dns_bytes_of(const Config& config);
+
+// What Config::Announce says of the address for clients. Empty and 0 if it says nothing.
+std::string announced_host(const Config& config);
+uint16_t announced_port(const Config& config);
 
 // The value of a secret option as its file has it. Older versions, and so their peers and clients,
 // use these bytes.

@@ -429,7 +429,8 @@ raft:
   #advertise: ""
 
   # Address (host:port) at which clients reach this node. Sentinel clients, Cluster clients and RAFT
-  # MEMBERS see this address. Empty means the host of raft.advertise with server.port.
+  # MEMBERS see this address. Empty means the host of raft.advertise with server.port, unless Redis'
+  # options announce another.
   #advertise_client: ""
 
   # Secret with which the members authenticate each other. Use a long, random text. If it is empty,

@@ -2,7 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <limits>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -29,6 +32,15 @@ inline auto start_option_adder(Rows& rows) {
   };
 }
 
+using TextCheck = std::function<MaybeError(std::string_view)>;
+// Text that CONFIG GET reads back from Config::tuning_texts. A null `check` accepts any text.
+Value remembered_text(const std::string& name, const std::string& initial,
+                      const TextCheck& check = nullptr);
+// The same for one of `choices`, which are separated by commas and spaces.
+Value remembered_choice(const std::string& name, const std::string& initial,
+                        const std::string& choices);
+
+void add_announcements(Rows& rows);
 void add_audit(Rows& rows);
 void check_audit(const Config& config, std::vector<std::string>& errors);
 void add_command_log(Rows& rows);
@@ -37,6 +49,8 @@ void add_dns(Rows& rows);
 void add_http(Rows& rows);
 void add_services(Rows& rows);
 void add_tuning(Rows& rows);
+// After the rows of Config's sections, some of which it completes.
+void add_redis_settings(Rows& rows);
 // After all others: it completes their rows, and ends with those that have no value.
 void add_redis_options(Rows& rows);
 void add_sentinel(Rows& rows);

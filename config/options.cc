@@ -201,7 +201,7 @@ void add_consensus(Rows& rows) {
                   text(FIELD(raft.advertise_client)),
                   "Address (host:port) at which clients reach this node. Sentinel clients, Cluster "
                   "clients and RAFT MEMBERS see this address. Empty means the host of "
-                  "raft.advertise with server.port."});
+                  "raft.advertise with server.port, unless Redis' options announce another."});
   rows.push_back({"raft.secret", "raft.secret", "", kAtRunTime, secret(FIELD(raft.secret)),
                   "Secret with which the members authenticate each other. Use a long, random text. "
                   "If it is empty, no node may connect while server.requirepass is set, and only "
@@ -449,7 +449,9 @@ Rows make_rows() {
   add_tracking(rows);
   add_diagnostics(rows);
   add_command_log(rows);
+  add_announcements(rows);
   add_tuning(rows);
+  add_redis_settings(rows);
   add_redis_options(rows);
   return rows;
 }

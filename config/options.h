@@ -15,6 +15,8 @@ namespace kvorum::config {
 
 enum class Change : uint8_t {
   kAtStart,    // only when the node starts
+  kProtected,  // the same, for the options that Redis refuses with another error
+  kToSame,     // the same, but CONFIG SET accepts the current value, because Redis can change it
   kAtRunTime,  // also with CONFIG SET
 };
 
@@ -31,10 +33,14 @@ struct Option {
   Value value;
   std::string doc;  // full sentences; --help shows only the first
   bool has_effect = true;
-  // For a line of redis.conf or a flag of Redis, if `value` alone does not do what Redis users
-  // expect. An error continues a sentence that begins with the name.
+  // For a line of redis.conf or a flag of Redis, if a start does more than set the value. CONFIG
+  // SET does not call it. An error continues a sentence that begins with the name.
   Status (*read_directive)(RedisReading&, const Directive&) = nullptr;
   bool has_words = false;  // its directive may have several values
+  // For redis.conf, Redis' flags and CONFIG SET, if Redis' values go beyond those of `value`.
+  MaybeError (*read_value)(RedisReading&, const Option&, std::string_view text) = nullptr;
+  // A start ignores an invalid value with a warning, because version 1.0 accepts any value.
+  bool is_lenient = false;
 
   bool in_file() const { return !path.empty(); }
   // "server.io-threads"

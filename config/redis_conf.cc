@@ -26,13 +26,21 @@ std::optional<Directive> directive_in(std::string_view line, std::string place) 
   return Directive{to_lower(words.front()), {words.begin() + 1, words.end()}, std::move(place)};
 }
 
-// Redis must still be able to read the file, so its names are used where it has one.
+constexpr std::string_view kBufferLimits = "client-output-buffer-limit";
+
+// Redis must still be able to read the file, so its names are used where it has one. Empty if the
+// option needs no line.
 std::string conf_line(const Option& option, const Config& config) {
   constexpr std::string_view kBuffer = "server.output_buffer_";
   const std::string text = option.value.config_text(config);
   if (option.path.starts_with(kBuffer)) {
-    return fmt::format("client-output-buffer-limit {} {}", option.path.substr(kBuffer.size()),
-                       text);
+    return fmt::format("{} {} {}", kBufferLimits, option.path.substr(kBuffer.size()), text);
+  }
+  // The other classes are options of their own.
+  if (option.config_name == kBufferLimits) {
+    const auto given = config.tuning_texts.find(option.config_name);
+    if (given == config.tuning_texts.end()) return {};
+    return fmt::format("{} replica {}", kBufferLimits, given->second);
   }
   if (option.path == "log.level" && config.log.level == LogLevel::kInfo) return "loglevel notice";
   return fmt::format("{} {}", option.config_name,
@@ -40,9 +48,10 @@ std::string conf_line(const Option& option, const Config& config) {
 }
 
 const Option* option_set_by(const Directive& directive) {
-  if (directive.name != "client-output-buffer-limit") return find_directive(directive.name);
+  if (directive.name != kBufferLimits) return find_directive(directive.name);
   if (directive.values.size() != 4) return nullptr;
-  return find_path("server.output_buffer_" + to_lower(directive.values.front()));
+  const Option* own = find_path("server.output_buffer_" + to_lower(directive.values.front()));
+  return own != nullptr ? own : find_directive(kBufferLimits);
 }
 
 std::string without_directives(std::string_view text, FunctionRef<bool(const Directive&)> drops) {
@@ -135,7 +144,10 @@ Result<std::string> edit_redis_conf(std::string_view text, std::string_view file
   std::string edited = without_directives(text, [changed](const Directive& directive) {
     return std::ranges::count(changed, option_set_by(directive)) > 0;
   });
-  for (const Option* option : changed) edited.append(conf_line(*option, config)).append("\n");
+  for (const Option* option : changed) {
+    const std::string line = conf_line(*option, config);
+    if (!line.empty()) edited.append(line).append("\n");
+  }
   return edited;
 }
 

@@ -30,6 +30,17 @@ std::string unknown_directive(const Directive& directive) {
   return fmt::format("{}unknown option '{}'{}", directive.place, name, suggestion(name, names));
 }
 
+MaybeError read_any_value(RedisReading& reading, const Option& option, std::string_view text) {
+  if (option.read_value != nullptr) return option.read_value(reading, option, text);
+  return option.value.parse(reading.config, text);
+}
+
+void note_read(RedisReading& reading, const Option& option, const std::string& name,
+               std::string_view text) {
+  if (!option.has_effect) reading.without_effect.insert(name);
+  reading.last_values[name] = text;
+}
+
 // As in Redis, rules for the default user replace `requirepass`. It stays if they need no password.
 void settle_users(RedisReading& reading) {
   Config& config = reading.config;
@@ -79,11 +90,6 @@ void settle_memory(RedisReading& reading) {
         "maxmemory-policy {} evicts nothing: keys are kept on disk until they expire or are "
         "deleted. Give the keys of a cache a time to live",
         policy));
-  }
-  const bool saves_nothing = reading.last_values.contains("save") && reading.last("save").empty();
-  if (!config.redis.appendonly && (saves_nothing || !reading.last("appendonly").empty())) {
-    reading.warnings.emplace_back(
-        "persistence cannot be turned off: all keys are kept on disk, and survive a restart");
   }
 }
 
@@ -161,6 +167,7 @@ void RedisReading::read(const Directive& directive) {
   const Option* option = find_directive(directive.name);
   if (option == nullptr) return errors.push_back(unknown_directive(directive));
   Status status;
+  bool is_fatal = true;
   if (directive.values.empty() && directive.name != "save" && directive.name != "sentinel") {
     status = fail("needs a value");
   } else if (directive.values.size() > 1 && !option->value.is_list && !option->has_words) {
@@ -169,20 +176,28 @@ void RedisReading::read(const Directive& directive) {
     status = option->read_directive(*this, directive);
   } else if (option->value.parse != nullptr) {
     status = parse(directive, directive.text());
+    is_fatal = !option->is_lenient;
   }
   if (!status) {
-    return errors.push_back(
-        fmt::format("{}{} {}", directive.place, directive.name, status.error().message));
+    const std::string sentence =
+        fmt::format("{}{} {}", directive.place, directive.name, status.error().message);
+    return is_fatal ? errors.push_back(sentence) : warnings.push_back(sentence + ": ignored");
   }
-  if (!option->has_effect) without_effect.insert(directive.name);
-  last_values[directive.name] = directive.text();
+  note_read(*this, *option, directive.name, directive.text());
+}
+
+MaybeError RedisReading::change(const Option& option, std::string_view text) {
+  MaybeError wrong = read_any_value(*this, option, text);
+  if (!wrong) note_read(*this, option, option.config_name, text);
+  return wrong;
 }
 
 Status RedisReading::parse(const Directive& directive, std::string_view text) {
-  const Value& value = find_directive(directive.name)->value;
-  const MaybeError wrong = value.parse(config, text);
+  const Option& option = *find_directive(directive.name);
+  const MaybeError wrong = read_any_value(*this, option, text);
   if (!wrong) return ok();
-  if (value.is_secret) return fail("must be {}", wrong->expected);
+  if (wrong->expected.empty()) return fail("is refused: {}", wrong->redis);
+  if (option.value.is_secret) return fail("must be {}", wrong->expected);
   return fail("must be {}, but is {}", wrong->expected, quote(text));
 }
 
@@ -217,6 +232,22 @@ void RedisReading::finish(bool has_data_dir) {
   settle_peer_port(*this);
   settle_cluster(*this);
   settle_process(*this);
+  // CONFIG GET tells how writes are really stored. Only CONFIG SET makes it read back other values.
+  config.tuning.erase("appendonly");
+  for (const char* name : {"appendfsync", "save"}) config.tuning_texts.erase(name);
+  warn_of_ignored();
+}
+
+void RedisReading::warn_of_ignored() {
+  const bool saves_nothing = last_values.contains("save") && last("save").empty();
+  if (!config.redis.appendonly && (saves_nothing || !last("appendonly").empty())) {
+    warnings.emplace_back(
+        "persistence cannot be turned off: all keys are kept on disk, and survive a restart");
+  }
+  if (config.redis.tls_replication && !config.tls.peers && wants_members(config)) {
+    warnings.emplace_back(
+        "tls-replication does not encrypt the traffic between members: set tls.peers");
+  }
   if (without_effect.empty()) return;
   warnings.push_back(
       fmt::format("these options of Redis have no effect: {}", fmt::join(without_effect, ", ")));

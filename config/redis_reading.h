@@ -1,5 +1,6 @@
-// RedisReading: applies the directives of a redis.conf and of Redis' flags to a Config, in order.
-// Each directive is applied, or named as having no effect, or refused. Used before threads start.
+// RedisReading: applies the directives of a redis.conf, of Redis' flags or of one CONFIG SET to a
+// Config, in order. Each directive is applied, or named as having no effect, or refused. One
+// thread.
 #pragma once
 
 #include <filesystem>
@@ -27,6 +28,11 @@ struct RedisReading {
   void read(const Directive& directive);
   // After kvorum's own flags: settles what depends on several options.
   void finish(bool has_data_dir);
+
+  // For CONFIG SET, instead of the functions above.
+  MaybeError change(const Option& option, std::string_view text);
+  // After the last change: adds the warnings about what has no effect. finish() calls it too.
+  void warn_of_ignored();
 
   // Sets the directive's option from `text`.
   Status parse(const Directive& directive, std::string_view text);

@@ -6,6 +6,7 @@
 #include "base/glob.h"
 #include "base/replace_file.h"
 #include "config/read_file.h"
+#include "config/redis_reading.h"
 #include "config/rewrite.h"
 #include "config/text.h"
 
@@ -14,6 +15,9 @@ namespace kvorum {
 namespace {
 
 using config::Option;
+
+constexpr std::string_view kImmutable = "can't set immutable config";
+constexpr size_t kNoticesRemembered = 256;
 
 template <class Reason>
 tl::unexpected<Error> set_failed(std::string_view name, const Reason& reason) {
@@ -64,27 +68,51 @@ std::vector<std::pair<std::string, std::string>> RuntimeSettings::get(
   return found;
 }
 
-Status RuntimeSettings::parse(std::span<const Pair> pairs, Config& config,
-                              std::vector<Change>& changes) const {
+Result<std::vector<RuntimeSettings::Change>> RuntimeSettings::find_options(
+    std::span<const Pair> pairs) {
+  std::vector<Change> changes;
   for (const auto& [name, text] : pairs) {
     const Option* option = config::find_config_name(name);
     if (option == nullptr) {
       return fail("ERR Unknown option or number of arguments for CONFIG SET - '{}'", name);
     }
-    if (option->change == config::Change::kAtStart) {
-      return set_failed(name, "can't set immutable config");
+    if (option->change == config::Change::kAtStart) return set_failed(name, kImmutable);
+    if (option->change == config::Change::kProtected) {
+      return set_failed(name, "can't set protected config");
     }
-    for (const Change& change : changes) {
-      if (change.option == option) return set_failed(name, "duplicate parameter");
+    if (std::ranges::count(changes, option, &Change::option) > 0) {
+      return set_failed(name, "duplicate parameter");
     }
-    changes.push_back({option, name});
+    changes.push_back({option, name, text});
   }
-  for (size_t i = 0; i < pairs.size(); ++i) {
-    if (config::MaybeError wrong = changes[i].option->value.parse(config, pairs[i].second)) {
-      return set_failed(changes[i].name, wrong->redis);
+  return changes;
+}
+
+Result<std::vector<std::string>> RuntimeSettings::apply(const std::vector<Change>& changes,
+                                                        Config& config) {
+  std::vector<std::string> unused_errors;
+  config::RedisReading reading{config, unused_errors};
+  for (const auto& [option, name, text] : changes) {
+    const std::string before = option->value.config_text(config);
+    if (const config::MaybeError wrong = reading.change(*option, text)) {
+      if (!wrong->expected.empty()) return set_failed(name, wrong->redis);
+      // Programs recognise by the first words that they have to do without the option.
+      return fail("ERR Unknown option or unsafe value for CONFIG SET - '{}': {}", name,
+                  wrong->redis);
+    }
+    if (option->change == config::Change::kToSame && option->value.config_text(config) != before) {
+      return set_failed(name, kImmutable);
     }
   }
-  return ok();
+  reading.warn_of_ignored();
+  return std::move(reading.warnings);
+}
+
+void RuntimeSettings::tell(const std::vector<std::string>& notices) {
+  for (const std::string& notice : notices) {
+    if (told_.size() >= kNoticesRemembered) told_.clear();
+    if (listener_ && told_.insert(notice).second) listener_(notice);
+  }
 }
 
 // The option name to report to the client: the one mentioned in `sentence`, otherwise the first.
@@ -103,8 +131,11 @@ Status RuntimeSettings::set(std::span<const Pair> pairs) {
   std::lock_guard changing(change_mutex_);
   const std::shared_ptr<const Config> current = snapshot();
   Config config = *current;
-  std::vector<Change> changes;
-  if (Status status = parse(pairs, config, changes); !status) return status;
+  const Result<std::vector<Change>> found = find_options(pairs);
+  if (!found) return tl::unexpected(found.error());
+  const std::vector<Change>& changes = *found;
+  const Result<std::vector<std::string>> notices = apply(changes, config);
+  if (!notices) return tl::unexpected(notices.error());
   if (std::vector<std::string> wrong = config::validate(config); !wrong.empty()) {
     return set_failed(blame(wrong.front(), changes), wrong.front());
   }
@@ -112,11 +143,12 @@ Status RuntimeSettings::set(std::span<const Pair> pairs) {
     return set_failed(changes.front().name, wrong);
   }
   for (const Option& option : config::options()) {
-    if (option.in_file() && differs(option, *current, config)) changed_paths_.insert(option.path);
+    if (option.in_file() && differs(option, *current, config)) changed_.insert(&option);
   }
   for (const Change& change : changes) {
-    if (change.option->in_file()) changed_paths_.insert(change.option->path);
+    if (change.option->change == config::Change::kAtRunTime) changed_.insert(change.option);
   }
+  tell(*notices);
   publish(std::move(config));
   if (observer_) observer_(*snapshot());
   return ok();
@@ -137,9 +169,11 @@ Status RuntimeSettings::rewrite(const std::optional<config::UserLines>& users) {
   auto failed = [](const Error& error) {
     return fail("ERR Rewriting config file: {}", error.message);
   };
+  Config now = *snapshot();
   std::vector<const Option*> changed;
   for (const Option& option : config::options()) {
-    if (changed_paths_.contains(option.path)) changed.push_back(&option);
+    const bool has_place = option.in_file() || now.redis.has_conf;
+    if (has_place && changed_.contains(&option)) changed.push_back(&option);
   }
   std::error_code error;
   const std::filesystem::path file = std::filesystem::canonical(file_, error);
@@ -148,7 +182,6 @@ Status RuntimeSettings::rewrite(const std::optional<config::UserLines>& users) {
   }
   Result<std::string> text = config::read_file(file_);
   if (!text) return failed(text.error());
-  Config now = *snapshot();
   Result<std::string> edited = now.redis.has_conf
                                    ? config::edit_redis_conf(*text, file_, changed, now)
                                    : config::edit_yaml(*text, file_, changed, now);

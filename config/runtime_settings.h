@@ -34,6 +34,10 @@ class RuntimeSettings {
   // Returns why the system can't support a new Config; empty if it can.
   using Check = std::function<std::string(const Config&)>;
 
+  // Receives what a start would log about the same values. Like the observer, but it gets each
+  // notice only once, because programs repeat their settings on every connection.
+  using Listener = std::function<void(const std::string& notice)>;
+
   // `file` is where rewrite() writes; empty if the node was started without one.
   explicit RuntimeSettings(Config config, std::string file = {});
 
@@ -54,23 +58,30 @@ class RuntimeSettings {
   // Call these before threads share this object.
   void observe(Observer observer) { observer_ = std::move(observer); }
   void check_with(Check check) { check_ = std::move(check); }
+  void tell_notices_to(Listener listener) { listener_ = std::move(listener); }
 
  private:
   struct Change {
     const config::Option* option;
     std::string_view name;  // as the client gave it
+    std::string_view text;
   };
 
-  Status parse(std::span<const Pair> pairs, Config& config, std::vector<Change>& changes) const;
+  static Result<std::vector<Change>> find_options(std::span<const Pair> pairs);
+  // Returns the notices.
+  static Result<std::vector<std::string>> apply(const std::vector<Change>& changes, Config& config);
+  void tell(const std::vector<std::string>& notices);
   std::string_view blame(std::string_view sentence, const std::vector<Change>& changes) const;
   void publish(Config config);
 
   const std::string file_;
   Observer observer_;
   Check check_;
+  Listener listener_;
   // Held during a whole set or rewrite, including the observer.
   std::mutex change_mutex_;
-  std::set<std::string> changed_paths_;  // changed by set since the start
+  std::set<const config::Option*> changed_;  // by set since the start
+  std::set<std::string> told_;
   // Held only to copy the pointer.
   mutable std::mutex config_mutex_;
   std::shared_ptr<const Config> config_;

@@ -84,7 +84,7 @@ const Option* secret_option(std::string_view flag) {
 void read_secrets(Config& config, std::vector<std::string>& errors,
                   std::vector<std::string>& warnings) {
   for (const Option& option : options()) {
-    if (option.value.is_secret) read_secret(option, config, errors, warnings);
+    if (option.in_file() && option.value.is_secret) read_secret(option, config, errors, warnings);
   }
 }
 

@@ -211,6 +211,15 @@ Value yes_no(BoolField field) {
       .file_text = [=](const Config& config) { return read(field, config) ? "true" : "false"; }};
 }
 
+Value strict_yes_no(const detail::Getter& get, const detail::Setter& set) {
+  Value value = detail::make_choice(get, set, {{"yes", 1}, {"no", 0}});
+  value.parse = [choose = value.parse](Config& config, std::string_view word) -> MaybeError {
+    if (!choose(config, word)) return std::nullopt;
+    return ValueError{"yes or no", "argument must be 'yes' or 'no'"};
+  };
+  return value;
+}
+
 Value text(TextField field) {
   auto parse = [=](Config& config, std::string_view text) -> MaybeError {
     if (text.find('\0') != std::string_view::npos) {

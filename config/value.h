@@ -16,7 +16,8 @@
 namespace kvorum::config {
 
 // Why a text is not a valid value: what was expected, for users who edit files and flags, and the
-// message of Redis' CONFIG SET.
+// message of Redis' CONFIG SET. If `expected` is empty, the value is valid in Redis, and `redis`
+// says why kvorum refuses it.
 struct ValueError {
   std::string expected;
   std::string redis;
@@ -108,6 +109,12 @@ Value limit(LimitField field);
 // Redis' client-output-buffer-limit: "<class> <hard> <soft> <seconds>", one or more times.
 Value limits_by_class(const std::vector<std::pair<std::string, LimitField>>& classes);
 Value notify_flags(NotifyField field);
+// Redis' spelling of a switch: only yes and no.
+Value strict_yes_no(const detail::Getter& get, const detail::Setter& set);
+template <class Field>
+Value strict_yes_no(Field) {
+  return strict_yes_no(detail::get_as_int<Field>, detail::set_from_int<Field>);
+}
 // An option with a fixed value. Setting it to any other value fails.
 Value fact(const std::string& value);
 

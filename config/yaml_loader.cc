@@ -32,7 +32,7 @@ bool is_section(const std::string& path) {
 size_t behind_secret_name(std::string_view text) {
   size_t first = std::string_view::npos;
   for (const Option& option : options()) {
-    if (!option.value.is_secret) continue;
+    if (!option.in_file() || !option.value.is_secret) continue;
     const size_t found = text.find(option.name());
     if (found != std::string_view::npos) first = std::min(first, found + option.name().size());
   }

@@ -20,7 +20,7 @@ class Context {
 
   Context(Options given, Stored found);
 
-  const Options options;
+  Options options;  // only self.client_address changes
   const Stored stored;
   replica::AddressBook book;
   Trust trust = Trust::kYes;

@@ -38,6 +38,10 @@ class Core {
   // The outcome of an Ask, a Change or a Save.
   void finished(Ticket ticket, const Answer& outcome) { context_.finished(ticket, outcome); }
   void set_trust(Trust trust) { context_.trust = trust; }
+  // The next look tells the cluster.
+  void set_client_address(std::string address) {
+    context_.options.self.client_address = std::move(address);
+  }
   // See replica::PeerGateway.
   void members_changed(std::vector<raft::Member> members);
   void removed() { context_.leave("this node was removed from the cluster"); }

@@ -4,16 +4,20 @@
 #include <spdlog/details/null_mutex.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/base_sink.h>
+#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/spdlog.h>
 #include <stdio_ext.h>
+#include <syslog.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <exception>
 #include <memory>
 #include <string>
 #include <system_error>
+#include <vector>
 
 #include "base/last_words.h"
 #include "base/queued_sink.h"
@@ -73,6 +77,27 @@ class StandardErrorSink final : public spdlog::sinks::base_sink<spdlog::details:
   void flush_() override {}
 };
 
+// spdlog's own sink closes the connection of the whole process when a reopened sink replaces it.
+class SyslogSink final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
+ public:
+  explicit SyslogSink(const Config::Log& options)
+      : ident_(options.syslog_ident), facility_(options.syslog_facility << 3) {}
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    constexpr std::array<int, spdlog::level::n_levels> kPriorities = {
+        LOG_DEBUG, LOG_DEBUG, LOG_NOTICE, LOG_WARNING, LOG_ERR, LOG_CRIT, LOG_CRIT};
+    openlog(ident_.c_str(), LOG_PID, facility_);
+    syslog(kPriorities.at(static_cast<size_t>(message.level)), "%.*s",
+           static_cast<int>(message.payload.size()), message.payload.data());
+    closelog();
+  }
+  void flush_() override {}
+
+  const std::string ident_;
+  const int facility_;
+};
+
 spdlog::sink_ptr open_logger_file(const Config::Log& options) {
   spdlog::file_event_handlers handlers;
   // exit() locks and flushes every stream, and must not wait for this one.
@@ -89,7 +114,9 @@ spdlog::sink_ptr open_logger_output(const Config::Log& options) {
   spdlog::sink_ptr output =
       options.file.empty() ? std::make_shared<StandardErrorSink>() : open_logger_file(options);
   output->set_formatter(make_formatter(options.format));
-  return output;
+  if (!options.syslog) return output;
+  return std::make_shared<spdlog::sinks::dist_sink_st>(
+      std::vector<spdlog::sink_ptr>{std::make_shared<SyslogSink>(options), output});
 }
 
 // The runtime describes an uncaught exception on standard error.

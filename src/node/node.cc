@@ -128,6 +128,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
     return loaded ? std::string() : loaded.error().message;
   });
   node->settings_.observe([raw = node.get()](const Config& now) { raw->settings_changed(now); });
+  node->settings_.tell_notices_to([](const std::string& notice) { log_warning("{}", notice); });
   return node;
 }
 
@@ -335,7 +336,11 @@ void Node::make_loops() {
   const TopologyTracker::Published announce = [this](const Topology& before, const Topology& now) {
     sentinel_->announce(before, now, loops_);
   };
-  topology_ = std::make_unique<TopologyTracker>(*services_, sentinel_ ? announce : nullptr);
+  // Without a peer port, the configuration keeps the addresses of the first start.
+  const TopologyTracker::OwnAddress own = [this] { return peers_->client_address(); };
+  const bool is_outdated = peers_->self().peer_address.empty() && !own().empty();
+  topology_ = std::make_unique<TopologyTracker>(*services_, sentinel_ ? announce : nullptr,
+                                                is_outdated ? own : nullptr);
   for (uint32_t number = 0; number < io_threads_of(config_); ++number) {
     loops_.add(*services_);
   }
@@ -378,6 +383,7 @@ void Node::settings_changed(const Config& config) {
   set_log_level(config.log.level);
   raft_->post(stage_options(config));
   peers_->set_access(access_of(config));
+  peers_->announce(config);
 }
 
 Status Node::run(bool handle_signals) {

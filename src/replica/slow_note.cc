@@ -37,7 +37,7 @@ std::vector<std::string_view> redacted(const command::CommandSpec& spec, command
       return command::is_word(args[i - 1], "auth") || command::is_word(args[i - 2], "auth2");
     }
     if (spec.name != "config|set" || i % 2 == 0) return spec.name == "acl|setuser";
-    const config::Option* option = config::find_config_name(args[i - 1]);
+    const config::Option* option = config::find_directive(args[i - 1]);
     return option != nullptr && option->value.is_secret;
   };
   std::vector<std::string_view> shown = command::shown_command(spec, args);

@@ -102,12 +102,12 @@ TEST_F(RedisOptions, NeverMoveAnExistingDataFolder) {
 
 TEST_F(RedisOptions, ThatDoNotHoldAreNamed) {
   const Startup startup =
-      run({conf("hz 5\nsyslog-enabled yes\nsave ''\nmaxmemory 1gb\nport 1\n"
+      run({conf("hz 5\nwatchdog-period 1\nsave ''\nmaxmemory 1gb\nport 1\n"
                 "maxmemory-policy allkeys-lru\ndatabases 70000\n"
                 "maxmemory-clients 50%\nreplicaof no one")});
   EXPECT_THAT(startup.notes, ElementsAre(HasSubstr("databases is 65536"),
                                          HasSubstr("evicts nothing"), HasSubstr("kept on disk"),
-                                         HasSubstr("no effect: hz, save, syslog-enabled")));
+                                         HasSubstr("no effect: hz, save, watchdog-period")));
   EXPECT_EQ(cache_bytes_of(startup.config), 1U << 30);
   EXPECT_EQ(startup.config.server.max_pending_bytes, (1U << 30) / 100 * 50);
   const std::string_view all[] = {"*"};
@@ -115,7 +115,74 @@ TEST_F(RedisOptions, ThatDoNotHoldAreNamed) {
   EXPECT_THAT(RuntimeSettings(startup.config).get(all),
               AllOf(Contains(Pair("maxmemory", "1073741824")), Contains(Pair("appendonly", "yes")),
                     Contains(Pair("maxmemory-policy", "noeviction")),
-                    Not(Contains(::testing::Key("syslog-enabled")))));
+                    Contains(Pair("watchdog-period", "1"))));
+}
+
+TEST_F(RedisOptions, MeanTheSameToConfigSet) {
+  const RuntimeSettings::Pair cases[] = {
+      {"maxclients", "2000000"},
+      {"proto-max-bulk-len", "4gb"},
+      {"maxmemory-clients", "10%"},
+      {"maxmemory-clients", "101%"},
+      {"tls-protocols", "TLSv1.1 TLSv1.3"},
+      {"tls-protocols", ""},
+      {"client-output-buffer-limit", "normal 1 2 3 slave 4 5 6"},
+      {"client-output-buffer-limit", "slave 4 5 x"},
+      {"min-replicas-to-write", "0"},
+      {"min-replicas-to-write", "1"},
+      {"acl-pubsub-default", "allchannels"},
+      {"replica-announce-ip", "db.example"},
+      {"stream-node-max-entries", "5"},
+  };
+  const std::string_view all[] = {"*"};
+  for (const RuntimeSettings::Pair& pair : cases) {
+    SCOPED_TRACE(fmt::format("{} {}", pair.first, pair.second));
+    const std::string file = conf("maxmemory 1gb");
+    const Startup started = run({file, "--" + std::string(pair.first), std::string(pair.second)});
+    RuntimeSettings settings(config_of({file}), file);
+    Errors notices;
+    settings.tell_notices_to([&](const std::string& notice) { notices.push_back(notice); });
+    ASSERT_EQ(settings.set({&pair, 1}).has_value(), started.run);
+    if (!started.run) continue;
+    EXPECT_EQ(notices, started.notes);
+    EXPECT_EQ(settings.get(all), RuntimeSettings(started.config).get(all));
+    ASSERT_TRUE(settings.rewrite());
+    EXPECT_EQ(settings.get(all), RuntimeSettings(config_of({file})).get(all));
+  }
+}
+
+TEST_F(RedisOptions, DoNotMakeAStartClaimLessDurability) {
+  const std::string_view names[] = {"append[of]*[yc]", "save"};
+  const Config config = config_of({conf("appendonly no\nappendfsync no\nsave 1 1")});
+  EXPECT_EQ(RuntimeSettings(config).get(names), RuntimeSettings(Config()).get(names));
+}
+
+TEST_F(RedisOptions, ThatOnceHadAnyValueOnlyWarn) {
+  const Startup startup =
+      run({conf("lua-time-limit 5s\nreplica-announce-ip ${IP}\n"
+                "tls-replication yes\nraft.secret long")});
+  EXPECT_TRUE(startup.run);
+  EXPECT_THAT(startup.notes, ElementsAre(HasSubstr("5s\": ignored"), HasSubstr("host name"),
+                                         HasSubstr("does not encrypt"), HasSubstr("no effect")));
+}
+
+TEST_F(RedisOptions, AnnounceTheMostSpecificAddress) {
+  const auto announced = [this](const std::string& lines) {
+    const Config config =
+        config_of({conf("slave-announce-ip a\nreplica-announce-port 1\n"
+                        "cluster-announce-ip b\ncluster-announce-port 2\n"
+                        "cluster-announce-hostname c\n"
+                        "cluster-announce-tls-port 3\nunixsocket s\n" +
+                        lines)});
+    return fmt::format("{}:{}", announced_host(config), announced_port(config));
+  };
+  EXPECT_EQ(announced(""), "a:1");
+  EXPECT_EQ(announced("cluster-enabled yes"), "b:2");
+  EXPECT_EQ(announced("cluster-enabled yes\nport 0"), "b:3");
+  EXPECT_EQ(announced("cluster-enabled yes\ncluster-preferred-endpoint-type hostname"), "c:2");
+  EXPECT_EQ(announced("cluster-enabled yes\ncluster-announce-client-ipv6 ::1\n"
+                      "cluster-announce-client-port 4"),
+            "::1:4");
 }
 
 TEST_F(RedisOptions, ThatAreUnsafeOrWrongAreRefusedWithoutShowingSecrets) {

@@ -43,7 +43,7 @@ TEST(ConfigGet, TakesSeveralPatternsAndAnswersEachOptionOnce) {
   EXPECT_THAT(settings.get(Patterns{"timeout", "maxc*nts", "TIMEOUT", "maxclients"}),
               ElementsAre(Pair("timeout", "0"), Pair("maxclients", "10000")));
   EXPECT_THAT(
-      settings.get(Patterns{"SLOWLOG-*"}),
+      settings.get(Patterns{"SLOWLOG-[LM]*"}),
       ElementsAre(Pair("slowlog-log-slower-than", "10000"), Pair("slowlog-max-len", "128")));
   EXPECT_EQ(settings.get(Patterns{"*"}).size(), config::options().size());
 }
@@ -112,7 +112,10 @@ TEST(ConfigSet, RefusesInRedisWords) {
       {{{"client-output-buffer-limit", "normal x 2 3"}},
        failed + "client-output-buffer-limit') - Error in hard, soft or soft_seconds setting in "
                 "buffer limit configuration."},
-      {{{"appendonly", "no"}}, failed + "appendonly') - can't set immutable config"},
+      {{{"appendonly", "on"}}, failed + "appendonly') - argument must be 'yes' or 'no'"},
+      {{{"save", "60"}}, failed + "save') - Invalid save parameters"},
+      {{{"dir", "."}}, failed + "dir') - can't set protected config"},
+      {{{"replicaof", "a 1"}}, failed + "replicaof') - can't set immutable config"},
   };
   for (const auto& c : cases) EXPECT_EQ(error_of(settings, c.pairs), c.error);
   EXPECT_EQ(settings.version(), RuntimeSettings{Config()}.version());
@@ -131,9 +134,40 @@ TEST(ConfigSet, NormalisesWhatItIsGiven) {
   EXPECT_EQ(value_of(settings, "server.output_buffer_pubsub"), "1048576 0 0");
 }
 
-TEST(ConfigSet, AcceptsAFactAsItIs) {
+TEST(ConfigSet, AcceptsTheCurrentValueOfWhatOnlyRedisCanChange) {
   RuntimeSettings settings{Config()};
-  EXPECT_EQ(error_of(settings, {{"save", ""}, {"appendonly", "yes"}}), "");
+  EXPECT_EQ(error_of(settings, {{"port", "6379"}, {"tls-port", "0"}, {"log-format", "legacy"}}),
+            "");
+  EXPECT_THAT(error_of(settings, {{"log-format", "json"}}), HasSubstr("immutable"));
+}
+
+TEST(ConfigSet, ReadsBackWhatHasNoEffectAndTellsSoOnce) {
+  RuntimeSettings settings{Config()};
+  std::vector<std::string> notices;
+  settings.tell_notices_to([&](const std::string& notice) { notices.push_back(notice); });
+  const Pairs pairs = {{"appendonly", "no"},
+                       {"appendfsync", "everysec"},
+                       {"save", "900 1"},
+                       {"lua-time-limit", "7"}};
+  EXPECT_NE(error_of(settings, {{"hz", "5"}, {"timeout", "x"}}), "");
+  EXPECT_EQ(error_of(settings, pairs), "");
+  EXPECT_EQ(error_of(settings, pairs), "");
+  for (const auto& [name, value] : pairs) EXPECT_EQ(value_of(settings, name), value);
+  EXPECT_EQ(value_of(settings, "busy-reply-threshold"), "7");
+  EXPECT_THAT(notices, ElementsAre(HasSubstr("cannot be turned off"),
+                                   HasSubstr("no effect: appendfsync, lua-time-limit, save")));
+  ASSERT_EQ(error_of(settings, {{"client-output-buffer-limit", "replica 1kb 0 0"}}), "");
+  EXPECT_EQ(value_of(settings, "client-output-buffer-limit"),
+            "normal 0 0 0 slave 1024 0 0 pubsub 33554432 8388608 60");
+}
+
+TEST(ConfigSet, HidesTheSecretsThatHaveNoEffect) {
+  for (const char* name : {"masterauth", "primaryauth", "tls-client-key-file-pass"}) {
+    RuntimeSettings settings{Config()};
+    ASSERT_EQ(error_of(settings, {{name, "geheim"}}), "");
+    EXPECT_EQ(value_of(settings, name), "***");
+    EXPECT_THAT(error_of(settings, {{name, "***"}}), HasSubstr("the secret itself"));
+  }
 }
 
 TEST(ConfigSet, ValidatesTheWholeConfig) {

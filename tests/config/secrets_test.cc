@@ -20,7 +20,7 @@ using ::testing::Not;
 std::vector<const Option*> secret_options() {
   std::vector<const Option*> found;
   for (const Option& option : options()) {
-    if (option.value.is_secret) found.push_back(&option);
+    if (option.in_file() && option.value.is_secret) found.push_back(&option);
   }
   return found;
 }

@@ -555,10 +555,6 @@ const std::map<std::string, Show>& effects() {
       {"slowlog-log-slower-than", slow_commands},
       {"slowlog-max-len", slow_commands_kept},
       {"latency-monitor-threshold", latency_threshold},
-      {"databases", fact("databases")},
-      {"appendonly", fact("appendonly")},
-      {"appendfsync", fact("appendfsync")},
-      {"save", fact("save")},
       {"maxmemory", fact("maxmemory")},
       {"maxmemory-policy", fact("maxmemory-policy")},
   };
@@ -570,9 +566,10 @@ std::vector<std::string> settable_options() {
   for (const config::Option& option : config::options()) {
     // These need certificates. The TLS tests in tests/clients and tests/cluster set each of them.
     if (option.path.starts_with("tls.")) continue;
-    if (!option.has_effect) continue;
     // tests/clients/server_commands_test.py sets each of these.
     if (option.config_name.starts_with("commandlog-")) continue;
+    // tests/cli/redis_habits_test.py covers the options that only Redis has.
+    if (!option.in_file() && !effects().contains(option.config_name)) continue;
     if (option.change == config::Change::kAtRunTime) names.push_back(option.config_name);
   }
   return names;

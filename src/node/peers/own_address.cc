@@ -118,22 +118,34 @@ std::vector<std::string> listed_addresses(const Config& config) {
   return listed;
 }
 
+std::string usual_client_host(const Config& config, uint16_t peer_port) {
+  if (peer_port != 0 && !config.raft.advertise.empty()) {
+    const auto advertised = net::parse_address(with_port(config.raft.advertise, peer_port));
+    if (advertised) return advertised->host;
+  }
+  return own_host(config, peer_port);
+}
+
+std::string client_address_of(const Config& config, const std::string& usual_host) {
+  const uint16_t port = client_port_of(config);
+  if (!config.raft.advertise_client.empty()) return with_port(config.raft.advertise_client, port);
+  if (port == 0) return {};
+  const std::string host = announced_host(config);
+  const uint16_t other_port = announced_port(config);
+  return with_port(host.empty() ? usual_host : host, other_port != 0 ? other_port : port);
+}
+
 raft::Member advertised_member(const Config& config, raft::NodeId id, uint16_t peer_port) {
   raft::Member member;
   member.id = id;
   member.site = config.node.site;
   member.replica = config.raft.replica;
-  const std::string host = own_host(config, peer_port);
+  const std::string host = usual_client_host(config, peer_port);
   if (peer_port != 0) {
     member.peer_address =
         with_port(config.raft.advertise.empty() ? host : config.raft.advertise, peer_port);
   }
-  if (!config.raft.advertise_client.empty()) {
-    member.client_address = with_port(config.raft.advertise_client, client_port_of(config));
-  } else if (client_port_of(config) != 0) {
-    const Result<net::Address> advertised = net::parse_address(member.peer_address);
-    member.client_address = with_port(advertised ? advertised->host : host, client_port_of(config));
-  }
+  member.client_address = client_address_of(config, host);
   return member;
 }
 

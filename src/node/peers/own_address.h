@@ -20,5 +20,9 @@ std::vector<std::string> listed_addresses(const Config& config);
 // raft.advertise_client, raft.join and the sockets. `peer_port` is the port that was bound; 0
 // leaves the peer address empty. May block to resolve names.
 raft::Member advertised_member(const Config& config, raft::NodeId id, uint16_t peer_port);
+// Its host for clients, unless an option for clients names one. May ask DNS.
+std::string usual_client_host(const Config& config, uint16_t peer_port);
+// raft.advertise_client, or else what Redis' options announce. Empty without a TCP port.
+std::string client_address_of(const Config& config, const std::string& usual_host);
 
 }  // namespace kvorum::server

@@ -58,6 +58,8 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   if (!network) return tl::unexpected(network.error());
   peers->network_ = std::move(*network);
   peers->self_ = advertised_member(config, folder.node(), peers->network_->port());
+  peers->client_host_ = usual_client_host(config, peers->network_->port());
+  peers->client_address_.store(std::make_shared<const std::string>(peers->self_.client_address));
   peers->stopped_path_ = path_of(folder.path(), identity::Save::File::kStopped);
   peers->identity_ = std::make_unique<IdentityHost>(
       identity::Options{peers->self_, listed, random_u64(), folder.path(),
@@ -135,6 +137,13 @@ void Peers::set_access(peer::Access access) {
   sender_->set_access(access);
   network_->post_access(std::move(access));
   if (closes) explain_closed_port();
+}
+
+void Peers::announce(const Config& config) {
+  const std::string address = client_address_of(config, client_host_);
+  if (address == client_address()) return;
+  client_address_.store(std::make_shared<const std::string>(address));
+  identity_->post([address](identity::Core& core) { core.set_client_address(address); });
 }
 
 // A single node works without a peer port. Members of a cluster cannot connect again, and may lose

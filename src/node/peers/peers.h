@@ -36,14 +36,18 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
                                              const Certificates& certificates, Endings endings);
   ~Peers() override;
 
-  // This node as the other members see it.
+  // This node as the other members see it at its start.
   const raft::Member& self() const { return self_; }
+  // Any thread. Where clients reach it now; empty without a TCP port.
+  std::string client_address() const { return *client_address_.load(); }
   // Any thread. See identity::Core.
   bool holds_back() const { return identity_->read(std::mem_fn(&identity::Core::holds_back)); }
 
   void attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter);
   // Call this if an option has changed that decides who may connect. One thread at a time.
   void set_access(peer::Access access);
+  // Follows the options that announce an address for clients. One thread at a time.
+  void announce(const Config& config);
   // Sets what PeerGateway's functions of the same names do, on any thread. Call this before
   // start().
   void on_divergence(std::function<void(std::string)> diverged, std::function<void()> rebuilt) {
@@ -125,6 +129,8 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   std::function<void()> on_rebuilt_;
   LoopMessageHeard on_loop_message_;
   raft::Member self_;
+  std::string client_host_;  // unless an option names another
+  Published<std::string> client_address_{std::make_shared<const std::string>()};
   std::string stopped_path_;
   Asker asker_;
   Published<Members> members_;

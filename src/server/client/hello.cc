@@ -74,7 +74,8 @@ void describe_server(ClientContext& client,
   // The reply is in the protocol that HELLO has just chosen.
   resp::ReplyWriter reply(client.reply().buffer(), client.session().protocol);
   const std::string_view own_mode = client.session().port->mode;
-  reply.map(own_mode.empty() ? 7 : 6);
+  const std::string& zone = client.config().announce.availability_zone;
+  reply.map(size_t{6} + size_t{own_mode.empty()} + size_t{!zone.empty()});
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
@@ -93,6 +94,9 @@ void describe_server(ClientContext& client,
   }
   reply.bulk("modules");
   reply.array(0);
+  if (zone.empty()) return;
+  reply.bulk("availability_zone");
+  reply.bulk(zone);
 }
 
 }  // namespace

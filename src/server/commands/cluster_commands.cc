@@ -19,12 +19,36 @@ namespace {
 using command::Args;
 using command::CommandSpec;
 
-void write_slot_node(const Topology::Member& member, resp::ReplyWriter& reply) {
+// Only this node's own is known.
+std::string_view hostname_of(const Topology::Member& member, const Topology& topology,
+                             const Config& config) {
+  return member.id == topology.self ? config.announce.hostname : std::string_view();
+}
+
+// Without an endpoint, a client keeps the host through which it has asked.
+bool hides_endpoints(const Config& config) {
+  return config.announce.endpoint_type == EndpointType::kUnknown;
+}
+
+void write_slot_node(const Topology::Member& member, const Topology& topology,
+                     ClientContext& client) {
+  resp::ReplyWriter& reply = client.reply();
+  const bool hides = hides_endpoints(client.config());
+  const std::string_view hostname = hostname_of(member, topology, client.config());
+  const bool adds_hostname = !hostname.empty() && (hides || hostname != member.client.host);
   reply.array(4);
-  reply.bulk(member.client.host);
+  hides ? reply.null() : reply.bulk(member.client.host);
   reply.integer(member.client.port);
   reply.bulk(member.name);
-  reply.map(0);
+  reply.map(size_t{hides} + size_t{adds_hostname});
+  if (hides) {
+    reply.bulk("ip");
+    reply.bulk(member.client.host);
+  }
+  if (adds_hostname) {
+    reply.bulk("hostname");
+    reply.bulk(hostname);
+  }
 }
 
 // After an error, clients ask another node. After an empty list, some forget all nodes.
@@ -38,23 +62,27 @@ void cluster_slots(ClientContext& client, Args) {
   reply.array(3 + replicas.size());
   reply.integer(0);
   reply.integer(kSlots - 1);
-  write_slot_node(*master, reply);
-  for (const Topology::Member* member : replicas) write_slot_node(*member, reply);
+  write_slot_node(*master, *topology, client);
+  for (const Topology::Member* member : replicas) write_slot_node(*member, *topology, client);
 }
 
-void write_shard_node(const Topology::Member& member, bool leads, bool tls,
-                      resp::ReplyWriter& reply) {
+void write_shard_node(const Topology::Member& member, const Topology& topology,
+                      ClientContext& client) {
+  resp::ReplyWriter& reply = client.reply();
+  const Config& config = client.config();
+  const std::string_view hostname = hostname_of(member, topology, config);
   const auto text = [&reply](std::string_view name, std::string_view value) {
     reply.bulk(name);
     reply.bulk(value);
   };
-  reply.map(7);
+  reply.map(hostname.empty() ? 7 : 8);
   text("id", member.name);
-  reply.bulk(tls ? "tls-port" : "port");
+  reply.bulk(config.server.port == 0 ? "tls-port" : "port");
   reply.integer(member.client.port);
   text("ip", member.client.host);
-  text("endpoint", member.client.host);
-  text("role", leads ? "master" : "replica");
+  text("endpoint", hides_endpoints(config) ? std::string_view() : member.client.host);
+  if (!hostname.empty()) text("hostname", hostname);
+  text("role", member.id == topology.leader ? "master" : "replica");
   reply.bulk("replication-offset");
   reply.integer(static_cast<int64_t>(member.offset));
   text("health", member.down ? "fail" : "online");
@@ -65,7 +93,6 @@ void cluster_shards(ClientContext& client, Args) {
   resp::ReplyWriter& reply = client.reply();
   const Topology::Member* master = topology->master();
   if (master == nullptr) return reply.error(kNoMaster);
-  const bool tls = client.loop().config().server.port == 0;
   reply.array(1);
   reply.map(2);
   reply.bulk("slots");
@@ -74,26 +101,32 @@ void cluster_shards(ClientContext& client, Args) {
   reply.integer(kSlots - 1);
   reply.bulk("nodes");
   reply.array(topology->members.size());
-  write_shard_node(*master, true, tls, reply);
-  for (const auto* member : topology->replicas()) write_shard_node(*member, false, tls, reply);
+  write_shard_node(*master, *topology, client);
+  for (const auto* member : topology->replicas()) write_shard_node(*member, *topology, client);
 }
 
-//   line = name host ":" port "@" bus-port flags master ping-sent pong-received epoch link [slots]
+//   line    = name address flags master ping-sent pong-received epoch link [slots]
+//   address = host ":" port "@" bus-port ["," hostname]
 // There is no cluster bus, so its port and its times are 0.
-std::string cluster_node_line(const Topology& topology, const Topology::Member& member) {
+std::string cluster_node_line(const Topology& topology, const Topology::Member& member,
+                              const Config& config) {
+  const std::string_view hostname = hostname_of(member, topology, config);
   const Topology::Member* master = topology.master();
   const bool leads = &member == master;
-  return fmt::format(
-      "{} {}:{}@0 {}{}{} {} 0 0 {} {}{}", member.name, member.client.host, member.client.port,
-      member.id == topology.self ? "myself," : "", leads ? "master" : "slave",
-      member.down ? ",fail" : "", leads || master == nullptr ? "-" : master->name, topology.term,
-      member.down ? "disconnected" : "connected", leads ? fmt::format(" 0-{}", kSlots - 1) : "");
+  return fmt::format("{} {}:{}@0{}{} {}{}{} {} 0 0 {} {}{}", member.name, member.client.host,
+                     member.client.port, hostname.empty() ? "" : ",", hostname,
+                     member.id == topology.self ? "myself," : "", leads ? "master" : "slave",
+                     member.down ? ",fail" : "", leads || master == nullptr ? "-" : master->name,
+                     topology.term, member.down ? "disconnected" : "connected",
+                     leads ? fmt::format(" 0-{}", kSlots - 1) : "");
 }
 
 void cluster_nodes(ClientContext& client, Args) {
   const auto topology = client.node().topology();
   std::string lines;
-  for (const auto& member : topology->members) lines += cluster_node_line(*topology, member) + '\n';
+  for (const auto& member : topology->members) {
+    lines += cluster_node_line(*topology, member, client.config()) + '\n';
+  }
   client.reply().verbatim("txt", lines);
 }
 

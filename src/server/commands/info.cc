@@ -64,6 +64,8 @@ void server_section(Report& report) {
   report.field("uptime_in_seconds", uptime_s);
   report.field("uptime_in_days", uptime_s / 86400);
   report.field("io_threads_active", io_threads_of(report.config) > 1 ? 1 : 0);
+  const std::string& zone = report.config.announce.availability_zone;
+  if (!zone.empty()) report.field("availability_zone", zone);
 }
 
 void clients_section(Report& report) {

@@ -18,9 +18,10 @@ constexpr uint64_t kElectionTimeoutsUntilDown = 3;
 
 }  // namespace
 
-TopologyTracker::TopologyTracker(NodeServices& node, Published published)
+TopologyTracker::TopologyTracker(NodeServices& node, Published published, OwnAddress own_address)
     : node_(node),
       published_(std::move(published)),
+      own_address_(std::move(own_address)),
       config_(node.settings.snapshot()),
       asks_leader_(published_ != nullptr || config_->server.mode == ServerMode::kCluster),
       down_after_(std::max(std::chrono::milliseconds(1000),
@@ -62,7 +63,9 @@ void TopologyTracker::update(const raft::CoreStatus& status) {
   now->term = status.hard_state.term.value();
   now->quorum = status.configuration.voters.size() / 2 + 1;
   for (const raft::Member& configured : status.configuration.members) {
-    const Result<net::Address> client = net::parse_address(configured.client_address);
+    const bool is_replaced = configured.id == status.id && own_address_;
+    const Result<net::Address> client =
+        net::parse_address(is_replaced ? own_address_() : configured.client_address);
     if (!client || client->is_unix()) continue;
     Topology::Member& member = now->members.emplace_back();
     member.id = configured.id;

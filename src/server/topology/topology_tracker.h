@@ -18,8 +18,10 @@ namespace kvorum::server {
 class TopologyTracker {
  public:
   using Published = std::function<void(const Topology& before, const Topology& now)>;
+  using OwnAddress = std::function<std::string()>;
   // `published` may be null. It is called after every look, also if nothing has changed.
-  TopologyTracker(NodeServices& node, Published published);
+  // `own_address` is null unless it replaces the client address that the configuration lists.
+  TopologyTracker(NodeServices& node, Published published, OwnAddress own_address);
 
   // Call this at every tick, on the control thread.
   void look();
@@ -36,6 +38,7 @@ class TopologyTracker {
 
   NodeServices& node_;
   const Published published_;
+  const OwnAddress own_address_;
   const std::shared_ptr<const Config> config_;
   // Only Cluster clients and `published_` need a follower to know the health of other members.
   const bool asks_leader_;

@@ -1,0 +1,238 @@
+// What the values of Redis' options mean here, for redis.conf, Redis' flags and CONFIG SET alike.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "config/option_rows.h"
+#include "config/redis_reading.h"
+#include "config/text.h"
+
+namespace kvorum::config {
+
+namespace {
+
+Option& existing_row(Rows& rows, std::string_view name) {
+  const auto found = std::ranges::find(rows, name, &Option::config_name);
+  CHECK(found != rows.end(), "{} has no row", name);
+  return *found;
+}
+
+Option& add_setting(Rows& rows, const std::string& name, Change change, Value value) {
+  return rows.emplace_back(Option{"", name, "", change, std::move(value), ""});
+}
+
+// Persistence. Every write is synced whatever these say, and CONFIG GET tells so until a
+// program sets them.
+
+Value appendonly_value() {
+  const auto get = [](const Config& config) -> int64_t {
+    return config.redis.appendonly || !config.tuning.contains("appendonly") ? 1 : 0;
+  };
+  return strict_yes_no(get, [](Config& config, int64_t yes) {
+    config.tuning["appendonly"] = yes;
+    config.redis.appendonly = yes != 0;
+  });
+}
+
+MaybeError read_appendfsync(RedisReading& reading, const Option& option, std::string_view text) {
+  if (to_lower(text) != "always") reading.without_effect.insert(option.config_name);
+  return option.value.parse(reading.config, text);
+}
+
+MaybeError check_save_points(std::string_view text) {
+  const std::vector<std::string> words = split_words(text);
+  const auto is_count = [](const std::string& word) { return parse_integer(word) >= 0; };
+  if (words.size() % 2 == 0 && std::ranges::all_of(words, is_count)) return std::nullopt;
+  return ValueError{"pairs of seconds and changes, or \"\"", "Invalid save parameters"};
+}
+
+Value file_name_value(TextField field) {
+  Value value = text(field);
+  value.parse = [inner = value.parse](Config& config, std::string_view name) -> MaybeError {
+    if (name.find('/') == std::string_view::npos) return inner(config, name);
+    return ValueError{"a name in `dir`, not a path", "argument can't be a path, just a filename"};
+  };
+  return value;
+}
+
+void add_persistence(Rows& rows) {
+  add_setting(rows, "appendonly", kAtRunTime, appendonly_value());
+  add_setting(rows, "appendfsync", kAtRunTime,
+              remembered_choice("appendfsync", "always", "everysec, always, no"))
+      .read_value = read_appendfsync;
+  add_setting(rows, "save", kAtRunTime, remembered_text("save", "", check_save_points)).has_effect =
+      false;
+  add_setting(rows, "aof-load-truncated", kAtRunTime, strict_yes_no(FIELD(redis.loads_truncated)));
+  add_setting(rows, "dbfilename", Change::kProtected, file_name_value(FIELD(redis.dump_file)));
+  add_setting(rows, "appenddirname", kAtStart, file_name_value(FIELD(redis.aof_folder)));
+  add_setting(rows, "appendfilename", kAtStart, file_name_value(FIELD(redis.aof_file)));
+  existing_row(rows, "dir").change = Change::kProtected;
+}
+
+// The process
+
+MaybeError read_log_format(RedisReading& reading, const Option& option, std::string_view text) {
+  if (to_lower(text) == "logfmt") reading.without_effect.insert(option.config_name);
+  return option.value.parse(reading.config, text);
+}
+
+void add_process(Rows& rows) {
+  constexpr auto kText = static_cast<int64_t>(LogFormat::kText);
+  constexpr auto kJson = static_cast<int64_t>(LogFormat::kJson);
+  add_setting(rows, "log-format", Change::kToSame,
+              choice(FIELD(log.format), {{"legacy", kText}, {"logfmt", kText}, {"json", kJson}}))
+      .read_value = read_log_format;
+  std::vector<std::pair<std::string, int64_t>> facilities = {{"user", 1}};
+  for (int i = 0; i < 8; ++i) facilities.emplace_back(fmt::format("local{}", i), 16 + i);
+  const auto add_syslog = [&rows](const char* name, Value value) {
+    add_setting(rows, name, kAtStart, std::move(value)).is_lenient = true;
+  };
+  add_syslog("syslog-enabled", strict_yes_no(FIELD(log.syslog)));
+  add_syslog("syslog-ident", text(FIELD(log.syslog_ident)));
+  add_syslog("syslog-facility", choice(FIELD(log.syslog_facility), facilities));
+  add_setting(rows, "daemonize", kAtStart, strict_yes_no(FIELD(redis.daemonize)));
+  add_setting(rows, "supervised", kAtStart,
+              remembered_choice("supervised", "no", "no, auto, systemd"));
+  static_assert(static_cast<int>(ServerMode::kCluster) == 1);
+  add_setting(rows, "cluster-enabled", kAtStart, strict_yes_no(FIELD(server.mode)));
+}
+
+// Limits
+
+// A lower limit is no reason to refuse the value.
+MaybeError read_limit(RedisReading& reading, const Option& option, std::string_view text) {
+  const Value& value = option.value;
+  const std::optional<int64_t> wanted = parse_bytes(text);
+  if (wanted <= value.high) return value.parse(reading.config, text);
+  reading.warnings.push_back(fmt::format("{} is {} instead of {}, because kvorum allows no more",
+                                         option.config_name, value.high, *wanted));
+  return value.parse(reading.config, std::to_string(value.high));
+}
+
+// RedisReading::finish() applies a percentage again, because maxmemory may follow.
+MaybeError read_clients_memory(RedisReading& reading, const Option& option, std::string_view text) {
+  if (!text.ends_with('%')) return read_limit(reading, option, text);
+  const int64_t percent = parse_integer(text.substr(0, text.size() - 1)).value_or(-1);
+  if (percent < 0 || percent > 100) {
+    return ValueError{"a size, or from 0% to 100%",
+                      "percentage argument must be less or equal to 100"};
+  }
+  Config& config = reading.config;
+  config.server.max_pending_bytes = config.redis.maxmemory / 100 * static_cast<uint64_t>(percent);
+  return std::nullopt;
+}
+
+MaybeError read_output_limits(RedisReading& reading, const Option& option, std::string_view text) {
+  const std::vector<std::string> words = split_words(to_lower(text));
+  if (words.size() % 4 != 0) return option.value.parse(reading.config, text);
+  for (auto at = words.begin(); at != words.end(); at += 4) {
+    const bool is_ignored = *at == "replica" || *at == "slave";
+    Config ignored;
+    const std::string limit =
+        fmt::format("{} {}", is_ignored ? "normal" : *at, fmt::join(at + 1, at + 4, " "));
+    if (MaybeError wrong = option.value.parse(is_ignored ? ignored : reading.config, limit))
+      return wrong;
+    if (!is_ignored) continue;
+    reading.without_effect.insert(option.config_name + " " + *at);
+    reading.config.tuning_texts[option.config_name] =
+        find_path("server.output_buffer_normal")->value.config_text(ignored);
+  }
+  return std::nullopt;
+}
+
+// Shows the class of replicas only if it was given.
+Value output_limits_value() {
+  Value value = limits_by_class({{"normal", FIELD(server.output_buffer_normal)},
+                                 {"pubsub", FIELD(server.output_buffer_pubsub)}});
+  value.config_text = [own_classes = value.config_text](const Config& config) {
+    std::string all = own_classes(config);
+    const auto given = config.tuning_texts.find("client-output-buffer-limit");
+    if (given == config.tuning_texts.end()) return all;
+    return all.insert(all.find("pubsub"), "slave " + given->second + " ");
+  };
+  return value;
+}
+
+void add_redis_limits(Rows& rows) {
+  for (const char* name : {"databases", "io-threads", "maxclients", "tcp-backlog", "tcp-keepalive",
+                           "proto-max-bulk-len", "client-query-buffer-limit", "slowlog-max-len",
+                           "acllog-max-len", "commandlog-large-request-max-len",
+                           "commandlog-large-reply-max-len", "commandlog-slow-execution-max-len"}) {
+    existing_row(rows, name).read_value = read_limit;
+  }
+  existing_row(rows, "maxmemory-clients").read_value = read_clients_memory;
+  add_setting(rows, "client-output-buffer-limit", kAtRunTime, output_limits_value()).read_value =
+      read_output_limits;
+}
+
+// Access
+
+MaybeError read_tls_protocols(RedisReading& reading, const Option& option, std::string_view text) {
+  std::string versions = text.empty() ? "TLSv1.2 TLSv1.3" : "";
+  for (const std::string& version : split_words(text)) {
+    if (to_lower(version) == "tlsv1" || to_lower(version) == "tlsv1.1") {
+      reading.without_effect.insert(option.config_name + " " + version);
+    } else {
+      versions += version + " ";
+    }
+  }
+  return option.value.parse(reading.config, versions);
+}
+
+void add_access(Rows& rows) {
+  existing_row(rows, "tls-protocols").read_value = read_tls_protocols;
+  add_setting(
+      rows, "acl-pubsub-default", kAtRunTime,
+      choice(FIELD(redis.users_get_all_channels), {{"allchannels", 1}, {"resetchannels", 0}}));
+  for (const char* name : {"port", "bind", "tls-port", "tls-cluster"})
+    existing_row(rows, name).change = Change::kToSame;
+}
+
+// Refusals
+
+struct Unsafe {
+  std::string_view names;
+  Change change;
+  const char* shown;
+  std::string_view harmless;  // the value that turns it off
+  const char* advice;
+};
+
+constexpr Unsafe kUnsafe[] = {
+    {"replicaof slaveof", kAtStart, "", "no one",
+     "this node would accept writes and never get the primary's. Copy a Redis with 'kvorum "
+     "import', and add kvorum nodes with --join"},
+    {"min-replicas-to-write min-slaves-to-write", kAtRunTime, "0", "0",
+     "a write needs a majority of the members, however few they are. Run three nodes with --join, "
+     "and remove this option"},
+    {"unixsocketgroup", kAtStart, "", "",
+     "the socket would belong to another group. Give its folder that group and the setgid bit"},
+    {"socket-mark-id", kAtStart, "0", "0",
+     "firewall rules would not see the mark. Match the port or the user"},
+};
+
+void add_refusals(Rows& rows) {
+  for (const Unsafe& each : kUnsafe) {
+    Value value = fact(each.shown);
+    value.parse = [&each](Config&, std::string_view text) -> MaybeError {
+      if (text.empty() || to_lower(text) == each.harmless) return std::nullopt;
+      return ValueError{"", each.advice};
+    };
+    for (const std::string& name : split_words(each.names))
+      add_setting(rows, name, each.change, value);
+  }
+}
+
+}  // namespace
+
+void add_redis_settings(Rows& rows) {
+  add_persistence(rows);
+  add_process(rows);
+  add_redis_limits(rows);
+  add_access(rows);
+  add_refusals(rows);
+}
+
+}  // namespace kvorum::config
