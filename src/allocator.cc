@@ -62,15 +62,16 @@ void adapt_to_limits(int, char**, char**) {
   gnu::section(".preinit_array")]] void (*const kBeforeAllocations)(int, char**,
                                                                     char**) = adapt_to_limits;
 
-std::optional<unsigned> create(const char* control) {
-  unsigned number = 0;
+template <class Number>
+std::optional<Number> read_control(const char* control) {
+  Number number = 0;
   size_t bytes = sizeof(number);
   if (mallctl(control, &number, &bytes, nullptr, 0) != 0) return std::nullopt;
   return number;
 }
 
 std::optional<unsigned> lasting_arena() {
-  static const std::optional<unsigned> arena = create("arenas.create");
+  static const std::optional<unsigned> arena = read_control<unsigned>("arenas.create");
   return arena;
 }
 
@@ -95,9 +96,7 @@ void set_for_arena(std::optional<unsigned> arena, const char* name, Value value)
 
 size_t figure_of_arena(unsigned arena, const char* name) {
   const std::string control = "stats.arenas." + std::to_string(arena) + "." + name;
-  size_t figure = 0;
-  size_t bytes = sizeof(figure);
-  return mallctl(control.c_str(), &figure, &bytes, nullptr, 0) == 0 ? figure : 0;
+  return read_control<size_t>(control.c_str()).value_or(0);
 }
 
 // Small blocks lie in slabs, each of which has places of one size.
@@ -125,7 +124,8 @@ SlabUse slab_of(const void* block) {
 // A thread's usual cache would mix the arenas.
 int flags_for_lasting() {
   const std::optional<unsigned> arena = lasting_arena();
-  const std::optional<unsigned> cache = arena ? create("tcache.create") : std::nullopt;
+  const std::optional<unsigned> cache =
+      arena ? read_control<unsigned>("tcache.create") : std::nullopt;
   return arena && cache ? MALLOCX_ARENA(*arena) | MALLOCX_TCACHE(*cache) : 0;
 }
 

@@ -36,6 +36,13 @@ void write_args(ByteWriter& writer, const Strings& args) {
   for (const auto& arg : args) writer.string(arg);
 }
 
+// If the item is of this kind already, it keeps its memory.
+template <class Kind>
+Kind& reused_as(BatchItem& item) {
+  auto* const same = std::get_if<Kind>(&item);
+  return same != nullptr ? *same : item.emplace<Kind>();
+}
+
 }  // namespace
 
 void identify(std::string& data, const BatchIdentity& identity) {
@@ -265,18 +272,12 @@ bool BatchReader::next(BatchItem& item) {
   }
   --left_;
   switch (read_marks()) {
-    case kKindCommand: {
-      auto* command = std::get_if<BatchCommand>(&item);
-      if (command == nullptr) command = &item.emplace<BatchCommand>();
-      ok_ = read_args(command->args);
+    case kKindCommand:
+      ok_ = read_args(reused_as<BatchCommand>(item).args);
       break;
-    }
-    case kKindTransaction: {
-      auto* transaction = std::get_if<BatchTransaction>(&item);
-      if (transaction == nullptr) transaction = &item.emplace<BatchTransaction>();
-      ok_ = read_transaction(*transaction);
+    case kKindTransaction:
+      ok_ = read_transaction(reused_as<BatchTransaction>(item));
       break;
-    }
     case kKindExpireDue:
       item.emplace<BatchExpireDue>().most = reader_.varint();
       ok_ = reader_.ok();

@@ -16,6 +16,9 @@ constexpr uint64_t rounded_up(uint64_t bytes, uint64_t unit) {
 
 class BlockBuffer {
  public:
+  // Up to this size, it takes no large page.
+  static constexpr size_t kSmallBytes = 288 << 10;
+
   // Returns room for so many bytes. What the buffer held is lost.
   char* prepare(size_t bytes) {
     const bool is_excessive = capacity_ > 2 * kLargePageBytes && bytes < capacity_ / 4;
@@ -31,7 +34,6 @@ class BlockBuffer {
   }
 
  private:
-  static constexpr size_t kSmallBytes = 288 << 10;  // for a small frame and its zeros
   static constexpr size_t kLargePageBytes = 2 << 20;
 
   struct Free {

@@ -25,6 +25,7 @@ using wal::Segment;
 constexpr uint64_t kZeroedFrameMax = 16 << 10;
 // That delays one in 512 single writes, by about as long as a few syncs take.
 constexpr uint64_t kZerosAhead = 256 << 10;
+static_assert(kZeroedFrameMax + kZerosAhead + 2 * kDiskBlockBytes <= BlockBuffer::kSmallBytes);
 // Size of a segment that is created while the disk is low on space, or the log is at rest.
 constexpr uint64_t kSegmentBytesLow = 1 << 20;
 // A larger share could make the disk low for as long as the segment lasts.

@@ -25,7 +25,7 @@ bool Packing::step(uint64_t unwritten_bytes) {
   if (!std::exchange(is_judged_, true) && !table_ && is_worthwhile()) table_ = Table::kKeys;
   if (!table_) return false;
   move_some();
-  if (!table_) lasting_hole_bytes_ = holes_.bytes();
+  if (!table_) left_hole_bytes_ = holes_.bytes();
   return true;
 }
 
@@ -37,8 +37,8 @@ bool Packing::is_calm(uint64_t unwritten_bytes) const {
 
 bool Packing::is_worthwhile() {
   const uint64_t bytes = holes_.bytes();
-  lasting_hole_bytes_ = std::min(lasting_hole_bytes_, bytes);
-  return bytes - lasting_hole_bytes_ >= std::max(heap_.live_bytes() / 8, kPackedHoleBytesMin);
+  left_hole_bytes_ = std::min(left_hole_bytes_, bytes);
+  return bytes - left_hole_bytes_ >= std::max(heap_.live_bytes() / 8, kPackedHoleBytesMin);
 }
 
 void Packing::move_some() {

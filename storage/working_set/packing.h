@@ -42,7 +42,7 @@ class Packing {
   bool is_judged_ = true;       // since the last write-back
   std::optional<Table> table_;  // of the pass in progress
   std::string hand_;
-  uint64_t lasting_hole_bytes_ = 0;  // which the last pass could not close
+  uint64_t left_hole_bytes_ = 0;  // which the last pass could not close
 };
 
 }  // namespace kvorum::storage
